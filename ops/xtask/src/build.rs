@@ -81,8 +81,6 @@ fn build_command(workspace: &Workspace) -> Command {
 
 /// Builds every target of the workspace's tests with one set of features, so that nothing is compiled twice.
 pub(crate) fn tests(workspace: &Workspace) -> anyhow::Result<()> {
-    run(&mut cargo(
-        &workspace.root,
-        &["build", "--workspace", "--lib", "--bins", "--tests"],
-    ))
+    let mut build = cargo(&workspace.root, &["build", "--profile", "test"]);
+    run(build.args(["--workspace", "--lib", "--bins", "--tests"]))
 }
