@@ -30,8 +30,8 @@ use std::{
 
 use bytes::Bytes;
 use ringtail_analytics::{
-    Dimension, Field, Filter, Matcher, Measure, Question, ReadHours, ScanLimits, Scanned, Shard,
-    SiteState, SiteView, SiteVisits, StateError, StoredHours, VisitBlock,
+    Dimension, Field, Filter, Matcher, Measure, Question, ReadHours, Scan, ScanLimits, Scanned,
+    Shard, SiteState, SiteView, SiteVisits, StateError, StoredHours, VisitBlock,
 };
 use ringtail_proto::{
     Event, LogIndex, RowReadError, RowReader, SiteId, SiteRow, Text, UnixMillis,
@@ -39,6 +39,10 @@ use ringtail_proto::{
 };
 
 use support::{Pool, Random, START_MS, events_wanted};
+
+/// As in a node.
+#[global_allocator]
+static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
 const DAY_MS: i64 = 86_400_000;
 const DAYS: i64 = 30;
@@ -217,8 +221,9 @@ fn main() {
             vec![],
         ),
         ("colour", colour(), vec![], vec![]),
+        ("colour_pages", colour(), vec![by(Dimension::Page)], vec![]),
         (
-            "colour_pages",
+            "colour_pages_reading",
             colour(),
             vec![by(Dimension::Page)],
             vec![Measure::Reading],
@@ -349,26 +354,17 @@ fn ask(
     threads: usize,
 ) -> Scanned {
     let range = (question.buckets[0].start, question.buckets[0].end);
-    let visits = SiteVisits::load(view, range, rows, read, 4 << 30).unwrap();
+    let visits = SiteVisits::load(view, range, rows, read, 1 << 30).unwrap();
     let visits = visits.unwrap();
     let limits = ScanLimits {
         rows_max: 1_000_000,
         is_over: &|| false,
     };
-    let on_all = |work: &(dyn Fn(Shard) -> Scanned + Sync)| -> Vec<Scanned> {
-        thread::scope(|scope| {
-            let shards = Shard::all(threads);
-            let running: Vec<_> = shards
-                .map(|shard| scope.spawn(move || work(shard)))
-                .collect();
-            running.into_iter().map(|it| it.join().unwrap()).collect()
-        })
-    };
-    on_all(&|shard| {
-        visits.unpack(shard).unwrap();
-        Scanned::default()
-    });
-    Scanned::merge(on_all(&|shard| {
-        visits.scan(question, shard, &limits).unwrap()
+    let (scan, limits) = (&Scan::new(&visits, question), &limits);
+    Scanned::merge(thread::scope(|scope| {
+        let running: Vec<_> = Shard::all(threads)
+            .map(|shard| scope.spawn(move || scan.count(shard, limits).unwrap()))
+            .collect();
+        running.into_iter().map(|it| it.join().unwrap()).collect()
     }))
 }

@@ -37,8 +37,8 @@ pub use rules::{
     RuledEvents, RuledState, Rules, SettingsRules, Subject, Unlisted, Without, ZoneRule,
 };
 pub use scan::{
-    Field, Filter, Matcher, Measure, Question, ReadHours, ScanError, ScanLimits, Scanned, Shard,
-    SiteVisits, StoredHours, Tally, VisitBlock,
+    Field, Filter, Matcher, Measure, Question, ReadHours, Scan, ScanError, ScanLimits, Scanned,
+    Shard, SiteVisits, StoredHours, Tally, VisitBlock,
 };
 pub use settings::Settings;
 pub use state::{

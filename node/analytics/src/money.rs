@@ -15,6 +15,14 @@ pub struct Money {
 }
 
 impl Money {
+    /// The amount as the shortest decimal text: `19.9`.
+    pub(crate) fn amount(self) -> String {
+        let sign = if self.amount_micros < 0 { "-" } else { "" };
+        let micros = self.amount_micros.unsigned_abs();
+        let text = format!("{sign}{}.{:06}", micros / 1_000_000, micros % 1_000_000);
+        text.trim_end_matches('0').trim_end_matches('.').to_owned()
+    }
+
     /// What sums are told apart by, and their order.
     const fn key(&self) -> (CurrencyCode, bool) {
         (self.currency, self.events > 0)

@@ -8,7 +8,7 @@ use ringtail_proto::Text;
 use crate::{
     cells::Cells,
     count_visits::{FromVisits, VisitCounter},
-    error::{QueryError, invalid},
+    error::QueryError,
     metric::{MetricValue, Numbers, Shares, Visitors},
     plan::{Plan, Span},
     source::{GoalInfo, SiteSource},
@@ -16,8 +16,8 @@ use crate::{
 
 /// Most rows that one query may count before pagination.
 pub(crate) const ROWS_MAX: usize = 1_000_000;
-/// Estimates of a range with at most so many events are replaced by exact numbers.
-const EXACT_EVENTS_MAX: u64 = 200_000;
+/// Estimates of a range with at most so many events are replaced by exact numbers unasked.
+const EXACT_EVENTS_MAX: u64 = 500_000;
 /// The label of the visible remainder.
 pub(crate) const REMAINDER_LABEL: &str = "(other)";
 
@@ -68,7 +68,8 @@ impl Counted {
                 let is_rough = plan.metrics.iter().any(|metric| metric.is_rough_in_sums());
                 let is_exact = !is_rough && counted.errors.iter().all(|error| *error == 0.0);
                 let events = || cells.total(span.range.start, span.range.end);
-                if is_exact || events()?.events > EXACT_EVENTS_MAX {
+                let may_estimate = !is_rough && !plan.include.exact;
+                if is_exact || may_estimate && events()?.events > EXACT_EVENTS_MAX {
                     return Ok(counted);
                 }
                 Some(counted)
@@ -112,9 +113,7 @@ impl Counted {
         shares: &Shares,
     ) -> Result<(), QueryError> {
         if self.rows.len() == ROWS_MAX {
-            return invalid(format!(
-                "the report has more than {ROWS_MAX} rows: narrow the range or take a wider interval"
-            ));
+            return Err(QueryError::TooManyRows(ROWS_MAX));
         }
         let metrics = naming.plan.metrics.iter();
         for (metric, error) in metrics.zip(&mut self.errors) {

@@ -3,29 +3,21 @@
 use std::{collections::HashMap, ops::Range, sync::Arc};
 
 use ringtail_analytics::{
-    Field, Filter, Measure, Question, ScanError, ScanLimits, Scanned, SiteVisits, Tally,
+    Field, Filter, Measure, Question, Scan, ScanError, ScanLimits, Scanned, SiteVisits, Tally,
 };
 use ringtail_proto::{RowReader, Text, UnixMillis};
 
 use crate::{
     answer_cache::AnswerCache,
     cache::{BlockCache, SiteBlocks},
-    count::{Counted, Naming, ROWS_MAX, RowValue},
-    error::{QueryError, invalid},
+    count::{Counted, Naming, RowValue},
+    error::QueryError,
+    lane::{Lane, LaneLimits},
     metric::{Metric, Numbers, Shares, Visitors},
     plan::{Plan, Span},
-    seats::Seats,
     shards::in_shards,
     source::{SiteInfo, SiteSource},
 };
-
-/// Visits of one question take at most so much memory.
-const VISITS_BYTES_MAX: usize = 1 << 30;
-
-/// Fewer are done before another thread has begun.
-const SHARED_EVENTS_MIN: usize = 50_000;
-/// Other sites want to be read, too.
-const THREADS_MAX: usize = 4;
 
 /// Counts from visits.
 pub(crate) struct VisitCounter<'a> {
@@ -34,7 +26,9 @@ pub(crate) struct VisitCounter<'a> {
     pub(crate) rows: &'a dyn RowReader,
     pub(crate) blocks: &'a BlockCache,
     pub(crate) answers: &'a AnswerCache,
-    pub(crate) seats: &'a Seats,
+    pub(crate) lane: &'a Lane,
+    /// No lane takes more.
+    pub(crate) is_last_lane: bool,
     /// Asked now and then: true when nobody waits for the answer any more.
     pub(crate) is_over: &'a (dyn Fn() -> bool + Sync),
 }
@@ -64,7 +58,7 @@ impl VisitCounter<'_> {
     }
 
     fn look(&self, plan: &Plan, span: &Span) -> Result<FromVisits, QueryError> {
-        let Some(mut seat) = self.seats.take(self.is_over) else {
+        let Some(_permit) = self.lane.enter(self.site.id, self.is_over) else {
             return Err(QueryError::TooLong);
         };
         let range = (span.range.start, span.range.end);
@@ -72,21 +66,18 @@ impl VisitCounter<'_> {
             site: self.site,
             cache: self.blocks,
         };
+        let limits = self.lane.limits;
         let visits = self
             .source
-            .visits(range, self.rows, &read, VISITS_BYTES_MAX)?;
-        let Some(visits) = visits else {
-            return Ok(FromVisits::Unknown(QueryError::Invalid(
-                "the range has more events than a question with filters or several dimensions can look at: narrow it"
-                    .to_owned(),
-            )));
-        };
-        let threads = match visits.events() >= SHARED_EVENTS_MIN {
-            true => seat.widen(THREADS_MAX),
-            false => 1,
+            .visits(range, self.rows, &read, limits.visits_bytes_max)?;
+        let tests = |visits: &SiteVisits| visits.events().saturating_mul(plan.filters.conditions);
+        let Some(visits) = visits.filter(|visits| tests(visits) <= limits.tests_max) else {
+            return match self.is_last_lane {
+                true => Ok(FromVisits::Unknown(QueryError::TooManyEvents)),
+                false => Err(QueryError::TooManyEvents),
+            };
         };
         let asking = Asking {
-            threads,
             counter: self,
             plan,
             span,
@@ -102,13 +93,11 @@ struct Asking<'a> {
     plan: &'a Plan,
     span: &'a Span,
     visits: SiteVisits,
-    /// On so many it may look at them.
-    threads: usize,
 }
 
-/// Goals and properties say who converted, not who might have.
+/// Goals, properties and money say who converted, not who might have.
 const fn is_of_conversions(field: &Field) -> bool {
-    matches!(field, Field::Goal | Field::Property(_))
+    matches!(field, Field::Goal) || field.is_optional()
 }
 
 impl Asking<'_> {
@@ -127,8 +116,8 @@ impl Asking<'_> {
             let zone = self.counter.source.zone();
             let first = plan.calendar.rfc3339(UnixMillis(zone.hour_end(hour).0));
             return Ok(FromVisits::Unknown(QueryError::Invalid(format!(
-                "events before {first} were counted without being kept one by one: ask from then on, or reprocess the \
-                 site's history"
+                "events before {first} were counted without being kept one by one: ask from then on, or wait until they \
+                 are derived anew from the archive; `ringtail status` says how far that is"
             ))));
         }
         let whole = Shares {
@@ -216,17 +205,17 @@ impl Asking<'_> {
             goals: self.counter.source.goal_conditions().to_vec(),
             measures,
         };
+        let LaneLimits {
+            rows_max, threads, ..
+        } = self.counter.lane.limits;
         let limits = ScanLimits {
-            rows_max: ROWS_MAX,
+            rows_max,
             is_over: self.counter.is_over,
         };
-        let visits = &self.visits;
-        in_shards(self.threads, |shard| visits.unpack(shard))?;
-        match in_shards(self.threads, |shard| visits.scan(&question, shard, &limits)) {
+        let scan = Scan::new(&self.visits, &question);
+        match in_shards(threads, |shard| scan.count(shard, &limits)) {
             Ok(shards) => Ok(Scanned::merge(shards)),
-            Err(ScanError::TooManyRows) => invalid(format!(
-                "the report has more than {ROWS_MAX} rows: narrow the range or ask for fewer dimensions"
-            )),
+            Err(ScanError::TooManyRows) => Err(QueryError::TooManyRows(rows_max)),
             Err(ScanError::Ended) => Err(QueryError::TooLong),
             Err(ScanError::Rows(error)) => Err(error.into()),
         }

@@ -83,6 +83,8 @@ impl QueryDimension {
             "visit:entry_page_hostname" => Some(Field::EntryHostname),
             "visit:exit_page_hostname" => Some(Field::ExitHostname),
             "event:props" => Some(Field::PropertyName),
+            "event:revenue" => Some(Field::Revenue),
+            "event:currency" => Some(Field::Currency),
             _ => None,
         };
         if let Some(field) = without_cells {
@@ -150,7 +152,7 @@ impl ValueDimension {
         match &self.field {
             Field::Dimension(Dimension::Source | Dimension::Referrer) => "Direct / None",
             Field::Dimension(Dimension::Channel) => "Direct",
-            Field::Property(_) => "(none)",
+            field if field.is_optional() => "(none)",
             _ => "(not set)",
         }
     }

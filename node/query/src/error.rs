@@ -14,6 +14,14 @@ pub enum QueryError {
     /// The question is right, but cells do not answer it and nothing else is built.
     #[error("{0}: not built yet")]
     NotBuilt(String),
+    /// The range has more events than a scan may look at.
+    #[error("the range has more events than can be looked at one by one: narrow it")]
+    TooManyEvents,
+    /// The answer has more rows than this.
+    #[error(
+        "the report has more than {0} rows: narrow the range, take a wider interval or ask for fewer dimensions"
+    )]
+    TooManyRows(usize),
     /// Nobody waits for the answer any more, or it takes longer than a report may.
     #[error("the report takes too long: narrow its range")]
     TooLong,
@@ -38,7 +46,9 @@ impl QueryError {
     #[must_use]
     pub const fn kind(&self) -> ErrorKind {
         match self {
-            Self::Invalid(_) | Self::NotBuilt(_) => ErrorKind::InvalidRequest,
+            Self::Invalid(_) | Self::NotBuilt(_) | Self::TooManyEvents | Self::TooManyRows(_) => {
+                ErrorKind::InvalidRequest
+            }
             Self::Read(_) | Self::TooLong => ErrorKind::Unavailable,
             Self::State(_) | Self::Page { .. } => ErrorKind::Internal,
         }

@@ -19,6 +19,8 @@ pub(crate) const DEPTH_MAX: usize = 16;
 pub(crate) struct Filters {
     /// Each of them has to hold.
     all: Vec<Filter>,
+    /// How many there are, nested ones included.
+    pub(crate) conditions: usize,
     /// As they came.
     pub(crate) json: Vec<Value>,
     /// The only one, where it asks for a single value: cells may know it.
@@ -51,6 +53,7 @@ impl Filters {
         }
         Ok(Self {
             all,
+            conditions: parser.conditions,
             json: filters.to_vec(),
             single: parser.single_value(filters),
         })
@@ -252,9 +255,8 @@ impl<'a> Parser<'a> {
         let has_value = || Filter::Value(field.clone(), Matcher::new(|_| true));
         let matching = Matcher::new(move |value| is_wanted(value));
         let matches = Filter::Value(field.clone(), matching);
-        // An event may lack a property: that is no value, which "is" may ask for. Texts are looked for where there is one.
-        let is_property = matches!(field, Field::Property(_));
-        Ok(match (is_property, is_exact, is_negated) {
+        // An event may lack a property or money: that is no value, which "is" may ask for. Texts are looked for where there is one.
+        Ok(match (field.is_optional(), is_exact, is_negated) {
             (true, false, true) => Filter::All(vec![has_value(), not(matches)]),
             (true, true, _) if matches_none => {
                 let lacks_or_matches = Filter::Any(vec![not(has_value()), matches]);

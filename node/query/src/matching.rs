@@ -105,7 +105,8 @@ impl Wanted {
         Ok(Arc::new(move |value: &str| ids.contains(value)))
     }
 
-    /// The values; those of pages also as pages are spelled, for they are copied from addresses.
+    /// The values; those of pages also as pages are spelled, for they are copied from addresses, and amounts without
+    /// zeros at their end.
     fn spelled(&self, field: &Field) -> Vec<String> {
         let mut values = self.values.clone();
         if let Field::Dimension(Dimension::Page | Dimension::EntryPage | Dimension::ExitPage) =
@@ -120,6 +121,15 @@ impl Wanted {
                 (spelled != *value).then_some(spelled)
             });
             values.extend(others);
+        }
+        if *field == Field::Revenue && self.comparison == Comparison::Is {
+            let decimals = self.values.iter().filter(|value| value.contains('.'));
+            let shortest = decimals.map(|value| value.trim_end_matches('0').trim_end_matches('.'));
+            values.extend(
+                shortest
+                    .filter(|value| !value.is_empty())
+                    .map(str::to_owned),
+            );
         }
         values
     }

@@ -4,6 +4,7 @@ use std::collections::HashMap;
 
 use ringtail_analytics::Field;
 use ringtail_proto::UnixMillis;
+use ringtail_threads::run_in_background;
 
 use crate::{
     answer::{
@@ -18,11 +19,11 @@ use crate::{
     count_visits::VisitCounter,
     dimension::{Interval, QueryDimension},
     error::QueryError,
+    lane::Lane,
     metric::{Metric, MetricValue, Numbers, Shares, Visitors},
     order::sort_rows,
     plan::{OrderBy, Plan, Span},
     request::QueryRequest,
-    seats::Seats,
     session::{Seen, Session},
     source::{Replica, SiteInfo, SiteSource},
     standing::Standing,
@@ -44,7 +45,8 @@ pub struct Reports {
     cache: TableCache,
     blocks: BlockCache,
     answers: AnswerCache,
-    seats: Seats,
+    fast: Lane,
+    slow: Lane,
 }
 
 impl Reports {
@@ -58,7 +60,8 @@ impl Reports {
             cache: TableCache::new(cache_bytes_max),
             blocks: BlockCache::new(cache_bytes_max),
             answers: AnswerCache::new(),
-            seats: Seats::new(),
+            fast: Lane::fast(),
+            slow: Lane::slow(),
         }
     }
 
@@ -76,12 +79,29 @@ impl Reports {
         now: UnixMillis,
         is_over: &(dyn Fn() -> bool + Sync),
     ) -> Result<QueryResponse, QueryError> {
+        let plan = Plan::new(request, site, replica.source, now)?;
+        match self.answer(&plan, site, replica, false, is_over) {
+            // A large question takes what ingest and small ones leave of the processors.
+            Err(QueryError::TooManyEvents | QueryError::TooManyRows(_)) => {
+                run_in_background(|| self.answer(&plan, site, replica, true, is_over))
+            }
+            answer => answer,
+        }
+    }
+
+    fn answer(
+        &self,
+        plan: &Plan,
+        site: &SiteInfo,
+        replica: Replica<'_>,
+        is_large: bool,
+        is_over: &(dyn Fn() -> bool + Sync),
+    ) -> Result<QueryResponse, QueryError> {
         let Replica {
             source,
             rows,
             standing,
         } = replica;
-        let plan = Plan::new(request, site, source, now)?;
         let cells = Cells {
             site: site.id,
             source,
@@ -94,18 +114,19 @@ impl Reports {
             rows,
             blocks: &self.blocks,
             answers: &self.answers,
-            seats: &self.seats,
+            lane: if is_large { &self.slow } else { &self.fast },
+            is_last_lane: is_large,
             is_over,
         };
-        let mut counted = Counted::new(&plan, &plan.main, &cells, &visits)?;
+        let mut counted = Counted::new(plan, &plan.main, &cells, &visits)?;
         let compared = match &plan.comparison {
-            Some(span) => Some((span, Counted::new(&plan, span, &cells, &visits)?)),
+            Some(span) => Some((span, Counted::new(plan, span, &cells, &visits)?)),
             None => None,
         };
         sort_rows(&mut counted.rows, &plan.order);
         let total_rows = counted.rows.len();
         let answer = Answer {
-            plan: &plan,
+            plan,
             site,
             standing,
         };

@@ -51,6 +51,9 @@ pub struct Include {
     pub time_labels: bool,
     /// `meta.total_rows`: the number of rows before pagination.
     pub total_rows: bool,
+    /// Exact visitors also in ranges so large that they are estimated otherwise.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub exact: bool,
     /// `previous_period`, `year_over_year` or `[date, date]`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub compare: Option<Value>,

@@ -11,7 +11,7 @@ use ringtail_proto::{
 use crate::{error::QueryError, standing::Standing};
 
 /// A site's state at one moment of its log. Hours before [`Self::hot_from`] lie in pages, all later ones here.
-pub trait SiteSource {
+pub trait SiteSource: Sync {
     /// The first log entry with an event that no page shows yet.
     fn incomplete_since(&self) -> Option<LogIndex>;
     /// Late events that no page shows yet.

@@ -108,6 +108,23 @@ where
     })
 }
 
+/// Blocks until work is done on a thread that gives way to all others, as do the threads that it starts.
+pub fn run_in_background<R: Send>(work: impl FnOnce() -> R + Send) -> R {
+    let done = std::thread::scope(|scope| {
+        let thread = scope.spawn(|| {
+            give_way();
+            work()
+        });
+        thread.join()
+    });
+    done.unwrap_or_else(|panic| std::panic::resume_unwind(panic))
+}
+
+/// On Linux this is about the calling thread alone. A system that does not allow it runs the thread like all others.
+fn give_way() {
+    let _ = rustix::process::nice(NICENESS);
+}
+
 /// A runtime for its threads alone: those of others cannot become nicer for a while, the system lets none go back.
 fn background() -> &'static Runtime {
     static BACKGROUND: OnceLock<Runtime> = OnceLock::new();
@@ -115,10 +132,7 @@ fn background() -> &'static Runtime {
         Builder::new_current_thread()
             .thread_name("background")
             .max_blocking_threads(BACKGROUND_THREADS_MAX)
-            .on_thread_start(|| {
-                // A system that does not allow it runs them like all others. On Linux this is about the thread alone.
-                let _ = rustix::process::setpriority_process(None, NICENESS);
-            })
+            .on_thread_start(give_way)
             .build()
             .expect("without drivers it asks the system for nothing")
     })
@@ -164,6 +178,7 @@ mod tests {
         let usual = niceness();
         let background = run(false, async move || spawn_background(niceness).await);
         assert_eq!(background.expect("it ends"), (usual + NICENESS).min(19));
+        assert_eq!(run_in_background(niceness), (usual + NICENESS).min(19));
         assert_eq!(niceness(), usual);
     }
 }

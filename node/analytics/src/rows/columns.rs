@@ -102,6 +102,7 @@ impl PackedColumn {
     }
 
     /// The number at a position.
+    #[inline]
     pub(crate) fn get(&self, position: usize) -> Option<u32> {
         if position >= self.len {
             return None;
@@ -131,24 +132,26 @@ impl PackedColumn {
 
     /// Which numbers are wanted: a bit for each position, the first ones lowest. Each number is decided on once; they are
     /// positions of a dictionary or kinds, so that a table of them is small.
-    pub(crate) fn marks(&self, is_wanted: impl Fn(u32) -> bool) -> Vec<u64> {
+    pub(crate) fn marks(&self, is_wanted: &dyn Fn(u32) -> bool) -> Vec<u64> {
         const BITS: usize = u64::BITS as usize;
-        let mut wanted = self.occurring();
-        for (number, wanted) in (0..).zip(&mut wanted) {
-            *wanted = *wanted && is_wanted(number);
-        }
-        let mut marks = vec![0; self.len.div_ceil(BITS)];
-        if wanted.contains(&true) {
-            for (start, marks) in (0..).step_by(BITS).zip(&mut marks) {
-                let mut bit = 0;
-                self.each(start..self.len.min(start + BITS), |number| {
-                    let is_wanted = wanted.get(number as usize) == Some(&true);
-                    *marks |= u64::from(is_wanted) << bit;
-                    bit += 1;
+        const UNKNOWN: u8 = 2;
+        let mut wanted = vec![UNKNOWN; self.largest() as usize + 1];
+        let marks = (0..self.len).step_by(BITS).map(|start| {
+            let positions = start..self.len.min(start + BITS);
+            let missing = BITS - positions.len();
+            let mut marks = 0_u64;
+            self.each(positions, |number| {
+                let bit = wanted.get_mut(number as usize).map_or(0, |wanted| {
+                    if *wanted == UNKNOWN {
+                        *wanted = is_wanted(number).into();
+                    }
+                    *wanted
                 });
-            }
-        }
-        marks
+                marks = 2 * marks + u64::from(bit);
+            });
+            marks.reverse_bits() >> missing
+        });
+        marks.collect()
     }
 
     /// By number, whether it occurs.
@@ -163,6 +166,7 @@ impl PackedColumn {
     }
 
     /// Gives the numbers at some positions to `each`.
+    #[inline]
     fn each(&self, positions: Range<usize>, mut each: impl FnMut(u32)) {
         let (low, high) = (self.plane(0, &positions), self.plane(1, &positions));
         match self.planes.len().checked_div(self.len) {

@@ -27,33 +27,28 @@ pub(crate) enum EventColumn {
 
 /// The sections of all events, in the order of [`EventColumn::ALL`].
 pub(crate) fn write_events<'a>(
-    parts: impl Iterator<Item = &'a Part> + Clone,
-) -> impl Iterator<Item = Vec<u8>> {
-    let times = column(since_last(parts.clone()));
-    let others = EventColumn::ALL.into_iter().skip(1);
-    let others = others.map(move |of| {
-        let events = parts.clone().flat_map(|part| part.list.events());
-        column(events.map(|event| of.stored(of.of(event))))
-    });
-    std::iter::once(times).chain(others)
-}
-
-fn column(numbers: impl Iterator<Item = u64> + Clone) -> Vec<u8> {
-    let mut columns = ColumnWriter::default();
-    columns.push(numbers);
-    columns.0
-}
-
-/// The times of all events, each from the one before it in its part, the first one from the part's beginning.
-fn since_last<'a>(
-    parts: impl Iterator<Item = &'a Part> + Clone,
-) -> impl Iterator<Item = u64> + Clone {
-    parts.flat_map(|part| {
-        let first = between(part.hour.0, part.first.time_ms) as u32;
-        let times = part.list.events().iter().map(|event| event.offset_ms);
-        let before = std::iter::once(first).chain(times.clone());
-        let steps = times.zip(before);
-        steps.map(|(time, before)| u64::from(time.wrapping_sub(before)))
+    parts: impl Iterator<Item = &'a Part>,
+) -> [Vec<u8>; EventColumn::ALL.len()] {
+    // Parts lie all over memory: each is looked at once.
+    let mut columns = EventColumn::ALL.map(|_| Vec::new());
+    for part in parts {
+        let mut last = between(part.hour.0, part.first.time_ms) as u32;
+        for event in part.list.events() {
+            let offset_ms = event.offset_ms.wrapping_sub(last);
+            last = event.offset_ms;
+            let event = ListedEvent {
+                offset_ms,
+                ..*event
+            };
+            for (column, numbers) in EventColumn::ALL.into_iter().zip(&mut columns) {
+                numbers.push(column.stored(column.of(&event)) as u32);
+            }
+        }
+    }
+    columns.map(|numbers| {
+        let mut column = ColumnWriter::default();
+        column.push(numbers.iter().map(|number| u64::from(*number)));
+        column.0
     })
 }
 

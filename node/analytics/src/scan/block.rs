@@ -27,7 +27,7 @@ use crate::{
     zone::HOUR_MS,
 };
 
-use super::unlisted::UnlistedEvents;
+use super::{field::Attribute, unlisted::UnlistedEvents};
 
 /// The visits of one hour, or of several that were joined.
 #[derive(Debug, Default)]
@@ -199,22 +199,7 @@ impl VisitBlock {
         block
     }
 
-    /// Unpacks whose parts there are.
-    ///
-    /// # Errors
-    /// When the row is damaged.
-    pub(super) fn unpack_parts(&self) -> Result<(), RowError> {
-        let Some((sections, head)) = &self.stored else {
-            return Ok(());
-        };
-        if self.parts.get().is_none() {
-            let parts = read_parts(head, &PartColumns::read(sections, head)?);
-            self.parts.get_or_init(|| parts);
-        }
-        Ok(())
-    }
-
-    /// Unpacks what a question looks at, too.
+    /// Unpacks what a question looks at.
     ///
     /// # Errors
     /// When the row is damaged.
@@ -224,7 +209,10 @@ impl VisitBlock {
         };
         let _unpacking = self.unpacking.lock();
         let _unpacking = _unpacking.unwrap_or_else(PoisonError::into_inner);
-        self.unpack_parts()?;
+        if self.parts.get().is_none() {
+            let parts = read_parts(head, &PartColumns::read(sections, head)?);
+            self.parts.get_or_init(|| parts);
+        }
         let mut wanted = *wanted;
         let has_sums = sections.plain_len(Section::Sums as usize) > 0;
         if has_sums {
@@ -309,6 +297,12 @@ impl VisitBlock {
         unlisted.get(found.ok()?).map(|(_, unlisted)| unlisted)
     }
 
+    /// The positions of the parts that have such events.
+    pub(super) fn parts_with_unlisted(&self) -> impl Iterator<Item = usize> {
+        let unlisted = self.unlisted.get().into_iter().flatten();
+        unlisted.map(|(number, _)| *number as usize)
+    }
+
     pub(super) fn column(&self, column: EventColumn) -> Option<&PackedColumn> {
         self.columns.get(column as usize)?.get()
     }
@@ -337,7 +331,7 @@ impl VisitBlock {
     /// once; those of values are as they rest.
     pub(super) fn marks(&self, column: EventColumn, is_wanted: impl Fn(u32) -> bool) -> Vec<u64> {
         match self.column(column) {
-            Some(column) => column.marks(is_wanted),
+            Some(column) => column.marks(&is_wanted),
             None => vec![0; self.events.div_ceil(u64::BITS as usize)],
         }
     }
@@ -370,10 +364,10 @@ impl VisitBlock {
     /// The sums over the listed events of a part, goals left out.
     pub(super) fn totals(&self, part: &VisitPart) -> PartTotals {
         let kinds = self.kinds(part);
-        let count = |kind: EventKind| {
-            let number = number_of(kind);
-            kinds.iter().filter(|kind| **kind == number).count() as u32
-        };
+        // One pass for all four kinds, with 16 bits each: a part lists 1,000 events at most.
+        let counts = kinds.iter().map(|kind| 1_u64 << (kind % 4 * 16));
+        let counts = counts.fold(0, u64::wrapping_add);
+        let count = |kind: EventKind| u32::from((counts >> (number_of(kind) * 16)) as u16);
         let engaged = self.column(EventColumn::Engaged).into_iter();
         let engaged = engaged.flat_map(|engaged| engaged.numbers(part.positions()));
         PartTotals {
@@ -470,14 +464,18 @@ fn read_parts(head: &Head, columns: &PartColumns) -> Vec<VisitPart> {
 }
 
 impl VisitPart {
-    /// True when no earlier hour has a part of the chain.
-    pub(super) const fn begins_chain(&self) -> bool {
-        self.chain.0 == self.hour.0 + self.first as i64
+    pub(super) const fn attribute(&self, attribute: Attribute) -> ValueId {
+        match attribute {
+            Attribute::Client => self.client,
+            Attribute::Place => self.place,
+            Attribute::Acquisition => self.acquisition,
+        }
     }
 
     /// True when no other hour has a part of the chain.
     pub(super) const fn has_whole_chain(&self) -> bool {
-        self.begins_chain() && self.chain.1 == self.hour.0 + self.last as i64
+        self.chain.0 == self.hour.0 + self.first as i64
+            && self.chain.1 == self.hour.0 + self.last as i64
     }
 
     /// When the event was that the visit may have its attributes from.

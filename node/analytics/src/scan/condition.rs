@@ -1,8 +1,10 @@
 //! A filter at work: it tells which events of a set pass, and looks at each distinct value of an hour once.
 
+mod sieve;
+
 use std::sync::Arc;
 
-use crate::rows::hour_columns::value_of;
+use crate::rows::{event_columns::EventColumn, hour_columns::value_of};
 
 use super::{
     block::{ENGAGEMENT, VisitBlock},
@@ -27,7 +29,7 @@ struct Test {
     field: Field,
     matcher: Matcher,
     /// For what visits have.
-    memo: Memo,
+    memo: Memo<bool>,
     /// For what events have.
     marks: Marks,
 }
@@ -65,6 +67,11 @@ impl Condition {
     }
 
     fn node(&mut self, filter: &Filter, goals: &Goals) -> Node {
+        if let Filter::All(parts) | Filter::Any(parts) = filter
+            && let [only] = parts.as_slice()
+        {
+            return self.node(only, goals);
+        }
         match filter {
             Filter::All(parts) => {
                 Node::All(parts.iter().map(|part| self.node(part, goals)).collect())
@@ -101,8 +108,12 @@ impl Condition {
     }
 
     /// Those of a visit's events that pass.
+    #[inline]
     pub(super) fn among(&mut self, events: EventSet, around: &mut Around<'_>) -> EventSet {
-        among(&self.root, &mut self.tests, &mut self.done, events, around)
+        match &self.root {
+            Node::All(parts) if parts.is_empty() => events,
+            root => among(root, &mut self.tests, &mut self.done, events, around),
+        }
     }
 }
 
@@ -184,21 +195,32 @@ impl Test {
         let (field, matcher, blocks) = (&self.field, &self.matcher, around.blocks);
         let is_told = around.page.is_some() && field.is_of_pages();
         if let Some(column) = field.column().filter(|_| !is_told) {
-            return self.marks.among(events, || {
-                let block = events.block;
-                let found = blocks.get(block as usize).map(|found| {
-                    found.marks(column, |number| {
-                        let id = value_of(number);
-                        decide(field, matcher, At { block, id }, blocks)
-                    })
-                });
-                found.unwrap_or_default()
-            });
+            return self.marked(column, events, blocks);
         }
         let event = SeenEvent::on(around.page);
         let at = field.at(around.visit, &event, blocks);
         let is_met = self.memo.get(at, || decide(field, matcher, at, blocks));
         events.keep_if(is_met)
+    }
+
+    /// Those whose own value in the field's column matches.
+    #[inline]
+    fn marked(
+        &mut self,
+        column: EventColumn,
+        events: EventSet,
+        blocks: &[Arc<VisitBlock>],
+    ) -> EventSet {
+        self.marks.among(events, || {
+            let block = events.block;
+            let found = blocks.get(block as usize).map(|found| {
+                found.marks(column, |number| {
+                    let id = value_of(number);
+                    decide(&self.field, &self.matcher, At { block, id }, blocks)
+                })
+            });
+            found.unwrap_or_default()
+        })
     }
 }
 

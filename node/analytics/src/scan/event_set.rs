@@ -88,21 +88,30 @@ pub(super) struct Marks {
 
 impl Marks {
     /// Those of a set that have it. `find` looks at all events of the block: a bit for each, the first ones lowest.
+    #[inline]
     pub(super) fn among(&mut self, events: EventSet, find: impl FnOnce() -> Vec<u64>) -> EventSet {
-        let block = events.block as usize;
-        if self.by_block.len() <= block {
-            self.by_block.resize_with(block + 1, Vec::new);
-        }
-        let Some(words) = self.by_block.get_mut(block) else {
-            return events.keep_if(false);
-        };
-        if words.is_empty() {
-            *words = find();
-        }
-        let word = words.get(events.word as usize).copied();
+        let word = self.word(events).or_else(|| {
+            self.learn(events.block as usize, find);
+            self.word(events)
+        });
         EventSet {
             bits: events.bits & word.unwrap_or_default(),
             ..events
+        }
+    }
+
+    fn word(&self, events: EventSet) -> Option<u64> {
+        let words = self.by_block.get(events.block as usize)?;
+        words.get(events.word as usize).copied()
+    }
+
+    #[cold]
+    fn learn(&mut self, block: usize, find: impl FnOnce() -> Vec<u64>) {
+        if self.by_block.len() <= block {
+            self.by_block.resize_with(block + 1, Vec::new);
+        }
+        if let Some(words) = self.by_block.get_mut(block) {
+            *words = find();
         }
     }
 }

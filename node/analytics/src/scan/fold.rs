@@ -10,7 +10,7 @@ use ringtail_proto::HourStart;
 use crate::{Dimension, visit::derive::PartTotals, zone::HOUR_MS};
 
 use super::{
-    block::{ENGAGEMENT, PAGEVIEW, VisitBlock, VisitPart},
+    block::{ENGAGEMENT, PAGEVIEW, VisitBlock},
     condition::{Around, Condition},
     event_set::EventSet,
     field::Field,
@@ -20,57 +20,18 @@ use super::{
     question::{Measure, Question, ScanError, ScanLimits, Scanned},
     rows::Rows,
     seen::{SeenEvent, SeenVisit},
-    site_visits::{Shard, SiteVisits, damage_in},
+    site_visits::damage_in,
     unlisted::UnlistedEvents,
     whole_visits::BlockPart,
 };
 use engagement::Reading;
 use entrance::Entrances;
 
-/// So many visits are counted between two looks at the clock.
-const VISITS_BETWEEN_LOOKS: u32 = 1_024;
-
 /// Counts the visits of a shard.
-///
-/// # Errors
-/// When a limit is reached or a row is damaged.
-pub(super) fn scan(
-    question: &Question,
-    visits: &SiteVisits,
-    shard: Shard,
-    limits: &ScanLimits<'_>,
-) -> Result<Scanned, ScanError> {
-    let (Some(first), Some(last)) = (question.buckets.first(), question.buckets.last()) else {
-        return Ok(Scanned::default());
-    };
-    let (start, end) = (first.start.0, last.end.0);
-    let is_in_range = |part: &VisitPart| part.chain.0 < end && part.chain.1 >= start;
-    let mut fold = Fold::new(question, &visits.blocks);
-    let mut left = VISITS_BETWEEN_LOOKS;
-    visits.each_visit(shard, is_in_range, &mut |parts| {
-        for part in parts {
-            fold.open(part)?;
-        }
-        fold.visit(parts);
-        left -= 1;
-        if left == 0 {
-            left = VISITS_BETWEEN_LOOKS;
-            if (limits.is_over)() {
-                return Err(ScanError::Ended);
-            }
-        }
-        match fold.rows.len() > limits.rows_max {
-            true => Err(ScanError::TooManyRows),
-            false => Ok(()),
-        }
-    })?;
-    Ok(fold.finish())
-}
-
-struct Fold<'a> {
+pub(super) struct Fold<'a> {
     question: &'a Question,
     blocks: &'a [Arc<VisitBlock>],
-    /// By block, once it is unpacked: whether one of its hours lies in several buckets, or only in part in one.
+    /// By block, once it has come up: whether one of its hours lies in several buckets, or only in part in one.
     is_cut: Vec<Option<bool>>,
     goals: Goals,
     /// What decides on whole visits, and the rest of the filter.
@@ -101,7 +62,7 @@ struct Fold<'a> {
 }
 
 impl<'a> Fold<'a> {
-    fn new(question: &'a Question, blocks: &'a [Arc<VisitBlock>]) -> Self {
+    pub(super) fn new(question: &'a Question, blocks: &'a [Arc<VisitBlock>]) -> Self {
         let goals = Goals::new(&question.goals);
         let shares_groups = !question.by.iter().any(Field::is_of_events);
         let needs_events = !shares_groups || question.filter.asks_for_events();
@@ -132,18 +93,44 @@ impl<'a> Fold<'a> {
         }
     }
 
-    /// Unpacks what is looked at in a block when it comes up first.
-    fn open(&mut self, part: &BlockPart<'_>) -> Result<(), ScanError> {
+    /// Unpacks what is looked at in a block, and tells which of its parts may make a visit count.
+    pub(super) fn sieve(&mut self, at: usize) -> Result<Vec<bool>, ScanError> {
+        let Some(block) = self.blocks.get(at) else {
+            return Ok(Vec::new());
+        };
+        let wanted = self.question.columns(&block.span());
+        block.unpack(&wanted).map_err(damage_in(block))?;
+        let left = self.of_visits.sieve(None, at, self.blocks, &mut self.goals);
+        let left = self.of_events.sieve(left, at, self.blocks, &mut self.goals);
+        let mut left = left.unwrap_or_else(|| vec![true; block.parts().len()]);
+        // The answer says how many events it could not look at.
+        for part in block.parts_with_unlisted() {
+            if let Some(is_left) = left.get_mut(part) {
+                *is_left = true;
+            }
+        }
+        Ok(left)
+    }
+
+    /// Fails when a limit is reached.
+    pub(super) fn check(&self, limits: &ScanLimits<'_>) -> Result<(), ScanError> {
+        if (limits.is_over)() {
+            return Err(ScanError::Ended);
+        }
+        match self.rows.len() > limits.rows_max {
+            true => Err(ScanError::TooManyRows),
+            false => Ok(()),
+        }
+    }
+
+    /// Prepares for a block when it comes up first.
+    fn open(&mut self, part: &BlockPart<'_>) {
         if let Some(is_cut @ None) = self.is_cut.get_mut(part.at as usize) {
-            let (block, hours) = (part.block, part.block.span());
-            let wanted = self.question.columns(&hours);
-            block.unpack(&wanted).map_err(damage_in(block))?;
-            *is_cut = Some(self.question.cuts(&hours));
+            *is_cut = Some(self.question.cuts(&part.block.span()));
             if self.counts_all {
                 self.groups.learn(part.at, self.blocks);
             }
         }
-        Ok(())
     }
 
     /// True when its hour lies in several buckets, or only in part in one.
@@ -154,7 +141,9 @@ impl<'a> Fold<'a> {
             && (!part.block.is_joined() || is_hour_cut())
     }
 
-    fn visit(&mut self, parts: &[BlockPart<'_>]) {
+    /// Counts a visit. Those of one visitor have to follow each other.
+    pub(super) fn count(&mut self, parts: &[BlockPart<'_>]) {
+        parts.iter().for_each(|part| self.open(part));
         let (Some(mut visit), Some(first)) = (SeenVisit::of(parts), parts.first()) else {
             return;
         };
@@ -332,7 +321,7 @@ impl<'a> Fold<'a> {
         !groups.is_empty()
     }
 
-    fn finish(self) -> Scanned {
+    pub(super) fn finish(self) -> Scanned {
         Scanned {
             rows: self.rows.finish(&self.groups),
             unlisted_events: self.unlisted_events,

@@ -19,6 +19,11 @@ use super::{
 /// The numbers of an event's combinations: several where it meets several goals, none where it meets none.
 pub(super) type GroupList = SmallVec<[u32; 4]>;
 
+/// A list of one.
+pub(super) fn only(group: u32) -> GroupList {
+    GroupList::from_buf_and_len([group; 4], 1)
+}
+
 /// The numbers of the values, by field.
 type Key = SmallVec<[u32; 4]>;
 
@@ -74,7 +79,7 @@ impl Groups {
         blocks: &[Arc<VisitBlock>],
     ) -> GroupList {
         match self.names.as_mut_slice() {
-            [] => GroupList::from_slice(&[0]),
+            [] => only(0),
             [names] => names.of(visit, event, goals, blocks),
             all => {
                 let mut keys: SmallVec<[Key; 1]> = SmallVec::new();

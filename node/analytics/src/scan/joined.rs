@@ -2,6 +2,8 @@
 
 use std::sync::{Arc, OnceLock};
 
+use ringtail_proto::HourStart;
+
 use crate::{
     rows::{
         columns::PackedColumn, event_columns::EventColumn, joined_values::JoinedValues,
@@ -22,7 +24,7 @@ const BYTES_MAX: usize = 16 << 20;
 const EVENT_BYTES: usize = 12;
 
 impl VisitBlock {
-    /// Puts hours together, in the order of visitors. None for what is better left apart: much, one hour alone, rows that are
+    /// Puts hours together, each visitor in one place. None for what is better left apart: much, one hour alone, rows that are
     /// damaged or not by column, and hours around a change of the clock by half an hour.
     pub(super) fn join(hours: &[Arc<Self>]) -> Option<Self> {
         let (first, last) = (hours.first()?, hours.last()?);
@@ -65,6 +67,8 @@ struct Joining {
 
 struct JoinedPart {
     part: VisitPart,
+    /// Of its visitor.
+    first_hour: HourStart,
     unlisted: Option<Box<UnlistedEvents>>,
 }
 
@@ -84,7 +88,11 @@ impl Joining {
                 events: (before + part.events.0, before + part.events.1),
                 ..*part
             };
-            self.parts.push(JoinedPart { part, unlisted });
+            self.parts.push(JoinedPart {
+                part,
+                first_hour: part.hour,
+                unlisted,
+            });
         }
         self.events += hour.events as u32;
         self.moved.push(moved);
@@ -93,6 +101,20 @@ impl Joining {
     fn finish(mut self, hours: &[Arc<VisitBlock>]) -> VisitBlock {
         let order = |of: &JoinedPart| (of.part.visitor, of.part.chain.0, of.part.hour);
         self.parts.sort_unstable_by_key(order);
+        // Visitors in the order of their first hours: the next visit is nearly always in the same bucket of time.
+        for parts in self
+            .parts
+            .chunk_by_mut(|one, other| one.part.visitor == other.part.visitor)
+        {
+            let first_hour = parts
+                .first()
+                .map(|first| first.part.hour)
+                .unwrap_or_default();
+            parts
+                .iter_mut()
+                .for_each(|part| part.first_hour = first_hour);
+        }
+        self.parts.sort_by_cached_key(|part| part.first_hour);
         let columns = EventColumn::ALL.map(|column| OnceLock::from(self.column(column, hours)));
         let (mut parts, mut unlisted) = (Vec::with_capacity(self.parts.len()), Vec::new());
         let mut events = 0;

@@ -21,6 +21,7 @@ mod seen;
 mod site_visits;
 mod stored_hours;
 mod unlisted;
+mod walk;
 mod whole_visits;
 
 pub use block::VisitBlock;
@@ -29,3 +30,4 @@ pub use filter::{Filter, Matcher};
 pub use question::{Measure, Question, ScanError, ScanLimits, Scanned, Tally};
 pub use site_visits::{Shard, SiteVisits};
 pub use stored_hours::{ReadHours, StoredHours};
+pub use walk::Scan;

@@ -13,8 +13,8 @@ use super::{
     block::VisitBlock,
     field::Field,
     goals::Goals,
-    groups::GroupList,
-    memo::slot,
+    groups::{GroupList, only},
+    memo::Memo,
     seen::{At, SeenEvent, SeenVisit, Value},
 };
 
@@ -25,8 +25,7 @@ pub(super) const FOLDED: u32 = 0;
 pub(super) struct Names {
     field: Field,
     texts: Texts,
-    /// By block and position: the number plus one.
-    known: Vec<Vec<u32>>,
+    known: Memo<u32>,
 }
 
 impl Names {
@@ -42,7 +41,7 @@ impl Names {
         Self {
             field,
             texts,
-            known: Vec::new(),
+            known: Memo::default(),
         }
     }
 
@@ -58,14 +57,8 @@ impl Names {
 
     /// The number of a value in that column.
     pub(super) fn of_value(&mut self, block: u32, value: u32, blocks: &[Arc<VisitBlock>]) -> u32 {
-        let known = self.known.get(block as usize);
-        match known.and_then(|known| known.get(value as usize)) {
-            Some(known) if *known > 0 => *known - 1,
-            _ => {
-                let id = value_of(value);
-                self.number(At { block, id }, blocks)
-            }
-        }
+        let id = value_of(value);
+        self.number(At { block, id }, blocks)
     }
 
     /// Numbers all values of a block in their order, in which neighbours lie side by side.
@@ -94,7 +87,7 @@ impl Names {
         }
         let at = self.field.at(visit, event, blocks);
         if self.field != Field::PropertyName {
-            return GroupList::from_slice(&[self.number(at, blocks)]);
+            return only(self.number(at, blocks));
         }
         let values = at.values(blocks);
         let details = values.and_then(|values| values.details(at.id));
@@ -106,19 +99,17 @@ impl Names {
     }
 
     /// The number of what stands at a place.
+    #[inline]
     pub(super) fn number(&mut self, at: At, blocks: &[Arc<VisitBlock>]) -> u32 {
-        let known = slot(&mut self.known, at);
-        if *known == 0 {
+        self.known.get(at, || {
             let values = at.values(blocks);
             let value = values.map(|values| self.field.value(values, at.id));
-            let name = match value {
+            match value {
                 Some(Value::Folded) => FOLDED,
                 Some(Value::Text(text)) => self.texts.number(&text),
                 _ => self.texts.number(""),
-            };
-            *known = name + 1;
-        }
-        *known - 1
+            }
+        })
     }
 
     /// The text of a number; none for [`FOLDED`].

@@ -126,7 +126,9 @@ impl Question {
         let mut add_field = |field: &Field| {
             columns.add(match field {
                 Field::Goal => &[EventColumn::Name, EventColumn::Page],
-                Field::Property(_) | Field::PropertyName => &[EventColumn::Details],
+                Field::Property(_) | Field::PropertyName | Field::Revenue | Field::Currency => {
+                    &[EventColumn::Details]
+                }
                 Field::EntryHostname | Field::ExitHostname => {
                     &[EventColumn::Page, EventColumn::Hostname]
                 }

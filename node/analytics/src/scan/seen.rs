@@ -3,7 +3,7 @@
 use std::{borrow::Cow, sync::Arc};
 
 use crate::{
-    Dimension, NO_VALUE, REMAINDER, ValueId,
+    Dimension, Money, NO_VALUE, REMAINDER, ValueId,
     rows::event_columns::{EventColumn, number_of},
     visit::{
         applied_event::EventKind,
@@ -15,7 +15,7 @@ use crate::{
 use super::{
     block::{BlockValues, VisitBlock},
     event_set::EventSet,
-    field::Field,
+    field::{Attribute, Field},
     whole_visits::BlockPart,
 };
 
@@ -209,7 +209,11 @@ impl Field {
         match self {
             Self::EntryHostname => visit.entry.hostname,
             Self::ExitHostname => visit.exit.hostname,
-            Self::Property(_) | Self::PropertyName | Self::Goal => own(EventColumn::Details),
+            Self::Property(_)
+            | Self::PropertyName
+            | Self::Revenue
+            | Self::Currency
+            | Self::Goal => own(EventColumn::Details),
             Self::Dimension(dimension) => match dimension {
                 Dimension::Page => event
                     .page
@@ -218,27 +222,14 @@ impl Field {
                     .page
                     .map_or_else(|| own(EventColumn::Hostname), |page| page.hostname),
                 Dimension::EventName => own(EventColumn::Name),
-                Dimension::Goal | Dimension::Property(_) | Dimension::Total => {
-                    own(EventColumn::Details)
-                }
                 Dimension::EntryPage => visit.entry.page,
                 Dimension::ExitPage => visit.exit.page,
-                Dimension::Country | Dimension::Region | Dimension::City => visit.place,
-                Dimension::Browser
-                | Dimension::BrowserVersion
-                | Dimension::Os
-                | Dimension::OsVersion
-                | Dimension::Device
-                | Dimension::Screen
-                | Dimension::Language => visit.client,
-                Dimension::Referrer
-                | Dimension::Source
-                | Dimension::Channel
-                | Dimension::UtmSource
-                | Dimension::UtmMedium
-                | Dimension::UtmCampaign
-                | Dimension::UtmContent
-                | Dimension::UtmTerm => visit.acquisition,
+                _ => match self.attribute() {
+                    Some(Attribute::Client) => visit.client,
+                    Some(Attribute::Place) => visit.place,
+                    Some(Attribute::Acquisition) => visit.acquisition,
+                    None => own(EventColumn::Details),
+                },
             },
         }
     }
@@ -248,6 +239,10 @@ impl Field {
         let text = |dimension: Dimension, id: ValueId| match id {
             REMAINDER => Value::Folded,
             id => Value::Text(values.value(dimension, id)),
+        };
+        let of_money = |text: fn(Money) -> String| {
+            let money = values.details(id).and_then(|details| details.revenue);
+            money.map_or(Value::Missing, |money| Value::Text(text(money).into()))
         };
         match self {
             Self::Property(key) => {
@@ -260,6 +255,8 @@ impl Field {
                     Some(found) => text(Dimension::Property(0), found.value),
                 }
             }
+            Self::Revenue => of_money(Money::amount),
+            Self::Currency => of_money(|money| money.currency.as_str().to_owned()),
             Self::EntryHostname | Self::ExitHostname => text(Dimension::Hostname, id),
             Self::Dimension(dimension) => text(*dimension, id),
             Self::Goal | Self::PropertyName => Value::Missing,
@@ -269,7 +266,7 @@ impl Field {
 
 /// What an event or its visit has of a field.
 pub(super) enum Value<'a> {
-    /// The event lacks the property.
+    /// The event lacks the property, or money.
     Missing,
     /// One of many that a cap has put together.
     Folded,

@@ -1,9 +1,6 @@
 //! The visits that a question needs: from memory, and from the hours in the store around its range.
 
-use std::{
-    collections::BTreeMap,
-    sync::{Arc, OnceLock},
-};
+use std::{collections::BTreeMap, mem::replace, ops::Range, sync::Arc};
 
 use ringtail_proto::{HourStart, RowReader, SiteRow, UnixMillis};
 use smallvec::SmallVec;
@@ -17,9 +14,6 @@ use crate::{
 
 use super::{
     block::{Counted, VisitBlock, VisitPart},
-    fold::scan,
-    question::{Question, ScanError, ScanLimits, Scanned},
-    returning::{Company, Returning},
     stored_hours::{Loading, ReadHours},
 };
 
@@ -35,10 +29,6 @@ pub struct SiteVisits {
     /// First and last event of the chains in memory that reach into stored hours, by visitor id: what rows say of them is
     /// out of date.
     spans_in_memory: IdMap<u64, SmallVec<[(i64, i64); 1]>>,
-    /// Known once the parts of all blocks are unpacked.
-    returning: OnceLock<Returning>,
-    /// By block.
-    company: Vec<OnceLock<Company>>,
 }
 
 /// One of several shares of the work, which may be done at the same time: each has its visitors.
@@ -59,9 +49,9 @@ impl Shard {
         (0..of).map(move |number| Self { number, of })
     }
 
-    pub(super) const fn has(self, hash: u64) -> bool {
-        // The low bits choose among the slots of maps.
-        (hash >> 32) as usize % self.of == self.number
+    /// Its part of so many things.
+    pub(super) const fn part_of(self, all: usize) -> Range<usize> {
+        all * self.number / self.of..all * (self.number + 1) / self.of
     }
 }
 
@@ -126,9 +116,6 @@ impl SiteVisits {
         loading.load(before.0, first.0)?;
         loading.load(end, after.min(hot_from.0))?;
         visits.blocks = loading.blocks;
-        visits
-            .company
-            .resize_with(visits.blocks.len(), OnceLock::new);
         Ok(loading.bytes_left.map(|_| visits))
     }
 
@@ -138,39 +125,17 @@ impl SiteVisits {
         self.blocks.iter().map(|block| block.events).sum()
     }
 
-    /// Unpacks whose visits a shard of the hours has. All shards have to be unpacked before any is scanned.
-    ///
-    /// # Errors
-    /// When a row is damaged.
-    pub fn unpack(&self, shard: Shard) -> Result<(), StateError> {
-        let mut blocks = self.blocks.iter().skip(shard.number).step_by(shard.of);
-        blocks.try_for_each(|block| block.unpack_parts().map_err(damage_in(block)))
-    }
-
-    /// Answers a question, whose buckets lie in the range, for a shard of the visitors.
-    ///
-    /// # Errors
-    /// When a limit is reached or a row is damaged.
-    pub fn scan(
-        &self,
-        question: &Question,
-        shard: Shard,
-        limits: &ScanLimits<'_>,
-    ) -> Result<Scanned, ScanError> {
-        scan(question, self, shard, limits)
-    }
-
-    /// What belongs together with the parts of a block.
-    pub(super) fn company(&self, at: usize) -> Option<(&VisitBlock, &Company)> {
-        let returning = self.returning.get_or_init(|| Returning::of(&self.blocks));
-        let (block, company) = self.blocks.get(at).zip(self.company.get(at))?;
-        let company = company.get_or_init(|| Company::of(block, returning));
-        Some((block, company))
-    }
-
-    /// All blocks.
-    pub(super) fn with_company(&self) -> impl Iterator<Item = (&VisitBlock, &Company)> {
-        (0..self.blocks.len()).filter_map(|at| self.company(at))
+    /// The blocks of a shard: each has about as many events.
+    pub(super) fn blocks_of(&self, shard: Shard) -> Range<usize> {
+        let events = shard.part_of(self.events() + 1);
+        let begun_before = |event: usize| {
+            let starts = self
+                .blocks
+                .iter()
+                .scan(0, |sum, block| Some(replace(sum, *sum + block.events)));
+            starts.take_while(|start| *start < event).count()
+        };
+        begun_before(events.start)..begun_before(events.end)
     }
 
     /// False when memory knows more of the chain: it has all ids that a stored part of it has.

@@ -1,6 +1,6 @@
 //! From parts in many blocks to whole visits, those of one visitor one after the other.
 
-use std::{collections::BTreeMap, ops::Range, sync::Arc};
+use std::sync::Arc;
 
 use smallvec::SmallVec;
 
@@ -15,23 +15,22 @@ use super::{
     event_set::EventSet,
     question::ScanError,
     seen::At,
-    site_visits::{Shard, SiteVisits},
     unlisted::UnlistedEvents,
 };
 
 /// Where a part is, behind what the parts of a visit have in common.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-struct PartAt {
-    visitor: u64,
+pub(super) struct PartAt {
+    pub(super) visitor: u64,
     chain_first_ms: i64,
     hour_ms: i64,
-    block: u32,
+    pub(super) block: u32,
     part: u32,
 }
 
 impl PartAt {
     /// Of a part with its number in a block.
-    const fn new(part: &VisitPart, block: usize, number: u32) -> Self {
+    pub(super) const fn new(part: &VisitPart, block: usize, number: u32) -> Self {
         Self {
             visitor: part.visitor,
             chain_first_ms: part.chain.0,
@@ -54,6 +53,17 @@ pub(super) struct BlockPart<'a> {
 }
 
 impl<'a> BlockPart<'a> {
+    /// The part of this number in the block at a position.
+    pub(super) fn new(at: u32, block: &'a VisitBlock, number: u32) -> Option<Self> {
+        let part = block.parts().get(number as usize)?;
+        Some(Self {
+            at,
+            block,
+            part,
+            number,
+        })
+    }
+
     /// The sums over its listed events.
     pub(super) fn totals(&self) -> PartTotals {
         self.block.totals(self.part)
@@ -80,111 +90,11 @@ impl<'a> BlockPart<'a> {
     }
 }
 
-/// Takes a visit; an error ends the search for more.
-pub(super) type EachVisit<'a, 'b> = &'b mut dyn FnMut(&[BlockPart<'a>]) -> Result<(), ScanError>;
-
-impl SiteVisits {
-    /// Gives every visit of a shard's visitors to `each`, until that fails.
-    ///
-    /// Most visitors are in one block alone. They are taken block by block, and where that is an hour, it is in one shard, so
-    /// that what its visits share stays at hand.
-    pub(super) fn each_visit<'a>(
-        &'a self,
-        shard: Shard,
-        is_wanted: impl Fn(&VisitPart) -> bool,
-        each: EachVisit<'a, '_>,
-    ) -> Result<(), ScanError> {
-        let span = self.span(shard);
-        let is_counted = |at: usize, part: &VisitPart| is_wanted(part) && self.is_current(at, part);
-        // Each shard begins with other hours, so that they share the work.
-        for at in (shard.number..self.blocks.len()).step_by(shard.of) {
-            self.company(at);
-        }
-        let mut others = Vec::new();
-        for (at, (block, company)) in self.with_company().enumerate() {
-            for number in &company.others {
-                let part = block.parts().get(*number as usize);
-                let part = part.filter(|part| shard.has(part.visitor) && is_counted(at, part));
-                others.extend(part.map(|part| PartAt::new(part, at, *number)));
-            }
-        }
-        let others = self.by_first_block(&mut others);
-        for ((at, (block, company)), others) in self.with_company().enumerate().zip(others) {
-            let (hours, is_joined) = (block.span(), block.is_joined());
-            let has_own = is_joined || hours.start < span.end && span.start < hours.end;
-            let alone = match has_own {
-                true => company.alone.as_slice(),
-                false => &[],
-            };
-            // Several visits of a visitor belong to one shard.
-            let is_own = |part: &VisitPart| match is_joined {
-                true => shard.has(part.visitor),
-                false => span.contains(&part.chain.0),
-            };
-            for number in alone {
-                let part = block.parts().get(*number as usize);
-                let part = part.filter(|part| is_own(part) && is_counted(at, part));
-                if let Some(part) = part {
-                    each(&[BlockPart {
-                        at: at as u32,
-                        block,
-                        part,
-                        number: *number,
-                    }])?;
-                }
-            }
-            for parts in others {
-                visits(&self.blocks, parts, each)?;
-            }
-        }
-        Ok(())
-    }
-
-    /// The time in which the lone visits of a shard begin: each shard has about as many parts of single hours.
-    fn span(&self, shard: Shard) -> Range<i64> {
-        let mut hours: BTreeMap<i64, usize> = BTreeMap::new();
-        for block in self.blocks.iter().filter(|block| !block.is_joined()) {
-            *hours.entry(block.hour.0).or_default() += block.parts().len();
-        }
-        let all: usize = hours.values().sum();
-        let end_of = |number: usize| {
-            let mut left = all * number / shard.of;
-            let found = hours.iter().find_map(|(hour, parts)| {
-                let share = (left < *parts).then(|| HOUR_MS * left as i64 / *parts as i64);
-                left = left.saturating_sub(*parts);
-                Some(*hour + share?)
-            });
-            found.unwrap_or(i64::MAX)
-        };
-        let mut start = i64::MIN;
-        for number in 1..=shard.number {
-            start = start.max(end_of(number));
-        }
-        match shard.number + 1 == shard.of {
-            true => start..i64::MAX,
-            false => start..start.max(end_of(shard.number + 1)),
-        }
-    }
-
-    /// The parts of each visitor, in the order of the blocks in which they begin.
-    fn by_first_block<'a>(&self, parts: &'a mut [PartAt]) -> Vec<Vec<&'a [PartAt]>> {
-        parts.sort_unstable();
-        let mut by_block = vec![Vec::new(); self.blocks.len()];
-        for parts in parts.chunk_by(|one, other| one.visitor == other.visitor) {
-            let first = parts.first().map_or(0, |first| first.block);
-            if let Some(visitors) = by_block.get_mut(first as usize) {
-                visitors.push(parts);
-            }
-        }
-        by_block
-    }
-}
-
 /// Cuts the ordered parts of a visitor into visits, as [`crate::visit::derive::visits`] does.
-fn visits<'a>(
+pub(super) fn visits<'a>(
     blocks: &'a [Arc<VisitBlock>],
     places: &[PartAt],
-    each: EachVisit<'a, '_>,
+    mut each: impl FnMut(&[BlockPart<'a>]) -> Result<(), ScanError>,
 ) -> Result<(), ScanError> {
     let mut visit: SmallVec<[BlockPart<'a>; 4]> = SmallVec::new();
     // Whose it is, and when its last hour begins.
@@ -193,7 +103,7 @@ fn visits<'a>(
         let Some(block) = blocks.get(place.block as usize) else {
             continue;
         };
-        let Some(part) = block.parts().get(place.part as usize) else {
+        let Some(part) = BlockPart::new(place.block, block, place.part) else {
             continue;
         };
         let is_same_chain =
@@ -206,12 +116,7 @@ fn visits<'a>(
             visit.clear();
             first = Some((place, end_of_visit(place, is_same_chain)));
         }
-        visit.push(BlockPart {
-            at: place.block,
-            block,
-            part,
-            number: place.part,
-        });
+        visit.push(part);
     }
     match visit.is_empty() {
         true => Ok(()),

@@ -66,6 +66,56 @@ fn all_conditions_hold_for_the_same_event() {
 }
 
 #[test]
+fn money_is_filtered_and_broken_down_by_amount_and_currency() {
+    let mut site = site();
+    let sale = |visitor| hit("2026-11-21T11:00:00Z", visitor, "/cart").named("sale");
+    site.send(&[
+        sale(3).worth("EUR", 19_900_000),
+        sale(4).worth("USD", 100_000_000),
+        sale(5).worth("EUR", -500_000),
+    ]);
+    let table = |by, filter: Value| site.table(question(&["events"], &[by], json!([filter])));
+    let (amount, currency) = ("event:revenue", "event:currency");
+    assert_eq!(
+        table(currency, json!(["is_not", amount, ["(none)"]])),
+        "EUR: 2\nUSD: 1\n"
+    );
+    assert_eq!(
+        table(amount, json!(["is", amount, ["19.90", "10.0"]])),
+        "19.9: 1\n"
+    );
+    assert_eq!(
+        table(amount, json!(["is_not", currency, ["EUR"]])),
+        "(none): 4\n100: 1\n"
+    );
+    assert_eq!(
+        table(amount, json!(["matches", amount, ["^-"]])),
+        "-0.5: 1\n"
+    );
+}
+
+#[test]
+fn a_question_too_large_for_the_fast_lane_is_answered_whole() {
+    let mut site = Site::new("UTC");
+    let hits = (0..21_000).map(|number| {
+        let time = format!("2026-11-21T{:02}:{:02}:00Z", number / 900, number % 60);
+        hit(&time, number / 60, &format!("/{}", number / 60))
+    });
+    site.send(&hits.collect::<Vec<_>>());
+    let mut question = question(
+        &["events"],
+        &["time:minute", "event:page", "event:name"],
+        json!([]),
+    );
+    question["include"] = json!({"total_rows": true});
+    question["pagination"] = json!({"limit": 1});
+    assert_eq!(
+        site.at("2026-11-22T00:00:00Z").ask(question)["meta"]["total_rows"],
+        21_000
+    );
+}
+
+#[test]
 fn a_visit_counts_by_its_other_events() {
     let page = json!(["is", "event:page", ["/pricing"]]);
     check(

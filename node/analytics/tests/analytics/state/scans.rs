@@ -9,8 +9,8 @@ use std::{
 use bytes::Bytes;
 use proptest::prelude::*;
 use ringtail_analytics::{
-    Dimension, Field, Filter, Matcher, Measure, Question, ReadHours, ScanLimits, Scanned, Shard,
-    SiteVisits, StateError, StoredHours, VisitBlock,
+    Dimension, Field, Filter, Matcher, Measure, Question, ReadHours, Scan, ScanError, ScanLimits,
+    Scanned, Shard, SiteVisits, StateError, StoredHours, VisitBlock,
 };
 use ringtail_proto::{HourStart, SiteRow, Text, UnixMillis};
 
@@ -78,10 +78,8 @@ fn ask_of(site: &TestSite, question: &Question, threads: usize, read: &dyn ReadH
         rows_max: usize::MAX,
         is_over: &|| false,
     };
-    for shard in Shard::all(threads) {
-        visits.unpack(shard).unwrap();
-    }
-    let shards = Shard::all(threads).map(|shard| visits.scan(question, shard, &limits).unwrap());
+    let scan = Scan::new(&visits, question);
+    let shards = Shard::all(threads).map(|shard| scan.count(shard, &limits).unwrap());
     Scanned::merge(shards.collect())
 }
 
@@ -121,6 +119,37 @@ fn by_page(hits: &[Hit], passes: impl Fn(&Hit) -> bool) -> BTreeMap<String, (u64
     let pages = pages.into_iter();
     let pages = pages.map(|(page, (events, views, who))| (page, (events, views, who.len())));
     pages.collect()
+}
+
+/// Any tree of conditions on visits and events.
+fn filter() -> impl Strategy<Value = Filter> {
+    let entry = is(Field::Dimension(Dimension::EntryPage), "/");
+    let leaves = vec![
+        is(SOURCE, "Google"),
+        is(PAGE, "/docs/a"),
+        is(NAME, "signup"),
+        is(plan(), "pro"),
+        entry,
+    ];
+    prop::sample::select(leaves).prop_recursive(3, 8, 2, |part| {
+        prop_oneof![
+            prop::collection::vec(part.clone(), 0..3).prop_map(Filter::All),
+            prop::collection::vec(part.clone(), 0..3).prop_map(Filter::Any),
+            part.clone().prop_map(|part| Filter::Not(Box::new(part))),
+            part.prop_map(|part| Filter::HasDone(Box::new(part))),
+        ]
+    })
+}
+
+/// By page, over both days.
+fn pages(filter: Filter) -> Question {
+    Question {
+        filter,
+        by: vec![PAGE],
+        buckets: buckets(48 * HOUR),
+        goals: Vec::new(),
+        measures: Vec::new(),
+    }
 }
 
 proptest! {
@@ -168,6 +197,23 @@ proptest! {
     }
 
     #[test]
+    fn the_sieve_loses_no_visit(
+        hits in prop::collection::vec(hit(), 1..60),
+        plans in prop::collection::vec(arrival(), 60),
+        filters in prop::collection::vec(filter(), 30),
+    ) {
+        let mut site = TestSite::with_settings(settings(30));
+        arrive_at(&mut site, &distinct(hits), &plans);
+        site.checkpoint();
+        for filter in filters {
+            // No part alone tells a visit's exit, so with this alternative the sieve leaves all.
+            let never = is(Field::Dimension(Dimension::ExitPage), "/nowhere");
+            let unsieved = Filter::Any(vec![filter.clone(), never]);
+            prop_assert_eq!(counts(&site, &pages(filter), 2), counts(&site, &pages(unsieved), 1));
+        }
+    }
+
+    #[test]
     fn filters_on_events_count_those_that_pass(
         hits in prop::collection::vec(hit(), 1..60),
         plans in prop::collection::vec(arrival(), 60),
@@ -190,14 +236,7 @@ proptest! {
             (Filter::Any(vec![docs(), is(plan(), "pro")]), by_page(&hits, |hit| is_docs(hit) || is_pro(hit))),
             (Filter::Not(Box::new(docs())), by_page(&hits, |hit| !is_docs(hit))),
         ] {
-            let question = Question {
-                filter,
-                by: vec![PAGE],
-                buckets: buckets(48 * HOUR),
-                goals: Vec::new(),
-                measures: Vec::new(),
-            };
-            let found = counts(&site, &question, 2).into_iter().map(|((_, mut values), numbers)| {
+            let found = counts(&site, &pages(filter), 2).into_iter().map(|((_, mut values), numbers)| {
                 let [events, pageviews, _, visitors] = numbers;
                 (values.remove(0), (events, pageviews, visitors as usize))
             });
@@ -270,4 +309,28 @@ fn an_hour_with_a_robot_answers_alike_from_memory_and_from_the_store() {
             .contains_key(&SiteRow::Rows(HourStart(MONDAY)))
     );
     assert_eq!(answers(&site), in_memory);
+}
+
+#[test]
+fn a_scan_ends_at_each_of_its_limits() {
+    let mut site = TestSite::with_settings(settings(30));
+    site.apply(&distinct(vec![
+        view(1, MONDAY, "/"),
+        view(2, MONDAY, "/docs/a"),
+    ]));
+    let (state, question) = (site.state().view(), pages(Filter::everything()));
+    let range = (UnixMillis(DAYS.start), UnixMillis(DAYS.end));
+    let load = |bytes_max| SiteVisits::load(&state, range, &site.rows, &Joined, bytes_max).unwrap();
+    assert!(load(1).is_none());
+    let visits = load(1 << 20).unwrap();
+    let count = |rows_max, is_over: bool| {
+        let limits = ScanLimits {
+            rows_max,
+            is_over: &|| is_over,
+        };
+        Scan::new(&visits, &question).count(Shard::WHOLE, &limits)
+    };
+    assert_eq!(count(2, false).unwrap().rows.len(), 2);
+    assert!(matches!(count(1, false), Err(ScanError::TooManyRows)));
+    assert!(matches!(count(2, true), Err(ScanError::Ended)));
 }

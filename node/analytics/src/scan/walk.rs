@@ -1,0 +1,223 @@
+//! The order in which shards take the visits of a question.
+//!
+//! Each shard has a run of blocks, and the visitors who begin in them, so that it looks at few dictionaries. What all need
+//! is made once, by whoever comes first.
+
+use std::{ops::Range, sync::OnceLock};
+
+use super::{
+    block::VisitPart,
+    fold::Fold,
+    question::{Question, ScanError, ScanLimits, Scanned},
+    returning::Returning,
+    site_visits::{Shard, SiteVisits},
+    whole_visits::{BlockPart, PartAt, visits},
+};
+
+/// So many lone visits are counted between two looks at the limits.
+const VISITS_BETWEEN_LOOKS: usize = 256;
+/// Parts of returning visitors are sorted in so many piles, by the lowest bits of their ids.
+const PILES: usize = 16;
+
+/// One question about visits, shared by its shards.
+pub struct Scan<'a> {
+    visits: &'a SiteVisits,
+    question: &'a Question,
+    /// By block.
+    candidates: Vec<OnceLock<Result<Candidates, ScanError>>>,
+    returning: OnceLock<Returning>,
+    /// By block.
+    companies: Vec<OnceLock<Company>>,
+    piles: [OnceLock<Vec<PartAt>>; PILES],
+}
+
+/// The parts of a block that the filter may leave something of.
+#[derive(Default)]
+struct Candidates {
+    /// Visitor and position of whole visits.
+    whole: Vec<(u64, u32)>,
+    /// The same of all parts whose chains go on in other hours.
+    partial: Vec<(u64, u32)>,
+    /// The visitors of those of them that may pass.
+    partial_visitors: Vec<u64>,
+}
+
+/// Those parts by what belongs together with them.
+#[derive(Default)]
+struct Company {
+    /// Nothing: each is a whole visit, and no other block has anything of its visitor.
+    alone: Vec<u32>,
+    /// Maybe parts elsewhere; by pile.
+    others: [Vec<PartAt>; PILES],
+}
+
+impl<'a> Scan<'a> {
+    /// For a question whose buckets lie in the range of the visits.
+    #[must_use]
+    pub fn new(visits: &'a SiteVisits, question: &'a Question) -> Self {
+        Self {
+            visits,
+            question,
+            candidates: visits.blocks.iter().map(|_| OnceLock::new()).collect(),
+            returning: OnceLock::new(),
+            companies: visits.blocks.iter().map(|_| OnceLock::new()).collect(),
+            piles: Default::default(),
+        }
+    }
+
+    /// Counts the visitors of a shard. Shards may run at the same time or one after the other.
+    ///
+    /// # Errors
+    /// When a limit is reached or a row is damaged.
+    pub fn count(&self, shard: Shard, limits: &ScanLimits<'_>) -> Result<Scanned, ScanError> {
+        let blocks = &self.visits.blocks;
+        let own = self.visits.blocks_of(shard);
+        let mut fold = Fold::new(self.question, blocks);
+        let candidates = share(&self.candidates, &own, |at| {
+            fold.check(limits)?;
+            Ok(self.find_candidates(at, &fold.sieve(at)?))
+        });
+        let candidates = candidates.into_iter().map(Result::as_ref);
+        let candidates: Vec<_> = candidates.collect::<Result<_, _>>().map_err(Clone::clone)?;
+        let returning = self.returning.get_or_init(|| returning(&candidates));
+        let companies = share(&self.companies, &own, |at| {
+            let candidates = candidates.get(at);
+            candidates.map_or_else(Company::default, |it| self.company(at, it, returning))
+        });
+        let others = self.by_first_block(&companies, shard, &own);
+        let all = (0..).zip(blocks).zip(companies).skip(own.start);
+        for (((at, block), company), others) in all.zip(others) {
+            for numbers in company.alone.chunks(VISITS_BETWEEN_LOOKS) {
+                for part in numbers
+                    .iter()
+                    .filter_map(|it| BlockPart::new(at, block, *it))
+                {
+                    fold.count(&[part]);
+                }
+                fold.check(limits)?;
+            }
+            for parts in others {
+                visits(blocks, parts, |parts| {
+                    fold.count(parts);
+                    fold.check(limits)
+                })?;
+            }
+        }
+        Ok(fold.finish())
+    }
+
+    fn parts(&self, block: usize) -> &[VisitPart] {
+        let block = self.visits.blocks.get(block);
+        block.map_or(&[], |block| block.parts())
+    }
+
+    fn find_candidates(&self, block: usize, may_pass: &[bool]) -> Candidates {
+        let mut found = Candidates::default();
+        let buckets = &self.question.buckets;
+        let Some((first, last)) = buckets.first().zip(buckets.last()) else {
+            return found;
+        };
+        for ((number, part), may_pass) in (0..).zip(self.parts(block)).zip(may_pass) {
+            let is_whole = part.has_whole_chain();
+            let is_in_range = part.chain.0 < last.end.0 && part.chain.1 >= first.start.0;
+            if is_whole && !may_pass || !is_in_range || !self.visits.is_current(block, part) {
+                continue;
+            }
+            if is_whole {
+                found.whole.push((part.visitor, number));
+            } else {
+                found.partial.push((part.visitor, number));
+                found
+                    .partial_visitors
+                    .extend(may_pass.then_some(part.visitor));
+            }
+        }
+        found
+    }
+
+    fn company(&self, block: usize, candidates: &Candidates, returning: &Returning) -> Company {
+        let Company {
+            mut alone,
+            mut others,
+        } = Company::default();
+        let mut pile_up = |visitor: u64, number: u32| {
+            let part = self.parts(block).get(number as usize);
+            if let Some(pile) = others.get_mut(visitor as usize % PILES) {
+                pile.extend(part.map(|part| PartAt::new(part, block, number)));
+            }
+        };
+        for (visitor, number) in &candidates.whole {
+            match returning.has(*visitor) {
+                true => pile_up(*visitor, *number),
+                false => alone.push(*number),
+            }
+        }
+        for (visitor, number) in &candidates.partial {
+            if returning.has(*visitor) {
+                pile_up(*visitor, *number);
+            }
+        }
+        Company { alone, others }
+    }
+
+    /// For each of a shard's blocks the returning visitors who begin in it, with their parts in order.
+    fn by_first_block(
+        &self,
+        companies: &[&Company],
+        shard: Shard,
+        blocks: &Range<usize>,
+    ) -> Vec<Vec<&[PartAt]>> {
+        let piles = share(&self.piles, &shard.part_of(PILES), |pile| {
+            let parts = companies.iter().filter_map(|it| it.others.get(pile));
+            let mut parts = parts.map(Vec::as_slice).collect::<Vec<_>>().concat();
+            parts.sort_unstable();
+            parts
+        });
+        let mut by_block = vec![Vec::new(); blocks.len()];
+        for pile in piles {
+            for parts in pile.chunk_by(|one, other| one.visitor == other.visitor) {
+                let first = parts.first().map_or(0, |first| first.block as usize);
+                let own = first.checked_sub(blocks.start);
+                if let Some(visitors) = own.and_then(|own| by_block.get_mut(own)) {
+                    visitors.push(parts);
+                }
+            }
+        }
+        by_block
+    }
+}
+
+/// The visitors whose candidates do not all stand side by side, and some others.
+fn returning(blocks: &[&Candidates]) -> Returning {
+    let visitors = blocks
+        .iter()
+        .map(|it| it.whole.len() + 2 * it.partial_visitors.len());
+    let mut found = Returning::new(visitors.sum());
+    for block in blocks {
+        let mut last = None;
+        for (visitor, _) in &block.whole {
+            if last.replace(*visitor) != Some(*visitor) {
+                found.add(*visitor);
+            }
+        }
+        for visitor in &block.partial_visitors {
+            found.add(*visitor);
+            found.add(*visitor);
+        }
+    }
+    found
+}
+
+/// All values, each made once. A shard makes its own first, then helps the others from their ends.
+fn share<'a, T>(
+    values: &'a [OnceLock<T>],
+    own: &Range<usize>,
+    mut make: impl FnMut(usize) -> T,
+) -> Vec<&'a T> {
+    for at in own.clone().chain((0..values.len()).rev()) {
+        if let Some(value) = values.get(at) {
+            value.get_or_init(|| make(at));
+        }
+    }
+    values.iter().map(OnceLock::wait).collect()
+}
