@@ -3,7 +3,6 @@
 mod ack_latency;
 mod apply;
 mod archive;
-mod cold_build;
 mod cold_site;
 mod dashboard_query;
 mod echo;
@@ -21,6 +20,7 @@ mod mirror;
 mod nats;
 mod probe;
 mod ring;
+mod scan;
 mod shop_log;
 mod stand;
 mod visible_latency;
@@ -86,5 +86,5 @@ pub const MEASUREMENTS: [Measurement; 27] = [
     measurement!(nats_stream, false),
     measurement!(nats_kill, false),
     measurement!(nats_power, false),
-    measurement!(cold_build, false),
+    measurement!(scan, false),
 ];

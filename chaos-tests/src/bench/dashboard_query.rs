@@ -1,12 +1,15 @@
 //! All queries of the dashboard's first page, for sites with 30 days of history, while events come in: without a filter,
-//! and with one that nobody has asked for before.
+//! with one that nobody has asked for before, and while another site asks large questions.
 
 use std::{
+    cell::Cell,
     iter,
     time::{Duration, Instant},
 };
 
+use anyhow::bail;
 use futures::future::try_join_all;
+use hdrhistogram::Histogram;
 use serde_json::{Value, json};
 
 use super::{
@@ -21,13 +24,17 @@ use crate::sample_log::{self, SAMPLE_DAYS};
 const DOMAIN: &str = "semicomplete.com";
 /// Has 100,000 visits in the 30 days.
 const SHOP: &str = "shop.example";
+/// Has the same visits, and asks for hundreds of thousands of rows.
+const GREEDY: &str = "greedy.example";
 const SITES: usize = 100;
 const BATCH: usize = 100;
 /// 20,000 events a second.
 const PAUSE: Duration = Duration::from_millis(5);
-const BATCHES: usize = 8_000;
+const BATCHES: usize = 24_000;
 const ROUNDS: u64 = 500;
-const FILTERED_ROUNDS: u64 = 200;
+/// Pages with and without the greedy site take turns, so that a drift of the machine meets both.
+const TURNS: u64 = 6;
+const TURN_ROUNDS: u64 = 50;
 
 /// One run.
 pub(super) async fn measure() -> anyhow::Result<Vec<Figure>> {
@@ -35,7 +42,7 @@ pub(super) async fn measure() -> anyhow::Result<Vec<Figure>> {
     // The first ones have most events; the shop has more than its visits would send.
     let others = (2..SITES).map(|site| format!("site-{site}.example"));
     let domains = iter::once(DOMAIN.to_owned()).chain(others);
-    let domains: Vec<String> = domains.chain([SHOP.to_owned()]).collect();
+    let domains: Vec<String> = domains.chain([SHOP, GREEDY].map(str::to_owned)).collect();
     stand.add_sites(&domains).await?;
     let log = stand.folder.path().join("access.log");
     // 32 days: one more repeat than 30 days need.
@@ -43,6 +50,8 @@ pub(super) async fn measure() -> anyhow::Result<Vec<Figure>> {
     import(&stand, DOMAIN, &log).await?;
     shop_log::write(&log)?;
     import(&stand, SHOP, &log).await?;
+    import(&stand, GREEDY, &log).await?;
+    let again = asked_again(&stand).await?;
     let (mut zipf, mut batches) = (Zipf::new(SITES, 1), Batches::new(1));
     let prepared = (0..BATCHES)
         .filter_map(|_| {
@@ -54,37 +63,85 @@ pub(super) async fn measure() -> anyhow::Result<Vec<Figure>> {
     let (grpc, token) = (stand.node.grpc.clone(), stand.token.clone());
     let load = tokio::spawn(async move { send_open(&grpc, &token, prepared, PAUSE).await });
     let mut latency = probe::microseconds();
-    let mut filtered = probe::microseconds();
-    // Only what is measured during ingest counts.
-    while latency.len() < ROUNDS && !load.is_finished() {
-        let took = open_page(&stand, &queries(DOMAIN, None)).await?;
-        probe::record(&mut latency, took);
+    for _ in 0..ROUNDS {
+        probe::record(
+            &mut latency,
+            open_page(&stand, &queries(DOMAIN, None)).await?,
+        );
     }
-    while filtered.len() < FILTERED_ROUNDS && !load.is_finished() {
-        let filter = shop_log::filter(filtered.len());
-        let took = open_page(&stand, &queries(SHOP, Some(&filter))).await?;
-        probe::record(&mut filtered, took);
+    let (mut filtered, mut beside) = (probe::microseconds(), probe::microseconds());
+    for turn in 0..TURNS {
+        open_filtered(&stand, 2 * turn, &mut filtered).await?;
+        let done = Cell::new(false);
+        let opening = async {
+            let opened = open_filtered(&stand, 2 * turn + 1, &mut beside).await;
+            done.set(true);
+            opened
+        };
+        tokio::try_join!(opening, ask_greedily(&stand, turn, &done))?;
     }
-    load.await??;
+    if load.is_finished() {
+        load.await??;
+        bail!("ingest ended before the pages were measured");
+    }
+    load.abort();
     stand.end().await?;
+    let p99 = |latency| probe::milliseconds(latency, 0.99);
+    let figure = |name, value, unit, most, latency: &Histogram<u64>| {
+        Figure::new(name, value, unit)
+            .goal(Goal::AtMost(most))
+            .detail("p50_ms", probe::milliseconds(latency, 0.5))
+            .detail("samples", latency.len())
+    };
+    let (page, slowed) = ("ms, p99 of the page", p99(&beside) / p99(&filtered));
     Ok(vec![
-        Figure::new(
-            "dashboard_query",
-            probe::milliseconds(&latency, 0.99),
-            "ms, p99 of the page",
-        )
-        .goal(Goal::AtMost(10.0))
-        .detail("p50_ms", probe::milliseconds(&latency, 0.5))
-        .detail("samples", latency.len()),
-        Figure::new(
-            "dashboard_filtered",
-            probe::milliseconds(&filtered, 0.99),
-            "ms, p99 of the page",
-        )
-        .goal(Goal::AtMost(100.0))
-        .detail("p50_ms", probe::milliseconds(&filtered, 0.5))
-        .detail("samples", filtered.len()),
+        figure("dashboard_query", p99(&latency), page, 10.0, &latency),
+        figure("dashboard_filtered", p99(&filtered), page, 100.0, &filtered),
+        figure(
+            "dashboard_neighbour",
+            slowed,
+            "times that p99",
+            1.2,
+            &beside,
+        ),
+        Figure::new("dashboard_again", again, "of the first time").goal(Goal::AtMost(0.1)),
     ])
+}
+
+/// The time of filtered pages that were just opened, as a share of their first time.
+async fn asked_again(stand: &Stand) -> anyhow::Result<f64> {
+    let (mut first, mut again) = (probe::microseconds(), probe::microseconds());
+    for number in 0..TURN_ROUNDS {
+        let page = queries(GREEDY, Some(&shop_log::filter(number)));
+        probe::record(&mut first, open_page(stand, &page).await?);
+        probe::record(&mut again, open_page(stand, &page).await?);
+    }
+    Ok(probe::milliseconds(&again, 0.5) / probe::milliseconds(&first, 0.5))
+}
+
+/// Opens the shop's page with the filters of a turn.
+async fn open_filtered(
+    stand: &Stand,
+    turn: u64,
+    latency: &mut Histogram<u64>,
+) -> anyhow::Result<()> {
+    for number in turn * TURN_ROUNDS..(turn + 1) * TURN_ROUNDS {
+        let page = queries(SHOP, Some(&shop_log::filter(number)));
+        probe::record(latency, open_page(stand, &page).await?);
+    }
+    Ok(())
+}
+
+/// One large question after the other, each a new one.
+async fn ask_greedily(stand: &Stand, turn: u64, done: &Cell<bool>) -> anyhow::Result<()> {
+    for number in (0_u64..).take_while(|_| !done.get()) {
+        let query = json!({ "site_id": GREEDY, "date_range": "30d", "metrics": ["visitors"],
+            "dimensions": ["event:page", "visit:entry_page", "visit:exit_page"],
+            "filters": [["is_not", "event:page", [format!("/{turn}/{number}")]]],
+            "pagination": { "limit": 9 } });
+        open_page(stand, &[query]).await?;
+    }
+    Ok(())
 }
 
 /// Asks everything at once, as a browser does; gives how long it took until the last answer.

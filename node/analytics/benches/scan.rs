@@ -1,7 +1,7 @@
 //! Filtered questions about 30 days of one shop, from its stored rows: unpacking included, on one and on two threads.
 //!
-//! Prints one line of JSON. `RINGTAIL_BENCH_EVENTS` sets the number of events (default 1,000,000);
-//! `RINGTAIL_BENCH_DUCKDB=1` asks DuckDB for events and visitors of the same events in Parquet, too.
+//! Prints one line of JSON. `RINGTAIL_BENCH_EVENTS` sets the number of events (default 10,000,000). DuckDB is asked
+//! for events and visitors of the same events in Parquet.
 
 #![allow(
     missing_docs,
@@ -175,15 +175,10 @@ fn shop(events: usize, mut each: impl FnMut(&Event)) -> Shop {
 }
 
 fn main() {
-    let events = events_wanted(1_000_000);
+    let events = events_wanted(10_000_000);
     let building = Instant::now();
-    let with_duckdb = std::env::var_os("RINGTAIL_BENCH_DUCKDB").is_some();
-    let mut file = with_duckdb.then(EventsFile::new);
-    let shop = shop(events, |event| {
-        if let Some(file) = &mut file {
-            file.add(event);
-        }
-    });
+    let mut file = EventsFile::new();
+    let shop = shop(events, |event| file.add(event));
     let build_s = building.elapsed().as_secs_f64();
     let view = shop.state.view();
     let bytes = |is_wanted: fn(&SiteRow) -> bool| -> usize {
@@ -274,7 +269,7 @@ fn main() {
         pages as f64 / events as f64,
         found.join(","),
         found_again.join(","),
-        file.map_or_else(|| "null".to_owned(), EventsFile::ask_duckdb),
+        file.ask_duckdb(),
     );
 }
 

@@ -1,0 +1,31 @@
+//! Filtered questions about a month of one large site, beside DuckDB: the bench of `node/analytics`.
+
+use anyhow::Context;
+use serde_json::Value;
+
+use super::{Figure, Goal, log::cargo_bench};
+
+/// One run of the crate's own bench.
+pub(super) async fn measure() -> anyhow::Result<Vec<Figure>> {
+    let document = cargo_bench("ringtail-analytics", "scan").await?;
+    let questions = document
+        .get("ms_on_1_and_2_threads")
+        .and_then(Value::as_object);
+    let (mut slowest, mut ratio) = (0.0_f64, 0.0_f64);
+    for (name, times) in questions.context("the bench has no times")? {
+        let ours = times.get(1).and_then(Value::as_f64);
+        let ours = ours.with_context(|| format!("{name} has no time on two threads"))?;
+        let peer = document
+            .pointer(&format!("/duckdb_ms/{name}"))
+            .and_then(Value::as_f64);
+        slowest = slowest.max(ours);
+        ratio = peer.map_or(ratio, |peer| ratio.max(ours / peer));
+    }
+    Ok(vec![
+        Figure::new("scan", slowest, "ms, the slowest question")
+            .goal(Goal::AtMost(500.0))
+            .detail("bench", document),
+        Figure::new("scan_beside_duckdb", ratio, "times its time, at worst")
+            .goal(Goal::AtMost(1.0)),
+    ])
+}
