@@ -363,13 +363,22 @@ impl VisitBlock {
 
     /// The sums over the listed events of a part, goals left out.
     pub(super) fn totals(&self, part: &VisitPart) -> PartTotals {
+        let engaged = self.column(EventColumn::Engaged).into_iter();
+        let engaged = engaged.flat_map(|engaged| engaged.numbers(part.positions()));
+        PartTotals {
+            engaged_ms: engaged.map(u64::from).sum(),
+            ..self.counts(part)
+        }
+    }
+
+    /// The same without engaged time.
+    #[inline]
+    pub(super) fn counts(&self, part: &VisitPart) -> PartTotals {
         let kinds = self.kinds(part);
         // One pass for all four kinds, with 16 bits each: a part lists 1,000 events at most.
         let counts = kinds.iter().map(|kind| 1_u64 << (kind % 4 * 16));
         let counts = counts.fold(0, u64::wrapping_add);
         let count = |kind: EventKind| u32::from((counts >> (number_of(kind) * 16)) as u16);
-        let engaged = self.column(EventColumn::Engaged).into_iter();
-        let engaged = engaged.flat_map(|engaged| engaged.numbers(part.positions()));
         PartTotals {
             events: kinds.len() as u32 - count(EventKind::Engagement),
             pageviews: count(EventKind::Pageview),
@@ -377,7 +386,7 @@ impl VisitBlock {
                 is_interactive: true,
             }),
             goals: 0,
-            engaged_ms: engaged.map(u64::from).sum(),
+            engaged_ms: 0,
         }
     }
 

@@ -17,6 +17,8 @@ use super::{
     whole_visits::BlockPart,
 };
 
+pub(super) use sieve::{Passes, Sieved};
+
 /// A filter that remembers what it found.
 pub(super) struct Condition {
     root: Node,

@@ -97,6 +97,14 @@ impl Field {
         )
     }
 
+    /// True for those by which they end.
+    pub(super) const fn is_of_exits(&self) -> bool {
+        matches!(
+            self,
+            Self::ExitHostname | Self::Dimension(Dimension::ExitPage)
+        )
+    }
+
     /// The column that alone says what an event has of it; none for what visits have, and for goals.
     pub(super) const fn column(&self) -> Option<EventColumn> {
         match self {

@@ -11,7 +11,7 @@ use crate::{Dimension, visit::derive::PartTotals, zone::HOUR_MS};
 
 use super::{
     block::{ENGAGEMENT, PAGEVIEW, VisitBlock},
-    condition::{Around, Condition},
+    condition::{Around, Condition, Passes, Sieved},
     event_set::EventSet,
     field::Field,
     goals::Goals,
@@ -43,6 +43,7 @@ pub(super) struct Fold<'a> {
     pages: Names,
     /// Pages of entry and exit are looked at.
     with_pages: bool,
+    with_exits: bool,
     /// By the filter, too.
     tests_entries: bool,
     with_revenue: bool,
@@ -52,7 +53,7 @@ pub(super) struct Fold<'a> {
     counts_all: bool,
     /// Sums alone do not answer it.
     needs_events: bool,
-    /// Nor does it look at single events for their money or how they were read.
+    /// Only the filter may look at single events: no group does, nor money or how they were read.
     counts_parts: bool,
     rows: Rows<'a>,
     unlisted_events: u64,
@@ -76,13 +77,15 @@ impl<'a> Fold<'a> {
             shares_groups,
             pages: Names::new(Field::Dimension(Dimension::Page), &goals),
             with_pages: question.looks_at_entries(),
+            with_exits: question.by.iter().any(Field::is_of_exits)
+                || question.filter.looks_at(Field::is_of_exits),
             tests_entries: question.filter.looks_at(Field::is_of_entries),
             with_revenue: question.wants(Measure::Revenue),
             entrances: Entrances::of(question),
             reading: question.wants(Measure::Reading).then(Reading::default),
             counts_all: !question.filter.looks_at(|_| true),
             needs_events,
-            counts_parts: !needs_events && !measures.iter().any(|it| question.wants(*it)),
+            counts_parts: shares_groups && !measures.iter().any(|it| question.wants(*it)),
             rows: Rows::new(&question.buckets),
             question,
             blocks,
@@ -93,23 +96,26 @@ impl<'a> Fold<'a> {
         }
     }
 
-    /// Unpacks what is looked at in a block, and tells which of its parts may make a visit count.
-    pub(super) fn sieve(&mut self, at: usize) -> Result<Vec<bool>, ScanError> {
+    /// Unpacks what is looked at in a block, and tells what passes of each part.
+    pub(super) fn sieve(&mut self, at: usize) -> Result<Vec<Passes>, ScanError> {
         let Some(block) = self.blocks.get(at) else {
             return Ok(Vec::new());
         };
         let wanted = self.question.columns(&block.span());
         block.unpack(&wanted).map_err(damage_in(block))?;
-        let left = self.of_visits.sieve(None, at, self.blocks, &mut self.goals);
-        let left = self.of_events.sieve(left, at, self.blocks, &mut self.goals);
-        let mut left = left.unwrap_or_else(|| vec![true; block.parts().len()]);
+        let of_visits = self.of_visits.sieve(at, self.blocks, &mut self.goals);
+        let of_events = self.of_events.sieve(at, self.blocks, &mut self.goals);
+        let mut by_part = match of_visits.and(of_events, block.parts()) {
+            Sieved::Alike(passes) => vec![passes; block.parts().len()],
+            Sieved::ByPart(by_part) => by_part,
+        };
         // The answer says how many events it could not look at.
         for part in block.parts_with_unlisted() {
-            if let Some(is_left) = left.get_mut(part) {
-                *is_left = true;
+            if let Some(passes) = by_part.get_mut(part) {
+                *passes = Passes::Maybe;
             }
         }
-        Ok(left)
+        Ok(by_part)
     }
 
     /// Fails when a limit is reached.
@@ -124,6 +130,7 @@ impl<'a> Fold<'a> {
     }
 
     /// Prepares for a block when it comes up first.
+    #[inline(always)]
     fn open(&mut self, part: &BlockPart<'_>) {
         if let Some(is_cut @ None) = self.is_cut.get_mut(part.at as usize) {
             *is_cut = Some(self.question.cuts(&part.block.span()));
@@ -134,6 +141,7 @@ impl<'a> Fold<'a> {
     }
 
     /// True when its hour lies in several buckets, or only in part in one.
+    #[inline(always)]
     fn is_cut(&self, part: &BlockPart<'_>) -> bool {
         let start = part.time_ms(0);
         let is_hour_cut = || self.question.cuts(&(start..start + HOUR_MS));
@@ -143,12 +151,23 @@ impl<'a> Fold<'a> {
 
     /// Counts a visit. Those of one visitor have to follow each other.
     pub(super) fn count(&mut self, parts: &[BlockPart<'_>]) {
+        self.visit(parts, false);
+    }
+
+    /// The same for a visit in one part that passes as a whole, as most do.
+    pub(super) fn count_passing(&mut self, part: BlockPart<'_>) {
+        self.visit(&[part], true);
+    }
+
+    /// Inlined with its steps, so that the usual visit costs neither loops nor tests.
+    #[inline(always)]
+    fn visit(&mut self, parts: &[BlockPart<'_>], all_pass: bool) {
         parts.iter().for_each(|part| self.open(part));
         let (Some(mut visit), Some(first)) = (SeenVisit::of(parts), parts.first()) else {
             return;
         };
         if self.tests_entries {
-            visit.find_pages(parts);
+            visit.find_pages(parts, self.with_exits);
         }
         let mut around = Around {
             blocks: self.blocks,
@@ -157,22 +176,28 @@ impl<'a> Fold<'a> {
             page: None,
             goals: &mut self.goals,
         };
-        let passes = self.of_visits.among(EventSet::UNKNOWN, &mut around);
-        if passes.is_empty() {
+        if !all_pass
+            && self
+                .of_visits
+                .among(EventSet::UNKNOWN, &mut around)
+                .is_empty()
+        {
             return;
         }
-        if self.needs_events {
+        if self.needs_events && !all_pass {
             self.note_unlisted(&visit, parts);
         }
-        let counts_parts = self.counts_parts && !parts.iter().any(|part| self.is_cut(part));
+        let counts_parts = self.counts_parts
+            && (all_pass || !self.needs_events)
+            && !parts.iter().any(|part| self.is_cut(part));
         if !counts_parts {
-            self.find_passing(&visit, parts);
+            self.find_passing(&visit, parts, all_pass);
             if self.needs_events && self.passing.iter().all(|(_, events)| events.is_empty()) {
                 return;
             }
         }
         if self.with_pages && !self.tests_entries {
-            visit.find_pages(parts);
+            visit.find_pages(parts, self.with_exits);
         }
         self.rows.begin_visit(first.part.visitor);
         let shared = self.shares_groups;
@@ -181,16 +206,22 @@ impl<'a> Fold<'a> {
             true => self.count_parts(parts, shared.as_deref().unwrap_or_default()),
             false => self.count_events(&visit, parts, shared.as_deref()),
         };
-        if let Some(groups) = shared.as_deref().filter(|_| !self.needs_events) {
+        if let Some(groups) = shared
+            .as_deref()
+            .filter(|_| !self.needs_events && !all_pass)
+        {
             is_counted |= self.count_unlisted(&visit, parts, groups);
         }
         if is_counted {
-            self.count_entrance(&visit, parts);
+            self.count_entrance(&visit, parts, all_pass);
         }
-        self.count_engagement(&visit, parts, shared.as_ref());
+        if self.reading.is_some() {
+            self.count_engagement(&visit, parts, shared.as_ref());
+        }
     }
 
-    fn find_passing(&mut self, visit: &SeenVisit, parts: &[BlockPart<'_>]) {
+    #[inline(always)]
+    fn find_passing(&mut self, visit: &SeenVisit, parts: &[BlockPart<'_>], all_pass: bool) {
         self.passing.clear();
         self.of_events.forget_visit();
         let mut around = Around {
@@ -202,7 +233,10 @@ impl<'a> Fold<'a> {
         };
         for (number, part) in parts.iter().enumerate() {
             let events = part.events();
-            let passing = events.map(|events| self.of_events.among(events, &mut around));
+            let passing = events.map(|events| match all_pass {
+                true => events,
+                false => self.of_events.among(events, &mut around),
+            });
             self.passing.extend(passing.map(|events| (number, events)));
         }
     }
@@ -263,6 +297,7 @@ impl<'a> Fold<'a> {
     }
 
     /// The groups of an event.
+    #[inline(always)]
     fn groups(&mut self, visit: &SeenVisit, event: &SeenEvent) -> GroupList {
         self.groups.of(visit, event, &mut self.goals, self.blocks)
     }
@@ -278,10 +313,11 @@ impl<'a> Fold<'a> {
     }
 
     /// Where all events of a visit are alike, the sums of its hours are enough. True when there are any.
+    #[inline(always)]
     fn count_parts(&mut self, parts: &[BlockPart<'_>], groups: &[u32]) -> bool {
         let mut is_counted = false;
         for part in parts {
-            is_counted |= self.count_sums(part.time_ms(0), &part.totals(), groups);
+            is_counted |= self.count_sums(part.time_ms(0), &part.block.counts(part.part), groups);
         }
         is_counted
     }
@@ -309,6 +345,7 @@ impl<'a> Fold<'a> {
     }
 
     /// Events of one visit and one hour. True when there are any.
+    #[inline(always)]
     fn count_sums(&mut self, time_ms: i64, totals: &PartTotals, groups: &[u32]) -> bool {
         if totals.events == 0 {
             return false;

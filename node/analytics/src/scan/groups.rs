@@ -10,7 +10,7 @@ use crate::rows::columns::PackedColumn;
 
 use super::{
     block::VisitBlock,
-    field::Field,
+    field::{Attribute, Field},
     goals::Goals,
     names::Names,
     seen::{SeenEvent, SeenVisit},
@@ -30,6 +30,8 @@ type Key = SmallVec<[u32; 4]>;
 /// The combinations of the values of some fields.
 pub(super) struct Groups {
     names: Vec<Names>,
+    /// That of the first field.
+    attribute: Option<Attribute>,
     /// Only several fields need them: else a value's number is that of the group.
     keys: Vec<Key>,
     by_key: HashMap<Key, u32>,
@@ -40,6 +42,7 @@ impl Groups {
         let names = fields.iter().map(|field| Names::new(field.clone(), goals));
         Self {
             names: names.collect(),
+            attribute: fields.first().and_then(Field::attribute),
             keys: Vec::new(),
             by_key: HashMap::new(),
         }
@@ -71,6 +74,7 @@ impl Groups {
     }
 
     /// The groups of an event.
+    #[inline(always)]
     pub(super) fn of(
         &mut self,
         visit: &SeenVisit,
@@ -78,8 +82,21 @@ impl Groups {
         goals: &mut Goals,
         blocks: &[Arc<VisitBlock>],
     ) -> GroupList {
+        match (self.names.as_mut_slice(), self.attribute) {
+            ([], _) => only(0),
+            ([names], Some(attribute)) => only(names.number(visit.attribute(attribute), blocks)),
+            _ => self.of_any(visit, event, goals, blocks),
+        }
+    }
+
+    fn of_any(
+        &mut self,
+        visit: &SeenVisit,
+        event: &SeenEvent,
+        goals: &mut Goals,
+        blocks: &[Arc<VisitBlock>],
+    ) -> GroupList {
         match self.names.as_mut_slice() {
-            [] => only(0),
             [names] => names.of(visit, event, goals, blocks),
             all => {
                 let mut keys: SmallVec<[Key; 1]> = SmallVec::new();

@@ -107,6 +107,7 @@ impl<'a> Rows<'a> {
     }
 
     /// The bucket of an instant; none outside of the range.
+    #[inline]
     pub(super) fn bucket(&mut self, time_ms: i64) -> Option<u32> {
         let has_time =
             |bucket: &Range<UnixMillis>| bucket.start.0 <= time_ms && time_ms < bucket.end.0;
@@ -132,6 +133,7 @@ impl<'a> Rows<'a> {
     }
 
     /// Counts events and page views of the visit.
+    #[inline]
     pub(super) fn count(&mut self, bucket: Option<u32>, group: u32, counted: (u32, u32)) {
         let bucket = bucket.unwrap_or(OUTSIDE);
         let latest = self.latest.get(group as usize).copied();
@@ -144,6 +146,13 @@ impl<'a> Rows<'a> {
                 return counts.add(counted, is_first, (visit, first_visit));
             }
         }
+        self.count_elsewhere(bucket, group, counted, is_first);
+    }
+
+    /// In another row than the group was counted in last.
+    #[inline(never)]
+    fn count_elsewhere(&mut self, bucket: u32, group: u32, counted: (u32, u32), is_first: bool) {
+        let (visit, first_visit) = (self.visits, self.first_visit);
         let place = self.place(bucket, group);
         let group = group as usize;
         if self.latest.len() <= group {
@@ -159,6 +168,7 @@ impl<'a> Rows<'a> {
     }
 
     /// The rest of a row; none outside of the range.
+    #[inline]
     pub(super) fn more(&mut self, bucket: Option<u32>, group: u32) -> Option<&mut More> {
         let bucket = bucket?;
         let latest = self.latest.get(group as usize).copied();

@@ -84,12 +84,22 @@ impl SeenVisit {
         })
     }
 
+    pub(super) const fn attribute(&self, attribute: Attribute) -> At {
+        match attribute {
+            Attribute::Client => self.client,
+            Attribute::Place => self.place,
+            Attribute::Acquisition => self.acquisition,
+        }
+    }
+
     /// Looks for the pages by which the visit enters and ends.
-    pub(super) fn find_pages(&mut self, parts: &[BlockPart<'_>]) {
+    pub(super) fn find_pages(&mut self, parts: &[BlockPart<'_>], with_exit: bool) {
         let entry = parts.iter().find_map(|part| view(part, false));
-        let exit = parts.iter().rev().find_map(|part| view(part, true));
         self.entry = entry.unwrap_or(SeenPage::NONE);
-        self.exit = exit.unwrap_or(SeenPage::NONE);
+        if with_exit {
+            let exit = parts.iter().rev().find_map(|part| view(part, true));
+            self.exit = exit.unwrap_or(SeenPage::NONE);
+        }
     }
 }
 
@@ -225,9 +235,7 @@ impl Field {
                 Dimension::EntryPage => visit.entry.page,
                 Dimension::ExitPage => visit.exit.page,
                 _ => match self.attribute() {
-                    Some(Attribute::Client) => visit.client,
-                    Some(Attribute::Place) => visit.place,
-                    Some(Attribute::Acquisition) => visit.acquisition,
+                    Some(attribute) => visit.attribute(attribute),
                     None => own(EventColumn::Details),
                 },
             },

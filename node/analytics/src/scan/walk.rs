@@ -7,6 +7,7 @@ use std::{ops::Range, sync::OnceLock};
 
 use super::{
     block::VisitPart,
+    condition::Passes,
     fold::Fold,
     question::{Question, ScanError, ScanLimits, Scanned},
     returning::Returning,
@@ -34,6 +35,8 @@ pub struct Scan<'a> {
 /// The parts of a block that the filter may leave something of.
 #[derive(Default)]
 struct Candidates {
+    /// By part.
+    passes: Vec<Passes>,
     /// Visitor and position of whole visits.
     whole: Vec<(u64, u32)>,
     /// The same of all parts whose chains go on in other hours.
@@ -45,8 +48,8 @@ struct Candidates {
 /// Those parts by what belongs together with them.
 #[derive(Default)]
 struct Company {
-    /// Nothing: each is a whole visit, and no other block has anything of its visitor.
-    alone: Vec<u32>,
+    /// Nothing: each is a whole visit, and no other block has anything of its visitor. True where all events pass.
+    alone: Vec<(u32, bool)>,
     /// Maybe parts elsewhere; by pile.
     others: [Vec<PartAt>; PILES],
 }
@@ -75,7 +78,7 @@ impl<'a> Scan<'a> {
         let mut fold = Fold::new(self.question, blocks);
         let candidates = share(&self.candidates, &own, |at| {
             fold.check(limits)?;
-            Ok(self.find_candidates(at, &fold.sieve(at)?))
+            Ok(self.find_candidates(at, fold.sieve(at)?))
         });
         let candidates = candidates.into_iter().map(Result::as_ref);
         let candidates: Vec<_> = candidates.collect::<Result<_, _>>().map_err(Clone::clone)?;
@@ -88,11 +91,11 @@ impl<'a> Scan<'a> {
         let all = (0..).zip(blocks).zip(companies).skip(own.start);
         for (((at, block), company), others) in all.zip(others) {
             for numbers in company.alone.chunks(VISITS_BETWEEN_LOOKS) {
-                for part in numbers
-                    .iter()
-                    .filter_map(|it| BlockPart::new(at, block, *it))
-                {
-                    fold.count(&[part]);
+                for (number, all_pass) in numbers {
+                    match BlockPart::new(at, block, *number) {
+                        Some(part) if *all_pass => fold.count_passing(part),
+                        part => fold.count(part.as_slice()),
+                    }
                 }
                 fold.check(limits)?;
             }
@@ -111,13 +114,17 @@ impl<'a> Scan<'a> {
         block.map_or(&[], |block| block.parts())
     }
 
-    fn find_candidates(&self, block: usize, may_pass: &[bool]) -> Candidates {
+    fn find_candidates(&self, block: usize, passes: Vec<Passes>) -> Candidates {
         let mut found = Candidates::default();
         let buckets = &self.question.buckets;
         let Some((first, last)) = buckets.first().zip(buckets.last()) else {
             return found;
         };
-        for ((number, part), may_pass) in (0..).zip(self.parts(block)).zip(may_pass) {
+        found
+            .whole
+            .reserve(passes.iter().filter(|it| **it != Passes::No).count());
+        for ((number, part), passes) in (0..).zip(self.parts(block)).zip(&passes) {
+            let may_pass = *passes != Passes::No;
             let is_whole = part.has_whole_chain();
             let is_in_range = part.chain.0 < last.end.0 && part.chain.1 >= first.start.0;
             if is_whole && !may_pass || !is_in_range || !self.visits.is_current(block, part) {
@@ -132,7 +139,7 @@ impl<'a> Scan<'a> {
                     .extend(may_pass.then_some(part.visitor));
             }
         }
-        found
+        Candidates { passes, ..found }
     }
 
     fn company(&self, block: usize, candidates: &Candidates, returning: &Returning) -> Company {
@@ -140,6 +147,7 @@ impl<'a> Scan<'a> {
             mut alone,
             mut others,
         } = Company::default();
+        alone.reserve(candidates.whole.len());
         let mut pile_up = |visitor: u64, number: u32| {
             let part = self.parts(block).get(number as usize);
             if let Some(pile) = others.get_mut(visitor as usize % PILES) {
@@ -149,7 +157,10 @@ impl<'a> Scan<'a> {
         for (visitor, number) in &candidates.whole {
             match returning.has(*visitor) {
                 true => pile_up(*visitor, *number),
-                false => alone.push(*number),
+                false => {
+                    let passes = candidates.passes.get(*number as usize);
+                    alone.push((*number, passes == Some(&Passes::Yes)));
+                }
             }
         }
         for (visitor, number) in &candidates.partial {

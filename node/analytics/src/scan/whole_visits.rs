@@ -4,11 +4,7 @@ use std::sync::Arc;
 
 use smallvec::SmallVec;
 
-use crate::{
-    ValueId,
-    visit::derive::{PartTotals, VISIT_HOURS_MAX},
-    zone::HOUR_MS,
-};
+use crate::{ValueId, visit::derive::VISIT_HOURS_MAX, zone::HOUR_MS};
 
 use super::{
     block::{VisitBlock, VisitPart},
@@ -62,11 +58,6 @@ impl<'a> BlockPart<'a> {
             part,
             number,
         })
-    }
-
-    /// The sums over its listed events.
-    pub(super) fn totals(&self) -> PartTotals {
-        self.block.totals(self.part)
     }
 
     /// Its listed events, in order.

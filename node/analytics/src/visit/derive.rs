@@ -111,6 +111,7 @@ impl From<&Sums> for PartTotals {
 
 impl StartFacts {
     /// Of a visit's first event that is not engagement, its last event, and its parts.
+    #[inline]
     pub(crate) fn new(
         first_ms: i64,
         last_ms: i64,

@@ -42,7 +42,13 @@ impl Entrances {
 impl Fold<'_> {
     /// Whole visits of which an event passes count where they start. By page they count for the one that they enter by, and
     /// under a filter on pages their bounces do.
-    pub(super) fn count_entrance(&mut self, visit: &SeenVisit, parts: &[BlockPart<'_>]) {
+    #[inline(always)]
+    pub(super) fn count_entrance(
+        &mut self,
+        visit: &SeenVisit,
+        parts: &[BlockPart<'_>],
+        all_pass: bool,
+    ) {
         let Some(Entrances {
             is_by_page,
             tests_pages,
@@ -56,11 +62,11 @@ impl Fold<'_> {
             return;
         }
         let has_page = visit.entry.page.id != NO_VALUE || !(is_by_page || tests_pages);
-        let enters = has_page && (!tests_pages || self.passes_by_entry(visit, parts));
+        let enters = has_page && (all_pass || !tests_pages || self.passes_by_entry(visit, parts));
         if !enters && (is_by_page || !tests_pages) {
             return;
         }
-        let totals = totals(visit, parts);
+        let totals = totals(visit, parts, with_engaged);
         let is_engaged = totals.is_engaged || with_engaged && self.meets_goal(parts);
         for group in self.groups(visit, &SeenEvent::on(Some(visit.entry))) {
             if let Some(row) = self.rows.more(bucket, group) {
@@ -112,13 +118,18 @@ impl Fold<'_> {
 }
 
 /// Of the whole visit, whatever passes.
-fn totals(visit: &SeenVisit, parts: &[BlockPart<'_>]) -> VisitTotals {
+#[inline(always)]
+fn totals(visit: &SeenVisit, parts: &[BlockPart<'_>], with_engaged: bool) -> VisitTotals {
+    let listed = parts.iter().map(|part| match with_engaged {
+        true => part.block.totals(part.part),
+        false => part.block.counts(part.part),
+    });
     let unlisted = parts.iter().filter_map(BlockPart::unlisted);
     let unlisted = unlisted.map(|unlisted| unlisted.totals);
     let last_ms = parts.iter().map(|part| part.time_ms(part.part.last)).max();
     VisitTotals::from(StartFacts::new(
         visit.first_ms,
         last_ms.unwrap_or(visit.first_ms),
-        unlisted.chain(parts.iter().map(BlockPart::totals)),
+        unlisted.chain(listed),
     ))
 }

@@ -55,15 +55,15 @@ fn ask(site: &TestSite, question: &Question, threads: usize) -> Scanned {
     let joined = ask_of(site, question, threads, &Joined);
     let apart = |row: SiteRow, bytes: &Bytes| Joined.row(row, bytes);
     let apart = ask_of(site, question, threads, &apart);
-    let text = |scanned: &Scanned| {
-        let rows = scanned.rows.iter();
-        let mut rows: Vec<String> = rows.map(|row| format!("{row:?}")).collect();
-        rows.sort();
-        let unlisted = (scanned.unlisted_events, scanned.last_unlisted_hour);
-        format!("{unlisted:?} {rows:#?}")
-    };
     assert_eq!(text(&joined), text(&apart));
     joined
+}
+
+fn text(scanned: &Scanned) -> String {
+    let mut rows: Vec<String> = scanned.rows.iter().map(|row| format!("{row:?}")).collect();
+    rows.sort();
+    let unlisted = (scanned.unlisted_events, scanned.last_unlisted_hour);
+    format!("{unlisted:?} {rows:#?}")
 }
 
 fn ask_of(site: &TestSite, question: &Question, threads: usize, read: &dyn ReadHours) -> Scanned {
@@ -197,19 +197,25 @@ proptest! {
     }
 
     #[test]
-    fn the_sieve_loses_no_visit(
+    fn the_sieve_changes_no_answer(
         hits in prop::collection::vec(hit(), 1..60),
         plans in prop::collection::vec(arrival(), 60),
-        filters in prop::collection::vec(filter(), 30),
+        filters in prop::collection::vec(filter(), 15),
     ) {
         let mut site = TestSite::with_settings(settings(30));
         arrive_at(&mut site, &distinct(hits), &plans);
         site.checkpoint();
         for filter in filters {
-            // No part alone tells a visit's exit, so with this alternative the sieve leaves all.
-            let never = is(Field::Dimension(Dimension::ExitPage), "/nowhere");
-            let unsieved = Filter::Any(vec![filter.clone(), never]);
-            prop_assert_eq!(counts(&site, &pages(filter), 2), counts(&site, &pages(unsieved), 1));
+            // No part alone tells a visit's exit, so with these the sieve decides nothing.
+            let never = || is(Field::Dimension(Dimension::ExitPage), "/nowhere");
+            let unsieved = Filter::All(vec![Filter::Any(vec![filter.clone(), never()]), Filter::Not(Box::new(never()))]);
+            for by in [PAGE, SOURCE] {
+                let answer = |filter: &Filter, threads| {
+                    let (by, measures) = (vec![by.clone()], vec![Measure::WholeVisits]);
+                    text(&ask(&site, &Question { by, measures, ..pages(filter.clone()) }, threads))
+                };
+                prop_assert_eq!(answer(&filter, 2), answer(&unsieved, 1));
+            }
         }
     }
 
