@@ -1,7 +1,7 @@
 //! The stored rows of one local hour: self-contained, so that its cells fold from it alone and its chains can be rebuilt.
 //!
-//! Layout: version byte; length of the minutes as a little-endian u32; minutes as postcard; visits with their dictionary: [by
-//! column](super::hour_columns), in the first version as postcard behind zstd.
+//! Layout: version byte; length of the minutes as a little-endian u32; minutes as postcard, in the third version behind zstd;
+//! visits with their dictionary: [by column](super::hour_columns), in the first version as postcard behind zstd.
 
 use std::{borrow::Cow, ops::RangeInclusive};
 
@@ -33,7 +33,12 @@ use crate::{
 };
 
 /// Versions of the rows of an hour. The second lists events; older binaries in a ring read the first.
-const ROWS_VERSIONS: RangeInclusive<u8> = 1..=2;
+const ROWS_VERSIONS: RangeInclusive<u8> = 1..=PACKED_MINUTES;
+const BY_COLUMN: u8 = 2;
+/// The same with packed minutes: a visitor's hash stands in each minute of the visit.
+const PACKED_MINUTES: u8 = 3;
+/// Shorter minutes hardly get smaller.
+const PACKED_MINUTES_BYTES_MIN: usize = 512;
 const COMPRESSION_LEVEL: i32 = 3;
 /// What is packed as one never unpacks to more.
 const UNPACKED_BYTES_MAX: usize = 4 << 30;
@@ -152,7 +157,7 @@ impl StoredRow {
 impl StoredHour {
     /// Reads the rows of an hour.
     pub(crate) fn decode(bytes: &[u8]) -> Result<Self, RowError> {
-        let (minutes, packed) = halves(bytes)?;
+        let (_, packed) = halves(bytes)?;
         let mut interner = Interner::default();
         let (mut translation, folded, mut rows) = match is_by_column(bytes) {
             false => {
@@ -173,7 +178,7 @@ impl StoredHour {
         Ok(Self {
             interner,
             folded,
-            minutes: decode_minutes_section(minutes)?,
+            minutes: read_minutes(bytes)?,
             rows,
         })
     }
@@ -204,10 +209,15 @@ impl StoredHour {
                 rows.sort_by_key(|row| row.part.first.visitor);
                 let sections = write_rows(&rows, pack_values(dictionary, &self.folded));
                 let body = pack_sections(&sections, COMPRESSION_LEVEL);
-                (*ROWS_VERSIONS.end(), body)
+                (BY_COLUMN, body)
             }
         };
-        let minutes = pack_plain(&self.minutes.to_stored());
+        let minutes = self.minutes_bytes();
+        let (version, minutes) =
+            match version == BY_COLUMN && minutes.len() >= PACKED_MINUTES_BYTES_MIN {
+                true => (PACKED_MINUTES, pack_bytes(&minutes, COMPRESSION_LEVEL)),
+                false => (version, minutes),
+            };
         let mut bytes = vec![version];
         bytes.extend_from_slice(&(minutes.len() as u32).to_le_bytes());
         bytes.extend_from_slice(&minutes);
@@ -276,8 +286,7 @@ pub fn fold_row(row: &[u8], dimension: Dimension, sketch_key: u64) -> Result<Cel
 /// # Errors
 /// When the row is damaged or of a newer version.
 pub fn decode_minutes(bytes: &[u8]) -> Result<Vec<(u8, Minute)>, RowError> {
-    let (minutes, _) = halves(bytes)?;
-    let minutes = decode_minutes_section(minutes)?;
+    let minutes = read_minutes(bytes)?;
     Ok(minutes
         .iter()
         .map(|(number, minute)| (number, minute.clone()))
@@ -298,7 +307,7 @@ pub fn lacks_events(row: &[u8]) -> Result<bool, RowError> {
 
 /// True when the visits of a row are by column.
 pub(crate) fn is_by_column(row: &[u8]) -> bool {
-    row.first() == Some(ROWS_VERSIONS.end())
+    matches!(row, [BY_COLUMN | PACKED_MINUTES, ..])
 }
 
 /// The minutes and the visits.
@@ -309,8 +318,13 @@ pub(crate) fn halves(bytes: &[u8]) -> Result<(&[u8], &[u8]), RowError> {
     rest.split_at_checked(len).ok_or(RowError::Truncated)
 }
 
-fn decode_minutes_section(bytes: &[u8]) -> Result<Minutes, RowError> {
-    let rows: Vec<StoredMinute> = postcard::from_bytes(bytes).map_err(damaged)?;
+fn read_minutes(row: &[u8]) -> Result<Minutes, RowError> {
+    let (minutes, _) = halves(row)?;
+    let minutes: Cow<'_, [u8]> = match row {
+        [PACKED_MINUTES, ..] => unpack(minutes)?.into(),
+        _ => minutes.into(),
+    };
+    let rows: Vec<StoredMinute> = postcard::from_bytes(&minutes).map_err(damaged)?;
     Minutes::from_stored(rows).ok_or_else(|| RowError::Damaged {
         what: "visitors of a minute".to_owned(),
     })
@@ -346,9 +360,12 @@ pub(crate) fn pack_plain(value: &impl Serialize) -> Vec<u8> {
 
 /// Length as a little-endian u64, then zstd.
 pub(crate) fn pack(value: &impl Serialize, level: i32) -> Vec<u8> {
-    let plain = pack_plain(value);
+    pack_bytes(&pack_plain(value), level)
+}
+
+fn pack_bytes(plain: &[u8], level: i32) -> Vec<u8> {
     let mut bytes = (plain.len() as u64).to_le_bytes().to_vec();
-    bytes.extend_from_slice(&compress(&plain, level));
+    bytes.extend_from_slice(&compress(plain, level));
     bytes
 }
 

@@ -1,7 +1,7 @@
 //! Stored formats stay readable: the rows of each version are read, and written again byte for byte.
 
 use bytes::Bytes;
-use ringtail_proto::{SiteRow, stored::site_command::Change};
+use ringtail_proto::{HourStart, SiteRow, UnixMillis, stored::site_command::Change};
 
 use super::support::{HOUR, Hit, MINUTE, MONDAY, TestSite, custom, engagement, settings, view};
 
@@ -68,6 +68,26 @@ fn rows_are_written_as_ever() {
         assert!(kinds(|row| matches!(row, SiteRow::Ids(..))));
         assert!(kinds(|row| matches!(row, SiteRow::IdFilter(..))));
     }
+}
+
+#[test]
+fn the_minutes_of_a_busy_hour_are_packed() {
+    let mut site = TestSite::with_settings(settings(30));
+    let hits =
+        (0..300).map(|number| view(1 + number % 5, MONDAY + number as i64 * MINUTE / 5, "/"));
+    site.apply(&hits.collect::<Vec<Hit>>());
+    let minutes = |site: &TestSite| {
+        let (from, to) = (UnixMillis(MONDAY), UnixMillis(MONDAY + HOUR));
+        site.state().view().minutes(from, to, &site.rows).unwrap()
+    };
+    let in_memory = minutes(&site);
+    assert_eq!(in_memory.len(), 60);
+    site.apply(&[view(9, MONDAY + 9 * HOUR, "/")]);
+    site.checkpoint();
+    let row = &site.rows.rows[&SiteRow::Rows(HourStart(MONDAY))];
+    assert!(row.len() < 300 * size_of::<u64>());
+    check("hour_rows_v3.bin", row);
+    assert_eq!(minutes(&site), in_memory);
 }
 
 #[test]
