@@ -1,7 +1,7 @@
 // Rules of WCAG AA that a program can check, on every view, by day and by night.
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { violations } from "./support/axe.mjs";
+import { looks, violations } from "./support/axe.mjs";
 import { startChromium } from "./support/chromium.mjs";
 import { startNode } from "./support/node.mjs";
 import { domain, from, importSample, to } from "./support/sample.mjs";
@@ -58,11 +58,7 @@ const views = {
 };
 
 for (const [name, { path, open }] of Object.entries(views)) {
-  for (const [colorScheme, width] of [
-    ["light", 1280],
-    ["dark", 1280],
-    ["light", 390],
-  ]) {
+  for (const [colorScheme, width] of looks) {
     test(`${name}, ${colorScheme}, ${width} pixels wide`, async () => {
       // Colours that are still fading in are not those that stand.
       const { page, close } = await chromium.merchant({ viewport: { width, height: 900 }, colorScheme, reducedMotion: "reduce" });

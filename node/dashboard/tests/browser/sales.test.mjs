@@ -1,10 +1,13 @@
 // A shop that sells in two currencies: what its owner reads after a click, and where there is little room.
 import assert from "node:assert/strict";
+import { readFile } from "node:fs/promises";
 import { after, before, test } from "node:test";
+import { looks, violations } from "./support/axe.mjs";
 import { startChromium } from "./support/chromium.mjs";
 import { startNode } from "./support/node.mjs";
 
 const domain = "shop.test";
+const user_agent = "Mozilla/5.0 (X11; Linux x86_64) AppleWebKit/537.36 (KHTML, like Gecko) Chrome/131.0.0.0 Safari/537.36";
 const minuteMs = 60_000;
 
 /** What somebody looks at, then buys, one minute after the other. */
@@ -26,7 +29,7 @@ before(async () => {
       url: `https://${domain}${path}`,
       time: new Date(start + at * minuteMs).toISOString(),
       visitor: `visitor ${visitor}`,
-      user_agent: "Mozilla/5.0 (X11; Linux x86_64) AppleWebKit/537.36 (KHTML, like Gecko) Chrome/131.0.0.0 Safari/537.36",
+      user_agent,
       ...more,
     });
     return [
@@ -130,6 +133,52 @@ for (const width of [1280, 768, 390]) {
     await close();
   });
 }
+
+for (const [colorScheme, width] of looks) {
+  test(`sales, filters and the window of a segment are accessible, ${colorScheme}, ${width} pixels wide`, async () => {
+    const look = { viewport: { width, height: 900 }, colorScheme, reducedMotion: "reduce" };
+    const { page, close } = await open("?period=all&f=is,event:page,/shoes&f=is,visit:device,Desktop", look);
+    await becomes(cell(page, "devices", "Desktop", "sales"), "€132 + $20");
+    await page.waitForFunction(() => !document.querySelector(".is-loading"));
+    assert.deepEqual(await violations(page), []);
+    await page.getByTestId("save-segment").click();
+    await page.getByLabel("Name").waitFor();
+    assert.deepEqual(await violations(page), []);
+    await close();
+  });
+}
+
+test("events are saved as a table, with a sign while that takes long", async () => {
+  const { page, problems, close } = await open();
+  await page.route(/\/events\?/, async (route) => {
+    await page.locator(".download").getByRole("progressbar").waitFor();
+    await route.continue();
+  });
+  const saved = page.waitForEvent("download");
+  await page.getByRole("button", { name: "All events as CSV" }).click();
+  const file = await saved;
+  assert.equal(file.suggestedFilename(), `${domain} events all.csv`);
+  const [head, ...lines] = (await readFile(await file.path(), "utf8")).trimEnd().split("\r\n");
+  assert.match(head, /^\ufefftime,name,page,/);
+  assert.equal(lines.length, visits.flatMap(({ pages, buys }) => [...pages, ...buys]).length);
+  assert.deepEqual(problems, []);
+  await close();
+});
+
+test("a footnote tells the events that a filter cannot look at", async () => {
+  const site = "robot.test";
+  await node.cli("site", "add", site, "--timezone", "UTC");
+  // Within one minute, so that no hour ends between them.
+  const start = (Math.floor(Date.now() / minuteMs) - 1) * minuteMs;
+  for (const [afterMs, count] of [1_000, 3].entries()) {
+    const view = { name: "pageview", url: `https://${site}/a`, time: start + afterMs, visitor: "robot", user_agent };
+    await node.post("/api/v1/events", { site, events: Array(count).fill(view) });
+  }
+  const { page, close } = await chromium.merchant();
+  await page.goto(`${node.url}/${site}?period=all&f=is,event:page,/a#token=${node.token}`);
+  await page.getByTestId("unlisted").getByText("leave out 3 events").waitFor();
+  await close();
+});
 
 test("the window of a filter opens on its first field", async () => {
   const { page, close } = await open();

@@ -1,5 +1,6 @@
 import { expect, test } from "vitest";
-import { beside, fileName } from "../../web/model/csv";
+import type { Query } from "../../web/api/types";
+import { beside, fileName, whole } from "../../web/model/csv";
 
 const lines = (...rows: string[]): string => rows.map((row) => row + "\r\n").join("");
 
@@ -29,11 +30,26 @@ test("who bought in an hour without a view has a line, too", () => {
   );
 });
 
+test("a list of several answers has each row once, and each currency in its column", async () => {
+  const pages: Record<string, string> = {
+    "visitors 0": lines("event:page,visitors,total_revenue_usd", "/c,3,7", '"/b,",2,'),
+    "event:page 0": lines("event:page,visitors,total_revenue_eur", "/a,1,5", '"/b,",2,'),
+    "event:page 2": lines("event:page,visitors,total_revenue_usd", '"/b,",2,', "/c,3,7"),
+    "event:page 4": lines("event:page,visitors,total_revenue", "/d,1,"),
+  };
+  const ask = async ({ order_by, pagination }: Query) => pages[`${order_by?.[0]?.[0] ?? "visitors"} ${pagination?.offset ?? 0}`]!;
+  const query = { site_id: "shop.test", metrics: [], dimensions: ["event:page"], date_range: "all" };
+  expect(await whole(query, ask, 3)).toBe(pages["visitors 0"]);
+  expect(await whole(query, ask, 2)).toBe(
+    lines("event:page,visitors,total_revenue_eur,total_revenue_usd", "/a,1,5,", '"/b,",2,,', "/c,3,,7", "/d,1,,"),
+  );
+});
+
 test.each([
   ["visit:utm_campaign", ["2026-11-01", "2026-11-30"], "shop.test utm_campaign 2026-11-01 2026-11-30.csv"],
   ["event:props:a/b:größe", "all", "shop.test größe all.csv"],
   ["event:props:../x", "all", "shop.test ..-x all.csv"],
 ] as const)("%s of %j is saved as %s", (dimension, range, expected) => {
   const date_range = typeof range === "string" ? range : ([...range] as [string, string]);
-  expect(fileName({ site_id: "shop.test", metrics: [], dimensions: [dimension], date_range })).toBe(expected);
+  expect(fileName({ site_id: "shop.test", dimensions: [dimension], date_range })).toBe(expected);
 });

@@ -84,6 +84,11 @@ export class Client {
     return (await this.ask(query, "text/csv", null)).text();
   }
 
+  /** All events of these days as such a table. One that breaks off is an error. */
+  async events(domain: string, range: Query["date_range"]): Promise<Blob> {
+    return (await this.send(`${pathOf(domain, "events")}?range=${range}`, { headers: { Accept: "text/csv" } })).blob();
+  }
+
   private async ask(query: Query, accept: string, signal: AbortSignal | null): Promise<Response> {
     const post = (query: Query): Promise<Response> => this.send("/api/v2/query", { ...written("POST", query, accept), signal });
     const isRefused = (error: unknown): boolean => error instanceof ApiError && error.status === 400;
@@ -140,7 +145,7 @@ async function refusal(response: Response): Promise<ApiError> {
   return new ApiError(response.status, text.app.answered(`${response.status} ${response.statusText}`.trim()));
 }
 
-const pathOf = (domain: string, kind: keyof Kept, id?: number): string =>
+const pathOf = (domain: string, kind: keyof Kept | "events", id?: number): string =>
   `/api/v1/sites/${encodeURIComponent(domain)}/${kind}` + (id === undefined ? "" : "/" + id);
 
 /** What went wrong, for people. */

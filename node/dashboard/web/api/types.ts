@@ -106,6 +106,8 @@ export interface Answer {
     date_range?: [string, string];
     /** Metrics that are estimates, and how good they are. */
     approximate?: { metric: string; relative_standard_error: number }[];
+    /** Events of huge visits that the question could not look at. */
+    unlisted_events?: number;
     time_labels?: string[];
     total_rows?: number;
   };

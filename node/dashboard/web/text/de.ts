@@ -456,6 +456,10 @@ export const de: Texts = {
     asOf: (time, zone) => `Stand ${time}, ${zone}`,
     behind: "kein Server mit den neuesten Ereignissen war erreichbar: neuere Zahlen folgen",
     estimates: (list) => `≈ ist geschätzt: ${list}`,
+    unlisted: (count) =>
+      `Filter und Ziele übergehen ${count} ${plural(count, "Ereignis", "Ereignisse")} aus Besuchen mit mehr als 1.000 in einer Stunde`,
+    events: "Alle Ereignisse als CSV",
+    eventsHint: "Jedes Ereignis dieser Tage herunterladen, ohne Filter",
     late: (count) =>
       `${count} ${plural(count, "verspätetes Ereignis wartet", "verspätete Ereignisse warten")} auf die Einordnung in die Geschichte`,
   },

@@ -388,6 +388,10 @@ export const en = {
     asOf: (time: string, zone: string) => `As of ${time}, ${zone}`,
     behind: "no node that knows the latest events was reached: newer numbers will follow",
     estimates: (list: string) => `≈ is an estimate: ${list}`,
+    unlisted: (count: number) =>
+      `filters and goals leave out ${count} ${plural(count, "event", "events")} of visits with more than 1,000 in an hour`,
+    events: "All events as CSV",
+    eventsHint: "Download every event of these days, without filters",
     late: (count: number) => `${count} late ${plural(count, "event waits", "events wait")} to be merged into history`,
   },
 };

@@ -1,7 +1,7 @@
 // One site: the days and filters that all its reports share, and where the answers stand.
 
 import { createEffect, createMemo, createSignal, on, onCleanup, Show } from "solid-js";
-import type { Query, Site } from "../api/types";
+import type { Answer, Query, Site } from "../api/types";
 import { defaultPeriod, type View } from "../model/address";
 import { type Range, todayIn, wallClock } from "../model/dates";
 import { clicked, ofVisits, toApi, toggle, unfold } from "../model/filters";
@@ -11,6 +11,7 @@ import { panels } from "../model/panels";
 import { compared, comparisonQuery, latestRange, type Period, resolve } from "../model/period";
 import { amounts, numberOf } from "../model/values";
 import { text } from "../text";
+import { DownloadEvents } from "./download";
 import { Goals } from "./goals";
 import { createOffer, targetOf } from "./offer";
 import { Overview } from "./overview";
@@ -19,7 +20,7 @@ import { PeriodPicker } from "./period_picker";
 import { Places } from "./places";
 import { createRealtime, RealtimeCount } from "./realtime";
 import { createRecords } from "./records";
-import { createReport } from "./report";
+import { createReport, unlistedEvents } from "./report";
 import { Scope } from "./scope";
 import { useClient } from "./session";
 import { Setup } from "./setup";
@@ -292,13 +293,18 @@ export function Dashboard(props: { site: Site; sites: Site[]; view: View; onView
         </Show>
       </main>
 
-      <AsOf site={props.site} answer={total.answer()} isSelling={target().isSelling} />
+      <div class="footnotes">
+        <AsOf site={props.site} answer={total.answer()} isSelling={target().isSelling} unlisted={unlistedEvents(frame().date_range)} />
+        <Show when={client.account.scope !== "link" && !isNew()}>
+          <DownloadEvents of={frame()} />
+        </Show>
+      </div>
     </>
   );
 }
 
 /** How things stand with the numbers: their time, their error, and what is still on its way. */
-function AsOf(props: { site: Site; answer: ReturnType<ReturnType<typeof createReport>["answer"]>; isSelling: boolean }) {
+function AsOf(props: { site: Site; answer: Answer | null; isSelling: boolean; unlisted: number }) {
   // A node that knows the latest events tells how things stand now; the stamp is that of the last event, however long ago.
   const asOf = createMemo((): string | null => {
     const meta = props.answer?.meta;
@@ -315,12 +321,15 @@ function AsOf(props: { site: Site; answer: ReturnType<ReturnType<typeof createRe
       .join(", ");
   const late = (): number => props.answer?.meta.pending_late ?? 0;
   return (
-    <p class="as-of muted" data-testid="as-of">
+    <p class="muted" data-testid="as-of">
       <Show when={asOf()}>{(time) => text.report.asOf(time(), props.site.timezone)}</Show>
       <Show when={props.answer?.meta.is_fresh === false}>
         <span data-testid="behind">{" · " + text.report.behind}</span>
       </Show>
       <Show when={estimates()}>{(found) => <span data-testid="estimates">{" · " + text.report.estimates(found())}</span>}</Show>
+      <Show when={props.unlisted > 0}>
+        <span data-testid="unlisted">{" · " + text.report.unlisted(props.unlisted)}</span>
+      </Show>
       <Show when={late() > 0}>
         <span data-testid="pending-late">{" · " + text.report.late(late())}</span>
       </Show>

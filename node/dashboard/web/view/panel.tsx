@@ -3,6 +3,7 @@
 
 import { type Accessor, createEffect, createMemo, createSignal, createUniqueId, For, type JSX, on, Show } from "solid-js";
 import type { Query } from "../api/types";
+import { rowsMax } from "../model/csv";
 import { dimensionLabel, noProperty, propertyKey, remainder } from "../model/dimensions";
 import type { ApiFilter, Filter } from "../model/filters";
 import { short } from "../model/format";
@@ -17,8 +18,6 @@ import { Tabs } from "./tabs";
 
 const rowsAtFirst = 9;
 const rowsMore = 50;
-/** The most of one answer, and more than the values that a dimension has. */
-const rowsMax = 10_000;
 /** No dimension has that name. */
 const other = "other";
 

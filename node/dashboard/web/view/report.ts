@@ -19,6 +19,15 @@ export interface Report {
   isSlow: Accessor<boolean>;
 }
 
+/** Those that stand on the page. */
+const [reports, setReports] = createSignal<Report[]>([]);
+
+/** The most events that an answer about these days could not look at. */
+export function unlistedEvents(range: Query["date_range"]): number {
+  const shown = reports().filter((report) => String(report.asked()?.date_range) === String(range));
+  return Math.max(0, ...shown.map((report) => report.answer()?.meta.unlisted_events ?? 0));
+}
+
 /** `query` gives `null` while there is nothing to ask; `pulse` asks the same again, quietly. */
 export function createReport(query: Accessor<Query | null>, pulse: Accessor<number>): Report {
   const client = useClient();
@@ -62,16 +71,19 @@ export function createReport(query: Accessor<Query | null>, pulse: Accessor<numb
     });
   });
 
-  return {
+  const report: Report = {
     answer: () => shown()?.answer ?? null,
     asked: () => shown()?.asked ?? null,
     error,
     isLoading,
     isSlow: createSlow(isLoading),
   };
+  setReports((all) => [...all, report]);
+  onCleanup(() => setReports((all) => all.filter((other) => other !== report)));
+  return report;
 }
 
-function createSlow(isLoading: Accessor<boolean>): Accessor<boolean> {
+export function createSlow(isLoading: Accessor<boolean>): Accessor<boolean> {
   const [isSlow, setSlow] = createSignal(false);
   createEffect(() => {
     setSlow(false);

@@ -110,14 +110,16 @@ export function Scope(props: {
         </select>
       </Show>
       <Show when={filters().length > 0}>
-        <Show when={client.canEdit && filters().some((filter) => filter.dimension !== segmentDimension)}>
-          <button type="button" class="quiet" data-testid="save-segment" onClick={() => setSegment("new")}>
-            {text.segment.save}
+        <div class="scope-actions">
+          <Show when={client.canEdit && filters().some((filter) => filter.dimension !== segmentDimension)}>
+            <button type="button" class="quiet" data-testid="save-segment" onClick={() => setSegment("new")}>
+              {text.segment.save}
+            </button>
+          </Show>
+          <button type="button" class="quiet" onClick={() => remove([])}>
+            {text.view.clear}
           </button>
-        </Show>
-        <button type="button" class="quiet" onClick={() => remove([])}>
-          {text.view.clear}
-        </button>
+        </div>
       </Show>
       <Show when={props.offer.goals.length > 0}>
         <select
