@@ -61,8 +61,16 @@ impl Renewer {
     /// Rounds until it is aborted.
     pub(crate) async fn run(self: Arc<Self>) {
         let mut searched = None::<Instant>;
+        let mut led_before = BTreeSet::new();
         loop {
             let begun = Instant::now();
+            let mut led = self.partitions.hosted();
+            led.retain(|group| self.partitions.leads(*group));
+            // The last search passed over the sites of a group that was won after it, as all are at a start.
+            if !led.is_subset(&led_before) {
+                searched = None;
+            }
+            led_before = led;
             // Older nodes do not know the rules that keep events one by one.
             if self.metadata.directory().is_known_everywhere(LEVEL_5) {
                 if searched.is_none_or(|searched| searched.elapsed() >= SEARCH_INTERVAL) {

@@ -233,7 +233,7 @@ async fn until_renewals(node: &Node, is_so: impl Fn(&Value) -> bool) -> Value {
 }
 
 #[tokio::test]
-async fn filters_see_the_past_of_before_an_upgrade_without_a_command() {
+async fn filters_see_the_past_of_before_an_upgrade_without_a_command_and_despite_a_kill() {
     let older = [SOON[0], ("RINGTAIL_FEATURE_LEVEL_MAX", "4")];
     let node = Node::start_with(unpacked("stopped"), &[], &older);
     let mut pages = Vec::new();
@@ -249,14 +249,21 @@ async fn filters_see_the_past_of_before_an_upgrade_without_a_command() {
     let node = Node::start_with(node.terminate().await, &[], SOON);
     let building = until_renewals(&node, |renewals| renewals["building"] != json!(0)).await;
     assert!(building["sites"][0]["progress"].is_number(), "{building:#}");
-    until_renewals(&node, |renewals| renewals["sites"] == json!([])).await;
+    // A successor is begun and does not serve yet.
+    let node = Node::start_with(node.kill(), &[], SOON);
     for (site, page, views) in pages {
-        assert_eq!(
-            by_source(&node, site, &page).await,
-            Ok(views),
-            "{site} {page}"
-        );
+        let begin = Instant::now();
+        // The first answer is a whole one.
+        let found = loop {
+            match by_source(&node, site, &page).await {
+                Ok(found) => break found,
+                Err(refused) => assert!(begin.elapsed() < PATIENCE, "{refused}"),
+            }
+            sleep(LOOK).await;
+        };
+        assert_eq!(found, views, "{site} {page}");
     }
+    until_renewals(&node, |renewals| renewals["sites"] == json!([])).await;
     check_answers("stopped", &node).await;
 }
 
