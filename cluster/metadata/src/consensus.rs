@@ -1,5 +1,7 @@
 //! What the metadata need of their group.
 
+use std::time::Duration;
+
 use async_trait::async_trait;
 use bytes::Bytes;
 use ringtail_proto::{LogIndex, NodeId};
@@ -16,6 +18,9 @@ pub trait Consensus: Send + Sync + 'static {
 
     /// The leader, as far as this node knows.
     fn leader(&self) -> Option<NodeId>;
+
+    /// How long ago this node heard its leader, or as the leader a majority; none when it never did.
+    fn contact_age(&self) -> Option<Duration>;
 
     /// Waits until the leader is another one than this.
     async fn leader_changed(&self, from: Option<NodeId>);
@@ -52,6 +57,10 @@ impl Consensus for Group {
 
     fn leader(&self) -> Option<NodeId> {
         Self::leader(self)
+    }
+
+    fn contact_age(&self) -> Option<Duration> {
+        Self::contact_age(self)
     }
 
     async fn leader_changed(&self, from: Option<NodeId>) {

@@ -70,6 +70,8 @@ pub struct Metadata {
     pub(crate) seams: Arc<dyn Seams>,
     pub(crate) link: Arc<dyn LeaderLink>,
     pub(crate) deadline: Duration,
+    /// It gives up before the deadline when this node is cut off.
+    pub(crate) is_impatient: bool,
     /// Who may lead, for a node that has heard nothing from the ring yet.
     pub(crate) first_guesses: Arc<[NodeId]>,
 }
@@ -88,6 +90,7 @@ impl Metadata {
             seams,
             link: Arc::new(NoLink),
             deadline: DEADLINE,
+            is_impatient: false,
             first_guesses: Arc::new([]),
         }
     }
@@ -112,6 +115,15 @@ impl Metadata {
     #[must_use]
     pub fn with_deadline(self, deadline: Duration) -> Self {
         Self { deadline, ..self }
+    }
+
+    /// The same handle for requests of people: on a node that is cut off from the majority it refuses early, with advice.
+    #[must_use]
+    pub fn impatient(self) -> Self {
+        Self {
+            is_impatient: true,
+            ..self
+        }
     }
 
     /// Carries a command out, wherever the leader is; once it returns, [`Self::directory`] of this node shows what it

@@ -22,6 +22,7 @@ use crate::{
     erasing::{Eraser, SEARCHES_MAX, Traces},
     renewing::Renewer,
     ring::{follow_addresses, measure_ring},
+    services::Reprocess,
     wiring::Node,
 };
 
@@ -63,6 +64,14 @@ pub(crate) fn start(
     (duties, keepers)
 }
 
+/// Unlike people, duties wait for a majority.
+fn reprocess(node: &Node) -> Reprocess {
+    Reprocess {
+        metadata: node.metadata.clone(),
+        ..node.services.reprocess.clone()
+    }
+}
+
 fn eraser(node: &Node) -> Eraser {
     Eraser {
         node: node.identity.node,
@@ -76,7 +85,7 @@ fn eraser(node: &Node) -> Eraser {
         router: node.router.clone(),
         past: node.past.clone(),
         mirroring: node.mirroring.clone(),
-        reprocess: node.services.reprocess.clone(),
+        reprocess: reprocess(node),
         traces: Traces::default(),
         searches: Semaphore::new(SEARCHES_MAX),
     }
@@ -88,7 +97,7 @@ fn renewer(node: &Node, free: Arc<dyn FreeSpace>, disk_reserve_bytes: u64) -> Re
         metadata: node.metadata.clone(),
         partitions: Arc::clone(&node.partitions),
         store: Arc::clone(&node.store),
-        reprocess: node.services.reprocess.clone(),
+        reprocess: reprocess(node),
         renewals: node.services.status.renewals.clone(),
         free,
         disk_reserve_bytes,

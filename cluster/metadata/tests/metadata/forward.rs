@@ -29,6 +29,7 @@ pub(crate) struct Ring {
     machines: Vec<Arc<MetadataMachine>>,
     /// A node that applies nothing for now.
     lagging: Mutex<Option<NodeId>>,
+    contact_age: Mutex<Duration>,
 }
 
 impl Ring {
@@ -39,6 +40,7 @@ impl Ring {
             log: Mutex::default(),
             machines: (0..count).map(|_| Arc::new(machine())).collect(),
             lagging: Mutex::default(),
+            contact_age: Mutex::default(),
         })
     }
 
@@ -128,6 +130,10 @@ impl Consensus for Member {
 
     fn leader(&self) -> Option<NodeId> {
         *self.ring.leader.borrow()
+    }
+
+    fn contact_age(&self) -> Option<Duration> {
+        Some(*self.ring.contact_age.lock().unwrap())
     }
 
     async fn leader_changed(&self, from: Option<NodeId>) {
@@ -314,6 +320,40 @@ async fn without_a_leader_in_time_nothing_is_written() {
     let error = nodes[1].read_barrier().await.unwrap_err();
     assert_eq!(error.kind(), ErrorKind::Unavailable);
     assert_eq!(ring.len(), before);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_node_that_is_cut_off_refuses_people_early_and_lets_duties_wait() {
+    let (ring, link, nodes) = three().await;
+    *ring.contact_age.lock().unwrap() = Duration::from_secs(4);
+    let ask = async |node: &Metadata| {
+        let begin = tokio::time::Instant::now();
+        let outcome = node.execute(register(1), &admin(), "").await;
+        (outcome, begin.elapsed().as_secs())
+    };
+    let [leader, follower, _] = nodes
+        .clone()
+        .map(|node| node.with_first_guesses([3, 2, 1].map(NodeId)).impatient());
+    assert_eq!(
+        ask(&follower).await,
+        (Ok(Outcome::Done), 0),
+        "a voter leads"
+    );
+
+    let before = ring.len();
+    link.faults.lock().unwrap().extend([Fault::NotWritten; 99]);
+    for node in [&leader, &follower] {
+        let (outcome, seconds) = ask(node).await;
+        let said = outcome.unwrap_err().to_string();
+        assert!(said.ends_with("says which; nothing was changed"), "{said}");
+        assert_eq!((seconds, ring.len()), (2, before));
+    }
+    assert_eq!(ask(&nodes[1]).await.1, 4);
+
+    link.faults.lock().unwrap().push_front(Fault::AnswerLost);
+    let error = ask(&follower).await.0.unwrap_err();
+    assert_eq!(error.kind(), ErrorKind::InDoubt);
+    assert!(error.to_string().ends_with("says which"), "{error}");
 }
 
 #[tokio::test(start_paused = true)]

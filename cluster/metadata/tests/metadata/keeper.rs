@@ -54,6 +54,10 @@ impl Consensus for Alone {
         Some(ME)
     }
 
+    fn contact_age(&self) -> Option<Duration> {
+        Some(Duration::ZERO)
+    }
+
     async fn leader_changed(&self, _from: Option<NodeId>) {
         std::future::pending().await
     }

@@ -74,7 +74,7 @@ impl Services {
         let ring = ring(ground, groups, &access, helpers);
         let reprocess = Reprocess {
             access: access.clone(),
-            metadata: ground.metadata.clone(),
+            metadata: ground.metadata.clone().impatient(),
             surveyor: ring.surveyor.clone(),
             reports: reports.clone(),
         };
@@ -83,7 +83,7 @@ impl Services {
             erasures: Erasures {
                 access: access.clone(),
                 vitals: Arc::clone(helpers.vitals),
-                metadata: ground.metadata.clone(),
+                metadata: ground.metadata.clone().impatient(),
                 reprocess: reprocess.clone(),
                 mirroring: helpers.mirroring.clone(),
             },
@@ -166,7 +166,7 @@ impl Services {
 fn admin(ground: &Ground, access: &Access, helpers: &Helpers<'_>) -> Admin {
     Admin {
         access: access.clone(),
-        metadata: ground.metadata.clone(),
+        metadata: ground.metadata.clone().impatient(),
         directory: ground.metadata.directory(),
         settings: Arc::clone(helpers.settings),
         clock: Arc::clone(&ground.clock),
@@ -176,7 +176,7 @@ fn admin(ground: &Ground, access: &Access, helpers: &Helpers<'_>) -> Admin {
 fn ring(ground: &Ground, groups: &Groups, access: &Access, helpers: &Helpers<'_>) -> Ring {
     Ring {
         access: access.clone(),
-        metadata: ground.metadata.clone(),
+        metadata: ground.metadata.clone().impatient(),
         partitions: Arc::clone(&groups.partitions),
         surveyor: Surveyor {
             node: ground.identity.node,

@@ -206,6 +206,11 @@ async fn without_a_majority_the_status_answers_at_once_and_numbers_are_said_to_b
             sleep(LOOK).await;
         }
     }
+    let said = text(&nodes[0].cli(&["site", "add", "late.test"]).stderr);
+    assert!(
+        said.contains("most nodes of the ring do not answer"),
+        "{said}"
+    );
 }
 
 #[tokio::test]
