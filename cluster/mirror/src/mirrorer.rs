@@ -202,6 +202,13 @@ impl Mirrorer {
                 Ok(outcome) => outcome.left,
                 Err(_) => tenure.unknown.len(),
             },
+            sites_waiting: outcome.as_ref().map_or(0, |outcome| outcome.waiting),
+            refusal: match outcome {
+                Err(error) if !error.is_outage() && self.mirror.state() == MirrorState::Up => {
+                    Some(error.to_string())
+                }
+                _ => tenure.failure().map(str::to_owned),
+            },
             failure: match outcome {
                 Ok(_) => tenure.failure().map(str::to_owned),
                 Err(error) => Some(error.to_string()),

@@ -11,8 +11,12 @@ pub struct GroupMirror {
     pub settled: LogIndex,
     /// Sites that have notes or were never written, and were not written in the last round.
     pub sites_left: usize,
+    /// Those of them that wait for their next checkpoint.
+    pub sites_waiting: usize,
     /// Why they were not, if something failed.
     pub failure: Option<String>,
+    /// Why something is not written although the servers answer.
+    pub refusal: Option<String>,
 }
 
 impl GroupMirror {

@@ -31,6 +31,14 @@ pub(crate) struct SiteRows {
     last: Option<SiteRow>,
 }
 
+/// What is left to write after a piece.
+pub(crate) enum Rest {
+    Rows(SiteRows),
+    SiteRow(Bytes),
+    /// The snapshot has no such site.
+    NoSite,
+}
+
 impl SiteRows {
     /// All that is mirrored of a site. Rolled-up pages are not: they follow from hour pages.
     pub(crate) fn whole(reader: SiteReader) -> Self {
@@ -67,18 +75,18 @@ impl SiteRows {
         })
     }
 
-    /// The site row.
-    pub(crate) async fn site_row(&self) -> Result<Option<Bytes>, MirroringError> {
-        let reader = self.reader.clone();
-        let read = spawn_blocking(move || reader.get(SiteRow::Site)).await;
-        Ok(read.map_err(|_| MirroringError::Stopping)??)
-    }
-
-    /// The next rows, as many as fit, at least one; none when all were read.
-    pub(crate) async fn next(mut self, bytes_max: u64) -> Result<(Self, Vec<Row>), MirroringError> {
+    /// The next rows, as many as fit, and with the last of them the site row: so most sites take one trip to another thread.
+    pub(crate) async fn next(mut self, bytes_max: u64) -> Result<(Vec<Row>, Rest), MirroringError> {
         let read = spawn_blocking(move || {
+            let Some(site_row) = self.reader.get(SiteRow::Site)? else {
+                return Ok((Vec::new(), Rest::NoSite));
+            };
             let piece = self.read(bytes_max)?;
-            Ok::<_, RowReadError>((self, piece))
+            let rest = match self.changed.is_empty() && self.ranges.is_empty() {
+                true => Rest::SiteRow(site_row),
+                false => Rest::Rows(self),
+            };
+            Ok::<_, RowReadError>((piece, rest))
         });
         Ok(read.await.map_err(|_| MirroringError::Stopping)??)
     }

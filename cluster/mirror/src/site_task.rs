@@ -2,9 +2,13 @@
 
 use ringtail_cassandra::{MirrorReader, MirrorWriter};
 use ringtail_checkpoint::SiteReader;
-use ringtail_proto::{Generation, LogIndex};
+use ringtail_proto::{Generation, HourStart, LogIndex};
 
-use crate::{MirroringError, notes::NotedSite, site_rows::SiteRows};
+use crate::{
+    MirroringError,
+    notes::NotedSite,
+    site_rows::{Rest, SiteRows},
+};
 
 /// What a write of a site is made of.
 pub(crate) struct SiteTask {
@@ -25,8 +29,8 @@ pub(crate) struct SiteTask {
 /// Replicas lay the open visits of a big site out each in its own way.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Layout {
-    /// The mirror has this replica's.
-    Own,
+    /// The mirror has this replica's, and lists this day of them.
+    Own(Option<HourStart>),
     /// It has another one's.
     Foreign,
 }
@@ -37,8 +41,8 @@ pub(crate) struct Written {
     pub(crate) noted: NotedSite,
     /// The mirror has what entries up to here changed.
     pub(crate) at: LogIndex,
-    /// Of how many rows it was, and whose rows the mirror has now.
-    pub(crate) outcome: Result<(usize, Layout), MirroringError>,
+    /// Whether anything was sent, and whose rows the mirror has now.
+    pub(crate) outcome: Result<(bool, Layout), MirroringError>,
 }
 
 /// How much of a site is written.
@@ -64,36 +68,36 @@ impl SiteTask {
         }
     }
 
-    async fn write(&self, at: LogIndex) -> Result<(usize, Layout), MirroringError> {
+    async fn write(&self, at: LogIndex) -> Result<(bool, Layout), MirroringError> {
         let (rows, changed) = (self.rows.clone(), &self.noted.changed);
         let mut pieces = match self.extent().await? {
-            Extent::Nothing => return Ok((0, Layout::Foreign)),
+            Extent::Nothing => return Ok((false, Layout::Foreign)),
             Extent::Changes => SiteRows::changed(rows, changed)?,
             Extent::TakeOver => SiteRows::taken_over(rows, changed)?,
             Extent::Whole => SiteRows::whole(rows),
         };
-        let Some(site_row) = pieces.site_row().await? else {
-            return Ok((0, Layout::Own));
-        };
         let mut write = self.writer.begin(self.rows.site(), at)?;
-        let mut count = 1;
-        loop {
-            let (rest, piece) = pieces.next(self.piece_bytes_max).await?;
-            if piece.is_empty() {
-                break;
-            }
-            count += piece.len();
-            write.put(piece).await?;
-            pieces = rest;
+        if let Some(Layout::Own(Some(day))) = self.layout {
+            write.note_listed(day);
         }
+        let site_row = loop {
+            let (piece, rest) = pieces.next(self.piece_bytes_max).await?;
+            write.put(piece).await?;
+            match rest {
+                Rest::Rows(rest) => pieces = rest,
+                Rest::SiteRow(site_row) => break site_row,
+                Rest::NoSite => return Ok((false, Layout::Own(None))),
+            }
+        };
+        let layout = Layout::Own(write.last_day());
         write.finish(site_row).await?;
-        Ok((count, Layout::Own))
+        Ok((true, layout))
     }
 
     /// What the mirror lacks of the site.
     async fn extent(&self) -> Result<Extent, MirroringError> {
         match self.layout {
-            Some(Layout::Own) => return Ok(Extent::Changes),
+            Some(Layout::Own(_)) => return Ok(Extent::Changes),
             Some(Layout::Foreign) => return Ok(Extent::TakeOver),
             None => {}
         }

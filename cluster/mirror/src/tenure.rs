@@ -38,8 +38,8 @@ pub(crate) struct Tenure {
     pub(crate) noted_since: Option<LogIndex>,
     /// The mirror has of sites what entries up to these changed.
     pub(crate) written: Arc<BTreeMap<SiteGeneration, LogIndex>>,
-    /// Those of which it has another replica's rows.
-    foreign: BTreeSet<SiteGeneration>,
+    /// Whose rows it has of them.
+    layouts: BTreeMap<SiteGeneration, Layout>,
     /// Sites of which it is not known what the mirror has.
     pub(crate) unknown: BTreeSet<SiteGeneration>,
     /// When ended generations were seen to be gone from the mirror.
@@ -50,8 +50,9 @@ pub(crate) struct Tenure {
     pub(crate) shown: Option<(LogIndex, Instant)>,
     /// The sites that it names there; not known before this tenure has written it.
     pub(crate) named: Option<BTreeSet<SiteGeneration>>,
-    begun: Instant,
-    /// Sites were written or removed since then.
+    /// Since when ended generations stay only because it may name them.
+    spared: BTreeMap<SiteGeneration, Instant>,
+    /// Sites were written or removed since it said so.
     pub(crate) has_news: bool,
     /// Writes that take long; they end with this tenure.
     long_ones: JoinSet<Written>,
@@ -81,14 +82,14 @@ impl Tenure {
             since: turn.applied.index,
             noted_since: turn.noted_since,
             written: Arc::default(),
-            foreign: BTreeSet::new(),
+            layouts: BTreeMap::new(),
             unknown: sites.map_err(|_| MirroringError::Stopping)??,
             removed: BTreeMap::new(),
             through: turn.mirrored.unwrap_or_default(),
             told: None,
             shown: None,
             named: None,
-            begun: Instant::now(),
+            spared: BTreeMap::new(),
             has_news: true,
             long_ones: JoinSet::new(),
             under_way: BTreeSet::new(),
@@ -96,14 +97,14 @@ impl Tenure {
         })
     }
 
-    /// A site can be written now: its rows hold all that an earlier leader can have written of it, no write of it is under
-    /// way, and it did not fail just before.
-    pub(crate) fn is_due(&self, turn: &MirrorTurn, site: SiteGeneration) -> bool {
+    /// A site's rows lack something that an earlier leader can have written of it.
+    pub(crate) fn waits_for_checkpoint(&self, turn: &MirrorTurn, site: SiteGeneration) -> bool {
         let dirty = turn.dirty.get(&site);
-        dirty.is_none_or(|since| *since > self.since) && self.can_be_tried(site)
+        dirty.is_some_and(|since| *since <= self.since)
     }
 
-    fn can_be_tried(&self, site: SiteGeneration) -> bool {
+    /// No write of a site is under way, and none failed just before.
+    pub(crate) fn can_be_tried(&self, site: SiteGeneration) -> bool {
         let failed = self.failed.get(&site);
         !self.under_way.contains(&site)
             && failed.is_none_or(|failure| failure.again <= Instant::now())
@@ -111,40 +112,35 @@ impl Tenure {
 
     /// Whose rows the mirror has of a site, if that is known.
     pub(crate) fn layout(&self, site: SiteGeneration) -> Option<Layout> {
-        self.written.get(&site)?;
-        Some(match self.foreign.contains(&site) {
-            true => Layout::Foreign,
-            false => Layout::Own,
-        })
+        self.layouts.get(&site).copied()
     }
 
     /// The mirror has a site as it was at an entry.
     pub(crate) fn note_written(&mut self, site: SiteGeneration, index: LogIndex, layout: Layout) {
         Arc::make_mut(&mut self.written).insert(site, index);
-        match layout {
-            Layout::Own => self.foreign.remove(&site),
-            Layout::Foreign => self.foreign.insert(site),
-        };
-        self.has_news |= layout == Layout::Own;
+        self.layouts.insert(site, layout);
+        self.has_news |= layout != Layout::Foreign;
         self.unknown.remove(&site);
         self.failed.remove(&site);
     }
 
     /// An ended generation may be in the mirror and can go: a ring that begins with the mirror would not look for it, no write
     /// of it is under way here, and it was not looked for just now. An earlier leader that was frozen may bring it back.
-    pub(crate) fn can_be_removed(&self, site: SiteGeneration) -> bool {
+    /// The wait of one that is named begins with the first question.
+    pub(crate) fn can_be_removed(&mut self, site: SiteGeneration, now: Instant) -> bool {
         let seen = self.removed.get(&site);
         let named = self.named.as_ref();
         let is_named = named.is_none_or(|named| named.contains(&site));
-        (!is_named || self.begun.elapsed() >= NAMED_WAIT_MAX)
+        (!is_named || now - *self.spared.entry(site).or_insert(now) >= NAMED_WAIT_MAX)
             && !self.under_way.contains(&site)
-            && seen.is_none_or(|seen| seen.elapsed() >= LOOK_AGAIN_AFTER)
+            && seen.is_none_or(|seen| now - *seen >= LOOK_AGAIN_AFTER)
     }
 
     /// An ended generation is gone from the mirror.
     pub(crate) fn note_removed(&mut self, site: SiteGeneration) {
         self.removed.insert(site, Instant::now());
         Arc::make_mut(&mut self.written).remove(&site);
+        self.layouts.remove(&site);
         self.unknown.remove(&site);
         self.failed.remove(&site);
     }
@@ -215,14 +211,14 @@ mod tests {
             since: LogIndex(1),
             noted_since: None,
             written: Arc::default(),
-            foreign: BTreeSet::new(),
+            layouts: BTreeMap::new(),
             unknown: BTreeSet::new(),
             removed: BTreeMap::new(),
             through: LogIndex(0),
             told: None,
             shown: None,
             named: None,
-            begun: Instant::now(),
+            spared: BTreeMap::new(),
             has_news: false,
             long_ones: JoinSet::new(),
             under_way: BTreeSet::new(),
@@ -250,40 +246,47 @@ mod tests {
         assert_eq!(tenure.layout(SITE), None);
         tenure.note_written(SITE, LogIndex(3), Layout::Foreign);
         assert_eq!(tenure.layout(SITE), Some(Layout::Foreign));
-        tenure.note_written(SITE, LogIndex(4), Layout::Own);
-        assert_eq!(tenure.layout(SITE), Some(Layout::Own));
+        tenure.note_written(SITE, LogIndex(4), Layout::Own(None));
+        assert_eq!(tenure.layout(SITE), Some(Layout::Own(None)));
         assert!(tenure.can_be_tried(SITE));
         assert_eq!(tenure.failure(), None);
     }
 
+    #[test]
+    fn a_named_generation_stays_for_a_while_however_long_its_leader_has_led() {
+        let mut tenure = tenure();
+        let ended = Instant::now() + 3 * NAMED_WAIT_MAX;
+        assert!(!tenure.can_be_removed(SITE, ended), "it may be named");
+        tenure.named = Some([SITE].into());
+        assert!(!tenure.can_be_removed(SITE, ended + NAMED_WAIT_MAX / 2));
+        assert!(tenure.can_be_removed(SITE, ended + NAMED_WAIT_MAX));
+    }
+
     #[tokio::test]
     async fn a_site_is_not_written_twice_at_a_time() {
-        let mut tenure = tenure();
-        assert!(!tenure.can_be_removed(SITE), "the mirror may name it");
-        tenure.named = Some([SITE].into());
-        assert!(!tenure.can_be_removed(SITE), "the mirror names it");
+        let (mut tenure, now) = (tenure(), Instant::now());
         tenure.named = Some(BTreeSet::new());
-        assert!(tenure.can_be_removed(SITE));
+        assert!(tenure.can_be_removed(SITE, now));
         let (ended, end) = tokio::sync::oneshot::channel();
         let written = || Written {
             noted: NotedSite::silent(SITE),
             at: LogIndex(2),
-            outcome: Ok((1, Layout::Own)),
+            outcome: Ok((true, Layout::Own(None))),
         };
         let writing = end.map(move |_| written()).boxed();
         tenure.let_go_on(SITE, writing);
         assert!(tenure.take_long_one().is_none());
         assert!(!tenure.can_be_tried(SITE));
         assert!(
-            !tenure.can_be_removed(SITE),
+            !tenure.can_be_removed(SITE, now),
             "it is not removed under a write"
         );
         ended.send(()).expect("it waits");
         while tenure.take_long_one().is_none() {
             tokio::task::yield_now().await;
         }
-        assert!(tenure.can_be_tried(SITE) && tenure.can_be_removed(SITE));
+        assert!(tenure.can_be_tried(SITE) && tenure.can_be_removed(SITE, now));
         tenure.note_removed(SITE);
-        assert!(!tenure.can_be_removed(SITE));
+        assert!(!tenure.can_be_removed(SITE, now));
     }
 }

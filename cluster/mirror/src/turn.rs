@@ -50,8 +50,9 @@ enum WriteState {
 #[derive(Debug, Default)]
 pub(crate) struct Outcome {
     pub(crate) sites: usize,
-    pub(crate) rows: usize,
     pub(crate) left: usize,
+    /// Those of them that wait for their next checkpoint.
+    pub(crate) waiting: usize,
     /// The lowest entry of a note that the mirror lacks.
     lowest_left: Option<LogIndex>,
     /// The lowest entry of a note that replicas would forget if they knew.
@@ -166,7 +167,9 @@ impl Turn<'_> {
             if !self.moment.is_fed(noted.site) {
                 continue;
             }
-            match tenure.is_due(self.moment, noted.site) {
+            let is_waiting = tenure.waits_for_checkpoint(self.moment, noted.site);
+            outcome.waiting += usize::from(is_waiting);
+            match !is_waiting && tenure.can_be_tried(noted.site) {
                 true => due.push(self.task(tenure, noted)),
                 false => outcome.leave(&noted),
             }
@@ -240,9 +243,8 @@ impl Turn<'_> {
             outcome: ended,
         } = written;
         match ended {
-            Ok((rows, layout)) => {
-                outcome.sites += usize::from(rows > 0);
-                outcome.rows += rows;
+            Ok((is_sent, layout)) => {
+                outcome.sites += usize::from(is_sent);
                 tenure.note_written(noted.site, at, layout);
             }
             // One that alone gets no answer is no outage: others go on.
@@ -260,19 +262,15 @@ impl Turn<'_> {
 
     /// Removes generations that are fed no longer, as far as the mirror has them, once it has those that are.
     async fn remove_ended(&self, tenure: &mut Tenure) -> Result<(), MirroringError> {
-        let ended: Vec<SiteGeneration> = {
-            let ended = self.moment.ended.iter();
-            let is_left = |site: &SiteGeneration| {
-                let mut unknown = tenure.unknown.iter();
-                tenure.can_be_removed(*site)
-                    && !self.moment.is_fed(*site)
-                    && !unknown.any(|other| other.site == site.site && self.moment.is_fed(*other))
-            };
-            let left = ended.filter(|site| is_left(site));
-            left.copied().collect()
-        };
         let mut known: Option<(SiteId, BTreeSet<Generation>)> = None;
-        for site in ended {
+        for site in self.moment.ended.iter().copied() {
+            let mut unknown = tenure.unknown.iter();
+            if self.moment.is_fed(site)
+                || unknown.any(|other| other.site == site.site && self.moment.is_fed(*other))
+                || !tenure.can_be_removed(site, Instant::now())
+            {
+                continue;
+            }
             let there = match known.take().filter(|(of, _)| *of == site.site) {
                 Some((_, there)) => there,
                 None => self.reader.generations(site.site).await?,

@@ -171,7 +171,14 @@ fn mirror(status: &Value) -> String {
     let (state, keyspace) = (field(mirror, "state"), field(mirror, "keyspace"));
     let said = reason(mirror, "error");
     let groups = listing(mirror, "groups", &MIRROR_COLUMNS);
-    format!("mirror: {state}, keyspace {keyspace} {said}\n{groups}")
+    let waiting = rows(mirror, "groups", |group| group["sites_waiting"].as_u64());
+    let waiting = match waiting.into_iter().flatten().sum::<u64>() {
+        0 => String::new(),
+        sites => format!(
+            "the lag waits for the next checkpoint of {sites} of the sites, ten minutes at most\n"
+        ),
+    };
+    format!("mirror: {state}, keyspace {keyspace} {said}\n{groups}{waiting}")
 }
 
 fn nodes(ring: &Value) -> String {
@@ -295,6 +302,7 @@ mod tests {
             "collecting": {
                 "overlooked_proxies": ["10.0.0.7"], "left_out": {"revenue": 12}, "drops_not_kept": 1016,
             },
+            "mirror": {"state": "up", "groups": [{"sites_waiting": 2}, {"sites_waiting": 1}]},
             "renewals": {"building": 1, "waiting": 5, "refused": 1, "sites": [
                 {"site": "a.example", "state": "building", "progress": 0.416, "reason": null},
                 {"site": "b.example", "state": "refused", "progress": null, "reason": "no archive"},
@@ -322,6 +330,7 @@ mod tests {
             "not in trusted_proxies: 10.0.0.7",
             "revenue",
             "1016 dropped events",
+            "waits for the next checkpoint of 3 of the sites",
             "a.example     building 42 %",
             "b.example     refused        no archive\nand 5 more",
             "no answer within 1s",

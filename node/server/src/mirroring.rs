@@ -133,10 +133,14 @@ impl Mirroring {
             .is_some_and(|(known, decided)| known >= decided)
     }
 
-    /// Why the servers take nothing now.
+    /// Why the servers take nothing, or not everything.
     pub(crate) fn failure(&self) -> Option<String> {
-        match self.place.as_ref()?.mirror.state() {
-            MirrorState::Up => None,
+        let place = self.place.as_ref()?;
+        match place.mirror.state() {
+            MirrorState::Up => {
+                let groups = place.mirrorer.get()?.progress();
+                groups.into_values().find_map(|group| group.refusal)
+            }
             MirrorState::Connecting { last_error } | MirrorState::Paused { last_error } => {
                 last_error.map(|error| error.to_string())
             }
@@ -160,6 +164,7 @@ impl Mirroring {
                 "through": progress.through,
                 "lag": progress.lag_entries(),
                 "sites_left": progress.sites_left,
+                "sites_waiting": progress.sites_waiting,
                 "failure": progress.failure,
             })
         });

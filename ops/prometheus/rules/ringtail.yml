@@ -181,12 +181,15 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} writes no checkpoints: less than its reserve is free on the disk"
       # `connected` stays 1 when the servers go away later, the breaker is absent until something was asked.
+      # What they refuse is tried again about once a minute.
       - alert: RingtailMirrorAway
-        expr: ringtail_mirror_breaker > 0 or ringtail_mirror_connected == 0
+        expr: >-
+          ringtail_mirror_breaker > 0 or ringtail_mirror_connected == 0
+          or increase(ringtail_mirror_site_failures_total[3m]) > 0 or increase(ringtail_mirror_failures_total[3m]) > 0
         for: 15m
         labels: {severity: ticket, stage: checkpoint}
         annotations:
-          summary: "{{ $labels.instance }} cannot mirror its checkpoints: ScyllaDB or Cassandra does not answer"
+          summary: "{{ $labels.instance }} cannot mirror its checkpoints: ScyllaDB or Cassandra does not answer, or refuses"
 
   - name: archive
     rules:

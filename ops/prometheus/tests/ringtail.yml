@@ -244,7 +244,7 @@ tests:
           - exp_labels: {severity: page, stage: checkpoint, instance: a}
             exp_annotations: {summary: "a writes no checkpoints: less than its reserve is free on the disk"}
 
-  - name: checkpoint, servers of the mirror that never came, or went
+  - name: checkpoint, servers of the mirror that never came, went, or refuse
     interval: 1m
     input_series:
       - series: 'ringtail_mirror_connected{instance="never"}'
@@ -257,6 +257,10 @@ tests:
         values: 1x40
       - series: 'ringtail_mirror_breaker{instance="well"}'
         values: 0x9 2x9 0x20
+      - series: 'ringtail_mirror_site_failures_total{instance="well"}'
+        values: 1x9 4x17 5x12
+      - series: 'ringtail_mirror_site_failures_total{instance="refused"}'
+        values: 1+1x40
     alert_rule_test:
       - eval_time: 14m
         alertname: RingtailMirrorAway
@@ -265,9 +269,11 @@ tests:
         alertname: RingtailMirrorAway
         exp_alerts:
           - exp_labels: {severity: ticket, stage: checkpoint, instance: never}
-            exp_annotations: {summary: "never cannot mirror its checkpoints: ScyllaDB or Cassandra does not answer"}
+            exp_annotations: {summary: "never cannot mirror its checkpoints: ScyllaDB or Cassandra does not answer, or refuses"}
+          - exp_labels: {severity: ticket, stage: checkpoint, instance: refused}
+            exp_annotations: {summary: "refused cannot mirror its checkpoints: ScyllaDB or Cassandra does not answer, or refuses"}
           - exp_labels: {severity: ticket, stage: checkpoint, instance: gone}
-            exp_annotations: {summary: "gone cannot mirror its checkpoints: ScyllaDB or Cassandra does not answer"}
+            exp_annotations: {summary: "gone cannot mirror its checkpoints: ScyllaDB or Cassandra does not answer, or refuses"}
 
   - name: archive, what fails all the time is told, what fails now and then is not
     interval: 1m

@@ -20,7 +20,9 @@ use super::{
 
 /// Failures in a row after which nothing is asked for a while.
 const FAILURES_MAX: u32 = 5;
-/// Between attempts. One request in the longest costs nothing, and what waits for the servers waits for the rest of it.
+/// How long that is. One request in the longest costs nothing, and what waits for the servers waits for the rest of it.
+const REST: Backoff = Backoff::new(Duration::from_millis(50), Duration::from_secs(1));
+/// Between attempts.
 const RETRY: Backoff = Backoff::new(Duration::from_millis(50), Duration::from_secs(3));
 
 /// The mirror of a cluster's checkpoints in ScyllaDB or Cassandra. Clones share the session, the breaker and the limits.
@@ -199,7 +201,7 @@ impl Link {
             connection: OnceLock::new(),
             has_tried: watch::Sender::new(false),
             started: Instant::now(),
-            breaker: Mutex::new(Breaker::new(FAILURES_MAX, RETRY, answer_max)),
+            breaker: Mutex::new(Breaker::new(FAILURES_MAX, REST, answer_max)),
             last_error: Mutex::default(),
         }
     }

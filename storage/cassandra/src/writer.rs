@@ -3,7 +3,7 @@
 use std::{collections::BTreeSet, sync::Arc};
 
 use bytes::Bytes;
-use ringtail_proto::{GroupId, LogIndex, SiteGeneration, SiteRow};
+use ringtail_proto::{GroupId, HourStart, LogIndex, SiteGeneration, SiteRow};
 use ringtail_threads::boxed;
 
 use super::{
@@ -101,7 +101,7 @@ pub struct SiteWrite {
     link: Arc<Link>,
     site: SiteGeneration,
     at: i64,
-    /// Those that it has listed.
+    /// Those that are listed.
     days: BTreeSet<Day>,
     /// Open visits, which count from the site row on.
     last_hours: Vec<Cell>,
@@ -111,6 +111,17 @@ pub struct SiteWrite {
 }
 
 impl SiteWrite {
+    /// Spares the request that lists a day: an acknowledged write of the site had it as its [`Self::last_day`].
+    pub fn note_listed(&mut self, day: HourStart) {
+        self.days.insert(Day::of(day));
+    }
+
+    /// The first hour of the latest day that is listed: the next write will mostly be of that day, too.
+    #[must_use]
+    pub fn last_day(&self) -> Option<HourStart> {
+        self.days.last().copied().map(Day::start)
+    }
+
     /// Writes rows of the site, none of them its site row; one that is gone has no value.
     ///
     /// # Errors

@@ -85,19 +85,18 @@ pub(crate) enum Finding {
     /// Groups move or elect a leader.
     Unsettled { groups: usize },
     /// Nodes mirror nothing.
-    MirrorFails {
-        nodes: Vec<NodeId>,
-        nodes_all: usize,
-        /// The first one's.
-        reason: String,
-    },
+    MirrorFails(Failing),
     /// Nodes archive nothing.
-    ArchiveFails {
-        nodes: Vec<NodeId>,
-        nodes_all: usize,
-        /// The first one's.
-        reason: String,
-    },
+    ArchiveFails(Failing),
+}
+
+/// Nodes that fail at the same thing.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+pub(crate) struct Failing {
+    nodes: Vec<NodeId>,
+    nodes_all: usize,
+    /// The first one's: it is mostly that of all.
+    reason: String,
 }
 
 impl Summary {
@@ -109,16 +108,8 @@ impl Summary {
             (known.unsettled > 0).then_some(Finding::Unsettled {
                 groups: known.unsettled,
             }),
-            failing(&known.mirror_failures).map(|(nodes, reason)| Finding::MirrorFails {
-                nodes,
-                nodes_all: known.nodes,
-                reason,
-            }),
-            failing(&known.archive_failures).map(|(nodes, reason)| Finding::ArchiveFails {
-                nodes,
-                nodes_all: known.nodes,
-                reason,
-            }),
+            failing(known, &known.mirror_failures).map(Finding::MirrorFails),
+            failing(known, &known.archive_failures).map(Finding::ArchiveFails),
         ];
         let mut findings: Vec<Finding> = findings.into_iter().flatten().collect();
         findings.sort_by_key(|finding| Reverse(finding.condition()));
@@ -183,8 +174,8 @@ impl Finding {
             Self::Silent { .. }
             | Self::DiskFull { .. }
             | Self::FewReplicas { .. }
-            | Self::MirrorFails { .. }
-            | Self::ArchiveFails { .. } => Condition::AtRisk,
+            | Self::MirrorFails(_)
+            | Self::ArchiveFails(_) => Condition::AtRisk,
         }
     }
 }
@@ -250,20 +241,12 @@ impl fmt::Display for Finding {
                 out,
                 "{groups} groups move or elect a leader: wait before you stop a node."
             ),
-            Self::MirrorFails {
-                nodes,
-                nodes_all,
-                reason,
-            } => {
-                let whose = whose(nodes, *nodes_all);
+            Self::MirrorFails(failing) => {
+                let (whose, reason) = (whose(failing), &failing.reason);
                 write!(out, "Checkpoints{whose} are not mirrored: {reason}")
             }
-            Self::ArchiveFails {
-                nodes,
-                nodes_all,
-                reason,
-            } => {
-                let whose = whose(nodes, *nodes_all);
+            Self::ArchiveFails(failing) => {
+                let (whose, reason) = (whose(failing), &failing.reason);
                 write!(
                     out,
                     "Events{whose} are not archived, and the log grows: {reason}"
@@ -305,11 +288,12 @@ fn full_disks(known: &Known) -> Option<Finding> {
     })
 }
 
-/// Nodes that fail, and the reason of the first one: it is mostly that of all.
-fn failing(failures: &[(NodeId, String)]) -> Option<(Vec<NodeId>, String)> {
-    let (_, reason) = failures.first()?;
-    let nodes = failures.iter().map(|(node, _)| *node);
-    Some((nodes.collect(), reason.clone()))
+fn failing(known: &Known, failures: &[(NodeId, String)]) -> Option<Failing> {
+    failures.first().map(|(_, reason)| Failing {
+        nodes: failures.iter().map(|(node, _)| *node).collect(),
+        nodes_all: known.nodes,
+        reason: reason.clone(),
+    })
 }
 
 fn few_replicas(known: &Known) -> Option<Finding> {
@@ -334,8 +318,9 @@ fn either(nodes: &[NodeId]) -> String {
 }
 
 /// ` of node 1 and 2`; nothing where it is so everywhere.
-fn whose(nodes: &[NodeId], nodes_all: usize) -> String {
-    if nodes.len() >= nodes_all {
+fn whose(failing: &Failing) -> String {
+    let nodes = &failing.nodes;
+    if nodes.len() >= failing.nodes_all {
         return String::new();
     }
     let nodes: Vec<String> = nodes.iter().map(ToString::to_string).collect();

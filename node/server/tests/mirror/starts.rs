@@ -9,7 +9,8 @@ use crate::{
 };
 
 pub(crate) fn before_init(shared: &mut Shared) {
-    let environment = shared.environment("before_init");
+    let mut environment = shared.environment("before_init");
+    environment.push(("RINGTAIL_MIRROR_DATACENTER", "datacenter1".to_owned()));
     let node = start(&environment);
     shared.until_mirror(&node, "told of the keyspace", |mirror| {
         let said = mirror["error"].as_str().unwrap_or_default();
@@ -23,7 +24,18 @@ pub(crate) fn before_init(shared: &mut Shared) {
     assert_success(&store_init(&node, &environment));
     assert_success(&store_init(&node, &environment));
     shared.until_mirror(&node, "up", |mirror| mirror["state"] == json!("up"));
-    load.until_equal(shared, &[node], "before_init");
+    load.until_equal(shared, std::slice::from_ref(&node), "before_init");
+
+    // The servers answer, and take nothing.
+    shared.run("ALTER TABLE before_init.checkpoints DROP chunks");
+    load.send(shared, &node, 20);
+    shared.until_mirror(&node, "refused", |mirror| {
+        mirror["state"] == "up" && mirror["error"].is_string()
+    });
+    let status = node.cli(&["status"]);
+    let shown = String::from_utf8(status.stdout).unwrap();
+    assert!(shown.starts_with("Checkpoints are not mirrored"), "{shown}");
+    assert_eq!(status.status.code(), Some(11));
 }
 
 pub(crate) fn other_ring(shared: &mut Shared) {

@@ -126,6 +126,7 @@ pub(crate) fn unfinished(server: &mut Server) {
     };
     let write = put(5, vec![(page(1), value("one"))]);
     assert_eq!(read(), []);
+    let listed = write.last_day().unwrap();
     let finished = write.finish(Bytes::from("5"));
     server.runtime.block_on(finished).unwrap();
     assert_eq!(server.read_all(&mirror, site).0, 5);
@@ -142,6 +143,14 @@ pub(crate) fn unfinished(server: &mut Server) {
         server.read_all(&mirror, site),
         (7, vec![(SiteRow::Hot(2), Bytes::from("open"))])
     );
+    // Rows are found whether an earlier write has listed their day or this one.
+    let mut write = put(8, Vec::new());
+    write.note_listed(listed);
+    let days = vec![(page(1), value("one")), (page(2), value("two"))];
+    server.runtime.block_on(write.put(days)).unwrap();
+    let finished = write.finish(Bytes::from("8"));
+    server.runtime.block_on(finished).unwrap();
+    assert_eq!(server.read_all(&mirror, site).1.len(), 3);
 }
 
 pub(crate) fn removed(server: &mut Server) {
