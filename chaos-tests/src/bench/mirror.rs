@@ -5,6 +5,7 @@
 //! checkpoint in that time, unless `RINGTAIL_CHECKPOINT_DIRTY_SECONDS_MAX` is low.
 
 use std::{
+    collections::BTreeMap,
     process::Stdio,
     time::{Duration, Instant},
 };
@@ -29,6 +30,8 @@ const BATCH: usize = 25;
 /// Load that is prepared and sent at once; between two of these the mirror is looked at.
 const ROUND: Duration = Duration::from_secs(1);
 const CAUGHT_UP_AFTER_MAX: Duration = Duration::from_secs(600);
+/// A small server's; the heap of tests does not hold the backlog.
+const HEAP_MEGABYTES: u32 = 2_048;
 
 #[derive(Clone, Copy, Debug)]
 struct Size {
@@ -37,7 +40,7 @@ struct Size {
     seconds: u64,
 }
 
-/// Two runs of two minutes of load each, and a pause of the server in the second one.
+/// Two minutes of load each: without the mirror, with it, and while its server stands still.
 pub(super) async fn measure() -> anyhow::Result<Vec<Figure>> {
     let size = Size::wanted()?;
     let stand = Stand::start().await?;
@@ -45,7 +48,11 @@ pub(super) async fn measure() -> anyhow::Result<Vec<Figure>> {
     let alone = load.run(&stand, size.seconds).await?;
     stand.end().await?;
 
-    let mut cassandra = spawn_blocking(|| LocalCassandra::start(&Options::default())).await??;
+    let options = Options {
+        heap_megabytes: Some(HEAP_MEGABYTES),
+        ..Options::default()
+    };
+    let mut cassandra = spawn_blocking(move || LocalCassandra::start(&options)).await??;
     let nodes: Vec<String> = cassandra
         .addresses()
         .iter()
@@ -60,17 +67,20 @@ pub(super) async fn measure() -> anyhow::Result<Vec<Figure>> {
         "no checkpoint came in {} s: more events or a lower RINGTAIL_CHECKPOINT_DIRTY_SECONDS_MAX bring some",
         size.seconds
     );
+    // What a cold server has left undone is not the outage's.
+    load.catch_up(&stand, &Progress::of(&stand).await?).await?;
     cassandra.node(0).freeze()?;
     // As long as before: beside minutes the seconds in which the node finds it again count little.
     let behind = load.run(&stand, size.seconds).await?;
+    let backlog = Progress::of(&stand).await?;
     cassandra.node(0).thaw()?;
     ensure!(
-        behind.lag_max > mirrored.lag_max,
+        backlog.lag() > 0,
         "nothing was checkpointed while the server stood still: there is nothing to catch up"
     );
-    let caught_up = load.catch_up(&stand, mirrored.lag_max).await?;
+    let caught_up = load.catch_up(&stand, &backlog).await?;
     stand.end().await?;
-    Ok(figures(size, &alone, &mirrored, &behind, caught_up))
+    Ok(figures(size, &alone, &mirrored, &behind, &caught_up))
 }
 
 fn figures(
@@ -78,9 +88,12 @@ fn figures(
     alone: &Driven,
     mirrored: &Driven,
     behind: &Driven,
-    caught_up: Duration,
+    caught_up: &CaughtUp,
 ) -> Vec<Figure> {
     let a_second = |count: u64| count as f64 / mirrored.took.as_secs_f64();
+    // Checkpoints come in waves: the outage counts only as far as its entries were in the backlog.
+    let share = (caught_up.entries as f64 / behind.entries as f64).min(1.0);
+    let caught_up_s = caught_up.took.as_secs_f64();
     vec![
         Figure::new(
             "checkpoint_bytes",
@@ -124,13 +137,21 @@ fn figures(
         .detail("without", alone.cpu_per_event()),
         Figure::new(
             "mirror_catch_up",
-            behind.took.as_secs_f64() / caught_up.as_secs_f64(),
+            share * behind.took.as_secs_f64() / caught_up_s,
             "times as fast as changes came while the server stood still",
         )
         .goal(Goal::AtLeast(5.0))
         .detail("paused_s", behind.took.as_secs_f64())
-        .detail("caught_up_s", caught_up.as_secs_f64())
-        .detail("lag_entries_max", behind.lag_max)
+        .detail("up_after_s", caught_up.up_after.as_secs_f64())
+        .detail("caught_up_s", caught_up_s)
+        .detail("entries_logged_meanwhile", behind.entries)
+        .detail("entries_behind", caught_up.entries)
+        .detail("sites_written", caught_up.sites_written)
+        .detail("bytes_written", caught_up.bytes)
+        .detail(
+            "events_per_second_catching_up",
+            caught_up.events as f64 / caught_up_s,
+        )
         .detail("events_per_second_meanwhile", behind.events_per_second()),
     ]
 }
@@ -192,6 +213,7 @@ impl Source {
 
 /// What a load came to.
 struct Driven {
+    entries: u64,
     events: u64,
     took: Duration,
     processor: Duration,
@@ -202,6 +224,17 @@ struct Driven {
     lag_max: u64,
     /// Since the node was started.
     write_amplification: f64,
+}
+
+/// How a backlog was written while the load went on.
+struct CaughtUp {
+    entries: u64,
+    /// Until the node had found the server; a part of `took`.
+    up_after: Duration,
+    took: Duration,
+    events: u64,
+    bytes: u64,
+    sites_written: u64,
 }
 
 impl Driven {
@@ -235,15 +268,17 @@ impl Load {
     async fn run(&mut self, stand: &Stand, seconds: u64) -> anyhow::Result<Driven> {
         let pid = stand.pid()?;
         let [rows, bytes, sites] = written(stand).await?;
+        let applied = Progress::of(stand).await?.applied;
         let (begun, processor) = (Instant::now(), probe::processor_time(pid)?);
         let (mut latency, mut events, mut lag_max) = (probe::microseconds(), 0, 0);
         while begun.elapsed() < Duration::from_secs(seconds) {
             events += self.round(stand, &mut latency).await?;
-            lag_max = lag_max.max(lag(stand).await?.1);
+            lag_max = lag_max.max(Progress::of(stand).await?.lag());
         }
         let (took, processor) = (begun.elapsed(), probe::processor_time(pid)? - processor);
         let now = written(stand).await?;
         Ok(Driven {
+            entries: Progress::of(stand).await?.applied - applied,
             events,
             took,
             processor,
@@ -256,21 +291,33 @@ impl Load {
         })
     }
 
-    /// Goes on until the mirror is no further behind than it usually is; how long that took.
-    async fn catch_up(&mut self, stand: &Stand, usual: u64) -> anyhow::Result<Duration> {
+    /// Goes on until the mirror has all that was checkpointed at a moment.
+    async fn catch_up(&mut self, stand: &Stand, backlog: &Progress) -> anyhow::Result<CaughtUp> {
         let begun = Instant::now();
-        let mut latency = probe::microseconds();
-        loop {
-            self.round(stand, &mut latency).await?;
-            let (is_up, lag) = lag(stand).await?;
-            if is_up && lag <= usual {
-                return Ok(begun.elapsed());
+        let [_, bytes, sites] = written(stand).await?;
+        let (mut latency, mut events, mut up_after) = (probe::microseconds(), 0, None);
+        let took = loop {
+            events += self.round(stand, &mut latency).await?;
+            let (progress, took) = (Progress::of(stand).await?, begun.elapsed());
+            up_after = up_after.or(progress.is_up.then_some(took));
+            if progress.has_written(backlog) {
+                break took;
             }
             ensure!(
-                begun.elapsed() < CAUGHT_UP_AFTER_MAX,
-                "the mirror is still {lag} entries behind"
+                took < CAUGHT_UP_AFTER_MAX,
+                "the mirror is still {} entries behind",
+                progress.lag()
             );
-        }
+        };
+        let now = written(stand).await?;
+        Ok(CaughtUp {
+            entries: backlog.lag(),
+            up_after: up_after.unwrap_or(took),
+            took,
+            events,
+            bytes: now[1] - bytes,
+            sites_written: now[2] - sites,
+        })
     }
 
     /// Sends what is ready while the next of it is made; how many events that was.
@@ -324,14 +371,57 @@ async fn write_amplification(stand: &Stand) -> anyhow::Result<f64> {
     known.context("the node has logged nothing")
 }
 
-/// Whether the mirror answers, and how many entries it is behind, over all groups.
-async fn lag(stand: &Stand) -> anyhow::Result<(bool, u64)> {
-    let status = stand
-        .ask(Method::GET, "/api/v1/status", Value::Null)
-        .await?;
-    let is_up = status.pointer("/mirror/state") == Some(&json!("up"));
-    let groups = status.pointer("/mirror/groups").and_then(Value::as_array);
-    let lags = groups.into_iter().flatten();
-    let lags = lags.filter_map(|group| group.get("lag")?.as_u64());
-    Ok((is_up, lags.sum()))
+/// How far the node and its mirror are.
+struct Progress {
+    is_up: bool,
+    /// Entries, over all groups.
+    applied: u64,
+    groups: BTreeMap<u64, GroupProgress>,
+}
+
+struct GroupProgress {
+    through: u64,
+    lag: u64,
+    /// Its last round has failed.
+    is_failing: bool,
+}
+
+impl Progress {
+    async fn of(stand: &Stand) -> anyhow::Result<Self> {
+        let status = stand
+            .ask(Method::GET, "/api/v1/status", Value::Null)
+            .await?;
+        let list = |path: &str| {
+            let list = status.pointer(path).and_then(Value::as_array);
+            list.into_iter().flatten()
+        };
+        let number = |group: &Value, name: &str| group.get(name).and_then(Value::as_u64);
+        let groups = list("/mirror/groups").filter_map(|group| {
+            let progress = GroupProgress {
+                through: number(group, "through")?,
+                lag: number(group, "lag")?,
+                is_failing: !group.get("failure")?.is_null(),
+            };
+            Some((number(group, "group")?, progress))
+        });
+        let applied = list("/groups").filter_map(|group| number(group, "applied"));
+        Ok(Self {
+            is_up: status.pointer("/mirror/state") == Some(&json!("up")),
+            applied: applied.sum(),
+            groups: groups.collect(),
+        })
+    }
+
+    /// Entries that the mirror is behind, over all groups.
+    fn lag(&self) -> u64 {
+        self.groups.values().map(|group| group.lag).sum()
+    }
+
+    /// Every group has ended a round without a failure, and has passed what was checkpointed then.
+    fn has_written(&self, backlog: &Self) -> bool {
+        backlog.groups.iter().all(|(group, then)| {
+            let now = self.groups.get(group);
+            now.is_some_and(|now| !now.is_failing && now.through >= then.through + then.lag)
+        })
+    }
 }

@@ -82,7 +82,7 @@ pub(crate) fn yaml(folder: &Path, place: &Place, settings: &BTreeMap<String, Str
 }
 
 /// The arguments of `java`.
-pub(crate) fn arguments(folder: &Path, jars: &Path) -> Vec<String> {
+pub(crate) fn arguments(folder: &Path, jars: &Path, heap_megabytes: Option<u32>) -> Vec<String> {
     let mut arguments = Vec::new();
     let mut module = |option: &str, name: &str| {
         arguments.push(format!("--{option}"));
@@ -93,8 +93,8 @@ pub(crate) fn arguments(folder: &Path, jars: &Path) -> Vec<String> {
     let folder = folder.display();
     arguments.extend([
         // As root, Cassandra pins its memory: a small start keeps it small.
-        "-Xms64m".to_owned(),
-        "-Xmx512m".to_owned(),
+        format!("-Xms{}m", heap_megabytes.unwrap_or(64)),
+        format!("-Xmx{}m", heap_megabytes.unwrap_or(512)),
         "-XX:+UseSerialGC".to_owned(),
         "-XX:TieredStopAtLevel=1".to_owned(),
         format!("-Dcassandra.config=file://{folder}/cassandra.yaml"),

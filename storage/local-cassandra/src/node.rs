@@ -35,6 +35,7 @@ pub struct Node {
     jars: PathBuf,
     place: Place,
     settings: BTreeMap<String, String>,
+    heap_megabytes: Option<u32>,
     running: Option<Running>,
 }
 
@@ -51,12 +52,14 @@ impl Node {
         jars: PathBuf,
         place: Place,
         settings: BTreeMap<String, String>,
+        heap_megabytes: Option<u32>,
     ) -> Self {
         Self {
             folder,
             jars,
             place,
             settings,
+            heap_megabytes,
             running: None,
         }
     }
@@ -100,7 +103,7 @@ impl Node {
     ///
     /// # Errors
     /// When it runs already, or there is no Java.
-    pub fn spawn(&mut self) -> anyhow::Result<()> {
+    pub(crate) fn spawn(&mut self) -> anyhow::Result<()> {
         if self.running.is_some() {
             bail!("Cassandra at {} runs already", self.address());
         }
@@ -111,7 +114,11 @@ impl Node {
         let output = File::create(self.log_file())?;
         let mut command = java();
         command
-            .args(configuration::arguments(&self.folder, &self.jars))
+            .args(configuration::arguments(
+                &self.folder,
+                &self.jars,
+                self.heap_megabytes,
+            ))
             .current_dir(&self.folder)
             .stdin(Stdio::null())
             .stdout(output.try_clone()?)
@@ -142,8 +149,7 @@ impl Node {
     }
 
     /// True when it answers a question that needs no rights.
-    #[must_use]
-    pub fn answers(&self) -> bool {
+    fn answers(&self) -> bool {
         self.ask().is_ok_and(|code| code == SUPPORTED)
     }
 

@@ -32,6 +32,8 @@ pub struct Options {
     pub first_address: Option<SocketAddr>,
     /// Lines of `cassandra.yaml` beside the usual ones.
     pub settings: BTreeMap<String, String>,
+    /// The heap that each node has from its start; as little as it needs, up to 512 MiB, when absent.
+    pub heap_megabytes: Option<u32>,
 }
 
 impl Default for Options {
@@ -41,6 +43,7 @@ impl Default for Options {
             folder: None,
             first_address: None,
             settings: BTreeMap::new(),
+            heap_megabytes: None,
         }
     }
 }
@@ -93,6 +96,7 @@ impl LocalCassandra {
                 jars.clone(),
                 place(first, number, options.nodes),
                 options.settings.clone(),
+                options.heap_megabytes,
             )
         };
         let mut cassandra = Self {

@@ -4,7 +4,6 @@
 #[path = "../server/support/mod.rs"]
 mod support;
 
-mod catch_up;
 mod equal;
 mod erased;
 mod evicted;
@@ -42,10 +41,6 @@ const TRIALS: &[Trial<Shared>] = &[
     (
         "servers_frozen_or_killed_cost_no_event_and_the_mirror_catches_up",
         outage::under_load,
-    ),
-    (
-        "the_mirror_catches_up_faster_than_changes_come",
-        catch_up::after_an_outage,
     ),
     (
         "a_machine_without_its_disk_gets_its_rows_from_the_mirror",
