@@ -158,21 +158,17 @@ impl Location {
             Self::S3 { prefix, .. } => {
                 let prefix = Path::parse(prefix).map_err(|error| wrong(error.to_string()))?;
                 let builder = self.s3();
-                let source = KeySource::of(&builder);
-                let no_keys = |why: String| ArchiveError::NoKeys {
-                    at: self.to_string(),
-                    why,
-                };
-                if source == KeySource::Nobody {
-                    return Err(no_keys("the environment has none".to_owned()));
-                }
+                let source = key_source(&builder, &self.to_string())?;
                 let store = builder.build().map_err(|error| wrong(error.to_string()))?;
                 if source == KeySource::Machine {
-                    check_role(store.credentials()).await.map_err(|why| {
-                        no_keys(format!(
-                            "the environment has none, and this machine no role ({why})"
-                        ))
-                    })?;
+                    check_role(store.credentials())
+                        .await
+                        .map_err(|why| ArchiveError::NoKeys {
+                            at: self.to_string(),
+                            why: format!(
+                                "the environment has none, and this machine no role ({why})"
+                            ),
+                        })?;
                 }
                 Ok((Arc::new(store), prefix))
             }
@@ -222,6 +218,17 @@ impl Location {
             .with_timeout_disabled()
             .with_allow_http(is_plain);
         builder.with_client_options(client)
+    }
+}
+
+/// Who gives the keys for a place; that nobody does is known without a request.
+fn key_source(builder: &AmazonS3Builder, at: &str) -> Result<KeySource, ArchiveError> {
+    match KeySource::of(builder) {
+        KeySource::Nobody => Err(ArchiveError::NoKeys {
+            at: at.to_owned(),
+            why: "the environment has none".to_owned(),
+        }),
+        source => Ok(source),
     }
 }
 
@@ -277,6 +284,14 @@ mod tests {
         };
         assert_eq!(option(ClientConfigKey::Timeout), None);
         assert_eq!(option(ClientConfigKey::AllowHttp).as_deref(), Some("true"));
+    }
+
+    #[test]
+    fn missing_keys_are_asked_for_by_name() {
+        let builder = AmazonS3Builder::new().with_endpoint("http://127.0.0.1:9000");
+        let said = key_source(&builder, "events").unwrap_err().to_string();
+        let expect = "no keys for events: the environment has none; set AWS_ACCESS_KEY_ID and";
+        assert!(said.starts_with(expect), "{said}");
     }
 
     #[test]

@@ -13,7 +13,7 @@ use serde_json::{Value, json};
 use crate::{
     load::Load,
     shared::{LOOK, PATIENCE, Shared, plain, start},
-    support::Node,
+    support::{Node, serve},
 };
 
 const KEYSPACE: &str = "evicted";
@@ -49,9 +49,12 @@ pub(crate) fn taken_over(shared: &mut Shared) {
         shared.run(&text);
     }
 
-    let mut environment = plain(&environment);
-    environment.push(("RINGTAIL_MIRROR_LOCAL_DAYS", "1"));
-    let node = Node::start_with(data, &[], &environment);
+    let log = tempfile::NamedTempFile::new().unwrap();
+    let mut command = serve(data.path(), &[]);
+    command.envs(plain(&environment));
+    command.env("RINGTAIL_MIRROR_LOCAL_DAYS", "1");
+    command.stderr(log.reopen().unwrap());
+    let node = Node::run(command, data);
     assert_eq!(until_counted(shared, &node, load.sent / 2), before);
     shared.until_mirror(&node, "renewed", |mirror| mirror["state"] == "up");
     load.until_equal(shared, std::slice::from_ref(&node), KEYSPACE);
@@ -60,6 +63,9 @@ pub(crate) fn taken_over(shared: &mut Shared) {
         assert!(begin.elapsed() < PATIENCE, "{:?}", shared.tables(KEYSPACE));
         thread::sleep(LOOK);
     }
+    let said = std::fs::read_to_string(log.path()).unwrap();
+    let is_told = |line: &str| line.contains("no meaning") && line.contains("mirror_local_days");
+    assert!(said.lines().any(is_told), "{said}");
 }
 
 /// Puts in the place of all hour pages what the released version left there; how many there were.

@@ -60,6 +60,9 @@ pub(crate) fn under_load(shared: &mut Shared) {
     load.until_equal(shared, &nodes, KEYSPACE);
 
     shared.cassandra.node(0).kill();
+    shared.until_mirror(&nodes[0], "missed while idle", |mirror| {
+        mirror["state"] == "paused"
+    });
     let begin = Instant::now();
     send_without_an_error(shared, &mut load, &nodes, 20_000);
     let sending = begin.elapsed();

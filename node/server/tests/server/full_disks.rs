@@ -19,6 +19,8 @@ use crate::{
 
 /// Less than the default, so that a small disk has room for more.
 const RESERVE: (&str, &str) = ("RINGTAIL_DISK_RESERVE_BYTES", "50000000");
+/// And every round of duties writes checkpoints.
+const SETTINGS: &[(&str, &str)] = &[RESERVE, ("RINGTAIL_CHECKPOINT_DIRTY_SECONDS_MAX", "1")];
 /// Long enough for every duty of a node to meet the full disk.
 const FULL_FOR: Duration = Duration::from_secs(5);
 
@@ -28,23 +30,21 @@ async fn a_ring_whose_disks_are_full_to_the_last_byte_loses_no_node_and_no_event
         return;
     };
     let data = || tempfile::tempdir_in(disk.path()).unwrap();
-    let first = Node::start_with(data(), &[], &[RESERVE]);
+    let first = Node::start_with(data(), &[], SETTINGS);
     let token = first.token();
     let site = json!({"domain": SITE});
     first.admin(Method::POST, "/api/v1/sites", site).await;
-    let second = first.start_joining_in(data(), &[RESERVE]);
-    let third = first.start_joining_in(data(), &[RESERVE]);
+    let second = first.start_joining_in(data(), SETTINGS);
+    let third = first.start_joining_in(data(), SETTINGS);
     let mut nodes = vec![first, second, third];
     for node in &nodes {
         until_ring(node, &token, "settled on three", |ring| is_settled(ring, 3)).await;
     }
+    // The disk fills under traffic, so that checkpoints are due when its last byte goes.
     for number in 0..30 {
+        disk.fill((590 - 10 * number) << 20);
         send(&nodes[number as usize % 3], &token, number).await;
     }
-    for node in &nodes {
-        until_counted(node, &token, 30).await;
-    }
-
     disk.fill(0);
     for (number, node) in (30..).zip(&nodes) {
         until_refused(node, &token, number).await;
@@ -56,7 +56,7 @@ async fn a_ring_whose_disks_are_full_to_the_last_byte_loses_no_node_and_no_event
     // One that starts now waits for room, too; its end gave back what it had deleted.
     let data = nodes.remove(2).kill();
     disk.fill(0);
-    let back = spawn_blocking(move || Node::start_with(data, &[], &[RESERVE]));
+    let back = spawn_blocking(move || Node::start_with(data, &[], SETTINGS));
     sleep(FULL_FOR).await;
     assert!(!back.is_finished());
 
@@ -91,8 +91,7 @@ async fn erasing_waits_for_room_on_the_disk_and_says_so() {
         return;
     };
     let data = tempfile::tempdir_in(disk.path()).unwrap();
-    let own = [RESERVE, ("RINGTAIL_CHECKPOINT_DIRTY_SECONDS_MAX", "1")];
-    let node = Node::start_with(data, &[], &own);
+    let node = Node::start_with(data, &[], SETTINGS);
     let token = node.token();
     let site = json!({"domain": SITE});
     node.admin(Method::POST, "/api/v1/sites", site).await;

@@ -19,6 +19,7 @@ use tonic::Code;
 use crate::support::{
     Node, refused_start, refused_start_in,
     ring::{LOOK, PATIENCE, is_settled, ring_of_three, until_ring},
+    serve,
 };
 
 fn new_token(node: &Node) -> String {
@@ -39,7 +40,15 @@ fn a_node_that_nobody_could_call_neither_joins_nor_is_joined() {
     let join = ["--join", &first.peer, "--token", &token];
     let said = refused_start(&[&everywhere[..], &join[..]].concat());
     assert!(said.contains("set peer_advertised"), "{said}");
-    // The token was not spent on it.
+    let data = tempfile::tempdir().unwrap();
+    let no_peer = first.http.trim_start_matches("http://");
+    let astray = serve(data.path(), &["--join", no_peer, "--token", &token])
+        .output()
+        .unwrap();
+    let said = text(&astray.stderr);
+    assert_eq!(astray.status.code(), Some(6), "{said}");
+    assert!(said.contains("--join takes the peer address"), "{said}");
+    // The token was not spent on them.
     let second = Node::start_in(tempfile::tempdir().unwrap(), &join);
     drop(second);
 
