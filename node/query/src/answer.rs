@@ -1,5 +1,7 @@
 //! The answer to a query, in Plausible's shape with our additions in `meta`.
 
+use std::num::NonZeroU64;
+
 use serde::Serialize;
 use serde_json::Value;
 
@@ -52,8 +54,11 @@ pub(crate) struct Meta {
     pub(crate) session: String,
     /// Late events that are accepted but not in these numbers yet.
     pub(crate) pending_late: u64,
-    /// True when no number is an estimate.
+    /// True when no number is an estimate and no event was left out.
     pub(crate) is_exact: bool,
+    /// Events of huge visits that the question could not look at, with those of the range compared with.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) unlisted_events: Option<NonZeroU64>,
     /// The estimated metrics and their largest relative standard error.
     pub(crate) approximate: Vec<Approximate>,
     /// From the first instant up to, but not including, the second.

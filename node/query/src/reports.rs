@@ -1,6 +1,6 @@
 //! The report engine: from a request and a site's state to an answer.
 
-use std::collections::HashMap;
+use std::{collections::HashMap, num::NonZeroU64};
 
 use ringtail_analytics::Field;
 use ringtail_proto::UnixMillis;
@@ -222,6 +222,8 @@ impl Answer<'_> {
     fn meta(&self, source: &dyn SiteSource, counted: &Counted, compared: Option<&Counted>) -> Meta {
         let plan = self.plan;
         let approximate = approximate(&plan.metrics, counted, compared);
+        let unlisted_before = compared.map_or(0, |compared| compared.unlisted_events);
+        let unlisted_events = NonZeroU64::new(counted.unlisted_events + unlisted_before);
         let labels = |span: &Span| {
             let buckets = span.buckets.iter();
             buckets.map(|bucket| bucket.label.clone()).collect()
@@ -235,7 +237,8 @@ impl Answer<'_> {
             is_fresh: self.standing.is_fresh,
             session: self.session(source).to_string(),
             pending_late: source.pending_late(),
-            is_exact: approximate.is_empty(),
+            is_exact: approximate.is_empty() && unlisted_events.is_none(),
+            unlisted_events,
             approximate,
             date_range: self.ends(&plan.main),
             timezone: plan.calendar.name().to_owned(),
@@ -246,7 +249,7 @@ impl Answer<'_> {
             remainder: self.remainder(counted),
             goals: self.goals(source),
             imports_included: plan.include.imports,
-            notes: self.notes(counted),
+            notes: self.notes(counted, unlisted_events.is_some()),
         }
     }
 
@@ -280,7 +283,7 @@ impl Answer<'_> {
         Some(noted.collect())
     }
 
-    fn notes(&self, counted: &Counted) -> Vec<&'static str> {
+    fn notes(&self, counted: &Counted, has_unlisted: bool) -> Vec<&'static str> {
         let plan = self.plan;
         let range = plan.main.range;
         let last = UnixMillis(range.end.0 - 1);
@@ -288,7 +291,7 @@ impl Answer<'_> {
         if !self.standing.is_fresh {
             notes.push(STALE_NOTE);
         }
-        if counted.unlisted_events > 0 {
+        if has_unlisted {
             notes.push(UNLISTED_NOTE);
         }
         if plan.metrics.iter().any(|metric| metric.is_of_visitors())

@@ -66,6 +66,38 @@ fn all_conditions_hold_for_the_same_event() {
 }
 
 #[test]
+fn an_answer_tells_the_events_that_it_could_not_look_at() {
+    let mut site = Site::new("UTC");
+    let mut hits = vec![hit("2026-11-21T10:00:00Z", 1, "/docs"); 1_000];
+    hits.resize(1_003, hit("2026-11-21T10:01:00Z", 1, "/docs"));
+    site.send(&hits);
+    let told = |question: Value| {
+        let answer = site.ask(question);
+        let meta = &answer["meta"];
+        let unlisted = meta
+            .get("unlisted_events")
+            .unwrap_or(&json!("absent"))
+            .clone();
+        json!([
+            answer["results"][0]["metrics"][0],
+            unlisted,
+            meta["is_exact"]
+        ])
+    };
+    let all = question(&["events"], &[], json!([]));
+    assert_eq!(told(all), json!([1_003, "absent", true]));
+    let filters = json!([
+        ["is", "event:page", ["/docs"]],
+        ["is", "event:name", ["pageview"]]
+    ]);
+    let mut filtered = question(&["events"], &[], filters);
+    assert_eq!(told(filtered.clone()), json!([1_000, 3, false]));
+    filtered["include"] = json!({"compare": filtered["date_range"]});
+    filtered["date_range"] = json!(["2026-11-19", "2026-11-19"]);
+    assert_eq!(told(filtered), json!([0, 3, false]));
+}
+
+#[test]
 fn money_is_filtered_and_broken_down_by_amount_and_currency() {
     let mut site = site();
     let sale = |visitor| hit("2026-11-21T11:00:00Z", visitor, "/cart").named("sale");

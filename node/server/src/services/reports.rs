@@ -125,10 +125,9 @@ impl Reports {
         let deadline = Instant::now() + REPORT_WAIT_MAX;
         match timeout_at(deadline, self.answer(&question, &body, deadline)).await {
             Ok(answer) => answer,
-            Err(_elapsed) => {
-                let message = format!("the report was not made within {REPORT_WAIT_MAX:?}");
-                Err(ApiError::new(ErrorKind::Unavailable, message))
-            }
+            Err(_elapsed) => Err(too_late(&format!(
+                "the report was not made within {REPORT_WAIT_MAX:?}"
+            ))),
         }
     }
 
@@ -189,7 +188,7 @@ impl Reports {
                     nobody.get_or_insert(reason);
                 }
                 Err(reason @ NoAnswer::TooLate(_)) => {
-                    return Err(missing.unwrap_or_else(|| reason.into()));
+                    return Err(missing.unwrap_or_else(|| too_late(&reason.to_string())));
                 }
                 Err(reason) => return Err(reason.into()),
             }
@@ -296,6 +295,12 @@ impl Reports {
         let json = serde_json::to_vec(&response).map_err(ApiError::internal)?;
         Ok(json.into())
     }
+}
+
+/// The time for a report is over, here or at another node.
+fn too_late(reason: &str) -> ApiError {
+    let message = format!("{reason}: narrow the range, or ask again later");
+    ApiError::new(ErrorKind::Unavailable, message)
 }
 
 impl From<PartitionError> for ApiError {
