@@ -1,6 +1,6 @@
 //! Answers to questions of every kind, beside those that SQL finds in the events themselves.
 //!
-//! `RINGTAIL_ORACLE_SEED` repeats a run, `RINGTAIL_ORACLE_QUESTIONS` asks for more of them.
+//! `RINGTAIL_ORACLE_SEED` repeats a run.
 
 mod fields;
 mod filters;
@@ -39,8 +39,10 @@ const OWN: &[(&str, &str)] = &[
 const SHOP: &str = "shop.test";
 const SAMPLE: &str = "semicomplete.com";
 const HOUR_MS: i64 = 3_600_000;
-/// Questions of one run.
-const QUESTIONS: usize = 240;
+/// Questions of one run whose filters are made up.
+const MADE_UP: usize = 240;
+/// So many of the goals are set before the events, the others after them.
+const EARLY_GOALS: usize = 3;
 /// The hour of the day at which the shop's days end, so that each run has the same hours.
 const LAST_HOUR: i64 = 20;
 /// Whole numbers are rounded, others have two decimals, and so has money but yen.
@@ -49,10 +51,9 @@ const HALF_A_CENT: f64 = 0.005 + 1e-6;
 
 #[tokio::test]
 async fn answers_are_those_that_sql_finds_in_the_events() {
-    let number = |name: &str| env::var(name).ok().map(|text| text.parse::<u64>().unwrap());
-    let seed = number("RINGTAIL_ORACLE_SEED").unwrap_or_else(|| rand::random_range(0..1_000_000));
+    let seed = env::var("RINGTAIL_ORACLE_SEED").map(|text| text.parse::<u64>().unwrap());
+    let seed = seed.unwrap_or_else(|_| rand::random_range(0..1_000_000));
     println!("RINGTAIL_ORACLE_SEED={seed}");
-    let count = number("RINGTAIL_ORACLE_QUESTIONS").map_or(QUESTIONS, |count| count as usize);
     let mut random = ChaCha8Rng::seed_from_u64(seed);
 
     let (mut nodes, token) = ring_of_three_with(OWN).await;
@@ -64,28 +65,27 @@ async fn answers_are_those_that_sql_finds_in_the_events() {
     }
     let shop = open_shop(&nodes, &mut random).await;
     let sample = import_sample(&nodes[0]).await;
+    for site in [SHOP, SAMPLE] {
+        add_goals(&nodes[0], site, &GOALS[EARLY_GOALS..]).await;
+    }
     for node in &nodes {
         until_merged(node, &token).await;
     }
-    let mut questions = Question::any(&shop, count * 3 / 4, &mut random);
-    questions.extend(Question::any(&sample, count / 4, &mut random));
+    let mut questions: Vec<_> = Question::with_every_metric(&shop).collect();
+    questions.extend(Question::any(&shop, MADE_UP * 3 / 4, &mut random));
+    questions.extend(Question::any(&sample, MADE_UP / 4, &mut random));
+    questions.shuffle(&mut random);
     let expected = expected(&[&shop, &sample], &questions);
     let all: Vec<(&Question<'_>, &Rows)> = questions.iter().zip(&expected).collect();
-    // One node is asked everything, what comes after a third each.
-    let third = |first: usize| {
-        all.iter()
-            .skip(first)
-            .step_by(3)
-            .copied()
-            .collect::<Vec<_>>()
-    };
-    check("a node", &nodes[0], &token, &all).await;
-    check("another node", &nodes[1], &token, &third(0)).await;
+    // Each stage is asked a quarter, in each run another one.
+    let quarters: Vec<_> = all.chunks(all.len().div_ceil(4)).collect();
+    check("a node", &nodes[0], &token, quarters[0]).await;
+    check("another node", &nodes[1], &token, quarters[1]).await;
 
     let back = nodes.remove(2).kill();
     nodes.push(Node::start_with(back, &[], OWN));
     until_merged(&nodes[2], &token).await;
-    check("a node that was killed", &nodes[2], &token, &third(1)).await;
+    check("a node that was killed", &nodes[2], &token, quarters[2]).await;
 
     for site in [SHOP, SAMPLE] {
         for step in [&["reprocess"][..], &["reprocess", "switch"]] {
@@ -93,7 +93,7 @@ async fn answers_are_those_that_sql_finds_in_the_events() {
             assert!(output.status.success(), "{output:?}");
         }
     }
-    check("a reprocessed site", &nodes[0], &token, &third(2)).await;
+    check("a reprocessed site", &nodes[0], &token, quarters[3]).await;
 }
 
 /// A site with goals, in a zone in which it is [`LAST_HOUR`], with the events of some days.
@@ -177,7 +177,11 @@ async fn import_sample(node: &Node) -> Site {
 async fn add_site(node: &Node, domain: &str, timezone: &str) {
     let site = json!({"domain": domain, "timezone": timezone});
     node.admin(Method::POST, "/api/v1/sites", site).await;
-    for (name, event, page, _) in GOALS {
+    add_goals(node, domain, &GOALS[..EARLY_GOALS]).await;
+}
+
+async fn add_goals(node: &Node, domain: &str, goals: &[(&str, &str, &str, &str)]) {
+    for &(name, event, page, _) in goals {
         let goal = match event {
             "" => json!({"name": name, "page": page}),
             event => json!({"name": name, "event": event}),
@@ -204,18 +208,19 @@ async fn counted_events(node: &Node, site: &str, count: usize) -> Vec<Value> {
     events
 }
 
-/// Waits until late events count, too.
+/// Waits until late events and goals count, too.
 async fn until_merged(node: &Node, token: &str) {
     for site in [SHOP, SAMPLE] {
         let begin = Instant::now();
         let query =
-            json!({"site_id": site, "date_range": "all", "metrics": ["events"]}).to_string();
+            json!({"site_id": site, "date_range": "all", "metrics": ["events"], "dimensions": ["event:goal"]}).to_string();
         loop {
             let path = "/api/v2/query";
             let (_, report) = node
                 .send(Method::POST, path, Some(token), query.clone())
                 .await;
-            if report["meta"]["pending_late"] == json!(0) {
+            let goals = report["meta"]["goals"].as_array().map_or(0, Vec::len);
+            if report["meta"]["pending_late"] == json!(0) && goals == GOALS.len() {
                 break;
             }
             assert!(begin.elapsed() < PATIENCE, "{report}");

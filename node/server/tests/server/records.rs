@@ -1,7 +1,7 @@
 //! What people keep for a site: segments and annotations, over HTTP and gRPC.
 
 use reqwest::{Method, StatusCode};
-use ringtail_proto::wire::v1::{self, admin_client::AdminClient};
+use ringtail_proto::wire::v1::{self, admin_client::AdminClient, reports_client::ReportsClient};
 use serde_json::{Value, json};
 use tonic::{Request, transport::Endpoint};
 
@@ -33,12 +33,19 @@ async fn key(node: &Node, site: &str, scope: &str) -> String {
     key["secret"].as_str().unwrap().to_owned()
 }
 
+fn with<T>(bearer: &str, message: T) -> Request<T> {
+    let mut request = Request::new(message);
+    let header = bearer.parse().unwrap();
+    request.metadata_mut().insert("authorization", header);
+    request
+}
+
 fn buyers() -> Value {
     json!({"name": "Buyers", "filters": [["is", "event:goal", ["Purchase"]]]})
 }
 
 #[tokio::test]
-async fn segments_are_kept_with_who_made_them() {
+async fn segments_and_goals_are_kept_with_who_made_them() {
     let node = with_sites().await;
     let (owner, reader) = (
         key(&node, "one.test", "admin").await,
@@ -56,6 +63,11 @@ async fn segments_are_kept_with_who_made_them() {
     let one = format!("{SEGMENTS}/{id}");
     let (_, listed) = send(&reader, Method::GET, SEGMENTS, json!({})).await;
     assert_eq!(listed, json!({"segments": [made]}));
+    let goal = json!({"name": "Thanks", "page": "/thanks"});
+    let (_, goal) = send(&owner, Method::POST, GOALS, goal).await;
+    assert_eq!(goal["made_by"], made["made_by"], "{goal}");
+    let (_, listed) = send(&reader, Method::GET, GOALS, json!({})).await;
+    assert_eq!(listed["goals"][1], goal);
 
     for (key, expect) in [
         (&reader, StatusCode::FORBIDDEN),
@@ -224,12 +236,6 @@ async fn both_protocols_know_the_same_records() {
     let channel = Endpoint::from_shared(node.grpc.clone()).unwrap();
     let mut client = AdminClient::new(channel.connect().await.unwrap());
     let bearer = format!("Bearer {}", node.token().trim());
-    fn with<T>(bearer: &str, message: T) -> Request<T> {
-        let mut request = Request::new(message);
-        let header = bearer.parse().unwrap();
-        request.metadata_mut().insert("authorization", header);
-        request
-    }
     let domain = || "one.test".to_owned();
     let asked = v1::ListAnnotationsRequest { domain: domain() };
     let found = client.list_annotations(with(&bearer, asked)).await.unwrap();
@@ -266,7 +272,7 @@ async fn both_protocols_know_the_same_records() {
 }
 
 #[tokio::test]
-async fn a_report_takes_a_segment_for_its_filters() {
+async fn reports_of_both_protocols_take_segments_and_filters() {
     let node = with_sites().await;
     let view = |visitor: &str, referrer: &str| json!({"name": "pageview", "url": "https://one.test/", "referrer": referrer, "visitor": visitor, "user_agent": BROWSER});
     let google = "https://www.google.com/";
@@ -281,4 +287,35 @@ async fn a_report_takes_a_segment_for_its_filters() {
     };
     assert_eq!(node.metrics(visitors("is")).await, json!([2]));
     assert_eq!(node.metrics(visitors("is_not")).await, json!([1]));
+
+    let mut client = ReportsClient::connect(node.grpc.clone()).await.unwrap();
+    let bearer = format!("Bearer {}", node.token().trim());
+    let mut rows = async |filter: Value| {
+        let query = json!({
+            "site_id": "one.test", "metrics": ["visitors"], "date_range": "all",
+            "dimensions": ["visit:source", "event:page"], "filters": [filter],
+        });
+        let json = query.to_string();
+        let report = client.query(with(&bearer, v1::QueryRequest { json })).await;
+        report.map(|report| {
+            let report: Value = serde_json::from_str(&report.get_ref().json).unwrap();
+            report["results"].clone()
+        })
+    };
+    for (filter, source, visitors) in [
+        (json!(["is", "segment", [segment["id"]]]), "Google", 2),
+        (
+            json!(["matches", "visit:source", ["^D"]]),
+            "Direct / None",
+            1,
+        ),
+    ] {
+        let expected = json!([{"dimensions": [source, "/"], "metrics": [visitors]}]);
+        assert_eq!(rows(filter).await.unwrap(), expected);
+    }
+    let refused = rows(json!(["is", "visit:color", ["red"]]))
+        .await
+        .unwrap_err();
+    assert_eq!(refused.code(), tonic::Code::InvalidArgument, "{refused}");
+    assert!(refused.message().contains("visit:color"), "{refused}");
 }

@@ -1,7 +1,10 @@
 //! Questions for `POST /api/v2/query`, and what SQL over `visits.sql` says to them.
 
 use jiff::{ToSpan as _, civil::Date, tz::TimeZone};
-use rand::{Rng as _, seq::IndexedRandom as _};
+use rand::{
+    Rng as _,
+    seq::{IndexedRandom as _, SliceRandom as _},
+};
 use rand_chacha::ChaCha8Rng;
 use serde_json::{Value, json};
 
@@ -34,35 +37,44 @@ pub(super) struct Question<'a> {
 }
 
 impl<'a> Question<'a> {
-    /// Questions that have each dimension in turn, with each period, and filters that are made up.
+    /// Some pairs of dimension and period, with filters and more dimensions that are made up.
     pub(super) fn any(site: &'a Site, count: usize, random: &mut ChaCha8Rng) -> Vec<Self> {
-        let fields = site.fields.iter().map(|field| field.name.as_str());
-        let times = INTERVALS.iter().map(|(name, _)| *name);
-        let names: Vec<&str> = [""].into_iter().chain(times).chain(fields).collect();
-        let periods = periods(site);
-        let questions = (0..count).map(|number| {
-            // Both go round, and meet each other differently in each round.
-            let turn = number + number / names.len();
-            let (date_range, date, range_ms) = periods[turn % periods.len()].clone();
-            let mut dimensions = vec![names[number % names.len()]];
+        let names = dimensions(site);
+        let mut pairs: Vec<_> = pairs(site).collect();
+        pairs.shuffle(random);
+        let questions = pairs.into_iter().take(count).map(|(name, period)| {
+            let mut dimensions = vec![name];
             for _ in 0..[0, 0, 1, 2].choose(random).copied().unwrap() {
                 dimensions.push(names.choose(random).unwrap());
             }
             let filters = random.random_range(0..4);
             let filters = (0..filters).map(|_| any_filter(site, random, 2)).collect();
-            let mut question = Self {
-                site,
-                date_range,
-                date,
-                range_ms,
-                dimensions: possible(&dimensions, range_ms),
-                filters,
-                metrics: Vec::new(),
-            };
-            question.metrics = question.possible_metrics();
-            question
+            Self::new(site, period, &dimensions, filters)
         });
         questions.collect()
+    }
+
+    /// Each dimension with each period and every metric that can go with it: some need pages, some goals.
+    pub(super) fn with_every_metric(site: &'a Site) -> impl Iterator<Item = Self> {
+        pairs(site).map(move |(name, period)| {
+            let goals = json!(["is", "event:goal", site.field("event:goal").values]);
+            Self::new(site, period, &[name, "event:page"], vec![goals])
+        })
+    }
+
+    fn new(site: &'a Site, period: Period, dimensions: &[&str], filters: Vec<Value>) -> Self {
+        let (date_range, date, range_ms) = period;
+        let mut question = Self {
+            site,
+            date_range,
+            date,
+            range_ms,
+            dimensions: possible(dimensions, range_ms),
+            filters,
+            metrics: Vec::new(),
+        };
+        question.metrics = question.possible_metrics();
+        question
     }
 
     pub(super) fn body(&self) -> Value {
@@ -363,6 +375,21 @@ fn possible(names: &[&str], (start, end): (i64, i64)) -> Vec<String> {
         }
     }
     dimensions
+}
+
+/// All that a site has; the empty name stands for totals.
+fn dimensions(site: &Site) -> Vec<&str> {
+    let fields = site.fields.iter().map(|field| field.name.as_str());
+    let times = INTERVALS.iter().map(|(name, _)| *name);
+    [""].into_iter().chain(times).chain(fields).collect()
+}
+
+/// Each dimension with each period.
+fn pairs(site: &Site) -> impl Iterator<Item = (&str, Period)> {
+    periods(site).into_iter().flat_map(move |period| {
+        let names = dimensions(site).into_iter();
+        names.map(move |name| (name, period.clone()))
+    })
 }
 
 type Period = (Value, Option<Date>, (i64, i64));
