@@ -17,7 +17,7 @@ pub(super) struct SiteSettings {
     #[arg(long, value_name = "N")]
     #[serde(skip_serializing_if = "Option::is_none")]
     visit_timeout_minutes: Option<u16>,
-    /// Properties that reports break down by, up to 16, with commas between; "" for none.
+    /// Properties of which sums are kept, up to 16, with commas between; "" for none. Reports take any property.
     #[arg(long, value_name = "NAMES")]
     #[serde(skip_serializing_if = "Option::is_none")]
     property_keys: Option<Names>,
