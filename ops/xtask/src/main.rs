@@ -98,7 +98,7 @@ enum Command {
     },
     /// Measures the figures of speed and prints them as one JSON document.
     Bench {
-        /// Names of the figures; all but `cold_build` when none is given.
+        /// Names of the figures; without any, all that take no more than a few minutes.
         figures: Vec<String>,
     },
     /// Tests HAProxy, Keepalived, Prometheus rules and the dashboard with Debian's programs and a ring of real nodes.

@@ -5,7 +5,7 @@ use std::{collections::HashMap, sync::Arc};
 use bytes::Bytes;
 use proptest::prelude::*;
 use ringtail_analytics::{
-    Dimension, Field, Filter, Measure, Question, ScanLimits, Shard, SiteVisits, VisitBlock,
+    Dimension, Field, Filter, Measure, Question, Scan, ScanLimits, Shard, SiteVisits, VisitBlock,
 };
 use ringtail_proto::{SiteRow, UnixMillis};
 
@@ -56,8 +56,9 @@ fn answer(site: &TestSite, [from, to]: [UnixMillis; 2]) -> Vec<String> {
         rows_max: usize::MAX,
         is_over: &|| false,
     };
-    visits.unpack(Shard::WHOLE).unwrap();
-    let scanned = visits.scan(&question, Shard::WHOLE, &limits).unwrap();
+    let scanned = Scan::new(&visits, &question)
+        .count(Shard::WHOLE, &limits)
+        .unwrap();
     let mut rows: Vec<String> = scanned.rows.iter().map(|row| format!("{row:?}")).collect();
     rows.sort();
     rows
