@@ -207,7 +207,7 @@ impl Mirrorer {
                 Err(error) if !error.is_outage() && self.mirror.state() == MirrorState::Up => {
                     Some(error.to_string())
                 }
-                _ => tenure.failure().map(str::to_owned),
+                _ => tenure.refusal().map(str::to_owned),
             },
             failure: match outcome {
                 Ok(_) => tenure.failure().map(str::to_owned),

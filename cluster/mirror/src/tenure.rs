@@ -163,6 +163,12 @@ impl Tenure {
         failed.next().map(|failure| failure.message.as_str())
     }
 
+    /// The same of a site that failed again: one slow answer is no refusal.
+    pub(crate) fn refusal(&self) -> Option<&str> {
+        let repeated = self.failed.values().find(|failure| failure.failures > 1);
+        repeated.map(|failure| failure.message.as_str())
+    }
+
     /// Nobody waits for this write any more.
     pub(crate) fn let_go_on(&mut self, site: SiteGeneration, writing: BoxFuture<'static, Written>) {
         self.under_way.insert(site);

@@ -16,8 +16,6 @@ use crate::{
 
 /// Most rows that one query may count before pagination.
 pub(crate) const ROWS_MAX: usize = 1_000_000;
-/// Estimates of a range with at most so many events are replaced by exact numbers unasked.
-const EXACT_EVENTS_MAX: u64 = 500_000;
 /// The label of the visible remainder.
 pub(crate) const REMAINDER_LABEL: &str = "(other)";
 
@@ -69,7 +67,7 @@ impl Counted {
                 let is_exact = !is_rough && counted.errors.iter().all(|error| *error == 0.0);
                 let events = || cells.total(span.range.start, span.range.end);
                 let may_estimate = !is_rough && !plan.include.exact;
-                if is_exact || may_estimate && events()?.events > EXACT_EVENTS_MAX {
+                if is_exact || may_estimate && events()?.events > visits.exact_events_max {
                     return Ok(counted);
                 }
                 Some(counted)

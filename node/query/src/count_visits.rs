@@ -27,6 +27,8 @@ pub(crate) struct VisitCounter<'a> {
     pub(crate) blocks: &'a BlockCache,
     pub(crate) answers: &'a AnswerCache,
     pub(crate) lane: &'a Lane,
+    /// Estimates of a range with at most so many events are replaced unasked.
+    pub(crate) exact_events_max: u64,
     /// No lane takes more.
     pub(crate) is_last_lane: bool,
     /// Asked now and then: true when nobody waits for the answer any more.
@@ -58,9 +60,7 @@ impl VisitCounter<'_> {
     }
 
     fn look(&self, plan: &Plan, span: &Span) -> Result<FromVisits, QueryError> {
-        let Some(_permit) = self.lane.enter(self.site.id, self.is_over) else {
-            return Err(QueryError::TooLong);
-        };
+        let _permit = self.lane.enter(self.site.id, self.is_over)?;
         let range = (span.range.start, span.range.end);
         let read = SiteBlocks {
             site: self.site,

@@ -22,6 +22,11 @@ pub enum QueryError {
         "the report has more than {0} rows: narrow the range, take a wider interval or ask for fewer dimensions"
     )]
     TooManyRows(usize),
+    /// Too many scans of the site wait already.
+    #[error(
+        "too many reports of this site are asked for at once: ask again when those are answered"
+    )]
+    TooManyAtOnce,
     /// Nobody waits for the answer any more, or it takes longer than a report may.
     #[error("the report takes too long: narrow its range")]
     TooLong,
@@ -49,6 +54,7 @@ impl QueryError {
             Self::Invalid(_) | Self::NotBuilt(_) | Self::TooManyEvents | Self::TooManyRows(_) => {
                 ErrorKind::InvalidRequest
             }
+            Self::TooManyAtOnce => ErrorKind::RateLimited,
             Self::Read(_) | Self::TooLong => ErrorKind::Unavailable,
             Self::State(_) | Self::Page { .. } => ErrorKind::Internal,
         }

@@ -8,20 +8,30 @@ use std::{
 
 use ringtail_proto::SiteId;
 
-use crate::count::ROWS_MAX;
+use crate::{count::ROWS_MAX, error::QueryError};
 
 /// So often a waiting scan looks whether its reader is still there.
 const LOOK: Duration = Duration::from_millis(100);
 /// Of one large scan.
 const THREADS_MAX: usize = 4;
 
+/// Of one site, the panels of some dashboards. Each holds a thread that other sites need.
+const WAITING_MAX: usize = 64;
+
 /// Scans up to a size.
 pub(crate) struct Lane {
     pub(crate) limits: LaneLimits,
     /// A site fills the processors with so many scans. All sites together get twice as many.
     site_scans_max: usize,
-    running: Mutex<Vec<SiteId>>,
+    scans: Mutex<Scans>,
     freed: Condvar,
+}
+
+/// The site of each.
+#[derive(Default)]
+struct Scans {
+    running: Vec<SiteId>,
+    waiting: Vec<SiteId>,
 }
 
 /// What one scan may take.
@@ -65,38 +75,49 @@ impl Lane {
         Self {
             limits,
             site_scans_max: processors().div_ceil(limits.threads),
-            running: Mutex::default(),
+            scans: Mutex::default(),
             freed: Condvar::new(),
         }
     }
 
-    /// Waits for a place; none when the reader leaves first.
-    pub(crate) fn enter(&self, site: SiteId, is_over: &dyn Fn() -> bool) -> Option<Permit<'_>> {
-        let is_full = |running: &[SiteId]| {
-            let own = running.iter().filter(|other| **other == site).count();
-            own >= self.site_scans_max || running.len() >= 2 * self.site_scans_max
-        };
-        let mut running = self.running.lock().unwrap_or_else(PoisonError::into_inner);
-        while is_full(&running) {
-            if is_over() {
-                return None;
+    /// Waits for a place, unless too many of the site do or the reader leaves first.
+    pub(crate) fn enter(
+        &self,
+        site: SiteId,
+        is_over: &dyn Fn() -> bool,
+    ) -> Result<Permit<'_>, QueryError> {
+        let own = |sites: &[SiteId]| sites.iter().filter(|other| **other == site).count();
+        let most = self.site_scans_max;
+        let mut scans = self.scans.lock().unwrap_or_else(PoisonError::into_inner);
+        while own(&scans.running) >= most || scans.running.len() >= 2 * most {
+            if own(&scans.waiting) >= WAITING_MAX {
+                return Err(QueryError::TooManyAtOnce);
             }
-            let waited = self.freed.wait_timeout(running, LOOK);
-            (running, _) = waited.unwrap_or_else(PoisonError::into_inner);
+            if is_over() {
+                return Err(QueryError::TooLong);
+            }
+            scans.waiting.push(site);
+            let waited = self.freed.wait_timeout(scans, LOOK);
+            (scans, _) = waited.unwrap_or_else(PoisonError::into_inner);
+            remove_one(&mut scans.waiting, site);
         }
-        running.push(site);
-        Some(Permit { lane: self, site })
+        scans.running.push(site);
+        Ok(Permit { lane: self, site })
     }
 }
 
 impl Drop for Permit<'_> {
     fn drop(&mut self) {
-        let running = self.lane.running.lock();
-        let mut running = running.unwrap_or_else(PoisonError::into_inner);
-        if let Some(place) = running.iter().position(|site| *site == self.site) {
-            running.swap_remove(place);
-        }
+        let scans = self.lane.scans.lock();
+        let mut scans = scans.unwrap_or_else(PoisonError::into_inner);
+        remove_one(&mut scans.running, self.site);
         self.lane.freed.notify_all();
+    }
+}
+
+fn remove_one(sites: &mut Vec<SiteId>, site: SiteId) {
+    if let Some(place) = sites.iter().position(|other| *other == site) {
+        sites.swap_remove(place);
     }
 }
 
@@ -112,7 +133,7 @@ mod tests {
 
     /// All places that a site gets without waiting.
     fn fill(lane: &Lane, site: u64) -> Vec<Permit<'_>> {
-        iter::from_fn(|| lane.enter(SiteId(site), &|| true)).collect()
+        iter::from_fn(|| lane.enter(SiteId(site), &|| true).ok()).collect()
     }
 
     #[test]
@@ -126,12 +147,36 @@ mod tests {
     }
 
     #[test]
+    fn a_site_with_too_many_waiting_is_refused_and_no_other() {
+        let lane = Lane::fast();
+        let taken = fill(&lane, 1);
+        thread::scope(|scope| {
+            for _ in 0..WAITING_MAX {
+                let ((waits, waiting), lane) = (channel(), &lane);
+                let is_over = move || {
+                    // Only the first time is listened for.
+                    let _ = waits.send(());
+                    false
+                };
+                scope.spawn(move || assert!(lane.enter(SiteId(1), &is_over).is_ok()));
+                waiting.recv().expect("the thread tells that it waits");
+            }
+            let [own, other] = [1, 2].map(|site| lane.enter(SiteId(site), &|| true).map(drop));
+            drop(taken);
+            assert!(matches!(
+                (own, other),
+                (Err(QueryError::TooManyAtOnce), Ok(()))
+            ));
+        });
+    }
+
+    #[test]
     fn a_scan_waits_until_a_place_is_free() {
         let lane = Lane::fast();
         let mut taken = fill(&lane, 1);
         let (waits, waiting) = channel();
         thread::scope(|scope| {
-            let late = scope.spawn(|| lane.enter(SiteId(1), &|| waits.send(()).is_err()).is_some());
+            let late = scope.spawn(|| lane.enter(SiteId(1), &|| waits.send(()).is_err()).is_ok());
             waiting.recv().expect("the thread tells that it waits");
             taken.pop();
             assert!(late.join().expect("the thread ends"));

@@ -42,6 +42,8 @@ const CURRENCIES_NOTE: &str = "money in several currencies is a list with one am
 
 /// Answers queries of all sites of a node. Cheap to share; holds a bounded cache of decoded pages.
 pub struct Reports {
+    /// In a range with at most so many events, estimates are replaced by exact numbers unasked. Default 500,000.
+    pub exact_events_max: u64,
     cache: TableCache,
     blocks: BlockCache,
     answers: AnswerCache,
@@ -57,6 +59,7 @@ impl Reports {
     #[must_use]
     pub fn new(cache_bytes_max: u64) -> Self {
         Self {
+            exact_events_max: 500_000,
             cache: TableCache::new(cache_bytes_max),
             blocks: BlockCache::new(cache_bytes_max),
             answers: AnswerCache::new(),
@@ -115,6 +118,7 @@ impl Reports {
             blocks: &self.blocks,
             answers: &self.answers,
             lane: if is_large { &self.slow } else { &self.fast },
+            exact_events_max: self.exact_events_max,
             is_last_lane: is_large,
             is_over,
         };

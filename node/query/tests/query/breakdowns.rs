@@ -335,6 +335,24 @@ fn estimates_say_how_far_they_may_be_off() {
 }
 
 #[test]
+fn visitors_of_a_large_range_are_exact_when_asked_or_when_visits_are_read_anyway() {
+    let mut site = Site::new("UTC");
+    site.reports.exact_events_max = 399;
+    let hits: Vec<_> = (0..400)
+        .map(|n| hit("2026-11-21T10:00:00Z", n, "/"))
+        .collect();
+    site.send(&hits);
+    let mut asked = by("event:page", &["visitors"]);
+    assert_eq!(site.ask(asked.clone())["meta"]["is_exact"], false);
+    asked["include"] = json!({"exact": true});
+    for question in [asked, by("event:page", &["visitors", "time_on_page"])] {
+        let answer = site.ask(question);
+        assert_eq!(answer["meta"]["is_exact"], true);
+        assert_eq!(answer["results"][0]["metrics"][0], 400);
+    }
+}
+
+#[test]
 fn visitors_of_a_small_site_are_exact_by_any_value() {
     let mut site = Site::new("UTC");
     let hits: Vec<_> = (0..3_000)

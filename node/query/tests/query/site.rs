@@ -33,7 +33,7 @@ pub(crate) struct Site {
     index: u64,
     pub(crate) is_fresh: bool,
     info: SiteInfo,
-    reports: Reports,
+    pub(crate) reports: Reports,
     settings: SiteSettings,
     /// What "now" is when a question is asked.
     pub(crate) now: UnixMillis,

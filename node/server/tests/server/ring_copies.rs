@@ -206,11 +206,15 @@ async fn without_a_majority_the_status_answers_at_once_and_numbers_are_said_to_b
             sleep(LOOK).await;
         }
     }
-    let said = text(&nodes[0].cli(&["site", "add", "late.test"]).stderr);
-    assert!(
-        said.contains("most nodes of the ring do not answer"),
-        "{said}"
-    );
+    // Numbers are old some seconds before a node takes itself for cut off.
+    let begin = Instant::now();
+    loop {
+        let said = text(&nodes[0].cli(&["site", "add", "late.test"]).stderr);
+        if said.contains("most nodes of the ring do not answer") {
+            break;
+        }
+        assert!(begin.elapsed() < PATIENCE, "{said}");
+    }
 }
 
 #[tokio::test]
