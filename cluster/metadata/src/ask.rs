@@ -59,8 +59,13 @@ impl Metadata {
             cut_off = self
                 .is_cut_off()
                 .then_some(cut_off.unwrap_or((attempt, now)));
+            // A node that has just started has had no contact to grow old.
+            let wait_max = match self.group.contact_age() {
+                Some(_) => CUT_OFF_WAIT_MAX,
+                None => CUT_OFF_WAIT_MAX + CONTACT_AGE_MAX,
+            };
             let is_hopeless = cut_off.is_some_and(|(first, since)| {
-                attempt - first >= self.voters().len() && now - since >= CUT_OFF_WAIT_MAX
+                attempt - first >= self.voters().len() && now - since >= wait_max
             });
             if is_final || is_hopeless || now + pause >= deadline {
                 return Err(last_word(error, is_in_doubt, cut_off.is_some()));

@@ -23,6 +23,13 @@ pub(crate) struct ListedEvent {
     pub(crate) scroll_plus_one: u8,
 }
 
+impl ListedEvent {
+    /// An hour's first two milliseconds are one instant here: a cut at 0 marks parts from before there were lists.
+    fn is_before(&self, cut_ms: u32) -> bool {
+        self.offset_ms.max(1) < cut_ms
+    }
+}
+
 /// The events of a part in order, up to an instant. A commutative monoid: what is beyond the first
 /// [`LISTED_EVENTS_MAX`] events of a set is so in every larger set.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -86,7 +93,7 @@ impl EventList {
     }
 
     pub(crate) fn add(&mut self, event: ListedEvent) {
-        if event.offset_ms >= self.until_ms {
+        if !event.is_before(self.until_ms) {
             return;
         }
         // Nearly every event comes after those before it.
@@ -97,7 +104,7 @@ impl EventList {
         self.events.insert(place, event);
         if let Some(first_over) = self.events.get(LISTED_EVENTS_MAX) {
             // With all of its instant, so that nothing but time decides.
-            self.cut(first_over.offset_ms);
+            self.cut(first_over.offset_ms.max(1));
         }
     }
 
@@ -107,7 +114,7 @@ impl EventList {
             self.until_ms = until_ms;
             let listed = self
                 .events
-                .partition_point(|event| event.offset_ms < until_ms);
+                .partition_point(|event| event.is_before(until_ms));
             self.events.truncate(listed);
         }
     }

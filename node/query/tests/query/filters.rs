@@ -98,6 +98,20 @@ fn an_answer_tells_the_events_that_it_could_not_look_at() {
 }
 
 #[test]
+fn a_flood_at_the_stroke_of_an_hour_is_not_taken_for_old_data() {
+    let mut site = site();
+    site.send(&vec![hit("2026-11-21T10:00:00Z", 7, "/docs"); 1_003]);
+    let question = question(&["events"], &[], json!([["is", "event:page", ["/docs"]]]));
+    let hot = site.ask(question.clone());
+    site.send(&[hit("2026-11-24T00:00:00Z", 9, "/")]);
+    site.settle();
+    for answer in [hot, site.ask(question)] {
+        assert_eq!(answer["results"][0]["metrics"][0], 3);
+        assert_eq!(answer["meta"]["unlisted_events"], 1_003);
+    }
+}
+
+#[test]
 fn money_is_filtered_and_broken_down_by_amount_and_currency() {
     let mut site = site();
     let sale = |visitor| hit("2026-11-21T11:00:00Z", visitor, "/cart").named("sale");
