@@ -19,6 +19,8 @@ const SOON: &[(&str, &str)] = &[("RINGTAIL_CHECKPOINT_DIRTY_SECONDS_MAX", "1")];
 /// All days of the data.
 const DAYS: [&str; 2] = ["2026-12-14", "2026-12-21"];
 const SITES: [&str; 2] = ["shop.example", "log.example"];
+/// Numbers of events whose ids are looked up.
+const EVENTS: &[u32] = &[1, 23];
 const DIMENSIONS: &str = "time:hour time:day time:month event:page event:hostname event:name event:goal event:props:plan \
     visit:entry_page visit:exit_page visit:referrer visit:source visit:channel visit:utm_source visit:utm_campaign \
     visit:country visit:browser visit:browser_version visit:os visit:os_version visit:device visit:screen visit:language";
@@ -40,7 +42,7 @@ fn unpacked(name: &str) -> TempDir {
 }
 
 /// Everything that the node says about what is stored.
-async fn answers(node: &Node) -> BTreeMap<String, Value> {
+async fn answers(node: &Node, events: &[u32]) -> BTreeMap<String, Value> {
     let mut answers = BTreeMap::new();
     for site in SITES {
         let total = until_merged(node, site).await;
@@ -75,7 +77,7 @@ async fn answers(node: &Node) -> BTreeMap<String, Value> {
         ])
     });
     answers.insert("erasures".to_owned(), erased.collect());
-    for number in [1, 23] {
+    for number in events {
         let path = format!("/api/v1/events/00000000-0000-4000-8000-{number:012}?site=shop.example");
         let event = node.admin(Method::GET, &path, json!({})).await;
         answers.insert(
@@ -122,13 +124,13 @@ async fn until_merged(node: &Node, site: &str) -> Value {
 
 async fn check(name: &str, data: TempDir) {
     let node = Node::start_with(data, &[], SOON);
-    check_answers(name, &node).await;
+    check_answers(name, &node, EVENTS).await;
 }
 
-async fn check_answers(name: &str, node: &Node) {
-    let found = answers(node).await;
+async fn check_answers(name: &str, node: &Node, events: &[u32]) {
+    let found = answers(node, events).await;
     let file = stored(&format!("{name}.json"));
-    if std::env::var_os("RINGTAIL_GOLDEN").is_some() {
+    if std::env::var_os("RINGTAIL_GOLDEN").is_some() && events == EVENTS {
         fs::write(&file, serde_json::to_string_pretty(&found).unwrap()).unwrap();
     }
     let expected: BTreeMap<String, Value> =
@@ -136,6 +138,9 @@ async fn check_answers(name: &str, node: &Node) {
     for (question, expected) in expected {
         // Goals from before they were set, and events without a property, count once a site is derived anew.
         if expected == json!([]) && question.contains(" event:") {
+            continue;
+        }
+        if events.is_empty() && question.starts_with("event ") {
             continue;
         }
         let found = as_far_as(&expected, &found[&question]);
@@ -189,7 +194,8 @@ async fn a_backup_becomes_the_ring_that_it_was_made_of() {
     let to = data.path().to_str().unwrap();
     let restored = ringtail(&["restore", "--from", &from, "--data-dir", to], &[]);
     assert!(restored.status.success(), "{restored:?}");
-    check("stopped", data).await;
+    // A restored ring stamps its sites with today, and ids are known for 72 hours.
+    check_answers("stopped", &Node::start_with(data, &[], SOON), &[]).await;
 }
 
 /// A page of the site, and its views.
@@ -264,7 +270,7 @@ async fn filters_see_the_past_of_before_an_upgrade_without_a_command_and_despite
         assert_eq!(found, views, "{site} {page}");
     }
     until_renewals(&node, |renewals| renewals["sites"] == json!([])).await;
-    check_answers("stopped", &node).await;
+    check_answers("stopped", &node, EVENTS).await;
 }
 
 #[tokio::test]
