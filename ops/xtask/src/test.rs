@@ -46,7 +46,8 @@ pub(crate) fn test(workspace: &Workspace) -> anyhow::Result<()> {
             let mut cases = cases(workspace, &programs);
             case::mark_alone(&mut cases, workspace.packages()?)?;
             cases.extend(examples::cases(workspace)?);
-            cases.push(browser_tests(workspace));
+            // They last minutes, also where no times are noted yet.
+            cases.insert(0, browser_tests(workspace));
             ended = run_all(workspace, cases)?;
             all_went_well(&ended)
         });

@@ -5,7 +5,7 @@ use std::{
     process::{Command, Stdio},
 };
 
-use anyhow::{Context, bail};
+use anyhow::{Context, bail, ensure};
 use serde_json::Value;
 
 use crate::{
@@ -65,9 +65,14 @@ fn program(package: &Value, message: &Value, path: &str) -> anyhow::Result<Progr
         _ => "--lib".to_owned(),
     };
     let listed = list(folder, Path::new(path)).with_context(|| format!("{package} {target}"))?;
+    let is_integration = target.starts_with("--test");
+    ensure!(
+        !is_integration || !listed.tests.is_empty(),
+        "{package} {target} lists no tests"
+    );
     Ok(Program {
         package: package.to_owned(),
-        is_integration: target.starts_with("--test"),
+        is_integration,
         target,
         path: path.into(),
         folder: folder.to_owned(),
@@ -88,7 +93,8 @@ fn list(folder: &Path, program: &Path) -> anyhow::Result<Listed> {
         read(
             Command::new(program)
                 .current_dir(folder)
-                .args(["--list", "--format", "terse"])
+                // In one word: programs of trials take a word without a dash for a filter.
+                .args(["--list", "--format=terse"])
                 .args(more),
         )
     };
