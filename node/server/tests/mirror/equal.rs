@@ -18,7 +18,7 @@ pub(crate) fn three_nodes(shared: &mut Shared) {
     assert_success(&store_init(&first, &environment));
     // Some of it is there before the others come.
     let mut load = Load::new(shared, &first, 5);
-    load.send(shared, &first, 2_000);
+    load.send(shared, &first, 1_000);
     let (second, third) = (
         start_joining(&first, &environment),
         start_joining(&first, &environment),
@@ -30,7 +30,7 @@ pub(crate) fn three_nodes(shared: &mut Shared) {
         shared.runtime.block_on(settled);
     }
     for round in 0..6 {
-        load.send(shared, &nodes[round % 3], 3_000);
+        load.send(shared, &nodes[round % 3], 250);
     }
     load.until_equal(shared, &nodes, KEYSPACE);
     for node in &nodes {

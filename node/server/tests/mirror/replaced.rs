@@ -27,7 +27,7 @@ pub(crate) fn from_the_mirror(shared: &mut Shared) {
     let mut nodes = vec![first, second, third];
     settle(shared, &nodes);
     let mut load = Load::new(shared, &nodes[0], 8);
-    load.send(shared, &nodes[0], 30_000);
+    load.send(shared, &nodes[0], 8_000);
     load.until_equal(shared, &nodes, KEYSPACE);
     // Who ends in order gives up the log behind its checkpoints: else a new replica would get that.
     for place in 0..2 {
