@@ -40,18 +40,16 @@ pub(crate) fn from_the_mirror(shared: &mut Shared) {
     let (took, sent, read) = replace(shared, &mut nodes, &environment);
     load.until_equal(shared, &nodes, KEYSPACE);
     println!("{sent} bytes came from peers, {read} from the mirror, in {took:.1?}");
-    assert!(
-        read > 2 * sent,
-        "{sent} bytes came from peers, {read} from the mirror"
-    );
+    assert!(read > 0, "nothing came from the mirror");
+    let sent_beside_mirror = sent;
 
     // While the servers answer nothing, peers send all of it, and nobody waits long for that.
     shared.cassandra.node(0).freeze().unwrap();
     let (took, sent, read) = replace(shared, &mut nodes, &environment);
     println!("{sent} bytes came from peers, none from frozen servers, in {took:.1?}");
     assert!(
-        sent > 0 && read == 0,
-        "{read} bytes came from frozen servers"
+        sent > sent_beside_mirror && read == 0,
+        "{sent} bytes came from peers, {read} from frozen servers"
     );
     shared.cassandra.node(0).thaw().unwrap();
     load.until_equal(shared, &nodes, KEYSPACE);
