@@ -57,8 +57,7 @@ struct Arguments {
     /// Partition groups of the ring.
     #[arg(long, default_value_t = 16)]
     partitions: u32,
-    /// Batches started each second. Each has a page of its own, and a site keeps 1,000 of an hour apart: with more than 9,000
-    /// in a round, some would be counted under "(other)".
+    /// Batches started each second. Each has a page of its own, and the checks read fewer than 10,000 of a site.
     #[arg(long, default_value_t = 30)]
     batches_per_second: u32,
     /// After a heal every partition must acknowledge by quorum within so many seconds.

@@ -97,7 +97,18 @@ impl Reader {
         site: &Site,
     ) -> anyhow::Result<BTreeMap<(String, String), PageCounts>> {
         let metrics = &answers::PAGE_NUMBERS;
-        let answer = self.ask(http, site, metrics, &["event:page"]).await?;
+        let mut query = answers::question(site, &Self::days(site), metrics, &["event:page"]);
+        let mut answer = self.client.query(http, &self.token, &query).await?;
+        // Sums keep 1,000 pages of an hour apart. Under a filter the visits answer, which keep 10,000.
+        if answer
+            .pointer("/meta/remainder")
+            .is_some_and(Value::is_object)
+            && let Some(fields) = query.as_object_mut()
+        {
+            let all = serde_json::json!([["is_not", "event:page", ["/nowhere"]]]);
+            fields.insert("filters".to_owned(), all);
+            answer = self.client.query(http, &self.token, &query).await?;
+        }
         answers::pages(site, &answer)
     }
 
