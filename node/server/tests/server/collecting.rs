@@ -7,8 +7,12 @@ use std::{
 
 use reqwest::Method;
 use serde_json::{Value, json};
+use tokio::time::{Instant, sleep};
 
-use crate::support::Node;
+use crate::support::{
+    Node,
+    ring::{LOOK, PATIENCE},
+};
 
 const BROWSER: &str = "Mozilla/5.0 (X11; Linux x86_64; rv:127.0) Gecko/20100101 Firefox/127.0";
 
@@ -30,6 +34,18 @@ async fn beacon(node: &Node, body: &Value, headers: &[(&str, &str)]) -> u16 {
     request.send().await.unwrap().status().as_u16()
 }
 
+/// A beacon is answered when it is durable, a moment before it counts.
+async fn until_counted(node: &Node, name: &str, events: u64) {
+    let query = json!({
+        "site_id": "shop.test", "metrics": ["events"], "date_range": "day", "filters": [["is", "event:name", [name]]],
+    });
+    let begin = Instant::now();
+    while node.metrics(query.clone()).await[0].as_u64() < Some(events) {
+        assert!(begin.elapsed() < PATIENCE, "fewer than {events} of {name}");
+        sleep(LOOK).await;
+    }
+}
+
 async fn day(node: &Node, metrics: &[&str]) -> Value {
     let query = json!({"site_id": "shop.test", "metrics": metrics, "date_range": "day"});
     node.metrics(query).await
@@ -47,6 +63,7 @@ async fn administrators_learn_of_a_proxy_that_is_not_trusted() {
         let headers = [("x-forwarded-for", visitor)];
         assert_eq!(beacon(&node, &view(), &headers).await, 202);
     }
+    until_counted(&node, "pageview", 2).await;
     assert_eq!(day(&node, &["visitors", "pageviews"]).await, json!([1, 2]));
     let log = std::fs::read_to_string(log.path()).unwrap();
     assert_eq!(log.matches("X-Forwarded-For").count(), 1, "{log}");
@@ -95,6 +112,7 @@ async fn the_proxy_protocol_tells_visitors_apart() {
         proxy.read_to_string(&mut answer).unwrap();
         assert!(answer.starts_with("HTTP/1.1 202"), "{answer}");
     }
+    until_counted(&node, "pageview", 3).await;
     assert_eq!(day(&node, &["visitors", "pageviews"]).await, json!([3, 3]));
 }
 
@@ -111,6 +129,7 @@ async fn parts_that_are_not_understood_cost_no_event_and_are_shown() {
         let purchase = json!({"n": "Purchase", "u": "https://shop.test/", "$": money});
         assert_eq!(beacon(&node, &purchase, &[]).await, 202);
     }
+    until_counted(&node, "Purchase", 4).await;
     let totals = day(&node, &["events", "total_revenue"]).await;
     assert_eq!(
         (&totals[0], &totals[1]["value"]),
@@ -128,6 +147,7 @@ async fn an_order_counts_once_by_its_number_and_is_found_by_it() {
         let event = json!({"n": name, "u": "https://shop.test/", "id": 1001});
         assert_eq!(beacon(&node, &event, &[]).await, 202);
     }
+    until_counted(&node, "Refund", 1).await;
     assert_eq!(day(&node, &["events"]).await, json!([2]));
     let look_up = ["event", "1001", "--site", "shop.test"];
     let found = node.cli(&[look_up.as_slice(), &["--name", "Purchase"]].concat());
