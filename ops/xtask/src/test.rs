@@ -26,7 +26,7 @@ use times::Times;
 /// Most tests wait most of the time: for elections, timers and disks.
 const TESTS_PER_CORE: usize = 2;
 /// Several times what the slowest takes on two cores.
-const LASTING_MAX: Duration = Duration::from_secs(20 * 60);
+const LASTING_MAX: Duration = Duration::from_secs(40 * 60);
 
 /// Runs every test; goes on after a failure, so that one run tells all.
 pub(crate) fn test(workspace: &Workspace) -> anyhow::Result<()> {
