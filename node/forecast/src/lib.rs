@@ -1,0 +1,1 @@
+//! Forecasts, expected bands and alerts.

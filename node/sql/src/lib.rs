@@ -1,0 +1,1 @@
+//! SQL over events, visits and metrics, by the Postgres protocol and Arrow Flight SQL.
