@@ -113,9 +113,9 @@ impl NodeOptions {
             None => Command::new(&self.binary),
         };
         command.arg("serve").arg("--data-dir").arg(&self.data_dir);
-        for (flag, any_port) in [("--http", "127.0.0.1:0"), ("--grpc", "127.0.0.1:0")] {
+        for flag in ["--http", "--grpc", "--postgres"] {
             if !self.arguments.iter().any(|argument| argument == flag) {
-                command.args([flag, any_port]);
+                command.args([flag, "127.0.0.1:0"]);
             }
         }
         command

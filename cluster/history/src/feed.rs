@@ -157,6 +157,12 @@ impl EventFeed {
         }
     }
 
+    /// Behind all that was handed over.
+    #[must_use]
+    pub const fn position(&self) -> EventPosition {
+        self.position
+    }
+
     /// Gives up what is in memory: whoever does not take what comes must not keep others from it. It is read again when it
     /// is asked for.
     pub fn rest(&mut self) {

@@ -93,4 +93,4 @@ pub use site_generations::{SiteGenerations, Unbuilt};
 pub use site_hashes::SiteHashes;
 pub use spawner::{ArbiterSpawner, LocalSpawner, Spawner, StartActor};
 pub use status::PartitionStatus;
-pub use visits::{SiteHour, VisitsTurn};
+pub use visits::{SiteHour, VisitsTurn, hours_changed_since};

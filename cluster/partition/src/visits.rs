@@ -1,10 +1,15 @@
 //! Which hours' visits the archive lacks.
 
-use std::{collections::BTreeMap, ops::ControlFlow, sync::Arc};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    error::Error,
+    ops::ControlFlow,
+    sync::Arc,
+};
 
 use ringtail_checkpoint::{GroupKey, GroupSnapshot, StoreError};
 use ringtail_proto::{
-    GroupId, HourStart, LogIndex, SiteGeneration, SiteRow, UnixMillis, VisitPart,
+    GroupId, HourStart, LogIndex, RowReader, SiteGeneration, SiteRow, UnixMillis, VisitPart,
 };
 use ringtail_threads::{boxed, spawn_blocking};
 
@@ -102,6 +107,34 @@ impl Partition {
         let visits = guard("visits", || self.machine.visits(&row));
         visits.map_err(|error| self.site_error(site, error))
     }
+}
+
+/// The hours of one site whose visits changed behind the entry up to which the archive has them all.
+///
+/// # Errors
+/// When its rows cannot be read.
+pub fn hours_changed_since(
+    rows: &dyn RowReader,
+    archived: LogIndex,
+) -> Result<BTreeSet<HourStart>, Box<dyn Error + Send + Sync>> {
+    let mut notes = Vec::new();
+    let first = SiteRow::Notes(LogIndex(archived.0.saturating_add(1)), 0);
+    let last = SiteRow::Notes(LogIndex(u64::MAX), u32::MAX);
+    rows.range(first, last, &mut |row, value| {
+        if matches!(row, SiteRow::Notes(index, _) if row == Note::hours_row(index)) {
+            notes.push(value);
+        }
+        ControlFlow::Continue(())
+    })?;
+    let mut hours = BTreeSet::new();
+    for note in notes {
+        for key in &Note::decode(&note)?.changed {
+            if let GroupKey::Site(_, SiteRow::Rows(hour)) = GroupKey::decode(key)? {
+                hours.insert(hour);
+            }
+        }
+    }
+    Ok(hours)
 }
 
 /// What notes tell.

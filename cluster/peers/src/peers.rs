@@ -30,6 +30,9 @@ const KEEP_ALIVE_INTERVAL: Duration = Duration::from_secs(2);
 const KEEP_ALIVE_WAIT_MAX: Duration = Duration::from_secs(2);
 const STREAM_WINDOW_BYTES: u32 = 8 << 20;
 const CONNECTION_WINDOW_BYTES: u32 = 32 << 20;
+/// Stalled streams never fill a separate connection.
+const SEPARATE_STREAM_WINDOW_BYTES: u32 = 1 << 20;
+const SEPARATE_CONNECTION_WINDOW_BYTES: u32 = 1 << 30;
 
 /// Whether a node can be reached, as far as its last connection tells.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -59,6 +62,7 @@ struct Peer {
     address: watch::Sender<String>,
     state: Arc<watch::Sender<PeerState>>,
     reached_since: watch::Receiver<Option<Instant>>,
+    link: Arc<Link>,
     channel: Channel,
 }
 
@@ -113,12 +117,13 @@ impl Peers {
                         state: state.clone(),
                         reached_since: since,
                     };
-                    let channel = channel(Arc::new(link));
+                    let link = Arc::new(link);
                     let peer = Peer {
                         address: sender,
                         state,
                         reached_since,
-                        channel,
+                        channel: channel(endpoint(), Arc::clone(&link)),
+                        link,
                     };
                     peers.insert(*node, peer);
                 }
@@ -132,6 +137,17 @@ impl Peers {
     pub fn channel(&self, node: NodeId) -> Option<Channel> {
         let peers = self.inner.peers.read();
         peers.get(&node).map(|peer| peer.channel.clone())
+    }
+
+    /// A further connection, for streams whose readers may stall: on the shared one they would use up the window that Raft
+    /// needs. It ends with its last clone.
+    #[must_use]
+    pub fn separate_channel(&self, node: NodeId) -> Option<Channel> {
+        let link = Arc::clone(&self.inner.peers.read().get(&node)?.link);
+        let endpoint = endpoint()
+            .initial_stream_window_size(SEPARATE_STREAM_WINDOW_BYTES)
+            .initial_connection_window_size(SEPARATE_CONNECTION_WINDOW_BYTES);
+        Some(channel(endpoint, link))
     }
 
     /// How the last attempt to connect to a node went.
@@ -184,7 +200,7 @@ impl Link {
     }
 }
 
-fn channel(link: Arc<Link>) -> Channel {
+fn channel(endpoint: Endpoint, link: Arc<Link>) -> Channel {
     let connect = service_fn(move |_uri: Uri| {
         let link = link.clone();
         async move {
@@ -194,7 +210,7 @@ fn channel(link: Arc<Link>) -> Channel {
             connected.map(TokioIo::new)
         }
     });
-    endpoint().connect_with_connector_lazy(connect)
+    endpoint.connect_with_connector_lazy(connect)
 }
 
 async fn connect(

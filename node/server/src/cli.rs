@@ -77,10 +77,13 @@ struct SettingArguments {
     /// Address of gRPC; port 0 picks one [default: 127.0.0.1:7001] [env: RINGTAIL_GRPC_ADDRESS].
     #[arg(long, value_name = "ADDR", value_parser = listen_address)]
     grpc: Option<SocketAddr>,
+    /// Address of the Postgres protocol; port 0 picks one [default: 127.0.0.1:5432] [env: RINGTAIL_POSTGRES_ADDRESS].
+    #[arg(long, value_name = "ADDR", value_parser = listen_address)]
+    postgres: Option<SocketAddr>,
     /// Address for the other nodes; port 0 picks one [default: 127.0.0.1:7000] [env: RINGTAIL_PEER_ADDRESS].
     #[arg(long, value_name = "ADDR", value_parser = listen_address)]
     peer: Option<SocketAddr>,
-    /// Certificate (PEM) with which HTTP and gRPC are served over TLS [env: RINGTAIL_TLS_CERTIFICATE_FILE].
+    /// Certificate (PEM) with which HTTP, gRPC and the Postgres protocol are served over TLS [env: RINGTAIL_TLS_CERTIFICATE_FILE].
     #[arg(long, value_name = "FILE")]
     tls_cert: Option<PathBuf>,
     /// The certificate's key (PEM) [env: RINGTAIL_TLS_KEY_FILE].
@@ -148,6 +151,7 @@ impl SettingArguments {
                 data_directory: self.data_dir,
                 http_address: self.http,
                 grpc_address: self.grpc,
+                postgres_address: self.postgres,
                 peer_address: self.peer,
                 tls_certificate_file: self.tls_cert,
                 tls_key_file: self.tls_key,

@@ -38,6 +38,9 @@ pub(crate) struct Config {
     /// Address of gRPC. Port 0 picks one.
     #[serde(deserialize_with = "address::deserialize")]
     pub grpc_address: SocketAddr,
+    /// Address of the Postgres protocol. Port 0 picks one. When the default is taken, the node serves without.
+    #[serde(deserialize_with = "address::deserialize")]
+    pub postgres_address: SocketAddr,
     /// Address for the other nodes of the ring. Port 0 picks one. Another one is picked when the default is taken.
     #[serde(deserialize_with = "address::deserialize")]
     pub peer_address: SocketAddr,
@@ -95,6 +98,12 @@ pub(crate) struct Config {
     pub mirror_fills_replicas: bool,
     /// What waits for the archive is sealed after at most this long, in seconds. 1 to 86400.
     pub archive_seal_seconds_max: u64,
+    /// What all SQL statements may keep in memory, in bytes; those of one key, half of it.
+    pub sql_memory_bytes_max: u64,
+    /// An SQL statement ends when it is not answered and read within this many seconds.
+    pub sql_seconds_max: u64,
+    /// Rows of the answer to one SQL statement.
+    pub sql_rows_max: u64,
     /// On a stop, requests under way get this long, in seconds.
     pub drain_seconds_max: u64,
     /// Which log lines are written: `info`, `warn`, `ringtail_partition=debug,warn`.
@@ -110,6 +119,7 @@ impl Default for Config {
             requires_data: false,
             http_address: SocketAddr::from(([127, 0, 0, 1], 8080)),
             grpc_address: SocketAddr::from(([127, 0, 0, 1], 7001)),
+            postgres_address: SocketAddr::from(([127, 0, 0, 1], 5432)),
             peer_address: SocketAddr::from(([127, 0, 0, 1], 7000)),
             peer_advertised: String::new(),
             feature_level_max: FEATURE_LEVEL,
@@ -137,6 +147,9 @@ impl Default for Config {
             mirror_cache_bytes: 0,
             mirror_fills_replicas: true,
             archive_seal_seconds_max: 600,
+            sql_memory_bytes_max: 2 << 30,
+            sql_seconds_max: 120,
+            sql_rows_max: 10_000_000,
             drain_seconds_max: 10,
             log: "info".to_owned(),
             log_format: LogFormat::Text,
@@ -175,6 +188,14 @@ impl Config {
                 1,
                 86_400,
             ),
+            (
+                "sql_memory_bytes_max",
+                self.sql_memory_bytes_max,
+                16 << 20,
+                1 << 44,
+            ),
+            ("sql_seconds_max", self.sql_seconds_max, 1, 86_400),
+            ("sql_rows_max", self.sql_rows_max, 1, 1 << 44),
             ("drain_seconds_max", self.drain_seconds_max, 0, 600),
             (
                 "snapshot_bytes_per_second_max",

@@ -1,4 +1,4 @@
-//! The two servers that face clients: HTTP and gRPC.
+//! The servers that face clients: HTTP, gRPC and the Postgres protocol.
 
 mod connection;
 mod door;
@@ -37,6 +37,7 @@ const CONNECTION_WINDOW_BYTES: u32 = 8 << 20;
 /// The protocols by their names in TLS.
 const HTTP: &str = "http/1.1";
 const GRPC: &str = "h2";
+const POSTGRES: &str = "postgresql";
 /// Connections to a node that replays its log.
 const REPLAYING_CONNECTIONS_MAX: usize = 1_024;
 
@@ -44,7 +45,8 @@ const REPLAYING_CONNECTIONS_MAX: usize = 1_024;
 pub(crate) struct Listeners {
     pub(crate) http: TcpListener,
     pub(crate) grpc: TcpListener,
-    /// Over both, as many as the system has room for.
+    pub(crate) postgres: Option<TcpListener>,
+    /// Of HTTP and gRPC, as many as the system has room for.
     pub(crate) connections_max: u64,
     /// What clients see of the node; none: they do without TLS.
     pub(crate) certificate: Option<Arc<Certificate>>,
@@ -79,6 +81,10 @@ impl Frontend {
         let http = HttpServer::start(listeners.http, options, health, routes(node))?;
         let (grpc_stop, grpc_task) = start_grpc(node, listeners.grpc, grpc)
             .map_err(|error| ExitError::new(Exit::Address, format!("grpc: {error}")))?;
+        if let Some(postgres) = listeners.postgres {
+            let tls = tls(listeners.certificate.as_ref(), POSTGRES);
+            node.sql.serve_postgres(postgres, tls)?;
+        }
         Ok(Self {
             http,
             grpc_stop,
@@ -199,6 +205,7 @@ fn start_grpc(
     let server = GrpcServer::builder()
         .initial_stream_window_size(Some(STREAM_WINDOW_BYTES))
         .initial_connection_window_size(Some(CONNECTION_WINDOW_BYTES))
+        .add_routes(node.sql.add_flight_sql(tonic::service::Routes::default()))
         .add_service(HealthServer::new(HealthService::from_health_reporter(
             node.grpc_health.clone(),
         )))

@@ -32,6 +32,8 @@ mod serve;
 mod services;
 mod settings_pusher;
 mod shutdown;
+#[cfg_attr(not(feature = "sql"), path = "sql/absent.rs")]
+mod sql;
 mod telemetry;
 mod wiring;
 

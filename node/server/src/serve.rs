@@ -28,6 +28,7 @@ use crate::{
     notify::{READY, STOPPING, notify},
     reloading::Reloading,
     ring::{self, JoinOptions},
+    sql,
     telemetry::{self, Logging},
     wiring::Node,
 };
@@ -128,6 +129,8 @@ async fn run(
     let http = bind("http", config.http_address)?;
     let grpc = bind("grpc", config.grpc_address)?;
     let peer = bind_peer(&config)?;
+    let postgres = bind_postgres(&config)?;
+    let postgres_address = postgres.as_ref().map(address_of).transpose()?;
     let addresses = Addresses {
         http: address_of(&http)?,
         grpc: address_of(&grpc)?,
@@ -164,12 +167,13 @@ async fn run(
     let listeners = Listeners {
         http,
         grpc,
+        postgres,
         connections_max,
         certificate,
     };
     let frontend = Frontend::start(&config, &node, listeners)?;
     let ended = tokio::select! {
-        ended = serve_until_failed(&node, &data, &addresses) => ended,
+        ended = serve_until_failed(&node, &data, &addresses, postgres_address.as_deref()) => ended,
         () = signals.received() => Ok(()),
     };
     // Load balancers are told first; what still comes in is answered until leaders are elsewhere.
@@ -218,9 +222,10 @@ async fn serve_until_failed(
     node: &Node,
     data: &DataDirectory,
     addresses: &Addresses,
+    postgres: Option<&str>,
 ) -> Result<(), ExitError> {
     data.write_addresses(addresses)?;
-    announce(addresses, data);
+    announce(addresses, postgres, data);
     notify(READY);
     Err(failed(node, node.failed().await))
 }
@@ -254,10 +259,10 @@ impl Signals {
 }
 
 /// One line of JSON on stdout for programs, and three on stderr for people: the node is ready.
-fn announce(addresses: &Addresses, data: &DataDirectory) {
+fn announce(addresses: &Addresses, postgres: Option<&str>, data: &DataDirectory) {
     let Addresses { http, grpc, peer } = addresses;
     let version = env!("CARGO_PKG_VERSION");
-    tracing::info!(%http, %grpc, %peer, "serving");
+    tracing::info!(%http, %grpc, postgres = postgres.map(tracing::field::display), %peer, "serving");
     let token = data.admin_token_file();
     match token.exists() {
         true => {
@@ -269,6 +274,7 @@ fn announce(addresses: &Addresses, data: &DataDirectory) {
     let line = json!({
         "http": http,
         "grpc": grpc,
+        "postgres": postgres,
         "peer": peer,
         "version": version,
         "pid": std::process::id(),
@@ -291,6 +297,27 @@ fn bind_peer(config: &Config) -> Result<TcpListener, ExitError> {
             bind("peer", any)
         }
         bound => bound,
+    }
+}
+
+/// The usual port is often a real Postgres's, and nobody has asked for it: the node serves on without.
+fn bind_postgres(config: &Config) -> Result<Option<TcpListener>, ExitError> {
+    let address = config.postgres_address;
+    let is_usual = address == Config::default().postgres_address;
+    if !sql::IS_BUILT {
+        if !is_usual && address.port() != 0 {
+            tracing::warn!(
+                "this binary was built without SQL: nothing listens on postgres_address"
+            );
+        }
+        return Ok(None);
+    }
+    match bind("postgres", address) {
+        Err(_) if is_usual => {
+            tracing::warn!(%address, "postgres address is taken: no Postgres protocol here, unless --postgres names another");
+            Ok(None)
+        }
+        bound => bound.map(Some),
     }
 }
 

@@ -79,7 +79,7 @@ impl Node {
         }
         tracing::debug!("duties ended");
         // Entries that still came would find nobody to apply them; they come again at the next start.
-        drop(self.peer_server);
+        drop((self.peer_server, self.sql));
         let checkpoints = self.partitions.shutdown();
         step("sites are not checkpointed", CHECKPOINTS_MAX, checkpoints).await;
         let floor = self.metadata.raise_floor(Arc::clone(&self.store));

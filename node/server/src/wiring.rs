@@ -35,6 +35,7 @@ use crate::{
     proxy_protocol::ProxyProtocol,
     ring::{PeerServer, SaltsFollower, Standing, Vitals},
     settings_pusher::SettingsPusher,
+    sql::Sql,
 };
 use ground::Ground;
 use groups::Groups;
@@ -64,6 +65,7 @@ pub(crate) struct Node {
     pub(crate) settings: Arc<SettingsPusher>,
     pub(crate) vitals: Arc<Vitals>,
     pub(crate) services: Services,
+    pub(crate) sql: Sql,
     pub(crate) peer_server: PeerServer,
     pub(crate) duties: Vec<JoinHandle<()>>,
     /// Those that move groups and leaders about.
@@ -102,7 +104,14 @@ impl Node {
             vitals: &vitals(&ground, &groups, health, &free),
         };
         let services = Services::new(&ground, &groups, &helpers);
-        let peer_server = services.answer_peers(peer, &ground, &groups, &helpers)?;
+        let sql = Sql::start(
+            config,
+            &services.reports,
+            &past,
+            &groups.partitions,
+            &ground.peers,
+        )?;
+        let peer_server = services.answer_peers(peer, &ground, &groups, &helpers, &sql)?;
         disk_watch::look(&*free, &gate, config.disk_reserve_bytes);
         let mut node = Self {
             health: Arc::clone(health),
@@ -131,6 +140,7 @@ impl Node {
             gateway,
             salts,
             services,
+            sql,
             peer_server,
             duties: groups.followers,
             keepers: Vec::new(),

@@ -99,6 +99,7 @@ impl Node {
         let data = std::path::absolute(data)?;
         let mut child = command
             .args(["serve", "--http", http, "--grpc", grpc, "--peer", peer])
+            .args(["--postgres", "127.0.0.1:0"])
             .arg("--data-dir")
             .arg(&data)
             .args(more)

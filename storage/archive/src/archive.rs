@@ -26,6 +26,7 @@ use crate::{
     object_path::ObjectPath,
     object_writer::BuiltObject,
     retry::{Patience, knows_no_conditions, with_retries},
+    scan::Footers,
     upload::upload,
 };
 
@@ -87,6 +88,7 @@ pub struct Archive {
     options: ArchiveOptions,
     /// By hash: what is cached cannot be anything else than what was asked for.
     checked: Cache<Bytes, Bytes, Length>,
+    pub(crate) footers: Footers,
     contact: Contact,
     /// A file that is there as long as the disk of a local archive is; none before the place is a cluster's.
     landmark: OnceLock<PathBuf>,
@@ -200,6 +202,7 @@ impl Archive {
             directory: options.location.directory().map(PathBuf::from),
             options,
             checked,
+            footers: Footers::default(),
             contact: Contact::default(),
             landmark: OnceLock::new(),
         }
@@ -495,6 +498,18 @@ impl Archive {
         let full = self.full(path);
         let end = GetOptions::new().with_range(Some(GetRange::Suffix(bytes)));
         let attempt = || async { self.store.get_opts(&full, end.clone()).await?.bytes().await };
+        self.ask(bytes, "read", path, attempt).await
+    }
+
+    /// Parts of an object, not checked.
+    pub(crate) async fn read_ranges(
+        &self,
+        path: &str,
+        ranges: &[std::ops::Range<u64>],
+    ) -> Result<Vec<Bytes>, ArchiveError> {
+        let full = self.full(path);
+        let bytes = ranges.iter().map(|range| range.end - range.start).sum();
+        let attempt = || self.store.get_ranges(&full, ranges);
         self.ask(bytes, "read", path, attempt).await
     }
 

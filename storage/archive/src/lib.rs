@@ -5,7 +5,7 @@
 //! only then they are read, and only then the log behind them may go. What was sealed comes back by [`Replay`], entry by
 //! entry in the order of the log, exactly as it went in; [`merge()`] and [`rewrite`] make new objects out of old ones,
 //! [`MergePlan`] says which, [`may_hold`] and [`finds`] tell whether an object has rows of a kind, and [`verify`] looks
-//! whether it is what the manifest says.
+//! whether it is what the manifest says. [`Archive::scan`] reads columns for a query engine.
 //!
 //! | table     | a row is                                       | sorted by                                   |
 //! |-----------|------------------------------------------------|---------------------------------------------|
@@ -42,6 +42,7 @@ mod reading;
 mod replay;
 mod retry;
 mod rewrite;
+mod scan;
 mod seal;
 mod selection;
 mod table;
@@ -67,8 +68,9 @@ pub use object_writer::BuiltObject;
 pub use orphans::OrphanPlan;
 pub use replay::{EventSlice, Replay, ReplayItem, ReplayStep};
 pub use rewrite::{Rewritten, RowView, finds, rewrite};
+pub use scan::{RowGroup, event_rows};
 pub use seal::{EntryHead, SealBuilder};
 pub use selection::Selection;
 pub use table::{FORMAT, Table};
 pub use verify::{Verified, verify};
-pub use visit::VisitRow;
+pub use visit::{VisitRow, visit_rows};

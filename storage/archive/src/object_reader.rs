@@ -24,7 +24,7 @@ use crate::{
 };
 
 /// Rows that are unpacked at a time.
-const BATCH_ROWS_MAX: usize = 8 << 10;
+pub(crate) const BATCH_ROWS_MAX: usize = 8 << 10;
 
 /// An object whose footer was read and is what this version writes.
 pub(crate) struct ObjectReader {
@@ -169,7 +169,11 @@ fn wanted_rows(table: Table, selection: &Selection, batch: &RecordBatch) -> Bool
         .collect()
 }
 
-fn check_marks(path: &str, table: Table, metadata: &ParquetMetaData) -> Result<(), ArchiveError> {
+pub(crate) fn check_marks(
+    path: &str,
+    table: Table,
+    metadata: &ParquetMetaData,
+) -> Result<(), ArchiveError> {
     let marks = metadata.file_metadata().key_value_metadata();
     let mark = |key: &str| marks?.iter().find(|mark| mark.key == key)?.value.as_deref();
     let format: Option<u32> = mark(FORMAT_KEY).and_then(|format| format.parse().ok());

@@ -135,7 +135,7 @@ impl SealBuilder {
             Ok(())
         };
         build(Table::Events, self.events.finish()?)?;
-        build(Table::Visits, visit::to_batch(self.visits)?)?;
+        build(Table::Visits, visit::visit_rows(self.visits)?)?;
         build(Table::Changes, self.changes.finish()?)?;
         Ok(objects)
     }

@@ -35,7 +35,10 @@ pub struct VisitRow {
 }
 
 /// The rows that are not superseded, sorted by site, hour, index, and then by all else that tells visits apart.
-pub(crate) fn to_batch(mut rows: Vec<VisitRow>) -> Result<RecordBatch, ArchiveError> {
+///
+/// # Errors
+/// When the rows cannot be encoded.
+pub fn visit_rows(mut rows: Vec<VisitRow>) -> Result<RecordBatch, ArchiveError> {
     rows.sort_by_key(|row| {
         let part = row.part.as_ref();
         let visit = part.map(|part| (part.visitor, part.first, part.last));

@@ -121,7 +121,7 @@ pub fn run_in_background<R: Send>(work: impl FnOnce() -> R + Send) -> R {
 }
 
 /// On Linux this is about the calling thread alone. A system that does not allow it runs the thread like all others.
-fn give_way() {
+pub fn give_way() {
     let _ = rustix::process::nice(NICENESS);
 }
 

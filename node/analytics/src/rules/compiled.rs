@@ -124,7 +124,9 @@ impl Rules {
         Settings::from_command(&self.settings(&initial))
     }
 
-    fn changes_events(&self) -> bool {
+    /// False when all events stay as they came.
+    #[must_use]
+    pub fn changes_events(&self) -> bool {
         let is_any = [
             self.bots.is_some(),
             self.channels.is_some(),

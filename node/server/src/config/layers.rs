@@ -25,6 +25,8 @@ pub(crate) struct Flags {
     pub http_address: Option<SocketAddr>,
     /// `--grpc`
     pub grpc_address: Option<SocketAddr>,
+    /// `--postgres`
+    pub postgres_address: Option<SocketAddr>,
     /// `--peer`
     pub peer_address: Option<SocketAddr>,
     /// `--tls-cert`
@@ -99,6 +101,13 @@ impl Flags {
         set(&mut config.http_address, &self.http_address, from, origins);
         let from = ("grpc_address", "--grpc");
         set(&mut config.grpc_address, &self.grpc_address, from, origins);
+        let from = ("postgres_address", "--postgres");
+        set(
+            &mut config.postgres_address,
+            &self.postgres_address,
+            from,
+            origins,
+        );
         let from = ("peer_address", "--peer");
         set(&mut config.peer_address, &self.peer_address, from, origins);
         let from = ("tls_certificate_file", "--tls-cert");

@@ -60,7 +60,7 @@ impl LocalReplicas {
         site: SiteId,
         freshness: Freshness,
     ) -> Result<Reading, ApiError> {
-        let (group, is_fresh) = self.in_touch(site, freshness)?;
+        let (group, is_fresh) = self.in_touch(self.group_of(site), freshness)?;
         self.catch_up(&group, LogIndex(0)).await?;
         let at = self.partitions.view(self.serving(site)).await?;
         Ok(Reading { at, is_fresh })
@@ -80,7 +80,7 @@ impl LocalReplicas {
         merging: Merging,
     ) -> Result<Reading, ApiError> {
         let site = generation.site;
-        let (group, is_fresh) = self.in_touch(site, freshness)?;
+        let (group, is_fresh) = self.in_touch(self.group_of(site), freshness)?;
         self.catch_up(&group, seen.index).await?;
         let mut at: ViewAt = self.partitions.view(generation).await?;
         if !Seen::of(at.index, &at.view).includes(seen) {
@@ -97,9 +97,18 @@ impl LocalReplicas {
         Ok(Reading { at, is_fresh })
     }
 
-    /// The site's group, and whether its replica here is in touch with it.
-    fn in_touch(&self, site: SiteId, freshness: Freshness) -> Result<(Group, bool), ApiError> {
-        let group = self.group(site)?;
+    /// The last entry that a replica in touch with its group has applied, once that is all it knows to be committed.
+    #[cfg(feature = "sql")]
+    pub(crate) async fn applied(&self, group: GroupId) -> Result<LogIndex, ApiError> {
+        let (group, _) = self.in_touch(group, Freshness::InTouch)?;
+        self.catch_up(&group, LogIndex(0)).await?;
+        let applied = *group.watch_applied().borrow();
+        Ok(applied.map(|position| position.index).unwrap_or_default())
+    }
+
+    /// A group's replica here, and whether it is in touch with the others.
+    fn in_touch(&self, group: GroupId, freshness: Freshness) -> Result<(Group, bool), ApiError> {
+        let group = self.partitions.group(group)?;
         let contact = group.contact_age();
         let is_fresh = contact.is_some_and(|age| age <= CONTACT_AGE_MAX);
         if !is_fresh && freshness == Freshness::InTouch {

@@ -35,7 +35,7 @@ pub(crate) struct Reports {
     pub(crate) access: Access,
     metadata: Metadata,
     health: Arc<Health>,
-    local: LocalReplicas,
+    pub(crate) local: LocalReplicas,
     forwards: Forwards,
     clock: Arc<dyn Clock>,
     engine: Arc<ringtail_query::Reports>,

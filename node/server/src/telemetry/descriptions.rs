@@ -485,6 +485,38 @@ const DESCRIPTIONS: &[(&str, &str)] = &[
         "ringtail_route_unexpected_replies_total",
         "Answers of other nodes that nobody waited for.",
     ),
+    (
+        "ringtail_sql_connections",
+        "Clients connected by the Postgres protocol.",
+    ),
+    (
+        "ringtail_sql_errors_total",
+        "Errors that SQL clients were told, by kind.",
+    ),
+    (
+        "ringtail_sql_peer_scans_total",
+        "Scans of a group whose rows went to another node.",
+    ),
+    (
+        "ringtail_sql_reruns_total",
+        "Statements that failed on several nodes and ran again on one.",
+    ),
+    (
+        "ringtail_sql_scanned_rows_total",
+        "Rows of events and visits that statements looked at here.",
+    ),
+    (
+        "ringtail_sql_statements_running",
+        "SQL statements that run or wait for their reader.",
+    ),
+    (
+        "ringtail_sql_statements_total",
+        "SQL statements that were started.",
+    ),
+    (
+        "ringtail_sql_worker_tasks_total",
+        "Parts of statements on several nodes that ran here.",
+    ),
     ("ringtail_subscriptions", "Clients that follow events now."),
 ];
 

@@ -25,6 +25,7 @@ use crate::{
         Realtime, Reports, Reprocess, Ring, Status, Subscriptions, Uploads, UploadsService,
     },
     settings_pusher::SettingsPusher,
+    sql::Sql,
 };
 
 /// The services of the node; clones are the same.
@@ -131,6 +132,7 @@ impl Services {
         ground: &Ground,
         groups: &Groups,
         helpers: &Helpers<'_>,
+        sql: &Sql,
     ) -> Result<PeerServer, ExitError> {
         let metadata = &ground.metadata;
         let members = Members::new(metadata.directory());
@@ -159,6 +161,7 @@ impl Services {
         if let Some(objects) = helpers.past.objects() {
             routes = routes.add_service(members.only(objects.server()));
         }
+        let routes = sql.add_peer_services(routes, members);
         PeerServer::start(peer, &ground.credentials, routes)
     }
 }

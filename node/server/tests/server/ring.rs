@@ -131,6 +131,7 @@ fn tokens_are_good_once_and_only_as_they_were_made() {
         let data = tempfile::tempdir().unwrap();
         let output = std::process::Command::new(env!("CARGO_BIN_EXE_ringtail"))
             .args(["serve", "--http", "127.0.0.1:0", "--grpc", "127.0.0.1:0"])
+            .args(["--postgres", "127.0.0.1:0"])
             .args(["--peer", "127.0.0.1:0", "--join", &first.peer])
             .arg("--data-dir")
             .arg(data.path())

@@ -24,7 +24,7 @@ function binary() {
 export async function startNode({ joins } = {}) {
   const program = binary();
   const directory = await mkdtemp(join(tmpdir(), "ringtail-browser-"));
-  const addresses = ["--http", "--grpc", "--peer"].flatMap((name) => [name, "127.0.0.1:0"]);
+  const addresses = ["--http", "--grpc", "--postgres", "--peer"].flatMap((name) => [name, "127.0.0.1:0"]);
   const joining = joins ? ["--join", joins.peer, "--token", (await joins.cli("token", "create")).token] : [];
   const process_ = spawn(program, ["serve", "--data-dir", directory, ...addresses, ...joining], { stdio: ["ignore", "pipe", "pipe"] });
   let log = "";

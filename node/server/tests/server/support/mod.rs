@@ -27,7 +27,7 @@ pub(crate) const PARTITIONS: u32 = 4;
 pub(crate) fn serve(data: &Path, arguments: &[&str]) -> Command {
     let mut command = Command::new(env!("CARGO_BIN_EXE_ringtail"));
     command.arg("serve");
-    for address in ["--http", "--grpc", "--peer"] {
+    for address in ["--http", "--grpc", "--postgres", "--peer"] {
         if !arguments.contains(&address) {
             command.args([address, "127.0.0.1:0"]);
         }
@@ -88,6 +88,8 @@ pub(crate) struct Node {
     pub(crate) data: tempfile::TempDir,
     pub(crate) http: String,
     pub(crate) grpc: String,
+    /// Empty where the node has not told it.
+    pub(crate) postgres: String,
     pub(crate) peer: String,
     client: reqwest::Client,
 }
@@ -188,6 +190,7 @@ impl Node {
             child,
             http: format!("http://{}", address("http")),
             grpc: format!("http://{}", address("grpc")),
+            postgres: ready["postgres"].as_str().unwrap_or_default().to_owned(),
             peer: address("peer"),
             data,
             client: client(),

@@ -1,0 +1,152 @@
+//! SQL in a node: what its engine asks of the services, and where it listens.
+
+use std::{net::TcpListener, sync::Arc, time::Duration};
+
+use bytes::Bytes;
+use futures::future::BoxFuture;
+use ringtail_archive::Archive;
+use ringtail_metadata::Scope;
+use ringtail_partition::Partitions;
+use ringtail_peers::Peers;
+use ringtail_proto::{ErrorKind, GroupId, LogIndex, SiteId};
+use ringtail_sql::{Engine, Options, Ring, SqlError};
+use tokio_rustls::TlsAcceptor;
+use tonic::service::{Interceptor as _, Routes};
+
+use crate::{
+    api_error::ApiError,
+    config::Config,
+    exit::{Exit, ExitError},
+    past::Past,
+    reading::LocalReplicas,
+    ring::Members,
+    services::{Caller, Reports},
+};
+
+/// Whether this binary has SQL.
+pub(crate) const IS_BUILT: bool = true;
+
+/// Statements and connections end when it is dropped.
+pub(crate) struct Sql(Engine);
+
+struct Host {
+    reports: Reports,
+    past: Past,
+    local: LocalReplicas,
+}
+
+struct Reader {
+    reports: Reports,
+    caller: Caller,
+    key: u64,
+}
+
+impl Sql {
+    pub(crate) fn start(
+        config: &Config,
+        reports: &Reports,
+        past: &Past,
+        partitions: &Arc<Partitions>,
+        peers: &Peers,
+    ) -> Result<Self, ExitError> {
+        let host = Host {
+            reports: reports.clone(),
+            past: past.clone(),
+            local: reports.local.clone(),
+        };
+        let ring = Ring {
+            node: host.local.node(),
+            host: Box::new(host),
+            directory: Arc::clone(&reports.access.directory),
+            partitions: Arc::clone(partitions),
+            peers: peers.clone(),
+        };
+        let options = Options {
+            threads: config.threads,
+            memory_bytes_max: config.sql_memory_bytes_max as usize,
+            duration_max: Duration::from_secs(config.sql_seconds_max),
+            rows_max: config.sql_rows_max as usize,
+        };
+        Engine::start(ring, options)
+            .map(Self)
+            .map_err(ExitError::failure)
+    }
+
+    pub(crate) fn serve_postgres(
+        &self,
+        listener: TcpListener,
+        tls: Option<TlsAcceptor>,
+    ) -> Result<(), ExitError> {
+        let served = self.0.serve_postgres(listener, tls);
+        served.map_err(|error| ExitError::new(Exit::Address, format!("postgres: {error}")))
+    }
+
+    pub(crate) fn add_flight_sql(&self, routes: Routes) -> Routes {
+        self.0.add_flight_sql(routes)
+    }
+
+    pub(crate) fn add_peer_services(&self, routes: Routes, members: Members) -> Routes {
+        let guard = move |request| members.clone().call(request);
+        self.0.add_peer_services(routes, Arc::new(guard))
+    }
+}
+
+impl ringtail_sql::Host for Host {
+    fn caller(&self, secret: &str) -> Result<Arc<dyn ringtail_sql::Caller>, SqlError> {
+        let caller = self.reports.access.caller(secret)?;
+        caller.require(Scope::Read, caller.site())?;
+        let key = match &caller {
+            Caller::Key(key) => key.id.0,
+            Caller::Link(_) => return Err(SqlError::new(ErrorKind::Forbidden, "a link is no key")),
+        };
+        let reports = self.reports.clone();
+        Ok(Arc::new(Reader {
+            reports,
+            caller,
+            key,
+        }))
+    }
+
+    fn archive(&self) -> Result<Arc<Archive>, SqlError> {
+        self.past
+            .archive()
+            .ok_or_else(|| match self.past.is_archived() {
+                true => SqlError::new(ErrorKind::Unavailable, "the archive is not reached"),
+                false => SqlError::new(
+                    ErrorKind::InvalidRequest,
+                    "single events are kept only by a ring with an archive: ask visits or metrics",
+                ),
+            })
+    }
+
+    fn caught_up(&self, group: GroupId) -> BoxFuture<'_, Result<LogIndex, SqlError>> {
+        Box::pin(async move {
+            let applied = self.local.applied(group).await;
+            applied.map_err(|error| SqlError::new(ErrorKind::Unavailable, error.message))
+        })
+    }
+}
+
+impl ringtail_sql::Caller for Reader {
+    fn key(&self) -> u64 {
+        self.key
+    }
+
+    fn site(&self) -> Option<SiteId> {
+        self.caller.site()
+    }
+
+    fn check(&self) -> Result<(), SqlError> {
+        Ok(self.reports.access.check_still(&self.caller)?)
+    }
+
+    fn report(&self, query: Bytes) -> BoxFuture<'_, Result<Bytes, SqlError>> {
+        Box::pin(async { Ok(self.reports.query(&self.caller, query).await?) })
+    }
+}
+
+impl From<ApiError> for SqlError {
+    fn from(error: ApiError) -> Self {
+        Self::new(error.kind, error.message)
+    }
+}

@@ -1,0 +1,42 @@
+//! A binary that was built without SQL: nobody listens for it.
+
+use std::{net::TcpListener, sync::Arc};
+
+use ringtail_partition::Partitions;
+use ringtail_peers::Peers;
+use tokio_rustls::TlsAcceptor;
+use tonic::service::Routes;
+
+use crate::{config::Config, exit::ExitError, past::Past, ring::Members, services::Reports};
+
+pub(crate) const IS_BUILT: bool = false;
+
+pub(crate) struct Sql;
+
+impl Sql {
+    pub(crate) const fn start(
+        _: &Config,
+        _: &Reports,
+        _: &Past,
+        _: &Arc<Partitions>,
+        _: &Peers,
+    ) -> Result<Self, ExitError> {
+        Ok(Self)
+    }
+
+    pub(crate) fn serve_postgres(
+        &self,
+        _: TcpListener,
+        _: Option<TlsAcceptor>,
+    ) -> Result<(), ExitError> {
+        Ok(())
+    }
+
+    pub(crate) const fn add_flight_sql(&self, routes: Routes) -> Routes {
+        routes
+    }
+
+    pub(crate) fn add_peer_services(&self, routes: Routes, _: Members) -> Routes {
+        routes
+    }
+}

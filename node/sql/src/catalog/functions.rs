@@ -1,0 +1,168 @@
+//! Functions of Postgres that DataFusion and its catalog lack.
+
+use std::{collections::HashMap, sync::Arc};
+
+use datafusion::{
+    arrow::{
+        array::{AsArray as _, StringArray},
+        datatypes::DataType,
+    },
+    common::{Result as EngineResult, ScalarValue},
+    logical_expr::{
+        ColumnarValue, ScalarFunctionArgs, ScalarUDFImpl, Signature, TypeSignature, Volatility,
+        create_udf,
+    },
+    prelude::SessionContext,
+};
+use serde_json::Value;
+
+use super::{
+    DATABASE,
+    settings::{self, TIME_ZONE, VERSION},
+};
+use crate::error::Kind;
+
+/// What `->>` stands for.
+pub(crate) const PROPERTY: &str = "json_extract_path_text";
+
+/// There are no comments, sequences, indexes, views or routines to tell of.
+const OF_NOTHING: [&str; 10] = [
+    "obj_description",
+    "col_description",
+    "shobj_description",
+    "pg_get_serial_sequence",
+    "pg_get_indexdef",
+    "pg_get_constraintdef",
+    "pg_get_viewdef",
+    "pg_get_function_result",
+    "pg_get_function_arguments",
+    "pg_tablespace_location",
+];
+/// All schemas are searched.
+const OF_VISIBILITY: [&str; 3] = [
+    "pg_type_is_visible",
+    "pg_function_is_visible",
+    "pg_collation_is_visible",
+];
+
+pub(super) fn register(context: &SessionContext) {
+    let version = format!(
+        "PostgreSQL {VERSION} (Ringtail {})",
+        env!("CARGO_PKG_VERSION")
+    );
+    let constants = [
+        ("version", version.into()),
+        ("current_catalog", DATABASE.into()),
+        ("pg_is_in_recovery", false.into()),
+        ("pg_is_other_temp_schema", false.into()),
+    ];
+    let constants = constants
+        .into_iter()
+        .chain(["current_user", "session_user", "user"].map(|name| (name, DATABASE.into())))
+        .chain(OF_NOTHING.map(|name| (name, ScalarValue::Utf8(None))))
+        .chain(OF_VISIBILITY.map(|name| (name, true.into())));
+    let any = || {
+        Signature::one_of(
+            vec![TypeSignature::Nullary, TypeSignature::VariadicAny],
+            Volatility::Stable,
+        )
+    };
+    for (name, value) in constants {
+        let signature = any();
+        context.register_udf(
+            Constant {
+                name,
+                value,
+                signature,
+            }
+            .into(),
+        );
+    }
+    context.register_udf(CurrentSetting(any()).into());
+    let texts = vec![DataType::Utf8View; 2];
+    let function = Arc::new(property);
+    context.register_udf(create_udf(
+        PROPERTY,
+        texts,
+        DataType::Utf8,
+        Volatility::Immutable,
+        function,
+    ));
+}
+
+/// The value of a key in a JSON object, as text.
+fn property(arguments: &[ColumnarValue]) -> EngineResult<ColumnarValue> {
+    let arrays = ColumnarValue::values_to_arrays(arguments)?;
+    let [objects, keys] = arrays.as_slice() else {
+        return Err(Kind::Invalid.error("->> takes an object and a key").into());
+    };
+    let pairs = objects.as_string_view().iter().zip(keys.as_string_view());
+    let values = pairs.map(|(object, key)| {
+        let mut object: HashMap<String, Value> = serde_json::from_str(object?).ok()?;
+        match object.remove(key?)? {
+            Value::Null => None,
+            Value::String(text) => Some(text),
+            other => Some(other.to_string()),
+        }
+    });
+    Ok(ColumnarValue::Array(Arc::new(
+        values.collect::<StringArray>(),
+    )))
+}
+
+/// Has one value, whatever it is given.
+#[derive(Debug, PartialEq, Eq, Hash)]
+struct Constant {
+    name: &'static str,
+    value: ScalarValue,
+    signature: Signature,
+}
+
+impl ScalarUDFImpl for Constant {
+    fn name(&self) -> &str {
+        self.name
+    }
+
+    fn signature(&self) -> &Signature {
+        &self.signature
+    }
+
+    fn return_type(&self, _: &[DataType]) -> EngineResult<DataType> {
+        Ok(self.value.data_type())
+    }
+
+    fn invoke_with_args(&self, _: ScalarFunctionArgs) -> EngineResult<ColumnarValue> {
+        Ok(ColumnarValue::Scalar(self.value.clone()))
+    }
+}
+
+#[derive(Debug, PartialEq, Eq, Hash)]
+struct CurrentSetting(Signature);
+
+impl ScalarUDFImpl for CurrentSetting {
+    fn name(&self) -> &str {
+        "current_setting"
+    }
+
+    fn signature(&self) -> &Signature {
+        &self.0
+    }
+
+    fn return_type(&self, _: &[DataType]) -> EngineResult<DataType> {
+        Ok(DataType::Utf8)
+    }
+
+    fn invoke_with_args(&self, call: ScalarFunctionArgs) -> EngineResult<ColumnarValue> {
+        let name = match call.args.first() {
+            Some(ColumnarValue::Scalar(name)) => name.try_as_str().flatten(),
+            _ => None,
+        };
+        let value = name
+            .and_then(settings::named)
+            .and_then(|setting| match setting.name {
+                TIME_ZONE => call.config_options.execution.time_zone.clone(),
+                _ => Some(setting.default.to_owned()),
+            });
+        Ok(ColumnarValue::Scalar(ScalarValue::Utf8(value)))
+    }
+}

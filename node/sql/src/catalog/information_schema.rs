@@ -1,0 +1,141 @@
+//! The standard's views of the tables, with Postgres's names of types. DataFusion's own has Arrow's.
+
+use std::sync::Arc;
+
+use datafusion::{
+    arrow::{
+        array::{RecordBatch, StringArray},
+        compute::cast,
+        datatypes::{DataType, Field, Schema, SchemaRef},
+    },
+    catalog::{MemorySchemaProvider, SchemaProvider},
+    common::Result as EngineResult,
+    datasource::MemTable,
+};
+
+use super::{DATABASE, PUBLIC};
+
+/// The columns of views with numbers in them.
+const NUMBERS: [&str; 6] = [
+    "ordinal_position",
+    "numeric_precision",
+    "numeric_scale",
+    "character_maximum_length",
+    "datetime_precision",
+    "position_in_unique_constraint",
+];
+const OF_TABLE: &str = "table_catalog table_schema table_name";
+const OF_CONSTRAINT: &str = "constraint_catalog constraint_schema constraint_name";
+
+pub(super) fn of(tables: &[(&str, SchemaRef)]) -> EngineResult<Arc<dyn SchemaProvider>> {
+    let row = |values: &[&str]| values.iter().map(|it| (*it).to_owned()).collect::<Vec<_>>();
+    let listed = tables
+        .iter()
+        .map(|(name, _)| row(&[DATABASE, PUBLIC, name, "BASE TABLE", "NO"]));
+    let columns = tables.iter().flat_map(|(table, schema)| {
+        (1..)
+            .zip(schema.fields())
+            .map(|(position, field): (u32, _)| {
+                let [standard, own, precision, scale] = type_of(field.data_type());
+                let is_nullable = if field.is_nullable() { "YES" } else { "NO" };
+                let (name, position) = (field.name(), position.to_string());
+                row(&[
+                    DATABASE,
+                    PUBLIC,
+                    table,
+                    name,
+                    &position,
+                    is_nullable,
+                    standard,
+                    "pg_catalog",
+                    own,
+                    "NO",
+                    "NEVER",
+                    precision,
+                    scale,
+                ])
+            })
+    });
+    let views: [(&str, String, Vec<Vec<String>>); 8] = [
+        (
+            "schemata",
+            "catalog_name schema_name".into(),
+            vec![row(&[DATABASE, PUBLIC])],
+        ),
+        (
+            "tables",
+            format!("{OF_TABLE} table_type is_insertable_into"),
+            listed.collect(),
+        ),
+        (
+            "columns",
+            format!(
+                "{OF_TABLE} column_name ordinal_position is_nullable data_type udt_schema udt_name is_identity \
+                 is_generated numeric_precision numeric_scale column_default character_maximum_length datetime_precision"
+            ),
+            columns.collect(),
+        ),
+        ("views", format!("{OF_TABLE} view_definition"), Vec::new()),
+        (
+            "table_constraints",
+            format!("{OF_CONSTRAINT} {OF_TABLE} constraint_type"),
+            Vec::new(),
+        ),
+        (
+            "key_column_usage",
+            format!(
+                "{OF_CONSTRAINT} {OF_TABLE} column_name ordinal_position position_in_unique_constraint"
+            ),
+            Vec::new(),
+        ),
+        (
+            "constraint_column_usage",
+            format!("{OF_TABLE} column_name {OF_CONSTRAINT}"),
+            Vec::new(),
+        ),
+        (
+            "referential_constraints",
+            format!(
+                "{OF_CONSTRAINT} unique_constraint_catalog unique_constraint_schema unique_constraint_name update_rule delete_rule"
+            ),
+            Vec::new(),
+        ),
+    ];
+    let schema = MemorySchemaProvider::new();
+    for (name, columns, rows) in views {
+        schema.register_table(name.to_owned(), Arc::new(view(&columns, &rows)?))?;
+    }
+    Ok(Arc::new(schema))
+}
+
+/// What a row leaves out or leaves empty is NULL.
+fn view(columns: &str, rows: &[Vec<String>]) -> EngineResult<MemTable> {
+    let (mut fields, mut arrays) = (Vec::new(), Vec::new());
+    for (at, name) in columns.split_whitespace().enumerate() {
+        let kind = if NUMBERS.contains(&name) {
+            DataType::Int32
+        } else {
+            DataType::Utf8
+        };
+        let values = rows
+            .iter()
+            .map(|row| row.get(at).filter(|it| !it.is_empty()));
+        arrays.push(cast(&values.collect::<StringArray>(), &kind)?);
+        fields.push(Field::new(name, kind, true));
+    }
+    let batch = RecordBatch::try_new(Arc::new(Schema::new(fields)), arrays)?;
+    MemTable::try_new(batch.schema(), vec![vec![batch]])
+}
+
+/// The standard's name, Postgres's own, precision and scale.
+const fn type_of(kind: &DataType) -> [&'static str; 4] {
+    match kind {
+        DataType::Int64 => ["bigint", "int8", "64", "0"],
+        DataType::Float64 => ["double precision", "float8", "53", ""],
+        DataType::Decimal128(..) => ["numeric", "numeric", "19", "6"],
+        DataType::Boolean => ["boolean", "bool", "", ""],
+        DataType::Date32 => ["date", "date", "", ""],
+        DataType::Timestamp(..) => ["timestamp with time zone", "timestamptz", "", ""],
+        _ => ["text", "text", "", ""],
+    }
+}

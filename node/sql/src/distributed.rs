@@ -1,0 +1,269 @@
+//! Plans that run on several nodes: each scans groups that it holds, and only what it has made of them travels.
+//!
+//! Which node gets which task is no more than a good guess: a scan fetches the rows of a group that is elsewhere.
+
+use std::{
+    collections::HashMap,
+    fmt,
+    sync::{Arc, Weak},
+};
+
+use async_trait::async_trait;
+use datafusion::{
+    common::{Result as EngineResult, exec_datafusion_err, tree_node::TreeNodeRecursion},
+    execution::{SessionState, SessionStateBuilder, TaskContext},
+    logical_expr::LogicalPlan,
+    physical_plan::ExecutionPlan,
+};
+use datafusion_distributed::{
+    ChannelResolver, DesiredTaskCountEvent, DesiredTaskCountEventResponse, DistributedExt as _,
+    DistributedLeafExec, RouteTasksEvent, RouteTasksEventResponse, ScaleUpLeafNodeEvent,
+    ScaleUpLeafNodeEventResponse, SessionStateBuilderExt as _, Worker, WorkerChannel,
+    WorkerQueryContext, WorkerResolver,
+    grpc::{BoxCloneSyncChannel, create_worker_client},
+};
+use datafusion_proto::physical_plan::{PhysicalExtensionCodec, PhysicalProtoConverterExtension};
+use futures::future::ready;
+use parking_lot::Mutex;
+use ringtail_peers::Peers;
+use ringtail_proto::{GroupId, NodeId};
+use tonic::{codegen::http::HeaderMap, transport::Channel};
+use url::Url;
+
+use crate::{
+    Ring,
+    engine::Shared,
+    error::{Kind, unavailable},
+    scan::{Scan, Scanner, exec::ScanExec},
+    tables,
+};
+
+/// Names the key whose memory a task takes.
+const KEY_HEADER: &str = "ringtail-key";
+
+/// The nodes that run a plan, the one that was asked first. Task 0 of each stage goes to it, task 1 to the next.
+#[derive(Clone)]
+pub(crate) struct Workers(Vec<NodeId>);
+
+impl Workers {
+    /// None when there is nothing to share: one group, one node, or a table that only this node can read.
+    pub(crate) fn for_plan(ring: &Ring, plan: &LogicalPlan) -> Option<Self> {
+        let (mut groups, mut is_portable) = (Vec::new(), true);
+        let looked = plan.apply_with_subqueries(|node| {
+            match node {
+                LogicalPlan::TableScan(scan) => match tables::groups_of(scan) {
+                    Some(scanned) => groups.extend(scanned),
+                    None => is_portable = false,
+                },
+                LogicalPlan::RecursiveQuery(_) => is_portable = false,
+                _ => {}
+            }
+            Ok(TreeNodeRecursion::Continue)
+        });
+        groups.sort_unstable();
+        groups.dedup();
+        let holders = groups.iter().flat_map(|group| ring.holders(*group));
+        let mut nodes: Vec<NodeId> = holders.chain([ring.node]).collect();
+        nodes.sort_unstable_by_key(|node| (*node != ring.node, *node));
+        nodes.dedup();
+        let is_worth_it = groups.len() > 1 && nodes.len() > 1;
+        (looked.is_ok() && is_portable && is_worth_it).then_some(Self(nodes))
+    }
+
+    /// Tells a state that plans for several nodes which they are.
+    pub(crate) fn enlist(
+        self,
+        shared: &Arc<Shared>,
+        key: u64,
+        batch_rows: usize,
+        state: &mut SessionState,
+    ) -> EngineResult<()> {
+        let own = shared
+            .worker()
+            .to_local_worker_context(url_of(shared.ring.node)?);
+        let mut headers = HeaderMap::new();
+        headers.insert(KEY_HEADER, key.into());
+        state.set_distributed_passthrough_headers(headers)?;
+        state.set_distributed_shuffle_batch_size(batch_rows)?;
+        state.set_distributed_local_worker_context(own);
+        state.set_distributed_worker_resolver(self.clone());
+        connect(shared, state);
+        state.config_mut().set_extension(Arc::new(self));
+        Ok(())
+    }
+}
+
+impl WorkerResolver for Workers {
+    fn get_urls(&self) -> EngineResult<Vec<Url>> {
+        self.0.iter().copied().map(url_of).collect()
+    }
+}
+
+/// A state that plans for several nodes.
+pub(crate) fn planning(builder: SessionStateBuilder) -> EngineResult<SessionState> {
+    let builder = builder
+        .with_distributed_planner()
+        .with_distributed_metrics_collection(false)?
+        .with_distributed_desired_task_count_handler(task_count)
+        .with_distributed_scale_up_leaf_node_handler(split)
+        .with_distributed_route_tasks_handler(route);
+    Ok(builder.build())
+}
+
+/// Runs tasks of plans.
+pub(crate) fn worker(shared: &Arc<Shared>) -> Worker {
+    let shared: Weak<Shared> = Arc::downgrade(shared);
+    Worker::from_session_builder(move |task: WorkerQueryContext| {
+        let shared = shared
+            .upgrade()
+            .ok_or_else(|| unavailable("the node stops"));
+        ready(
+            shared
+                .map_err(Into::into)
+                .and_then(|shared| task_state(&shared, task)),
+        )
+    })
+}
+
+fn task_state(shared: &Shared, task: WorkerQueryContext) -> EngineResult<SessionState> {
+    let key = task.headers.get(KEY_HEADER);
+    let key = key.and_then(|key| key.to_str().ok()?.parse().ok());
+    let key = key.ok_or_else(|| Kind::Protocol.error("the task names no key"))?;
+    metrics::counter!("ringtail_sql_worker_tasks_total").increment(1);
+    let functions = shared.bare_state(false)?.scalar_functions().clone();
+    let mut state = task
+        .builder
+        .with_scalar_functions(functions.into_values().collect())
+        .with_runtime_env(shared.shares.of(key).environment()?)
+        .build();
+    connect(shared, &mut state);
+    Ok(state)
+}
+
+/// Lets a state send plans to other nodes and read theirs.
+fn connect(shared: &Shared, state: &mut SessionState) {
+    state.set_distributed_user_codec(Codec(Arc::clone(&shared.scanner)));
+    state.set_distributed_channel_resolver(Channels {
+        peers: shared.ring.peers.clone(),
+        open: Mutex::default(),
+    });
+}
+
+fn task_count(
+    event: DesiredTaskCountEvent<'_>,
+) -> Option<EngineResult<DesiredTaskCountEventResponse>> {
+    let groups = event.plan.downcast_ref::<ScanExec>()?.scan.sites.len();
+    Some(Ok(DesiredTaskCountEventResponse::desired(groups.max(1))))
+}
+
+fn split(event: ScaleUpLeafNodeEvent<'_>) -> Option<EngineResult<ScaleUpLeafNodeEventResponse>> {
+    let whole = event.plan.downcast_ref::<ScanExec>()?;
+    let workers = event.session_config.get_extension::<Workers>()?;
+    let groups = whole.scan.sites.keys().copied();
+    let groups = groups.map(|group| (group, whole.scanner.ring.holders(group)));
+    let tasks = assign(groups.collect(), &workers.0, event.task_count);
+    let parts = tasks
+        .iter()
+        .map(|groups| whole.of(whole.scan.of_groups(groups)));
+    let leaf = DistributedLeafExec::try_new(Arc::clone(event.plan), parts);
+    Some(leaf.map(|leaf| ScaleUpLeafNodeEventResponse::new(Arc::new(leaf))))
+}
+
+/// The groups of each task: each goes to the task with the fewest among those whose node holds it.
+fn assign(
+    groups: Vec<(GroupId, Vec<NodeId>)>,
+    workers: &[NodeId],
+    tasks: usize,
+) -> Vec<Vec<GroupId>> {
+    let mut assigned = vec![Vec::new(); tasks];
+    for (group, holders) in groups {
+        let tasks = assigned.iter_mut().zip(workers.iter().cycle());
+        let best = tasks.min_by_key(|(groups, node)| (!holders.contains(node), groups.len()));
+        if let Some((groups, _)) = best {
+            groups.push(group);
+        }
+    }
+    assigned
+}
+
+fn route(event: RouteTasksEvent<'_>) -> Option<EngineResult<RouteTasksEventResponse>> {
+    let workers = event.task_ctx.session_config().get_extension::<Workers>()?;
+    let nodes = workers.0.iter().cycle().take(event.task_count);
+    let urls: EngineResult<Vec<Url>> = nodes.copied().map(url_of).collect();
+    Some(urls.map(RouteTasksEventResponse::new))
+}
+
+/// Workers are known by addresses; these only carry the node's id.
+fn url_of(node: NodeId) -> EngineResult<Url> {
+    Url::parse(&format!("node:{}", node.0)).map_err(|error| exec_datafusion_err!("{error}"))
+}
+
+/// The connections of one statement or task.
+struct Channels {
+    peers: Peers,
+    open: Mutex<HashMap<NodeId, Option<Channel>>>,
+}
+
+#[async_trait]
+impl ChannelResolver for Channels {
+    async fn get_worker_client_for_url(&self, url: &Url) -> EngineResult<Box<dyn WorkerChannel>> {
+        let channel = url.path().parse().ok().map(NodeId).and_then(|node| {
+            let mut open = self.open.lock();
+            let channel = open.entry(node);
+            channel
+                .or_insert_with(|| self.peers.separate_channel(node))
+                .clone()
+        });
+        let channel = channel.ok_or_else(|| unavailable(format!("{url} is not known")))?;
+        Ok(create_worker_client(BoxCloneSyncChannel::new(channel)))
+    }
+}
+
+/// Writes and reads our scans in plans.
+struct Codec(Arc<Scanner>);
+
+impl PhysicalExtensionCodec for Codec {
+    fn try_decode(
+        &self,
+        bytes: &[u8],
+        _: &[Arc<dyn ExecutionPlan>],
+        _: &TaskContext,
+        _: &dyn PhysicalProtoConverterExtension,
+    ) -> EngineResult<Arc<dyn ExecutionPlan>> {
+        let scan = Scan::decode(bytes)?;
+        Ok(Arc::new(ScanExec::new(Arc::clone(&self.0), scan)))
+    }
+
+    fn try_encode(
+        &self,
+        plan: Arc<dyn ExecutionPlan>,
+        bytes: &mut Vec<u8>,
+        _: &dyn PhysicalProtoConverterExtension,
+    ) -> EngineResult<()> {
+        let exec = plan.downcast_ref::<ScanExec>();
+        let exec = exec.ok_or_else(|| exec_datafusion_err!("{} cannot travel", plan.name()))?;
+        bytes.extend(exec.scan.encode());
+        Ok(())
+    }
+}
+
+impl fmt::Debug for Codec {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        formatter.write_str("Codec")
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn each_group_goes_to_one_task_and_to_a_holder_where_there_is_one() {
+        let holders: [&[u64]; 4] = [&[1, 2], &[1, 2], &[3], &[2]];
+        let groups = (1..).map(GroupId).zip(holders);
+        let groups =
+            groups.map(|(group, nodes)| (group, nodes.iter().map(|it| NodeId(*it as _)).collect()));
+        let tasks = assign(groups.collect(), &[1, 2, 3].map(NodeId), 2);
+        assert_eq!(tasks, [[1, 3].map(GroupId), [2, 4].map(GroupId)]);
+    }
+}

@@ -1,0 +1,417 @@
+//! Arrow Flight SQL. Tickets and handles carry the statement itself, so a node keeps nothing between calls, and any node
+//! takes any of them.
+
+use std::sync::Arc;
+
+use arrow_flight::{
+    Action, FlightData, FlightDescriptor, FlightEndpoint, FlightInfo, HandshakeRequest,
+    HandshakeResponse, IpcMessage, SchemaAsIpc, Ticket,
+    decode::FlightRecordBatchStream,
+    encode::FlightDataEncoderBuilder,
+    error::FlightError,
+    sql::{
+        ActionClosePreparedStatementRequest, ActionCreatePreparedStatementRequest,
+        ActionCreatePreparedStatementResult, CommandGetCatalogs, CommandGetDbSchemas,
+        CommandGetSqlInfo, CommandGetTableTypes, CommandGetTables, CommandPreparedStatementQuery,
+        CommandStatementQuery, DoPutPreparedStatementResult, ProstMessageExt as _, SqlInfo,
+        TicketStatementQuery,
+        metadata::{SqlInfoData, SqlInfoDataBuilder},
+        server::{FlightSqlService, PeekableFlightDataStream},
+    },
+};
+use async_trait::async_trait;
+use base64::{
+    Engine as _, alphabet,
+    engine::{DecodePaddingMode, GeneralPurpose, GeneralPurposeConfig},
+};
+use bytes::Bytes;
+use datafusion::{
+    arrow::{
+        array::RecordBatch,
+        datatypes::{DataType, Field, Schema, SchemaRef},
+        ipc::writer::IpcWriteOptions,
+    },
+    common::ScalarValue,
+};
+use futures::{
+    StreamExt as _, TryStreamExt as _,
+    stream::{self, BoxStream},
+};
+use prost::Message as _;
+use serde::{Deserialize, Serialize};
+use tonic::{Request, Response, Status, Streaming, metadata::MetadataMap};
+
+use crate::{
+    Caller,
+    catalog::{DATABASE, PUBLIC, UTC},
+    engine::{Question, Rows, Shared},
+    error::{Kind, Result, SqlError},
+    statement::{parameters, tokens::Tokens},
+    tables,
+};
+
+const AUTHORIZATION: &str = "authorization";
+const TABLE: &str = "TABLE";
+
+pub(crate) type FlightStream = BoxStream<'static, std::result::Result<FlightData, Status>>;
+type Reply<T> = std::result::Result<Response<T>, Status>;
+
+pub(crate) struct FlightSql(pub(crate) Arc<Shared>);
+
+/// What stands for a prepared statement.
+#[derive(Serialize, Deserialize)]
+struct Handle {
+    sql: String,
+    /// As expressions.
+    parameters: Vec<String>,
+}
+
+impl Handle {
+    fn encode(&self) -> Bytes {
+        serde_json::to_vec(self).expect("texts are JSON").into()
+    }
+
+    fn decode(bytes: &[u8]) -> Result<Self> {
+        serde_json::from_slice(bytes)
+            .map_err(|_| Kind::Invalid.error("this is no prepared statement"))
+    }
+}
+
+impl FlightSql {
+    fn caller(&self, metadata: &MetadataMap) -> Result<Arc<dyn Caller>> {
+        self.0.ring.host.caller(&secret_in(metadata)?)
+    }
+
+    fn question(&self, metadata: &MetadataMap, sql: String) -> Result<Question> {
+        Ok(Question {
+            sql,
+            caller: self.caller(metadata)?,
+            zone: UTC.into(),
+            deadline: self.0.deadline(),
+        })
+    }
+
+    /// The columns of a statement, and the ticket that runs it.
+    async fn announce(&self, request: Request<FlightDescriptor>, sql: String) -> Reply<FlightInfo> {
+        let question = self.question(request.metadata(), sql.clone())?;
+        let schema = self.0.describe(question).await?.schema;
+        let statement_handle = sql.into();
+        let ticket = TicketStatementQuery { statement_handle }
+            .as_any()
+            .encode_to_vec();
+        info(request.into_inner(), &plain(&schema), ticket.into())
+    }
+
+    /// The same for a question about the catalog, which is its own ticket.
+    fn announce_listing(
+        &self,
+        request: Request<FlightDescriptor>,
+        schema: &Schema,
+    ) -> Reply<FlightInfo> {
+        self.caller(request.metadata())?;
+        let ticket = request.get_ref().cmd.clone();
+        info(request.into_inner(), schema, ticket)
+    }
+
+    fn listing(
+        &self,
+        request: &Request<Ticket>,
+        batch: std::result::Result<RecordBatch, FlightError>,
+    ) -> Reply<FlightStream> {
+        self.caller(request.metadata())?;
+        let data = FlightDataEncoderBuilder::new().build(stream::iter([batch]));
+        Ok(Response::new(data.err_into().boxed()))
+    }
+}
+
+/// `Bearer KEY`, or any user's name with the key as password.
+fn secret_in(metadata: &MetadataMap) -> Result<String> {
+    let padded_or_not =
+        GeneralPurposeConfig::new().with_decode_padding_mode(DecodePaddingMode::Indifferent);
+    let header = metadata.get(AUTHORIZATION).and_then(|it| it.to_str().ok());
+    let secret = header.and_then(|header| match header.split_once(' ')? {
+        (scheme, key) if scheme.eq_ignore_ascii_case("bearer") => Some(key.trim().to_owned()),
+        (scheme, pair) if scheme.eq_ignore_ascii_case("basic") => {
+            let pair = GeneralPurpose::new(&alphabet::STANDARD, padded_or_not)
+                .decode(pair)
+                .ok()?;
+            Some(
+                str::from_utf8(&pair)
+                    .ok()?
+                    .split_once(':')?
+                    .1
+                    .trim()
+                    .to_owned(),
+            )
+        }
+        _ => None,
+    });
+    secret.ok_or_else(|| {
+        Kind::Unauthenticated
+            .error("a key is needed: as the password, or `authorization: Bearer KEY`")
+    })
+}
+
+fn info(descriptor: FlightDescriptor, schema: &Schema, ticket: Bytes) -> Reply<FlightInfo> {
+    let info = FlightInfo::new()
+        .try_with_schema(schema)
+        .map_err(SqlError::from)?;
+    let endpoint = FlightEndpoint::new().with_ticket(Ticket { ticket });
+    Ok(Response::new(
+        info.with_endpoint(endpoint).with_descriptor(descriptor),
+    ))
+}
+
+/// Columns as every client reads them. Views of texts would also bring all the buffers that they point into.
+fn plain(schema: &Schema) -> SchemaRef {
+    let fields = schema.fields().iter().map(|field| {
+        let kind = match field.data_type() {
+            DataType::Utf8View => DataType::Utf8,
+            DataType::BinaryView => DataType::Binary,
+            DataType::Dictionary(_, values) => (**values).clone(),
+            kind => kind.clone(),
+        };
+        Field::new(field.name(), kind, true)
+    });
+    Arc::new(Schema::new(fields.collect::<Vec<_>>()))
+}
+
+/// Rows as a flight, encoded on the threads of SQL.
+pub(crate) fn encode(shared: &Shared, rows: Rows) -> Response<FlightStream> {
+    let schema = plain(&rows.schema);
+    let batches = rows.conformed(Arc::clone(&schema)).batches;
+    let batches = batches.map_err(|error| FlightError::ExternalError(Box::new(error)));
+    let data = FlightDataEncoderBuilder::new()
+        .with_schema(schema)
+        .build(batches);
+    let data = data.map_err(|error| match error {
+        FlightError::ExternalError(error) => match error.downcast::<SqlError>() {
+            Ok(own) => *own,
+            Err(error) => Kind::Internal.error(error),
+        },
+        error => Kind::Internal.error(error),
+    });
+    Response::new(
+        shared
+            .deadline()
+            .pump(&shared.runtime, data.boxed())
+            .err_into()
+            .boxed(),
+    )
+}
+
+fn sql_info() -> std::result::Result<SqlInfoData, FlightError> {
+    let mut info = SqlInfoDataBuilder::new();
+    info.append(SqlInfo::FlightSqlServerName, "Ringtail");
+    info.append(SqlInfo::FlightSqlServerVersion, env!("CARGO_PKG_VERSION"));
+    info.append(SqlInfo::FlightSqlServerReadOnly, true);
+    info.append(SqlInfo::FlightSqlServerSql, true);
+    info.append(SqlInfo::SqlIdentifierQuoteChar, "\"");
+    info.build()
+}
+
+#[async_trait]
+impl FlightSqlService for FlightSql {
+    type FlightService = Self;
+
+    async fn do_handshake(
+        &self,
+        request: Request<Streaming<HandshakeRequest>>,
+    ) -> Reply<BoxStream<'static, std::result::Result<HandshakeResponse, Status>>> {
+        self.caller(request.metadata())?;
+        let bearer = format!("Bearer {}", secret_in(request.metadata())?).parse();
+        let bearer = bearer.map_err(|_| Status::unauthenticated("the key is no header's value"))?;
+        let mut response = Response::new(stream::iter([Ok(HandshakeResponse::default())]).boxed());
+        response.metadata_mut().insert(AUTHORIZATION, bearer);
+        Ok(response)
+    }
+
+    async fn get_flight_info_statement(
+        &self,
+        query: CommandStatementQuery,
+        request: Request<FlightDescriptor>,
+    ) -> Reply<FlightInfo> {
+        self.announce(request, query.query).await
+    }
+
+    async fn do_get_statement(
+        &self,
+        ticket: TicketStatementQuery,
+        request: Request<Ticket>,
+    ) -> Reply<FlightStream> {
+        let sql = String::from_utf8(ticket.statement_handle.into());
+        let sql = sql.map_err(|_| Kind::Invalid.error("the statement is not UTF-8"))?;
+        let rows = self.0.run(self.question(request.metadata(), sql)?).await?;
+        Ok(encode(&self.0, rows))
+    }
+
+    async fn do_action_create_prepared_statement(
+        &self,
+        query: ActionCreatePreparedStatementRequest,
+        request: Request<Action>,
+    ) -> std::result::Result<ActionCreatePreparedStatementResult, Status> {
+        let question = self.question(request.metadata(), query.query.clone())?;
+        let placeholders = 1..=parameters::count(&Tokens::of(&query.query)?);
+        let placeholders: Vec<String> = placeholders.map(|number| format!("${number}")).collect();
+        let sql = parameters::bind(&query.query, &placeholders)?;
+        let described = self.0.describe(Question { sql, ..question }).await?;
+        let inferred = placeholders.iter().map(|name| {
+            let kind = described.parameters.get(name).cloned().flatten();
+            Field::new(name, kind.unwrap_or(DataType::Utf8), true)
+        });
+        let ipc = |schema: &Schema| -> Result<Bytes> {
+            let (schema, options) = (plain(schema), IpcWriteOptions::default());
+            Ok(IpcMessage::try_from(SchemaAsIpc::new(&schema, &options))?.0)
+        };
+        let handle = Handle {
+            sql: query.query,
+            parameters: Vec::new(),
+        };
+        Ok(ActionCreatePreparedStatementResult {
+            prepared_statement_handle: handle.encode(),
+            dataset_schema: ipc(&described.schema)?,
+            parameter_schema: ipc(&Schema::new(inferred.collect::<Vec<_>>()))?,
+        })
+    }
+
+    async fn do_put_prepared_statement_query(
+        &self,
+        query: CommandPreparedStatementQuery,
+        request: Request<PeekableFlightDataStream>,
+    ) -> std::result::Result<DoPutPreparedStatementResult, Status> {
+        self.caller(request.metadata())?;
+        let mut handle = Handle::decode(&query.prepared_statement_handle)?;
+        let data = request.into_inner().map_err(FlightError::from);
+        let mut batches = FlightRecordBatchStream::new_from_flight_data(data);
+        let mut rows = 0;
+        while let Some(batch) = batches.try_next().await? {
+            rows += batch.num_rows();
+            if rows > 1 {
+                return Err(Kind::Invalid
+                    .error("a query takes one row of parameters")
+                    .into());
+            }
+            if batch.num_rows() == 1 {
+                let values = batch
+                    .columns()
+                    .iter()
+                    .map(|column| parameters::literal(&ScalarValue::try_from_array(column, 0)?));
+                handle.parameters = values.collect::<Result<_>>()?;
+            }
+        }
+        Ok(DoPutPreparedStatementResult {
+            prepared_statement_handle: Some(handle.encode()),
+        })
+    }
+
+    async fn get_flight_info_prepared_statement(
+        &self,
+        query: CommandPreparedStatementQuery,
+        request: Request<FlightDescriptor>,
+    ) -> Reply<FlightInfo> {
+        self.caller(request.metadata())?;
+        let handle = Handle::decode(&query.prepared_statement_handle)?;
+        self.announce(request, parameters::bind(&handle.sql, &handle.parameters)?)
+            .await
+    }
+
+    async fn do_action_close_prepared_statement(
+        &self,
+        _: ActionClosePreparedStatementRequest,
+        _: Request<Action>,
+    ) -> std::result::Result<(), Status> {
+        Ok(())
+    }
+
+    async fn get_flight_info_catalogs(
+        &self,
+        query: CommandGetCatalogs,
+        request: Request<FlightDescriptor>,
+    ) -> Reply<FlightInfo> {
+        self.announce_listing(request, &query.into_builder().schema())
+    }
+
+    async fn do_get_catalogs(
+        &self,
+        query: CommandGetCatalogs,
+        request: Request<Ticket>,
+    ) -> Reply<FlightStream> {
+        let mut catalogs = query.into_builder();
+        catalogs.append(DATABASE);
+        self.listing(&request, catalogs.build())
+    }
+
+    async fn get_flight_info_schemas(
+        &self,
+        query: CommandGetDbSchemas,
+        request: Request<FlightDescriptor>,
+    ) -> Reply<FlightInfo> {
+        self.announce_listing(request, &query.into_builder().schema())
+    }
+
+    async fn do_get_schemas(
+        &self,
+        query: CommandGetDbSchemas,
+        request: Request<Ticket>,
+    ) -> Reply<FlightStream> {
+        let mut schemas = query.into_builder();
+        schemas.append(DATABASE, PUBLIC);
+        self.listing(&request, schemas.build())
+    }
+
+    async fn get_flight_info_tables(
+        &self,
+        query: CommandGetTables,
+        request: Request<FlightDescriptor>,
+    ) -> Reply<FlightInfo> {
+        self.announce_listing(request, &query.into_builder().schema())
+    }
+
+    async fn do_get_tables(
+        &self,
+        query: CommandGetTables,
+        request: Request<Ticket>,
+    ) -> Reply<FlightStream> {
+        let mut listed = query.into_builder();
+        for (name, schema) in tables::schemas(&UTC.into()) {
+            listed.append(DATABASE, PUBLIC, name, TABLE, &plain(&schema))?;
+        }
+        self.listing(&request, listed.build())
+    }
+
+    async fn get_flight_info_table_types(
+        &self,
+        query: CommandGetTableTypes,
+        request: Request<FlightDescriptor>,
+    ) -> Reply<FlightInfo> {
+        self.announce_listing(request, &query.into_builder().schema())
+    }
+
+    async fn do_get_table_types(
+        &self,
+        query: CommandGetTableTypes,
+        request: Request<Ticket>,
+    ) -> Reply<FlightStream> {
+        let mut types = query.into_builder();
+        types.append(TABLE);
+        self.listing(&request, types.build())
+    }
+
+    async fn get_flight_info_sql_info(
+        &self,
+        _: CommandGetSqlInfo,
+        request: Request<FlightDescriptor>,
+    ) -> Reply<FlightInfo> {
+        self.announce_listing(request, &sql_info()?.schema())
+    }
+
+    async fn do_get_sql_info(
+        &self,
+        query: CommandGetSqlInfo,
+        request: Request<Ticket>,
+    ) -> Reply<FlightStream> {
+        self.listing(&request, query.into_builder(&sql_info()?).build())
+    }
+
+    async fn register_sql_info(&self, _: i32, _: &SqlInfo) {}
+}

@@ -1,0 +1,119 @@
+//! Parameters as the protocol has them, and the columns of an answer.
+
+use std::sync::Arc;
+
+use bytes::Bytes;
+use datafusion::{arrow::datatypes::Schema, common::ParamValues};
+use datafusion_postgres::arrow_pg::datatypes::{
+    arrow_schema_to_pg_fields, df::deserialize_parameters,
+};
+use jiff::civil::Date;
+use pgwire::{
+    api::{
+        Type,
+        portal::{Format, Portal},
+        results::FieldInfo,
+        stmt::StoredStatement,
+    },
+    messages::{data::RowDescription, extendedquery::Bind},
+};
+
+use crate::{
+    error::{Kind, Result},
+    statement::parameters::{literal, quoted},
+};
+
+const BINARY: i16 = 1;
+
+/// The format of each of so many values: the protocol says none, one for all, or all.
+pub(super) fn formats(codes: &[i16], values: usize) -> Result<Vec<i16>> {
+    match codes {
+        [] => Ok(vec![0; values]),
+        [code] => Ok(vec![*code; values]),
+        codes if codes.len() == values => Ok(codes.to_vec()),
+        codes => Err(Kind::Protocol.error(format!("{} formats for {values} values", codes.len()))),
+    }
+}
+
+pub(super) fn fields(schema: &Schema, codes: &[i16]) -> Result<Vec<FieldInfo>> {
+    let formats = Format::Individual(formats(codes, schema.fields().len())?);
+    Ok(arrow_schema_to_pg_fields(schema, &formats, None)?)
+}
+
+pub(super) fn description(fields: &[FieldInfo]) -> RowDescription {
+    RowDescription::new(fields.iter().map(Into::into).collect())
+}
+
+/// An expression as one of a type. Texts, and what has no type, take that of their place.
+pub(super) fn typed(expression: &str, kind: Option<&Type>) -> String {
+    let name = match kind {
+        Some(&Type::BOOL) => "BOOLEAN",
+        Some(&Type::INT2 | &Type::INT4 | &Type::INT8 | &Type::OID) => "BIGINT",
+        Some(&Type::FLOAT4 | &Type::FLOAT8) => "DOUBLE PRECISION",
+        Some(&Type::NUMERIC) => "NUMERIC",
+        Some(&Type::DATE) => "DATE",
+        Some(&Type::TIMESTAMP) => "TIMESTAMP",
+        Some(&Type::TIMESTAMPTZ) => "TIMESTAMPTZ",
+        Some(&Type::INTERVAL) => "INTERVAL",
+        _ => return expression.to_owned(),
+    };
+    format!("CAST({expression} AS {name})")
+}
+
+/// A parameter as an expression.
+pub(super) fn expression(bytes: Option<&Bytes>, code: i16, kind: Option<&Type>) -> Result<String> {
+    let value = match (bytes, kind) {
+        (None, _) => "NULL".to_owned(),
+        (Some(bytes), Some(kind)) if code == BINARY => binary(bytes, kind)?,
+        (Some(bytes), _) => {
+            let text = str::from_utf8(bytes)
+                .map_err(|_| Kind::Invalid.error("a parameter is not UTF-8"))?;
+            quoted(if matches!(kind, None | Some(&Type::DATE)) {
+                without_offset(text)
+            } else {
+                text
+            })
+        }
+    };
+    Ok(typed(&value, kind))
+}
+
+/// JDBC sends a date without a type and with its zone's offset: `2026-01-31 +01`.
+fn without_offset(text: &str) -> &str {
+    let is_offset = |rest: &str| {
+        let digits = rest.strip_prefix(['+', '-']).unwrap_or("?");
+        digits
+            .chars()
+            .all(|sign| sign.is_ascii_digit() || sign == ':')
+    };
+    match text.split_once(' ') {
+        Some((date, rest))
+            if date.len() == 10 && date.parse::<Date>().is_ok() && is_offset(rest) =>
+        {
+            date
+        }
+        _ => text,
+    }
+}
+
+/// The library decodes the parameters of portals only.
+fn binary(bytes: &Bytes, kind: &Type) -> Result<String> {
+    let statement = StoredStatement::new(String::new(), (), vec![Some(kind.clone())]);
+    let bind = Bind::new(
+        None,
+        None,
+        vec![BINARY],
+        vec![Some(bytes.clone())],
+        Vec::new(),
+    );
+    let portal = Portal::try_new(&bind, Arc::new(statement))?;
+    let value = match deserialize_parameters(&portal, &[None])? {
+        ParamValues::List(values) => values.into_iter().next(),
+        ParamValues::Map(_) => None,
+    };
+    literal(
+        &value
+            .ok_or_else(|| Kind::Invalid.error("a parameter cannot be read"))?
+            .value,
+    )
+}

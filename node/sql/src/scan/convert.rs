@@ -1,0 +1,247 @@
+//! From rows as the archive has them to rows as SQL has them. They are sorted by site and time.
+
+use std::{collections::BTreeMap, iter::repeat_n, sync::Arc};
+
+use datafusion::arrow::{
+    array::{
+        Array, ArrayRef, ArrowPrimitiveType, AsArray as _, BooleanArray, BooleanBufferBuilder,
+        Date32Array, DictionaryArray, Int32Array, RecordBatch, RecordBatchOptions, StringArray,
+        StringViewArray,
+    },
+    buffer::BooleanBuffer,
+    compute::{FilterBuilder, cast, nullif, take},
+    datatypes::{
+        DataType, Decimal128Type, Float64Type, Int32Type, Int64Type, TimestampNanosecondType,
+        UInt64Type,
+    },
+};
+use jiff::{Timestamp, tz::TimeZone};
+use ringtail_analytics::DAY_MS;
+use ringtail_proto::SiteId;
+use uuid::Uuid;
+
+use super::GroupScan;
+use crate::{
+    error::{Kind, Result, SqlError},
+    tables::columns::Source,
+};
+
+const NANOS_PER_MS: i64 = 1_000_000;
+
+impl GroupScan {
+    /// What the archive has to give: the sources of the scan's columns, and these.
+    pub(super) fn archive_columns(&self, deciding: &[&'static str]) -> Vec<&'static str> {
+        let sources = self.columns.iter().map(|column| column.from);
+        sources.chain(deciding.iter().copied()).collect()
+    }
+
+    /// The scan's columns of the wanted rows.
+    pub(super) fn convert(
+        &self,
+        batch: &RecordBatch,
+        is_wanted: BooleanBuffer,
+    ) -> Result<RecordBatch> {
+        metrics::counter!("ringtail_sql_scanned_rows_total").increment(batch.num_rows() as u64);
+        let filter = FilterBuilder::new(&BooleanArray::new(is_wanted, None));
+        let filter = match self.columns.len() {
+            0 | 1 => filter.build(),
+            _ => filter.optimize().build(),
+        };
+        let sites = || {
+            filter
+                .filter(column(batch, "site")?)
+                .map_err(SqlError::from)
+        };
+        let columns = self.columns.iter().zip(self.schema.fields());
+        let columns = columns.map(|(wanted, field)| {
+            let stored = filter.filter(column(batch, wanted.from)?)?;
+            self.converted(wanted.source, &stored, &sites, field.data_type())
+        });
+        let columns = columns.collect::<Result<_>>()?;
+        let rows = RecordBatchOptions::new().with_row_count(Some(filter.count()));
+        Ok(RecordBatch::try_new_with_options(
+            Arc::clone(&self.schema),
+            columns,
+            &rows,
+        )?)
+    }
+
+    fn converted(
+        &self,
+        source: Source,
+        stored: &ArrayRef,
+        sites: &dyn Fn() -> Result<ArrayRef>,
+        kind: &DataType,
+    ) -> Result<ArrayRef> {
+        let signed = || stored.as_primitive::<Int64Type>();
+        let unsigned = || stored.as_primitive::<UInt64Type>();
+        Ok(match source {
+            Source::Site => self.domains(unsigned().values())?,
+            Source::Day => self.days(
+                sites()?.as_primitive::<UInt64Type>().values(),
+                signed().values(),
+            ),
+            Source::Instant => {
+                let nanos = signed()
+                    .unary::<_, TimestampNanosecondType>(|ms| ms.saturating_mul(NANOS_PER_MS));
+                Arc::new(nanos.with_data_type(kind.clone()))
+            }
+            Source::Money => {
+                let micros = signed().unary::<_, Decimal128Type>(i128::from);
+                Arc::new(micros.with_data_type(kind.clone()))
+            }
+            Source::Hash => Arc::new(unsigned().unary::<_, Int64Type>(u64::cast_signed)),
+            Source::Seconds => Arc::new(unsigned().unary::<_, Float64Type>(|ms| ms as f64 / 1e3)),
+            Source::Count | Source::Flag => cast(stored, kind)?,
+            Source::Text => texts(stored.as_dictionary())?,
+            Source::Id => {
+                let ids = stored.as_fixed_size_binary().iter();
+                let ids = ids.map(|id| Some(Uuid::from_slice(id?).ok()?.to_string()));
+                Arc::new(ids.collect::<StringViewArray>())
+            }
+            Source::Properties => Arc::new(properties(stored)),
+        })
+    }
+
+    fn domains(&self, sites: &[u64]) -> Result<ArrayRef> {
+        let (mut domains, mut positions) = (Vec::new(), Vec::with_capacity(sites.len()));
+        for (position, (site, rows)) in (0..).zip(runs(sites)) {
+            domains.push(self.sites.get(&site).map_or("", |(site, _)| &site.domain));
+            positions.extend(repeat_n(position, rows));
+        }
+        let domains = StringViewArray::from(domains);
+        Ok(take(&domains, &Int32Array::from(positions), None)?)
+    }
+
+    fn days(&self, sites: &[u64], times: &[i64]) -> ArrayRef {
+        let (mut days, mut times) = (Vec::with_capacity(times.len()), times.iter());
+        for (site, rows) in runs(sites) {
+            let zone = self.sites.get(&site).map(|(_, zone)| zone);
+            let mut offset = Offset::default();
+            days.extend(times.by_ref().take(rows).map(|time| {
+                let local = time.saturating_add(zone.map_or(0, |zone| offset.at(*time, zone)));
+                local.div_euclid(DAY_MS) as i32
+            }));
+        }
+        Arc::new(Date32Array::from(days))
+    }
+}
+
+/// A zone's offset, and the time for which it is known to hold.
+#[derive(Default)]
+struct Offset {
+    holds: std::ops::Range<i64>,
+    ms: i64,
+}
+
+impl Offset {
+    fn at(&mut self, time_ms: i64, zone: &TimeZone) -> i64 {
+        if !self.holds.contains(&time_ms) {
+            let instant = Timestamp::from_millisecond(time_ms).unwrap_or_default();
+            let next = zone.following(instant).next();
+            self.holds = time_ms..next.map_or(i64::MAX, |it| it.timestamp().as_millisecond());
+            self.ms = i64::from(zone.to_offset(instant).seconds()) * 1_000;
+        }
+        self.ms
+    }
+}
+
+/// Each site with the number of its rows.
+fn runs(mut sites: &[u64]) -> impl Iterator<Item = (SiteId, usize)> {
+    std::iter::from_fn(move || {
+        let first = *sites.first()?;
+        let rows = sites.partition_point(|site| *site == first);
+        sites = sites.get(rows..)?;
+        Some((SiteId(first), rows))
+    })
+}
+
+/// The empty text is NULL. No text is copied.
+fn texts(stored: &DictionaryArray<Int32Type>) -> Result<ArrayRef> {
+    let values: &StringArray = stored.values().as_string();
+    let is_empty = BooleanBuffer::collect_bool(values.len(), |at| values.value_length(at) == 0);
+    let values: ArrayRef = match is_empty.count_set_bits() {
+        0 => Arc::new(StringViewArray::from(values)),
+        _ => nullif(&StringViewArray::from(values), &is_empty.into())?,
+    };
+    Ok(take(&values, stored.keys(), None)?)
+}
+
+/// A JSON object of texts, by key; NULL for an event without any.
+fn properties(stored: &ArrayRef) -> StringViewArray {
+    let map = stored.as_map();
+    let (keys, values) = (
+        map.keys().as_string::<i32>(),
+        map.values().as_string::<i32>(),
+    );
+    let objects = map.offsets().array_windows().map(|[from, to]| {
+        let entries = (*from as usize..*to as usize).filter(|at| values.is_valid(*at));
+        let object: BTreeMap<&str, &str> = entries
+            .rev()
+            .map(|at| (keys.value(at), values.value(at)))
+            .collect();
+        (!object.is_empty()).then(|| serde_json::to_string(&object).ok())?
+    });
+    objects.collect()
+}
+
+pub(super) fn column<'a>(batch: &'a RecordBatch, name: &str) -> Result<&'a ArrayRef> {
+    let missing = || Kind::Internal.error(format!("column {name} was not read"));
+    batch.column_by_name(name).ok_or_else(missing)
+}
+
+pub(super) fn numbers<'a, T: ArrowPrimitiveType>(
+    batch: &'a RecordBatch,
+    name: &str,
+) -> Result<&'a [T::Native]> {
+    Ok(column(batch, name)?.as_primitive::<T>().values())
+}
+
+/// The rows whose text in a column passes; each distinct text is looked at once.
+pub(super) fn mask(
+    batch: &RecordBatch,
+    name: &str,
+    passes: fn(&str) -> bool,
+) -> Result<BooleanBuffer> {
+    let texts = column(batch, name)?.as_dictionary::<Int32Type>();
+    let values = texts.values().as_string::<i32>().iter();
+    let passing: Vec<bool> = values
+        .map(|text| passes(text.unwrap_or_default()))
+        .collect();
+    if !passing.contains(&false) {
+        return Ok(BooleanBuffer::new_set(texts.len()));
+    }
+    let keys = texts.keys().values();
+    Ok(BooleanBuffer::collect_bool(keys.len(), |row| {
+        keys.get(row).and_then(|key| passing.get(*key as usize)) == Some(&true)
+    }))
+}
+
+/// The rows of wanted sites.
+pub(super) fn site_mask(
+    batch: &RecordBatch,
+    is_wanted: impl Fn(SiteId) -> bool,
+) -> Result<BooleanBuffer> {
+    let mut mask = BooleanBufferBuilder::new(batch.num_rows());
+    for (site, rows) in runs(numbers::<UInt64Type>(batch, "site")?) {
+        mask.append_n(rows, is_wanted(site));
+    }
+    Ok(mask.finish())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_offset_follows_the_zone_in_any_order_of_times() {
+        let zone = TimeZone::get("Europe/Berlin").unwrap();
+        let change = "2026-03-29T01:00:00Z"
+            .parse::<Timestamp>()
+            .unwrap()
+            .as_millisecond();
+        let mut offset = Offset::default();
+        let hours = [-1, 0, 1, -1].map(|ms| offset.at(change + ms, &zone) / 3_600_000);
+        assert_eq!(hours, [1, 2, 2, 1]);
+    }
+}

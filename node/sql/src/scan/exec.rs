@@ -1,0 +1,133 @@
+//! A scan as the leaf of a plan.
+
+use std::{fmt, sync::Arc};
+
+use datafusion::{
+    arrow::array::RecordBatch,
+    common::{Result as EngineResult, tree_node::TreeNodeRecursion},
+    execution::{SendableRecordBatchStream, TaskContext},
+    physical_expr::{EquivalenceProperties, Partitioning, PhysicalExpr},
+    physical_plan::{
+        DisplayAs, DisplayFormatType, ExecutionPlan, PlanProperties,
+        execution_plan::{Boundedness, EmissionType},
+        stream::RecordBatchStreamAdapter,
+    },
+};
+use futures::{StreamExt as _, TryStreamExt as _, stream};
+use tokio::sync::Mutex;
+
+use super::{Pieces, Scan, Scanner};
+use crate::error::SqlError;
+
+/// Its partitions take pieces from one queue, so that all have work until the end, however large some sites are.
+pub(crate) struct ScanExec {
+    pub(crate) scanner: Arc<Scanner>,
+    pub(crate) scan: Arc<Scan>,
+    pieces: Arc<Mutex<Pieces>>,
+    properties: Arc<PlanProperties>,
+}
+
+impl ScanExec {
+    pub(crate) fn new(scanner: Arc<Scanner>, scan: Scan) -> Self {
+        let properties = PlanProperties::new(
+            EquivalenceProperties::new(scan.schema()),
+            Partitioning::UnknownPartitioning(scan.partitions),
+            EmissionType::Incremental,
+            Boundedness::Bounded,
+        );
+        let scan = Arc::new(scan);
+        Self {
+            pieces: Arc::new(Mutex::new(scanner.pieces(Arc::clone(&scan)).fuse().boxed())),
+            properties: Arc::new(properties),
+            scanner,
+            scan,
+        }
+    }
+
+    /// The leaf of another scan on the same node.
+    pub(crate) fn of(&self, scan: Scan) -> Arc<dyn ExecutionPlan> {
+        Arc::new(Self::new(Arc::clone(&self.scanner), scan))
+    }
+}
+
+impl ExecutionPlan for ScanExec {
+    fn name(&self) -> &str {
+        "ScanExec"
+    }
+
+    fn properties(&self) -> &Arc<PlanProperties> {
+        &self.properties
+    }
+
+    fn children(&self) -> Vec<&Arc<dyn ExecutionPlan>> {
+        Vec::new()
+    }
+
+    fn apply_expressions(
+        &self,
+        _: &mut dyn FnMut(&Arc<dyn PhysicalExpr>) -> EngineResult<TreeNodeRecursion>,
+    ) -> EngineResult<TreeNodeRecursion> {
+        Ok(TreeNodeRecursion::Continue)
+    }
+
+    fn with_new_children(
+        self: Arc<Self>,
+        _: Vec<Arc<dyn ExecutionPlan>>,
+    ) -> EngineResult<Arc<dyn ExecutionPlan>> {
+        Ok(self)
+    }
+
+    /// A recursive query reads again in each round.
+    fn reset_state(self: Arc<Self>) -> EngineResult<Arc<dyn ExecutionPlan>> {
+        Ok(self.of(Scan::clone(&self.scan)))
+    }
+
+    fn execute(
+        &self,
+        _: usize,
+        context: Arc<TaskContext>,
+    ) -> EngineResult<SendableRecordBatchStream> {
+        let rows_max = context.session_config().batch_size();
+        let pieces = stream::unfold(Arc::clone(&self.pieces), |pieces| async {
+            let piece = pieces.lock().await.next().await?;
+            Some((piece, pieces))
+        });
+        let batches = pieces.try_flatten().map_ok(move |batch: RecordBatch| {
+            let rows = batch.num_rows();
+            let cut =
+                move |from: usize| Ok::<_, SqlError>(batch.slice(from, rows_max.min(rows - from)));
+            stream::iter((0..rows).step_by(rows_max).map(cut))
+        });
+        let batches = batches.try_flatten().err_into();
+        Ok(Box::pin(RecordBatchStreamAdapter::new(
+            self.schema(),
+            batches,
+        )))
+    }
+}
+
+impl DisplayAs for ScanExec {
+    fn fmt_as(&self, _: DisplayFormatType, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        fmt::Debug::fmt(self, formatter)
+    }
+}
+
+impl fmt::Debug for ScanExec {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let scan = &self.scan;
+        let sites: usize = scan.sites.values().map(Vec::len).sum();
+        let [from, to] = [scan.times.0, scan.times.1].map(|time| {
+            let instant = jiff::Timestamp::from_millisecond(time);
+            instant
+                .map(|instant| instant.to_string())
+                .unwrap_or_default()
+        });
+        write!(
+            formatter,
+            "ScanExec: table={}, sites={sites}, partitions={}, time=[{from}..{to}], columns=[{}]",
+            scan.rowset.name(),
+            scan.sites.len(),
+            scan.columns.join(", "),
+        )
+    }
+}

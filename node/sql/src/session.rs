@@ -1,0 +1,70 @@
+//! The state in which one statement is planned: DataFusion's functions and ours, and the tables of one caller.
+
+use std::sync::Arc;
+
+use datafusion::{
+    catalog::{
+        CatalogProvider as _, CatalogProviderList, MemoryCatalogProvider, MemoryCatalogProviderList,
+    },
+    common::{Result as EngineResult, config::Dialect},
+    execution::{FunctionRegistry as _, SessionState, SessionStateBuilder},
+    prelude::{SessionConfig, SessionContext},
+};
+
+use crate::{
+    catalog::{self, DATABASE, PUBLIC, UTC},
+    distributed,
+    limits::growth,
+    tables::{self, Reader},
+};
+
+/// Gives states without tables of data: true asks for one whose plans run on several nodes.
+pub(crate) type States = Box<dyn Fn(bool) -> SessionState + Send + Sync>;
+
+/// What all statements of a node share.
+pub(crate) fn states(threads: usize) -> EngineResult<States> {
+    let mut config = SessionConfig::new()
+        .with_default_catalog_and_schema(DATABASE, PUBLIC)
+        // With one there would be no place in a plan at which nodes exchange rows.
+        .with_target_partitions(threads.max(2));
+    let options = config.options_mut();
+    options.sql_parser.dialect = Dialect::PostgreSQL;
+    options.execution.time_zone = Some(UTC.to_owned());
+    let context = SessionContext::new_with_config(config);
+    catalog::register(&context)?;
+    let mut alone = context.state();
+    growth::register(&mut alone)?;
+    let together = distributed::planning(SessionStateBuilder::new_from_existing(alone.clone()))?;
+    Ok(Box::new(move |is_distributed| match is_distributed {
+        true => together.clone(),
+        false => alone.clone(),
+    }))
+}
+
+/// Gives a state the tables, the zone and the moment of a statement.
+pub(crate) fn for_reader(mut state: SessionState, reader: &Reader) -> EngineResult<SessionState> {
+    let database = MemoryCatalogProvider::new();
+    if let Some(shared) = state.catalog_list().catalog(DATABASE) {
+        for name in shared.schema_names() {
+            if let Some(schema) = shared.schema(&name) {
+                database.register_schema(&name, schema)?;
+            }
+        }
+    }
+    database.register_schema(PUBLIC, tables::of(reader)?)?;
+    let catalogs = MemoryCatalogProviderList::new();
+    catalogs.register_catalog(DATABASE.to_owned(), Arc::new(database));
+    state.register_catalog_list(Arc::new(catalogs));
+    state.register_udtf(tables::REPORT, tables::report(reader));
+    if &*reader.zone != UTC {
+        state.config_mut().options_mut().execution.time_zone = Some(reader.zone.to_string());
+        let functions = state.scalar_functions().values();
+        let zoned =
+            functions.filter_map(|it| it.inner().with_updated_config(state.config_options()));
+        for function in zoned.collect::<Vec<_>>() {
+            state.register_udf(Arc::new(function))?;
+        }
+    }
+    state.mark_start_execution();
+    Ok(state)
+}

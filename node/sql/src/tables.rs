@@ -1,0 +1,270 @@
+//! The tables as one caller sees them: no row of another tenant's site is ever read.
+
+mod bounds;
+pub(crate) mod columns;
+mod reports;
+
+use std::{collections::BTreeMap, fmt, sync::Arc};
+
+use datafusion::{
+    arrow::{
+        array::{ArrayRef, BooleanArray, Int64Array, RecordBatch, StringViewArray},
+        compute::cast,
+        datatypes::{DataType, Field, Schema, SchemaRef},
+    },
+    catalog::{MemorySchemaProvider, SchemaProvider, Session, TableProvider},
+    common::Result as EngineResult,
+    datasource::{memory::MemorySourceConfig, source_as_provider},
+    logical_expr::{Expr, TableProviderFilterPushDown, TableScan, TableType},
+    physical_plan::ExecutionPlan,
+};
+use futures::{
+    FutureExt as _,
+    future::{BoxFuture, ready},
+};
+use ringtail_metadata::Site;
+use ringtail_proto::{GroupId, SiteId};
+
+use crate::{
+    Caller,
+    error::{Kind, Result},
+    scan::{Scan, Scanner, exec::ScanExec},
+};
+use bounds::Bounds;
+use columns::{Rowset, instant};
+use reports::Report;
+pub(crate) use reports::report;
+
+/// The function that gives any report as a table.
+pub(crate) const REPORT: &str = "report";
+/// All that has data of sites.
+pub(crate) const NAMES: [&str; 5] = ["events", "visits", "metrics", "sites", REPORT];
+/// `visits` and `metrics` bring each of their sites into memory.
+const LOADED_SITES_MAX: usize = 10_000;
+
+/// Who reads, and in which zone.
+#[derive(Clone)]
+pub(crate) struct Reader {
+    pub(crate) scanner: Arc<Scanner>,
+    pub(crate) caller: Arc<dyn Caller>,
+    pub(crate) zone: Arc<str>,
+}
+
+struct Table {
+    reader: Reader,
+    content: Content,
+    schema: SchemaRef,
+}
+
+#[derive(Clone, Debug)]
+enum Content {
+    Rows(Rowset),
+    Metrics,
+    Sites,
+    Report(Report),
+}
+
+/// The tables of the schema `public`, with their columns.
+pub(crate) fn schemas(zone: &Arc<str>) -> Vec<(&'static str, SchemaRef)> {
+    let tables = contents(zone).into_iter();
+    tables.map(|(name, _, schema)| (name, schema)).collect()
+}
+
+fn contents(zone: &Arc<str>) -> [(&'static str, Content, SchemaRef); 4] {
+    let rows = |rowset: Rowset| {
+        let schema = columns::schema(rowset.columns(), zone);
+        (rowset.name(), Content::Rows(rowset), schema)
+    };
+    let sites = Schema::new(vec![
+        Field::new("site", DataType::Utf8View, false),
+        Field::new("id", DataType::Int64, false),
+        Field::new("timezone", DataType::Utf8View, false),
+        Field::new("created", instant(zone), false),
+        Field::new("is_paused", DataType::Boolean, false),
+    ]);
+    [
+        rows(Rowset::Events),
+        ("metrics", Content::Metrics, reports::metrics_schema()),
+        ("sites", Content::Sites, Arc::new(sites)),
+        rows(Rowset::Visits),
+    ]
+}
+
+/// The schema `public` of a reader.
+pub(crate) fn of(reader: &Reader) -> EngineResult<Arc<dyn SchemaProvider>> {
+    let tables = MemorySchemaProvider::new();
+    for (name, content, schema) in contents(&reader.zone) {
+        let reader = reader.clone();
+        let table = Table {
+            reader,
+            content,
+            schema,
+        };
+        tables.register_table(name.to_owned(), Arc::new(table))?;
+    }
+    Ok(Arc::new(tables))
+}
+
+/// The groups whose rows a scan reads; none for a table that is not ours.
+pub(crate) fn groups_of(scan: &TableScan) -> Option<Vec<GroupId>> {
+    let provider = source_as_provider(&scan.source).ok()?;
+    let table = provider.downcast_ref::<Table>()?;
+    Some(match table.content {
+        Content::Rows(_) => table
+            .by_group(&table.sites(&Bounds::of(&scan.filters)))
+            .into_keys()
+            .collect(),
+        _ => Vec::new(),
+    })
+}
+
+impl Table {
+    fn sites(&self, bounds: &Bounds) -> Vec<Arc<Site>> {
+        let Reader {
+            scanner, caller, ..
+        } = &self.reader;
+        match bounds.times.0 <= bounds.times.1 {
+            true => scanner.ring.sites(&**caller, bounds.domains.as_deref()),
+            false => Vec::new(),
+        }
+    }
+
+    fn by_group(&self, sites: &[Arc<Site>]) -> BTreeMap<GroupId, Vec<SiteId>> {
+        let slots = self.reader.scanner.ring.partitions.slots();
+        let mut groups: BTreeMap<GroupId, Vec<SiteId>> = BTreeMap::new();
+        for site in sites {
+            groups
+                .entry(slots.group_of(site.id))
+                .or_default()
+                .push(site.id);
+        }
+        groups
+    }
+
+    fn plan(
+        &self,
+        projection: Option<Vec<usize>>,
+        bounds: &Bounds,
+        partitions: usize,
+    ) -> Result<BoxFuture<'static, Result<Arc<dyn ExecutionPlan>>>> {
+        let schema = match &projection {
+            Some(projection) => Arc::new(self.schema.project(projection)?),
+            None => Arc::clone(&self.schema),
+        };
+        let reader = self.reader.clone();
+        let batches = match &self.content {
+            Content::Rows(rowset) => {
+                let sites = match rowset {
+                    Rowset::Events => self.sites(bounds),
+                    Rowset::Visits => self.loaded_sites(bounds)?,
+                };
+                let scan = Scan {
+                    rowset: *rowset,
+                    columns: schema.fields().iter().map(|it| it.name().clone()).collect(),
+                    zone: reader.zone,
+                    sites: self.by_group(&sites),
+                    times: bounds.times,
+                    partitions,
+                };
+                let exec: Arc<dyn ExecutionPlan> = Arc::new(ScanExec::new(reader.scanner, scan));
+                return Ok(ready(Ok(exec)).boxed());
+            }
+            Content::Metrics => {
+                let sites = self.loaded_sites(bounds)?;
+                reports::metrics(reader, sites, bounds.times, Arc::clone(&schema)).boxed()
+            }
+            Content::Report(report) => report.clone().rows(reader, Arc::clone(&schema)).boxed(),
+            Content::Sites => {
+                let all = sites_batch(&self.sites(bounds), &self.schema)?;
+                let batch = projection.map_or(Ok(all.clone()), |it| all.project(&it))?;
+                ready(Ok(vec![batch])).boxed()
+            }
+        };
+        Ok(Box::pin(async move {
+            let exec: Arc<dyn ExecutionPlan> =
+                MemorySourceConfig::try_new_exec(&[batches.await?], schema, None)?;
+            Ok(exec)
+        }))
+    }
+
+    fn loaded_sites(&self, bounds: &Bounds) -> Result<Vec<Arc<Site>>> {
+        let sites = self.sites(bounds);
+        if sites.len() <= LOADED_SITES_MAX {
+            return Ok(sites);
+        }
+        Err(Kind::Limit.error(format!(
+            "visits and metrics are read of at most {LOADED_SITES_MAX} sites at once: say WHERE site IN (…)"
+        )))
+    }
+}
+
+fn sites_batch(sites: &[Arc<Site>], schema: &SchemaRef) -> Result<RecordBatch> {
+    let sites = || sites.iter();
+    let created = Int64Array::from_iter_values(sites().map(|it| it.created.0 * 1_000_000));
+    let columns: Vec<ArrayRef> = vec![
+        Arc::new(StringViewArray::from_iter_values(
+            sites().map(|it| &*it.domain),
+        )),
+        Arc::new(Int64Array::from_iter_values(
+            sites().map(|it| it.id.0.cast_signed()),
+        )),
+        Arc::new(StringViewArray::from_iter_values(
+            sites().map(|it| &*it.timezone),
+        )),
+        cast(&created, schema.field_with_name("created")?.data_type())?,
+        Arc::new(
+            sites()
+                .map(|it| Some(it.is_paused))
+                .collect::<BooleanArray>(),
+        ),
+    ];
+    Ok(RecordBatch::try_new(Arc::clone(schema), columns)?)
+}
+
+impl TableProvider for Table {
+    fn schema(&self) -> SchemaRef {
+        Arc::clone(&self.schema)
+    }
+
+    fn table_type(&self) -> TableType {
+        TableType::Base
+    }
+
+    fn supports_filters_pushdown(
+        &self,
+        filters: &[&Expr],
+    ) -> EngineResult<Vec<TableProviderFilterPushDown>> {
+        let kinds = filters.iter().map(|filter| match &self.content {
+            Content::Report(_) => TableProviderFilterPushDown::Unsupported,
+            _ if bounds::domains(filter).is_some() => TableProviderFilterPushDown::Exact,
+            _ => TableProviderFilterPushDown::Inexact,
+        });
+        Ok(kinds.collect())
+    }
+
+    // What `async_trait` would write, without a future that holds the arguments.
+    fn scan<'table, 'session, 'projection, 'filters, 'future>(
+        &'table self,
+        session: &'session dyn Session,
+        projection: Option<&'projection Vec<usize>>,
+        filters: &'filters [Expr],
+        _: Option<usize>,
+    ) -> BoxFuture<'future, EngineResult<Arc<dyn ExecutionPlan>>>
+    where
+        'table: 'future,
+        'session: 'future,
+        'projection: 'future,
+        'filters: 'future,
+        Self: 'future,
+    {
+        let partitions = session.config().target_partitions();
+        let planned = self.plan(projection.cloned(), &Bounds::of(filters), partitions);
+        Box::pin(async move { Ok(planned?.await?) })
+    }
+}
+
+impl fmt::Debug for Table {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.content.fmt(formatter)
+    }
+}

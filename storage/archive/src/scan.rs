@@ -1,0 +1,191 @@
+//! Some columns of an object, for a query engine: only the pages that may hold wanted rows are fetched.
+//!
+//! Nothing is compared with the object's hash, which would take all of its bytes. [`crate::verify`] does that.
+
+use std::{fmt::Debug, ops::Range, sync::Arc};
+
+use arrow_array::RecordBatch;
+use bytes::Bytes;
+use futures::{
+    StreamExt as _,
+    stream::{self, BoxStream},
+};
+use parquet::{
+    DecodeResult,
+    arrow::{
+        ProjectionMask,
+        arrow_reader::{ArrowReaderMetadata, ArrowReaderOptions},
+        push_decoder::{ParquetPushDecoder, ParquetPushDecoderBuilder},
+    },
+    errors::ParquetError,
+    file::metadata::{PageIndexPolicy, ParquetMetaDataPushDecoder},
+};
+use quick_cache::{Weighter, sync::Cache};
+use ringtail_proto::stored::{ArchiveObject, EventBatch, SiteEvents};
+use ringtail_threads::boxed;
+
+use crate::{
+    Archive, ArchiveError, EntryHead, Selection, Table,
+    archive::path_of,
+    event::writer::EventWriter,
+    object_reader::{BATCH_ROWS_MAX, check_marks},
+    pruning::Pruning,
+};
+
+/// Memory for the footers of objects that were scanned.
+const FOOTERS_BYTES_MAX: u64 = 64 << 20;
+/// So few that one part of the cache has room for a large footer.
+const FOOTERS_EXPECTED: usize = 128;
+
+/// The rows of one row group, in their order. Nothing is fetched before the first is asked for.
+pub type RowGroup = BoxStream<'static, Result<RecordBatch, ArchiveError>>;
+
+/// Footers by the hashes of their objects.
+pub(crate) struct Footers(Cache<Bytes, ArrowReaderMetadata, FooterSize>);
+
+#[derive(Clone)]
+struct FooterSize;
+
+impl Weighter<Bytes, ArrowReaderMetadata> for FooterSize {
+    fn weight(&self, _: &Bytes, footer: &ArrowReaderMetadata) -> u64 {
+        footer.metadata().memory_size() as u64
+    }
+}
+
+impl Default for Footers {
+    fn default() -> Self {
+        Self(Cache::with_weighter(
+            FOOTERS_EXPECTED,
+            FOOTERS_BYTES_MAX,
+            FooterSize,
+        ))
+    }
+}
+
+impl Archive {
+    /// The named columns of the row groups that may hold selected rows. Other rows come with them: the reader filters.
+    ///
+    /// # Errors
+    /// When the object is missing or damaged, or the store stays unavailable.
+    #[boxed]
+    pub async fn scan(
+        self: Arc<Self>,
+        table: Table,
+        object: ArchiveObject,
+        selection: Selection,
+        columns: Vec<&'static str>,
+    ) -> Result<Vec<RowGroup>, ArchiveError> {
+        let path: Arc<str> = path_of(&object)?.into();
+        let footer = self.footer(table, &object).await?;
+        let pruning = Pruning {
+            metadata: footer.metadata(),
+            table,
+            selection: &selection,
+        };
+        let fields = footer.schema().fields().iter().enumerate();
+        let wanted = fields.filter(|(_, field)| columns.contains(&field.name().as_str()));
+        let mask = ProjectionMask::roots(footer.parquet_schema(), wanted.map(|(at, _)| at));
+        let groups = pruning.row_groups().into_iter().map(|group| {
+            let decoder = ParquetPushDecoderBuilder::new_with_metadata(footer.clone())
+                .with_batch_size(BATCH_ROWS_MAX)
+                .with_projection(mask.clone())
+                .with_row_groups(vec![group])
+                .with_row_selection(pruning.pages(&[group]))
+                .build();
+            let decoder = decoder.map_err(|error| ArchiveError::damaged(&path, error))?;
+            let reading = (Arc::clone(&self), Arc::clone(&path), decoder);
+            let batches = stream::try_unfold(reading, |(archive, path, mut decoder)| async {
+                let batch = archive.decode(&path, &mut decoder).await?;
+                Ok(batch.map(|batch| (batch, (archive, path, decoder))))
+            });
+            Ok(batches.boxed())
+        });
+        groups.collect()
+    }
+
+    async fn footer(
+        &self,
+        table: Table,
+        object: &ArchiveObject,
+    ) -> Result<ArrowReaderMetadata, ArchiveError> {
+        if let Some(footer) = self.footers.0.get(&object.hash) {
+            return Ok(footer);
+        }
+        let path = path_of(object)?;
+        let damaged = |error| ArchiveError::damaged(path, error);
+        let mut decoder = ParquetMetaDataPushDecoder::try_new(object.bytes)
+            .map_err(damaged)?
+            .with_page_index_policy(PageIndexPolicy::Required);
+        let footer = self.decode(path, &mut decoder).await?;
+        let footer = footer.ok_or_else(|| ArchiveError::damaged(path, "it has no footer"))?;
+        check_marks(path, table, &footer)?;
+        let options = ArrowReaderOptions::new().with_schema(table.schema());
+        let footer = ArrowReaderMetadata::try_new(Arc::new(footer), options).map_err(damaged)?;
+        self.footers.0.insert(object.hash.clone(), footer.clone());
+        Ok(footer)
+    }
+
+    /// Fetches what a decoder asks for until it gives something; none at its end.
+    async fn decode<D: PushDecoder>(
+        &self,
+        path: &str,
+        decoder: &mut D,
+    ) -> Result<Option<D::Item>, ArchiveError> {
+        let damaged = |error| ArchiveError::damaged(path, error);
+        loop {
+            let ranges = match decoder.decode().map_err(damaged)? {
+                DecodeResult::Data(item) => return Ok(Some(item)),
+                DecodeResult::Finished => return Ok(None),
+                DecodeResult::NeedsData(ranges) => ranges,
+            };
+            let bytes = self.read_ranges(path, &ranges).await?;
+            decoder.push(ranges, bytes).map_err(damaged)?;
+        }
+    }
+}
+
+/// What the decoders of footers and of rows have in common.
+trait PushDecoder: Send {
+    type Item: Debug + Send;
+
+    fn decode(&mut self) -> Result<DecodeResult<Self::Item>, ParquetError>;
+    fn push(&mut self, ranges: Vec<Range<u64>>, bytes: Vec<Bytes>) -> Result<(), ParquetError>;
+}
+
+impl PushDecoder for ParquetMetaDataPushDecoder {
+    type Item = parquet::file::metadata::ParquetMetaData;
+
+    fn decode(&mut self) -> Result<DecodeResult<Self::Item>, ParquetError> {
+        self.try_decode()
+    }
+
+    fn push(&mut self, ranges: Vec<Range<u64>>, bytes: Vec<Bytes>) -> Result<(), ParquetError> {
+        self.push_ranges(ranges, bytes)
+    }
+}
+
+impl PushDecoder for ParquetPushDecoder {
+    type Item = RecordBatch;
+
+    fn decode(&mut self) -> Result<DecodeResult<Self::Item>, ParquetError> {
+        self.try_decode()
+    }
+
+    fn push(&mut self, ranges: Vec<Range<u64>>, bytes: Vec<Bytes>) -> Result<(), ParquetError> {
+        self.push_ranges(ranges, bytes)
+    }
+}
+
+/// Slices of log entries, each with its verdicts' codes, as the rows that the table `events` would have of them.
+///
+/// # Errors
+/// When the rows cannot be encoded.
+pub fn event_rows<'a>(
+    slices: impl Iterator<Item = (EntryHead, &'a EventBatch, &'a SiteEvents, &'a [u8])>,
+) -> Result<RecordBatch, ArchiveError> {
+    let mut writer = EventWriter::default();
+    for (slice, (entry, batch, events, codes)) in (0..).zip(slices) {
+        writer.push_slice(entry, slice, batch, events, codes);
+    }
+    writer.finish()
+}
