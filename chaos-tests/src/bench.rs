@@ -22,6 +22,7 @@ mod probe;
 mod ring;
 mod scan;
 mod shop_log;
+mod sql;
 mod stand;
 mod visible_latency;
 mod volume;
@@ -59,7 +60,7 @@ macro_rules! measurement {
 }
 
 /// All measurements, in the order in which they run.
-pub const MEASUREMENTS: [Measurement; 27] = [
+pub const MEASUREMENTS: [Measurement; 28] = [
     measurement!(idle, true),
     measurement!(http_beacon, true),
     measurement!(grpc_stream, true),
@@ -87,4 +88,5 @@ pub const MEASUREMENTS: [Measurement; 27] = [
     measurement!(nats_kill, false),
     measurement!(nats_power, false),
     measurement!(scan, false),
+    measurement!(sql, false),
 ];

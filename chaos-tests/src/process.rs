@@ -176,6 +176,8 @@ pub struct Node {
     pub http: String,
     /// Address of gRPC.
     pub grpc: String,
+    /// Address of the Postgres protocol; none in a binary without SQL.
+    pub postgres: Option<String>,
     /// Address for the other nodes of the ring.
     pub peer: String,
     /// From the start of the process to its line of readiness.
@@ -214,6 +216,7 @@ impl Node {
         Ok(Self {
             http: address("http")?,
             grpc: address("grpc")?,
+            postgres: address("postgres").ok(),
             peer: address("peer")?,
             child,
             _stdout: stdout,

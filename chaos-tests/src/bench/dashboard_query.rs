@@ -23,7 +23,7 @@ use crate::sample_log::{self, SAMPLE_DAYS};
 
 const DOMAIN: &str = "semicomplete.com";
 /// Has 100,000 visits in the 30 days.
-const SHOP: &str = "shop.example";
+pub(super) const SHOP: &str = "shop.example";
 /// Has the same visits, and asks for hundreds of thousands of rows.
 const GREEDY: &str = "greedy.example";
 const SITES: usize = 100;
@@ -33,7 +33,7 @@ const PAUSE: Duration = Duration::from_millis(5);
 const BATCHES: usize = 24_000;
 const ROUNDS: u64 = 500;
 /// Pages with and without the greedy site take turns, so that a drift of the machine meets both.
-const TURNS: u64 = 6;
+pub(super) const TURNS: u64 = 6;
 const TURN_ROUNDS: u64 = 50;
 
 /// One run.
@@ -120,7 +120,7 @@ async fn asked_again(stand: &Stand) -> anyhow::Result<f64> {
 }
 
 /// Opens the shop's page with the filters of a turn.
-async fn open_filtered(
+pub(super) async fn open_filtered(
     stand: &Stand,
     turn: u64,
     latency: &mut Histogram<u64>,

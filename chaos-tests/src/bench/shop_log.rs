@@ -18,7 +18,7 @@ const DAYS: i64 = 30;
 /// Of each visit, half a minute apart.
 const VIEWS: i64 = 3;
 
-const SOURCES: [&str; 5] = [
+pub(super) const SOURCES: [&str; 5] = [
     "-",
     "https://www.google.com/",
     "https://www.bing.com/",
@@ -26,7 +26,7 @@ const SOURCES: [&str; 5] = [
     "https://news.ycombinator.com/",
 ];
 
-const AGENTS: [&str; 4] = [
+pub(super) const AGENTS: [&str; 4] = [
     "Mozilla/5.0 (Windows NT 10.0; Win64; x64) AppleWebKit/537.36 (KHTML, like Gecko) Chrome/131.0.0.0 Safari/537.36",
     "Mozilla/5.0 (iPhone; CPU iPhone OS 17_5 like Mac OS X) AppleWebKit/605.1.15 (KHTML, like Gecko) Version/17.5 Mobile/15E148 Safari/604.1",
     "Mozilla/5.0 (X11; Linux x86_64; rv:140.0) Gecko/20100101 Firefox/140.0",

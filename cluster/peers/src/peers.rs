@@ -30,6 +30,7 @@ const KEEP_ALIVE_INTERVAL: Duration = Duration::from_secs(2);
 const KEEP_ALIVE_WAIT_MAX: Duration = Duration::from_secs(2);
 const STREAM_WINDOW_BYTES: u32 = 8 << 20;
 const CONNECTION_WINDOW_BYTES: u32 = 32 << 20;
+const SEPARATE_KEEP_ALIVE_WAIT_MAX: Duration = Duration::from_secs(15);
 /// Stalled streams never fill a separate connection.
 const SEPARATE_STREAM_WINDOW_BYTES: u32 = 1 << 20;
 const SEPARATE_CONNECTION_WINDOW_BYTES: u32 = 1 << 30;
@@ -143,8 +144,17 @@ impl Peers {
     /// needs. It ends with its last clone.
     #[must_use]
     pub fn separate_channel(&self, node: NodeId) -> Option<Channel> {
-        let link = Arc::clone(&self.inner.peers.read().get(&node)?.link);
+        let shared = Arc::clone(&self.inner.peers.read().get(&node)?.link);
+        // Its threads may be slow: what happens to it says nothing of the node.
+        let link = Arc::new(Link {
+            connector: shared.connector.clone(),
+            name: shared.name.clone(),
+            address: shared.address.clone(),
+            state: Arc::new(watch::Sender::new(PeerState::Unknown)),
+            reached_since: watch::Sender::new(None),
+        });
         let endpoint = endpoint()
+            .keep_alive_timeout(SEPARATE_KEEP_ALIVE_WAIT_MAX)
             .initial_stream_window_size(SEPARATE_STREAM_WINDOW_BYTES)
             .initial_connection_window_size(SEPARATE_CONNECTION_WINDOW_BYTES);
         Some(channel(endpoint, link))

@@ -9,7 +9,14 @@ pub(crate) mod tools;
 use std::sync::Arc;
 
 use datafusion::{
-    common::Result as EngineResult, datasource::empty::EmptyTable, prelude::SessionContext,
+    catalog::{
+        CatalogProvider as _, CatalogProviderList as _, MemoryCatalogProvider,
+        MemoryCatalogProviderList, SchemaProvider,
+    },
+    common::Result as EngineResult,
+    datasource::empty::EmptyTable,
+    execution::SessionState,
+    prelude::SessionContext,
 };
 use datafusion_postgres::datafusion_pg_catalog::pg_catalog::{
     context::EmptyContextProvider, setup_pg_catalog,
@@ -27,10 +34,34 @@ pub(crate) fn register(context: &SessionContext) -> EngineResult<()> {
     for (name, schema) in &tables {
         context.register_table(*name, Arc::new(EmptyTable::new(Arc::clone(schema))))?;
     }
-    if let Some(database) = context.catalog(DATABASE) {
-        database.register_schema("information_schema", information_schema::of(&tables)?)?;
-    }
     setup_pg_catalog(context, DATABASE, EmptyContextProvider).map_err(|error| *error)?;
     functions::register(context);
+    // `pg_catalog` goes on describing what it was made with: tools would list the standard's views as tables of users.
+    let standard = information_schema::of(&tables)?;
+    add_schema(
+        &mut context.state_ref().write(),
+        "information_schema",
+        standard,
+    )
+}
+
+/// Gives a state a schema that other states do not see.
+pub(crate) fn add_schema(
+    state: &mut SessionState,
+    name: &str,
+    schema: Arc<dyn SchemaProvider>,
+) -> EngineResult<()> {
+    let database = MemoryCatalogProvider::new();
+    if let Some(shared) = state.catalog_list().catalog(DATABASE) {
+        for name in shared.schema_names() {
+            if let Some(schema) = shared.schema(&name) {
+                database.register_schema(&name, schema)?;
+            }
+        }
+    }
+    database.register_schema(name, schema)?;
+    let catalogs = MemoryCatalogProviderList::new();
+    catalogs.register_catalog(DATABASE.to_owned(), Arc::new(database));
+    state.register_catalog_list(Arc::new(catalogs));
     Ok(())
 }

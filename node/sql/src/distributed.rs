@@ -73,13 +73,13 @@ impl Workers {
     /// Tells a state that plans for several nodes which they are.
     pub(crate) fn enlist(
         self,
-        shared: &Arc<Shared>,
+        shared: &Shared,
         key: u64,
         batch_rows: usize,
         state: &mut SessionState,
     ) -> EngineResult<()> {
         let own = shared
-            .worker()
+            .worker
             .to_local_worker_context(url_of(shared.ring.node)?);
         let mut headers = HeaderMap::new();
         headers.insert(KEY_HEADER, key.into());
@@ -111,8 +111,7 @@ pub(crate) fn planning(builder: SessionStateBuilder) -> EngineResult<SessionStat
 }
 
 /// Runs tasks of plans.
-pub(crate) fn worker(shared: &Arc<Shared>) -> Worker {
-    let shared: Weak<Shared> = Arc::downgrade(shared);
+pub(crate) fn worker(shared: Weak<Shared>) -> Worker {
     Worker::from_session_builder(move |task: WorkerQueryContext| {
         let shared = shared
             .upgrade()

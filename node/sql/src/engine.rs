@@ -21,6 +21,7 @@ use datafusion::{
     prelude::SQLOptions,
     sql::parser::Statement,
 };
+use datafusion_distributed::Worker;
 use futures::{
     FutureExt as _, StreamExt as _, TryStreamExt as _,
     future::BoxFuture,
@@ -77,6 +78,8 @@ pub(crate) struct Shared {
     pub(crate) options: Options,
     pub(crate) runtime: Handle,
     pub(crate) shares: Shares,
+    /// One for this node's own plans and those of others: their tasks read from each other.
+    pub(crate) worker: Worker,
     /// Made for the first statement: a node that is never asked does not pay for it.
     states: OnceLock<Result<States>>,
 }
@@ -111,21 +114,22 @@ impl Engine {
     pub fn start(ring: Ring, options: Options) -> io::Result<Self> {
         let (threads, runtime) = Threads::start(options.threads)?;
         let ring = Arc::new(ring);
-        let shared = Shared {
+        let shared = Arc::new_cyclic(|shared| Shared {
+worker: distributed::worker(shared.clone()),
             scanner: Arc::new(Scanner::new(Arc::clone(&ring))),
             ring,
             options,
             runtime,
             shares: Shares::new(options.memory_bytes_max),
             states: OnceLock::new(),
-        };
+        });
         Ok(Self {
-            shared: Arc::new(shared),
+            shared,
             _threads: threads,
         })
     }
 
-    /// Speaks the Postgres protocol; with `tls`, to nobody who does not use it.
+    /// Speaks the Postgres protocol; with `tls`, to no other machine that does not use it.
     ///
     /// # Errors
     /// When the listener cannot be used.
@@ -154,7 +158,7 @@ impl Engine {
         let guard = move |request| guard(request);
         let scans = FlightServiceServer::new(PeerScans(Arc::clone(&self.shared)));
         let scans = self.on_threads(scans.max_decoding_message_size(usize::MAX));
-        let worker = self.on_threads(self.shared.worker().into_worker_server());
+        let worker = self.on_threads(self.shared.worker.clone().into_worker_server());
         routes
             .add_service(InterceptedService::new(scans, guard.clone()))
             .add_service(InterceptedService::new(worker, guard))
@@ -270,10 +274,6 @@ impl Shared {
                 Ok(None)
             }
         }
-    }
-
-    pub(crate) fn worker(self: &Arc<Self>) -> datafusion_distributed::Worker {
-        distributed::worker(self)
     }
 }
 

@@ -3,9 +3,6 @@
 use std::sync::Arc;
 
 use datafusion::{
-    catalog::{
-        CatalogProvider as _, CatalogProviderList, MemoryCatalogProvider, MemoryCatalogProviderList,
-    },
     common::{Result as EngineResult, config::Dialect},
     execution::{FunctionRegistry as _, SessionState, SessionStateBuilder},
     prelude::{SessionConfig, SessionContext},
@@ -43,18 +40,7 @@ pub(crate) fn states(threads: usize) -> EngineResult<States> {
 
 /// Gives a state the tables, the zone and the moment of a statement.
 pub(crate) fn for_reader(mut state: SessionState, reader: &Reader) -> EngineResult<SessionState> {
-    let database = MemoryCatalogProvider::new();
-    if let Some(shared) = state.catalog_list().catalog(DATABASE) {
-        for name in shared.schema_names() {
-            if let Some(schema) = shared.schema(&name) {
-                database.register_schema(&name, schema)?;
-            }
-        }
-    }
-    database.register_schema(PUBLIC, tables::of(reader)?)?;
-    let catalogs = MemoryCatalogProviderList::new();
-    catalogs.register_catalog(DATABASE.to_owned(), Arc::new(database));
-    state.register_catalog_list(Arc::new(catalogs));
+    catalog::add_schema(&mut state, PUBLIC, tables::of(reader)?)?;
     state.register_udtf(tables::REPORT, tables::report(reader));
     if &*reader.zone != UTC {
         state.config_mut().options_mut().execution.time_zone = Some(reader.zone.to_string());

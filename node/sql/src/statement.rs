@@ -66,7 +66,7 @@ fn is_of_catalog(statements: &Vec<Statement>) -> bool {
 }
 
 /// `count` of `pg_catalog.COUNT`.
-fn last_part(name: &ObjectName) -> String {
+pub(crate) fn last_part(name: &ObjectName) -> String {
     let last = name.0.last().and_then(|part| part.as_ident());
     last.map(|it| it.value.to_lowercase()).unwrap_or_default()
 }

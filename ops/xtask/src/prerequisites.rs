@@ -24,6 +24,9 @@ const PROGRAMS: [(&str, &str); 3] = [("node", "nodejs"), ("npm", "npm"), ("pytho
 pub(crate) fn for_tests() -> anyhow::Result<()> {
     programs(&PROGRAMS)?;
     for_cassandra()?;
+    // Clients of SQL; the one in Java is a source file.
+    installed("/usr/bin/psql", "postgresql-client")?;
+    programs(&[("javac", "openjdk-17-jdk-headless")])?;
     chromium()
 }
 

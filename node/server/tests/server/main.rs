@@ -35,6 +35,8 @@ mod shared_links;
 mod sign_in;
 #[path = "../../../../storage/checkpoint/tests/checkpoint/small_disk.rs"]
 mod small_disk;
+#[cfg(feature = "sql")]
+mod sql;
 mod starts;
 mod subscribe;
 mod support;

@@ -4,8 +4,9 @@ use std::{collections::HashMap, sync::Arc};
 
 use datafusion::{
     arrow::{
-        array::{AsArray as _, StringArray},
-        datatypes::DataType,
+        array::{AsArray as _, IntervalMonthDayNanoArray, StringArray},
+        compute::binary,
+        datatypes::{DataType, Float64Type, IntervalMonthDayNanoType, IntervalUnit},
     },
     common::{Result as EngineResult, ScalarValue},
     logical_expr::{
@@ -25,19 +26,9 @@ use crate::error::Kind;
 /// What `->>` stands for.
 pub(crate) const PROPERTY: &str = "json_extract_path_text";
 
-/// There are no comments, sequences, indexes, views or routines to tell of.
-const OF_NOTHING: [&str; 10] = [
-    "obj_description",
-    "col_description",
-    "shobj_description",
-    "pg_get_serial_sequence",
-    "pg_get_indexdef",
-    "pg_get_constraintdef",
-    "pg_get_viewdef",
-    "pg_get_function_result",
-    "pg_get_function_arguments",
-    "pg_tablespace_location",
-];
+/// What the product of an interval and a number stands for.
+pub(crate) const MULTIPLE: &str = "interval_mul";
+
 /// All schemas are searched.
 const OF_VISIBILITY: [&str; 3] = [
     "pg_type_is_visible",
@@ -59,7 +50,6 @@ pub(super) fn register(context: &SessionContext) {
     let constants = constants
         .into_iter()
         .chain(["current_user", "session_user", "user"].map(|name| (name, DATABASE.into())))
-        .chain(OF_NOTHING.map(|name| (name, ScalarValue::Utf8(None))))
         .chain(OF_VISIBILITY.map(|name| (name, true.into())));
     let any = || {
         Signature::one_of(
@@ -79,6 +69,15 @@ pub(super) fn register(context: &SessionContext) {
         );
     }
     context.register_udf(CurrentSetting(any()).into());
+    let interval = DataType::Interval(IntervalUnit::MonthDayNano);
+    let factors = vec![interval.clone(), DataType::Float64];
+    context.register_udf(create_udf(
+        MULTIPLE,
+        factors,
+        interval,
+        Volatility::Immutable,
+        Arc::new(multiple),
+    ));
     let texts = vec![DataType::Utf8View; 2];
     let function = Arc::new(property);
     context.register_udf(create_udf(
@@ -88,6 +87,28 @@ pub(super) fn register(context: &SessionContext) {
         Volatility::Immutable,
         function,
     ));
+}
+
+/// What is left of a month is days, 30 to the month, and what is left of a day is time.
+fn multiple(arguments: &[ColumnarValue]) -> EngineResult<ColumnarValue> {
+    const DAY_NANOS: f64 = 86_400e9;
+    let arrays = ColumnarValue::values_to_arrays(arguments)?;
+    let [intervals, factors] = arrays.as_slice() else {
+        return Err(Kind::Invalid
+            .error("an interval is multiplied by a number")
+            .into());
+    };
+    let (intervals, factors) = (
+        intervals.as_primitive::<IntervalMonthDayNanoType>(),
+        factors.as_primitive::<Float64Type>(),
+    );
+    let products: IntervalMonthDayNanoArray = binary(intervals, factors, |interval, factor| {
+        let months = f64::from(interval.months) * factor;
+        let days = f64::from(interval.days) * factor + months.fract() * 30.0;
+        let nanos = interval.nanoseconds as f64 * factor + days.fract() * DAY_NANOS;
+        IntervalMonthDayNanoType::make_value(months as i32, days as i32, nanos.round() as i64)
+    })?;
+    Ok(ColumnarValue::Array(Arc::new(products)))
 }
 
 /// The value of a key in a JSON object, as text.

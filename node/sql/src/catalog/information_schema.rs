@@ -13,7 +13,7 @@ use datafusion::{
     datasource::MemTable,
 };
 
-use super::{DATABASE, PUBLIC};
+use super::{DATABASE, PUBLIC, settings::SETTINGS};
 
 /// The columns of views with numbers in them.
 const NUMBERS: [&str; 6] = [
@@ -56,7 +56,15 @@ pub(super) fn of(tables: &[(&str, SchemaRef)]) -> EngineResult<Arc<dyn SchemaPro
                 ])
             })
     });
-    let views: [(&str, String, Vec<Vec<String>>); 8] = [
+    let views: [(&str, String, Vec<Vec<String>>); 9] = [
+        (
+            "settings",
+            "name setting".into(),
+            SETTINGS
+                .iter()
+                .map(|it| row(&[it.name, it.default]))
+                .collect(),
+        ),
         (
             "schemata",
             "catalog_name schema_name".into(),

@@ -71,6 +71,7 @@ impl Door {
 
     /// Serves a connection to its end.
     pub(super) async fn receive(&self, socket: TcpStream, from: IpAddr) -> Result<()> {
+        let is_near = from.to_canonical().is_loopback() || from == socket.local_addr()?.ip();
         let until = Instant::now() + STARTUP_WAIT_MAX;
         let late =
             |_| Kind::Protocol.error(format!("no password came within {STARTUP_WAIT_MAX:?}"));
@@ -78,7 +79,7 @@ impl Door {
         let Some(socket) = negotiated.map_err(late)?? else {
             return Ok(());
         };
-        let (is_secure, socket) = (socket.is_secure(), socket.into_parts());
+        let (is_secure, socket) = (socket.is_secure() || is_near, socket.into_parts());
         let patience = self.shared.options.duration_max;
         let (mut incoming, mut outgoing) = wire::open(socket.io, socket.read_buf, patience);
         let greeting = self.greet(&mut incoming, &mut outgoing, from, is_secure);

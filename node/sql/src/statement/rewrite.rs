@@ -1,41 +1,25 @@
 //! Where DataFusion's SQL is not Postgres's, and the bound around all that is computed.
 
+mod columns;
+mod lists;
+mod patterns;
+
 use std::{mem::replace, ops::ControlFlow};
 
 use datafusion::sql::sqlparser::ast::{
-    BinaryOperator, Expr, Function, FunctionArg, FunctionArgExpr, FunctionArgumentList,
-    FunctionArguments, Ident, ObjectName, Statement, Value, VisitMut as _, VisitorMut,
+    BinaryOperator, DataType, Expr, Function, FunctionArg, FunctionArgExpr, FunctionArgumentList,
+    FunctionArguments, Ident, ObjectName, Query, Select, Statement, Value, VisitMut as _,
+    VisitorMut,
 };
 
 use super::last_part;
-use crate::{catalog::functions::PROPERTY, limits::growth::BOUNDED};
+use crate::{
+    catalog::functions::{MULTIPLE, PROPERTY},
+    limits::growth::BOUNDED,
+};
 
-/// They look like functions, and the planner has to see them where they stand.
-const NO_FUNCTIONS: [&str; 4] = ["unnest", "grouping", "rollup", "cube"];
-
-/// Postgres's patterns of `to_char` and those of `strftime`, the longer first.
-const TIME_PATTERNS: [(&str, &str); 20] = [
-    ("%", "%%"),
-    ("FMMonth", "%B"),
-    ("FMDay", "%A"),
-    ("Month", "%B"),
-    ("YYYY", "%Y"),
-    ("IYYY", "%G"),
-    ("HH24", "%H"),
-    ("HH12", "%I"),
-    ("Mon", "%b"),
-    ("Day", "%A"),
-    ("DDD", "%j"),
-    ("YY", "%y"),
-    ("MM", "%m"),
-    ("DD", "%d"),
-    ("Dy", "%a"),
-    ("IW", "%V"),
-    ("HH", "%I"),
-    ("MI", "%M"),
-    ("SS", "%S"),
-    ("AM", "%p"),
-];
+/// The planner has to see these where they stand, and they make no value longer.
+const LEFT_ALONE: [&str; 5] = ["unnest", "grouping", "rollup", "cube", "count"];
 
 pub(super) fn rewrite(statement: &mut Statement) {
     let _ = statement.visit(&mut Rewriter);
@@ -46,14 +30,31 @@ struct Rewriter;
 impl VisitorMut for Rewriter {
     type Break = ();
 
+    fn pre_visit_query(&mut self, query: &mut Query) -> ControlFlow<()> {
+        columns::order_by_position(query);
+        ControlFlow::Continue(())
+    }
+
+    fn pre_visit_select(&mut self, select: &mut Select) -> ControlFlow<()> {
+        columns::name(select);
+        ControlFlow::Continue(())
+    }
+
     fn pre_visit_expr(&mut self, expression: &mut Expr) -> ControlFlow<()> {
-        if let Some(other) = as_list(expression).or_else(|| as_property(expression)) {
+        let forms = [
+            lists::as_list,
+            patterns::as_concatenation,
+            as_property,
+            as_multiple,
+        ];
+        if let Some(other) = forms.iter().find_map(|form| form(expression)) {
             *expression = other;
         }
+        patterns::translate_escape(expression);
         if let Expr::Function(function) = expression {
             let name = last_part(&function.name);
             if name == "to_char" {
-                translate_pattern(function);
+                patterns::translate_time(function);
             }
             // There is one schema of functions.
             if function.name.0.len() > 1 {
@@ -67,7 +68,7 @@ impl VisitorMut for Rewriter {
         let may_grow = match &*expression {
             Expr::Function(function) => {
                 matches!(&function.args, FunctionArguments::List(list) if !list.args.is_empty())
-                    && !NO_FUNCTIONS.contains(&last_part(&function.name).as_str())
+                    && !LEFT_ALONE.contains(&last_part(&function.name).as_str())
             }
             Expr::BinaryOp { op, .. } => *op == BinaryOperator::StringConcat,
             Expr::Array(_) | Expr::Struct { .. } | Expr::Overlay { .. } => true,
@@ -80,67 +81,6 @@ impl VisitorMut for Rewriter {
         }
         ControlFlow::Continue(())
     }
-}
-
-/// `= ANY(…)` and `<> ALL(…)` of a literal array, as drivers send lists, are `IN` and `NOT IN`.
-fn as_list(expression: &Expr) -> Option<Expr> {
-    let (left, right, negated) = match expression {
-        Expr::AnyOp {
-            left,
-            compare_op: BinaryOperator::Eq,
-            right,
-            ..
-        } => (left, right, false),
-        Expr::AllOp {
-            left,
-            compare_op: BinaryOperator::NotEq,
-            right,
-        } => (left, right, true),
-        _ => return None,
-    };
-    let list = elements(right)?;
-    Some(match list.is_empty() {
-        true => Expr::value(Value::Boolean(negated)),
-        false => Expr::InList {
-            expr: left.clone(),
-            list,
-            negated,
-        },
-    })
-}
-
-/// Those of `ARRAY[1, 2]` or `'{a,"b c"}'`.
-fn elements(array: &Expr) -> Option<Vec<Expr>> {
-    let text = match array {
-        Expr::Nested(inner) | Expr::Cast { expr: inner, .. } => return elements(inner),
-        Expr::Array(array) => return Some(array.elem.clone()),
-        Expr::Value(value) => value.value.clone().into_string()?,
-        _ => return None,
-    };
-    let mut signs = text
-        .trim()
-        .strip_prefix('{')?
-        .strip_suffix('}')?
-        .chars()
-        .peekable();
-    let mut elements = Vec::new();
-    while signs.peek().is_some() {
-        let (mut element, mut is_quoted, mut was_quoted) = (String::new(), false, false);
-        while let Some(sign) = signs.next() {
-            match sign {
-                '"' => (is_quoted, was_quoted) = (!is_quoted, true),
-                '\\' => element.extend(signs.next()),
-                ',' if !is_quoted => break,
-                sign => element.push(sign),
-            }
-        }
-        elements.push(Expr::value(match (was_quoted, element.trim()) {
-            (true, _) => Value::SingleQuotedString(element),
-            (false, "NULL") => Value::Null,
-            (false, bare) => Value::SingleQuotedString(bare.to_owned()),
-        }));
-    }
-    Some(elements)
 }
 
 /// `props ->> 'plan'`, with or without a cast to JSON.
@@ -160,34 +100,32 @@ fn as_property(expression: &Expr) -> Option<Expr> {
     Some(call(PROPERTY, vec![(**object).clone(), (**right).clone()]))
 }
 
-fn translate_pattern(function: &mut Function) {
-    let FunctionArguments::List(list) = &mut function.args else {
-        return;
-    };
-    let Some(FunctionArg::Unnamed(FunctionArgExpr::Expr(Expr::Value(pattern)))) =
-        list.args.get_mut(1)
-    else {
-        return;
-    };
-    let Value::SingleQuotedString(pattern) = &mut pattern.value else {
-        return;
-    };
-    let (mut rest, mut translated, mut is_quoted) = (pattern.as_str(), String::new(), false);
-    while let Some(sign) = rest.chars().next() {
-        let begins = |own: &str| {
-            let head = rest.get(..own.len());
-            head.is_some_and(|head| head.eq_ignore_ascii_case(own)) && (!is_quoted || own == "%")
-        };
-        let known = TIME_PATTERNS.iter().find(|(own, _)| begins(own));
-        match (known, sign) {
-            (Some((_, other)), _) => translated += other,
-            (None, '"') => is_quoted = !is_quoted,
-            (None, sign) => translated.push(sign),
+/// `3 * INTERVAL '1 day'`, with which Tableau and Metabase find weeks and quarters.
+fn as_multiple(expression: &Expr) -> Option<Expr> {
+    fn is_interval(expression: &Expr) -> bool {
+        match expression {
+            Expr::Nested(inner) => is_interval(inner),
+            Expr::Cast { data_type, .. } => matches!(data_type, DataType::Interval { .. }),
+            other => matches!(other, Expr::Interval(_)),
         }
-        let taken = known.map_or(sign.len_utf8(), |(own, _)| own.len());
-        rest = rest.get(taken..).unwrap_or_default();
     }
-    *pattern = translated;
+    let Expr::BinaryOp {
+        left,
+        op: BinaryOperator::Multiply,
+        right,
+    } = expression
+    else {
+        return None;
+    };
+    let (interval, factor) = match (is_interval(left), is_interval(right)) {
+        (true, false) => (left, right),
+        (false, true) => (right, left),
+        _ => return None,
+    };
+    Some(call(
+        MULTIPLE,
+        vec![(**interval).clone(), (**factor).clone()],
+    ))
 }
 
 fn call(name: &str, arguments: Vec<Expr>) -> Expr {

@@ -25,7 +25,7 @@ pub(crate) struct Package {
 const LAYERS: [&str; 4] = ["proto", "storage", "cluster", "node"];
 
 /// Heavy dependencies and the folders that may name them.
-const OWNERS: [(&str, &[&str]); 12] = [
+const OWNERS: [(&str, &[&str]); 13] = [
     ("openraft", &["cluster/raft"]),
     ("openraft-rt-tokio", &["cluster/raft"]),
     ("actix", &["cluster/partition", "cluster/router"]),
@@ -34,6 +34,7 @@ const OWNERS: [(&str, &[&str]); 12] = [
     ("parquet", &["storage/archive"]),
     ("object_store", &["storage/archive"]),
     ("datafusion", &["node/sql"]),
+    ("arrow-flight", &["node/sql"]),
     ("pgwire", &["node/sql"]),
     ("actix-web", &["node/gateway", "node/server"]),
     ("actix-cors", &["node/gateway", "node/server"]),

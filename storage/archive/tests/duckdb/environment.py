@@ -1,4 +1,4 @@
-"""DuckDB from PyPI, in a virtual environment of its own."""
+"""Packages from PyPI, DuckDB unless others are named, in a virtual environment of their own."""
 import fcntl
 import os
 import subprocess
@@ -8,19 +8,19 @@ import venv
 REQUIREMENT = "duckdb==2.0.0"
 
 
-def ensure(folder):
+def ensure(folder, requirements=REQUIREMENT):
     """Goes on in the virtual environment, which is made at the first time."""
     python = os.path.join(folder, "bin", "python")
     if os.path.realpath(sys.prefix) == os.path.realpath(folder):
         return
-    marker = os.path.join(folder, REQUIREMENT)
+    marker = os.path.join(folder, requirements)
     os.makedirs(os.path.dirname(folder), exist_ok=True)
     with open(folder + ".lock", "w") as lock:
         # Several tests may want it at the same time.
         fcntl.flock(lock, fcntl.LOCK_EX)
         if not os.path.exists(marker):
             venv.create(folder, with_pip=True, clear=True)
-            install = [python, "-m", "pip", "install", "--quiet", "--disable-pip-version-check", REQUIREMENT]
+            install = [python, "-m", "pip", "install", "--quiet", "--disable-pip-version-check", *requirements.split()]
             subprocess.run(install, check=True, stdout=sys.stderr)
             open(marker, "w").close()
     os.execv(python, [python, *sys.argv])

@@ -320,6 +320,13 @@ impl Node {
             .unwrap()
     }
 
+    /// The first word of a line of what the system says of the process.
+    pub(crate) fn status_of_process(&self, name: &str) -> String {
+        let status = std::fs::read_to_string(format!("/proc/{}/status", self.child.id())).unwrap();
+        let line = status.lines().find(|line| line.starts_with(name)).unwrap();
+        line.split_whitespace().nth(1).unwrap().to_owned()
+    }
+
     /// A path in the node's data directory.
     pub(crate) fn path(&self, name: &str) -> PathBuf {
         self.data.path().join(name)

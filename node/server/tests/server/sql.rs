@@ -1,0 +1,197 @@
+//! SQL at real nodes: its numbers, its limits, a ring, and the clients that people use.
+
+mod clients;
+mod limits;
+mod numbers;
+mod ring;
+
+use std::time::Instant;
+
+use jiff::{SignedDuration, Timestamp};
+use reqwest::Method;
+use serde_json::{Value, json};
+use tokio::time::sleep;
+use tokio_postgres::{Client, Error, NoTls, SimpleQueryMessage};
+
+use crate::support::{
+    Node,
+    ring::{BROWSER, LOOK, PATIENCE},
+};
+
+const SAMPLE: &str = "semicomplete.com";
+const SHOP: &str = "shop.test";
+/// Late events reach the numbers at once.
+const EAGER: &[(&str, &str)] = &[("RINGTAIL_CHECKPOINT_DIRTY_SECONDS_MAX", "1")];
+
+fn start(environment: &[(&str, &str)]) -> Node {
+    Node::start_with(tempfile::tempdir().unwrap(), &[], environment)
+}
+
+async fn try_to_connect(node: &Node, key: &str) -> Result<Client, Error> {
+    let address = format!(
+        "postgresql://anyone:{}@{}/ringtail",
+        key.trim(),
+        node.postgres
+    );
+    let (client, conversation) = tokio_postgres::connect(&address, NoTls).await?;
+    tokio::spawn(conversation);
+    Ok(client)
+}
+
+async fn connect(node: &Node, key: &str) -> Client {
+    try_to_connect(node, key).await.unwrap()
+}
+
+/// The rows of an answer, each with a blank between its values.
+async fn rows(client: &Client, sql: &str) -> Vec<String> {
+    let messages = client.simple_query(sql).await;
+    let messages = messages.unwrap_or_else(|error| panic!("{sql}: {error:?}"));
+    let rows = messages.iter().filter_map(|message| match message {
+        SimpleQueryMessage::Row(row) => Some(row),
+        _ => None,
+    });
+    let values = |row: &tokio_postgres::SimpleQueryRow| {
+        let values = (0..row.len()).map(|at| row.get(at).unwrap_or("NULL"));
+        values.collect::<Vec<_>>().join(" ")
+    };
+    rows.map(values).collect()
+}
+
+/// An error's SQLSTATE and message.
+fn told(error: &Error) -> String {
+    let error = error.as_db_error().unwrap_or_else(|| panic!("{error:?}"));
+    format!("{} {}", error.code().code(), error.message())
+}
+
+/// Expects an error with these words, and a connection that goes on.
+async fn refused(client: &Client, sql: &str, words: &str) {
+    let short: String = sql.chars().take(200).collect();
+    let Err(error) = client.simple_query(sql).await else {
+        panic!("answered: {short}");
+    };
+    assert!(told(&error).contains(words), "{short}: {}", told(&error));
+    assert_eq!(rows(client, "SELECT 1").await, ["1"]);
+}
+
+/// A report over all of a site's time, as [`rows`] gives them, in the order of its values.
+async fn reported(
+    node: &Node,
+    key: &str,
+    site: &str,
+    dimension: &str,
+    metrics: &[&str],
+) -> Vec<String> {
+    let query = json!({"site_id": site, "date_range": "all", "metrics": metrics, "dimensions": [dimension]});
+    let begin = Instant::now();
+    let report = loop {
+        let (_, report) = node
+            .send(Method::POST, "/api/v2/query", Some(key), query.to_string())
+            .await;
+        if report["meta"]["pending_late"] == json!(0) {
+            break report;
+        }
+        assert!(begin.elapsed() < PATIENCE, "{report}");
+        sleep(LOOK).await;
+    };
+    let rows = report["results"].as_array().unwrap().iter().map(|row| {
+        let numbers = row["metrics"]
+            .as_array()
+            .unwrap()
+            .iter()
+            .map(|it| format!(" {it}"));
+        row["dimensions"][0].as_str().unwrap().to_owned() + &numbers.collect::<String>()
+    });
+    let mut rows: Vec<String> = rows.collect();
+    rows.sort();
+    rows
+}
+
+/// The value of a metric without labels.
+async fn metric(node: &Node, name: &str) -> f64 {
+    let (_, text) = node.send(Method::GET, "/metrics", None, "").await;
+    let mut lines = text.as_str().unwrap().lines();
+    let value = lines.find_map(|line| line.strip_prefix(name)?.strip_prefix(' '));
+    value.map_or(0.0, |value| value.parse().unwrap())
+}
+
+async fn until_running(node: &Node, statements: f64) {
+    let begin = Instant::now();
+    while metric(node, "ringtail_sql_statements_running").await != statements {
+        assert!(begin.elapsed() < PATIENCE, "not {statements} statements");
+        sleep(LOOK).await;
+    }
+}
+
+fn command(node: &Node, arguments: &[&str]) -> String {
+    let output = node.cli(arguments);
+    assert!(output.status.success(), "{output:?}");
+    String::from_utf8(output.stdout).unwrap()
+}
+
+/// In a zone whose days and hours are not UTC's.
+fn import_sample(node: &Node) {
+    command(node, &["site", "add", SAMPLE, "--timezone", "Asia/Kolkata"]);
+    let log = concat!(
+        env!("CARGO_MANIFEST_DIR"),
+        "/../../ops/sample/access.log.gz"
+    );
+    command(node, &["import", "access-log", "--site", SAMPLE, log]);
+}
+
+/// An event of so many minutes ago, a new one each time.
+fn event(site: &str, visitor: &str, minutes: i64, name: &str, page: &str) -> Value {
+    let time = Timestamp::now() - SignedDuration::from_mins(minutes);
+    json!({
+        "id": uuid::Uuid::new_v4(),
+        "name": name,
+        "url": format!("https://{site}{page}"),
+        "time": time.as_second(),
+        "visitor": visitor,
+        "user_agent": BROWSER,
+    })
+}
+
+/// Visits of two days, the last one under way. Each has a copy of an event, engagement and a robot; every third one a sale.
+async fn send_visits(node: &Node, key: &str, site: &str, people: &str) {
+    let mut events = Vec::new();
+    for visit in (0..24_i64).rev() {
+        let (visitor, minutes) = (format!("{people} {}", visit % 9), 2 + visit * 113);
+        let event = |ago, name, page| event(site, &visitor, minutes - ago, name, page);
+        let (mut entry, mut read, mut robot) = (
+            event(0, "pageview", "/"),
+            event(1, "engagement", "/"),
+            event(1, "pageview", "/"),
+        );
+        if visit % 2 == 0 {
+            entry["referrer"] = json!("https://www.google.com/");
+        }
+        read["engaged_ms"] = json!(4_000);
+        robot["user_agent"] =
+            json!("Mozilla/5.0 (compatible; Googlebot/2.1; +http://www.google.com/bot.html)");
+        events.extend([entry.clone(), entry, read, robot]);
+        if visit % 3 == 0 {
+            let mut sale = event(2, "Purchase", "/thanks");
+            sale["revenue"] = json!({"amount": "12.50", "currency": "EUR"});
+            sale["props"] = json!({"plan": "pro", "note": "it's \"ü\""});
+            events.extend([event(1, "pageview", "/cart"), sale]);
+        }
+    }
+    let body = json!({"site": site, "events": events}).to_string();
+    let (status, answer) = node
+        .send(Method::POST, "/api/v1/events", Some(key), body)
+        .await;
+    assert!(status.is_success(), "{answer}");
+}
+
+/// A node with the sample log and the shop, and its administrator's connection.
+async fn with_data(environment: &[(&str, &str)]) -> (Node, Client) {
+    let node = start(environment);
+    import_sample(&node);
+    command(
+        &node,
+        &["site", "add", SHOP, "--timezone", "America/New_York"],
+    );
+    send_visits(&node, &node.token(), SHOP, "early").await;
+    let client = connect(&node, &node.token()).await;
+    (node, client)
+}

@@ -1,0 +1,272 @@
+//! The real drivers, and what tools ask through them when they connect and list tables.
+
+use std::{path::Path, process::Command};
+
+use serde_json::{Value, json};
+
+use super::{EAGER, SAMPLE, SHOP, connect, reported, rows, start, with_data};
+use crate::{support::Node, tls::issue};
+
+const HERE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/server/sql");
+const TOOLS: &str = env!("CARGO_TARGET_TMPDIR");
+const PGJDBC: &str = "42.7.7";
+const TABLES: [&str; 4] = ["events", "metrics", "sites", "visits"];
+
+/// What a client prints.
+fn run(node: &Node, client: &mut Command) -> String {
+    let (host, port) = node.postgres.split_once(':').unwrap();
+    let key = node.token();
+    let environment = [
+        ("PGHOST", host),
+        ("PGPORT", port),
+        ("PGPASSWORD", key.trim()),
+        ("RINGTAIL_GRPC", &node.grpc),
+    ];
+    let output = client.envs(environment).output().unwrap();
+    assert!(
+        output.status.success(),
+        "{}",
+        String::from_utf8_lossy(&output.stderr)
+    );
+    String::from_utf8(output.stdout).unwrap()
+}
+
+fn python(node: &Node, client: &str) -> Value {
+    let mut python = Command::new("python3");
+    python.args([
+        "-B",
+        &format!("{HERE}/clients.py"),
+        &format!("{TOOLS}/sql-clients"),
+        client,
+    ]);
+    serde_json::from_str(&run(node, &mut python)).unwrap()
+}
+
+/// A node, and what every client has to see there: a series, a count, and the first sale.
+async fn expecting() -> (Node, Value) {
+    let (node, client) = with_data(EAGER).await;
+    reported(&node, &node.token(), SHOP, "time:day", &["events"]).await;
+    let days = reported(&node, &node.token(), SAMPLE, "time:day", &["visitors"]).await;
+    let series = days[1..].iter().map(|row| {
+        let (day, visitors) = row.split_once(' ').unwrap();
+        json!([day, visitors.parse::<u64>().unwrap()])
+    });
+    let events = node
+        .metrics(json!({"site_id": SAMPLE, "date_range": "all", "metrics": ["events"]}))
+        .await;
+    let sold = rows(
+        &client,
+        "SELECT extract(epoch FROM min(time)) FROM events WHERE name = 'Purchase'",
+    )
+    .await;
+    let sale = json!([sold[0].parse::<f64>().unwrap(), 12.5, "pro", "/thanks"]);
+    (
+        node,
+        json!({"series": series.collect::<Value>(), "events": events[0], "sale": sale}),
+    )
+}
+
+/// One test, so that no other one waits for the packages.
+#[tokio::test]
+async fn psycopg_sqlalchemy_and_adbc_see_the_numbers() {
+    let (node, mut expected) = expecting().await;
+    assert_eq!(python(&node, "psycopg"), expected);
+    expected["tables"] = json!(TABLES);
+    assert_eq!(python(&node, "adbc"), expected);
+    let sites = json!([
+        ["site", "TEXT"],
+        ["id", "BIGINT"],
+        ["timezone", "TEXT"],
+        ["created", "TIMESTAMP"],
+        ["is_paused", "BOOLEAN"]
+    ]);
+    assert_eq!(
+        python(&node, "sqlalchemy"),
+        json!({"tables": TABLES, "sites": sites, "series": expected["series"]})
+    );
+}
+
+#[tokio::test]
+async fn pgjdbc_lists_the_tables_and_sees_the_numbers() {
+    let jar = format!("{TOOLS}/postgresql-{PGJDBC}.jar");
+    if !Path::new(&jar).exists() {
+        let fetched = Command::new("mvn")
+            .args([
+                "--quiet",
+                "--batch-mode",
+                "org.apache.maven.plugins:maven-dependency-plugin:3.6.1:copy",
+            ])
+            .arg(format!("-Dartifact=org.postgresql:postgresql:{PGJDBC}"))
+            .arg(format!("-DoutputDirectory={TOOLS}"))
+            .output();
+        assert!(fetched.as_ref().unwrap().status.success(), "{fetched:?}");
+    }
+    let (node, mut expected) = expecting().await;
+    expected["tables"] = json!(TABLES.map(|table| [table]));
+    expected["sites"] = json!([
+        ["site", "text"],
+        ["id", "int8"],
+        ["timezone", "text"],
+        ["created", "timestamptz"],
+        ["is_paused", "bool"]
+    ]);
+    let mut java = Command::new("java");
+    java.args([
+        "-XX:TieredStopAtLevel=1",
+        "-Duser.timezone=Europe/Berlin",
+        "-cp",
+        &jar,
+        &format!("{HERE}/Jdbc.java"),
+    ]);
+    assert_eq!(
+        serde_json::from_str::<Value>(&run(&node, &mut java)).unwrap(),
+        expected
+    );
+}
+
+#[test]
+fn psql_describes_tables_over_tls() {
+    let folder = tempfile::tempdir().unwrap();
+    let [certificate, key] = ["chain.pem", "key.pem"].map(|name| folder.path().join(name));
+    issue(&certificate, &key);
+    let [certificate, key] = [&certificate, &key].map(|path| path.to_str().unwrap());
+    let node = Node::start_in(
+        tempfile::tempdir().unwrap(),
+        &["--tls-cert", certificate, "--tls-key", key],
+    );
+    let psql = |commands: &[&str]| {
+        let mut psql = Command::new("psql");
+        psql.args([
+            "-XAt",
+            "-v",
+            "ON_ERROR_STOP=1",
+            &format!("dbname=ringtail sslmode=verify-full sslrootcert={certificate}"),
+        ]);
+        run(
+            &node,
+            psql.args(commands.iter().flat_map(|command| ["-c", command])),
+        )
+    };
+    assert!(psql(&["\\conninfo"]).contains("TLSv1.3"));
+    let listed = psql(&["\\dt"]);
+    assert_eq!(
+        listed
+            .lines()
+            .map(|line| line.split('|').nth(1).unwrap())
+            .collect::<Vec<_>>(),
+        TABLES
+    );
+    assert!(psql(&["\\d events"]).contains("time|timestamp with time zone||not null|"));
+    assert!(psql(&["\\l", "\\dn"]).contains("ringtail|"));
+    assert_eq!(psql(&["SELECT count(*) FROM events"]), "0\n");
+}
+
+/// The forms in which each tool asks, and a row of the answer; none where there is no row.
+const CATALOG: [(&str, &str, Option<&str>); 15] = [
+    (
+        "Grafana",
+        "SELECT current_setting('server_version_num')::int / 100 AS version",
+        Some("1600"),
+    ),
+    (
+        "Grafana",
+        "SELECT extversion FROM pg_extension WHERE extname = 'timescaledb'",
+        None,
+    ),
+    (
+        "Grafana",
+        "SELECT CASE WHEN quote_ident(table_schema) IN (SELECT CASE WHEN trim(s[i]) = '\"$user\"' THEN user ELSE trim(s[i]) END \
+         FROM generate_series(array_lower(string_to_array(current_setting('search_path'),','),1), \
+         array_upper(string_to_array(current_setting('search_path'),','),1)) as i, string_to_array(current_setting('search_path'),',') s) \
+         THEN quote_ident(table_name) ELSE quote_ident(table_schema) || '.' || quote_ident(table_name) END AS \"table\" \
+         FROM information_schema.tables WHERE quote_ident(table_schema) NOT IN ('information_schema', 'pg_catalog')",
+        Some("public.metrics"),
+    ),
+    (
+        "Grafana",
+        "SELECT quote_ident(column_name) AS \"column\", data_type AS \"type\" FROM information_schema.columns \
+         WHERE array_length(parse_ident('public.metrics'), 1) = 2 AND quote_ident(table_name) = (parse_ident('public.metrics'))[2]",
+        Some("visitors bigint"),
+    ),
+    (
+        "Metabase",
+        "SET extra_float_digits = 3; SHOW TRANSACTION ISOLATION LEVEL",
+        Some("read committed"),
+    ),
+    (
+        "Metabase",
+        "SET SESSION CHARACTERISTICS AS TRANSACTION ISOLATION LEVEL READ UNCOMMITTED; show timezone",
+        Some("UTC"),
+    ),
+    (
+        "Metabase",
+        "SELECT t.name, pg_catalog.has_any_column_privilege(current_user, '\"' || replace(t.name, '\"', '\"\"') || '\"', 'select') \
+         FROM (SELECT schemaname, tablename AS name FROM pg_catalog.pg_tables UNION SELECT schemaname, viewname FROM pg_catalog.pg_views \
+         UNION SELECT schemaname, matviewname FROM pg_catalog.pg_matviews) t \
+         WHERE t.schemaname !~ '^pg_' AND pg_catalog.has_schema_privilege(current_user, t.schemaname, 'usage')",
+        Some("visits t"),
+    ),
+    (
+        "Metabase",
+        "SELECT n.nspname, c.relname, d.description, s.n_live_tup FROM pg_catalog.pg_class c \
+         JOIN pg_catalog.pg_namespace n ON c.relnamespace = n.oid LEFT JOIN pg_catalog.pg_description d \
+         ON c.oid = d.objoid AND d.objsubid = '0' AND d.classoid = 'pg_class'::regclass \
+         LEFT JOIN pg_stat_user_tables s ON c.relname = s.relname WHERE n.nspname !~ '^pg_' AND c.relkind IN ('r', 'v')",
+        Some("public events NULL NULL"),
+    ),
+    (
+        "Metabase",
+        "SELECT c.column_name, FORMAT('%s', c.udt_name), c.ordinal_position - 1, pk.column_name IS NOT NULL AS \"pk?\", \
+         COL_DESCRIPTION(CAST(CAST(FORMAT('%I.%I', c.table_schema, c.table_name) AS REGCLASS) AS OID), c.ordinal_position), \
+         column_default LIKE '%nextval(%' OR is_identity <> 'NO' FROM information_schema.columns c LEFT JOIN \
+         (SELECT tc.table_name, kc.column_name FROM information_schema.table_constraints tc JOIN information_schema.key_column_usage kc \
+         ON tc.constraint_name = kc.constraint_name WHERE tc.constraint_type = 'PRIMARY KEY') pk \
+         ON c.table_name = pk.table_name AND c.column_name = pk.column_name WHERE c.udt_schema IN ('public', 'pg_catalog')",
+        Some("revenue numeric 7 f NULL NULL"),
+    ),
+    (
+        "Metabase",
+        "SELECT t.relname AS \"fk-table-name\", a.attname AS \"fk-column-name\" FROM pg_constraint c JOIN pg_class t ON c.conrelid = t.oid \
+         JOIN pg_attribute a ON c.conrelid = a.attrelid WHERE c.contype = 'f'::char AND a.attnum = ANY(c.conkey)",
+        None,
+    ),
+    (
+        "DBeaver",
+        "SELECT current_schema(), session_user",
+        Some("public ringtail"),
+    ),
+    (
+        "DBeaver",
+        "SELECT setting FROM pg_catalog.pg_settings WHERE name = 'standard_conforming_strings'",
+        Some("on"),
+    ),
+    (
+        "DBeaver",
+        "SELECT c.relname, c.relkind, d.description FROM pg_catalog.pg_class c LEFT JOIN pg_catalog.pg_description d ON d.objoid = c.oid \
+         AND d.classoid = 'pg_class'::regclass WHERE c.relnamespace = (SELECT oid FROM pg_namespace WHERE nspname = 'public')",
+        Some("sites r NULL"),
+    ),
+    (
+        "DBeaver",
+        "SELECT c.relname, a.attname, pg_catalog.format_type(a.atttypid, a.atttypmod), d.description FROM pg_catalog.pg_attribute a \
+         JOIN pg_catalog.pg_class c ON a.attrelid = c.oid LEFT JOIN pg_catalog.pg_attrdef ad ON a.attrelid = ad.adrelid AND a.attnum = ad.adnum \
+         LEFT JOIN pg_catalog.pg_description d ON c.oid = d.objoid AND a.attnum = d.objsubid WHERE NOT a.attisdropped AND c.relname = 'metrics'",
+        Some("metrics day date NULL"),
+    ),
+    (
+        "Tableau",
+        "SELECT \"SUBCOL\" AS \"COL\" FROM (SELECT 1 AS \"SUBCOL\") \"SUBQUERY\" GROUP BY 1",
+        Some("1"),
+    ),
+];
+
+#[tokio::test]
+async fn the_catalog_answers_what_tools_ask() {
+    let node = start(&[]);
+    let client = connect(&node, &node.token()).await;
+    for (tool, sql, expected) in CATALOG {
+        let found = rows(&client, sql).await;
+        let is_right = expected.map_or(found.is_empty(), |row| found.iter().any(|it| it == row));
+        assert!(is_right, "{tool}: {sql}: {found:?}");
+    }
+}

@@ -1,0 +1,446 @@
+//! What SQL refuses, and that the node goes on.
+
+use std::{fs, net::TcpListener, process::Command};
+
+use reqwest::Method;
+use serde_json::json;
+use tokio::{
+    io::{AsyncReadExt as _, AsyncWriteExt as _},
+    net::TcpStream,
+    time::timeout,
+};
+use tokio_postgres::NoTls;
+
+use super::{
+    SHOP, command, connect, metric, refused, rows, send_visits, start, told, try_to_connect,
+    until_running,
+};
+use crate::support::{Node, refused_start, ring::PATIENCE};
+
+/// Neither ends before its time.
+const ENDLESS_ROWS: &str =
+    "SELECT value, repeat('x', 1000 + value % 2) FROM generate_series(1, 1000000000000)";
+const ENDLESS_SUM: &str = "SELECT sum(value % 7) FROM generate_series(1, 1000000000000)";
+
+fn key(node: &Node, scope: &str, site: &str) -> String {
+    command(node, &["key", "add", "--scope", scope, "--site", site])
+        .trim()
+        .to_owned()
+}
+
+fn message(kind: &[u8], body: &[u8]) -> Vec<u8> {
+    [kind, &(body.len() as u32 + 4).to_be_bytes(), body].concat()
+}
+
+/// A connection that has said its password, for what no driver would do.
+async fn raw(node: &Node) -> TcpStream {
+    let mut socket = TcpStream::connect(&node.postgres).await.unwrap();
+    let startup = message(b"", b"\0\x03\0\0user\0anyone\0\0");
+    let password = message(b"p", format!("{}\0", node.token().trim()).as_bytes());
+    socket
+        .write_all(&[startup, password].concat())
+        .await
+        .unwrap();
+    socket
+}
+
+async fn ask_raw(node: &Node, sql: &str) -> TcpStream {
+    let mut socket = raw(node).await;
+    socket
+        .write_all(&message(b"Q", format!("{sql}\0").as_bytes()))
+        .await
+        .unwrap();
+    socket
+}
+
+/// All that comes until the node ends the connection.
+async fn rest(mut socket: TcpStream) -> String {
+    let mut bytes = Vec::new();
+    // A connection that is reset has ended, too.
+    drop(
+        timeout(PATIENCE, socket.read_to_end(&mut bytes))
+            .await
+            .unwrap(),
+    );
+    String::from_utf8_lossy(&bytes).into_owned()
+}
+
+#[tokio::test]
+async fn nothing_is_written_and_neither_files_nor_servers_are_read() {
+    let node = start(&[]);
+    let client = connect(&node, &node.token()).await;
+    let (secret, written) = (node.path("secret.csv"), node.path("written.csv"));
+    fs::write(&secret, "a\n1\n").unwrap();
+    let server = TcpListener::bind("127.0.0.1:0").unwrap();
+    let url = format!("http://{}/a.csv", server.local_addr().unwrap());
+    for place in [secret.to_str().unwrap(), &url] {
+        refused(&client, &format!("SELECT * FROM '{place}'"), "not found").await;
+        refused(
+            &client,
+            &format!("SELECT * FROM read_csv('{place}')"),
+            "not found",
+        )
+        .await;
+        let external =
+            format!("CREATE EXTERNAL TABLE t (a int) STORED AS TEXTFILE LOCATION '{place}'");
+        refused(&client, &external, "25006").await;
+    }
+    for sql in [
+        &format!("COPY (SELECT 1) TO '{}'", written.display()),
+        "SELECT 1 INTO copied",
+        "CREATE VIEW v AS SELECT 1",
+        "EXPLAIN ANALYZE DELETE FROM events",
+        "DROP TABLE events",
+    ] {
+        refused(&client, sql, "25006 SQL only reads").await;
+    }
+    assert!(!written.exists());
+    server.set_nonblocking(true).unwrap();
+    server.accept().unwrap_err();
+}
+
+#[tokio::test]
+async fn a_key_reads_its_own_site_and_only_while_it_holds() {
+    const OTHER: &str = "other.test";
+    // Their rows are in the same entries and objects.
+    let node = start(&[("RINGTAIL_PARTITIONS", "1"), super::EAGER[0]]);
+    for site in [SHOP, OTHER] {
+        command(&node, &["site", "add", site]);
+        send_visits(&node, &node.token(), site, site).await;
+        super::reported(&node, &node.token(), site, "time:day", &["events"]).await;
+    }
+    let client = connect(&node, &key(&node, "read", SHOP)).await;
+    for _stage in ["log", "archive"] {
+        for table in ["events", "visits", "metrics", "sites"] {
+            let sites = format!("SELECT DISTINCT site FROM {table}");
+            assert_eq!(rows(&client, &sites).await, [SHOP]);
+            assert_eq!(
+                rows(
+                    &client,
+                    &format!("{sites} WHERE site IN ('{OTHER}', '{SHOP}')")
+                )
+                .await,
+                [SHOP]
+            );
+            assert!(
+                rows(&client, &format!("{sites} WHERE site = '{OTHER}'"))
+                    .await
+                    .is_empty()
+            );
+        }
+        assert_eq!(
+            rows(&client, "SELECT DISTINCT hostname FROM events").await,
+            [SHOP]
+        );
+        assert_eq!(rows(&client, "SELECT count(*) FROM visits").await, ["24"]);
+        command(&node, &["archive", "seal"]);
+    }
+    refused(
+        &client,
+        "SELECT * FROM report('other.test', 'all', 'visitors')",
+        "there is no site",
+    )
+    .await;
+
+    let keys: serde_json::Value =
+        serde_json::from_str(&command(&node, &["key", "list", "--site", SHOP, "--json"])).unwrap();
+    command(
+        &node,
+        &["key", "revoke", keys["keys"][0]["id"].as_str().unwrap()],
+    );
+    let error = client
+        .simple_query("SELECT * FROM sites")
+        .await
+        .unwrap_err();
+    assert!(told(&error).starts_with("28P01"), "{error:?}");
+
+    let link = node
+        .admin(
+            Method::POST,
+            "/api/v1/sites/shop.test/links",
+            json!({"name": "Investors"}),
+        )
+        .await;
+    let link = link.to_string();
+    let link: String = link[link.find("rt_link_").unwrap()..]
+        .chars()
+        .take_while(|sign| *sign != '"')
+        .collect();
+    for secret in [key(&node, "write", SHOP), link] {
+        let error = try_to_connect(&node, &secret).await.unwrap_err();
+        assert!(told(&error).contains("a key that may read"), "{error:?}");
+    }
+}
+
+#[tokio::test]
+async fn what_wants_ten_gibibytes_gets_none_of_them() {
+    let node = start(&[
+        ("RINGTAIL_SQL_MEMORY_BYTES_MAX", "16777216"),
+        ("RINGTAIL_SQL_ROWS_MAX", "1000"),
+    ]);
+    let client = connect(&node, &node.token()).await;
+    let series = "FROM generate_series(1, 2000000000)";
+    for sql in [
+        format!("SELECT value {series} ORDER BY -value"),
+        format!("SELECT count(DISTINCT value * value % 1000000007) {series}"),
+        format!("SELECT cardinality(array_agg(value)) {series}"),
+    ] {
+        refused(&client, &sql, "53200 the statement needs more memory").await;
+    }
+    let doubled = |step: &str| {
+        let from = |inner: String, _| format!("(SELECT {step} AS a FROM {inner} t)");
+        format!(
+            "SELECT * FROM {} t",
+            (0..18).fold("(SELECT repeat('x', 9000) AS a)".to_owned(), from)
+        )
+    };
+    for sql in [
+        "SELECT repeat('0123456789', 1000000000)".to_owned(),
+        format!("SELECT lpad('', 2000000 + value) {series}"),
+        "SELECT replace(repeat('x', 30000), 'x', repeat('y', 30000))".to_owned(),
+        "WITH RECURSIVE t AS (SELECT 'xx' AS a UNION ALL SELECT a || a FROM t) SELECT max(length(a)) FROM t".to_owned(),
+        "SELECT string_agg(value::text, ',') FROM generate_series(1, 20000)".to_owned(),
+        doubled("a || a"),
+        doubled("concat(a, a)"),
+        doubled("ARRAY[a, a]"),
+        doubled("encode(a::bytea, 'hex')"),
+        format!("SELECT '{}'", "x".repeat(40_000)),
+    ] {
+        refused(&client, &sql, "54000 a text or an array would be longer").await;
+    }
+    refused(
+        &client,
+        "SELECT array_repeat(1, 2000000000)",
+        "Invalid function",
+    )
+    .await;
+    refused(
+        &client,
+        "SELECT * FROM generate_series(1, 1001)",
+        "54000 the answer has more than 1000 rows",
+    )
+    .await;
+    assert_eq!(
+        rows(
+            &client,
+            "SELECT * FROM generate_series(1, 1000) ORDER BY 1 DESC"
+        )
+        .await
+        .len(),
+        1_000
+    );
+    let kibibytes: u64 = node.status_of_process("VmHWM").parse().unwrap();
+    assert!(kibibytes < 1 << 20, "{kibibytes} KiB");
+}
+
+#[tokio::test]
+async fn statements_that_could_not_be_planned_are_refused() {
+    let node = start(&[]);
+    let client = connect(&node, &node.token()).await;
+    let twice = (1..40).map(|level| {
+        format!(
+            ", t{level} AS (SELECT * FROM t{0} UNION ALL SELECT * FROM t{0})",
+            level - 1
+        )
+    });
+    let twice = format!(
+        "WITH t0 AS (SELECT 1){} SELECT * FROM t39",
+        twice.collect::<String>()
+    );
+    for (sql, words) in [
+        (twice, "more than 256 tables"),
+        (
+            format!("SELECT 1{}", " UNION SELECT 1".repeat(6_000)),
+            "more than 256 tables",
+        ),
+        (
+            format!("SELECT 1{}", "+1".repeat(9_990)),
+            "nested more than 256 deep",
+        ),
+        (
+            format!("SELECT 1{}", "::int".repeat(9_990)),
+            "nested more than 256 deep",
+        ),
+        (
+            format!("SELECT {}1{}", "(".repeat(5_000), ")".repeat(5_000)),
+            "nested too deeply",
+        ),
+        (
+            format!("SELECT 1{}", ",1".repeat(20_000)),
+            "20000 words and signs",
+        ),
+        ("SELEC 1".to_owned(), "42601"),
+    ] {
+        refused(&client, &sql, words).await;
+    }
+}
+
+#[tokio::test]
+async fn a_client_that_stops_reading_holds_nothing_beyond_its_time() {
+    let node = start(&[("RINGTAIL_SQL_SECONDS_MAX", "5")]);
+    let stalled = ask_raw(&node, ENDLESS_ROWS).await;
+    until_running(&node, 1.0).await;
+    until_running(&node, 0.0).await;
+    let begin = std::time::Instant::now();
+    while metric(&node, "ringtail_sql_connections").await > 0.0 {
+        assert!(begin.elapsed() < PATIENCE, "the connection stays");
+        tokio::time::sleep(crate::support::ring::LOOK).await;
+    }
+    assert!(
+        !rest(stalled).await.contains("SELECT "),
+        "the answer looks complete"
+    );
+}
+
+#[tokio::test]
+async fn a_statement_ends_when_its_client_leaves_cancels_or_has_set_a_time() {
+    let node = start(&[("RINGTAIL_SQL_SECONDS_MAX", "3600")]);
+    let leaving = ask_raw(&node, ENDLESS_SUM).await;
+    until_running(&node, 1.0).await;
+    drop(leaving);
+    until_running(&node, 0.0).await;
+
+    let client = connect(&node, &node.token()).await;
+    let cancelling = async {
+        until_running(&node, 1.0).await;
+        client.cancel_token().cancel_query(NoTls).await.unwrap();
+    };
+    tokio::join!(
+        refused(&client, ENDLESS_SUM, "57014 the client has cancelled"),
+        cancelling
+    );
+    until_running(&node, 0.0).await;
+
+    rows(&client, "SET statement_timeout = '100ms'").await;
+    let error = client.simple_query(ENDLESS_SUM).await.unwrap_err();
+    assert!(told(&error).contains("within 100ms"), "{error:?}");
+    until_running(&node, 0.0).await;
+}
+
+#[tokio::test]
+async fn of_ten_thousand_prepared_statements_a_thousand_are_kept() {
+    let node = start(&[]);
+    let (mut reading, mut writing) = raw(&node).await.into_split();
+    let parse = |name: &str| message(b"P", format!("{name}\0SELECT 1\0\0\0").as_bytes());
+    let sync = || message(b"S", b"");
+    let mut sent: Vec<u8> = (0..10_000)
+        .flat_map(|number| [parse(&format!("s{number}")), sync()].concat())
+        .collect();
+    sent.extend([message(b"Q", b"DEALLOCATE s0\0"), parse("again"), sync()].concat());
+    let counting = async {
+        let (mut kept, mut refused, mut ready) = (0, 0, 0);
+        while ready < 10_003 {
+            let kind = reading.read_u8().await.unwrap();
+            let mut body = vec![0; reading.read_u32().await.unwrap() as usize - 4];
+            reading.read_exact(&mut body).await.unwrap();
+            kept += u32::from(kind == b'1');
+            ready += u32::from(kind == b'Z');
+            refused += u32::from(
+                String::from_utf8_lossy(&body).contains("at most 1000 prepared statements"),
+            );
+        }
+        (kept, refused)
+    };
+    let (written, counted) = tokio::join!(writing.write_all(&sent), counting);
+    written.unwrap();
+    assert_eq!(counted, (1_001, 9_000));
+}
+
+#[tokio::test]
+async fn cursors_connections_and_messages_are_bounded() {
+    let node = start(&[]);
+    let key = node.token();
+    let client = connect(&node, &key).await;
+    for number in 0..8 {
+        rows(
+            &client,
+            &format!("DECLARE c{number} CURSOR FOR SELECT {number}"),
+        )
+        .await;
+    }
+    refused(
+        &client,
+        "DECLARE more CURSOR FOR SELECT 1",
+        "at most 8 portals and cursors",
+    )
+    .await;
+    assert_eq!(rows(&client, "FETCH ALL FROM c7").await, ["7"]);
+
+    for (bytes, words) in [
+        (&b"Q\x7f\xff\xff\xff"[..], "at most 262144 bytes"),
+        (b"!\0\0\0\x04", "08P01"),
+    ] {
+        let mut socket = raw(&node).await;
+        socket.write_all(bytes).await.unwrap();
+        assert!(rest(socket).await.contains(words), "{words}");
+    }
+    let mut browser = TcpStream::connect(&node.postgres).await.unwrap();
+    browser.write_all(b"GET / HTTP/1.1\r\n\r\n").await.unwrap();
+    assert!(rest(browser).await.contains("FATAL"));
+
+    let mut open = Vec::new();
+    let error = loop {
+        match try_to_connect(&node, &key).await {
+            Ok(client) => open.push(client),
+            Err(error) => break told(&error),
+        }
+        assert!(open.len() < 64);
+    };
+    assert!(error.contains("this key has 64 connections"), "{error}");
+}
+
+#[tokio::test]
+async fn after_ten_wrong_passwords_no_further_one_is_looked_at() {
+    let node = start(&[]);
+    let client = connect(&node, &node.token()).await;
+    for guess in 0..30 {
+        let error = told(
+            &try_to_connect(&node, &format!("guess-{guess}"))
+                .await
+                .unwrap_err(),
+        );
+        let expected = if guess < 10 {
+            "28P01"
+        } else {
+            "53300 10 wrong passwords"
+        };
+        assert!(error.starts_with(expected), "{guess}: {error}");
+    }
+    try_to_connect(&node, &node.token()).await.unwrap_err();
+    assert_eq!(rows(&client, "SELECT 1").await, ["1"]);
+    assert_eq!(
+        metric(&node, "ringtail_sql_errors_total{kind=\"unauthenticated\"}").await,
+        10.0
+    );
+}
+
+#[tokio::test]
+async fn the_usual_port_may_be_another_server_s_and_a_named_one_may_not() {
+    // Where this fails, a real Postgres has it.
+    let _usual = TcpListener::bind("127.0.0.1:5432");
+    let (data, log) = (
+        tempfile::tempdir().unwrap(),
+        tempfile::NamedTempFile::new().unwrap(),
+    );
+    let mut serve = Command::new(env!("CARGO_BIN_EXE_ringtail"));
+    let any = ["--http", "--grpc", "--peer"].map(|flag| [flag, "127.0.0.1:0"]);
+    serve
+        .arg("serve")
+        .args(any.concat())
+        .arg("--data-dir")
+        .arg(data.path());
+    serve.stderr(log.reopen().unwrap());
+    let node = Node::run(serve, data);
+    assert_eq!(node.postgres, "");
+    let said = fs::read_to_string(log.path()).unwrap();
+    assert_eq!(
+        said.matches("postgres address is taken").count(),
+        1,
+        "{said}"
+    );
+    command(&node, &["site", "add", SHOP]);
+
+    let taken = TcpListener::bind("127.0.0.1:0").unwrap();
+    let said = refused_start(&["--postgres", &taken.local_addr().unwrap().to_string()]);
+    assert!(said.contains("postgres address 127.0.0.1"), "{said}");
+}

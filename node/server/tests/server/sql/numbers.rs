@@ -1,0 +1,309 @@
+//! SQL gives the numbers of the reports, wherever the rows lie.
+
+use tokio_postgres::Client;
+
+use super::{
+    EAGER, SAMPLE, SHOP, command, connect, metric, refused, reported, rows, send_visits, with_data,
+};
+use crate::support::{Node, WITHOUT_ARCHIVE};
+
+/// A dimension and metrics of the reports, and the same in SQL.
+const SAME: [(&str, &[&str], &str); 7] = [
+    (
+        "time:day",
+        &["events", "pageviews"],
+        "day, count(*), count(*) FILTER (WHERE name = 'pageview') FROM events",
+    ),
+    ("event:page", &["events"], "page, count(*) FROM events"),
+    (
+        "event:props:plan",
+        &["events"],
+        "coalesce(props ->> 'plan', '(none)'), count(*) FROM events",
+    ),
+    (
+        "visit:source",
+        &["visits", "pageviews", "bounce_rate", "visit_duration"],
+        "coalesce(source, 'Direct / None'), count(*), sum(pageviews), round(100.0 * sum(is_bounce::int) / count(*))::int, \
+         round(avg(duration))::int FROM visits",
+    ),
+    (
+        "visit:entry_page",
+        &["visits", "engaged_visits"],
+        "entry_page, count(*), sum(is_engaged::int) FROM visits",
+    ),
+    (
+        "visit:browser",
+        &["visits", "events"],
+        "coalesce(browser, '(not set)'), count(*), sum(events) FROM visits",
+    ),
+    (
+        "time:day",
+        &["visitors", "visits"],
+        "day, sum(visitors), sum(visits) FROM metrics",
+    ),
+];
+
+/// Holds each table that the ring has against the reports.
+pub(super) async fn agree(
+    stage: &str,
+    node: &Node,
+    key: &str,
+    client: &Client,
+    site: &str,
+    tables: &[&str],
+) {
+    for (dimension, metrics, sql) in SAME {
+        if tables.iter().any(|table| sql.ends_with(table)) {
+            let expected = reported(node, key, site, dimension, metrics).await;
+            let mut found = rows(
+                client,
+                &format!("SELECT {sql} WHERE site = '{site}' GROUP BY 1"),
+            )
+            .await;
+            found.sort();
+            assert!(!expected.is_empty());
+            assert_eq!(found, expected, "{stage}: {site} by {dimension}");
+        }
+    }
+}
+
+pub(super) const ALL: [&str; 3] = ["events", "visits", "metrics"];
+
+async fn both_agree(stage: &str, node: &Node) {
+    let (key, client) = (node.token(), connect(node, &node.token()).await);
+    let mut all = Vec::new();
+    for site in [SAMPLE, SHOP] {
+        agree(stage, node, &key, &client, site, &ALL).await;
+        let of_site =
+            format!("SELECT '{site}', sum(events), sum(visits) FROM metrics WHERE site = '{site}'");
+        all.extend(rows(&client, &of_site).await);
+    }
+    let together = "SELECT site, e.n, v.n FROM (SELECT site, count(*) AS n FROM events GROUP BY 1) e \
+                    JOIN (SELECT site, count(*) AS n FROM visits GROUP BY 1) v USING (site) ORDER BY 1";
+    assert_eq!(rows(&client, together).await, all, "{stage}");
+}
+
+/// The objects of a table in the archive.
+fn objects(node: &Node, table: &str) -> usize {
+    command(node, &["archive", "ls", "--paths"])
+        .matches(&format!("table={table}"))
+        .count()
+}
+
+#[tokio::test]
+async fn the_tables_agree_with_the_reports_in_log_and_archive() {
+    // One group has both sites.
+    let environment = [EAGER, &[("RINGTAIL_PARTITIONS", "1")]].concat();
+    let (node, _) = with_data(&environment).await;
+    assert_eq!(objects(&node, "events"), 0);
+    both_agree("young", &node).await;
+
+    command(&node, &["archive", "seal"]);
+    assert!(objects(&node, "events") > 0 && objects(&node, "visits") > 0);
+    both_agree("sealed", &node).await;
+
+    send_visits(&node, &node.token(), SHOP, "late").await;
+    both_agree("archived hours have changed", &node).await;
+
+    command(&node, &["archive", "seal"]);
+    both_agree("hours are archived twice", &node).await;
+
+    let node = Node::start_with(node.kill(), &[], &environment);
+    both_agree("killed", &node).await;
+}
+
+#[tokio::test]
+async fn a_reprocessed_site_is_read_by_its_new_rules() {
+    let (node, client) = with_data(EAGER).await;
+    let counts = "SELECT count(*), count(*) FILTER (WHERE page LIKE '/blog/%') FROM events WHERE site = 'semicomplete.com'";
+    let before = rows(&client, counts).await;
+    command(&node, &["archive", "seal"]);
+    let rules = node.path("rules.toml");
+    let text = "[bots]\nare = \"Opera\"\nare_not = [\"Tiny Tiny RSS\", \"Googlebot\"]\n[[pages]]\ndrop_prefix = \"/blog\"\n";
+    std::fs::write(&rules, text).unwrap();
+    for site in [SAMPLE, SHOP] {
+        command(
+            &node,
+            &[
+                "reprocess",
+                "--site",
+                site,
+                "--rules",
+                rules.to_str().unwrap(),
+            ],
+        );
+        command(&node, &["reprocess", "switch", "--site", site]);
+    }
+    send_visits(&node, &node.token(), SHOP, "late").await;
+    both_agree("switched", &node).await;
+    assert!(rows(&client, counts).await[0].ends_with(" 0"));
+
+    command(&node, &["archive", "seal"]);
+    both_agree("both generations are archived", &node).await;
+
+    command(&node, &["reprocess", "undo", "--site", SAMPLE]);
+    assert_eq!(rows(&client, counts).await, before);
+    agree("undone", &node, &node.token(), &client, SAMPLE, &ALL).await;
+}
+
+#[tokio::test]
+async fn without_an_archive_there_are_visits_and_metrics() {
+    let (node, client) = with_data(&[EAGER, WITHOUT_ARCHIVE].concat()).await;
+    agree(
+        "no archive",
+        &node,
+        &node.token(),
+        &client,
+        SHOP,
+        &["visits", "metrics"],
+    )
+    .await;
+    refused(
+        &client,
+        "SELECT count(*) FROM events",
+        "only by a ring with an archive",
+    )
+    .await;
+}
+
+#[tokio::test]
+async fn site_and_time_spare_rows_and_lose_none() {
+    let (node, client) = with_data(EAGER).await;
+    reported(&node, &node.token(), SHOP, "time:day", &["events"]).await;
+    command(&node, &["archive", "seal"]);
+    let scanned = async |condition: &str| {
+        let before = metric(&node, "ringtail_sql_scanned_rows_total").await;
+        rows(
+            &client,
+            &format!("SELECT count(*) FROM events WHERE {condition}"),
+        )
+        .await;
+        metric(&node, "ringtail_sql_scanned_rows_total").await - before
+    };
+    let all = scanned("true").await;
+    for condition in [
+        "site = 'shop.test'",
+        "time > now() - INTERVAL '7 days'",
+        "day >= current_date - 7",
+    ] {
+        assert!(scanned(condition).await < all / 4.0, "{condition}");
+    }
+    for zone in ["Pacific/Kiritimati", "Pacific/Pago_Pago"] {
+        rows(&client, &format!("SET TIME ZONE '{zone}'")).await;
+        for table in ALL {
+            let instants = [
+                "time < '2015-05-18 06:30:00'",
+                "CAST(time AS date) = '2015-05-19'",
+            ];
+            let days = [
+                "day = '2015-05-18'",
+                "day >= TIMESTAMPTZ '2015-05-20 00:00:00'",
+                "day BETWEEN '2015-05-17' AND '2015-05-18'",
+            ];
+            for condition in days
+                .iter()
+                .chain(instants.iter().filter(|_| table != "metrics"))
+            {
+                let pruned = rows(
+                    &client,
+                    &format!("SELECT count(*) FROM {table} WHERE {condition}"),
+                )
+                .await;
+                let whole = rows(
+                    &client,
+                    &format!("SELECT count(*) FILTER (WHERE {condition}) FROM {table}"),
+                )
+                .await;
+                assert!(
+                    pruned == whole && whole != ["0"],
+                    "{zone} {table} {condition}: {pruned:?} {whole:?}"
+                );
+            }
+        }
+    }
+}
+
+#[tokio::test]
+async fn statements_mean_what_they_do_in_postgres() {
+    let (node, client) = with_data(EAGER).await;
+    reported(&node, &node.token(), SHOP, "time:day", &["events"]).await;
+    for (sql, expected) in [
+        (
+            "SELECT currency, sum(revenue), min(props ->> 'note') FROM events WHERE revenue > 0 GROUP BY 1",
+            "EUR 100.000000 it's \"ü\"",
+        ),
+        (
+            "SELECT plan, total_revenue::int, is_exact FROM report('shop.test', 'all', 'total_revenue', \
+             'event:props:plan,event:currency', '[[\"is\", \"event:name\", [\"Purchase\"]]]')",
+            "pro 100 t",
+        ),
+        // A subquery that depends on its row is worked out, and not left NULL as for the catalog.
+        (
+            "SELECT (SELECT count(*) FROM visits v WHERE v.site = s.site) FROM sites s WHERE site = 'shop.test'",
+            "24",
+        ),
+        (
+            "SELECT count, count_2 FROM (SELECT count(*), count(*) FROM sites) t",
+            "2 2",
+        ),
+        (
+            "SELECT DISTINCT upper(currency) FROM events ORDER BY upper(currency) LIMIT 1",
+            "EUR",
+        ),
+        (
+            "SELECT site FROM sites WHERE site = ANY('{shop.test,\"a,b\"}') AND site <> ALL(ARRAY['x'])",
+            "shop.test",
+        ),
+        (
+            "SELECT 'a_c' LIKE 'a/_' || '%' ESCAPE '/', 'abc' LIKE 'a/_%' ESCAPE '/', format('%s.%I', 1, 'a b')",
+            "t f 1.\"a b\"",
+        ),
+        (
+            "SELECT to_char(TIMESTAMP '2026-01-31 22:05' + 1.5 * INTERVAL '1 day', 'YYYY-MM-DD \"dd\" HH24:MI')",
+            "2026-02-02 dd 10:05",
+        ),
+        // As Metabase, Tableau and Grafana write.
+        (
+            "SELECT CAST(\"public\".\"events\".\"time\" AS date) AS \"time\" FROM \"public\".\"events\" \
+             GROUP BY CAST(\"public\".\"events\".\"time\" AS date) ORDER BY CAST(\"public\".\"events\".\"time\" AS date) ASC LIMIT 1",
+            "2015-05-17",
+        ),
+        (
+            "SELECT CAST(DATE_TRUNC('DAY', CAST(\"m\".\"day\" AS DATE)) + (-EXTRACT(DOW FROM \"m\".\"day\")) * INTERVAL '1 DAY' AS DATE) \
+             FROM \"public\".\"metrics\" \"m\" WHERE day = '2015-05-20' GROUP BY 1 HAVING (COUNT(1) > 0)",
+            "2015-05-17",
+        ),
+        (
+            "SELECT (floor(extract(epoch from time) / 3600) * 3600)::bigint AS \"time\" FROM events \
+             WHERE time BETWEEN '2015-05-17T00:00:00Z' AND '2015-05-18T00:00:00.5Z' GROUP BY 1 ORDER BY 1 LIMIT 1",
+            "1431856800",
+        ),
+        (
+            "SET timezone = 'Asia/Tokyo'; SELECT date_trunc('day', min(time)) FROM events",
+            "2015-05-17 00:00:00.000000+09",
+        ),
+    ] {
+        assert_eq!(rows(&client, sql).await, [expected], "{sql}");
+    }
+    refused(
+        &client,
+        "SELECT * FROM report('shop.test', 'all', 'total_revenue')",
+        "never summed",
+    )
+    .await;
+    refused(
+        &client,
+        "SELECT * FROM report('shop.test', 'all', 'sales')",
+        "sales",
+    )
+    .await;
+    refused(&client, "SET TIME ZONE 'Mars/Olympus'", "Europe/Berlin").await;
+    // A driver that asks for the types first.
+    let typed = "SELECT day::text, visitors FROM metrics WHERE site = $1 AND visitors > $2 ORDER BY 1 LIMIT 1";
+    let row = client.query_one(typed, &[&SAMPLE, &1_i64]).await.unwrap();
+    let first = &reported(&node, &node.token(), SAMPLE, "time:day", &["visitors"]).await[0];
+    assert_eq!(
+        format!("{} {}", row.get::<_, &str>(0), row.get::<_, i64>(1)),
+        *first
+    );
+}

@@ -1,0 +1,139 @@
+//! Every node of a ring gives the same answers, with the others as its workers.
+
+use reqwest::Method;
+use serde_json::json;
+use tokio_postgres::Client;
+
+use super::{
+    EAGER, command, connect, metric,
+    numbers::{ALL, agree},
+    reported, rows, send_visits,
+};
+use crate::support::{
+    Node,
+    ring::{is_settled, ring_of_three_with, until_ring},
+};
+
+const SITES: u32 = 8;
+
+/// Each site has the visits of `send_visits`: 24 entries, 8 carts and 8 sales.
+const ANSWERS: [(&str, &[&str]); 6] = [
+    (
+        "SELECT count(*), count(DISTINCT site) FROM events",
+        &["320 8"],
+    ),
+    (
+        "SELECT page || '!', count(*) FROM events GROUP BY 1 ORDER BY 2 DESC, 1",
+        &["/! 192", "/cart! 64", "/thanks! 64"],
+    ),
+    (
+        "SELECT props ->> 'plan', sum(revenue) FROM events WHERE revenue > 0 GROUP BY 1",
+        &["pro 800.000000"],
+    ),
+    (
+        "SELECT v.source, count(*) FROM events e JOIN visits v ON e.site = v.site AND e.visitor = v.visitor \
+         AND e.time BETWEEN v.time AND v.time + INTERVAL '5 minutes' WHERE e.name = 'Purchase' GROUP BY 1 ORDER BY 1",
+        &["Google 32", "NULL 32"],
+    ),
+    (
+        "SELECT timezone, count(*) FROM visits JOIN sites USING (site) GROUP BY 1",
+        &["UTC 192"],
+    ),
+    (
+        "SELECT count(*) FROM (SELECT site FROM events UNION ALL SELECT site FROM visits) t",
+        &["512"],
+    ),
+];
+
+fn site(number: u32) -> String {
+    format!("site-{number}.test")
+}
+
+async fn ring_with_sites() -> (Vec<Node>, String) {
+    let (nodes, key) = ring_of_three_with(EAGER).await;
+    for site in (0..SITES).map(site) {
+        nodes[0]
+            .admin(Method::POST, "/api/v1/sites", json!({"domain": site}))
+            .await;
+        send_visits(&nodes[0], &key, &site, "buyer").await;
+    }
+    until_counted(&nodes, &key).await;
+    (nodes, key)
+}
+
+async fn until_counted(nodes: &[Node], key: &str) {
+    for node in nodes {
+        for site in (0..SITES).map(site) {
+            let begin = std::time::Instant::now();
+            while reported(node, key, &site, "event:name", &["events"]).await
+                != ["Purchase 8", "pageview 32"]
+            {
+                assert!(begin.elapsed() < crate::support::ring::PATIENCE);
+                tokio::time::sleep(crate::support::ring::LOOK).await;
+            }
+        }
+    }
+}
+
+async fn answers_are_right(client: &Client) {
+    for (sql, expected) in ANSWERS {
+        assert_eq!(rows(client, sql).await, expected, "{sql}");
+    }
+}
+
+#[tokio::test]
+async fn three_nodes_share_a_statement_and_two_do_without_the_third() {
+    let (mut nodes, key) = ring_with_sites().await;
+    let first = connect(&nodes[0], &key).await;
+    answers_are_right(&first).await;
+    for node in &nodes {
+        assert!(metric(node, "ringtail_sql_worker_tasks_total").await > 0.0);
+        assert!(metric(node, "ringtail_sql_scanned_rows_total").await > 0.0);
+    }
+    assert_eq!(metric(&nodes[0], "ringtail_sql_reruns_total").await, 0.0);
+
+    for node in &nodes {
+        assert!(node.cli_as(&key, &["archive", "seal"]).status.success());
+    }
+    assert!(command(&nodes[0], &["archive", "ls"]).contains("table=events"));
+    answers_are_right(&connect(&nodes[1], &key).await).await;
+
+    nodes.remove(2).kill();
+    answers_are_right(&first).await;
+}
+
+#[tokio::test]
+async fn a_node_answers_for_sites_that_it_does_not_hold() {
+    let (mut nodes, key) = ring_with_sites().await;
+    nodes.push(nodes[0].start_joining_with(EAGER));
+    let is_spread = |ring: &serde_json::Value| {
+        let groups = ring["groups"].as_array().unwrap();
+        is_settled(ring, 3)
+            && groups
+                .iter()
+                .any(|group| group["voters"].as_array().unwrap().contains(&json!(4)))
+    };
+    for node in &nodes {
+        until_ring(node, &key, "spread over four", is_spread).await;
+    }
+    until_counted(&nodes, &key).await;
+    let client = connect(&nodes[3], &key).await;
+    answers_are_right(&client).await;
+    for site in (0..SITES).map(site) {
+        let counted = format!("SELECT count(*) FROM events WHERE site = '{site}'");
+        let before = peer_scans(&nodes).await;
+        assert_eq!(rows(&client, &counted).await, ["40"]);
+        if peer_scans(&nodes).await > before {
+            return agree("at another node", &nodes[3], &key, &client, &site, &ALL).await;
+        }
+    }
+    panic!("the fourth node holds every site");
+}
+
+async fn peer_scans(nodes: &[Node]) -> f64 {
+    let mut scans = 0.0;
+    for node in nodes {
+        scans += metric(node, "ringtail_sql_peer_scans_total").await;
+    }
+    scans
+}

@@ -1,0 +1,64 @@
+//! Lists as drivers send them.
+
+use datafusion::sql::sqlparser::ast::{BinaryOperator, Expr, Value};
+
+/// `= ANY(…)` and `<> ALL(…)` of a literal array are `IN` and `NOT IN`.
+pub(super) fn as_list(expression: &Expr) -> Option<Expr> {
+    let (left, right, negated) = match expression {
+        Expr::AnyOp {
+            left,
+            compare_op: BinaryOperator::Eq,
+            right,
+            ..
+        } => (left, right, false),
+        Expr::AllOp {
+            left,
+            compare_op: BinaryOperator::NotEq,
+            right,
+        } => (left, right, true),
+        _ => return None,
+    };
+    let list = elements(right)?;
+    Some(match list.is_empty() {
+        true => Expr::value(Value::Boolean(negated)),
+        false => Expr::InList {
+            expr: left.clone(),
+            list,
+            negated,
+        },
+    })
+}
+
+/// Those of `ARRAY[1, 2]` or `'{a,"b c"}'`.
+fn elements(array: &Expr) -> Option<Vec<Expr>> {
+    let text = match array {
+        Expr::Nested(inner) | Expr::Cast { expr: inner, .. } => return elements(inner),
+        Expr::Array(array) => return Some(array.elem.clone()),
+        Expr::Value(value) => value.value.clone().into_string()?,
+        _ => return None,
+    };
+    let mut signs = text
+        .trim()
+        .strip_prefix('{')?
+        .strip_suffix('}')?
+        .chars()
+        .peekable();
+    let mut elements = Vec::new();
+    while signs.peek().is_some() {
+        let (mut element, mut is_quoted, mut was_quoted) = (String::new(), false, false);
+        while let Some(sign) = signs.next() {
+            match sign {
+                '"' => (is_quoted, was_quoted) = (!is_quoted, true),
+                '\\' => element.extend(signs.next()),
+                ',' if !is_quoted => break,
+                sign => element.push(sign),
+            }
+        }
+        elements.push(Expr::value(match (was_quoted, element.trim()) {
+            (true, _) => Value::SingleQuotedString(element),
+            (false, "NULL") => Value::Null,
+            (false, bare) => Value::SingleQuotedString(bare.to_owned()),
+        }));
+    }
+    Some(elements)
+}

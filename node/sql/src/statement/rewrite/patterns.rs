@@ -1,0 +1,145 @@
+//! The patterns of `to_char`, `LIKE` and `format`, where they are literals.
+
+use std::ops::ControlFlow;
+
+use datafusion::sql::sqlparser::ast::{
+    Expr, Function, FunctionArg, FunctionArgExpr, FunctionArguments, Value, visit_expressions_mut,
+};
+
+use super::{call, last_part};
+
+/// Postgres's patterns of `to_char` and those of `strftime`, the longer first.
+const TIME_PATTERNS: [(&str, &str); 20] = [
+    ("%", "%%"),
+    ("FMMonth", "%B"),
+    ("FMDay", "%A"),
+    ("Month", "%B"),
+    ("YYYY", "%Y"),
+    ("IYYY", "%G"),
+    ("HH24", "%H"),
+    ("HH12", "%I"),
+    ("Mon", "%b"),
+    ("Day", "%A"),
+    ("DDD", "%j"),
+    ("YY", "%y"),
+    ("MM", "%m"),
+    ("DD", "%d"),
+    ("Dy", "%a"),
+    ("IW", "%V"),
+    ("HH", "%I"),
+    ("MI", "%M"),
+    ("SS", "%S"),
+    ("AM", "%p"),
+];
+
+pub(super) fn translate_time(function: &mut Function) {
+    let FunctionArguments::List(list) = &mut function.args else {
+        return;
+    };
+    let Some(FunctionArg::Unnamed(FunctionArgExpr::Expr(Expr::Value(pattern)))) =
+        list.args.get_mut(1)
+    else {
+        return;
+    };
+    let Value::SingleQuotedString(pattern) = &mut pattern.value else {
+        return;
+    };
+    let (mut rest, mut translated, mut is_quoted) = (pattern.as_str(), String::new(), false);
+    while let Some(sign) = rest.chars().next() {
+        let begins = |own: &str| {
+            let head = rest.get(..own.len());
+            head.is_some_and(|head| head.eq_ignore_ascii_case(own)) && (!is_quoted || own == "%")
+        };
+        let known = TIME_PATTERNS.iter().find(|(own, _)| begins(own));
+        match (known, sign) {
+            (Some((_, other)), _) => translated += other,
+            (None, '"') => is_quoted = !is_quoted,
+            (None, sign) => translated.push(sign),
+        }
+        let taken = known.map_or(sign.len_utf8(), |(own, _)| own.len());
+        rest = rest.get(taken..).unwrap_or_default();
+    }
+    *pattern = translated;
+}
+
+/// `LIKE … ESCAPE '/'`: DataFusion knows the backslash alone.
+pub(super) fn translate_escape(like: &mut Expr) {
+    let (Expr::Like {
+        pattern,
+        escape_char,
+        ..
+    }
+    | Expr::ILike {
+        pattern,
+        escape_char,
+        ..
+    }) = like
+    else {
+        return;
+    };
+    let escape = escape_char.clone().and_then(|it| it.into_string());
+    let Some(escape) = escape.and_then(|text| text.parse::<char>().ok()) else {
+        return;
+    };
+    let (mut translated, mut is_escaped) = (pattern.clone(), false);
+    let is_literal = visit_expressions_mut(&mut translated, |part| {
+        match part {
+            Expr::Value(value) => {
+                let Value::SingleQuotedString(text) = &mut value.value else {
+                    return ControlFlow::Break(());
+                };
+                for sign in std::mem::take(text).chars() {
+                    let is_escape = sign == escape && !is_escaped;
+                    let is_special = sign == '\\' || is_escaped && matches!(sign, '%' | '_');
+                    text.extend((is_special && !is_escape).then_some('\\'));
+                    text.extend((!is_escape).then_some(sign));
+                    is_escaped = is_escape;
+                }
+            }
+            Expr::BinaryOp { .. } | Expr::Nested(_) | Expr::Cast { .. } => {}
+            _ => return ControlFlow::Break(()),
+        }
+        ControlFlow::Continue(())
+    });
+    if is_literal.is_continue() {
+        (*pattern, *escape_char) = (translated, None);
+    }
+}
+
+/// `format('%s.%I', a, b)` as a concatenation.
+pub(super) fn as_concatenation(format: &Expr) -> Option<Expr> {
+    let Expr::Function(Function {
+        name,
+        args: FunctionArguments::List(list),
+        ..
+    }) = format
+    else {
+        return None;
+    };
+    if last_part(name) != "format" {
+        return None;
+    }
+    let mut arguments = list.args.iter().map_while(|argument| match argument {
+        FunctionArg::Unnamed(FunctionArgExpr::Expr(argument)) => Some(argument.clone()),
+        _ => None,
+    });
+    let Expr::Value(pattern) = arguments.next()? else {
+        return None;
+    };
+    let text = |text: &str| Expr::value(Value::SingleQuotedString(text.to_owned()));
+    let pattern = pattern.into_string()?;
+    let (mut rest, mut parts) = (pattern.as_str(), Vec::new());
+    while let Some((before, after)) = rest.split_once('%') {
+        let (kind, after) = after.split_at_checked(1)?;
+        let part = match kind {
+            "%" => text("%"),
+            "s" => arguments.next()?,
+            "I" => call("quote_ident", vec![arguments.next()?]),
+            _ => return None,
+        };
+        parts.extend([text(before), part]);
+        rest = after;
+    }
+    parts.push(text(rest));
+    Some(call("concat", parts))
+}
