@@ -6,12 +6,13 @@
 -- For a ring, gather the paths of nodes that have all groups between them. For a bucket DuckDB has to know its keys:
 -- ops/docs/archive.md says how. `site` is the id that `ringtail site list` shows.
 
-SET VARIABLE event_files = (
-    SELECT list(path) FROM read_csv('archive.paths', header = false, delim = '\t', columns = {'path': 'VARCHAR'})
-    WHERE path LIKE '%/table=events/%');
-SET VARIABLE visit_files = (
-    SELECT list(path) FROM read_csv('archive.paths', header = false, delim = '\t', columns = {'path': 'VARCHAR'})
-    WHERE path LIKE '%/table=visits/%');
+-- An object that several nodes list is taken once.
+CREATE TEMP TABLE archive_objects AS
+SELECT DISTINCT ON (name) regexp_extract(path, '/v1/table=.*') AS name, path
+FROM read_csv('archive.paths', header = false, delim = '\t', columns = {'path': 'VARCHAR'});
+
+SET VARIABLE event_files = (SELECT list(path ORDER BY name) FROM archive_objects WHERE name LIKE '/v1/table=events/%');
+SET VARIABLE visit_files = (SELECT list(path ORDER BY name) FROM archive_objects WHERE name LIKE '/v1/table=visits/%');
 
 -- A young archive has no events, and for some hours no visits: these tables stand for them.
 CREATE TEMP TABLE no_events (
