@@ -15,6 +15,7 @@ mod chaos;
 mod children;
 mod cluster;
 mod demo;
+mod engines;
 mod http;
 mod install;
 mod interrupts;
@@ -107,6 +108,12 @@ enum Command {
         #[arg(long)]
         planted: bool,
     },
+    /// Tests the recipes by which DuckDB, ClickHouse, Spark and Trino read the archive; installs these.
+    Engines {
+        /// Plants faults in the recipes instead; each must be found.
+        #[arg(long)]
+        planted: bool,
+    },
     /// Runs the workload against a ring of real nodes under faults, or a single node that is killed again and again.
     #[command(disable_help_flag = true)]
     Chaos {
@@ -147,6 +154,7 @@ fn run(command: Command) -> anyhow::Result<()> {
         Command::Demo { once, data_dir } => demo::demo(&workspace, &data_dir, once),
         Command::Lists => lists::renew(&workspace),
         Command::Ops { planted } => ops::ops(&workspace, planted),
+        Command::Engines { planted } => engines::engines(&workspace, planted),
         Command::Cluster {
             nodes,
             data_dir,

@@ -1,0 +1,61 @@
+#!/usr/bin/env python3
+"""Prints the archive as views of Trino, for a schema of a Hive catalog with `hive.recursive-directories=true`.
+
+    ringtail archive ls --paths | ops/engines/trino_views.py > archive.sql
+    trino --catalog hive --schema ringtail --file archive.sql
+
+A table of Hive is a whole folder, replaced objects included: the views keep the rows of those that are listed.
+"""
+
+import archive
+from archive import quoted
+
+TYPES = {
+    "u8": "smallint",
+    "u32": "bigint",
+    "u64": "bigint",
+    "i64": "bigint",
+    "bool": "boolean",
+    "text": "varchar",
+    "id": "varbinary",
+    "map": "map(varchar, varchar)",
+}
+
+
+def statements(objects):
+    for table, folders in objects.items():
+        columns = archive.columns(table)
+        definitions = ", ".join(f"{name} {TYPES[kind]}" for name, kind, _ in columns)
+        parts = []
+        for number, (folder, names) in enumerate(folders.items(), 1):
+            url = folder if archive.is_in_bucket(folder) else f"file://{folder}"
+            whole = f"folder_{number}_of_{table}"
+            # The table is external: dropping it deletes no object.
+            yield f"DROP TABLE IF EXISTS {whole}"
+            yield f"CREATE TABLE {whole} ({definitions})\nWITH (format = 'PARQUET', external_location = {quoted(url)})"
+            parts.append(listed(whole, url, names))
+        nulls = ", ".join(f"CAST(NULL AS {TYPES[kind]}) AS {name}" for name, kind, _ in columns)
+        rows = "\nUNION ALL\n".join(parts) or f"SELECT {nulls} WHERE false"
+        values = ", ".join(unsigned(name) if name.startswith("visitor") else name for name, _, _ in columns)
+        yield f"CREATE OR REPLACE VIEW stored_{table} AS\nSELECT {values} FROM (\n{rows})"
+    for name, query in archive.views().items():
+        yield f"CREATE OR REPLACE VIEW {name} AS\n{query}"
+
+
+def listed(table, url, names):
+    """Rows of these objects. An object that is gone would leave them out in silence, so the objects are counted."""
+    paths = ",\n    ".join(quoted(f"{url}/{name}") for name in names)
+    complaint = "listed objects are missing: list the paths again, and see that hive.recursive-directories is true"
+    return f"""SELECT * FROM (
+WITH listed AS (SELECT *, "$path" AS path FROM {table} WHERE "$path" IN (
+    {paths}))
+SELECT * FROM listed WHERE (SELECT if(count(DISTINCT path) = {len(names)}, true, fail('{complaint}')) FROM listed))"""
+
+
+def unsigned(name):
+    """Trino reads 64 bits as signed, and visitors are hashes that use all of them."""
+    return f"CAST({name} + if({name} < 0, DECIMAL '{2**64}', 0) AS decimal(20, 0)) AS {name}"
+
+
+if __name__ == "__main__":
+    archive.print_script(statements)
