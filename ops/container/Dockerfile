@@ -19,8 +19,9 @@ USER ringtail
 WORKDIR /var/lib/ringtail
 VOLUME /var/lib/ringtail
 ENV RINGTAIL_HTTP_ADDRESS=0.0.0.0:8080 \
-    RINGTAIL_GRPC_ADDRESS=0.0.0.0:7001
-EXPOSE 8080 7001 7000
+    RINGTAIL_GRPC_ADDRESS=0.0.0.0:7001 \
+    RINGTAIL_POSTGRES_ADDRESS=0.0.0.0:5432
+EXPOSE 8080 7001 5432 7000
 HEALTHCHECK --interval=5s --timeout=3s --start-period=10m \
     CMD ["curl", "--fail", "--silent", "--output", "/dev/null", "http://127.0.0.1:8080/health/ready"]
 ENTRYPOINT ["/usr/lib/ringtail/start"]

@@ -115,7 +115,7 @@ impl Engine {
         let (threads, runtime) = Threads::start(options.threads)?;
         let ring = Arc::new(ring);
         let shared = Arc::new_cyclic(|shared| Shared {
-worker: distributed::worker(shared.clone()),
+            worker: distributed::worker(shared.clone()),
             scanner: Arc::new(Scanner::new(Arc::clone(&ring))),
             ring,
             options,

@@ -64,6 +64,7 @@ spec:
           ports:
             - {name: http, containerPort: 8080}
             - {name: grpc, containerPort: 7001}
+            - {name: postgres, containerPort: 5432}
             - {name: peer, containerPort: 7000}
           # A node that waits for its ring does not answer yet.
           startupProbe:

@@ -9,6 +9,7 @@ spec:
   ports:
     - {name: http, port: 80, targetPort: http}
     - {name: grpc, port: 7001, targetPort: grpc}
+    - {name: postgres, port: 5432, targetPort: postgres}
 ---
 # Gives each node a name of its own, before it is ready as well: it needs the others to become so.
 apiVersion: v1

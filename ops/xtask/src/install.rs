@@ -33,7 +33,9 @@ pub(crate) fn installed(workspace: &Workspace) -> anyhow::Result<()> {
         &folder,
         &["install", "--locked", "--debug", "--no-track", "--git"],
     )
-    .args([&repository, "ringtail", "--root"])
+    // Without SQL, which has no files of its own: its engine would be compiled once more, for a quarter of the gate.
+    .args([&repository, "ringtail", "--no-default-features"])
+    .args(["--features", "mirror,forecast", "--root"])
     .arg(&folder)
     .env("CARGO_TARGET_DIR", &built))?;
     let binary = folder.join("bin/ringtail");

@@ -51,6 +51,7 @@ impl VisitorMut for Rewriter {
             *expression = other;
         }
         patterns::translate_escape(expression);
+        patterns::add_seconds(expression);
         if let Expr::Function(function) = expression {
             let name = last_part(&function.name);
             if name == "to_char" {

@@ -192,7 +192,7 @@ async fn site_and_time_spare_rows_and_lose_none() {
         rows(&client, &format!("SET TIME ZONE '{zone}'")).await;
         for table in ALL {
             let instants = [
-                "time < '2015-05-18 06:30:00'",
+                "time < '2015-05-18 06:30'",
                 "CAST(time AS date) = '2015-05-19'",
             ];
             let days = [

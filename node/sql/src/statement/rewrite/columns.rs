@@ -48,7 +48,7 @@ fn folded(name: &Ident) -> String {
     }
 }
 
-fn own_name(expression: &Expr) -> String {
+pub(super) fn own_name(expression: &Expr) -> String {
     match expression {
         Expr::Identifier(name) => folded(name),
         Expr::CompoundIdentifier(parts) => parts.last().map(folded).unwrap_or_default(),

@@ -1,12 +1,14 @@
-//! The patterns of `to_char`, `LIKE` and `format`, where they are literals.
+//! Literals that DataFusion reads otherwise: the patterns of `to_char`, `LIKE` and `format`, and times without seconds.
 
 use std::ops::ControlFlow;
 
 use datafusion::sql::sqlparser::ast::{
-    Expr, Function, FunctionArg, FunctionArgExpr, FunctionArguments, Value, visit_expressions_mut,
+    DataType, Expr, Function, FunctionArg, FunctionArgExpr, FunctionArguments, Value,
+    visit_expressions_mut,
 };
+use jiff::civil::DateTime;
 
-use super::{call, last_part};
+use super::{call, columns::own_name, last_part};
 
 /// Postgres's patterns of `to_char` and those of `strftime`, the longer first.
 const TIME_PATTERNS: [(&str, &str); 20] = [
@@ -142,4 +144,36 @@ pub(super) fn as_concatenation(format: &Expr) -> Option<Expr> {
     }
     parts.push(text(rest));
     Some(call("concat", parts))
+}
+
+/// `'2026-01-31 22:05'`, where it is said to be an instant or is compared with the column `time`.
+pub(super) fn add_seconds(expression: &mut Expr) {
+    let is_instant = |kind: &DataType| matches!(kind, DataType::Timestamp(..));
+    let operands = match expression {
+        Expr::TypedString(typed) if is_instant(&typed.data_type) => {
+            return complete(&mut typed.value.value);
+        }
+        Expr::Cast {
+            expr, data_type, ..
+        } if is_instant(data_type) => vec![expr],
+        Expr::BinaryOp { left, right, .. } if own_name(left) == "time" => vec![right],
+        Expr::Between {
+            expr, low, high, ..
+        } if own_name(expr) == "time" => vec![low, high],
+        _ => return,
+    };
+    for operand in operands {
+        if let Expr::Value(literal) = &mut **operand {
+            complete(&mut literal.value);
+        }
+    }
+}
+
+fn complete(literal: &mut Value) {
+    if let Value::SingleQuotedString(text) = literal
+        && text.len() == "2026-01-31 22:05".len()
+        && text.parse::<DateTime>().is_ok()
+    {
+        text.push_str(":00");
+    }
 }
