@@ -3,11 +3,14 @@
 use ringtail_proto::SiteId;
 use tokio::time::Instant;
 
-use crate::{Actor, Command, Metadata, MetadataError, Record, RecordRow, Recorded, SiteRecords};
+use crate::{
+    Actor, Command, Metadata, MetadataError, Outbox, Record, RecordRow, Recorded, Sending,
+    SiteRecords,
+};
 
 /// What a decision over a site's records comes to.
 struct Decided<R> {
-    row: RecordRow,
+    rows: Vec<RecordRow>,
     /// For the audit log.
     what: String,
     result: R,
@@ -42,7 +45,7 @@ impl Metadata {
             };
             let verb = if id.is_some() { "change" } else { "add" };
             Ok(Decided {
-                row: result.to_row(),
+                rows: vec![result.to_row()],
                 what: what(verb, &result, site),
                 result,
             })
@@ -50,7 +53,7 @@ impl Metadata {
         self.change_records(site, by, why, decide).await
     }
 
-    /// Removes a record of a site.
+    /// Removes a record of a site, with its outbox.
     ///
     /// # Errors
     /// [`MetadataError::UnknownRecord`]; else see [`Self::execute`].
@@ -63,16 +66,46 @@ impl Metadata {
     ) -> Result<(), MetadataError> {
         let decide = |records: &SiteRecords| -> Result<_, MetadataError> {
             let former = records.get::<T>(id)?;
+            let outbox = records.get::<Outbox>(id).map(|outbox| outbox.to_row());
+            let rows = std::iter::once(former.to_row()).chain(outbox);
             Ok(Decided {
-                row: RecordRow {
-                    value: None,
-                    ..former.to_row()
-                },
+                rows: rows.map(|row| RecordRow { value: None, ..row }).collect(),
                 what: what("remove", &former, site),
                 result: (),
             })
         };
         self.change_records(site, by, why, decide).await
+    }
+
+    /// Replaces the outbox of a record, if both are still as they were seen: of two nodes that try, one succeeds.
+    ///
+    /// # Errors
+    /// [`MetadataError::RecordsChanged`] when they are not; else see [`Self::execute`].
+    pub async fn swap_outbox<T: Sending>(
+        &self,
+        site: SiteId,
+        owner: &Recorded<T>,
+        (seen, next): (&Outbox, &Outbox),
+        by: &Actor,
+    ) -> Result<(), MetadataError> {
+        let next = Recorded {
+            id: owner.id,
+            made_by: by.who.clone(),
+            made_at: self.seams.now(),
+            record: next.clone(),
+        };
+        let decide = |records: &SiteRecords| -> Result<_, MetadataError> {
+            let is_same_owner = records.get::<T>(owner.id).is_ok_and(|now| now == *owner);
+            if !is_same_owner || records.outbox(owner.id)? != *seen {
+                return Err(MetadataError::RecordsChanged { site });
+            }
+            Ok(Decided {
+                rows: vec![next.to_row()],
+                what: String::new(),
+                result: (),
+            })
+        };
+        self.change_records(site, by, "", decide).await
     }
 
     /// Decides over the newest records, and again whenever another change comes first.
@@ -87,11 +120,11 @@ impl Metadata {
         loop {
             self.read_barrier().await?;
             let records = self.directory().records(site);
-            let Decided { row, what, result } = decide(&records)?;
+            let Decided { rows, what, result } = decide(&records)?;
             let command = Command::WriteRecords {
                 site,
                 revision: records.revision,
-                rows: vec![row],
+                rows,
                 what,
             };
             match self.execute(command, by, why).await {

@@ -343,7 +343,7 @@ pub enum Command {
         revision: u64,
         /// What comes of it.
         rows: Vec<RecordRow>,
-        /// The change in words.
+        /// The change in words; none for a node's own housekeeping.
         what: String,
     },
 }
@@ -352,6 +352,9 @@ impl Command {
     /// True when the command is the node's own housekeeping, which the audit log leaves out.
     #[must_use]
     pub const fn is_housekeeping(&self) -> bool {
+        if let Self::WriteRecords { what, .. } = self {
+            return what.is_empty();
+        }
         matches!(
             self,
             Self::TouchKeys { .. }

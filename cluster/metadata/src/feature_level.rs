@@ -7,12 +7,15 @@
 //! | 3 | erasures, sites that can be deleted, days of the archive, notes of backups |
 //! | 4 | groups that leave a node and are forgotten there |
 //! | 5 | pages in one readable spelling, for goals and rules, too; lines of logs that are known in whichever file they come; money with the number of its events; properties that nobody declared; engagement from when it began; sales that keep the source of the visit before; records of sites, and who made a goal |
+//! | 6 | alerts and mailed reports, with their outboxes |
 //!
 //! The parts of a level are not told apart: [`Directory::is_known_everywhere`](crate::Directory::is_known_everywhere) is
 //! asked for the level.
 
 /// What it brings stands at the head of this file.
 pub const LEVEL_5: u32 = 5;
+/// See there.
+pub const LEVEL_6: u32 = 6;
 
 /// What this binary knows.
-pub const FEATURE_LEVEL: u32 = LEVEL_5;
+pub const FEATURE_LEVEL: u32 = LEVEL_6;

@@ -13,6 +13,7 @@
 //! It deliberately does not know partitions: what apply of events depends on is handed out as
 //! [`SettingsPush`] and enters a partition's own log through whoever calls [`Metadata::settle`] afterwards.
 
+mod alert;
 mod annotation;
 mod ask;
 mod audit;
@@ -36,11 +37,14 @@ mod key;
 mod key_index;
 mod leader_link;
 mod machine;
+mod mailed_report;
 mod membership;
 mod metadata;
 mod new_ring;
 mod node;
+mod outbox;
 mod placement_map;
+mod recipients;
 pub mod reconcile;
 mod record;
 mod ring_link;
@@ -58,6 +62,7 @@ mod validate;
 mod versioned;
 pub mod zone;
 
+pub use alert::{Alert, Interval, Trigger};
 pub use annotation::Annotation;
 pub use audit::AuditRecord;
 pub use cluster::{Cluster, ClusterId, Limits};
@@ -71,18 +76,21 @@ pub use erasure::{
     ErasureSubject,
 };
 pub use error::MetadataError;
-pub use feature_level::{FEATURE_LEVEL, LEVEL_5};
+pub use feature_level::{FEATURE_LEVEL, LEVEL_5, LEVEL_6};
 pub use group_placement::GroupPlacement;
 pub use held_generations::hold_to_generations;
 pub use join_token::{JoinAttempt, JoinSecret, JoinToken, JoinTokenId, JoinTokenUse};
 pub use key::{Key, KeyId, KeyRefusal, Scope, Secret, SecretHash};
 pub use leader_link::{LeaderLink, LinkError};
 pub use machine::MetadataMachine;
+pub use mailed_report::{MailedReport, Period};
 pub use membership::{Description, NewNode};
 pub use metadata::{Actor, DEADLINE, ENTRY_BYTES_MAX, Metadata, NewKey, Seams};
 pub use new_ring::{MetadataCut, NewRing, begin_new_ring, row_of_new_ring};
 pub use node::{Node, NodeAddresses, NodeState, PeerReach};
+pub use outbox::{Delivery, DeliveryState, Notice, Outbox};
 pub use placement_map::{METADATA_GROUP, PlacementMap};
+pub use recipients::{Muted, Sending};
 pub use record::{RECORD_BYTES_MAX, Record, RecordRow, Recorded, SiteRecords};
 pub use ring_link::RingLink;
 pub use ringtail_raft::Channels;

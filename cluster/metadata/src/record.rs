@@ -1,4 +1,4 @@
-//! What people keep for a site beside its settings: segments, annotations, shared links.
+//! What people keep for a site beside its settings: segments, annotations, shared links, alerts, mailed reports.
 //!
 //! Who changes a record [decides over the newest ones](crate::Metadata::put_record); the leader holds what comes of it
 //! against the [rules of its kind](check), and the log carries rows. Replicas write them as they are, without knowing the
@@ -11,7 +11,8 @@ use ringtail_proto::UnixMillis;
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
 
 use crate::{
-    Annotation, Command, Directory, MetadataError, Segment, SharedLink,
+    Alert, Annotation, Command, Directory, LEVEL_5, MailedReport, MetadataError, Outbox, Segment,
+    SharedLink,
     validate::{list_fits, text_fits},
     versioned::FORMAT_VERSION,
 };
@@ -26,11 +27,18 @@ const KIND_BYTES_MAX: usize = 32;
 const WHAT_BYTES_MAX: usize = 2_000;
 
 /// The kinds of records: a new one is a file with its type and its rules, and a line here.
-const KINDS: [(&str, Check); 3] = [
-    (Segment::KIND, check_kind::<Segment>),
-    (Annotation::KIND, check_kind::<Annotation>),
-    (SharedLink::KIND, check_kind::<SharedLink>),
+const KINDS: [(&str, u32, Check); 6] = [
+    kind::<Segment>(),
+    kind::<Annotation>(),
+    kind::<SharedLink>(),
+    kind::<Alert>(),
+    kind::<MailedReport>(),
+    kind::<Outbox>(),
 ];
+
+const fn kind<T: Record>() -> (&'static str, u32, Check) {
+    (T::KIND, T::LEVEL, check_kind::<T>)
+}
 
 type Check = fn(&SiteRecords, u64) -> Result<(), MetadataError>;
 
@@ -40,6 +48,8 @@ pub trait Record: Clone + Serialize + DeserializeOwned {
     const KIND: &'static str;
     /// Records of this kind at one site.
     const COUNT_MAX: usize;
+    /// The feature level that brings it: a leader below it would refuse the kind.
+    const LEVEL: u32 = LEVEL_5;
 
     /// What people call this one.
     fn name(&self) -> &str;
@@ -95,6 +105,12 @@ impl SiteRecords {
         let rows = self.rows.range(first..=last);
         rows.map(|((_, id), row)| Recorded::from_row(*id, row))
             .collect()
+    }
+
+    /// True when there is a record of this kind.
+    #[must_use]
+    pub fn has<T: Record>(&self) -> bool {
+        self.rows.keys().any(|(kind, _)| kind == T::KIND)
     }
 
     /// The record of this kind and id.
@@ -180,9 +196,10 @@ pub(crate) fn check(directory: &Directory, command: &Command) -> Result<(), Meta
         if records.revision > *revision {
             continue;
         }
-        let known = KINDS.iter().find(|(kind, _)| *kind == row.kind);
-        let (_, check) = known
+        let known = KINDS.iter().find(|(kind, ..)| *kind == row.kind);
+        let (_, level, check) = known
             .ok_or_else(|| MetadataError::invalid("kind", format!("{:?} is none", row.kind)))?;
+        directory.check_known_everywhere(*level)?;
         check(&after, row.id)?;
     }
     Ok(())

@@ -37,15 +37,20 @@ impl Record for Segment {
         if self.filters.is_empty() {
             return Err(MetadataError::invalid("filters", "there are none"));
         }
-        let depth = 1 + self.filters.iter().map(depth).max().unwrap_or(0);
-        if depth > SEGMENT_FILTERS_DEPTH_MAX {
-            let reason = format!("they are {depth} deep, {SEGMENT_FILTERS_DEPTH_MAX} are allowed");
-            return Err(MetadataError::invalid("filters", reason));
-        }
-        let bytes = serde_json::to_vec(&self.filters).map_or(usize::MAX, |json| json.len());
-        list_fits("bytes of filters", bytes, SEGMENT_FILTERS_BYTES_MAX)?;
+        filters_fit(&self.filters)?;
         name_is_free(&self.name, others)
     }
+}
+
+/// Refuses filters that are too deep or too long to be kept.
+pub(crate) fn filters_fit(filters: &[Value]) -> Result<(), MetadataError> {
+    let depth = 1 + filters.iter().map(depth).max().unwrap_or(0);
+    if depth > SEGMENT_FILTERS_DEPTH_MAX {
+        let reason = format!("they are {depth} deep, {SEGMENT_FILTERS_DEPTH_MAX} are allowed");
+        return Err(MetadataError::invalid("filters", reason));
+    }
+    let bytes = serde_json::to_vec(filters).map_or(usize::MAX, |json| json.len());
+    list_fits("bytes of filters", bytes, SEGMENT_FILTERS_BYTES_MAX)
 }
 
 /// A reader of JSON goes no deeper than 128, so this does not either.

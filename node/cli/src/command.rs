@@ -6,9 +6,9 @@ use clap::{Args, Subcommand};
 use futures::future::LocalBoxFuture;
 
 use super::{
-    archive, audit, backup,
+    alert, archive, audit, backup,
     client::{Client, LocalNode, server_address},
-    dashboard, erase, event, export, goal, import, key,
+    dashboard, erase, event, export, forecast, goal, import, key,
     output::Output,
     query, record, reprocess, ring, site, status, subscribe, token,
 };
@@ -27,6 +27,10 @@ pub enum Command {
     Annotation(Remote<record::Arguments<record::Annotation>>),
     /// Add, list and remove links that show a site's page to others.
     Link(Remote<record::Arguments<record::Link>>),
+    /// Add, list, mute and remove alerts for drops, spikes and silence.
+    Alert(Remote<alert::Arguments<alert::Alert>>),
+    /// Add, list, mute and remove reports that are mailed each week or month.
+    Report(Remote<alert::Arguments<alert::Report>>),
     /// Add, list and revoke keys.
     Key(Remote<key::Arguments>),
     /// Print a link that opens the dashboard signed in, once and within five minutes.
@@ -37,6 +41,8 @@ pub enum Command {
     Export(Remote<export::Arguments>),
     /// Ask for a report.
     Query(Remote<query::Arguments>),
+    /// Tell what was and is to be expected of a metric, and what was odd.
+    Forecast(Remote<forecast::Arguments>),
     /// Tell what became of one event.
     Event(Remote<event::Arguments>),
     /// Tell how the node is.
@@ -59,7 +65,7 @@ pub enum Command {
     Backup(Remote<backup::Arguments>),
     /// Follow events as they are counted; prints lines of JSON.
     // Help lists commands of one number by name; `ringtail restore` stands between these two.
-    #[command(display_order = 20)]
+    #[command(display_order = 23)]
     Subscribe(Remote<subscribe::Arguments>),
     /// Derive a site's history anew under other rules.
     Reprocess(Remote<reprocess::Arguments>),
@@ -110,11 +116,14 @@ impl Command {
             Self::Segment(command) => command.run(local, record::run::<record::Segment>),
             Self::Annotation(command) => command.run(local, record::run::<record::Annotation>),
             Self::Link(command) => command.run(local, record::run::<record::Link>),
+            Self::Alert(command) => command.run(local, alert::run::<alert::Alert>),
+            Self::Report(command) => command.run(local, alert::run::<alert::Report>),
             Self::Key(command) => command.run(local, key::run),
             Self::Dashboard(command) => command.run(local, dashboard::run),
             Self::Import(command) => command.run(local, import::run),
             Self::Export(command) => command.run(local, export::run),
             Self::Query(command) => command.run(local, query::run),
+            Self::Forecast(command) => command.run(local, forecast::run),
             Self::Event(command) => command.run(local, event::run),
             Self::Status(command) => command.run(local, status::run),
             Self::Token(command) => command.run(local, token::run),

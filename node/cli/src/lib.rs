@@ -4,6 +4,7 @@
 //! Place in the flow: outside of it, in front of the HTTP API. What it deliberately does not know: how a node works. So
 //! it is compiled beside the cluster, and commands that open a node's data directory are in `node/server`.
 
+mod alert;
 mod archive;
 mod audit;
 mod backup;
@@ -16,6 +17,7 @@ mod event;
 pub mod exit;
 mod export;
 mod filter;
+mod forecast;
 mod goal;
 mod import;
 mod key;

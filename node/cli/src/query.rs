@@ -137,7 +137,7 @@ fn order_key(text: &str) -> Value {
 }
 
 /// Puts ids in place of the names of segments.
-async fn name_segments(
+pub(super) async fn name_segments(
     filters: &mut [Value],
     site: &str,
     client: &Client,

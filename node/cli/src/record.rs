@@ -2,12 +2,13 @@
 
 use clap::{Args, Subcommand};
 use serde::Serialize;
-use serde_json::json;
+use serde_json::{Value, json};
 
 use super::{
     client::{Client, encoded},
     filter::Filters,
     output::{Output, field, listing},
+    query::name_segments,
 };
 use crate::exit::ExitError;
 
@@ -22,11 +23,11 @@ pub(super) trait Record: Args + Serialize {
 #[derive(Args)]
 pub struct Arguments<R: Args> {
     #[command(subcommand)]
-    command: Command<R>,
+    pub(super) command: Command<R>,
 }
 
 #[derive(Subcommand)]
-enum Command<R: Args> {
+pub(super) enum Command<R: Args> {
     /// Add one.
     Add {
         /// The site's domain.
@@ -105,7 +106,11 @@ pub(super) async fn run<R: Record>(
     let path_of = |site: &str| format!("/api/v1/sites/{}/{kind}s", encoded(site));
     match arguments.command {
         Command::Add { site, record } => {
-            let added = client.post(&path_of(&site), &json!(record)).await?;
+            let mut record = json!(record);
+            if let Some(Value::Array(filters)) = record.get_mut("filters") {
+                name_segments(filters, &site, client).await?;
+            }
+            let added = client.post(&path_of(&site), &record).await?;
             output.print(&added, |added| match added.get("url") {
                 // A link's address is shown this once.
                 Some(_) => field(added, "url"),

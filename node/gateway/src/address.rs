@@ -18,7 +18,9 @@ pub struct Network {
 }
 
 impl Network {
-    fn contains(self, address: IpAddr) -> bool {
+    /// True for an address of this network.
+    #[must_use]
+    pub fn contains(self, address: IpAddr) -> bool {
         let difference = self.bits ^ mapped_bits(address);
         self.prefix == 0 || difference >> (128 - self.prefix) == 0
     }

@@ -34,11 +34,11 @@ enum Command {
     #[command(flatten)]
     Remote(ringtail_cli::Command),
     /// Make the first node of a new ring from a backup or the mirror; no node is asked.
-    #[command(display_order = 20)]
+    #[command(display_order = 23)]
     Restore(restore::Arguments),
     /// Prepare ScyllaDB or Cassandra for the mirror of checkpoints.
     #[cfg(feature = "mirror")]
-    #[command(display_order = 21)]
+    #[command(display_order = 24)]
     Store(store::Arguments),
     /// Print all settings: what each means, its value in force, and where that comes from.
     #[command(display_order = 1)]

@@ -95,6 +95,24 @@ pub(crate) struct Config {
     pub mirror_fills_replicas: bool,
     /// What waits for the archive is sealed after at most this long, in seconds. 1 to 86400.
     pub archive_seal_seconds_max: u64,
+    /// The server that takes mail, `host:port`; empty: none is sent.
+    pub smtp_server: String,
+    /// `starttls`, `tls` or `none`.
+    pub smtp_security: String,
+    /// The user there; empty where none is asked for.
+    pub smtp_user: String,
+    /// A file with that user's password.
+    pub smtp_password_file: PathBuf,
+    /// Certificates (PEM) by which that server is known; empty: the system's.
+    pub smtp_ca_file: PathBuf,
+    /// The sender of mail.
+    pub mail_from: String,
+    /// Where people reach the dashboard, for links in mail and webhooks; empty: they have none.
+    pub public_url: String,
+    /// Networks (CIDR) beside the public internet to which webhooks may go.
+    pub webhook_networks: Vec<String>,
+    /// Between two looks at alerts and mailed reports, in seconds. 1 to 600.
+    pub alert_check_seconds: u64,
     /// On a stop, requests under way get this long, in seconds.
     pub drain_seconds_max: u64,
     /// Which log lines are written: `info`, `warn`, `ringtail_partition=debug,warn`.
@@ -137,6 +155,15 @@ impl Default for Config {
             mirror_cache_bytes: 0,
             mirror_fills_replicas: true,
             archive_seal_seconds_max: 600,
+            smtp_server: String::new(),
+            smtp_security: "starttls".to_owned(),
+            smtp_user: String::new(),
+            smtp_password_file: PathBuf::new(),
+            smtp_ca_file: PathBuf::new(),
+            mail_from: String::new(),
+            public_url: String::new(),
+            webhook_networks: Vec::new(),
+            alert_check_seconds: 60,
             drain_seconds_max: 10,
             log: "info".to_owned(),
             log_format: LogFormat::Text,
@@ -175,6 +202,7 @@ impl Config {
                 1,
                 86_400,
             ),
+            ("alert_check_seconds", self.alert_check_seconds, 1, 600),
             ("drain_seconds_max", self.drain_seconds_max, 0, 600),
             (
                 "snapshot_bytes_per_second_max",

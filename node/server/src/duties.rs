@@ -59,6 +59,7 @@ pub(crate) fn start(
     duties.extend(node.past.start(&node.partitions, directory, &node.peers));
     let mirroring = &node.mirroring;
     duties.extend(mirroring.start(&node.partitions, &node.metadata, &node.raft));
+    duties.extend(node.forecasting.start(node));
     let (of_ring, keepers) = ring_duties(node);
     duties.extend(of_ring);
     (duties, keepers)

@@ -150,6 +150,7 @@ fn routes(node: &Node) -> Routes {
     let subscriptions = web::Data::new(node.services.subscriptions.clone());
     let reprocess = web::Data::new(node.services.reprocess.clone());
     let erasures = web::Data::new(node.services.erasures.clone());
+    let forecasting = web::Data::new(node.forecasting.clone());
     let gateway = web::Data::from(node.gateway.clone());
     Arc::new(move |config| {
         config
@@ -158,6 +159,7 @@ fn routes(node: &Node) -> Routes {
             .app_data(admin.clone())
             .app_data(sign_in_links.clone())
             .app_data(reports.clone())
+            .app_data(forecasting.clone())
             .app_data(realtime.clone())
             .app_data(imports.clone())
             .app_data(lookup.clone())

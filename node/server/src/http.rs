@@ -42,6 +42,8 @@ use crate::{
 
 pub(crate) use answers::shape;
 pub(crate) use health::HealthView;
+#[cfg(feature = "forecast")]
+pub(crate) use records::{record_id, remove as remove_record};
 pub(crate) use waiting::{HungUp, while_waited_for};
 
 /// Noted for connections with TLS of the node's own.
@@ -65,6 +67,7 @@ pub(crate) fn configure(config: &mut web::ServiceConfig) {
     keys::configure(config);
     records::configure(config);
     links::configure(config);
+    crate::forecasting::configure(config);
     sign_in::configure(config);
     session::configure(config);
     imports::configure(config);
@@ -118,7 +121,7 @@ where
 }
 
 /// The caller of a request.
-fn caller(access: &Access, request: &HttpRequest) -> Result<Caller, ApiError> {
+pub(crate) fn caller(access: &Access, request: &HttpRequest) -> Result<Caller, ApiError> {
     access.caller(&secret(access, request)?)
 }
 

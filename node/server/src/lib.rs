@@ -14,6 +14,8 @@ mod duties;
 mod erasing;
 pub mod faults;
 mod file_limit;
+#[cfg_attr(not(feature = "forecast"), path = "forecasting/absent.rs")]
+mod forecasting;
 mod frontend;
 mod grpc;
 mod health;

@@ -22,6 +22,7 @@ use crate::{
     disk_watch,
     exit::{Exit, ExitError},
     file_limit,
+    forecasting::Forecasting,
     frontend::{Frontend, Listeners, start_replaying},
     health::{Health, NodeState},
     mirroring,
@@ -52,6 +53,7 @@ pub(crate) fn serve(
     }
     // What they name is missed before anything is made on the disk.
     mirroring::options(&config)?;
+    Forecasting::open(&config)?;
     let certificate = Certificate::open(&config)?;
     let metrics = telemetry::start_metrics()?;
     let threads = config.threads;

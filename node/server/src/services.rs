@@ -18,6 +18,8 @@ mod status;
 mod subscriptions;
 
 pub(crate) use access::{Access, Caller, secret_in};
+#[cfg(feature = "forecast")]
+pub(crate) use admin::WHY;
 pub(crate) use admin::{Admin, NewGoal, NewKey, SiteChange, WantedKeys};
 pub(crate) use archive::Archive;
 pub(crate) use backups::{Backups, NewBackup, Uploads, UploadsService};

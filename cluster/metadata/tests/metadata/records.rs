@@ -4,9 +4,10 @@ use std::collections::BTreeMap;
 
 use bytes::Bytes;
 use ringtail_metadata::{
-    Annotation, Command, Entry, FEATURE_LEVEL, GoalCondition, GoalId, LEVEL_5, Metadata,
-    MetadataError, NodeAddresses, OpenedLink, Outcome, Record as _, RecordRow, Recorded,
-    SEGMENT_FILTERS_BYTES_MAX, SEGMENT_FILTERS_DEPTH_MAX, Segment, SharedLink,
+    Alert, Annotation, Command, Entry, FEATURE_LEVEL, GoalCondition, GoalId, LEVEL_5, LEVEL_6,
+    Metadata, MetadataError, Muted, NodeAddresses, OpenedLink, Outbox, Outcome, Record as _,
+    RecordRow, Recorded, SEGMENT_FILTERS_BYTES_MAX, SEGMENT_FILTERS_DEPTH_MAX, Segment,
+    Sending as _, SharedLink,
 };
 use ringtail_proto::{ErrorKind, NodeId, SiteId, UnixMillis};
 use ringtail_raft::Machine as _;
@@ -168,6 +169,67 @@ async fn a_ring_with_an_older_node_says_that_it_takes_no_records() {
     let refused = put(&nodes[1], segment("Buyers")).await;
     assert_eq!(refused, Err(not_ready));
     assert_eq!(ring.len(), before);
+}
+
+fn alert() -> Alert {
+    let alert = json!({"name": "Quiet", "on": "silence", "mail": ["owner@a.example"]});
+    serde_json::from_value(alert).unwrap()
+}
+
+#[tokio::test(start_paused = true)]
+async fn alerts_wait_for_the_last_node_of_an_upgrade() {
+    let (_ring, _link, nodes) = three().await;
+    let [register, newer, raise, site] = beginning();
+    let older = Command::RaiseFeatureGate { level: LEVEL_5 };
+    for command in [register, describe(LEVEL_5), older, site] {
+        nodes[0].execute(command, &admin(), "").await.unwrap();
+    }
+    put(&nodes[1], segment("Buyers")).await.unwrap();
+    let who = admin();
+    let add = || nodes[1].put_record(SITE, None, alert(), &who, "");
+    let not_ready = MetadataError::FeatureNotReady {
+        needed: LEVEL_6,
+        gate: LEVEL_5,
+    };
+    assert_eq!(add().await, Err(not_ready));
+    for command in [newer, raise] {
+        nodes[0].execute(command, &who, "").await.unwrap();
+    }
+    add().await.unwrap();
+}
+
+#[tokio::test(start_paused = true)]
+async fn one_node_wins_an_outbox_which_goes_with_its_record_and_is_not_audited() {
+    let (_ring, _link, nodes) = three().await;
+    let who = admin();
+    for command in beginning() {
+        nodes[0].execute(command, &who, "").await.unwrap();
+    }
+    let owner = nodes[0].put_record(SITE, None, alert(), &who, "");
+    let owner = owner.await.unwrap();
+    let audited = nodes[0].audit(100).unwrap().len();
+    let empty = Outbox::default();
+    let firing = Outbox {
+        is_firing: true,
+        ..Outbox::default()
+    };
+    let swap = |node: usize, change| nodes[node].swap_outbox(SITE, &owner, change, &who);
+    let (one, other) = tokio::join!(swap(1, (&empty, &firing)), swap(2, (&empty, &firing)));
+    assert!(one.is_ok() != other.is_ok(), "{one:?} {other:?}");
+    nodes[0].read_barrier().await.unwrap();
+    let outbox = || nodes[0].directory().records(SITE).outbox(owner.id);
+    assert_eq!(outbox(), Ok(firing.clone()));
+    assert_eq!(nodes[0].audit(100).unwrap().len(), audited);
+
+    let changed = Err(MetadataError::RecordsChanged { site: SITE });
+    let muted = alert().with_muted(Muted::Is(true));
+    let muting = nodes[0].put_record(SITE, Some(owner.id), muted, &who, "");
+    muting.await.unwrap();
+    assert_eq!(swap(1, (&firing, &empty)).await, changed);
+    let removal = nodes[0].remove_record::<Alert>(SITE, owner.id, &who, "");
+    removal.await.unwrap();
+    assert_eq!(outbox(), Ok(empty.clone()));
+    assert_eq!(swap(1, (&empty, &firing)).await, changed);
 }
 
 fn write(revision: u64, kind: &str, id: u64, value: Option<&str>) -> Command {

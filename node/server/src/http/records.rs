@@ -67,7 +67,7 @@ async fn replace<T: Written>(
     Ok(HttpResponse::Ok().json(replaced))
 }
 
-pub(super) async fn remove<T: Record>(
+pub(crate) async fn remove<T: Record>(
     admin: web::Data<Admin>,
     request: HttpRequest,
     path: web::Path<(String, String)>,
@@ -79,7 +79,7 @@ pub(super) async fn remove<T: Record>(
     Ok(HttpResponse::Ok().json(json!({"id": id})))
 }
 
-pub(super) fn record_id(text: &str) -> Result<u64, ApiError> {
+pub(crate) fn record_id(text: &str) -> Result<u64, ApiError> {
     let id = text.parse();
     id.map_err(|_| ApiError::invalid(format!("id {text:?} is not a number")))
 }

@@ -10,6 +10,7 @@ use serde_json::json;
 use super::{Encrypted, caller};
 use crate::{
     api_error::ApiError,
+    forecasting::Forecasting,
     services::{Access, Admin, Caller},
 };
 
@@ -22,7 +23,11 @@ pub(super) fn configure(config: &mut web::ServiceConfig) {
 
 /// Who is signed in; the cookie lasts from now on.
 #[get("/api/v1/session")]
-async fn show(admin: web::Data<Admin>, request: HttpRequest) -> Result<HttpResponse, ApiError> {
+async fn show(
+    admin: web::Data<Admin>,
+    forecasting: web::Data<Forecasting>,
+    request: HttpRequest,
+) -> Result<HttpResponse, ApiError> {
     let access = &admin.access;
     let caller = caller(access, &request)?;
     let scope = match &caller {
@@ -37,9 +42,10 @@ async fn show(admin: web::Data<Admin>, request: HttpRequest) -> Result<HttpRespo
     {
         answer.insert_header((header::SET_COOKIE, cookie(access, &request, &secret)));
     }
+    let features = forecasting.features();
     Ok(answer
         .insert_header((header::CACHE_CONTROL, "no-store"))
-        .json(json!({"name": caller.name(), "scope": scope, "site": site})))
+        .json(json!({"name": caller.name(), "scope": scope, "site": site, "features": features})))
 }
 
 /// Signs the browser out; the key stays good.

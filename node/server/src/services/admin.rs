@@ -18,7 +18,7 @@ pub(super) const DAY_MS: i64 = 86_400_000;
 const KEYS_LISTED: usize = 1_000;
 const KEYS_LISTED_MAX: usize = 10_000;
 /// The reason that the audit log shows.
-pub(super) const WHY: &str = "asked through the API";
+pub(crate) const WHY: &str = "asked through the API";
 
 /// Changes and lists sites, goals and keys.
 #[derive(Clone)]

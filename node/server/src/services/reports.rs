@@ -97,12 +97,29 @@ impl Reports {
     /// Answers one report, as JSON. A caller who waits for less drops the call, and with it what other nodes do for it.
     pub(crate) async fn query(&self, caller: &Caller, body: Bytes) -> Result<Bytes, ApiError> {
         self.health.require_ready()?;
-        let mut request = QueryRequest::parse(&body)?;
+        let request = QueryRequest::parse(&body)?;
         let site = match request.generation {
             // What is not served yet, or no more, is for those who decide about it.
             Some(_) => self.access.site(caller, Scope::Admin, &request.site_id)?,
             None => self.access.shown_site(caller, &request.site_id)?,
         };
+        self.query_site(&site, request, body).await
+    }
+
+    /// Answers a report that the node needs for its own work, about a site that may be read.
+    #[cfg(feature = "forecast")]
+    pub(crate) async fn query_unasked(&self, site: &Site, body: Bytes) -> Result<Bytes, ApiError> {
+        self.health.require_ready()?;
+        self.query_site(site, QueryRequest::parse(&body)?, body)
+            .await
+    }
+
+    async fn query_site(
+        &self,
+        site: &Site,
+        mut request: QueryRequest,
+        body: Bytes,
+    ) -> Result<Bytes, ApiError> {
         let body = match self.resolve_segments(&mut request, site.id)? {
             true => serde_json::to_vec(&request)
                 .map_err(ApiError::internal)?
@@ -115,7 +132,7 @@ impl Reports {
             .transpose()?;
         let clock = self.clock.now();
         let switches = session.map_or(0, |session| session.switches);
-        let site = self.site_info(&site, request.generation, switches).await?;
+        let site = self.site_info(site, request.generation, switches).await?;
         let question = Question {
             request,
             site,

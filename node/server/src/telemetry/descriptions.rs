@@ -193,6 +193,14 @@ const DESCRIPTIONS: &[(&str, &str)] = &[
         "When the oldest open erasure began, in seconds since 1970; 0 when none is open.",
     ),
     (
+        "ringtail_forecast_fits_total",
+        "Models fitted for forecasts, alerts and mailed reports.",
+    ),
+    (
+        "ringtail_forecast_refused_total",
+        "Forecasts refused because too many were under way.",
+    ),
+    (
         "ringtail_log_failures_total",
         "Failures of the log's disk; the node ends with the first.",
     ),
@@ -252,6 +260,18 @@ const DESCRIPTIONS: &[(&str, &str)] = &[
     (
         "ringtail_mirror_written_rows_total",
         "Rows written to the mirror.",
+    ),
+    (
+        "ringtail_notice_deliveries_total",
+        "Attempts to deliver alerts and mailed reports, by way and outcome: sent, retried, or failed for good.",
+    ),
+    (
+        "ringtail_notice_failures_total",
+        "Looks at an alert or a mailed report that failed and are repeated.",
+    ),
+    (
+        "ringtail_notice_postponed_total",
+        "Attempts put off because their site has made too many in this hour.",
     ),
     (
         "ringtail_query_forwards_refused_total",

@@ -8,6 +8,8 @@ mod backup;
 mod collecting;
 mod erase;
 mod export;
+#[cfg(feature = "forecast")]
+mod forecasts;
 mod full_disks;
 mod imports;
 mod logs;

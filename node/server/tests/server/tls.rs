@@ -23,7 +23,7 @@ use crate::support::{
 };
 
 /// Writes a new certificate for this machine, and its key; returns the certificate as DER.
-fn issue(certificate: &Path, key: &Path) -> Vec<u8> {
+pub(crate) fn issue(certificate: &Path, key: &Path) -> Vec<u8> {
     let made = rcgen::generate_simple_self_signed(["127.0.0.1".to_owned()]).unwrap();
     let pem = |kind: &str, der: &[u8]| {
         let text = BASE64_STANDARD.encode(der);

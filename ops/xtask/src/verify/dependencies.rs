@@ -25,7 +25,7 @@ pub(crate) struct Package {
 const LAYERS: [&str; 4] = ["proto", "storage", "cluster", "node"];
 
 /// Heavy dependencies and the folders that may name them.
-const OWNERS: [(&str, &[&str]); 12] = [
+const OWNERS: [(&str, &[&str]); 14] = [
     ("openraft", &["cluster/raft"]),
     ("openraft-rt-tokio", &["cluster/raft"]),
     ("actix", &["cluster/partition", "cluster/router"]),
@@ -38,6 +38,8 @@ const OWNERS: [(&str, &[&str]); 12] = [
     ("actix-web", &["node/gateway", "node/server"]),
     ("actix-cors", &["node/gateway", "node/server"]),
     ("consistent_hash", &["cluster/ring"]),
+    ("augurs", &["node/forecast"]),
+    ("lettre", &["node/forecast"]),
 ];
 
 /// Heavy dependencies that a folder's tests alone may name: they look at what is stored from behind.

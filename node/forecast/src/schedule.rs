@@ -1,0 +1,82 @@
+//! Which week or month a mailed report is about.
+
+use jiff::{
+    ToSpan as _,
+    civil::{Date, DateTime},
+};
+use ringtail_metadata::Period;
+use serde::{Deserialize, Serialize};
+
+/// Reports go out at this hour of the site's clock.
+const HOUR: i64 = 7;
+
+/// A whole week or month.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Days {
+    pub(crate) every: Period,
+    pub(crate) first: Date,
+    pub(crate) last: Date,
+}
+
+impl Days {
+    /// The latest one whose report is due.
+    pub(crate) fn due(every: Period, now: DateTime) -> Self {
+        Self::around(every, now.saturating_sub(HOUR.hours()).date()).before()
+    }
+
+    pub(crate) fn before(self) -> Self {
+        Self::around(self.every, self.first.saturating_sub(1.day()))
+    }
+
+    /// The midnight after its last day.
+    pub(crate) fn end(self) -> DateTime {
+        self.last.saturating_add(1.day()).into()
+    }
+
+    /// `14 to 20 December 2026`, `November 2026`.
+    pub(crate) fn name(self) -> String {
+        let first = match self.every {
+            Period::Month => return self.first.strftime("%B %Y").to_string(),
+            Period::Week if self.first.month() == self.last.month() => self.first.strftime("%-d"),
+            Period::Week => self.first.strftime("%-d %B"),
+        };
+        format!("{first} to {}", self.last.strftime("%-d %B %Y"))
+    }
+
+    fn around(every: Period, day: Date) -> Self {
+        let monday = day.saturating_sub(day.weekday().to_monday_zero_offset().days());
+        let (first, last) = match every {
+            Period::Week => (monday, monday.saturating_add(6.days())),
+            Period::Month => (day.first_of_month(), day.last_of_month()),
+        };
+        Self { every, first, last }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_report_is_due_at_seven_after_its_last_day() {
+        for (every, now, expect) in [
+            (Period::Week, "2026-12-21 06:59", "7 to 13 December 2026"),
+            (Period::Week, "2026-12-21 07:00", "14 to 20 December 2026"),
+            (Period::Week, "2026-12-27 23:59", "14 to 20 December 2026"),
+            (
+                Period::Week,
+                "2027-01-04 07:00",
+                "28 December to 3 January 2027",
+            ),
+            (Period::Month, "2027-01-01 06:59", "November 2026"),
+            (Period::Month, "2027-01-01 07:00", "December 2026"),
+            (Period::Month, "2028-03-31 12:00", "February 2028"),
+        ] {
+            assert_eq!(
+                Days::due(every, now.parse().unwrap()).name(),
+                expect,
+                "{now}"
+            );
+        }
+    }
+}

@@ -1,0 +1,388 @@
+//! Alerts, as a webhook sees them.
+
+use reqwest::{Method, StatusCode};
+use serde_json::{Value, json};
+
+use super::{
+    ALERTS, EAGER, cli, delivery, has_sent,
+    receivers::Hook,
+    shop::{SITE, Shop},
+    start, until, with,
+};
+use crate::support::{
+    Node,
+    ring::{PATIENCE, is_settled, send_to, until_ring},
+};
+
+/// The shop's last event was yesterday, so this one fires at once.
+fn silence(name: &str, webhook: &str) -> Value {
+    json!({"name": name, "on": "silence", "silence_minutes": 30, "webhook": webhook})
+}
+
+/// Waits for a whole round that begins after this call: a new alert has to get through, and it is looked at last.
+async fn a_round_later(node: &Node, token: &str, name: &str) {
+    let witness = Hook::start(200).await;
+    let alert = with(
+        silence(name, &witness.url()),
+        json!({"filters": [["is", "event:page", ["/shoes"]]]}),
+    );
+    let begin = tokio::time::Instant::now();
+    loop {
+        let (status, answer) = node
+            .send(Method::POST, ALERTS, Some(token), alert.to_string())
+            .await;
+        // A ring that elects may take it and not say so.
+        if status.is_success() || status == StatusCode::CONFLICT {
+            break;
+        }
+        assert!(begin.elapsed() < PATIENCE, "{answer}");
+    }
+    until(node, token, ALERTS, name, has_sent).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_drop_names_its_reason_once_and_others_stay_quiet() {
+    let (node, mut hook) = (start(&EAGER), Hook::start(200).await);
+    let mut shop = Shop::recent(29, 120.0);
+    shop.without_google = Some(shop.days_ago(1));
+    shop.open(&node).await;
+    let (token, url) = (node.token(), hook.url());
+    for (name, fields) in [
+        ("Spike", json!({"on": "spike"})),
+        ("Huge", json!({"change_percent_min": 90})),
+        ("Muted", json!({"muted": true})),
+        (
+            "Ducks",
+            json!({"filters": [["is", "visit:source", ["DuckDuckGo"]]]}),
+        ),
+        (
+            "Young",
+            json!({"filters": [["is", "visit:source", ["Nobody"]]]}),
+        ),
+    ] {
+        let alert = with(json!({"name": name, "on": "drop", "webhook": url}), fields);
+        node.admin(Method::POST, ALERTS, alert).await;
+    }
+    cli(
+        &node,
+        &[
+            "alert",
+            "add",
+            "<!channel> Fewer",
+            "--on",
+            "drop",
+            "--webhook",
+            &url,
+        ],
+    );
+    let post = hook.inbox.next().await;
+    eprintln!("{post:#}");
+    assert_eq!(
+        (&post["site"], &post["on"], &post["is_firing"]),
+        (&json!(SITE), &json!("drop"), &json!(true))
+    );
+    assert_eq!(post["odd"]["time"], json!(shop.days_ago(1)));
+    assert!(
+        post["reason"]
+            .as_str()
+            .unwrap()
+            .contains("Source “Google” explains")
+    );
+    assert!(
+        post["text"]
+            .as_str()
+            .unwrap()
+            .contains("&lt;!channel&gt; Fewer: Visitors on")
+    );
+    let fired = until(&node, &token, ALERTS, "<!channel> Fewer", has_sent).await;
+    assert_eq!(
+        (&fired["state"], &fired["notices"][0]["id"]),
+        (&json!("firing"), &post["id"])
+    );
+    assert!(cli(&node, &["alert", "log", &fired["id"].to_string()]).contains("webhook  sent   1"));
+    let young = until(&node, &token, ALERTS, "Young", |_| true).await;
+    assert!(
+        young["problem"]
+            .as_str()
+            .unwrap()
+            .starts_with("too little history")
+    );
+
+    let node = Node::start_with(node.kill(), &[], &EAGER);
+    a_round_later(&node, &token, "Witness").await;
+    assert_eq!(hook.inbox.rest(), Vec::<Value>::new());
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_spike_is_told_and_its_end_too() {
+    let (node, mut hook) = (start(&EAGER), Hook::start(200).await);
+    let mut shop = Shop::recent(29, 120.0);
+    shop.in_forum = Some(shop.days_ago(1));
+    shop.open(&node).await;
+    let alert = json!({"name": "More", "on": "spike", "webhook": hook.url()});
+    let made = node.admin(Method::POST, ALERTS, alert.clone()).await;
+    let post = hook.inbox.next().await;
+    assert_eq!(
+        (&post["on"], &post["odd"]["rows"][0]["name"]),
+        (&json!("spike"), &json!("forum.example"))
+    );
+    until(&node, &node.token(), ALERTS, "More", has_sent).await;
+    // The next day cannot be waited for, but the hours of this one are there, and they are no spike.
+    let hourly = with(alert, json!({"interval": "hour"}));
+    node.admin(Method::PUT, &format!("{ALERTS}/{}", made["id"]), hourly)
+        .await;
+    let end = hook.inbox.next().await;
+    let reason = end["reason"].as_str().unwrap();
+    assert_eq!(end["is_firing"], false);
+    assert!(
+        reason.starts_with("It is over. Visitors on") && reason.contains(", 00:00: "),
+        "{reason}"
+    );
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn silence_is_told_until_it_arrives_can_be_muted_and_ends_with_an_event() {
+    let (node, mut hook) = (start(&EAGER), Hook::start(503).await);
+    Shop::recent(1, 60.0).open(&node).await;
+    let token = node.token();
+    let id = node
+        .admin(Method::POST, ALERTS, silence("Quiet", &hook.url()))
+        .await["id"]
+        .to_string();
+    let first = hook.inbox.next().await;
+    assert!(
+        first["reason"]
+            .as_str()
+            .unwrap()
+            .starts_with("No event has come for 30 minutes"),
+        "{first}"
+    );
+    assert_eq!(
+        hook.inbox.next().await,
+        first,
+        "an attempt is like the one before"
+    );
+    let failing = until(&node, &token, ALERTS, "Quiet", |alert| {
+        delivery(alert)["error"].is_string()
+    })
+    .await;
+    assert_eq!(
+        delivery(&failing)["error"],
+        "it answered 503 Service Unavailable"
+    );
+
+    assert_eq!(
+        cli(&node, &["alert", "mute", &id, "--hours", "2"]),
+        format!("alert {id} is muted\n")
+    );
+    until(&node, &token, ALERTS, "Quiet", |alert| {
+        delivery(alert)["state"] == "cancelled"
+    })
+    .await;
+    hook.answer(200);
+    hook.inbox.rest();
+    a_round_later(&node, &token, "Witness").await;
+    assert_eq!(hook.inbox.rest(), Vec::<Value>::new());
+
+    // A mute that has run out is none.
+    let over = json!({"muted": "2020-01-01T00:00:00Z"});
+    node.admin(Method::PATCH, &format!("{ALERTS}/{id}"), over)
+        .await;
+    let again = hook.inbox.next().await;
+    assert!(
+        again["is_firing"] == true && again["id"] != first["id"],
+        "{again}"
+    );
+    send_to(&node, &token, SITE, 1).await;
+    assert_eq!(
+        hook.inbox.next().await["reason"],
+        "It is over. Events come again."
+    );
+    let (_, metrics) = node.send(Method::GET, "/metrics", Some(&token), "").await;
+    for outcome in ["retried", "sent"] {
+        let counter =
+            format!("ringtail_notice_deliveries_total{{by=\"webhook\",outcome=\"{outcome}\"}}");
+        assert!(metrics.as_str().unwrap().contains(&counter), "{counter}");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn one_node_of_a_ring_sends_and_another_goes_on_where_it_died() {
+    let (first, mut hook) = (start(&EAGER), Hook::start(503).await);
+    Shop::recent(1, 60.0).open(&first).await;
+    let token = first.token();
+    let mut nodes = vec![
+        first.start_joining_with(&EAGER),
+        first.start_joining_with(&EAGER),
+    ];
+    nodes.insert(0, first);
+    until_ring(&nodes[0], &token, "settled", |ring| is_settled(ring, 3)).await;
+    nodes[0]
+        .admin(Method::POST, ALERTS, silence("Quiet", &hook.url()))
+        .await;
+    let id = hook.inbox.next().await["id"].clone();
+    until(&nodes[0], &token, ALERTS, "Quiet", |alert| {
+        delivery(alert)["error"].is_string()
+    })
+    .await;
+    let ring = until_ring(&nodes[0], &token, "settled", |ring| is_settled(ring, 3)).await;
+    let leader = ring["groups"][0]["leader"].as_u64().unwrap();
+    nodes.remove(leader as usize - 1).kill();
+
+    // The next attempt that is recorded as failed is another node's; then the receiver is back.
+    let before = until(&nodes[0], &token, ALERTS, "Quiet", |_| true).await;
+    let attempts = |alert: &Value| delivery(alert)["attempts"].as_u64().unwrap();
+    until(&nodes[0], &token, ALERTS, "Quiet", |alert| {
+        attempts(alert) > attempts(&before)
+    })
+    .await;
+    hook.answer(200);
+    let sent = until(&nodes[1], &token, ALERTS, "Quiet", has_sent).await;
+    a_round_later(&nodes[0], &token, "Witness").await;
+    let posts = hook.inbox.rest();
+    assert!(posts.iter().all(|post| post["id"] == id), "{posts:?}");
+    assert!((posts.len() as u64) < attempts(&sent), "{posts:?} {sent}");
+    assert_eq!(
+        posts.iter().filter(|post| post["answered"] == 200).count(),
+        1
+    );
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_redirect_is_not_followed() {
+    let (node, mut hook) = (start(&EAGER), Hook::start(307).await);
+    Shop::recent(1, 60.0).open(&node).await;
+    node.admin(Method::POST, ALERTS, silence("Moved", &hook.url()))
+        .await;
+    let failed = until(&node, &node.token(), ALERTS, "Moved", |alert| {
+        delivery(alert)["state"] == "failed"
+    })
+    .await;
+    assert_eq!(
+        delivery(&failed)["error"],
+        "it answered 307 Temporary Redirect, and redirects are not followed"
+    );
+    let paths: Vec<Value> = hook
+        .inbox
+        .rest()
+        .iter()
+        .map(|post| post["path"].clone())
+        .collect();
+    assert_eq!(paths, ["/hook"]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn what_cannot_be_sent_or_counted_is_refused() {
+    let (node, mut hook) = (start(&EAGER[..1]), Hook::start(200).await);
+    Shop::recent(1, 60.0).open(&node).await;
+    let token = node.token();
+    // This name is judged when it is resolved; it leads to the receiver above.
+    let named = silence("Named", &format!("http://localhost:{}/hook", hook.port));
+    for (fields, status, expect) in [
+        (
+            json!({"webhook": hook.url()}),
+            400,
+            "127.0.0.1 is not of the public internet",
+        ),
+        (json!({"webhook": "hook"}), 400, "begins with https://"),
+        (json!({"webhook": null}), 400, "nobody would be told"),
+        (
+            json!({"mail": ["a@shop.test"]}),
+            409,
+            "has to set smtp_server",
+        ),
+        (
+            json!({"mail": ["a@shop.test\r\nBcc: b@shop.test"]}),
+            400,
+            "is no mail address",
+        ),
+        (
+            json!({"name": "a\r\nBcc: b@shop.test"}),
+            400,
+            "control characters",
+        ),
+        (json!({"silence_minutes": 4}), 400, "allowed is 5 to 2880"),
+        (
+            json!({"on": "drop", "metric": "luck"}),
+            400,
+            "\"luck\" is not known",
+        ),
+        (
+            json!({"filters": [["is", "visit:colour", ["red"]]]}),
+            400,
+            "\"visit:colour\" is not known",
+        ),
+        (
+            json!({"muted": "soon"}),
+            400,
+            "muted is true, false, or the instant",
+        ),
+    ] {
+        let alert = with(named.clone(), fields).to_string();
+        let (answered, answer) = node.send(Method::POST, ALERTS, Some(&token), alert).await;
+        assert_eq!(answered.as_u16(), status, "{answer}");
+        assert!(
+            answer["error"].as_str().unwrap().contains(expect),
+            "{answer}"
+        );
+    }
+    node.admin(Method::POST, ALERTS, named).await;
+    let refused = until(&node, &token, ALERTS, "Named", |alert| {
+        delivery(alert)["error"].is_string()
+    })
+    .await;
+    let error = delivery(&refused)["error"].as_str().unwrap();
+    assert!(
+        error.starts_with("the host is not of the public internet"),
+        "{error}"
+    );
+    assert_eq!(hook.inbox.rest(), Vec::<Value>::new());
+
+    // One whose segment has gone says so.
+    cli(
+        &node,
+        &[
+            "segment",
+            "add",
+            "Ducks",
+            "--filter",
+            "visit:source is DuckDuckGo",
+        ],
+    );
+    let segments = node
+        .admin(
+            Method::GET,
+            &ALERTS.replace("alerts", "segments"),
+            json!({}),
+        )
+        .await;
+    let url = format!("http://localhost:{}/hook", hook.port);
+    cli(
+        &node,
+        &[
+            "alert",
+            "add",
+            "Ducks",
+            "--on",
+            "silence",
+            "--filter",
+            "segment is Ducks",
+            "--webhook",
+            &url,
+        ],
+    );
+    cli(
+        &node,
+        &[
+            "segment",
+            "remove",
+            &segments["segments"][0]["id"].to_string(),
+        ],
+    );
+    let is_broken = |alert: &Value| {
+        alert["problem"]
+            .as_str()
+            .is_some_and(|problem| problem.starts_with("there is no segment"))
+    };
+    until(&node, &token, ALERTS, "Ducks", is_broken).await;
+}

@@ -1,0 +1,159 @@
+//! Forecasts of the API against what came, beside the naive one: the value one season earlier.
+//!
+//! A range that ends in the past is forecast from its history alone. The figures stand in `ops/docs/forecasts.md`.
+
+use std::collections::BTreeMap;
+
+use jiff::{
+    ToSpan as _,
+    civil::{DateTime, date},
+};
+use reqwest::Method;
+use serde_json::{Value, json};
+
+use super::{
+    cli, forecast,
+    shop::{SITE, Shop},
+    start,
+};
+use crate::support::{Node, ring::until_all_is_used};
+
+/// Forecasts from `origins` moments, one `horizon` after the other.
+struct Trial {
+    metric: &'static str,
+    interval: &'static str,
+    first_origin: DateTime,
+    origins: i64,
+    horizon: i64,
+    /// Buckets back to the value of the naive forecast.
+    season: i64,
+}
+
+/// Absolute errors in percent of the values, and the buckets within the band in percent.
+#[derive(Debug)]
+struct Score {
+    error: f64,
+    naive_error: f64,
+    coverage: f64,
+}
+
+impl Trial {
+    async fn score(&self, node: &Node, data: &str) -> Score {
+        let Self {
+            metric,
+            interval,
+            horizon,
+            ..
+        } = *self;
+        let hours = if interval == "day" { 24 } else { 1 };
+        let days = [-7, 91].map(|days| self.first_origin.date() + days.days());
+        let query = json!({"site_id": SITE, "metrics": [metric], "date_range": days, "dimensions": [format!("time:{interval}")]});
+        let report = node.admin(Method::POST, "/api/v2/query", query).await;
+        let time = |text: &Value| text.as_str().unwrap().parse::<DateTime>().unwrap();
+        let rows = report["results"].as_array().unwrap().iter();
+        let came: BTreeMap<_, _> = rows
+            .map(|row| {
+                (
+                    time(&row["dimensions"][0]),
+                    row["metrics"][0].as_f64().unwrap(),
+                )
+            })
+            .collect();
+        let came = |time: DateTime| came.get(&time).copied().unwrap_or_default();
+        let (mut own, mut naive, mut total, mut held) = (0.0, 0.0, 0.0, 0.0);
+        for origin in 0..self.origins {
+            let origin = self.first_origin + (origin * horizon * hours).hours();
+            let range = [origin - 24.hours(), origin].map(|time| format!("{time}Z"));
+            let request = json!({"metric": metric, "interval": interval, "date_range": range, "horizon": horizon});
+            let answer = forecast(node, request).await;
+            let buckets = answer["forecast"].as_array().unwrap();
+            assert_eq!(
+                (buckets.len() as i64, time(&buckets[0]["time"])),
+                (horizon, origin)
+            );
+            for bucket in buckets {
+                let [expected, lower, upper] =
+                    ["expected", "lower", "upper"].map(|name| bucket[name].as_f64().unwrap());
+                let (time, value) = (time(&bucket["time"]), came(time(&bucket["time"])));
+                own += (value - expected).abs();
+                naive += (value - came(time - (self.season * hours).hours())).abs();
+                total += value;
+                held += f64::from((lower..=upper).contains(&value));
+            }
+        }
+        let buckets = self.origins * horizon;
+        let [error, naive_error, coverage] =
+            [own / total, naive / total, held / buckets as f64].map(|share| share * 100.0);
+        eprintln!(
+            "| {data} | `{metric}` | {horizon} {interval}s | {buckets} | {error:.1}% | {naive_error:.1}% | {coverage:.0}% |"
+        );
+        Score {
+            error,
+            naive_error,
+            coverage,
+        }
+    }
+}
+
+fn check(scores: &[Score]) {
+    let is_good = |score: &Score| score.error < score.naive_error && score.coverage >= 85.0;
+    assert!(scores.iter().all(is_good), "{scores:?}");
+}
+
+#[tokio::test]
+async fn the_sample_log_is_forecast_better_than_naively() {
+    let node = start(&[]);
+    node.admin(Method::POST, "/api/v1/sites", json!({"domain": SITE}))
+        .await;
+    until_all_is_used(&node).await;
+    let log = concat!(
+        env!("CARGO_MANIFEST_DIR"),
+        "/../../ops/sample/access.log.gz"
+    );
+    cli(&node, &["import", "access-log", log]);
+    let mut scores = Vec::new();
+    for metric in ["visitors", "pageviews"] {
+        // From the first hour with two days behind it, to the last whole one.
+        let first_origin = date(2015, 5, 19).at(10, 0, 0, 0);
+        let trial = Trial {
+            metric,
+            interval: "hour",
+            first_origin,
+            origins: 6,
+            horizon: 6,
+            season: 24,
+        };
+        scores.push(trial.score(&node, "sample log").await);
+    }
+    check(&scores);
+}
+
+#[tokio::test]
+async fn a_generated_shop_is_forecast_better_than_naively() {
+    let node = start(&[]);
+    let shop = Shop {
+        zone: "UTC".to_owned(),
+        end: date(2025, 6, 2),
+        ..Shop::recent(112, 150.0)
+    };
+    shop.open(&node).await;
+    let mut scores = Vec::new();
+    for (metric, interval, days, horizon, season) in [
+        ("visitors", "day", 84, 7, 7),
+        ("pageviews", "day", 84, 7, 7),
+        ("bounce_rate", "day", 84, 7, 7),
+        ("visitors", "hour", 7, 24, 168),
+    ] {
+        let origins = i64::from(if interval == "day" { days / 7 } else { days });
+        let trial = Trial {
+            metric,
+            interval,
+            first_origin: shop.days_ago(days).into(),
+            origins,
+            horizon,
+            season,
+        };
+        scores.push(trial.score(&node, "generated shop").await);
+    }
+    check(&scores);
+}

@@ -1,0 +1,270 @@
+//! `POST /api/v1/forecast`.
+
+use jiff::{Timestamp, ToSpan as _, civil::date};
+use reqwest::{Method, StatusCode};
+use serde_json::{Value, json};
+
+use super::{
+    ALERTS, cli, forecast,
+    shop::{SITE, Shop},
+    start, with,
+};
+use crate::support::ring::{BROWSER, LOOK, PATIENCE};
+
+fn times(buckets: &Value) -> Vec<&str> {
+    let buckets = buckets.as_array().unwrap().iter();
+    buckets
+        .map(|bucket| bucket["time"].as_str().unwrap())
+        .collect()
+}
+
+#[tokio::test]
+async fn odd_days_are_found_and_explained_for_any_metric_and_segment() {
+    let node = start(&[]);
+    let shop = Shop {
+        zone: "Europe/Berlin".to_owned(),
+        end: date(2025, 11, 3),
+        without_google: Some(date(2025, 10, 28)),
+        in_forum: Some(date(2025, 10, 31)),
+        ..Shop::recent(35, 120.0)
+    };
+    shop.open(&node).await;
+    let range = json!({"date_range": ["2025-10-20", "2025-11-02"]});
+    let ask = |fields| forecast(&node, with(range.clone(), fields));
+    let answer = ask(json!({"explain": true})).await;
+    assert_eq!(
+        times(&answer["odd"]),
+        ["2025-10-28", "2025-10-31"],
+        "{answer:#}"
+    );
+    for (odd, direction, source) in [(0, "drop", "Google"), (1, "spike", "forum.example")] {
+        let (odd, rows) = (
+            &answer["odd"][odd],
+            answer["odd"][odd]["rows"].as_array().unwrap(),
+        );
+        assert_eq!(
+            (&odd["direction"], rows.len()),
+            (&json!(direction), 1),
+            "{odd:#}"
+        );
+        assert_eq!(
+            (&rows[0]["dimension"], &rows[0]["name"]),
+            (&json!("visit:source"), &json!(source))
+        );
+        assert!(rows[0]["share"].as_f64().unwrap() > 0.8, "{odd:#}");
+    }
+    let ahead = times(&answer["forecast"]);
+    assert_eq!((ahead.len(), ahead[0]), (7, "2025-11-03"));
+
+    // The values are those of reports.
+    let query = json!({"site_id": SITE, "metrics": ["visitors"], "dimensions": ["time:day"]});
+    let report = node
+        .admin(Method::POST, "/api/v2/query", with(range.clone(), query))
+        .await;
+    let values = |rows: &Value, pointer| -> Vec<f64> {
+        let rows = rows.as_array().unwrap().iter();
+        rows.map(|row| row.pointer(pointer).unwrap().as_f64().unwrap())
+            .collect()
+    };
+    assert_eq!(
+        values(&answer["past"], "/value"),
+        values(&report["results"], "/metrics/0")
+    );
+
+    cli(
+        &node,
+        &[
+            "segment",
+            "add",
+            "Ducks",
+            "--filter",
+            "visit:source is DuckDuckGo",
+        ],
+    );
+    let ducks = ask(json!({"filters": [["is", "segment", [1]]]})).await;
+    assert_eq!(
+        (times(&ducks["past"]).len(), times(&ducks["odd"]).len()),
+        (14, 0),
+        "{ducks:#}"
+    );
+    cli(&node, &["goal", "add", "Shoes", "--page", "/shoes"]);
+    let goal = json!([["is", "event:goal", ["Shoes"]]]);
+    for (metric, filters, usual) in [
+        ("pageviews", json!([]), 150.0..330.0),
+        ("bounce_rate", json!([]), 40.0..60.0),
+        ("views_per_visit", json!([]), 1.5..2.0),
+        ("visit_duration", json!([]), 8.0..15.0),
+        ("conversion_rate", goal, 28.0..48.0),
+    ] {
+        let answer = ask(json!({"metric": metric, "filters": filters, "explain": true})).await;
+        assert!(
+            usual.contains(&values(&answer["forecast"], "/expected")[0]),
+            "{answer:#}"
+        );
+    }
+
+    // Clocks show 2 o'clock twice on this day: that hour is not judged, and the others stay in their places.
+    let hours = ask(json!({"date_range": ["2025-10-26", "2025-10-26"], "interval": "hour"})).await;
+    assert_eq!(
+        (times(&hours["past"]).len(), times(&hours["forecast"])[0]),
+        (24, "2025-10-27 00:00:00")
+    );
+    assert!(hours["past"][2]["value"].is_null() && hours["past"][3]["value"].is_number());
+
+    let young = ask(json!({"date_range": ["2025-09-29", "2025-10-03"]})).await;
+    let message = "too little history: 5 of the 14 finished days that it takes";
+    assert_eq!(
+        (&young["unavailable"]["message"], &young["forecast"]),
+        (&json!(message), &json!([]))
+    );
+    let printed = cli(
+        &node,
+        &[
+            "forecast",
+            "--range",
+            "2025-10-27,2025-10-29",
+            "--horizon",
+            "1",
+        ],
+    );
+    eprintln!("{printed}");
+    assert!(printed.contains("\n2025-10-30  - ") && printed.contains("Source “Google” explains"));
+}
+
+#[tokio::test]
+async fn money_is_of_one_currency_and_a_mean_is_explained_too() {
+    let node = start(&[("RINGTAIL_CHECKPOINT_DIRTY_SECONDS_MAX", "1")]);
+    Shop::recent(1, 1.0).open(&node).await;
+    let (now, mut events) = (Timestamp::now().as_second() / 3_600 * 3_600, Vec::new());
+    let hour = |ago: i64| Timestamp::from_second(now).unwrap() - ago.hours();
+    for ago in 1..=60 {
+        for buyer in 0..12 {
+            let is_odd = ago == 2 && buyer % 2 == 0;
+            let amount = if is_odd { 200 } else { 20 + (ago + buyer) % 5 };
+            events.push(json!({
+                "name": "Purchase",
+                "url": format!("https://{SITE}/thanks"),
+                "referrer": if buyer % 2 == 0 { "https://www.google.com/" } else { "" },
+                "time": hour(ago) + buyer.minutes(),
+                "visitor": format!("{ago} {buyer}"),
+                "user_agent": BROWSER,
+                "revenue": {"amount": amount, "currency": if buyer == 11 { "USD" } else { "EUR" }},
+            }));
+        }
+    }
+    node.admin(
+        Method::POST,
+        "/api/v1/events",
+        json!({"site": SITE, "events": events}),
+    )
+    .await;
+    cli(&node, &["goal", "add", "Purchase", "--event", "Purchase"]);
+    let filters = json!([["is", "event:goal", ["Purchase"]]]);
+    let count =
+        json!({"site_id": SITE, "metrics": ["events"], "date_range": "all", "filters": filters});
+    let begin = tokio::time::Instant::now();
+    while node.metrics(count.clone()).await[0] != events.len() {
+        assert!(begin.elapsed() < PATIENCE, "late events are not merged");
+        tokio::time::sleep(LOOK).await;
+    }
+    let request = json!({"date_range": [hour(24), hour(0)], "interval": "hour", "filters": filters, "explain": true});
+    for metric in ["total_revenue", "average_revenue"] {
+        let euros = forecast(&node, with(request.clone(), json!({"metric": metric}))).await;
+        assert_eq!(
+            (&euros["currency"], times(&euros["odd"]).len()),
+            (&json!("EUR"), 1),
+            "{euros:#}"
+        );
+        assert_eq!(
+            euros["odd"][0]["rows"][0]["name"], "Google",
+            "{:#}",
+            euros["odd"]
+        );
+    }
+    let dollars = forecast(
+        &node,
+        with(
+            request,
+            json!({"metric": "total_revenue", "currency": "usd"}),
+        ),
+    )
+    .await;
+    assert_eq!(
+        (&dollars["currency"], &dollars["odd"]),
+        (&json!("USD"), &json!([]))
+    );
+}
+
+#[tokio::test]
+async fn rights_are_those_of_reports_and_wrong_questions_are_refused() {
+    let node = start(&[]);
+    Shop::recent(1, 5.0).open(&node).await;
+    node.admin(
+        Method::POST,
+        "/api/v1/sites",
+        json!({"domain": "other.test"}),
+    )
+    .await;
+    let key = async |site: &str, scope: &str| {
+        let key = node
+            .admin(
+                Method::POST,
+                "/api/v1/keys",
+                json!({"site": site, "scope": scope}),
+            )
+            .await;
+        key["secret"].as_str().unwrap().to_owned()
+    };
+    let link = cli(&node, &["link", "add", "Friends"]);
+    let request = json!({"site_id": SITE, "metric": "visitors", "date_range": "7d"});
+    for (secret, of_forecast, of_alerts) in [
+        (key(SITE, "admin").await, 200, 200),
+        (key(SITE, "read").await, 200, 403),
+        (link.trim().rsplit('=').next().unwrap().to_owned(), 200, 403),
+        (key(SITE, "write").await, 403, 403),
+        (key("other.test", "admin").await, 404, 404),
+        ("nothing".to_owned(), 401, 401),
+    ] {
+        let (forecast, _) = node
+            .send(
+                Method::POST,
+                "/api/v1/forecast",
+                Some(&secret),
+                request.to_string(),
+            )
+            .await;
+        let (alerts, _) = node.send(Method::GET, ALERTS, Some(&secret), "").await;
+        assert_eq!(
+            [forecast.as_u16(), alerts.as_u16()],
+            [of_forecast, of_alerts],
+            "{secret}"
+        );
+    }
+    for (fields, expect) in [
+        (json!({"metric": "luck"}), "metric \"luck\" is not known"),
+        (json!({"metric": "*"}), "has no forecast"),
+        (json!({"interval": "week"}), "expected `hour` or `day`"),
+        (json!({"horizon": 36}), "it goes up to 35 days"),
+        (json!({"date_range": "751d"}), "more than 750 days"),
+        (
+            json!({"date_range": "32d", "interval": "hour"}),
+            "more than 744 hours",
+        ),
+        (
+            json!({"filters": [["is", "segment", [9]]]}),
+            "there is no segment 9",
+        ),
+        (json!({"explain": 1}), "explain is true, false, or the time"),
+        (json!({"generation": 1}), "unknown field"),
+    ] {
+        let body = with(request.clone(), fields).to_string();
+        let (status, answer) = node
+            .send(Method::POST, "/api/v1/forecast", Some(&node.token()), body)
+            .await;
+        assert_eq!(status, StatusCode::BAD_REQUEST, "{answer}");
+        assert!(
+            answer["error"].as_str().unwrap().contains(expect),
+            "{answer}"
+        );
+    }
+}

@@ -1,0 +1,240 @@
+//! Mail, as a real SMTP server gets it.
+
+use jiff::ToSpan as _;
+use reqwest::Method;
+use serde_json::{Value, json};
+
+use super::{
+    ALERTS, REPORTS, cli, delivery, has_sent,
+    receivers::Smtp,
+    shop::{HOSTILE_PAGE, SITE, Shop},
+    start, until,
+};
+use crate::{
+    support::{Node, serve},
+    tls::issue,
+};
+
+/// Text and HTML of a mail; both are left in the build folder, to be looked at.
+fn bodies<'a>(mail: &'a Value, name: &str) -> [&'a str; 2] {
+    ["text", "html"].map(|kind| {
+        let body = mail[kind].as_str().unwrap();
+        std::fs::write(
+            format!("{}/{name}.{kind}", env!("CARGO_TARGET_TMPDIR")),
+            body,
+        )
+        .unwrap();
+        body
+    })
+}
+
+#[tokio::test]
+async fn a_weekly_and_a_monthly_report_come_once_with_the_numbers_of_reports() {
+    let mut smtp = Smtp::start("starttls");
+    let node = start(&smtp.environment());
+    let mut shop = Shop::recent(63, 70.0);
+    let monday = shop.days_ago(7 + i32::from(shop.end.weekday().to_monday_zero_offset()));
+    shop.in_forum = Some(monday + 1.day());
+    shop.open(&node).await;
+    let token = node.token();
+    let visitors = async |first, last| {
+        let query = json!({"site_id": SITE, "metrics": ["visitors"], "date_range": [first, last]});
+        node.metrics(query).await[0].to_string()
+    };
+    cli(
+        &node,
+        &[
+            "report",
+            "add",
+            "Für <i>alle</i>",
+            "--every",
+            "week",
+            "--mail",
+            "owner@shop.test",
+        ],
+    );
+    let mail = smtp.inbox.next().await;
+    let ([text, html], headers) = (bodies(&mail, "weekly"), &mail["headers"]);
+    assert_eq!(
+        (&mail["to"], &headers["From"]),
+        (
+            &json!(["owner@shop.test"]),
+            &json!("Stats <stats@stats.test>")
+        )
+    );
+    let summary = format!(": {} visitors, ", visitors(monday, monday + 6.days()).await);
+    assert!(
+        headers["Subject"].as_str().unwrap().contains(&summary),
+        "{headers} {summary}"
+    );
+    for part in [
+        "Visitors on Tuesday",
+        "Source “forum.example” explains",
+        "  Sunday",
+        "  Google",
+        HOSTILE_PAGE,
+        "https://stats.test/shop.test",
+    ] {
+        assert!(text.contains(part), "{part}: {text}");
+    }
+    assert!(
+        html.contains("/&lt;b&gt;sale&lt;/b&gt;") && html.contains("Für &lt;i&gt;alle"),
+        "{html}"
+    );
+    assert!(!html.contains("<b>") && !html.contains("<i>"), "{html}");
+    until(&node, &token, REPORTS, "Für <i>alle</i>", has_sent).await;
+
+    let last = shop.end.first_of_month() - 1.day();
+    let filters = json!([["is", "visit:source", ["DuckDuckGo"]]]);
+    let query = json!({"site_id": SITE, "metrics": ["visitors"], "date_range": [last.first_of_month(), last], "filters": filters});
+    let subject = format!(
+        "{SITE}, {}: {} visitors",
+        last.strftime("%B %Y"),
+        node.metrics(query).await[0]
+    );
+    let node = Node::start_with(node.kill(), &[], &smtp.environment());
+    let report =
+        json!({"name": "Ducks", "every": "month", "filters": filters, "mail": ["owner@shop.test"]});
+    node.admin(Method::POST, REPORTS, report).await;
+    // The weekly one is looked at first: were it sent again, it would be the next.
+    let mail = smtp.inbox.next().await;
+    assert!(
+        mail["headers"]["Subject"]
+            .as_str()
+            .unwrap()
+            .starts_with(&subject),
+        "{subject}: {mail}"
+    );
+    let [text, _] = bodies(&mail, "monthly");
+    assert!(
+        text.contains("WEEK BY WEEK") && !text.contains("Google"),
+        "{text}"
+    );
+}
+
+#[tokio::test]
+async fn each_recipient_of_an_alert_has_a_fate_of_its_own() {
+    let mut smtp = Smtp::start("tls");
+    let node = start(&smtp.environment());
+    let mut shop = Shop::recent(29, 120.0);
+    shop.without_google = Some(shop.days_ago(1));
+    shop.open(&node).await;
+    let mail = ["later@shop.test", "nobody@shop.test", "owner@shop.test"];
+    node.admin(
+        Method::POST,
+        ALERTS,
+        json!({"name": "Fewer visitors", "on": "drop", "mail": mail}),
+    )
+    .await;
+    let alert = until(&node, &node.token(), ALERTS, "Fewer visitors", has_sent).await;
+    let deliveries = alert["notices"][0]["deliveries"].as_array().unwrap();
+    let fates = deliveries
+        .iter()
+        .map(|delivery| json!([delivery["state"], delivery["attempts"]]));
+    assert_eq!(
+        Value::from_iter(fates),
+        json!([["sent", 2], ["failed", 1], ["sent", 1]])
+    );
+    assert!(
+        deliveries[1]["error"]
+            .as_str()
+            .unwrap()
+            .contains("no such mailbox")
+    );
+    for to in [mail[2], mail[0]] {
+        let mail = smtp.inbox.next().await;
+        assert_eq!(
+            (&mail["to"], &mail["headers"]["To"]),
+            (&json!([to]), &json!(to))
+        );
+        assert_eq!(
+            mail["headers"]["Subject"],
+            "shop.test: Fewer visitors (a drop)"
+        );
+        let reason = alert["notices"][0]["reason"].as_str().unwrap();
+        assert!(
+            bodies(&mail, "alert")
+                .iter()
+                .all(|body| body.contains(reason)),
+            "{mail}"
+        );
+    }
+}
+
+#[tokio::test]
+async fn a_strange_certificate_and_a_wrong_password_send_nothing_and_say_why() {
+    let mut smtp = Smtp::start("starttls");
+    let [other, key] = ["other.pem", "other.key"].map(|name| smtp.folder.path().join(name));
+    issue(&other, &key);
+    let wrong = smtp.folder.path().join("wrong");
+    std::fs::write(&wrong, "sesame").unwrap();
+    for (setting, file, expect) in [
+        ("RINGTAIL_SMTP_CA_FILE", other, "certificate"),
+        ("RINGTAIL_SMTP_PASSWORD_FILE", wrong, "535"),
+    ] {
+        let node = start(&[smtp.environment(), vec![(setting, file.to_str().unwrap())]].concat());
+        Shop::recent(1, 60.0).open(&node).await;
+        cli(
+            &node,
+            &[
+                "alert",
+                "add",
+                "Quiet",
+                "--on",
+                "silence",
+                "--mail",
+                "owner@shop.test",
+            ],
+        );
+        let alert = until(&node, &node.token(), ALERTS, "Quiet", |alert| {
+            delivery(alert)["error"].is_string()
+        })
+        .await;
+        let delivery = delivery(&alert);
+        assert!(
+            delivery["state"] == "waiting" && delivery["error"].as_str().unwrap().contains(expect),
+            "{delivery}"
+        );
+    }
+    assert_eq!(smtp.inbox.rest(), Vec::<Value>::new());
+}
+
+#[test]
+fn settings_that_cannot_be_meant_end_the_start() {
+    let smtp = Smtp::start("starttls");
+    let password = smtp.folder.path().join("password");
+    for (name, value, expect) in [
+        ("RINGTAIL_SMTP_SERVER", "127.0.0.1", "HOST:PORT"),
+        ("RINGTAIL_SMTP_SECURITY", "ssl", "starttls, tls or none"),
+        (
+            "RINGTAIL_SMTP_SECURITY",
+            "none",
+            "its password would be read",
+        ),
+        ("RINGTAIL_SMTP_PASSWORD_FILE", "", "smtp_password_file"),
+        (
+            "RINGTAIL_SMTP_CA_FILE",
+            password.to_str().unwrap(),
+            "holds no certificate",
+        ),
+        ("RINGTAIL_MAIL_FROM", "", "mail_from"),
+        ("RINGTAIL_PUBLIC_URL", "stats.test", "public_url"),
+        (
+            "RINGTAIL_WEBHOOK_NETWORKS",
+            "[everywhere]",
+            "webhook_networks",
+        ),
+    ] {
+        let data = tempfile::tempdir().unwrap();
+        let output = serve(data.path(), &[])
+            .envs(smtp.environment())
+            .env(name, value)
+            .output()
+            .unwrap();
+        let said = String::from_utf8_lossy(&output.stderr);
+        assert!(
+            output.status.code() == Some(2) && said.contains(expect),
+            "{name}: {said}"
+        );
+    }
+}
