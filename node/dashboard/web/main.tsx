@@ -7,6 +7,7 @@ import "./style/overview.css";
 import "./style/panel.css";
 import "./style/ring.css";
 import "./style/scope.css";
+import "./style/forecast.css";
 
 document.documentElement.lang = language;
 render(() => <App />, document.getElementById("app")!);

@@ -8,8 +8,13 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
 use crate::{
-    Block, ForecastError, Forecaster, Letter, Line, Outgoing, Source, answer::Odd,
-    forecaster::Question, grid::Grid, measure::Measure, model::Direction, words,
+    Block, ForecastError, Forecaster, Letter, Line, Outgoing, Source,
+    answer::Odd,
+    forecaster::{Question, in_time},
+    grid::Grid,
+    measure::Measure,
+    model::Direction,
+    words,
 };
 
 /// A bucket is judged so long after its end: late events are merged by then.
@@ -167,7 +172,7 @@ async fn look_at_buckets(
         let reason = match &mut odd {
             Some(odd) => {
                 // The news matters more than its explanation.
-                if let Err(error) = outlook.explain(source, odd).await {
+                if let Err(error) = in_time(outlook.explain(source, odd)).await {
                     tracing::warn!(site = %source.site.id, %error, "an alert goes without its rows");
                 }
                 odd.reason.clone()

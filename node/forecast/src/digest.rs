@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 use crate::{
     Block, Figure, ForecastError, Forecaster, Letter, Line, Outgoing, Source,
     answer::Odd,
-    forecaster::Question,
+    forecaster::{Question, in_time},
     grid::Grid,
     measure::{Measure, amounts},
     schedule::Days,
@@ -77,7 +77,13 @@ impl Outgoing for MailedReport {
         };
         let (summary, figures) = digest.totals().await?;
         let mut blocks = vec![Block::Text(format!("{summary}.")), Block::Figures(figures)];
-        blocks.extend(digest.outlook(forecaster).await?);
+        // It reads months of history, which may be too much where the period itself is not.
+        match in_time(digest.outlook(forecaster)).await {
+            Ok(outlook) => blocks.extend(outlook),
+            Err(error) => {
+                tracing::warn!(site = %source.site.id, %error, "a report goes without its outlook")
+            }
+        }
         blocks.push(digest.course().await?);
         for (title, dimension) in LISTS {
             blocks.push(digest.list(title, dimension).await?);
@@ -196,8 +202,9 @@ impl Digest<'_> {
             blocks.push(Block::Text(odd.reason));
         }
         let expected: f64 = answer.forecast.iter().map(|day| day.band.expected).sum();
+        blocks.push(Block::Heading("What comes next".to_owned()));
         blocks.push(Block::Text(format!(
-            "The seven days that follow should bring about {} visitors a day. Such forecasts were off by {:.0}% so far.",
+            "The seven days that follow should bring about {} visitors a day. What was expected of a day has been off by {:.0}% so far.",
             words::whole(expected / 7.0),
             error.relative * 100.0,
         )));

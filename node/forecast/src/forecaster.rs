@@ -135,10 +135,7 @@ impl Forecaster {
             }
             Ok(answer)
         };
-        timeout(WAIT_MAX, answer).await.unwrap_or_else(|_elapsed| {
-            let message = format!("the forecast was not made within {WAIT_MAX:?}: ask again later");
-            Err(ForecastError::new(ErrorKind::Unavailable, message))
-        })
+        in_time(answer).await
     }
 
     /// Counts the history of a question, and fits it on a thread that may take its time.
@@ -173,6 +170,16 @@ impl Forecaster {
             fit,
         })
     }
+}
+
+/// Gives up work of many reports when it takes longer than one may.
+pub(crate) async fn in_time<T>(
+    work: impl Future<Output = Result<T, ForecastError>>,
+) -> Result<T, ForecastError> {
+    timeout(WAIT_MAX, work).await.unwrap_or_else(|_elapsed| {
+        let message = format!("the forecast was not made within {WAIT_MAX:?}: ask again later");
+        Err(ForecastError::new(ErrorKind::Unavailable, message))
+    })
 }
 
 async fn question(source: &Source, request: &Request) -> Result<Question, ForecastError> {

@@ -147,19 +147,21 @@ pub fn fit(
 
     let widths = widths(series, kind);
     let errors = scaled.iter().zip(&smooth.past).zip(&widths);
-    let errors =
-        errors.filter_map(|((value, expected), width)| Some(((*value)? - expected) / width));
-    let errors: Vec<f64> = errors.collect();
-    let deviation = deviation(&errors);
-    let freedom = errors.len().saturating_sub(cleaned.season).max(4) as f64;
+    let errors = errors.map(|((value, expected), width)| Some(((*value)? - expected) / width));
+    let errors: Vec<Option<f64>> = errors.collect();
+    let noise = Noise::of(&errors);
+    let deviation = noise.deviation_without(None);
+    let freedom = (noise.count - cleaned.season as f64).max(4.0);
     let [usual, odd] = [BAND_DEVIATIONS, ODD_DEVIATIONS].map(|normal| student(normal, freedom));
-    let judge = |((bucket, expected), width): ((&Observation, &f64), &f64)| {
-        let limits = scale.band(*expected, deviation * width, odd);
+    let mut past = Vec::with_capacity(series.len());
+    for (((bucket, expected), width), error) in
+        series.iter().zip(&smooth.past).zip(&widths).zip(errors)
+    {
+        // Its own error would widen the limits that it is held against.
+        let limits = scale.band(*expected, noise.deviation_without(error) * width, odd);
         let band = scale.band(*expected, deviation * width, usual);
-        (band, direction(bucket, kind, limits))
-    };
-    let past = series.iter().zip(&smooth.past).zip(&widths);
-    let past: Vec<_> = past.map(judge).collect();
+        past.push((band, direction(bucket, kind, limits)));
+    }
     let ahead = smooth.ahead.iter();
     let ahead =
         ahead.map(|(expected, drift)| scale.band(*expected, deviation.hypot(*drift), usual));
@@ -197,14 +199,33 @@ fn widths(series: &[Observation], kind: Kind) -> Vec<f64> {
     series.iter().map(width).collect()
 }
 
-/// The standard deviation of errors, without the gross ones.
-fn deviation(errors: &[f64]) -> f64 {
-    let limit = 4.0 * spread(errors.iter().copied());
-    let usual = errors.iter().filter(|error| error.abs() <= limit);
-    let (sum, count) = usual.fold((0.0, 0.0), |(sum, count), error| {
-        (sum + error * error, count + 1.0)
-    });
-    (sum / f64::max(count, 1.0)).sqrt().max(DEVIATION_MIN)
+/// The errors of a series but for the gross ones.
+struct Noise {
+    error_max: f64,
+    squares: f64,
+    count: f64,
+}
+
+impl Noise {
+    fn of(errors: &[Option<f64>]) -> Self {
+        let all = || errors.iter().flatten().copied();
+        let error_max = ODD_DEVIATIONS * spread(all());
+        let usual = || all().filter(|error| error.abs() <= error_max);
+        Self {
+            error_max,
+            squares: usual().map(|error| error * error).sum(),
+            count: usual().count() as f64,
+        }
+    }
+
+    /// Their standard deviation, without one of them.
+    fn deviation_without(&self, error: Option<f64>) -> f64 {
+        let (squares, count) = match error.filter(|error| error.abs() <= self.error_max) {
+            Some(error) => (self.squares - error * error, self.count - 1.0),
+            None => (self.squares, self.count),
+        };
+        (squares / count.max(1.0)).sqrt().max(DEVIATION_MIN)
+    }
 }
 
 /// Student's quantile for a normal one (Abramowitz and Stegun 26.7.5): a short history knows its spread badly.

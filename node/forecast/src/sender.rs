@@ -34,7 +34,7 @@ pub struct SenderOptions {
     pub actor: Actor,
     /// Where numbers come from.
     pub reports: Arc<dyn Reports>,
-    /// Shared with the API, for its limits.
+    /// Shared with the API, so that few models are fitted at once.
     pub forecaster: Forecaster,
     /// The ways out.
     pub post: Arc<Post>,

@@ -125,6 +125,18 @@ fn a_spike_and_a_drop_are_odd_and_bend_nothing() {
 }
 
 #[test]
+fn a_day_with_half_the_visitors_of_a_small_site_is_odd() {
+    let is_found = |seed: &u64| {
+        let mut values = days(*seed, 200.0, 35);
+        values[34] /= 2.0;
+        let fit = try_fit(&values, Kind::Count, 1, 0).unwrap();
+        odd(&fit).contains(&(34, Direction::Drop))
+    };
+    let found = (0..50).filter(is_found).count();
+    assert!(found >= 45, "{found} of the seeds 0..50");
+}
+
+#[test]
 fn an_outage_is_odd_while_it_lasts_and_its_end_is_no_spike() {
     let mut values = hours(2, 100.0, 24 * 14);
     let outage = 24 * 13 + 9..24 * 13 + 19;

@@ -1,6 +1,7 @@
 // Requests to the node that served this page. The browser adds the cookie that signs it in.
 
 import { text } from "../text";
+import type { Forecast, ForecastQuery } from "./forecast";
 import type { Erasure, Look, Ring, Status } from "./ring";
 import { Seen } from "./seen";
 import type { Account, Answer, Kept, Query, Secret, Sites } from "./types";
@@ -43,6 +44,10 @@ export class Client {
     return this.canEdit && this.account.site === null;
   }
 
+  has(feature: "forecast" | "mail"): boolean {
+    return this.account.features?.includes(feature) ?? false;
+  }
+
   /** How the ring is. */
   async ring(signal: AbortSignal): Promise<Look> {
     const get = async <Part>(path: string): Promise<Part> => (await this.send(path, { signal })).json() as Promise<Part>;
@@ -69,6 +74,11 @@ export class Client {
     return (await this.send(pathOf(domain, kind, id), request)).json() as Promise<Kept[Kind]>;
   }
 
+  /** Changes some fields of a record. */
+  async change<Kind extends keyof Kept>(domain: string, kind: Kind, id: number, fields: object): Promise<Kept[Kind]> {
+    return (await this.send(pathOf(domain, kind, id), written("PATCH", fields))).json() as Promise<Kept[Kind]>;
+  }
+
   async remove(domain: string, kind: keyof Kept, id: number): Promise<void> {
     await this.send(pathOf(domain, kind, id), { method: "DELETE" });
   }
@@ -77,6 +87,10 @@ export class Client {
     const answer = (await (await this.ask(query, "application/json", signal)).json()) as Answer;
     this.seen.remember(query, answer);
     return answer;
+  }
+
+  async forecast(query: ForecastQuery, signal: AbortSignal): Promise<Forecast> {
+    return (await this.send("/api/v1/forecast", { ...written("POST", query), signal })).json() as Promise<Forecast>;
   }
 
   /** The same rows as a table for spreadsheets. */
@@ -114,7 +128,7 @@ export class Client {
   }
 }
 
-const written = (method: "POST" | "PUT", body: object, accept = "application/json"): RequestInit => ({
+const written = (method: "POST" | "PUT" | "PATCH", body: object, accept = "application/json"): RequestInit => ({
   method,
   headers: { "Content-Type": "application/json", Accept: accept },
   body: JSON.stringify(body),

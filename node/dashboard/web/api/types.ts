@@ -2,6 +2,7 @@
 
 import type { ApiFilter } from "../model/filters";
 import type { Value } from "../model/values";
+import type { Alert, MailedReport } from "./forecast";
 
 export interface Site {
   id: string;
@@ -26,6 +27,8 @@ export interface Account {
   scope: "read" | "write" | "admin" | "link";
   /** The only site that is reached; `null` for all. */
   site: string | null;
+  /** What this node was built and set up for. */
+  features?: ("forecast" | "mail")[];
 }
 
 /** What is kept for a site, by its name in the API. */
@@ -34,6 +37,8 @@ export interface Kept {
   segments: Segment;
   annotations: Annotation;
   links: SharedLink;
+  alerts: Alert;
+  reports: MailedReport;
 }
 
 export interface Goal {

@@ -39,6 +39,12 @@ export function full(value: Value | undefined, kind: Kind = "count"): string {
   return plain.format(value);
 }
 
+/** A number that a model made: no finer than counted ones are, and money from 100 on without its cents. */
+export function about(value: number, kind: Kind, currency: string | null): string {
+  if (kind === "money" && currency) return money(value, currency, true);
+  return full(kind === "rate" ? value : Math.round(value), kind);
+}
+
 const wholeMoneyFrom = 100;
 
 /** A value where there is little room. */
@@ -155,6 +161,7 @@ const date = (options: Intl.DateTimeFormatOptions): Intl.DateTimeFormat => new I
 const dayMonth = date({ day: "numeric", month: "short" });
 const dayMonthYear = date({ day: "numeric", month: "short", year: "numeric" });
 const weekday = date({ weekday: "short", day: "numeric", month: "short", year: "numeric" });
+const weekdayShort = date({ weekday: "short", day: "numeric", month: "short" });
 const monthYear = date({ month: "long", year: "numeric" });
 const monthShort = date({ month: "short" });
 const monthShortYear = date({ month: "short", year: "2-digit" });
@@ -166,6 +173,10 @@ export function bucket(label: string, interval: Interval): string {
   if (interval === "week") return text.period.weekOf(dayMonthYear.format(at(label)));
   return monthYear.format(at(label));
 }
+
+/** A day or a time of it where there is little room. */
+export const shortBucket = (label: string, interval: "hour" | "day"): string =>
+  interval === "hour" ? `${dayMonth.format(at(label))}, ${label.slice(11, 16)}` : weekdayShort.format(at(label));
 
 /** A bucket's name under the axis. A month's carries the year in January, or `withYear`. */
 export function tick(label: string, interval: Interval, isOneDay: boolean, withYear: boolean): string {

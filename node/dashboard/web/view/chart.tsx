@@ -1,10 +1,11 @@
-// The line of one metric over time, with the comparison's line behind it.
+// The line of one metric over time, with the comparison's line and the expected band behind it.
 
 import { createEffect, createMemo, createSignal, For, on, onCleanup, onMount, Show } from "solid-js";
 import uPlot from "uplot";
 import "uplot/dist/uPlot.min.css";
 import type { Annotation } from "../api/types";
-import { axis, bucket, estimated, full, tick } from "../model/format";
+import type { Expected } from "../model/forecast";
+import { about, axis, bucket, estimated, full, tick } from "../model/format";
 import type { Metric } from "../model/metrics";
 import type { Interval } from "../model/period";
 import type { Series } from "../model/series";
@@ -12,6 +13,9 @@ import { text } from "../text";
 
 /** A longer line shows the same months of several years. */
 const monthsWithoutYearMax = 24;
+
+/** The place of the band's upper end among the lines. */
+const upperSeries = 5;
 
 interface Hovered {
   at: number;
@@ -21,6 +25,7 @@ interface Hovered {
 
 export function Chart(props: {
   series: Series;
+  expected: Expected | null;
   metric: Metric;
   /** The metric's name for people. */
   label: string;
@@ -47,6 +52,15 @@ export function Chart(props: {
       props.isEstimate && value != null,
     );
 
+  const isAhead = (at: number): boolean => at >= (props.expected?.aheadAt ?? Infinity);
+  const sayAbout = (value: number): string => about(value, props.metric.kind, props.currency);
+  /** "830 – 1,120"; empty for a bucket without a band. */
+  const sayBand = (at: number): string => {
+    const band = props.expected?.bands[at];
+    return band ? `${sayAbout(band.lower)} – ${sayAbout(band.upper)}` : "";
+  };
+  const ofBands = (part: "expected" | "lower" | "upper") => props.series.labels.map((_, at) => props.expected?.bands[at]?.[part] ?? null);
+
   /** A bucket that is still filling up must not look like a fall; alone it is all there is, and a point anyway. */
   const isOpen = (at: number): boolean => at > 0 && at === props.series.openAt;
 
@@ -55,6 +69,9 @@ export function Chart(props: {
     hasComparison() ? props.series.comparison : props.series.labels.map(() => null),
     props.series.values.map((value, at) => (isOpen(at) ? null : value)),
     props.series.values.map((value, at) => (isOpen(at) || isOpen(at + 1) ? value : null)),
+    ofBands("expected").map((value, at) => (isAhead(at) ? value : null)),
+    // Not drawn as a line; the axis has to reach it.
+    ofBands("upper"),
   ];
 
   const build = (): void => {
@@ -79,15 +96,27 @@ export function Chart(props: {
         // The line stands on the bucket that is read, not between two.
         move: (self, left, top) => (left < 0 ? [left, top] : [self.valToPos(self.posToIdx(left), "x"), top]),
         drag: { x: false, y: false, setScale: false },
-        points: { size: 9, width: 2, stroke: colour("card"), fill: (_, series) => colour(series === 1 ? "line-before" : "line") },
+        points: {
+          size: (_, series) => (series === upperSeries ? 0 : 9),
+          width: (_, series) => (series === upperSeries ? 0 : 2),
+          stroke: colour("card"),
+          fill: (_, series) => colour(series === 1 ? "line-before" : "line"),
+        },
       },
       hooks: {
-        draw: [(self) => mark(self, [...props.notes.keys()], colour("muted"))],
+        drawAxes: [(self) => band(self, ofBands("lower"), ofBands("upper"), colour("band"))],
+        draw: [
+          (self) => mark(self, [...props.notes.keys()], colour("muted")),
+          (self) => {
+            for (const [at, { value, direction }] of props.expected?.odd ?? [])
+              ring(self, at, value, colour((direction === "spike") === props.metric.isBetterHigher ? "good" : "bad"), colour("card"));
+          },
+        ],
         setCursor: [
           (self) => {
             const at = self.cursor.idx;
             if (at == null || (self.cursor.left ?? -1) < 0) return void setHovered(null);
-            const value = props.series.values[at] ?? props.series.comparison[at] ?? 0;
+            const value = props.series.values[at] ?? props.expected?.bands[at]?.expected ?? props.series.comparison[at] ?? 0;
             setHovered({ at, left: self.bbox.left / devicePixelRatio + self.valToPos(at, "x"), top: self.valToPos(value, "y") });
           },
         ],
@@ -118,10 +147,13 @@ export function Chart(props: {
         {
           stroke: colour("line"),
           width: 2,
-          fill: (self) => shade(self, colour("line-shade"), colour("line-shade-end")),
+          // Two tints over each other would tell nothing apart.
+          fill: (self) => (props.expected ? "transparent" : shade(self, colour("line-shade"), colour("line-shade-end"))),
           points: { show: dots(), size: 9, fill: colour("line") },
         },
         { stroke: colour("line"), width: 2, dash: [2, 4], points: { show: false } },
+        { stroke: colour("line"), width: 1.5, dash: [6, 4], points: { show: false } },
+        { paths: () => null, points: { show: false } },
       ],
     };
     plot = new uPlot(options, data(), frame);
@@ -189,6 +221,24 @@ export function Chart(props: {
                   <strong>{say(props.series.values[point().at])}</strong>
                 </p>
               </Show>
+              <Show when={props.series.values[point().at] == null && isAhead(point().at) && props.expected?.bands[point().at]}>
+                {(band) => (
+                  <p class="tip-line">
+                    <span class="swatch is-ahead" />
+                    <span>{bucket(band().time, props.interval)}</span>
+                    <strong>{estimated(sayAbout(band().expected), true)}</strong>
+                  </p>
+                )}
+              </Show>
+              <Show when={sayBand(point().at)}>
+                {(range) => (
+                  <p class="tip-line muted">
+                    <span class="swatch is-band" />
+                    <span>{point().at === props.series.openAt ? text.forecast.byItsEnd : text.forecast.band}</span>
+                    <strong>{range()}</strong>
+                  </p>
+                )}
+              </Show>
               <Show when={hasComparison() && props.series.comparisonLabels[point().at]}>
                 {(before) => (
                   <p class="tip-line muted">
@@ -211,6 +261,9 @@ export function Chart(props: {
               <tr>
                 <th scope="row">{[bucket(label, props.interval), ...(props.notes.get(at()) ?? []).map((note) => note.text)].join(", ")}</th>
                 <td>{say(props.series.values[at()])}</td>
+                <Show when={props.expected}>
+                  <td>{sayBand(at()) && `${text.forecast.band} ${sayBand(at())}`}</td>
+                </Show>
               </tr>
             )}
           </For>
@@ -252,6 +305,31 @@ function mark({ ctx, bbox, valToPos }: uPlot, places: number[], colour: string):
     ctx.arc(x, bbox.top, 4 * devicePixelRatio, 0, 2 * Math.PI);
     ctx.fill();
   }
+  ctx.restore();
+}
+
+/** The area between two lines, over the buckets that have both. */
+function band({ ctx, valToPos }: uPlot, lower: (number | null)[], upper: (number | null)[], colour: string): void {
+  const edge = (values: (number | null)[]) => values.flatMap((value, at) => (value === null ? [] : [[at, Math.max(0, value)] as const]));
+  ctx.save();
+  ctx.fillStyle = colour;
+  ctx.beginPath();
+  for (const [at, value] of [...edge(upper), ...edge(lower).reverse()]) ctx.lineTo(valToPos(at, "x", true), valToPos(value, "y", true));
+  ctx.fill();
+  ctx.restore();
+}
+
+/** Around an odd value. */
+function ring({ ctx, valToPos }: uPlot, at: number, value: number, colour: string, ground: string): void {
+  ctx.save();
+  ctx.strokeStyle = colour;
+  ctx.fillStyle = ground;
+  ctx.lineWidth = 2 * devicePixelRatio;
+  ctx.setLineDash([]);
+  ctx.beginPath();
+  ctx.arc(valToPos(at, "x", true), valToPos(value, "y", true), 4.5 * devicePixelRatio, 0, 2 * Math.PI);
+  ctx.fill();
+  ctx.stroke();
   ctx.restore();
 }
 

@@ -11,6 +11,7 @@ import { panels } from "../model/panels";
 import { compared, comparisonQuery, latestRange, type Period, resolve } from "../model/period";
 import { amounts, numberOf } from "../model/values";
 import { text } from "../text";
+import { Alerts } from "./alerts";
 import { DownloadEvents } from "./download";
 import { Goals } from "./goals";
 import { createOffer, targetOf } from "./offer";
@@ -205,6 +206,9 @@ export function Dashboard(props: { site: Site; sites: Site[]; view: View; onView
           <Show when={client.canEdit}>
             <Share domain={domain()} />
           </Show>
+          <Show when={client.canEdit && client.has("forecast")}>
+            <Alerts frame={frame()} offer={offer()} timezone={props.site.timezone} />
+          </Show>
         </div>
         <PeriodPicker
           period={period()}
@@ -264,6 +268,7 @@ export function Dashboard(props: { site: Site; sites: Site[]; view: View; onView
             today={today()}
             pulse={pulse}
             isSlow={total.isSlow() || sold.isSlow() || converted.isSlow()}
+            onPick={card.onPick}
             onView={props.onView}
           >
             <Show when={isEmpty()}>

@@ -1,23 +1,28 @@
 // The numbers on top and the line of one of them.
 
 import { type Accessor, createMemo, For, type JSX, Show } from "solid-js";
+import type { ForecastQuery } from "../api/forecast";
 import type { Answer, Query } from "../api/types";
 import type { View } from "../model/address";
 import { type Range, wallClock } from "../model/dates";
+import { horizonOf, overlay } from "../model/forecast";
 import { asksOf, type Metric, metricLabel, metricsOf, type Offer, type Part, positionOf } from "../model/metrics";
 import { notesAt } from "../model/notes";
 import { type Interval, intervals } from "../model/period";
-import { align, bucketLabels, type Lines } from "../model/series";
+import { align, bucketLabels, bucketOf, type Lines } from "../model/series";
 import { amounts, numberOf } from "../model/values";
 import { text } from "../text";
 import { Chart } from "./chart";
 import { Download } from "./download";
+import { createForecast } from "./forecast";
 import { Headline } from "./headline";
 import { Notes } from "./notes";
+import { Outlook } from "./outlook";
 import { type Frame, filtersOf } from "./panel";
 import { Progress } from "./progress";
 import type { Records } from "./records";
 import { createReport, isEstimate } from "./report";
+import { useClient } from "./session";
 
 export function Overview(props: {
   view: View;
@@ -36,9 +41,11 @@ export function Overview(props: {
   pulse: Accessor<number>;
   isSlow: boolean;
   onView: (change: Partial<View>) => void;
+  onPick: (dimension: string, value: string) => void;
   /** Stands over the line of an empty period. */
   children: JSX.Element;
 }) {
+  const client = useClient();
   const shownMetrics = createMemo(() => metricsOf(props.offer));
   const metric = createMemo((): Metric => shownMetrics().find((metric) => metric.name === props.view.metric) ?? shownMetrics()[0]!);
 
@@ -92,6 +99,30 @@ export function Overview(props: {
           : undefined,
     };
     return { shown, ...align(lines, shown, positionOf(metric()), metric().empty, wallClock(props.timezone, props.clock)) };
+  });
+
+  const forecastQuery = createMemo((): ForecastQuery | null => {
+    const [range, width] = [drawn(), interval()];
+    if (!client.has("forecast") || !range || (width !== "hour" && width !== "day")) return null;
+    const horizon = horizonOf(range, width, props.today);
+    if (horizon === null) return null;
+    return {
+      site_id: props.frame.site_id,
+      metric: metric().asks,
+      date_range: [range.from, range.to],
+      interval: width,
+      filters: filtersOf(props.frame, metric().of),
+      currency: metric().kind === "money" ? currency() : null,
+      horizon,
+    };
+  });
+  const forecast = createForecast(forecastQuery, () =>
+    forecastQuery()?.horizon ? bucketOf(wallClock(props.timezone, props.clock), interval()) : "",
+  );
+  const overlaid = createMemo(() => {
+    const [known, answer] = [series(), forecast.answer()];
+    // While the line loads, it is still that of another question.
+    return known && answer && !answer.unavailable && !line.isLoading() ? overlay(known, answer) : null;
   });
 
   const notes = createMemo(() => {
@@ -157,10 +188,11 @@ export function Overview(props: {
             </p>
           )}
         </Show>
-        <Show when={series()} fallback={<div class="chart chart-frame skeleton" aria-hidden="true" />}>
+        <Show when={overlaid() ?? series()} fallback={<div class="chart chart-frame skeleton" aria-hidden="true" />}>
           {(drawn) => (
             <Chart
               series={drawn()}
+              expected={overlaid()?.expected ?? null}
               metric={metric()}
               label={metricLabel(metric(), props.frame.isSelling)}
               currency={currency()}
@@ -173,6 +205,19 @@ export function Overview(props: {
         </Show>
         {props.children}
       </div>
+      <Show when={!line.error() && forecastQuery()}>
+        {(query) => (
+          <Outlook
+            query={query()}
+            answer={forecast.answer()}
+            error={forecast.error()}
+            metric={metric()}
+            label={metricLabel(metric(), props.frame.isSelling)}
+            isAhead={overlaid()?.expected.aheadAt != null}
+            onPick={props.onPick}
+          />
+        )}
+      </Show>
     </section>
   );
 }

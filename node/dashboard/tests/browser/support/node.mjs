@@ -20,13 +20,16 @@ function binary() {
   return path;
 }
 
-/** `joins` is a node whose ring the new one joins. */
-export async function startNode({ joins } = {}) {
+/** `joins` is a node whose ring the new one joins; `settings` are variables of its environment. */
+export async function startNode({ joins, settings } = {}) {
   const program = binary();
   const directory = await mkdtemp(join(tmpdir(), "ringtail-browser-"));
   const addresses = ["--http", "--grpc", "--peer"].flatMap((name) => [name, "127.0.0.1:0"]);
   const joining = joins ? ["--join", joins.peer, "--token", (await joins.cli("token", "create")).token] : [];
-  const process_ = spawn(program, ["serve", "--data-dir", directory, ...addresses, ...joining], { stdio: ["ignore", "pipe", "pipe"] });
+  const process_ = spawn(program, ["serve", "--data-dir", directory, ...addresses, ...joining], {
+    stdio: ["ignore", "pipe", "pipe"],
+    env: { ...process.env, ...settings },
+  });
   let log = "";
   process_.stderr.on("data", (data) => (log = (log + data).slice(-20_000)));
   const exited = once(process_, "exit");

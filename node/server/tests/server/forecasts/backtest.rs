@@ -113,7 +113,7 @@ async fn the_sample_log_is_forecast_better_than_naively() {
     cli(&node, &["import", "access-log", log]);
     let mut scores = Vec::new();
     for metric in ["visitors", "pageviews"] {
-        // From the first hour with two days behind it, to the last whole one.
+        // From the first hour with two days behind it, to the last.
         let first_origin = date(2015, 5, 19).at(10, 0, 0, 0);
         let trial = Trial {
             metric,

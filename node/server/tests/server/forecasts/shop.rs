@@ -91,7 +91,11 @@ impl Shop {
                     for referrer in own.into_iter().chain(forum).chain(forum) {
                         visitor += 1;
                         let (address, agent) = (
-                            format!("8.8.{}.{}", visitor / 250, visitor % 250),
+                            format!(
+                                "8.8.{}.{}",
+                                (3 * day as usize + visitor / 250) % 256,
+                                visitor % 250
+                            ),
                             [BROWSER, PHONE][visitor % 2],
                         );
                         for view in 0..*[1, 1, 2, 3].choose(&mut random).unwrap() {

@@ -1,0 +1,144 @@
+// The alerts and mailed reports of a site, and what has come of them.
+
+import { createSignal, For, Index, onCleanup, Show } from "solid-js";
+import type { Alert, MailedReport, Sending } from "../api/forecast";
+import { wallClock } from "../model/dates";
+import { shortBucket } from "../model/format";
+import { type Metric, metricLabel, metrics, type Offer } from "../model/metrics";
+import { text } from "../text";
+import { AlertForm } from "./alert_form";
+import { createAttempt } from "./attempt";
+import { Cross, Dialog } from "./dialog";
+import type { Frame } from "./panel";
+import { createRecords, type Records } from "./records";
+
+/** Deliveries move on while the window is open. */
+const refreshMs = 3_000;
+
+interface AlertsProps {
+  frame: Frame;
+  offer: Offer;
+  timezone: string;
+}
+
+export function Alerts(props: AlertsProps) {
+  const [isOpen, setOpen] = createSignal(false);
+  return (
+    <>
+      <button type="button" class="quiet" data-testid="alerts" onClick={() => setOpen(true)}>
+        {text.alerts.open}
+      </button>
+      <Show when={isOpen()}>
+        <Dialog title={text.alerts.title} onClose={() => setOpen(false)}>
+          <Lists {...props} />
+        </Dialog>
+      </Show>
+    </>
+  );
+}
+
+function Lists(props: AlertsProps) {
+  const [pulse, setPulse] = createSignal(0);
+  const ticking = setInterval(() => setPulse(pulse() + 1), refreshMs);
+  onCleanup(() => clearInterval(ticking));
+  const alerts = createRecords(() => props.frame.site_id, "alerts", pulse);
+  const reports = createRecords(() => props.frame.site_id, "reports", pulse);
+  const { attempt, Refusal } = createAttempt();
+  // By their place, so that a button keeps the focus when its entry changes.
+  const entries = <Kind extends "alerts" | "reports">(records: Records<Kind>) => (
+    <Index each={records.list()}>
+      {(record) => (
+        <Entry
+          record={record()}
+          timezone={props.timezone}
+          onMute={(muted) => void attempt(() => records.change(record().id, { muted }))}
+          onRemove={() => void attempt(() => records.remove(record().id))}
+        />
+      )}
+    </Index>
+  );
+  return (
+    <div class="form">
+      <Show when={alerts.list().length + reports.list().length > 0} fallback={<p class="muted">{text.alerts.hint}</p>}>
+        <ul class="entries sendings" aria-label={text.alerts.title}>
+          {entries(alerts)}
+          {entries(reports)}
+        </ul>
+      </Show>
+      <Refusal />
+      <AlertForm frame={props.frame} offer={props.offer} onAlert={alerts.save} onReport={reports.save} />
+    </div>
+  );
+}
+
+function Entry(props: { record: Alert | MailedReport; timezone: string; onMute: (muted: boolean) => void; onRemove: () => void }) {
+  const time = (instant: string): string => shortBucket(wallClock(props.timezone, new Date(instant)), "hour");
+  const isMuted = (): boolean => props.record.state === "muted";
+  const state = (): string => {
+    const { state, muted } = props.record;
+    return state === "muted" && typeof muted === "string" ? text.alerts.mutedUntil(time(muted)) : text.alerts.states[state];
+  };
+  const last = (): Sending["notices"][number] | undefined => props.record.notices[0];
+  const failures = () => last()?.deliveries.filter(({ state, error }) => error && state !== "cancelled") ?? [];
+  return (
+    <li data-testid="sending">
+      <div class="sending-head">
+        <p>
+          <strong>{props.record.name}</strong>{" "}
+          <Show when={state()}>
+            <span class="badge" classList={{ "is-bad": props.record.state === "firing" }}>
+              {state()}
+            </span>
+          </Show>
+        </p>
+        <button type="button" class="quiet mute" onClick={() => props.onMute(!isMuted())}>
+          {isMuted() ? text.alerts.unmute : text.alerts.mute}
+          <span class="visually-hidden">: {props.record.name}</span>
+        </button>
+        <button
+          type="button"
+          class="quiet"
+          aria-label={text.alerts.remove(props.record.name)}
+          title={text.alerts.remove(props.record.name)}
+          onClick={props.onRemove}
+        >
+          <Cross />
+        </button>
+      </div>
+      <p class="muted">{summary(props.record)}</p>
+      <Show when={props.record.problem}>{(problem) => <p class="muted">{text.alerts.problem(problem())}</p>}</Show>
+      <Show when={last()}>
+        {(notice) => (
+          <p>
+            <span class="muted">
+              {notice().deliveries.every(({ state }) => state === "sent") ? text.alerts.sent(time(notice().at)) : time(notice().at) + ":"}
+            </span>{" "}
+            <span lang="en">{notice().reason}</span>
+          </p>
+        )}
+      </Show>
+      <For each={failures()}>
+        {({ to, state, error }) => (
+          <p class="warning">{(state === "failed" ? text.alerts.failed : text.alerts.retried)(to, error ?? "")}</p>
+        )}
+      </For>
+    </li>
+  );
+}
+
+/** "Drop · Visitors · by day · owner@example.org" */
+function summary(record: Alert | MailedReport): string {
+  const what =
+    "every" in record
+      ? [text.alerts.kinds[record.every]]
+      : record.on === "silence"
+        ? [text.alerts.kinds.silence, text.alerts.minutes(record.silence_minutes)]
+        : [text.alerts.kinds[record.on], labelOf(record.metric), text.alerts.intervals[record.interval]];
+  const webhook = "webhook" in record && record.webhook ? [text.alerts.webhookAt(new URL(record.webhook).host)] : [];
+  return [...what, ...(record.filters.length > 0 ? [text.alerts.filtered] : []), ...record.mail, ...webhook].join(" · ");
+}
+
+function labelOf(name: string): string {
+  const known = metrics.find((metric: Metric) => metric.asks === name || metric.asksByDimension === name);
+  return known ? metricLabel(known, true) : name;
+}
