@@ -1,4 +1,5 @@
-//! Apply alone: events per second of one core over 1,000 sites by Zipf, in batches as the router would build them.
+//! Apply alone: events per second of one core over 1,000 sites by Zipf, in batches as the router would build them, and the
+//! memory that they take. Beside it, reports over a hot hour with 100,000 visitors.
 //!
 //! Prints one line of JSON. `RINGTAIL_BENCH_EVENTS` sets the number of events (default 1,000,000).
 
@@ -13,12 +14,15 @@
 
 mod support;
 
-use std::time::Instant;
+use std::{fs, sync::Arc, time::Instant};
 
 use bytes::Bytes;
-use ringtail_analytics::{Dimension, SiteState, Touches, fold_dimension};
+use ringtail_analytics::{
+    Dimension, Field, Filter, HOUR_MS, Measure, Question, Scan, ScanLimits, Shard, SiteState,
+    SiteView, SiteVisits, VisitBlock,
+};
 use ringtail_proto::{
-    Event, LogIndex, SiteId, UnixMillis,
+    Event, HourStart, LogIndex, SiteId, SiteRow, UnixMillis,
     stored::{BatchWriter, PartitionEntry, partition_entry::Body},
 };
 
@@ -38,6 +42,7 @@ fn main() {
         .collect();
     let decode_us = decoding.elapsed().as_secs_f64() * 1e6;
 
+    let resident_before = resident_bytes();
     let applying = Instant::now();
     let mut accepted = 0_usize;
     for (index, entry) in batches.iter().enumerate() {
@@ -59,6 +64,7 @@ fn main() {
         }
     }
     let apply_us = applying.elapsed().as_secs_f64() * 1e6;
+    let state_bytes = resident_bytes().saturating_sub(resident_before);
 
     let writing = Instant::now();
     let written_bytes: usize = states
@@ -71,18 +77,71 @@ fn main() {
     println!(
         "{{\"apply_us_per_event\":{:.3},\"decode_us_per_event\":{:.3},\"checkpoint_us_per_event\":{:.3},\
          \"events\":{accepted},\"sites\":{SITES},\"logged_bytes_per_event\":{:.1},\"checkpoint_bytes_per_event\":{:.1},\
-         \"hot_hour_of_100000_visitors_ms\":{:.2}}}",
+         \"memory_bytes_per_event\":{:.0},\"hot_hour_of_100000_visitors_ms\":{{{}}}}}",
         apply_us / accepted as f64,
         decode_us / accepted as f64,
         checkpoint_us / accepted as f64,
         logged_bytes as f64 / accepted as f64,
         written_bytes as f64 / accepted as f64,
+        state_bytes as f64 / accepted as f64,
         hot_hour_ms(),
     );
 }
 
-/// Folding one dimension of a hot hour with 100,000 visitors.
-fn hot_hour_ms() -> f64 {
+/// Of this process; 0 where the system does not say.
+fn resident_bytes() -> usize {
+    let status = fs::read_to_string("/proc/self/status").unwrap_or_default();
+    let line = status.lines().find_map(|line| line.strip_prefix("VmRSS:"));
+    let kilobytes = line.and_then(|line| line.split_whitespace().next()?.parse().ok());
+    kilobytes.unwrap_or(0) * 1_024
+}
+
+/// Totals and pages, as sums and exactly from visits: the best of five each.
+fn hot_hour_ms() -> String {
+    let view = hot_hour();
+    let best = |work: &dyn Fn()| {
+        let times = (0..5).map(|_| {
+            let begun = Instant::now();
+            work();
+            begun.elapsed().as_secs_f64() * 1e3
+        });
+        times.fold(f64::INFINITY, f64::min)
+    };
+    let figures = [("totals", Dimension::Total), ("pages", Dimension::Page)].map(|(name, by)| {
+        let (sums, visits) = (best(&|| sum(&view, by)), best(&|| scan(&view, by)));
+        format!("\"{name}_from_sums\":{sums:.1},\"{name}_from_visits\":{visits:.1}")
+    });
+    figures.join(",")
+}
+
+fn sum(view: &SiteView, by: Dimension) {
+    let table = view.fold_hour(HourStart(START_MS), by);
+    assert!(!table.cells().is_empty());
+}
+
+fn scan(view: &SiteView, by: Dimension) {
+    let range = (UnixMillis(START_MS), UnixMillis(START_MS + HOUR_MS));
+    let read = |_: SiteRow, row: &Bytes| Ok(Arc::new(VisitBlock::decode(row).unwrap()));
+    let visits = SiteVisits::load(view, range, &NoRows, &read, usize::MAX);
+    let visits = visits.unwrap().unwrap();
+    let question = Question {
+        filter: Filter::everything(),
+        by: Vec::from_iter((by != Dimension::Total).then_some(Field::Dimension(by))),
+        buckets: vec![range.0..range.1],
+        goals: Vec::new(),
+        measures: vec![Measure::WholeVisits],
+    };
+    let limits = ScanLimits {
+        rows_max: usize::MAX,
+        is_over: &|| false,
+    };
+    let scanned = Scan::new(&visits, &question).count(Shard::WHOLE, &limits);
+    let visitors = scanned.unwrap().rows.into_iter().map(|row| row.visitors);
+    assert_eq!(visitors.sum::<u64>(), 100_000);
+}
+
+/// An hour in memory with 100,000 visitors.
+fn hot_hour() -> SiteView {
     let mut state = SiteState::new(SiteId(1));
     let mut random = Random(7);
     let pool = Pool::new(&mut random);
@@ -98,12 +157,5 @@ fn hot_hour_ms() -> f64 {
             .apply_events(LogIndex(round + 1), at, &batch, &batch.sites[0], &NoRows)
             .unwrap();
     }
-    let view = state.view();
-    let hour = view.hot_hours().next().unwrap();
-    let folding = Instant::now();
-    let rows = view.hour_rows(hour, Touches::Of(Dimension::Source));
-    let table = fold_dimension(rows.iter(), &rows, Dimension::Source, 1);
-    let ms = folding.elapsed().as_secs_f64() * 1e3;
-    assert!(!table.cells().is_empty());
-    ms
+    state.view()
 }

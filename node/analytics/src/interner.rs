@@ -5,7 +5,9 @@ use hashbrown::HashTable;
 use ringtail_proto::{Acquisition, Client, Place, Text, stored};
 use xxhash_rust::xxh3::xxh3_64;
 
-use crate::{NO_VALUE, ValueId, Values, values::Chunked, visit::details::Details};
+use crate::{
+    NO_VALUE, ValueId, Values, growth::make_room, values::Chunked, visit::details::Details,
+};
 
 /// The writing side of [`Values`]. Positions are private to one site's memory: nothing stored or hashed depends on them.
 #[derive(Clone, Debug, Default)]
@@ -40,6 +42,7 @@ impl Index {
     }
 
     fn insert(&mut self, hash: u64, key: Bytes, position: ValueId) {
+        make_room(&mut self.keys);
         self.keys.push(key);
         let keys = &self.keys;
         self.positions.insert_unique(hash, position, |id| {

@@ -8,6 +8,7 @@ mod compression;
 mod dedup;
 mod dimension;
 mod goal;
+mod growth;
 mod interner;
 mod money;
 mod rows;
@@ -47,5 +48,6 @@ pub use state::{
     SiteView, StateError, VisitSpan,
 };
 pub use values::Values;
+pub use visit::sums::PART_TOUCHES_MAX;
 pub use visit_hour::{NO_VALUE, REMAINDER, Touch, ValueId, VisitHour};
 pub use zone::{DAY_MS, HOUR_MS, Zone};

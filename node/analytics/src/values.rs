@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use ringtail_proto::{Acquisition, Client, Place, Text};
 
-use crate::{Dictionary, Dimension, ValueId, visit::details::Details};
+use crate::{Dictionary, Dimension, ValueId, growth::make_room, visit::details::Details};
 
 const CHUNK_BITS: u32 = 7;
 const CHUNK_LEN: usize = 1 << CHUNK_BITS;
@@ -47,7 +47,9 @@ impl<T: Clone> Chunked<T> {
             self.chunks.push(Arc::default());
         }
         let chunk = self.chunks.last_mut().expect("a chunk was just pushed");
-        Arc::make_mut(chunk).push(value);
+        let chunk = Arc::make_mut(chunk);
+        make_room(chunk);
+        chunk.push(value);
         self.len += 1;
         (self.len - 1) as ValueId
     }

@@ -39,17 +39,7 @@ pub fn fold_dimension<'a>(
     sketch_key: u64,
 ) -> CellTable {
     let mut fold = Fold::new(dimension);
-    for row in rows {
-        let hash = Uniques::hash(row.visitor, sketch_key);
-        fold.add_visit(&row, hash, dictionary);
-        if dimension.is_of_events() {
-            for touch in row.touches {
-                if touch.dimension == dimension {
-                    fold.add_touch(touch, hash, dictionary);
-                }
-            }
-        }
-    }
+    fold.add_rows(rows, dictionary, sketch_key);
     fold.finish(dictionary)
 }
 
@@ -91,7 +81,7 @@ const fn position(dimension: Dimension) -> usize {
 }
 
 /// The cells of one dimension while they grow: each position is resolved to text once.
-struct Fold {
+pub(crate) struct Fold {
     dimension: Dimension,
     /// From the position in the dictionary to the place in `cells`.
     places: HashMap<ValueId, usize>,
@@ -102,13 +92,31 @@ struct Fold {
 }
 
 impl Fold {
-    fn new(dimension: Dimension) -> Self {
+    pub(crate) fn new(dimension: Dimension) -> Self {
         Self {
             dimension,
             places: HashMap::new(),
             places_by_text: HashMap::new(),
             cells: Vec::new(),
             remainder: None,
+        }
+    }
+
+    /// Adds rows of one dictionary.
+    pub(crate) fn add_rows<'a>(
+        &mut self,
+        rows: impl IntoIterator<Item = VisitHour<'a>>,
+        dictionary: &impl Dictionary,
+        sketch_key: u64,
+    ) {
+        for row in rows {
+            let hash = Uniques::hash(row.visitor, sketch_key);
+            self.add_visit(&row, hash, dictionary);
+            for touch in row.touches {
+                if touch.dimension == self.dimension {
+                    self.add_touch(touch, hash, dictionary);
+                }
+            }
         }
     }
 
@@ -183,7 +191,7 @@ impl Fold {
         cell
     }
 
-    fn finish(self, dictionary: &impl Dictionary) -> CellTable {
+    pub(crate) fn finish(self, dictionary: &impl Dictionary) -> CellTable {
         let remainder = self.remainder.map(|cell| Remainder {
             values: dictionary.remainder_values(self.dimension).max(1),
             cell,

@@ -16,7 +16,7 @@ mod uniques_stored;
 
 pub use codec::PageError;
 pub use fold::{Dictionary, fold_dimension, fold_hour};
-pub(crate) use fold::{value_text, with_version};
+pub(crate) use fold::{Fold, value_text, with_version};
 pub use page::{DimensionPage, HourPage, page_dimensions};
 pub use roll_up::{RollUpError, remove_pages_over, roll_up};
 pub use sums::{Cell, RevenueSum};

@@ -43,20 +43,20 @@ impl<'a> ColumnReader<'a> {
 
     /// The next column. An absent one is all zeros.
     pub(crate) fn next<T: Number>(&mut self) -> Result<Vec<T>, RowError> {
-        let mut numbers = vec![T::from(0); self.len];
-        let Some((width, rest)) = self.bytes.split_first() else {
-            return Ok(numbers);
-        };
-        if usize::from(*width) > size_of::<T>() {
+        let (width, rest) = self.bytes.split_first().unwrap_or((&0, &[]));
+        let width = usize::from(*width);
+        if width > size_of::<T>() {
             return Err(damaged("a number is too large"));
         }
+        let halves = rest.split_at_checked(width.saturating_mul(self.len));
+        let (planes, rest) = halves.ok_or(RowError::Truncated)?;
         self.bytes = rest;
-        for byte in 0..u32::from(*width) {
-            let (plane, rest) = self
-                .bytes
-                .split_at_checked(self.len)
-                .ok_or(RowError::Truncated)?;
-            self.bytes = rest;
+        let mut planes = planes.chunks(self.len.max(1));
+        let Some(lowest) = planes.next() else {
+            return Ok(vec![T::from(0); self.len]);
+        };
+        let mut numbers: Vec<T> = lowest.iter().map(|part| T::from(*part)).collect();
+        for (byte, plane) in (1..).zip(planes) {
             for (number, part) in numbers.iter_mut().zip(plane) {
                 *number |= T::from(*part) << (8 * byte);
             }
@@ -135,7 +135,14 @@ impl PackedColumn {
     pub(crate) fn marks(&self, is_wanted: &dyn Fn(u32) -> bool) -> Vec<u64> {
         const BITS: usize = u64::BITS as usize;
         const UNKNOWN: u8 = 2;
-        let mut wanted = vec![UNKNOWN; self.largest() as usize + 1];
+        let largest = self.largest();
+        if self.planes.len() == self.len && largest as usize * BITS < self.len {
+            // So few numbers that each is decided on, whether it occurs or not.
+            let wanted =
+                std::array::from_fn(|number| number as u32 <= largest && is_wanted(number as u32));
+            return marks_of_bytes(&self.planes, &wanted);
+        }
+        let mut wanted = vec![UNKNOWN; largest as usize + 1];
         let marks = (0..self.len).step_by(BITS).map(|start| {
             let positions = start..self.len.min(start + BITS);
             let missing = BITS - positions.len();
@@ -215,6 +222,33 @@ impl PackedColumn {
     }
 }
 
+/// A bit for each byte, the first ones lowest.
+fn marks_of_bytes(bytes: &[u8], wanted: &[bool; 256]) -> Vec<u64> {
+    let mut all = (0..=u8::MAX)
+        .zip(wanted)
+        .filter(|(_, is_wanted)| **is_wanted);
+    match (all.next(), all.next()) {
+        // The usual filter, for which the processor compares many bytes at once.
+        (Some((only, _)), None) => bits(bytes, |byte| byte == only),
+        _ => bits(bytes, |byte| wanted.get(usize::from(byte)) == Some(&true)),
+    }
+}
+
+fn bits(bytes: &[u8], is_set: impl Fn(u8) -> bool) -> Vec<u64> {
+    /// Moves the lowest bit of each byte into the highest byte.
+    const GATHER: u64 = 0x0102_0408_1020_4080;
+    let words = bytes.chunks(u64::BITS as usize).map(|bytes| {
+        let mut flags = [[0_u8; 8]; 8];
+        for (flag, byte) in flags.as_flattened_mut().iter_mut().zip(bytes) {
+            *flag = is_set(*byte).into();
+        }
+        u64::from_le_bytes(
+            flags.map(|flags| (u64::from_le_bytes(flags).wrapping_mul(GATHER) >> 56) as u8),
+        )
+    });
+    words.collect()
+}
+
 #[cfg(test)]
 mod tests {
     use proptest::prelude::*;
@@ -241,6 +275,21 @@ mod tests {
             let read: Vec<_> = read.map(|((first, second), third)| (first, second, third)).collect();
             let written: Vec<_> = rows.iter().map(|row| (row.0 >> shift, row.1, row.2)).collect();
             prop_assert_eq!(read, written);
+        }
+
+        #[test]
+        fn marks_are_those_of_the_wanted_numbers(
+            numbers in prop::collection::vec(any::<u32>(), 0..700),
+            end in prop::sample::select(vec![1_u32, 2, 9, 300, 70_000]),
+            every in 1..10_u32,
+        ) {
+            let numbers: Vec<u32> = numbers.iter().map(|number| number % end).collect();
+            let is_wanted = |number: u32| number.is_multiple_of(every);
+            let mut expect = vec![0_u64; numbers.len().div_ceil(64)];
+            for (position, number) in numbers.iter().enumerate() {
+                expect[position / 64] |= u64::from(is_wanted(*number)) << (position % 64);
+            }
+            prop_assert_eq!(PackedColumn::of(&numbers).marks(&is_wanted), expect);
         }
 
         #[test]

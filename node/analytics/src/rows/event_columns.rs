@@ -4,11 +4,15 @@ use bytes::Bytes;
 
 use super::{
     columns::{ColumnReader, ColumnWriter, PackedColumn},
+    dense_columns::{by_four, expand, sparse},
     hour_columns::{Head, PartColumns, Section, between, stored},
     sections::Sections,
     stored_hour::RowError,
 };
 use crate::visit::{applied_event::EventKind, event_list::ListedEvent, part::Part};
+
+/// An hour that lists so many events has [dense columns](super::dense_columns).
+pub(super) const BUSY_EVENTS_MIN: usize = 2_048;
 
 /// One number for each event.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -25,31 +29,55 @@ pub(crate) enum EventColumn {
     Scroll,
 }
 
-/// The sections of all events, in the order of [`EventColumn::ALL`].
-pub(crate) fn write_events<'a>(
-    parts: impl Iterator<Item = &'a Part>,
-) -> [Vec<u8>; EventColumn::ALL.len()] {
-    // Parts lie all over memory: each is looked at once.
-    let mut columns = EventColumn::ALL.map(|_| Vec::new());
-    for part in parts {
+/// The events of parts, one part after the other.
+#[derive(Default)]
+pub(crate) struct EventsWriter([Vec<u32>; EventColumn::ALL.len()]);
+
+impl EventsWriter {
+    pub(crate) fn with_capacity(events: usize) -> Self {
+        Self(EventColumn::ALL.map(|_| Vec::with_capacity(events)))
+    }
+
+    pub(crate) fn push(&mut self, part: &Part) {
+        let [time, kind, name, page, hostname, details, engaged, scroll] = &mut self.0;
         let mut last = between(part.hour.0, part.first.time_ms) as u32;
         for event in part.list.events() {
-            let offset_ms = event.offset_ms.wrapping_sub(last);
+            time.push(event.offset_ms.wrapping_sub(last));
             last = event.offset_ms;
-            let event = ListedEvent {
-                offset_ms,
-                ..*event
-            };
-            for (column, numbers) in EventColumn::ALL.into_iter().zip(&mut columns) {
-                numbers.push(column.stored(column.of(&event)) as u32);
-            }
+            kind.push(number_of(event.kind).into());
+            name.push(stored(event.name) as u32);
+            page.push(stored(event.page) as u32);
+            hostname.push(stored(event.hostname) as u32);
+            details.push(stored(event.details) as u32);
+            engaged.push(event.engaged_ms);
+            scroll.push(event.scroll_plus_one.into());
         }
     }
-    columns.map(|numbers| {
-        let mut column = ColumnWriter::default();
-        column.push(numbers.iter().map(|number| u64::from(*number)));
-        column.0
-    })
+
+    /// The sections as a row has them.
+    pub(crate) fn finish_stored(self) -> [Vec<u8>; EventColumn::ALL.len()] {
+        let [_, kinds, _, _, _, details, ..] = &self.0;
+        if kinds.len() < BUSY_EVENTS_MIN {
+            return self.finish();
+        }
+        let dense = (by_four(kinds), sparse(details));
+        let mut sections = self.finish();
+        let [_, kinds, _, _, _, details, ..] = &mut sections;
+        *kinds = dense.0;
+        if let Some(sparse) = dense.1 {
+            *details = sparse;
+        }
+        sections
+    }
+
+    /// The sections of all events, in the order of [`EventColumn::ALL`].
+    pub(crate) fn finish(self) -> [Vec<u8>; EventColumn::ALL.len()] {
+        self.0.map(|numbers| {
+            let mut column = ColumnWriter::default();
+            column.push(numbers.iter().map(|number| u64::from(*number)));
+            column.0
+        })
+    }
 }
 
 /// When events were, from the beginning of their hour.
@@ -82,20 +110,6 @@ impl EventColumn {
         Self::Scroll,
     ];
 
-    /// The number of an event.
-    const fn of(self, event: &ListedEvent) -> u32 {
-        match self {
-            Self::Time => event.offset_ms,
-            Self::Kind => number_of(event.kind) as u32,
-            Self::Name => event.name,
-            Self::Page => event.page,
-            Self::Hostname => event.hostname,
-            Self::Details => event.details,
-            Self::Engaged => event.engaged_ms,
-            Self::Scroll => event.scroll_plus_one as u32,
-        }
-    }
-
     pub(super) const fn is_of_values(self) -> bool {
         matches!(
             self,
@@ -103,20 +117,14 @@ impl EventColumn {
         )
     }
 
-    const fn stored(self, number: u32) -> u64 {
-        match self.is_of_values() {
-            true => stored(number),
-            false => number as u64,
-        }
-    }
-
-    fn unpack(self, sections: &Sections) -> Result<Bytes, RowError> {
-        sections.unpack(Section::Rare as usize + 1 + self as usize)
+    fn unpack(self, sections: &Sections, head: &Head) -> Result<Bytes, RowError> {
+        let bytes = sections.unpack(Section::Rare as usize + 1 + self as usize)?;
+        expand(bytes, head.events as usize)
     }
 
     /// The column as it rests: of values [`stored`] numbers, of times those since the event before.
     pub(crate) fn packed(self, sections: &Sections, head: &Head) -> Result<PackedColumn, RowError> {
-        let column = PackedColumn::read(&self.unpack(sections)?, head.events as usize)?;
+        let column = PackedColumn::read(&self.unpack(sections, head)?, head.events as usize)?;
         if self.is_of_values() {
             head.check_value(column.largest())?;
         }
@@ -125,7 +133,7 @@ impl EventColumn {
 
     /// The numbers of all events; times are still from the event before.
     fn read(self, sections: &Sections, head: &Head) -> Result<Vec<u32>, RowError> {
-        let bytes = self.unpack(sections)?;
+        let bytes = self.unpack(sections, head)?;
         let numbers = ColumnReader::new(&bytes, head.events as usize).next()?;
         match self.is_of_values() {
             true => head.values(numbers),

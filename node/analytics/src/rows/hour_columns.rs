@@ -6,7 +6,8 @@ use smallvec::SmallVec;
 
 use super::{
     columns::{ColumnReader, ColumnWriter},
-    event_columns::{read_events, write_events},
+    event_columns::{EventColumn, EventsWriter, read_events},
+    packed_values::DictionaryBytes,
     sections::Sections,
     stored_hour::{RowError, StoredRow, damaged, pack_plain},
 };
@@ -21,7 +22,7 @@ use crate::{
     },
 };
 
-/// The sections of an hour's rows, before those of [`EventColumn`](super::event_columns::EventColumn).
+/// The sections of an hour's rows, before those of [`EventColumn`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Section {
     /// [`Head`].
@@ -36,6 +37,9 @@ pub(crate) enum Section {
     /// [`Rare`].
     Rare,
 }
+
+/// The section behind those of events: [`DictionaryBytes::short`].
+pub(crate) const SHORT_DICTIONARY: usize = Section::Rare as usize + 1 + EventColumn::ALL.len();
 
 /// How much there is, and how far its chains reach.
 #[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]
@@ -87,10 +91,7 @@ struct Rare {
 }
 
 /// The sections of rows that are in the order of visitors; their values are positions in the dictionary.
-pub(crate) fn write_rows(
-    rows: &[StoredRow],
-    (dictionary, values_end): (Vec<u8>, u32),
-) -> Vec<Vec<u8>> {
+pub(crate) fn write_rows(rows: &[StoredRow], dictionary: DictionaryBytes) -> Vec<Vec<u8>> {
     let parts = || rows.iter().map(|row| &row.part);
     let head = Head {
         hour: parts().next().map_or(0, |part| part.hour.0),
@@ -100,7 +101,7 @@ pub(crate) fn write_rows(
             rows.iter().map(|row| row.chain_first_ms).min().unwrap_or(0),
             rows.iter().map(|row| row.chain_last_ms).max().unwrap_or(0),
         ),
-        values_end,
+        values_end: dictionary.end,
     };
     let mut sections = vec![Vec::new(); Section::Rare as usize + 1];
     let mut set = |section: Section, bytes: Vec<u8>| {
@@ -109,12 +110,15 @@ pub(crate) fn write_rows(
         }
     };
     set(Section::Head, pack_plain(&head));
-    set(Section::Dictionary, dictionary);
+    set(Section::Dictionary, dictionary.whole);
     set(Section::Parts, part_columns(rows));
     set(Section::Merging, merging_columns(rows));
     set(Section::Sums, pack_unless_default(&sums(rows)));
     set(Section::Rare, pack_unless_default(&rare(rows)));
-    sections.extend(write_events(rows.iter().map(|row| &row.part)));
+    let mut events = EventsWriter::default();
+    parts().for_each(|part| events.push(part));
+    sections.extend(events.finish_stored());
+    sections.extend(Some(dictionary.short).filter(|short| !short.is_empty()));
     sections
 }
 

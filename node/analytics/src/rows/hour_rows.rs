@@ -104,6 +104,13 @@ impl HourRows {
         }
     }
 
+    /// Lets go of the rows; the dictionary stays.
+    pub(crate) fn clear(&mut self) {
+        self.visits.clear();
+        self.touches.clear();
+        self.money.clear();
+    }
+
     /// The rows.
     pub fn iter(&self) -> impl Iterator<Item = VisitHour<'_>> {
         let ends = self

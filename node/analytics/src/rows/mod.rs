@@ -2,6 +2,7 @@
 
 mod archived_visits;
 pub(crate) mod columns;
+mod dense_columns;
 pub(crate) mod event_columns;
 pub(crate) mod hour_columns;
 pub(crate) mod hour_rows;

@@ -27,9 +27,21 @@ struct Packed<'a, D> {
     folded: Folded,
 }
 
-/// The bytes, and a number that no position reaches.
-pub(crate) fn pack_values(dictionary: StoredDictionary, folded: &Folded) -> (Vec<u8>, u32) {
-    let values = dictionary.values;
+/// Fewer bytes of texts are unpacked sooner than a second dictionary is worth its room.
+const EVENT_TEXT_BYTES_MIN: usize = 8 << 10;
+
+/// A dictionary in bytes.
+pub(crate) struct DictionaryBytes {
+    pub(crate) whole: Vec<u8>,
+    /// The same with empty texts for pages, hosts and names of events; nothing unless these are most of it.
+    pub(crate) short: Vec<u8>,
+    /// No position reaches this number.
+    pub(crate) end: u32,
+}
+
+/// The bytes of a dictionary.
+pub(crate) fn pack_values(dictionary: &StoredDictionary, folded: &Folded) -> DictionaryBytes {
+    let values = &dictionary.values;
     let most = [
         values.texts.len(),
         values.clients.len(),
@@ -37,17 +49,48 @@ pub(crate) fn pack_values(dictionary: StoredDictionary, folded: &Folded) -> (Vec
         values.acquisitions.len(),
         dictionary.details.len(),
     ];
-    let end = most.into_iter().max().unwrap_or_default() as u32;
-    let bytes = pack_plain(&Packed {
-        lens: values.texts.iter().map(|text| text.len() as u32).collect(),
-        text: &values.texts.concat(),
-        clients: values.clients,
-        places: values.places,
-        acquisitions: values.acquisitions,
-        details: dictionary.details,
-        folded: folded.clone(),
-    });
-    (bytes, end)
+    let pack = |texts: &[&str]| {
+        pack_plain(&Packed {
+            lens: texts.iter().map(|text| text.len() as u32).collect(),
+            text: &texts.concat(),
+            clients: values.clients.clone(),
+            places: values.places.clone(),
+            acquisitions: values.acquisitions.clone(),
+            details: dictionary.details.iter().collect(),
+            folded: folded.clone(),
+        })
+    };
+    let texts: Vec<&str> = values.texts.iter().map(String::as_str).collect();
+    let whole = pack(&texts);
+    let short = (whole.len() > EVENT_TEXT_BYTES_MIN).then(|| pack(&texts_of_rows(dictionary)));
+    let short = short
+        .filter(|short| whole.len() - short.len() >= EVENT_TEXT_BYTES_MIN.max(2 * short.len()));
+    DictionaryBytes {
+        whole,
+        short: short.unwrap_or_default(),
+        end: most.into_iter().max().unwrap_or_default() as u32,
+    }
+}
+
+/// The texts that clients, places, acquisitions and details have, at their positions; the others are empty.
+fn texts_of_rows(dictionary: &StoredDictionary) -> Vec<&str> {
+    let values = &dictionary.values;
+    let groups = [
+        values.clients.as_flattened(),
+        values.places.as_flattened(),
+        values.acquisitions.as_flattened(),
+    ];
+    let details = dictionary.details.iter().flat_map(|(values, _)| values);
+    let details = details.flat_map(|(_, key, value)| [key, value]);
+    let mut texts = vec![""; values.texts.len()];
+    for id in groups.into_iter().flatten().chain(details) {
+        if let (Some(place), Some(text)) =
+            (texts.get_mut(*id as usize), values.texts.get(*id as usize))
+        {
+            *place = text;
+        }
+    }
+    texts
 }
 
 /// For merging.

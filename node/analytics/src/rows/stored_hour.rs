@@ -1,6 +1,6 @@
 //! The stored rows of one local hour: self-contained, so that its cells fold from it alone and its chains can be rebuilt.
 //!
-//! Layout: version byte; length of the minutes as a little-endian u32; minutes as postcard, in the third version behind zstd;
+//! Layout: version byte; length of the minutes as a little-endian u32; minutes as postcard, from the third version on behind zstd;
 //! visits with their dictionary: [by column](super::hour_columns), in the first version as postcard behind zstd.
 
 use std::{borrow::Cow, ops::RangeInclusive};
@@ -11,6 +11,7 @@ use serde::{Deserialize, Serialize};
 use smallvec::SmallVec;
 
 use super::{
+    event_columns::BUSY_EVENTS_MIN,
     hour_columns::{Section, read_rows, write_rows},
     hour_rows::{Folded, HourRows, Touches},
     minute::{Minute, Minutes, StoredMinute},
@@ -33,10 +34,12 @@ use crate::{
 };
 
 /// Versions of the rows of an hour. The second lists events; older binaries in a ring read the first.
-const ROWS_VERSIONS: RangeInclusive<u8> = 1..=PACKED_MINUTES;
+const ROWS_VERSIONS: RangeInclusive<u8> = 1..=DENSE_COLUMNS;
 const BY_COLUMN: u8 = 2;
 /// The same with packed minutes: a visitor's hash stands in each minute of the visit.
 const PACKED_MINUTES: u8 = 3;
+/// The same with [dense columns](super::dense_columns), for busy hours.
+const DENSE_COLUMNS: u8 = 4;
 /// Shorter minutes hardly get smaller.
 const PACKED_MINUTES_BYTES_MIN: usize = 512;
 const COMPRESSION_LEVEL: i32 = 3;
@@ -207,17 +210,24 @@ impl StoredHour {
             }
             None => {
                 rows.sort_by_key(|row| row.part.first.visitor);
-                let sections = write_rows(&rows, pack_values(dictionary, &self.folded));
+                let sections = write_rows(&rows, pack_values(&dictionary, &self.folded));
                 let body = pack_sections(&sections, COMPRESSION_LEVEL);
-                (BY_COLUMN, body)
+                let events: usize = rows.iter().map(|row| row.part.list.len()).sum();
+                match events >= BUSY_EVENTS_MIN {
+                    true => (DENSE_COLUMNS, body),
+                    false => (BY_COLUMN, body),
+                }
             }
         };
         let minutes = self.minutes_bytes();
-        let (version, minutes) =
-            match version == BY_COLUMN && minutes.len() >= PACKED_MINUTES_BYTES_MIN {
-                true => (PACKED_MINUTES, pack_bytes(&minutes, COMPRESSION_LEVEL)),
-                false => (version, minutes),
-            };
+        let version = match version == BY_COLUMN && minutes.len() >= PACKED_MINUTES_BYTES_MIN {
+            true => PACKED_MINUTES,
+            false => version,
+        };
+        let minutes = match version >= PACKED_MINUTES {
+            true => pack_bytes(&minutes, COMPRESSION_LEVEL),
+            false => minutes,
+        };
         let mut bytes = vec![version];
         bytes.extend_from_slice(&(minutes.len() as u32).to_le_bytes());
         bytes.extend_from_slice(&minutes);
@@ -307,7 +317,7 @@ pub fn lacks_events(row: &[u8]) -> Result<bool, RowError> {
 
 /// True when the visits of a row are by column.
 pub(crate) fn is_by_column(row: &[u8]) -> bool {
-    matches!(row, [BY_COLUMN | PACKED_MINUTES, ..])
+    matches!(row, [BY_COLUMN..=DENSE_COLUMNS, ..])
 }
 
 /// The minutes and the visits.
@@ -321,7 +331,7 @@ pub(crate) fn halves(bytes: &[u8]) -> Result<(&[u8], &[u8]), RowError> {
 fn read_minutes(row: &[u8]) -> Result<Minutes, RowError> {
     let (minutes, _) = halves(row)?;
     let minutes: Cow<'_, [u8]> = match row {
-        [PACKED_MINUTES, ..] => unpack(minutes)?.into(),
+        [PACKED_MINUTES | DENSE_COLUMNS, ..] => unpack(minutes)?.into(),
         _ => minutes.into(),
     };
     let rows: Vec<StoredMinute> = postcard::from_bytes(&minutes).map_err(damaged)?;

@@ -15,19 +15,17 @@ use crate::{
     cell::value_text,
     rows::{
         columns::PackedColumn,
-        event_columns::{EventColumn, number_of, write_events},
-        hour_columns::{Head, PartColumns, Section, between, read_sums, value_of},
+        event_columns::{EventColumn, number_of},
+        hour_columns::{Head, PartColumns, SHORT_DICTIONARY, Section, read_sums, value_of},
         packed_values::PackedValues,
         sections::Sections,
         stored_hour::{StoredHour, halves, is_by_column},
     },
-    visit::{
-        applied_event::EventKind, derive::PartTotals, details::Details, part::Part, sums::PartSums,
-    },
+    visit::{applied_event::EventKind, derive::PartTotals, details::Details, sums::PartSums},
     zone::HOUR_MS,
 };
 
-use super::{field::Attribute, unlisted::UnlistedEvents};
+use super::{block_writer::BlockWriter, field::Attribute, unlisted::UnlistedEvents};
 
 /// The visits of one hour, or of several that were joined.
 #[derive(Debug, Default)]
@@ -45,6 +43,8 @@ pub struct VisitBlock {
     /// Held by whoever unpacks: who comes second waits, instead of doing the same.
     pub(super) unpacking: Mutex<()>,
     pub(super) values: OnceLock<BlockValues>,
+    /// Stands for it as long as no question looks at pages, hosts or names of events.
+    pub(super) short_values: OnceLock<BlockValues>,
     pub(super) parts: OnceLock<Vec<VisitPart>>,
     pub(super) columns: [OnceLock<PackedColumn>; COLUMNS],
     /// Of few parts, in their order.
@@ -77,7 +77,7 @@ pub(super) struct VisitPart {
     pub(super) events: (u32, u32),
 }
 
-const NO_ORIGIN: u32 = u32::MAX;
+pub(super) const NO_ORIGIN: u32 = u32::MAX;
 
 /// Kinds as a block has them.
 pub(super) const PAGEVIEW: u8 = number_of(EventKind::Pageview);
@@ -117,6 +117,12 @@ impl ColumnSet {
         }
     }
 
+    /// True when a column is of positions of texts.
+    fn has_texts(&self) -> bool {
+        let of_texts = [EventColumn::Name, EventColumn::Page, EventColumn::Hostname];
+        of_texts.into_iter().any(|column| self.has(column))
+    }
+
     fn has(&self, column: EventColumn) -> bool {
         self.columns
             .get(column as usize)
@@ -133,15 +139,13 @@ impl VisitBlock {
         let (_, visits) = halves(row)?;
         if !is_by_column(row) {
             let hour = StoredHour::decode(row)?;
-            let parts = hour.rows.iter().map(|row| {
+            let mut block = BlockWriter::default();
+            for row in &hour.rows {
                 let facts = row.facts.as_ref();
-                Counted {
-                    visitor: facts.map_or(row.part.first.visitor, |facts| facts.visitor),
-                    chain: (row.chain_first_ms, row.chain_last_ms),
-                    part: &row.part,
-                }
-            });
-            return Ok(Self::of(parts, hour.interner.values()));
+                let visitor = facts.map_or(row.part.first.visitor, |facts| facts.visitor);
+                block.push(visitor, (row.chain_first_ms, row.chain_last_ms), &row.part);
+            }
+            return Ok(block.finish(hour.interner.values()));
         }
         let sections = Sections::read(&row.slice_ref(visits))?;
         let head = Head::read(&sections)?;
@@ -152,51 +156,6 @@ impl VisitBlock {
             stored: Some((sections, head)),
             ..Self::default()
         })
-    }
-
-    /// Of parts of one hour.
-    pub(super) fn of<'a>(counted: impl Iterator<Item = Counted<'a>>, values: &Values) -> Self {
-        let counted: Vec<Counted<'_>> = counted.collect();
-        let mut block = Self {
-            reach: (i64::MAX, i64::MIN),
-            values: OnceLock::from(BlockValues::InMemory(values.clone())),
-            ..Self::default()
-        };
-        let mut parts = Vec::with_capacity(counted.len());
-        for counted in &counted {
-            let (part, chain) = (counted.part, counted.chain);
-            block.hour = part.hour;
-            block.reach = (block.reach.0.min(chain.0), block.reach.1.max(chain.1));
-            let from = block.events as u32;
-            block.events += part.list.len();
-            let since = |time_ms: i64| between(part.hour.0, time_ms) as u32;
-            let origin = part.origin;
-            parts.push(VisitPart {
-                hour: part.hour,
-                visitor: counted.visitor,
-                chain,
-                first: since(part.first.time_ms),
-                last: since(part.last_ms),
-                origin: origin.map_or(NO_ORIGIN, |origin| since(origin.time_ms)),
-                client: origin.map_or(NO_VALUE, |origin| origin.client),
-                place: origin.map_or(NO_VALUE, |origin| origin.place),
-                acquisition: origin.map_or(NO_VALUE, |origin| origin.acquisition()),
-                events: (from, block.events as u32),
-            });
-        }
-        block.parts = OnceLock::from(parts);
-        let columns = write_events(counted.iter().map(|counted| counted.part));
-        for (place, column) in block.columns.iter_mut().zip(columns) {
-            let column = PackedColumn::read(&column.into(), block.events);
-            *place = OnceLock::from(column.expect("it was written for so many events"));
-        }
-        let sums = (0_u32..).zip(&counted).filter_map(|(number, counted)| {
-            let sums = counted.part.sums.as_deref()?;
-            Some((number, sums, counted.part.list.is_unlisted()))
-        });
-        let unlisted = block.unlisted_events(sums);
-        block.unlisted = OnceLock::from(unlisted);
-        block
     }
 
     /// Unpacks what a question looks at.
@@ -219,8 +178,15 @@ impl VisitBlock {
             wanted.add(&[EventColumn::Details, EventColumn::Engaged]);
         }
         if wanted.with_values && self.values.get().is_none() {
-            let values = PackedValues::read(&sections.unpack(Section::Dictionary as usize)?)?;
-            self.values.get_or_init(|| BlockValues::OfRow(values));
+            let is_short = !wanted.has_texts() && sections.plain_len(SHORT_DICTIONARY) > 0;
+            let (section, known) = match is_short {
+                true => (SHORT_DICTIONARY, &self.short_values),
+                false => (Section::Dictionary as usize, &self.values),
+            };
+            if known.get().is_none() {
+                let values = PackedValues::read(&sections.unpack(section)?)?;
+                known.get_or_init(|| BlockValues::OfRow(values));
+            }
         }
         for (column, known) in EventColumn::ALL.into_iter().zip(&self.columns) {
             let is_wanted = column == EventColumn::Kind || wanted.has(column);
@@ -253,9 +219,8 @@ impl VisitBlock {
         let parts = self.visits() * size_of::<VisitPart>();
         match &self.stored {
             Some((sections, _)) => {
-                // Kinds, engaged times and depths may be all zeros: nothing in the row, but a byte for each event here.
-                let zeros = 3 * self.events;
-                parts + sections.memory_bytes() + zeros
+                // Kinds, details, engaged times and depths may be little or nothing in the row, but a byte for each event here.
+                parts + sections.memory_bytes() + 4 * self.events
             }
             None => {
                 let columns = self.columns.iter().filter_map(OnceLock::get);
@@ -283,7 +248,7 @@ impl VisitBlock {
     }
 
     pub(super) fn values(&self) -> Option<&BlockValues> {
-        self.values.get()
+        self.values.get().or_else(|| self.short_values.get())
     }
 
     pub(super) fn parts(&self) -> &[VisitPart] {
@@ -392,7 +357,7 @@ impl VisitBlock {
 
     /// What the lists of some parts lack, from the sums over all events: of each the part's number, and whether all came before
     /// there were lists.
-    fn unlisted_events<'a>(
+    pub(super) fn unlisted_events<'a>(
         &self,
         sums: impl Iterator<Item = (u32, &'a PartSums, bool)>,
     ) -> Vec<(u32, UnlistedEvents)> {
@@ -428,13 +393,6 @@ impl BlockValues {
             Self::OfRow(values) => values.value(dimension, id),
         }
     }
-}
-
-/// A part with what its chain says.
-pub(super) struct Counted<'a> {
-    pub(super) visitor: u64,
-    pub(super) chain: (i64, i64),
-    pub(super) part: &'a Part,
 }
 
 fn read_parts(head: &Head, columns: &PartColumns) -> Vec<VisitPart> {

@@ -3,7 +3,7 @@
 mod engagement;
 mod entrance;
 
-use std::sync::Arc;
+use std::{hint::black_box, ops::BitXor, sync::Arc};
 
 use ringtail_proto::HourStart;
 
@@ -147,6 +147,25 @@ impl<'a> Fold<'a> {
         let is_hour_cut = || self.question.cuts(&(start..start + HOUR_MS));
         self.is_cut.get(part.at as usize) == Some(&Some(true))
             && (!part.block.is_joined() || is_hour_cut())
+    }
+
+    /// Brings parts, by block and number, into the processor's cache, then their events. Short loops fetch many side by side,
+    /// where counting would wait for one after the other.
+    pub(super) fn fetch(&self, places: impl Iterator<Item = (u32, u32)> + Clone) {
+        let parts = places
+            .filter_map(|(at, number)| BlockPart::new(at, self.blocks.get(at as usize)?, number));
+        let fetched = parts
+            .clone()
+            .map(|part| part.part.events.0 ^ part.part.origin().unwrap_or_default());
+        black_box(fetched.fold(0, BitXor::bitxor));
+        let fetched = parts.map(|part| {
+            let first = part.part.positions().start;
+            let values = self.groups.column(part.at, self.blocks);
+            let value = values.and_then(|values| values.get(first));
+            let kind = part.block.kinds(part.part).first().copied();
+            u32::from(kind.unwrap_or_default()) ^ value.unwrap_or_default()
+        });
+        black_box(fetched.fold(0, BitXor::bitxor));
     }
 
     /// Counts a visit. Those of one visitor have to follow each other.

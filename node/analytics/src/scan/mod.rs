@@ -4,6 +4,7 @@
 //! distinct visitors are counted in passing, and folds what passes the [`Filter`] by one set of definitions.
 
 mod block;
+mod block_writer;
 mod condition;
 mod event_set;
 mod field;

@@ -13,7 +13,8 @@ use crate::{
 };
 
 use super::{
-    block::{Counted, VisitBlock, VisitPart},
+    block::{VisitBlock, VisitPart},
+    block_writer::BlockWriter,
     stored_hours::{Loading, ReadHours},
 };
 
@@ -69,27 +70,27 @@ impl SiteVisits {
     ) -> Result<Option<Self>, StateError> {
         let hot_from = view.hot_from();
         let mut visits = Self::default();
-        let mut hours: BTreeMap<HourStart, Vec<Counted<'_>>> = BTreeMap::new();
-        for chain in view.chains() {
-            let span = (chain.first_ms(), chain.last_ms());
-            if span.0 >= to.0 || span.1 < from.0 {
-                continue;
-            }
-            for part in &chain.parts {
-                hours.entry(part.hour).or_default().push(Counted {
-                    visitor: chain.visitor(),
-                    chain: span,
-                    part,
-                });
-            }
-            if chain.parts.iter().any(|part| part.hour < hot_from) {
-                for id in &chain.ids {
-                    visits.spans_in_memory.entry(*id).or_default().push(span);
+        let mut hours: BTreeMap<HourStart, BlockWriter<'_>> = BTreeMap::new();
+        view.in_batches(|chains| {
+            for chain in chains {
+                let span = (chain.first_ms(), chain.last_ms());
+                if span.0 >= to.0 || span.1 < from.0 {
+                    continue;
+                }
+                for part in &chain.parts {
+                    let hour = hours.entry(part.hour).or_insert_with(|| {
+                        BlockWriter::with_capacity(view.visits_at_most(part.hour))
+                    });
+                    hour.push(chain.visitor(), span, part);
+                }
+                if chain.parts.iter().any(|part| part.hour < hot_from) {
+                    for id in &chain.ids {
+                        visits.spans_in_memory.entry(*id).or_default().push(span);
+                    }
                 }
             }
-        }
-        let hot = hours.into_values();
-        let hot = hot.map(|parts| VisitBlock::of(parts.into_iter(), view.values()));
+        });
+        let hot = hours.into_values().map(|hour| hour.finish(view.values()));
         let blocks: Vec<Arc<VisitBlock>> = hot.map(Arc::new).collect();
         visits.in_memory = blocks.len();
         let bytes: usize = blocks.iter().map(|block| block.memory_bytes()).sum();

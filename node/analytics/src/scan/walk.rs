@@ -91,6 +91,7 @@ impl<'a> Scan<'a> {
         let all = (0..).zip(blocks).zip(companies).skip(own.start);
         for (((at, block), company), others) in all.zip(others) {
             for numbers in company.alone.chunks(VISITS_BETWEEN_LOOKS) {
+                fold.fetch(numbers.iter().map(|(number, _)| (at, *number)));
                 for (number, all_pass) in numbers {
                     match BlockPart::new(at, block, *number) {
                         Some(part) if *all_pass => fold.count_passing(part),
@@ -99,11 +100,15 @@ impl<'a> Scan<'a> {
                 }
                 fold.check(limits)?;
             }
-            for parts in others {
-                visits(blocks, parts, |parts| {
-                    fold.count(parts);
-                    fold.check(limits)
-                })?;
+            for visitors in others.chunks(VISITS_BETWEEN_LOOKS) {
+                let places = visitors.iter().copied().flatten();
+                fold.fetch(places.map(|place| (place.block, place.part)));
+                for parts in visitors {
+                    visits(blocks, parts, |parts| {
+                        fold.count(parts);
+                        fold.check(limits)
+                    })?;
+                }
             }
         }
         Ok(fold.finish())
@@ -143,29 +148,31 @@ impl<'a> Scan<'a> {
     }
 
     fn company(&self, block: usize, candidates: &Candidates, returning: &Returning) -> Company {
-        let Company {
-            mut alone,
-            mut others,
-        } = Company::default();
-        alone.reserve(candidates.whole.len());
-        let mut pile_up = |visitor: u64, number: u32| {
-            let part = self.parts(block).get(number as usize);
-            if let Some(pile) = others.get_mut(visitor as usize % PILES) {
-                pile.extend(part.map(|part| PartAt::new(part, block, number)));
-            }
-        };
+        let mut alone = Vec::with_capacity(candidates.whole.len());
+        let mut numbers = Vec::new();
         for (visitor, number) in &candidates.whole {
             match returning.has(*visitor) {
-                true => pile_up(*visitor, *number),
+                true => numbers.push(*number),
                 false => {
                     let passes = candidates.passes.get(*number as usize);
                     alone.push((*number, passes == Some(&Passes::Yes)));
                 }
             }
         }
-        for (visitor, number) in &candidates.partial {
-            if returning.has(*visitor) {
-                pile_up(*visitor, *number);
+        let partial = candidates.partial.iter();
+        let partial = partial.filter(|(visitor, _)| returning.has(*visitor));
+        numbers.extend(partial.map(|(_, number)| number));
+        // In a loop of its own the parts come from memory side by side.
+        let parts = self.parts(block);
+        let places = numbers.into_iter().filter_map(|number| {
+            let part = parts.get(number as usize)?;
+            Some(PartAt::new(part, block, number))
+        });
+        let places: Vec<PartAt> = places.collect();
+        let mut others: [Vec<PartAt>; PILES] = Default::default();
+        for place in places {
+            if let Some(pile) = others.get_mut(place.visitor as usize % PILES) {
+                pile.push(place);
             }
         }
         Company { alone, others }

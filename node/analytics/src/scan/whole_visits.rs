@@ -21,7 +21,7 @@ pub(super) struct PartAt {
     chain_first_ms: i64,
     hour_ms: i64,
     pub(super) block: u32,
-    part: u32,
+    pub(super) part: u32,
 }
 
 impl PartAt {

@@ -18,7 +18,7 @@ use crate::{
     rows::{
         hour_rows::Touches,
         stored_hour::{StoredChains, StoredHour, rows_of_chain},
-        stored_values::{Transfer, ValuesWriter},
+        stored_values::Transfer,
     },
     visit::chain::Chain,
 };
@@ -211,11 +211,7 @@ impl SiteState {
             .chains
             .is_small()
             .then(|| StoredChains::of(self.chains.with_homes(), values));
-        let mut recent_values = ValuesWriter::new(values);
-        self.recent.collect(&mut recent_values);
-        let stored_values = recent_values.finish().values;
-        let mut recent = self.recent.clone();
-        recent.remap(&mut recent_values);
+        let (recent, recent_values) = self.recent.to_stored(values);
         SiteRowBody {
             index: self.index,
             stamp: self.stamp,
@@ -231,8 +227,8 @@ impl SiteState {
                 .iter()
                 .map(|(hour, sums)| (*hour, sums.minutes.to_stored(), sums.folded.clone()))
                 .collect(),
-            recent_values: stored_values,
-            recent: recent.to_stored(),
+            recent_values,
+            recent,
             hot_slots: self.hot_slots.clone(),
             old_chains: None,
             tail: Tail {

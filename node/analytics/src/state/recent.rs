@@ -1,14 +1,16 @@
 //! The last half hour, minute by minute: what the realtime view shows.
 
-use std::{collections::BTreeMap, sync::Arc};
+use std::{borrow::Cow, collections::BTreeMap, sync::Arc};
 
 use hashbrown::HashMap;
 use ringtail_proto::UnixMillis;
 use serde::{Deserialize, Serialize};
 
 use crate::{
-    ValueId,
+    ValueId, Values,
     cell::{Precision, Uniques},
+    growth::make_room,
+    rows::stored_values::{StoredValues, ValuesWriter},
     visit::{
         applied_event::{AppliedEvent, EventKind},
         part::Remap,
@@ -20,6 +22,8 @@ use crate::{
 pub const RECENT_MINUTES: i64 = 30;
 /// Values kept apart per minute and table; the rest is counted together.
 const RECENT_VALUES_MAX: usize = 200;
+/// A minute lists so many events. Cells take more memory than that: few events share one.
+const LISTED_MAX: usize = 512;
 const MINUTE_MS: i64 = 60_000;
 
 /// What the realtime view breaks down by.
@@ -31,6 +35,18 @@ pub enum RecentTable {
     Sources,
     /// ISO 3166-1 alpha-2.
     Countries,
+}
+
+impl RecentTable {
+    const ALL: [Self; 3] = [Self::Pages, Self::Sources, Self::Countries];
+
+    fn remap(self, value: ValueId, remap: &mut dyn Remap) -> ValueId {
+        match self {
+            Self::Pages => remap.text(TouchKind::PAGE, value),
+            Self::Sources => remap.acquisition(value),
+            Self::Countries => remap.place(value),
+        }
+    }
 }
 
 /// Sums of one value.
@@ -74,15 +90,38 @@ pub(crate) struct Recent {
 #[derive(Clone, Debug, Default)]
 pub(crate) struct RecentMinute {
     pub(crate) total: RecentCell,
-    pages: ValueCells,
-    acquisitions: ValueCells,
-    places: ValueCells,
+    by_value: ByValue,
 }
 
-#[derive(Clone, Debug, Default)]
-struct ValueCells {
-    cells: HashMap<ValueId, RecentCell>,
-    remainder: RecentCell,
+/// Both come to the same cells.
+#[derive(Clone, Debug)]
+enum ByValue {
+    /// In the order in which they came.
+    Events(Vec<RecentEvent>),
+    /// In the order of [`RecentTable::ALL`].
+    Cells(Box<[ValueCells; 3]>),
+}
+
+impl Default for ByValue {
+    fn default() -> Self {
+        Self::Events(Vec::new())
+    }
+}
+
+#[derive(Clone, Copy, Debug)]
+struct RecentEvent {
+    visitor_hash: u64,
+    /// In the order of [`RecentTable::ALL`].
+    values: [ValueId; 3],
+}
+
+/// One table of a minute.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(crate) struct ValueCells {
+    /// By position.
+    pub(crate) cells: HashMap<ValueId, RecentCell>,
+    /// What was counted together.
+    pub(crate) remainder: RecentCell,
 }
 
 #[derive(Serialize, Deserialize)]
@@ -114,10 +153,10 @@ impl Recent {
             return;
         }
         let minute = Arc::make_mut(self.minutes.entry(minute).or_default());
-        minute.total.add(visitor_hash);
-        minute.pages.add(event.page, visitor_hash);
-        minute.acquisitions.add(event.acquisition, visitor_hash);
-        minute.places.add(event.place, visitor_hash);
+        minute.add(RecentEvent {
+            visitor_hash,
+            values: [event.page, event.acquisition, event.place],
+        });
     }
 
     /// The minutes that are recent at this stamp, by their start.
@@ -135,79 +174,110 @@ impl Recent {
         time_ms >= first_minute(stamp)
     }
 
-    /// Notes or translates every position, in place.
+    /// Translates every position, in place.
     pub(crate) fn remap(&mut self, remap: &mut dyn Remap) {
         for minute in self.minutes.values_mut() {
-            let minute = Arc::make_mut(minute);
-            minute
-                .pages
-                .remap(|value| remap.text(TouchKind::PAGE, value));
-            minute.acquisitions.remap(|value| remap.acquisition(value));
-            minute.places.remap(|value| remap.place(value));
+            Arc::make_mut(minute).remap(remap);
         }
     }
 
-    /// Notes every position that is used.
-    pub(crate) fn collect(&self, values: &mut dyn Remap) {
-        for minute in self.minutes.values() {
-            for value in minute.pages.cells.keys() {
-                values.text(TouchKind::PAGE, *value);
-            }
-            for value in minute.acquisitions.cells.keys() {
-                values.acquisition(*value);
-            }
-            for value in minute.places.cells.keys() {
-                values.place(*value);
+    /// As it rests, with a dictionary of its own.
+    pub(crate) fn to_stored(&self, values: &Values) -> (StoredRecent, StoredValues) {
+        let minutes = self.minutes.values();
+        let tables =
+            minutes.map(|minute| RecentTable::ALL.map(|table| (table, minute.table(table))));
+        let tables: Vec<_> = tables.collect();
+        let mut writer = ValuesWriter::new(values);
+        for (table, cells) in tables.iter().flatten() {
+            for value in cells.cells.keys() {
+                table.remap(*value, &mut writer);
             }
         }
-    }
-
-    pub(crate) fn to_stored(&self) -> StoredRecent {
-        let minutes = self.minutes.iter().map(|(start, minute)| {
-            let stored = StoredMinute {
-                total: store(&minute.total),
-                tables: [&minute.pages, &minute.acquisitions, &minute.places]
-                    .map(ValueCells::to_stored),
-            };
-            (*start, stored)
+        let dictionary = writer.finish().values;
+        let minutes = self.minutes.iter().zip(tables);
+        let minutes = minutes.map(|((start, minute), tables)| {
+            let tables = tables
+                .map(|(table, cells)| cells.to_stored(|value| table.remap(value, &mut writer)));
+            let total = store(&minute.total);
+            (*start, StoredMinute { total, tables })
         });
-        StoredRecent {
-            minutes: minutes.collect(),
-        }
+        let minutes = minutes.collect();
+        (StoredRecent { minutes }, dictionary)
     }
 
     /// None when a set of visitors is damaged.
     pub(crate) fn from_stored(stored: StoredRecent) -> Option<Self> {
         let mut recent = Self::default();
         for (start, minute) in stored.minutes {
-            let [pages, acquisitions, places] = minute.tables;
-            recent.minutes.insert(
-                start,
-                Arc::new(RecentMinute {
-                    total: restore(minute.total)?,
-                    pages: ValueCells::from_stored(pages)?,
-                    acquisitions: ValueCells::from_stored(acquisitions)?,
-                    places: ValueCells::from_stored(places)?,
-                }),
-            );
+            let [pages, acquisitions, places] = minute.tables.map(ValueCells::from_stored);
+            let minute = RecentMinute {
+                total: restore(minute.total)?,
+                by_value: ByValue::Cells(Box::new([pages?, acquisitions?, places?])),
+            };
+            recent.minutes.insert(start, Arc::new(minute));
         }
         Some(recent)
     }
 }
 
 impl RecentMinute {
-    /// The cells of a table by position, and what was counted together.
-    pub(crate) fn table(
-        &self,
-        table: RecentTable,
-    ) -> (impl Iterator<Item = (ValueId, &RecentCell)>, &RecentCell) {
-        let cells = match table {
-            RecentTable::Pages => &self.pages,
-            RecentTable::Sources => &self.acquisitions,
-            RecentTable::Countries => &self.places,
-        };
-        let by_value = cells.cells.iter().map(|(value, cell)| (*value, cell));
-        (by_value, &cells.remainder)
+    /// The cells of a table.
+    pub(crate) fn table(&self, table: RecentTable) -> Cow<'_, ValueCells> {
+        match &self.by_value {
+            ByValue::Cells(tables) => Cow::Borrowed(of_table(tables, table)),
+            ByValue::Events(events) => {
+                let mut cells = ValueCells::default();
+                cells.cells.reserve(events.len().min(RECENT_VALUES_MAX));
+                for event in events {
+                    cells.add(*of_table(&event.values, table), event.visitor_hash);
+                }
+                Cow::Owned(cells)
+            }
+        }
+    }
+
+    fn add(&mut self, event: RecentEvent) {
+        self.total.add(event.visitor_hash);
+        if matches!(&self.by_value, ByValue::Events(events) if events.len() >= LISTED_MAX) {
+            let tables = RecentTable::ALL.map(|table| self.table(table).into_owned());
+            self.by_value = ByValue::Cells(Box::new(tables));
+        }
+        match &mut self.by_value {
+            ByValue::Events(events) => {
+                make_room(events);
+                events.push(event);
+            }
+            ByValue::Cells(tables) => {
+                for (cells, value) in tables.iter_mut().zip(event.values) {
+                    cells.add(value, event.visitor_hash);
+                }
+            }
+        }
+    }
+
+    fn remap(&mut self, remap: &mut dyn Remap) {
+        match &mut self.by_value {
+            ByValue::Events(events) => {
+                for event in events {
+                    for (table, value) in RecentTable::ALL.into_iter().zip(&mut event.values) {
+                        *value = table.remap(*value, remap);
+                    }
+                }
+            }
+            ByValue::Cells(tables) => {
+                for (table, cells) in RecentTable::ALL.into_iter().zip(tables.iter_mut()) {
+                    cells.remap(|value| table.remap(value, remap));
+                }
+            }
+        }
+    }
+}
+
+const fn of_table<T>([pages, sources, countries]: &[T; 3], table: RecentTable) -> &T {
+    match table {
+        RecentTable::Pages => pages,
+        RecentTable::Sources => sources,
+        RecentTable::Countries => countries,
     }
 }
 
@@ -227,14 +297,25 @@ impl ValueCells {
         }
     }
 
-    fn to_stored(&self) -> (Vec<(ValueId, StoredCell)>, StoredCell) {
-        let mut cells: Vec<(ValueId, StoredCell)> = self
+    fn to_stored(
+        &self,
+        mut to: impl FnMut(ValueId) -> ValueId,
+    ) -> (Vec<(ValueId, StoredCell)>, StoredCell) {
+        let cells = self
             .cells
             .iter()
-            .map(|(value, cell)| (*value, store(cell)))
-            .collect();
-        cells.sort_by_key(|(value, _)| *value);
-        (cells, store(&self.remainder))
+            .map(|(value, cell)| (to(*value), Cow::Borrowed(cell)));
+        let mut cells: Vec<(ValueId, Cow<'_, RecentCell>)> = cells.collect();
+        cells.sort_unstable_by_key(|(value, _)| *value);
+        // Values of equal texts have one position there.
+        cells.dedup_by(|(value, cell), (known, sum)| {
+            if value == known {
+                sum.to_mut().merge(cell);
+            }
+            value == known
+        });
+        let cells = cells.iter().map(|(value, cell)| (*value, store(cell)));
+        (cells.collect(), store(&self.remainder))
     }
 
     fn from_stored(stored: (Vec<(ValueId, StoredCell)>, StoredCell)) -> Option<Self> {
@@ -262,4 +343,28 @@ fn restore(cell: StoredCell) -> Option<RecentCell> {
 
 fn first_minute(stamp: UnixMillis) -> i64 {
     stamp.0.div_euclid(MINUTE_MS) * MINUTE_MS - (RECENT_MINUTES - 1) * MINUTE_MS
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_minute_has_the_same_cells_whether_it_lists_its_events_or_not() {
+        let mut minute = RecentMinute::default();
+        let mut expect: [ValueCells; 3] = Default::default();
+        for number in 0..LISTED_MAX as u32 + 20 {
+            // More pages than are kept apart, and more visitors of a country than are counted exactly.
+            let event = RecentEvent {
+                visitor_hash: Uniques::hash(u64::from(number % 400).into(), 1),
+                values: [number * 7 % 300, number % 9, 1],
+            };
+            minute.add(event);
+            for (table, value) in RecentTable::ALL.into_iter().zip(event.values) {
+                expect[table as usize].add(value, event.visitor_hash);
+                assert_eq!(*minute.table(table), expect[table as usize], "{number}");
+            }
+        }
+        assert!(matches!(minute.by_value, ByValue::Cells(_)));
+    }
 }

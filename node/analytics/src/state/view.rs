@@ -1,5 +1,7 @@
 //! A handle on a site's state for queries.
 
+mod hot_hours;
+
 use std::{collections::BTreeMap, ops::ControlFlow, sync::Arc};
 
 use ringtail_proto::{
@@ -24,7 +26,7 @@ use crate::{
     },
     visit::{
         chain::Chain,
-        derive::{VISIT_HOURS_MAX, visit_of_hour, visits},
+        derive::{VISIT_HOURS_MAX, visits},
         part::Part,
     },
     zone::HOUR_MS,
@@ -243,33 +245,6 @@ impl SiteView {
         Ok(stored.hour_rows(wanted))
     }
 
-    fn hot_rows(
-        &self,
-        hour: HourStart,
-        wanted: Touches,
-        is_wanted: impl Fn(&Part) -> bool,
-    ) -> HourRows {
-        let Some((_, folded)) = self.hours.get(&hour) else {
-            return HourRows::default();
-        };
-        let mut rows = HourRows::new(self.values.clone(), folded.clone());
-        for chain in self.chains() {
-            let Some(visit) = visit_of_hour(chain, hour) else {
-                continue;
-            };
-            let position = visit.parts.iter().position(|part| part.hour == hour);
-            if let (Some(part), Some(position)) = (chain.part(hour), position)
-                && is_wanted(part)
-            {
-                let visit = visit.summed(&self.values, wanted);
-                if let (Some(sums), Some(facts)) = (visit.sums(position), visit.facts(position)) {
-                    rows.push(sums, &facts, wanted);
-                }
-            }
-        }
-        rows
-    }
-
     /// The minutes with events within `from..to`, by their start.
     ///
     /// # Errors
@@ -349,10 +324,10 @@ impl SiteView {
             .minutes(now)
             .filter(|(start, _)| *start >= since)
         {
-            let (values, rest) = minute.table(table);
-            remainder.merge(rest);
-            for (value, cell) in values {
-                let text = self.recent_text(table, value);
+            let values = minute.table(table);
+            remainder.merge(&values.remainder);
+            for (value, cell) in &values.cells {
+                let text = self.recent_text(table, *value);
                 cells.entry(text).or_default().merge(cell);
             }
         }

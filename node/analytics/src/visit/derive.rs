@@ -170,7 +170,7 @@ impl<'a> Visit<'a> {
     pub(crate) fn within(part: &'a Part) -> Self {
         Self {
             visitor: part.first.visitor,
-            parts: std::iter::once(part).collect(),
+            parts: SmallVec::from_buf([part]),
         }
     }
 
@@ -181,6 +181,13 @@ impl<'a> Visit<'a> {
 
     /// With its sums, and the touches that are wanted.
     pub(crate) fn summed(self, values: &Values, wanted: Touches) -> SummedVisit<'a> {
+        if let [only] = *self.parts {
+            return SummedVisit {
+                views: only.views(values),
+                sums: SmallVec::from_buf([only.sums(values, wanted)]),
+                visit: self,
+            };
+        }
         let mut views = Views::default();
         for part in &self.parts {
             views.merge(part.views(values));

@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::{applied_event::EventKind, part::Remap, touch_sum::TouchKind};
-use crate::ValueId;
+use crate::{ValueId, growth::make_room};
 
 /// A part lists its first events up to so many. Robots have more; people do not.
 pub(crate) const LISTED_EVENTS_MAX: usize = 1_000;
@@ -101,6 +101,7 @@ impl EventList {
             Some(last) if *last > event => self.events.partition_point(|known| *known < event),
             _ => self.events.len(),
         };
+        make_room(&mut self.events);
         self.events.insert(place, event);
         if let Some(first_over) = self.events.get(LISTED_EVENTS_MAX) {
             // With all of its instant, so that nothing but time decides.

@@ -12,7 +12,7 @@ use super::{
 use crate::{Money, REMAINDER, ValueId, Values, money, rows::Touches};
 
 /// Most values of event dimensions that one part keeps apart; further ones share a remainder per dimension.
-pub(crate) const PART_TOUCHES_MAX: usize = 500;
+pub const PART_TOUCHES_MAX: usize = 500;
 
 /// Sums over events: a commutative monoid.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]

@@ -21,6 +21,16 @@ pub(crate) struct PageView {
     pub(crate) page: ValueId,
 }
 
+impl PageView {
+    fn of(event: &ListedEvent, hour: HourStart, hash: u64) -> Self {
+        Self {
+            time_ms: hour.0 + i64::from(event.offset_ms),
+            hash,
+            page: event.page,
+        }
+    }
+}
+
 /// The first and the latest page view of some events.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Views {
@@ -41,12 +51,12 @@ impl Views {
         let is_tied = |one: &ListedEvent, other: Option<&ListedEvent>| {
             other.is_some_and(|other| other.offset_ms == one.offset_ms)
         };
-        let mut found = Self::default();
         if !is_tied(first, second) && !is_tied(last, before) {
             // Nothing to decide between, as nearly always.
-            found.add(first, hour, 0);
-            found.add(last, hour, 0);
-            return found;
+            return Self {
+                entry: Some(PageView::of(first, hour, 0)),
+                exit: Some(PageView::of(last, hour, 0)),
+            };
         }
         Self::hashed(events, hour, values)
     }
@@ -66,11 +76,7 @@ impl Views {
         if event.kind != EventKind::Pageview {
             return;
         }
-        let view = PageView {
-            time_ms: hour.0 + i64::from(event.offset_ms),
-            hash,
-            page: event.page,
-        };
+        let view = PageView::of(event, hour, hash);
         self.merge(Self {
             entry: Some(view),
             exit: Some(view),

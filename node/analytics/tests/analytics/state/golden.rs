@@ -1,9 +1,13 @@
 //! Stored formats stay readable: the rows of each version are read, and written again byte for byte.
 
 use bytes::Bytes;
+use ringtail_analytics::Dimension;
 use ringtail_proto::{HourStart, SiteRow, UnixMillis, stored::site_command::Change};
 
-use super::support::{HOUR, Hit, MINUTE, MONDAY, TestSite, custom, engagement, settings, view};
+use super::{
+    scans::busy_hour,
+    support::{HOUR, Hit, MINUTE, MONDAY, TestSite, custom, engagement, settings, view},
+};
 
 /// A site with every kind of row, as a ring below feature level 5 sends its events, or a later one.
 fn site(is_of_older_ring: bool) -> TestSite {
@@ -88,6 +92,28 @@ fn the_minutes_of_a_busy_hour_are_packed() {
     assert!(row.len() < 300 * size_of::<u64>());
     check("hour_rows_v3.bin", row);
     assert_eq!(minutes(&site), in_memory);
+}
+
+#[test]
+fn the_columns_of_a_busy_hour_are_dense() {
+    let mut site = TestSite::with_settings(settings(30));
+    site.apply(&busy_hour());
+    let cells = |site: &TestSite| {
+        let dimensions = [
+            Dimension::Total,
+            Dimension::EventName,
+            Dimension::Property(0),
+        ];
+        dimensions.map(|dimension| site.hour(HourStart(MONDAY), dimension).unwrap())
+    };
+    let in_memory = cells(&site);
+    site.apply(&[view(999, MONDAY + 9 * HOUR, "/")]);
+    site.checkpoint();
+    check(
+        "hour_rows_v4.bin",
+        &site.rows.rows[&SiteRow::Rows(HourStart(MONDAY))],
+    );
+    assert_eq!(cells(&site), in_memory);
 }
 
 #[test]

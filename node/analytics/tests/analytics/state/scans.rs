@@ -317,6 +317,66 @@ fn an_hour_with_a_robot_answers_alike_from_memory_and_from_the_store() {
     assert_eq!(answers(&site), in_memory);
 }
 
+/// Enough events for dense columns, and enough pages for a short dictionary.
+pub fn busy_hour() -> Vec<Hit> {
+    let hits = (0..2_400_u64).map(|number| {
+        let (visitor, time) = (1 + number / 6, MONDAY + 1_000 * number as i64);
+        let page = format!("/catalogue/article-{}/description", number / 2 % 700);
+        let hit = match number % 6 {
+            1 | 3 => engagement(visitor, time, &page, 300, 50),
+            // A value that is the text of a page, too.
+            5 if visitor.is_multiple_of(3) => {
+                custom(visitor, time, "signup").with("plan", "/catalogue/article-2/description")
+            }
+            5 => custom(visitor, time, "signup")
+                .with("plan", "pro")
+                .paid(1_500_000, "EUR"),
+            _ => view(visitor, time, &page),
+        };
+        hit.via(["Google", "Bing", ""][visitor as usize / 2 % 3])
+    });
+    distinct(hits.collect())
+}
+
+#[test]
+fn a_busy_hour_answers_alike_from_memory_and_from_the_store() {
+    let mut site = TestSite::with_settings(settings(30));
+    site.apply(&busy_hour());
+    let page = "/catalogue/article-2/description";
+    // The first ones look at no text of an event.
+    let questions = [
+        (is(plan(), "pro"), vec![SOURCE]),
+        (is(SOURCE, "Google"), vec![plan()]),
+        (is(plan(), page), vec![]),
+        (is(plan(), "pro"), vec![PAGE]),
+        (is(PAGE, page), vec![NAME]),
+        (
+            is(SOURCE, "Bing"),
+            vec![Field::Dimension(Dimension::EntryPage)],
+        ),
+        (is(SOURCE, "Bing"), vec![plan()]),
+    ];
+    let questions = questions.map(|(filter, by)| Question {
+        by,
+        measures: vec![Measure::WholeVisits, Measure::Revenue],
+        ..pages(filter)
+    });
+    let in_memory = questions.each_ref().map(|question| ask(&site, question, 2));
+    assert!(in_memory.iter().all(|scanned| !scanned.rows.is_empty()));
+
+    site.apply(&[view(999, MONDAY + 60 * HOUR, "/")]);
+    site.checkpoint();
+    site.restart();
+    let row = &site.rows.rows[&SiteRow::Rows(HourStart(MONDAY))];
+    // One block for all questions, as a cache keeps it.
+    let block = Arc::new(VisitBlock::decode(row).unwrap());
+    let kept = |_: SiteRow, _: &Bytes| Ok(Arc::clone(&block));
+    for (question, expect) in questions.iter().zip(&in_memory) {
+        assert_eq!(text(&ask(&site, question, 2)), text(expect));
+        assert_eq!(text(&ask_of(&site, question, 1, &kept)), text(expect));
+    }
+}
+
 #[test]
 fn a_scan_ends_at_each_of_its_limits() {
     let mut site = TestSite::with_settings(settings(30));
