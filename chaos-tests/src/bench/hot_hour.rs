@@ -1,4 +1,5 @@
-//! A report over an hour that is still in memory, with 100,000 visitors in it.
+//! A report over an hour that is still in memory, with 100,000 visitors in it. Each is asked after a new event, so that no
+//! answer is known, and then once more.
 
 use std::time::Instant;
 
@@ -26,7 +27,7 @@ pub(super) async fn measure() -> anyhow::Result<Vec<Figure>> {
         .collect();
     send_closed(&stand.node.grpc, &stand.token, prepared).await?;
     stand.wait_for_events(DOMAIN, u64::from(VISITORS)).await?;
-    let mut figures = Vec::new();
+    let (mut figures, mut visitors) = (Vec::new(), VISITORS);
     for (name, dimensions) in [
         ("hot_hour", json!([])),
         ("hot_hour_pages", json!(["event:page"])),
@@ -37,19 +38,26 @@ pub(super) async fn measure() -> anyhow::Result<Vec<Figure>> {
             "metrics": ["visitors", "visits", "pageviews", "bounce_rate"],
             "dimensions": dimensions,
         });
-        let mut latency = probe::microseconds();
+        let (mut latency, mut again) = (probe::microseconds(), probe::microseconds());
         for _ in 0..ROUNDS {
-            let started = Instant::now();
-            stand
-                .client
-                .query(&stand.node.http, &stand.token, &query)
-                .await?;
-            probe::record(&mut latency, started.elapsed());
+            let one_more = batches.next_visitors(DOMAIN, visitors..visitors + 1);
+            visitors += 1;
+            send_closed(&stand.node.grpc, &stand.token, vec![one_more]).await?;
+            stand.wait_for_events(DOMAIN, u64::from(visitors)).await?;
+            for latency in [&mut latency, &mut again] {
+                let started = Instant::now();
+                stand
+                    .client
+                    .query(&stand.node.http, &stand.token, &query)
+                    .await?;
+                probe::record(latency, started.elapsed());
+            }
         }
         figures.push(
             Figure::new(name, probe::milliseconds(&latency, 0.5), "ms, p50")
                 .goal(Goal::AtMost(20.0))
                 .detail("p99_ms", probe::milliseconds(&latency, 0.99))
+                .detail("again_p50_ms", probe::milliseconds(&again, 0.5))
                 .detail("resident_bytes", probe::resident_bytes(stand.pid()?)?),
         );
     }

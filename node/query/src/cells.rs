@@ -53,18 +53,14 @@ impl Cells<'_> {
 
     /// The site as a whole over such a range.
     pub(crate) fn total(&self, from: UnixMillis, to: UnixMillis) -> Result<Cell, QueryError> {
-        let total = |table: &CellTable| {
-            let total = table.get("").cloned();
-            total.unwrap_or_else(|| Cell::new(Precision::Total))
-        };
         let last = self.source.zone().hour_of(to);
         let whole = self.hours(HourStart(from.0), last, Dimension::Total)?;
-        let mut whole = total(&whole);
+        let mut whole = total_of(&whole);
         if last.0 < to.0 {
             let part = self
                 .source
                 .fold_until(last, to, Dimension::Total, self.rows)?;
-            let mut part = total(&part);
+            let mut part = total_of(&part);
             // What came after the cut is in the visits, and not in the minutes before it.
             (part.events, part.pageviews) = (0, 0);
             for (_, minute) in self.source.minutes(UnixMillis(last.0), to, self.rows)? {
@@ -74,6 +70,30 @@ impl Cells<'_> {
             whole.merge(&part);
         }
         Ok(whole)
+    }
+
+    /// The events of that total, without a fold.
+    pub(crate) fn events(&self, from: UnixMillis, to: UnixMillis) -> Result<u64, QueryError> {
+        let (zone, hot_from) = (self.source.zone(), self.source.hot_from());
+        let first = HourStart(zone.hour_end(zone.hour_of(UnixMillis(from.0 - 1))).0);
+        let last = zone.hour_of(to);
+        let cold = self.cold(first, last.min(hot_from), Dimension::Total)?;
+        let rest = self.events_of_minutes(at(first.max(hot_from).min(last)), to)?;
+        Ok(total_of(&cold).events + rest)
+    }
+
+    /// Those of them that are in hot hours.
+    pub(crate) fn hot_events(&self, from: UnixMillis, to: UnixMillis) -> Result<u64, QueryError> {
+        self.events_of_minutes(from.max(at(self.source.hot_from())), to)
+    }
+
+    fn events_of_minutes(&self, from: UnixMillis, to: UnixMillis) -> Result<u64, QueryError> {
+        let from = from.max(self.source.first_hour().map_or(to, at));
+        if from >= to {
+            return Ok(0);
+        }
+        let minutes = self.source.minutes(from, to, self.rows)?;
+        Ok(minutes.iter().map(|(_, minute)| minute.events).sum())
     }
 
     /// The cells of whole local hours.
@@ -285,6 +305,11 @@ impl Cells<'_> {
         self.cache.insert(key, &table);
         Ok(table)
     }
+}
+
+fn total_of(table: &CellTable) -> Cell {
+    let total = table.get("").cloned();
+    total.unwrap_or_else(|| Cell::new(Precision::Total))
 }
 
 fn decode_page(row: SiteRow, value: &[u8], dimension: Dimension) -> Result<CellTable, PageError> {

@@ -10,7 +10,7 @@ use crate::{
     count_visits::{FromVisits, VisitCounter},
     error::QueryError,
     metric::{MetricValue, Numbers, Shares, Visitors},
-    plan::{Plan, Span},
+    plan::{Grain, Plan, Span},
     source::{GoalInfo, SiteSource},
 };
 
@@ -18,6 +18,10 @@ use crate::{
 pub(crate) const ROWS_MAX: usize = 1_000_000;
 /// The label of the visible remainder.
 pub(crate) const REMAINDER_LABEL: &str = "(other)";
+/// So many events of hot hours are folded into sums in less than a millisecond.
+const HOT_EVENTS_FOLDED_MAX: u64 = 2_000;
+/// To fold an event of a hot hour takes about as long as to scan so many stored ones.
+const FOLD_COST: u64 = 4;
 
 /// One row: a bucket of time, values, and the numbers.
 #[derive(Clone, Debug)]
@@ -50,6 +54,8 @@ pub(crate) struct Counted {
     pub(crate) remainder_values: u64,
     /// Events that the filters could not look at.
     pub(crate) unlisted_events: u64,
+    /// Visits have shown more visitors than sums count exactly.
+    pub(crate) outgrows_sums: bool,
 }
 
 impl Counted {
@@ -60,25 +66,46 @@ impl Counted {
         cells: &Cells<'_>,
         visits: &VisitCounter<'_>,
     ) -> Result<Self, QueryError> {
-        let from_sums = match &span.grain {
-            Ok(grain) if !plan.prefers_visits() => {
-                let counted = Self::from_sums(plan, span, *grain, cells)?;
-                let is_rough = plan.metrics.iter().any(|metric| metric.is_rough_in_sums());
-                let is_exact = !is_rough && counted.errors.iter().all(|error| *error == 0.0);
-                let events = || cells.total(span.range.start, span.range.end);
-                let may_estimate = !is_rough && !plan.include.exact;
-                if is_exact || may_estimate && events()?.events > visits.exact_events_max {
-                    return Ok(counted);
-                }
-                Some(counted)
+        let is_rough = plan.metrics.iter().any(|metric| metric.is_rough_in_sums());
+        let grain = match &span.grain {
+            Ok(grain) if !plan.prefers_visits() && !is_rough => *grain,
+            grain => {
+                return match (visits.count(plan, span)?, grain) {
+                    (FromVisits::Counted(counted), _) => Ok(Arc::unwrap_or_clone(counted)),
+                    (_, Ok(grain)) => Self::from_sums(plan, span, *grain, cells),
+                    (FromVisits::Unknown(why), Err(_)) => Err(why),
+                };
             }
-            _ => None,
         };
-        match (visits.count(plan, span)?, from_sums, &span.grain) {
-            (FromVisits::Counted(counted), ..) => Ok(Arc::unwrap_or_clone(counted)),
-            (_, Some(counted), _) => Ok(counted),
-            (_, None, Ok(grain)) => Self::from_sums(plan, span, *grain, cells),
-            (FromVisits::Unknown(why), None, Err(_)) => Err(why),
+        let events = || cells.events(span.range.start, span.range.end);
+        let may_estimate = |events: u64| !plan.include.exact && events > visits.exact_events_max;
+
+        // Hot hours have no pages. Where they are much of the range, sums cost more than visits, and those may show that sums
+        // would only estimate.
+        let mut from_visits = None;
+        if grain == Grain::Hours && plan.metrics.iter().any(|metric| metric.is_of_visitors()) {
+            let hot = cells.hot_events(span.range.start, span.range.end)?;
+            if hot > HOT_EVENTS_FOLDED_MAX {
+                let events = events()?;
+                if !may_estimate(events) && events / FOLD_COST <= hot {
+                    from_visits = Some(visits.count(plan, span));
+                }
+            }
+        }
+        let from_visits = match from_visits {
+            Some(Ok(FromVisits::Counted(counted))) if counted.outgrows_sums => {
+                return Ok(Arc::unwrap_or_clone(counted));
+            }
+            other => other,
+        };
+
+        let from_sums = Self::from_sums(plan, span, grain, cells)?;
+        if from_sums.errors.iter().all(|error| *error == 0.0) || may_estimate(events()?) {
+            return Ok(from_sums);
+        }
+        match from_visits.unwrap_or_else(|| visits.count(plan, span))? {
+            FromVisits::Counted(counted) => Ok(Arc::unwrap_or_clone(counted)),
+            FromVisits::Unknown(_) => Ok(from_sums),
         }
     }
 
@@ -99,6 +126,7 @@ impl Counted {
             errors: vec![0.0; plan.metrics.len()],
             remainder_values: 0,
             unlisted_events: 0,
+            outgrows_sums: false,
         }
     }
 

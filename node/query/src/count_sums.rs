@@ -43,14 +43,16 @@ impl Counted {
             cells,
             minutes,
         };
-        let range = match plan.metrics.iter().any(|metric| metric.is_share()) {
-            true => {
-                let total = counter.total(span.range.start, span.range.end)?;
-                let is_of_days = is_of_days(span.range.start, span.range.end);
-                Visitors::of(&total, None, is_of_days)
-            }
-            false => Visitors::default(),
+        let whole = (span.range.start, span.range.end);
+        let range_total = match plan.metrics.iter().any(|metric| metric.is_share()) {
+            true => Some(counter.total(whole.0, whole.1)?),
+            false => None,
         };
+        let range = range_total
+            .as_ref()
+            .map_or_else(Visitors::default, |total| {
+                Visitors::of(total, None, is_of_days(whole.0, whole.1))
+            });
         let shares = Shares {
             range,
             converting: range,
@@ -67,6 +69,9 @@ impl Counted {
             let is_estimated = table.as_ref().is_some_and(Values::has_estimates)
                 && plan.metrics.iter().any(|metric| metric.is_of_visitors());
             let total = match table.is_none() || is_estimated {
+                true if range_total.is_some() && (bucket.start, bucket.end) == whole => {
+                    range_total.clone()
+                }
                 true => Some(counter.total(bucket.start, bucket.end)?),
                 false => None,
             };

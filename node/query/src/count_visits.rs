@@ -3,7 +3,8 @@
 use std::{collections::HashMap, ops::Range, sync::Arc};
 
 use ringtail_analytics::{
-    Field, Filter, Measure, Question, Scan, ScanError, ScanLimits, Scanned, SiteVisits, Tally,
+    Field, Filter, Measure, PART_TOUCHES_MAX, Precision, Question, Scan, ScanError, ScanLimits,
+    Scanned, SiteVisits, Tally,
 };
 use ringtail_proto::{RowReader, Text, UnixMillis};
 
@@ -131,6 +132,7 @@ impl Asking<'_> {
         let naming = Naming::new(plan, self.counter.source);
         let mut counted = Counted::nothing(plan);
         counted.unlisted_events = scanned.unlisted_events;
+        counted.outgrows_sums = outgrows_sums(&scanned, &whole);
         for row in &scanned.rows {
             let group = groups.get(&group_of(row, &fields)).copied();
             let shares = Shares {
@@ -220,6 +222,19 @@ impl Asking<'_> {
             Err(ScanError::Rows(error)) => Err(error.into()),
         }
     }
+}
+
+/// True when the sums of the same question have a sketch where the answer has a number of visitors.
+fn outgrows_sums(scanned: &Scanned, shares: &Shares) -> bool {
+    let exact_max = |precision: Precision| precision.exact_hashes_max() as u64;
+    // A cap may have put some visitors of a value into the remainder: then either has half of them at least.
+    let is_capped = scanned.rows.len() > PART_TOUCHES_MAX || scanned.unlisted_events > 0;
+    let of_value = exact_max(Precision::Value) * (1 + u64::from(is_capped));
+    let of_range = shares.range.count.max(shares.converting.count);
+    scanned.rows.iter().any(|row| match row.values.is_empty() {
+        true => row.visitors.max(of_range) > exact_max(Precision::Total),
+        false => row.visitors > of_value || of_range > exact_max(Precision::Total),
+    })
 }
 
 /// A bucket with values.

@@ -158,14 +158,8 @@ impl SiteSource for SiteView {
     }
 
     fn fold(&self, from: HourStart, to: HourStart, dimension: Dimension) -> CellTable {
-        let key = self.sketch_key();
-        let hours = self.hot_hours();
-        let tables = hours
-            .filter(|hour| from <= *hour && *hour < to)
-            .map(|hour| {
-                let rows = self.hour_rows_of(hour, dimension);
-                fold_dimension(rows.iter(), &rows, dimension, key)
-            });
+        let hours = self.hot_hours().filter(|hour| (from..to).contains(hour));
+        let tables = hours.map(|hour| self.fold_hour(hour, dimension));
         let tables: Vec<CellTable> = tables.collect();
         CellTable::merge_all(CellTable::precision_of(dimension), &tables)
     }

@@ -7,6 +7,7 @@ mod comparisons;
 mod conservation;
 mod filters;
 mod given_up;
+mod hot_hours;
 mod periods;
 mod properties;
 mod realtime;
