@@ -55,7 +55,8 @@ impl Workers {
                     Some(scanned) => groups.extend(scanned),
                     None => is_portable = false,
                 },
-                LogicalPlan::RecursiveQuery(_) => is_portable = false,
+                // What counts a window's memory does not travel.
+                LogicalPlan::RecursiveQuery(_) | LogicalPlan::Window(_) => is_portable = false,
                 _ => {}
             }
             Ok(TreeNodeRecursion::Continue)

@@ -39,7 +39,7 @@ use crate::{
     distributed::{self, Workers},
     error::{Kind, Result, SqlError},
     flight::FlightSql,
-    limits::{Place, Shares, growth},
+    limits::{Place, Shares, expansion, growth, window},
     postgres,
     runtime::{Deadline, OnThreads, Threads},
     scan::{Scanner, remote::PeerScans},
@@ -322,6 +322,7 @@ async fn plan(state: &SessionState, sql: &str) -> Result<LogicalPlan> {
         .with_allow_dml(false)
         .with_allow_statements(false);
     reading.verify_plan(&plan).map_err(|_| read_only())?;
+    expansion::check(&plan)?;
     Ok(plan)
 }
 
@@ -336,7 +337,10 @@ async fn execute(
     let planner = state.query_planner();
     let physical = planner.create_physical_plan(optimised, &state).await?;
     let context = TaskContext::from(&state).with_runtime(place.share.environment()?);
-    Ok(execute_stream(physical, Arc::new(context))?)
+    Ok(execute_stream(
+        window::reserving(physical)?,
+        Arc::new(context),
+    )?)
 }
 
 /// Fails beyond so many rows, and keeps the statement's place to its end.

@@ -17,6 +17,7 @@ mod error;
 mod flight;
 mod host;
 mod limits;
+mod local_time;
 mod postgres;
 mod runtime;
 mod scan;

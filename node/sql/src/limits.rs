@@ -1,6 +1,8 @@
-//! What statements may take: places and memory, by key and by node. [`growth`] bounds what the memory pool does not see.
+//! What statements may take: places and memory, by key and by node. The modules bound what the memory pool does not see.
 
+pub(crate) mod expansion;
 pub(crate) mod growth;
+pub(crate) mod window;
 
 use std::{
     collections::HashMap,

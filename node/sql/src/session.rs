@@ -12,6 +12,7 @@ use crate::{
     catalog::{self, DATABASE, PUBLIC, UTC},
     distributed,
     limits::growth,
+    local_time::LocalTime,
     tables::{self, Reader},
 };
 
@@ -31,6 +32,7 @@ pub(crate) fn states(threads: usize) -> EngineResult<States> {
     catalog::register(&context)?;
     let mut alone = context.state();
     growth::register(&mut alone)?;
+    alone.add_analyzer_rule(Arc::new(LocalTime));
     let together = distributed::planning(SessionStateBuilder::new_from_existing(alone.clone()))?;
     Ok(Box::new(move |is_distributed| match is_distributed {
         true => together.clone(),

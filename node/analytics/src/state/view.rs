@@ -417,10 +417,4 @@ impl SiteView {
         };
         text.unwrap_or_default()
     }
-
-    /// The dimension's touches only, for one query.
-    #[must_use]
-    pub fn hour_rows_of(&self, hour: HourStart, dimension: Dimension) -> HourRows {
-        self.hour_rows(hour, Touches::Of(dimension))
-    }
 }

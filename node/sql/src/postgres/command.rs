@@ -18,13 +18,19 @@ pub(super) enum Command {
     Nothing(&'static str),
     /// None is the value at the beginning.
     Set(String, Option<String>),
+    /// The same until the transaction ends.
+    SetLocal(String, Option<String>),
     Show(String),
     ResetAll,
     DiscardAll,
     /// None for all prepared statements.
     Deallocate(Option<String>),
-    /// A cursor's name and query.
-    Declare(String, String),
+    Declare {
+        name: String,
+        sql: String,
+        /// It outlives its transaction.
+        is_held: bool,
+    },
     /// None for all rows.
     Fetch(String, Option<usize>),
     /// None for all cursors.
@@ -48,7 +54,11 @@ impl Command {
             ["savepoint", _] => Self::Nothing("SAVEPOINT"),
             ["release", ..] => Self::Nothing("RELEASE"),
             ["unlisten", _] => Self::Nothing("UNLISTEN"),
-            ["set", "session" | "local", rest @ ..] | ["set", rest @ ..] => Self::set(rest),
+            ["set", "local", rest @ ..] => match Self::set(rest) {
+                Self::Set(name, value) => Self::SetLocal(name, value),
+                other => other,
+            },
+            ["set", "session", rest @ ..] | ["set", rest @ ..] => Self::set(rest),
             ["reset", "all"] => Self::ResetAll,
             ["reset", name @ ..] => Self::Set(setting(name), None),
             ["show", name @ ..] => Self::Show(setting(name)),
@@ -57,7 +67,14 @@ impl Command {
             ["close", name] => Self::Close(one_or_all(name)),
             ["declare", name, rest @ ..] if rest.contains(&"for") => {
                 let before = words.iter().take_while(|word| **word != "for").count();
-                Self::Declare((*name).to_owned(), tokens.from(before + 1).to_owned())
+                Self::Declare {
+                    name: (*name).to_owned(),
+                    sql: tokens.from(before + 1).to_owned(),
+                    is_held: words
+                        .array_windows()
+                        .take(before)
+                        .any(|pair| *pair == ["with", "hold"]),
+                }
             }
             ["fetch", how @ .., name] => Self::Fetch((*name).to_owned(), rows(how)?),
             _ => Self::Query(sql.to_owned()),
@@ -118,7 +135,11 @@ mod tests {
         check("ROLLBACK TO SAVEPOINT a", Command::Nothing("ROLLBACK"));
         check(
             "DECLARE \"C 1\" NO SCROLL CURSOR FOR SELECT 'for'",
-            Command::Declare("C 1".into(), "SELECT 'for'".into()),
+            Command::Declare {
+                name: "C 1".into(),
+                sql: "SELECT 'for'".into(),
+                is_held: false,
+            },
         );
         check(
             "FETCH FORWARD 10 FROM c",

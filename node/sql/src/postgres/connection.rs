@@ -51,8 +51,8 @@ pub(super) struct Portal {
     pub(super) formats: Vec<i16>,
     /// The columns that the client expects.
     pub(super) told: Option<SchemaRef>,
-    /// Stays until it is closed, as if it were `WITH HOLD`.
-    is_cursor: bool,
+    /// A cursor `WITH HOLD`: it outlives its transaction.
+    is_held: bool,
     rows: Option<Rows>,
     /// Taken from `rows` and not sent yet.
     rest: Option<RecordBatch>,
@@ -64,7 +64,7 @@ impl Portal {
             command,
             formats: Vec::new(),
             told: None,
-            is_cursor: false,
+            is_held: false,
             rows: None,
             rest: None,
         }
@@ -156,7 +156,7 @@ impl Connection {
         let status = match self.in_transaction {
             true => TransactionStatus::Transaction,
             false => {
-                self.portals.retain(|_, portal| portal.is_cursor);
+                self.end_transaction();
                 TransactionStatus::Idle
             }
         };
@@ -183,12 +183,23 @@ impl Connection {
     }
 
     pub(super) fn keep(&mut self, name: String, portal: Portal) -> Result<()> {
-        if self.portals.len() >= PORTALS_MAX && !self.portals.contains_key(&name) {
+        self.check_room(&name)?;
+        self.portals.insert(name, portal);
+        Ok(())
+    }
+
+    fn end_transaction(&mut self) {
+        self.in_transaction = false;
+        self.portals.retain(|_, portal| portal.is_held);
+        self.session.end_transaction();
+    }
+
+    fn check_room(&self, name: &str) -> Result<()> {
+        if self.portals.len() >= PORTALS_MAX && !self.portals.contains_key(name) {
             return Err(Kind::Limit.error(format!(
                 "a connection has at most {PORTALS_MAX} portals and cursors: close some"
             )));
         }
-        self.portals.insert(name, portal);
         Ok(())
     }
 
@@ -265,9 +276,10 @@ impl Connection {
                     _ => format!("SELECT {sent}"),
                 }
             }
-            Command::Declare(name, sql) => {
+            Command::Declare { name, sql, is_held } => {
+                self.check_room(&name)?;
                 let mut cursor = Portal::new(Command::Query(sql));
-                cursor.is_cursor = true;
+                cursor.is_held = is_held;
                 self.start(&mut cursor).await?;
                 self.keep(name, cursor)?;
                 "DECLARE CURSOR".to_owned()
@@ -294,12 +306,15 @@ impl Connection {
                 "BEGIN"
             }
             Command::End(tag) => {
-                self.in_transaction = false;
-                self.portals.retain(|_, portal| portal.is_cursor);
+                self.end_transaction();
                 tag
             }
             Command::Set(name, value) => {
                 self.session.set(&name, value.as_deref())?;
+                "SET"
+            }
+            Command::SetLocal(name, value) => {
+                self.session.set_local(&name, value.as_deref())?;
                 "SET"
             }
             Command::ResetAll => {

@@ -25,6 +25,8 @@ pub(super) struct Session {
     /// What the client said when it connected, and since.
     initial: HashMap<&'static str, String>,
     values: HashMap<&'static str, String>,
+    /// What holds instead until the transaction ends.
+    local: HashMap<&'static str, String>,
     /// What the client was told last.
     reported: HashMap<&'static str, String>,
 }
@@ -35,9 +37,23 @@ impl Session {
             caller,
             initial: HashMap::new(),
             values: HashMap::new(),
+            local: HashMap::new(),
             reported: HashMap::new(),
         };
-        for (name, value) in parameters {
+        // `-c timezone=Asia/Tokyo`, as in PGOPTIONS.
+        let options = parameters
+            .get("options")
+            .into_iter()
+            .flat_map(|it| it.split_whitespace());
+        let options = options.filter_map(|it| {
+            it.trim_start_matches("--")
+                .trim_start_matches("-c")
+                .split_once('=')
+        });
+        let named = parameters
+            .iter()
+            .map(|(name, value)| (name.as_str(), value.as_str()));
+        for (name, value) in named.chain(options) {
             // A driver sends its machine's zone unasked. It is told which one holds.
             let _ = session.set(name, Some(value));
         }
@@ -47,8 +63,25 @@ impl Session {
 
     /// None is the value at the beginning. Settings without a meaning here are taken and forgotten.
     pub(super) fn set(&mut self, name: &str, value: Option<&str>) -> Result<()> {
+        if let Some((name, value)) = self.checked(name, value)? {
+            self.local.remove(name);
+            self.values.insert(name, value);
+        }
+        Ok(())
+    }
+
+    pub(super) fn set_local(&mut self, name: &str, value: Option<&str>) -> Result<()> {
+        self.local.extend(self.checked(name, value)?);
+        Ok(())
+    }
+
+    pub(super) fn end_transaction(&mut self) {
+        self.local.clear();
+    }
+
+    fn checked(&self, name: &str, value: Option<&str>) -> Result<Option<(&'static str, String)>> {
         let Some(setting) = settings::named(name).filter(|it| it.is_variable) else {
-            return Ok(());
+            return Ok(None);
         };
         let initial = self.initial.get(setting.name).map(String::as_str);
         let value = value.or(initial).unwrap_or(setting.default);
@@ -67,8 +100,7 @@ impl Session {
                 setting.name
             ))
         })?;
-        self.values.insert(setting.name, value.to_owned());
-        Ok(())
+        Ok(Some((setting.name, value.to_owned())))
     }
 
     pub(super) fn reset(&mut self) {
@@ -107,9 +139,11 @@ impl Session {
     }
 
     fn value(&self, setting: &Setting) -> &str {
-        self.values
+        let value = self
+            .local
             .get(setting.name)
-            .map_or(setting.default, String::as_str)
+            .or(self.values.get(setting.name));
+        value.map_or(setting.default, String::as_str)
     }
 }
 

@@ -15,32 +15,43 @@ use datafusion::sql::sqlparser::ast::{
 use super::last_part;
 use crate::{
     catalog::functions::{MULTIPLE, PROPERTY},
+    error::{Kind, Result, SqlError},
     limits::growth::BOUNDED,
 };
 
 /// The planner has to see these where they stand, and they make no value longer.
 const LEFT_ALONE: [&str; 5] = ["unnest", "grouping", "rollup", "cube", "count"];
 
-pub(super) fn rewrite(statement: &mut Statement) {
-    let _ = statement.visit(&mut Rewriter);
+pub(super) fn rewrite(statement: &mut Statement) -> Result<()> {
+    statement
+        .visit(&mut Rewriter)
+        .break_value()
+        .map_or(Ok(()), Err)
 }
 
 struct Rewriter;
 
 impl VisitorMut for Rewriter {
-    type Break = ();
+    type Break = SqlError;
 
-    fn pre_visit_query(&mut self, query: &mut Query) -> ControlFlow<()> {
+    fn pre_visit_query(&mut self, query: &mut Query) -> ControlFlow<SqlError> {
         columns::order_by_position(query);
         ControlFlow::Continue(())
     }
 
-    fn pre_visit_select(&mut self, select: &mut Select) -> ControlFlow<()> {
+    fn pre_visit_select(&mut self, select: &mut Select) -> ControlFlow<SqlError> {
         columns::name(select);
         ControlFlow::Continue(())
     }
 
-    fn pre_visit_expr(&mut self, expression: &mut Expr) -> ControlFlow<()> {
+    fn pre_visit_expr(&mut self, expression: &mut Expr) -> ControlFlow<SqlError> {
+        if matches!(expression, Expr::SimilarTo { .. }) {
+            // DataFusion would take its pattern for a regular expression.
+            return ControlFlow::Break(
+                Kind::Invalid
+                    .error("there is no SIMILAR TO: use LIKE, or ~ with a regular expression"),
+            );
+        }
         let forms = [
             lists::as_list,
             patterns::as_concatenation,
@@ -54,8 +65,10 @@ impl VisitorMut for Rewriter {
         patterns::add_seconds(expression);
         if let Expr::Function(function) = expression {
             let name = last_part(&function.name);
-            if name == "to_char" {
-                patterns::translate_time(function);
+            if name == "to_char"
+                && let Err(error) = patterns::translate_time(function)
+            {
+                return ControlFlow::Break(error);
             }
             // There is one schema of functions.
             if function.name.0.len() > 1 {
@@ -65,7 +78,7 @@ impl VisitorMut for Rewriter {
         ControlFlow::Continue(())
     }
 
-    fn post_visit_expr(&mut self, expression: &mut Expr) -> ControlFlow<()> {
+    fn post_visit_expr(&mut self, expression: &mut Expr) -> ControlFlow<SqlError> {
         let may_grow = match &*expression {
             Expr::Function(function) => {
                 matches!(&function.args, FunctionArguments::List(list) if !list.args.is_empty())

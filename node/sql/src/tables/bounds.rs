@@ -93,6 +93,10 @@ fn slack(expression: &Expr) -> Option<(i64, i64)> {
     match expression {
         Expr::Column(column) if column.name == "time" => Some((0, 0)),
         Expr::Column(column) if column.name == "day" => Some(of_day),
+        Expr::ScalarFunction(call) if call.name() == "to_local_time" => {
+            let (before, after) = slack(call.args.first()?)?;
+            Some((before + OFFSET_MS_MAX, after + OFFSET_MS_MAX))
+        }
         Expr::Cast(cast)
             if matches!(
                 cast.field.data_type(),

@@ -140,7 +140,7 @@ fn psql_describes_tables_over_tls() {
             "-XAt",
             "-v",
             "ON_ERROR_STOP=1",
-            &format!("dbname=ringtail sslmode=verify-full sslrootcert={certificate}"),
+            &format!("dbname=ringtail options='-c timezone=Asia/Tokyo' sslmode=verify-full sslrootcert={certificate}"),
         ]);
         run(
             &node,
@@ -158,7 +158,10 @@ fn psql_describes_tables_over_tls() {
     );
     assert!(psql(&["\\d events"]).contains("time|timestamp with time zone||not null|"));
     assert!(psql(&["\\l", "\\dn"]).contains("ringtail|"));
-    assert_eq!(psql(&["SELECT count(*) FROM events"]), "0\n");
+    assert_eq!(
+        psql(&["SELECT count(*) FROM events", "SHOW timezone"]),
+        "0\nAsia/Tokyo\n"
+    );
 }
 
 /// The forms in which each tool asks, and a row of the answer; none where there is no row.

@@ -183,6 +183,7 @@ async fn what_wants_ten_gibibytes_gets_none_of_them() {
     for sql in [
         format!("SELECT value {series} ORDER BY -value"),
         format!("SELECT count(DISTINCT value * value % 1000000007) {series}"),
+        format!("SELECT value, count(*) OVER () {series}"),
         format!("SELECT cardinality(array_agg(value)) {series}"),
     ] {
         refused(&client, &sql, "53200 the statement needs more memory").await;
@@ -247,7 +248,31 @@ async fn statements_that_could_not_be_planned_are_refused() {
         "WITH t0 AS (SELECT 1){} SELECT * FROM t39",
         twice.collect::<String>()
     );
+    let nested = |levels: usize, around: &str| {
+        let from = |inner: String, _| around.replace('_', &inner);
+        (0..levels).fold("a".to_owned(), from)
+    };
+    let from = "FROM (SELECT 1 AS a) a";
     for (sql, words) in [
+        (
+            format!("SELECT 1 {from} GROUP BY CUBE(a{})", ", a".repeat(30)),
+            "10 terms in CUBE",
+        ),
+        (
+            format!("SELECT {} {from}", nested(20, "coalesce(_, a)")),
+            "6 deep",
+        ),
+        (
+            format!("SELECT {} {from}", nested(20, "(_ BETWEEN a AND a)")),
+            "6 deep",
+        ),
+        (
+            format!(
+                "WITH a AS (SELECT 1 AS a) SELECT * FROM {} WHERE a > 0",
+                nested(12, "(SELECT a + a + a + a AS a FROM _) t")
+            ),
+            "written out",
+        ),
         (twice, "more than 256 tables"),
         (
             format!("SELECT 1{}", " UNION SELECT 1".repeat(6_000)),
@@ -351,10 +376,18 @@ async fn cursors_connections_and_messages_are_bounded() {
     let node = start(&[]);
     let key = node.token();
     let client = connect(&node, &key).await;
+    // Cursors end with their transaction, and give their places back.
+    for number in 0..10 {
+        let first = format!(
+            "BEGIN; DECLARE t{number} CURSOR FOR SELECT * FROM generate_series(7, 1000000); FETCH t{number}; COMMIT"
+        );
+        assert_eq!(rows(&client, &first).await, ["7"]);
+    }
+    until_running(&node, 0.0).await;
     for number in 0..8 {
         rows(
             &client,
-            &format!("DECLARE c{number} CURSOR FOR SELECT {number}"),
+            &format!("DECLARE c{number} CURSOR WITH HOLD FOR SELECT {number}"),
         )
         .await;
     }

@@ -262,6 +262,15 @@ async fn statements_mean_what_they_do_in_postgres() {
             "SELECT to_char(TIMESTAMP '2026-01-31 22:05' + 1.5 * INTERVAL '1 day', 'YYYY-MM-DD \"dd\" HH24:MI')",
             "2026-02-02 dd 10:05",
         ),
+        ("SELECT CASE WHEN true THEN (SELECT 1) END", "1"),
+        (
+            "BEGIN; SET LOCAL TIME ZONE 'Asia/Tokyo'; COMMIT; SHOW timezone",
+            "UTC",
+        ),
+        (
+            "SELECT sum(count(*)) OVER (ORDER BY site) FROM visits WHERE site = 'shop.test' GROUP BY site",
+            "24",
+        ),
         // As Metabase, Tableau and Grafana write.
         (
             "SELECT CAST(\"public\".\"events\".\"time\" AS date) AS \"time\" FROM \"public\".\"events\" \
@@ -298,6 +307,34 @@ async fn statements_mean_what_they_do_in_postgres() {
     )
     .await;
     refused(&client, "SET TIME ZONE 'Mars/Olympus'", "Europe/Berlin").await;
+    refused(
+        &client,
+        "SELECT to_char(day, 'YYYY-WW') FROM events",
+        "to_char does not know",
+    )
+    .await;
+    refused(&client, "SELECT 'abc' SIMILAR TO 'b'", "no SIMILAR TO").await;
+    // However a day is written, it is that of the connection's zone.
+    let day = rows(
+        &client,
+        "SET TIME ZONE 'Asia/Kolkata'; SELECT events FROM metrics WHERE day = '2015-05-18'",
+    )
+    .await;
+    for condition in [
+        "time >= DATE '2015-05-18' AND time < DATE '2015-05-18' + 1",
+        "time >= '2015-05-18' AND time < '2015-05-19'",
+        "time >= TIMESTAMP '2015-05-18 00:00' AND time < TIMESTAMP '2015-05-19 00:00'",
+        "time::timestamp BETWEEN '2015-05-18 00:00' AND '2015-05-18 23:59:59.999'",
+        "time::date = '2015-05-18'",
+        "date_trunc('day', time) = DATE '2015-05-18'",
+    ] {
+        let counted = rows(
+            &client,
+            &format!("SELECT count(*) FROM events WHERE {condition}"),
+        )
+        .await;
+        assert_eq!(counted, day, "{condition}");
+    }
     // A driver that asks for the types first.
     let typed = "SELECT day::text, visitors FROM metrics WHERE site = $1 AND visitors > $2 ORDER BY 1 LIMIT 1";
     let row = client.query_one(typed, &[&SAMPLE, &1_i64]).await.unwrap();

@@ -9,12 +9,15 @@ use datafusion::sql::sqlparser::ast::{
 use jiff::civil::DateTime;
 
 use super::{call, columns::own_name, last_part};
+use crate::error::{Kind, Result};
 
 /// Postgres's patterns of `to_char` and those of `strftime`, the longer first.
-const TIME_PATTERNS: [(&str, &str); 20] = [
+const TIME_PATTERNS: [(&str, &str); 25] = [
     ("%", "%%"),
     ("FMMonth", "%B"),
     ("FMDay", "%A"),
+    ("FMDD", "%-d"),
+    ("FMMM", "%-m"),
     ("Month", "%B"),
     ("YYYY", "%Y"),
     ("IYYY", "%G"),
@@ -32,19 +35,22 @@ const TIME_PATTERNS: [(&str, &str); 20] = [
     ("MI", "%M"),
     ("SS", "%S"),
     ("AM", "%p"),
+    ("PM", "%p"),
+    ("MS", "%3f"),
+    ("ID", "%u"),
 ];
 
-pub(super) fn translate_time(function: &mut Function) {
+pub(super) fn translate_time(function: &mut Function) -> Result<()> {
     let FunctionArguments::List(list) = &mut function.args else {
-        return;
+        return Ok(());
     };
     let Some(FunctionArg::Unnamed(FunctionArgExpr::Expr(Expr::Value(pattern)))) =
         list.args.get_mut(1)
     else {
-        return;
+        return Ok(());
     };
     let Value::SingleQuotedString(pattern) = &mut pattern.value else {
-        return;
+        return Ok(());
     };
     let (mut rest, mut translated, mut is_quoted) = (pattern.as_str(), String::new(), false);
     while let Some(sign) = rest.chars().next() {
@@ -56,12 +62,18 @@ pub(super) fn translate_time(function: &mut Function) {
         match (known, sign) {
             (Some((_, other)), _) => translated += other,
             (None, '"') => is_quoted = !is_quoted,
+            (None, sign) if sign.is_ascii_alphabetic() && !is_quoted => {
+                return Err(Kind::Invalid.error(format!(
+                    "to_char does not know {rest:?}: put text in double quotes, and take weeks and quarters by extract or date_trunc"
+                )));
+            }
             (None, sign) => translated.push(sign),
         }
         let taken = known.map_or(sign.len_utf8(), |(own, _)| own.len());
         rest = rest.get(taken..).unwrap_or_default();
     }
     *pattern = translated;
+    Ok(())
 }
 
 /// `LIKE … ESCAPE '/'`: DataFusion knows the backslash alone.
