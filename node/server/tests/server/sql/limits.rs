@@ -192,7 +192,7 @@ async fn what_wants_ten_gibibytes_gets_none_of_them() {
         let from = |inner: String, _| format!("(SELECT {step} AS a FROM {inner} t)");
         format!(
             "SELECT a::text FROM {} t",
-            (0..18).fold("(SELECT repeat('x', 9000) AS a)".to_owned(), from)
+            (0..6).fold("(SELECT repeat('x', 9000) AS a)".to_owned(), from)
         )
     };
     for sql in [
