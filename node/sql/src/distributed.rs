@@ -34,6 +34,7 @@ use crate::{
     Ring,
     engine::Shared,
     error::{Kind, unavailable},
+    limits::interrupt,
     scan::{Scan, Scanner, exec::ScanExec},
     tables,
 };
@@ -133,7 +134,12 @@ fn task_state(shared: &Shared, task: WorkerQueryContext) -> EngineResult<Session
     let functions = shared.bare_state(false)?.scalar_functions().clone();
     let mut state = task
         .builder
-        .with_scalar_functions(functions.into_values().collect())
+        .with_scalar_functions(
+            functions
+                .into_values()
+                .chain([interrupt::is_wanted(shared.deadline(), None)])
+                .collect(),
+        )
         .with_runtime_env(shared.shares.of(key).environment()?)
         .build();
     connect(shared, &mut state);

@@ -39,7 +39,7 @@ use crate::{
     distributed::{self, Workers},
     error::{Kind, Result, SqlError},
     flight::FlightSql,
-    limits::{Place, Shares, expansion, growth, window},
+    limits::{Place, Shares, expansion, growth, interrupt, window},
     postgres,
     runtime::{Deadline, OnThreads, Threads},
     scan::{Scanner, remote::PeerScans},
@@ -196,11 +196,15 @@ impl Shared {
     /// Starts a statement.
     pub(crate) fn run(self: &Arc<Self>, question: Question) -> BoxFuture<'static, Result<Rows>> {
         let (shared, deadline) = (Arc::clone(self), question.deadline);
+        // It stays with whoever waits: a task that computes cannot be dropped.
+        let asker = Arc::new(());
+        let is_wanted = interrupt::is_wanted(deadline, Some(Arc::downgrade(&asker)));
         let running = async move {
             let place = shared.admit(&question).await?;
             metrics::counter!("ringtail_sql_statements_total").increment(1);
             let state = shared.state(&question, false)?;
             let plan = state.optimize(&plan(&state, &question.sql).await?)?;
+            let plan = interrupt::interruptible(plan, &is_wanted)?;
             let rows = match shared.run_together(&question, &plan, &place).await? {
                 Some(rows) => rows,
                 None => Rows::of(execute(state, &plan, &place).await?),
@@ -211,7 +215,17 @@ impl Shared {
                 batches: deadline.pump(&shared.runtime, batches),
             })
         };
-        deadline.spawn(&self.runtime, running.boxed())
+        let begun = deadline.spawn(&self.runtime, running.boxed());
+        Box::pin(async move {
+            let Rows { schema, batches } = begun.await?;
+            let batches = batches.inspect(move |_| {
+                let _kept = &asker;
+            });
+            Ok(Rows {
+                schema,
+                batches: batches.boxed(),
+            })
+        })
     }
 
     /// The time that a statement has from here on.
@@ -267,7 +281,7 @@ impl Shared {
         };
         match begun.await {
             Ok(rows) => Ok(Some(rows)),
-            Err(error) if error.kind == Kind::Memory => Err(error),
+            Err(error) if matches!(error.kind, Kind::Memory | Kind::Cancelled) => Err(error),
             Err(error) => {
                 tracing::debug!(%error, "a statement runs again without workers");
                 metrics::counter!("ringtail_sql_reruns_total").increment(1);

@@ -2,6 +2,7 @@
 
 pub(crate) mod expansion;
 pub(crate) mod growth;
+pub(crate) mod interrupt;
 pub(crate) mod window;
 
 use std::{

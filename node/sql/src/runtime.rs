@@ -110,6 +110,14 @@ impl Deadline {
         items.map(Ok).chain(failure).boxed()
     }
 
+    /// For work that does not wait, and so meets no timer.
+    pub(crate) fn check(self) -> Result<()> {
+        match Instant::now() < self.at {
+            true => Ok(()),
+            false => Err(self.missed()),
+        }
+    }
+
     fn missed(self) -> SqlError {
         Kind::Cancelled.error(format!(
             "the statement was not answered and read within {:?}: name sites, or narrow the time",

@@ -4,11 +4,11 @@ use std::{fmt, sync::Arc};
 
 use datafusion::{
     arrow::array::RecordBatch,
-    common::{Result as EngineResult, tree_node::TreeNodeRecursion},
+    common::{Result as EngineResult, Statistics, stats::Precision, tree_node::TreeNodeRecursion},
     execution::{SendableRecordBatchStream, TaskContext},
     physical_expr::{EquivalenceProperties, Partitioning, PhysicalExpr},
     physical_plan::{
-        DisplayAs, DisplayFormatType, ExecutionPlan, PlanProperties,
+        DisplayAs, DisplayFormatType, ExecutionPlan, PlanProperties, StatisticsArgs,
         execution_plan::{Boundedness, EmissionType},
         stream::RecordBatchStreamAdapter,
     },
@@ -17,7 +17,7 @@ use futures::{StreamExt as _, TryStreamExt as _, stream};
 use tokio::sync::Mutex;
 
 use super::{Pieces, Scan, Scanner};
-use crate::error::SqlError;
+use crate::{error::SqlError, tables::columns::Rowset};
 
 /// Its partitions take pieces from one queue, so that all have work until the end, however large some sites are.
 pub(crate) struct ScanExec {
@@ -75,6 +75,23 @@ impl ExecutionPlan for ScanExec {
         _: Vec<Arc<dyn ExecutionPlan>>,
     ) -> EngineResult<Arc<dyn ExecutionPlan>> {
         Ok(self)
+    }
+
+    /// Only that there are more events than visits, and many of both: a join then keeps the smaller side in memory.
+    fn statistics_from_inputs(
+        &self,
+        _: &[Arc<Statistics>],
+        _: &StatisticsArgs,
+    ) -> EngineResult<Arc<Statistics>> {
+        let of_site = match self.scan.rowset {
+            Rowset::Events => 5_000_000,
+            Rowset::Visits => 1_000_000,
+        };
+        let sites: usize = self.scan.sites.values().map(Vec::len).sum();
+        let rows = Precision::Inexact(of_site * sites.max(1));
+        Ok(Arc::new(
+            Statistics::new_unknown(&self.schema()).with_num_rows(rows),
+        ))
     }
 
     /// A recursive query reads again in each round.

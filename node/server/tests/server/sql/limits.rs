@@ -343,6 +343,42 @@ async fn a_statement_ends_when_its_client_leaves_cancels_or_has_set_a_time() {
 }
 
 #[tokio::test]
+async fn joins_that_explode_stop_nobody_and_end_with_their_clients() {
+    let node = start(&[
+        ("RINGTAIL_SQL_SECONDS_MAX", "3600"),
+        ("RINGTAIL_THREADS", "1"),
+    ]);
+    let client = connect(&node, &node.token()).await;
+    let side = "(SELECT value % 2 AS half, value FROM generate_series(1, 300000))";
+    for condition in [
+        "a.half = b.half",
+        "a.half = b.half AND a.value + b.value < 0",
+        "a.value + b.value < 0",
+        "true",
+    ] {
+        let sql =
+            format!("SELECT max(a.value + b.value) FROM {side} a JOIN {side} b ON {condition}");
+        rows(&client, "SET statement_timeout = '2s'").await;
+        let error = timeout(PATIENCE, client.simple_query(&sql))
+            .await
+            .unwrap()
+            .unwrap_err();
+        assert!(told(&error).contains("within 2s"), "{condition}: {error:?}");
+
+        rows(&client, "RESET ALL").await;
+        until_running(&node, 0.0).await;
+        let leaving = ask_raw(&node, &sql).await;
+        until_running(&node, 1.0).await;
+        assert_eq!(
+            timeout(PATIENCE, rows(&client, "SELECT 1")).await.unwrap(),
+            ["1"]
+        );
+        drop(leaving);
+        until_running(&node, 0.0).await;
+    }
+}
+
+#[tokio::test]
 async fn of_ten_thousand_prepared_statements_a_thousand_are_kept() {
     let node = start(&[]);
     let (mut reading, mut writing) = raw(&node).await.into_split();
