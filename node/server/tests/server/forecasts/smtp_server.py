@@ -56,8 +56,7 @@ async def serve(security, certificate, key):
     await loop.run_in_executor(None, sys.stdin.read)
 
 
-environment.REQUIREMENT = "aiosmtpd==1.4.6"
-environment.ensure(sys.argv[1])
+environment.ensure(sys.argv[1], "aiosmtpd==1.4.6")
 warnings.simplefilter("ignore")
 logging.disable()
 asyncio.run(serve(*sys.argv[2:]))
