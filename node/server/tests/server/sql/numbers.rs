@@ -147,6 +147,19 @@ async fn a_reprocessed_site_is_read_by_its_new_rules() {
 }
 
 #[tokio::test]
+async fn an_erased_visitor_is_in_no_table() {
+    let (node, client) = with_data(EAGER).await;
+    let counts = "SELECT count(*), count(revenue) FROM events WHERE site = 'shop.test'";
+    assert_eq!(rows(&client, counts).await, ["40 8"]);
+    command(&node, &["archive", "seal"]);
+
+    // Three visits, each with two pages and a sale.
+    command(&node, &["erase", "--site", SHOP, "--visitor", "early 0"]);
+    assert_eq!(rows(&client, counts).await, ["31 5"]);
+    both_agree("erased", &node).await;
+}
+
+#[tokio::test]
 async fn without_an_archive_there_are_visits_and_metrics() {
     let (node, client) = with_data(&[EAGER, WITHOUT_ARCHIVE].concat()).await;
     agree(
