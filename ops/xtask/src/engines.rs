@@ -10,7 +10,7 @@ use crate::{
 /// Runs the test; with planted faults, each of which must be found, when asked for.
 pub(crate) fn engines(workspace: &Workspace, is_planted: bool) -> anyhow::Result<()> {
     children::adopt_orphans()?;
-    let binary = build::binary(workspace, false)?;
+    let binary = build::small_binary(workspace)?;
     let script = workspace.root.join("ops/engines/test/run");
     let mut test = command(&workspace.root, script, &["--tools"]);
     test.arg(workspace.tools()).arg(binary);
