@@ -20,7 +20,6 @@ use std::{
     collections::BTreeMap,
     fs::File,
     io::{BufWriter, Write},
-    ops::ControlFlow,
     path::PathBuf,
     process::Command,
     sync::Arc,
@@ -31,162 +30,27 @@ use std::{
 use bytes::Bytes;
 use ringtail_analytics::{
     Dimension, Field, Filter, Matcher, Measure, Question, ReadHours, Scan, ScanLimits, Scanned,
-    Shard, SiteState, SiteView, SiteVisits, StateError, StoredHours, VisitBlock,
+    Shard, SiteView, SiteVisits, StateError, StoredHours, VisitBlock,
 };
-use ringtail_proto::{
-    Event, LogIndex, RowReadError, RowReader, SiteId, SiteRow, Text, UnixMillis,
-    stored::BatchWriter,
-};
+use ringtail_proto::{Event, SiteRow, Text, UnixMillis};
 
-use support::{Pool, Random, START_MS, events_wanted};
+use support::{
+    START_MS, events_wanted,
+    shop::{DAY_MS, DAYS, Rows, shop},
+};
 
 /// As in a node.
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
-const DAY_MS: i64 = 86_400_000;
-const DAYS: i64 = 30;
-
-/// A store in memory.
-#[derive(Default)]
-struct Rows(BTreeMap<SiteRow, Bytes>);
-
-impl RowReader for Rows {
-    fn get(&self, row: SiteRow) -> Result<Option<Bytes>, RowReadError> {
-        Ok(self.0.get(&row).cloned())
-    }
-
-    fn range(
-        &self,
-        from: SiteRow,
-        to: SiteRow,
-        visit: &mut dyn FnMut(SiteRow, Bytes) -> ControlFlow<()>,
-    ) -> Result<(), RowReadError> {
-        for (row, value) in self.0.range(from..=to) {
-            if visit(*row, value.clone()).is_break() {
-                break;
-            }
-        }
-        Ok(())
-    }
-}
-
-struct Shop {
-    state: SiteState,
-    rows: Rows,
-    index: u64,
-}
-
-impl Rows {
-    fn decode(&self) -> BTreeMap<SiteRow, Arc<VisitBlock>> {
-        let rows = self.0.iter();
-        let rows = rows.filter(|(row, _)| matches!(row, SiteRow::Rows(_)));
-        rows.map(|(row, value)| (*row, read_anew(*row, value).unwrap()))
-            .collect()
-    }
-}
-
-impl Shop {
-    fn apply(&mut self, stamp: i64, events: &[Event]) {
-        self.index += 1;
-        let mut writer = BatchWriter::new();
-        writer.add(SiteId(1), events, None);
-        let batch = writer.finish();
-        let at = (LogIndex(self.index), UnixMillis(stamp));
-        self.state
-            .apply_events(at.0, at.1, &batch, &batch.sites[0], &self.rows)
-            .unwrap();
-    }
-
-    fn checkpoint(&mut self) {
-        for write in self.state.checkpoint(&self.rows).unwrap() {
-            match write.value {
-                Some(value) => self.rows.0.insert(write.row, value),
-                None => self.rows.0.remove(&write.row),
-            };
-        }
-    }
-}
-
-/// Visits of 1 to 40 events, by Zipf over 5,000 pages; two engagement events for three others.
-fn shop(events: usize, mut each: impl FnMut(&Event)) -> Shop {
-    let mut random = Random(0x5EED);
-    let pool = Pool::new(&mut random);
-    let pages: Vec<Text> = (0..5_000)
-        .map(|n| Text::from(format!("/shop/products/{n}-some-name")))
-        .collect();
-    let colours: Vec<Text> = (0..30).map(|n| Text::from(format!("colour {n}"))).collect();
-    let names = ["pageview", "engagement", "Purchase"].map(Text::from_static);
-    let mut shop = Shop {
-        state: SiteState::new(SiteId(1)),
-        rows: Rows::default(),
-        index: 0,
-    };
-    let a_day = events / DAYS as usize;
-    for day in 0..DAYS {
-        let start = START_MS + day * DAY_MS;
-        let mut all: Vec<Event> = Vec::with_capacity(2 * a_day);
-        let mut counted = 0;
-        let mut visitor = (day as u64) << 32;
-        while counted < a_day {
-            visitor += 1;
-            let mut time = start + random.below(DAY_MS as u64 - 3_600_000) as i64;
-            for _ in 0..1 + (40.0_f64.powf(random.share())) as usize {
-                let rank = 5_000.0_f64.powf(random.share()) as usize;
-                let mut event = pool.event(visitor, time, &mut random);
-                event.page = pages[rank.min(pages.len() - 1)].clone();
-                if random.below(3) == 0 {
-                    let colour = colours[random.below(30) as usize].clone();
-                    event.properties.push((Text::from_static("colour"), colour));
-                }
-                if random.below(50) == 0 {
-                    event.name = names[2].clone();
-                }
-                let page = event.page.clone();
-                all.push(event);
-                counted += 1;
-                time += 5_000 + random.below(80_000) as i64;
-                if random.below(3) > 0 {
-                    let mut reading = pool.event(visitor, time, &mut random);
-                    reading.name = names[1].clone();
-                    reading.page = page;
-                    reading.engaged_ms = 5_000;
-                    reading.scroll_depth = Some(random.below(101) as u8);
-                    all.push(reading);
-                }
-            }
-        }
-        all.sort_by_key(|event| event.time);
-        all.iter().for_each(&mut each);
-        for batch in all.chunks(1_000) {
-            let stamp = batch.last().unwrap().time.unwrap().0;
-            shop.apply(stamp, batch);
-            if shop.state.wants_checkpoint() || shop.index.is_multiple_of(15) {
-                shop.checkpoint();
-            }
-        }
-        shop.checkpoint();
-    }
-    // Everything comes to rest.
-    let after = START_MS + (DAYS + 1) * DAY_MS;
-    shop.apply(after, &[pool.event(1, after, &mut random)]);
-    shop.checkpoint();
-    shop
-}
-
 fn main() {
     let events = events_wanted(10_000_000);
     let building = Instant::now();
     let mut file = EventsFile::new();
-    let shop = shop(events, |event| file.add(event));
+    let mut shop = shop(events, |event| file.add(event));
+    shop.settle();
     let build_s = building.elapsed().as_secs_f64();
     let view = shop.state.view();
-    let bytes = |is_wanted: fn(&SiteRow) -> bool| -> usize {
-        let rows = shop.rows.0.iter().filter(|(row, _)| is_wanted(row));
-        rows.map(|(_, value)| value.len()).sum()
-    };
-    let rows = bytes(|row| matches!(row, SiteRow::Rows(_)));
-    let pages = bytes(|row| matches!(row, SiteRow::Page(_)));
 
     let by = |dimension: Dimension| Field::Dimension(dimension);
     let is = |field: Field, value: &'static str| {
@@ -232,8 +96,12 @@ fn main() {
     ];
     let mut found = Vec::new();
     let mut found_again = Vec::new();
+    let hours = shop.rows.0.iter();
+    let hours = hours.filter(|(row, _)| matches!(row, SiteRow::Rows(_)));
     let known = Known {
-        rows: shop.rows.decode(),
+        rows: hours
+            .map(|(row, value)| (*row, read_anew(*row, value).unwrap()))
+            .collect(),
         joined: OnceCell::new(),
     };
     for (name, filter, by, measures) in questions {
@@ -263,10 +131,8 @@ fn main() {
         found_again.push(format!("\"{name}\":{again:.1}"));
     }
     println!(
-        "{{\"events\":{events},\"build_s\":{build_s:.1},\"row_bytes_per_event\":{:.1},\"hour_page_bytes_per_event\":{:.1},\
+        "{{\"events\":{events},\"build_s\":{build_s:.1},\
          \"ms_on_1_and_2_threads\":{{{}}},\"ms_of_rows_in_memory\":{{{}}},\"duckdb_ms\":{}}}",
-        rows as f64 / events as f64,
-        pages as f64 / events as f64,
         found.join(","),
         found_again.join(","),
         file.ask_duckdb(),
@@ -356,10 +222,11 @@ fn ask(
         is_over: &|| false,
     };
     let (scan, limits) = (&Scan::new(&visits, question), &limits);
-    Scanned::merge(thread::scope(|scope| {
+    let shards = thread::scope(|scope| {
         let running: Vec<_> = Shard::all(threads)
             .map(|shard| scope.spawn(move || scan.count(shard, limits).unwrap()))
             .collect();
         running.into_iter().map(|it| it.join().unwrap()).collect()
-    }))
+    });
+    Scanned::merge(shards, limits).unwrap()
 }

@@ -7,6 +7,7 @@ use ringtail_analytics::{
     Scanned, SiteVisits, Tally,
 };
 use ringtail_proto::{RowReader, Text, UnixMillis};
+use ringtail_threads::pause_for_urgent;
 
 use crate::{
     answer_cache::AnswerCache,
@@ -133,14 +134,18 @@ impl Asking<'_> {
         let mut counted = Counted::nothing(plan);
         counted.unlisted_events = scanned.unlisted_events;
         counted.outgrows_sums = outgrows_sums(&scanned, &whole);
-        for row in &scanned.rows {
-            let group = groups.get(&group_of(row, &fields)).copied();
+        for row in scanned.rows {
+            if between_steps(self.counter.is_last_lane, self.counter.is_over) {
+                return Err(QueryError::TooLong);
+            }
+            let group = (!groups.is_empty()).then(|| groups.get(&group_of(&row, &fields)));
+            let group = group.flatten().copied();
             let shares = Shares {
                 group: Visitors::exactly(group.unwrap_or_default()),
                 ..whole
             };
-            let values = row.values.iter().map(|value| match value {
-                Some(text) => RowValue::Text(text.clone()),
+            let values = row.values.into_iter().map(|value| match value {
+                Some(text) => RowValue::Text(text),
                 None => RowValue::Remainder,
             });
             let numbers = Numbers {
@@ -210,18 +215,28 @@ impl Asking<'_> {
         let LaneLimits {
             rows_max, threads, ..
         } = self.counter.lane.limits;
+        let (is_large, is_over) = (self.counter.is_last_lane, self.counter.is_over);
         let limits = ScanLimits {
             rows_max,
-            is_over: self.counter.is_over,
+            is_over: &|| between_steps(is_large, is_over),
         };
         let scan = Scan::new(&self.visits, &question);
-        match in_shards(threads, |shard| scan.count(shard, &limits)) {
-            Ok(shards) => Ok(Scanned::merge(shards)),
+        let shards = in_shards(threads, |shard| scan.count(shard, &limits));
+        match shards.and_then(|shards| Scanned::merge(shards, &limits)) {
+            Ok(scanned) => Ok(scanned),
             Err(ScanError::TooManyRows) => Err(QueryError::TooManyRows(rows_max)),
             Err(ScanError::Ended) => Err(QueryError::TooLong),
             Err(ScanError::Rows(error)) => Err(error.into()),
         }
     }
+}
+
+/// Lets a large scan pause for small ones. True when nobody waits for it any more.
+fn between_steps(is_large: bool, is_over: &dyn Fn() -> bool) -> bool {
+    if is_large {
+        pause_for_urgent();
+    }
+    is_over()
 }
 
 /// True when the sums of the same question have a sketch where the answer has a number of visitors.

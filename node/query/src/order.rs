@@ -9,11 +9,17 @@ use crate::{
     plan::{OrderBy, OrderKey},
 };
 
-/// Sorts rows. The visible remainder comes last among the rows of its time, whatever is asked for.
-pub(crate) fn sort_rows(rows: &mut [Row], keys: &[OrderKey]) {
+/// Puts the first so many rows in order, and the others behind them in any. The visible remainder comes last among the rows
+/// of its time, whatever is asked for.
+pub(crate) fn sort_rows(rows: &mut [Row], keys: &[OrderKey], first: usize) {
     let currencies = currencies(rows);
     let order = Order { keys, currencies };
-    rows.sort_by(|left, right| order.compare(left, right));
+    let compare = |left: &Row, right: &Row| order.compare(left, right);
+    let shown = match first < rows.len() {
+        true => rows.select_nth_unstable_by(first, compare).0,
+        false => rows,
+    };
+    shown.sort_unstable_by(compare);
 }
 
 /// What was asked for.

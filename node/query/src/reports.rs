@@ -4,7 +4,7 @@ use std::{collections::HashMap, num::NonZeroU64};
 
 use ringtail_analytics::Field;
 use ringtail_proto::UnixMillis;
-use ringtail_threads::run_in_background;
+use ringtail_threads::{run_in_background, urgently};
 
 use crate::{
     answer::{
@@ -68,6 +68,14 @@ impl Reports {
         }
     }
 
+    /// Lowers what one scan may take: memory of visits, and rows before pagination.
+    pub fn limit_scans(&mut self, visits_bytes_max: usize, rows_max: usize) {
+        for limits in [&mut self.fast.limits, &mut self.slow.limits] {
+            limits.visits_bytes_max = limits.visits_bytes_max.min(visits_bytes_max);
+            limits.rows_max = limits.rows_max.min(rows_max);
+        }
+    }
+
     /// Answers a query.
     ///
     /// `now` decides what "today" is. `is_over` is asked now and then: true ends a long report.
@@ -83,7 +91,7 @@ impl Reports {
         is_over: &(dyn Fn() -> bool + Sync),
     ) -> Result<QueryResponse, QueryError> {
         let plan = Plan::new(request, site, replica.source, now)?;
-        match self.answer(&plan, site, replica, false, is_over) {
+        match urgently(|| self.answer(&plan, site, replica, false, is_over)) {
             // A large question takes what ingest and small ones leave of the processors.
             Err(QueryError::TooManyEvents | QueryError::TooManyRows(_)) => {
                 run_in_background(|| self.answer(&plan, site, replica, true, is_over))
@@ -127,7 +135,13 @@ impl Reports {
             Some(span) => Some((span, Counted::new(plan, span, &cells, &visits)?)),
             None => None,
         };
-        sort_rows(&mut counted.rows, &plan.order);
+        let skipped = usize::try_from(plan.pagination.offset).unwrap_or(usize::MAX);
+        let taken = plan.pagination.limit as usize;
+        sort_rows(
+            &mut counted.rows,
+            &plan.order,
+            skipped.saturating_add(taken),
+        );
         let total_rows = counted.rows.len();
         let answer = Answer {
             plan,
@@ -137,12 +151,11 @@ impl Reports {
         let before = compared
             .as_ref()
             .map(|(span, counted)| (*span, by_name(&counted.rows)));
-        let skipped = usize::try_from(plan.pagination.offset).unwrap_or(usize::MAX);
         let results = counted
             .rows
             .iter()
             .skip(skipped)
-            .take(plan.pagination.limit as usize)
+            .take(taken)
             .map(|row| answer.row(row, before.as_ref()))
             .collect();
         Ok(QueryResponse {

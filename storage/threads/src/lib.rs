@@ -3,6 +3,7 @@
 
 mod backoff;
 mod breaker;
+mod urgent;
 
 use std::{
     any::Any,
@@ -13,6 +14,7 @@ use std::{
     task::{Context, Poll, ready},
 };
 
+use rustix::process::{getpid, getpriority_process, setpriority_process};
 use tokio::{
     runtime::{Builder, Runtime},
     task::{JoinError, JoinHandle},
@@ -25,6 +27,7 @@ use tokio::{
 pub use async_recursion::async_recursion as boxed;
 pub use backoff::Backoff;
 pub use breaker::Breaker;
+pub use urgent::{pause_for_urgent, urgently};
 
 /// How much less than others background work counts for the system's scheduler: about a tenth.
 const NICENESS: i32 = 10;
@@ -122,7 +125,10 @@ pub fn run_in_background<R: Send>(work: impl FnOnce() -> R + Send) -> R {
 
 /// On Linux this is about the calling thread alone. A system that does not allow it runs the thread like all others.
 pub fn give_way() {
-    let _ = rustix::process::nice(NICENESS);
+    // From that of the first thread: a new one inherits the niceness of its maker, who may have given way already.
+    if let Ok(usual) = getpriority_process(Some(getpid())) {
+        let _ = setpriority_process(None, usual + NICENESS);
+    }
 }
 
 /// A runtime for its threads alone: those of others cannot become nicer for a while, the system lets none go back.
@@ -174,11 +180,13 @@ mod tests {
     #[cfg(target_os = "linux")]
     #[test]
     fn background_work_gives_way_and_nothing_else_does() {
-        let niceness = || rustix::process::getpriority_process(None).expect("it can be asked");
+        let niceness = || getpriority_process(None).expect("it can be asked");
         let usual = niceness();
         let background = run(false, async move || spawn_background(niceness).await);
         assert_eq!(background.expect("it ends"), (usual + NICENESS).min(19));
         assert_eq!(run_in_background(niceness), (usual + NICENESS).min(19));
+        let nested = run_in_background(|| run_in_background(niceness));
+        assert_eq!(nested, (usual + NICENESS).min(19));
         assert_eq!(niceness(), usual);
     }
 }

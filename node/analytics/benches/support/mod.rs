@@ -1,5 +1,7 @@
 //! What the benches share: a store without rows, and log entries of one partition.
 
+pub mod shop;
+
 use std::{ops::ControlFlow, sync::Arc};
 
 use bytes::Bytes;

@@ -120,13 +120,7 @@ impl<'a> Fold<'a> {
 
     /// Fails when a limit is reached.
     pub(super) fn check(&self, limits: &ScanLimits<'_>) -> Result<(), ScanError> {
-        if (limits.is_over)() {
-            return Err(ScanError::Ended);
-        }
-        match self.rows.len() > limits.rows_max {
-            true => Err(ScanError::TooManyRows),
-            false => Ok(()),
-        }
+        limits.check(self.rows.len())
     }
 
     /// Prepares for a block when it comes up first.
@@ -377,12 +371,16 @@ impl<'a> Fold<'a> {
         !groups.is_empty()
     }
 
-    pub(super) fn finish(self) -> Scanned {
-        Scanned {
-            rows: self.rows.finish(&self.groups),
+    pub(super) fn finish(self, limits: &ScanLimits<'_>) -> Result<Scanned, ScanError> {
+        let rows = self.rows.finish(&self.groups);
+        let rows = rows
+            .zip(1..)
+            .map(|(row, rows)| limits.check(rows).map(|()| row));
+        Ok(Scanned {
+            rows: rows.collect::<Result<_, _>>()?,
             unlisted_events: self.unlisted_events,
             last_unlisted_hour: self.last_unlisted_hour,
-        }
+        })
     }
 }
 

@@ -41,8 +41,21 @@ pub enum Measure {
 pub struct ScanLimits<'a> {
     /// Most rows.
     pub rows_max: usize,
-    /// Asked now and then: true ends the scan.
+    /// Asked now and then, and may block: true ends the scan.
     pub is_over: &'a (dyn Fn() -> bool + Sync),
+}
+
+impl ScanLimits<'_> {
+    /// Fails when the scan is to end, or has too many rows.
+    pub(super) fn check(&self, rows: usize) -> Result<(), ScanError> {
+        if (self.is_over)() {
+            return Err(ScanError::Ended);
+        }
+        match rows > self.rows_max {
+            true => Err(ScanError::TooManyRows),
+            false => Ok(()),
+        }
+    }
 }
 
 /// Why there is no answer.
@@ -165,23 +178,19 @@ impl Question {
 
 impl Scanned {
     /// The answer of all shards: each visitor is in one of them.
-    #[must_use]
-    pub fn merge(shards: Vec<Self>) -> Self {
-        let mut shards = shards.into_iter();
-        let Some(mut whole) = shards.next() else {
-            return Self::default();
-        };
-        let mut places: Option<HashMap<Place, usize>> = None;
+    ///
+    /// # Errors
+    /// When a limit is reached.
+    pub fn merge(mut shards: Vec<Self>, limits: &ScanLimits<'_>) -> Result<Self, ScanError> {
+        if shards.len() <= 1 {
+            return Ok(shards.pop().unwrap_or_default());
+        }
+        let mut whole = Self::default();
+        let most = shards.iter().map(|shard| shard.rows.len()).max();
+        let mut places: HashMap<Place, usize> = HashMap::with_capacity(most.unwrap_or(0));
         for shard in shards {
             whole.unlisted_events += shard.unlisted_events;
             whole.last_unlisted_hour = whole.last_unlisted_hour.max(shard.last_unlisted_hour);
-            let places = places.get_or_insert_with(|| {
-                let keys = whole
-                    .rows
-                    .iter()
-                    .map(|row| (row.bucket, row.values.clone()));
-                keys.zip(0..).collect()
-            });
             for row in shard.rows {
                 let next = whole.rows.len();
                 let place = *places
@@ -191,9 +200,10 @@ impl Scanned {
                     Some(known) => known.merge(&row),
                     None => whole.rows.push(row),
                 }
+                limits.check(whole.rows.len())?;
             }
         }
-        whole
+        Ok(whole)
     }
 }
 

@@ -198,10 +198,10 @@ impl<'a> Rows<'a> {
         place
     }
 
-    pub(super) fn finish(self, groups: &Groups) -> Vec<Tally> {
+    pub(super) fn finish(self, groups: &Groups) -> impl Iterator<Item = Tally> {
         let rows = self.rows.into_iter().zip(self.counts);
         let rows = rows.filter(|(_, counts)| counts.bucket < NEVER);
-        let rows = rows.map(|(row, counts)| {
+        rows.map(|(row, counts)| {
             let mut more = row.more.unwrap_or_else(More::new);
             more.cell.events += counts.events;
             more.cell.pageviews += counts.pageviews;
@@ -214,7 +214,6 @@ impl<'a> Rows<'a> {
                 entered: more.entered,
                 readers: more.readers,
             }
-        });
-        rows.collect()
+        })
     }
 }

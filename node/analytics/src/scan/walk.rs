@@ -111,7 +111,7 @@ impl<'a> Scan<'a> {
                 }
             }
         }
-        Ok(fold.finish())
+        fold.finish(limits)
     }
 
     fn parts(&self, block: usize) -> &[VisitPart] {

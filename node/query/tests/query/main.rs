@@ -8,6 +8,7 @@ mod conservation;
 mod filters;
 mod given_up;
 mod hot_hours;
+mod limits;
 mod periods;
 mod properties;
 mod realtime;

@@ -312,6 +312,14 @@ impl Site {
     }
 
     pub(crate) fn try_ask(&self, question: &Value) -> Result<Value, QueryError> {
+        self.try_ask_until(question, &|| false)
+    }
+
+    pub(crate) fn try_ask_until(
+        &self,
+        question: &Value,
+        is_over: &(dyn Fn() -> bool + Sync),
+    ) -> Result<Value, QueryError> {
         let request = QueryRequest::parse(question.to_string().as_bytes())?;
         let view = self.state.view();
         let answer = self.reports.query(
@@ -323,7 +331,7 @@ impl Site {
                 standing: self.standing(),
             },
             self.now,
-            &|| false,
+            is_over,
         )?;
         Ok(serde_json::to_value(answer).unwrap())
     }

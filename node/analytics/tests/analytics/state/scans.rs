@@ -80,7 +80,7 @@ fn ask_of(site: &TestSite, question: &Question, threads: usize, read: &dyn ReadH
     };
     let scan = Scan::new(&visits, question);
     let shards = Shard::all(threads).map(|shard| scan.count(shard, &limits).unwrap());
-    Scanned::merge(shards.collect())
+    Scanned::merge(shards.collect(), &limits).unwrap()
 }
 
 /// Bucket and values; events, page views, visits and visitors.

@@ -1,0 +1,157 @@
+//! A shop over 30 days, applied and checkpointed as a node does it.
+
+use std::{
+    collections::BTreeMap,
+    ops::ControlFlow,
+    time::{Duration, Instant},
+};
+
+use bytes::Bytes;
+use ringtail_analytics::SiteState;
+use ringtail_proto::{
+    Event, LogIndex, RowReadError, RowReader, SiteId, SiteRow, Text, UnixMillis,
+    stored::BatchWriter,
+};
+
+use super::{Pool, Random, START_MS};
+
+pub const DAY_MS: i64 = 86_400_000;
+pub const DAYS: i64 = 30;
+
+/// A store in memory.
+#[derive(Default)]
+pub struct Rows(pub BTreeMap<SiteRow, Bytes>);
+
+impl RowReader for Rows {
+    fn get(&self, row: SiteRow) -> Result<Option<Bytes>, RowReadError> {
+        Ok(self.0.get(&row).cloned())
+    }
+
+    fn range(
+        &self,
+        from: SiteRow,
+        to: SiteRow,
+        visit: &mut dyn FnMut(SiteRow, Bytes) -> ControlFlow<()>,
+    ) -> Result<(), RowReadError> {
+        for (row, value) in self.0.range(from..=to) {
+            if visit(*row, value.clone()).is_break() {
+                break;
+            }
+        }
+        Ok(())
+    }
+}
+
+pub struct Shop {
+    pub state: SiteState,
+    /// As it was before the last checkpoint of a morning.
+    pub at_noon: SiteState,
+    pub rows: Rows,
+    /// In apply and checkpoints.
+    pub spent: Duration,
+    index: u64,
+}
+
+impl Shop {
+    fn apply(&mut self, stamp: i64, events: &[Event]) {
+        self.index += 1;
+        let mut writer = BatchWriter::new();
+        writer.add(SiteId(1), events, None);
+        let batch = writer.finish();
+        let at = (LogIndex(self.index), UnixMillis(stamp));
+        let begun = Instant::now();
+        self.state
+            .apply_events(at.0, at.1, &batch, &batch.sites[0], &self.rows)
+            .unwrap();
+        self.spent += begun.elapsed();
+    }
+
+    fn checkpoint(&mut self) {
+        let begun = Instant::now();
+        let writes = self.state.checkpoint(&self.rows).unwrap();
+        self.spent += begun.elapsed();
+        for write in writes {
+            match write.value {
+                Some(value) => self.rows.0.insert(write.row, value),
+                None => self.rows.0.remove(&write.row),
+            };
+        }
+    }
+
+    /// Lets everything come to rest, by an event of the day after the next.
+    pub fn settle(&mut self) {
+        let (after, mut random) = (START_MS + (DAYS + 1) * DAY_MS, Random(1));
+        self.apply(
+            after,
+            &[Pool::new(&mut random).event(1, after, &mut random)],
+        );
+        self.checkpoint();
+    }
+}
+
+/// Visits of 1 to 40 events, by Zipf over 5,000 pages; two engagement events for three others.
+pub fn shop(events: usize, mut each: impl FnMut(&Event)) -> Shop {
+    let mut random = Random(0x5EED);
+    let pool = Pool::new(&mut random);
+    let pages: Vec<Text> = (0..5_000)
+        .map(|n| Text::from(format!("/shop/products/{n}-some-name")))
+        .collect();
+    let colours: Vec<Text> = (0..30).map(|n| Text::from(format!("colour {n}"))).collect();
+    let names = ["pageview", "engagement", "Purchase"].map(Text::from_static);
+    let mut shop = Shop {
+        state: SiteState::new(SiteId(1)),
+        at_noon: SiteState::new(SiteId(1)),
+        rows: Rows::default(),
+        spent: Duration::ZERO,
+        index: 0,
+    };
+    let a_day = events / DAYS as usize;
+    for day in 0..DAYS {
+        let start = START_MS + day * DAY_MS;
+        let mut all: Vec<Event> = Vec::with_capacity(2 * a_day);
+        let mut counted = 0;
+        let mut visitor = (day as u64) << 32;
+        while counted < a_day {
+            visitor += 1;
+            let mut time = start + random.below(DAY_MS as u64 - 3_600_000) as i64;
+            for _ in 0..1 + (40.0_f64.powf(random.share())) as usize {
+                let rank = 5_000.0_f64.powf(random.share()) as usize;
+                let mut event = pool.event(visitor, time, &mut random);
+                event.page = pages[rank.min(pages.len() - 1)].clone();
+                if random.below(3) == 0 {
+                    let colour = colours[random.below(30) as usize].clone();
+                    event.properties.push((Text::from_static("colour"), colour));
+                }
+                if random.below(50) == 0 {
+                    event.name = names[2].clone();
+                }
+                let page = event.page.clone();
+                all.push(event);
+                counted += 1;
+                time += 5_000 + random.below(80_000) as i64;
+                if random.below(3) > 0 {
+                    let mut reading = pool.event(visitor, time, &mut random);
+                    reading.name = names[1].clone();
+                    reading.page = page;
+                    reading.engaged_ms = 5_000;
+                    reading.scroll_depth = Some(random.below(101) as u8);
+                    all.push(reading);
+                }
+            }
+        }
+        all.sort_by_key(|event| event.time);
+        all.iter().for_each(&mut each);
+        for batch in all.chunks(1_000) {
+            let stamp = batch.last().unwrap().time.unwrap().0;
+            shop.apply(stamp, batch);
+            if shop.state.wants_checkpoint() || shop.index.is_multiple_of(15) {
+                if day == DAYS - 1 && stamp < start + DAY_MS / 2 {
+                    shop.at_noon = shop.state.clone();
+                }
+                shop.checkpoint();
+            }
+        }
+        shop.checkpoint();
+    }
+    shop
+}
