@@ -6,6 +6,7 @@ use std::{
     collections::HashMap,
     fmt,
     sync::{Arc, Weak},
+    time::Duration,
 };
 
 use async_trait::async_trait;
@@ -32,15 +33,18 @@ use url::Url;
 
 use crate::{
     Ring,
-    engine::Shared,
+    engine::{Question, Shared},
     error::{Kind, unavailable},
     limits::interrupt,
+    runtime::Deadline,
     scan::{Scan, Scanner, exec::ScanExec},
     tables,
 };
 
 /// Names the key whose memory a task takes.
 const KEY_HEADER: &str = "ringtail-key";
+/// The milliseconds that the statement has left.
+const TIME_HEADER: &str = "ringtail-time-ms";
 
 /// The nodes that run a plan, the one that was asked first. Task 0 of each stage goes to it, task 1 to the next.
 #[derive(Clone)]
@@ -76,7 +80,7 @@ impl Workers {
     pub(crate) fn enlist(
         self,
         shared: &Shared,
-        key: u64,
+        question: &Question,
         batch_rows: usize,
         state: &mut SessionState,
     ) -> EngineResult<()> {
@@ -84,7 +88,10 @@ impl Workers {
             .worker
             .to_local_worker_context(url_of(shared.ring.node)?);
         let mut headers = HeaderMap::new();
-        headers.insert(KEY_HEADER, key.into());
+        headers.insert(KEY_HEADER, question.caller.key().into());
+        // The node that was asked is the first to say that the time is over.
+        let left_ms = question.deadline.left().as_millis() as u64 + 1;
+        headers.insert(TIME_HEADER, left_ms.into());
         state.set_distributed_passthrough_headers(headers)?;
         state.set_distributed_shuffle_batch_size(batch_rows)?;
         state.set_distributed_local_worker_context(own);
@@ -127,19 +134,17 @@ pub(crate) fn worker(shared: Weak<Shared>) -> Worker {
 }
 
 fn task_state(shared: &Shared, task: WorkerQueryContext) -> EngineResult<SessionState> {
-    let key = task.headers.get(KEY_HEADER);
-    let key = key.and_then(|key| key.to_str().ok()?.parse().ok());
+    let number = |name: &str| task.headers.get(name)?.to_str().ok()?.parse::<u64>().ok();
+    let (key, left_ms) = (number(KEY_HEADER), number(TIME_HEADER));
     let key = key.ok_or_else(|| Kind::Protocol.error("the task names no key"))?;
+    let left = left_ms.map_or(Duration::MAX, Duration::from_millis);
+    let deadline = Deadline::after(left.min(shared.options.duration_max));
     metrics::counter!("ringtail_sql_worker_tasks_total").increment(1);
-    let functions = shared.bare_state(false)?.scalar_functions().clone();
+    let mut functions = shared.states()?.functions.clone();
+    functions.push(interrupt::is_wanted(deadline, None));
     let mut state = task
         .builder
-        .with_scalar_functions(
-            functions
-                .into_values()
-                .chain([interrupt::is_wanted(shared.deadline(), None)])
-                .collect(),
-        )
+        .with_scalar_functions(functions)
         .with_runtime_env(shared.shares.of(key).environment()?)
         .build();
     connect(shared, &mut state);

@@ -205,9 +205,13 @@ impl Shared {
             let state = shared.state(&question, false)?;
             let plan = state.optimize(&plan(&state, &question.sql).await?)?;
             let plan = interrupt::interruptible(plan, &is_wanted)?;
-            let rows = match shared.run_together(&question, &plan, &place).await? {
+            let batch_rows = growth::batch_rows(&plan)?;
+            let rows = match shared
+                .run_together(&question, &plan, batch_rows, &place)
+                .await?
+            {
                 Some(rows) => rows,
-                None => Rows::of(execute(state, &plan, &place).await?),
+                None => Rows::of(execute(state, &plan, batch_rows, &place).await?),
             };
             let batches = limited(rows.batches, shared.options.rows_max, place);
             Ok(Rows {
@@ -233,11 +237,10 @@ impl Shared {
         Deadline::after(self.options.duration_max)
     }
 
-    /// A state without tables of data.
-    pub(crate) fn bare_state(&self, is_distributed: bool) -> Result<SessionState> {
+    pub(crate) fn states(&self) -> Result<&States> {
         let make = || Ok(session::states(self.options.threads)?);
         let states = self.states.get_or_init(make);
-        Ok(states.as_ref().map_err(SqlError::clone)?(is_distributed))
+        states.as_ref().map_err(SqlError::clone)
     }
 
     async fn admit(&self, question: &Question) -> Result<Place> {
@@ -251,7 +254,7 @@ impl Shared {
             caller: Arc::clone(&question.caller),
             zone: Arc::clone(&question.zone),
         };
-        let state = self.bare_state(is_distributed)?;
+        let state = (self.states()?.bare)(is_distributed);
         Ok(session::for_reader(state, &reader)?)
     }
 
@@ -261,20 +264,16 @@ impl Shared {
         self: &Arc<Self>,
         question: &Question,
         plan: &LogicalPlan,
+        batch_rows: usize,
         place: &Place,
     ) -> Result<Option<Rows>> {
         let Some(workers) = Workers::for_plan(&self.ring, plan) else {
             return Ok(None);
         };
         let mut state = self.state(question, true)?;
-        workers.enlist(
-            self,
-            question.caller.key(),
-            growth::batch_rows(plan)?,
-            &mut state,
-        )?;
+        workers.enlist(self, question, batch_rows, &mut state)?;
         let begun = async {
-            let mut rows = Rows::of(execute(state, plan, place).await?);
+            let mut rows = Rows::of(execute(state, plan, batch_rows, place).await?);
             let first = rows.batches.try_next().await?;
             rows.batches = stream::iter(first.map(Ok)).chain(rows.batches).boxed();
             Ok::<_, SqlError>(rows)
@@ -343,11 +342,11 @@ async fn plan(state: &SessionState, sql: &str) -> Result<LogicalPlan> {
 async fn execute(
     mut state: SessionState,
     optimised: &LogicalPlan,
+    batch_rows: usize,
     place: &Place,
 ) -> Result<SendableRecordBatchStream> {
-    let rows = growth::batch_rows(optimised)?.to_string();
     let options = state.config_mut().options_mut();
-    options.set("datafusion.execution.batch_size", &rows)?;
+    options.set("datafusion.execution.batch_size", &batch_rows.to_string())?;
     let planner = state.query_planner();
     let physical = planner.create_physical_plan(optimised, &state).await?;
     let context = TaskContext::from(&state).with_runtime(place.share.environment()?);

@@ -11,6 +11,7 @@ mod wire;
 
 use std::{sync::Arc, time::Duration};
 
+use ringtail_threads::pause_for_urgent;
 use tokio::{net::TcpListener, sync::Semaphore, time::sleep};
 use tokio_rustls::TlsAcceptor;
 
@@ -26,6 +27,7 @@ pub(crate) async fn serve(shared: Arc<Shared>, listener: TcpListener, tls: Optio
     let door = Arc::new(Door::new(shared, tls));
     let places = Arc::new(Semaphore::new(CONNECTIONS_MAX));
     loop {
+        pause_for_urgent();
         let Ok((socket, from)) = listener.accept().await else {
             sleep(ACCEPT_PAUSE).await;
             continue;

@@ -12,6 +12,7 @@ use futures::{
     future::BoxFuture,
     stream::{self, BoxStream},
 };
+use ringtail_threads::{give_way, pause_for_urgent};
 use tokio::{
     runtime::{Builder, Handle, Runtime},
     sync::mpsc,
@@ -47,7 +48,7 @@ impl Threads {
             .worker_threads(threads)
             .thread_name("sql")
             .thread_stack_size(STACK_BYTES)
-            .on_thread_start(ringtail_threads::give_way)
+            .on_thread_start(give_way)
             .enable_all()
             .build()?;
         let handle = runtime.handle().clone();
@@ -98,6 +99,7 @@ impl Deadline {
         let (sender, mut receiver) = mpsc::channel(1);
         let pumping = async move {
             while let Some(item) = items.next().await {
+                pause_for_urgent();
                 if sender.send(item?).await.is_err() {
                     break;
                 }
@@ -108,6 +110,11 @@ impl Deadline {
         let failure = stream::once(end).filter_map(|end| async { end.err().map(Err) });
         let items = stream::poll_fn(move |context| receiver.poll_recv(context));
         items.map(Ok).chain(failure).boxed()
+    }
+
+    /// The time until then.
+    pub(crate) fn left(self) -> Duration {
+        self.at.saturating_duration_since(Instant::now())
     }
 
     /// For work that does not wait, and so meets no timer.

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use datafusion::{
     common::{Result as EngineResult, config::Dialect},
     execution::{FunctionRegistry as _, SessionState, SessionStateBuilder},
+    logical_expr::ScalarUDF,
     prelude::{SessionConfig, SessionContext},
 };
 
@@ -16,10 +17,15 @@ use crate::{
     tables::{self, Reader},
 };
 
-/// Gives states without tables of data: true asks for one whose plans run on several nodes.
-pub(crate) type States = Box<dyn Fn(bool) -> SessionState + Send + Sync>;
-
 /// What all statements of a node share.
+pub(crate) struct States {
+    /// Gives states without tables of data: true asks for one whose plans run on several nodes. Behind a function nobody
+    /// has to prove that they are `Send`.
+    pub(crate) bare: Box<dyn Fn(bool) -> SessionState + Send + Sync>,
+    /// Those of the states, for tasks of other nodes' plans.
+    pub(crate) functions: Vec<Arc<ScalarUDF>>,
+}
+
 pub(crate) fn states(threads: usize) -> EngineResult<States> {
     let mut config = SessionConfig::new()
         .with_default_catalog_and_schema(DATABASE, PUBLIC)
@@ -34,10 +40,13 @@ pub(crate) fn states(threads: usize) -> EngineResult<States> {
     growth::register(&mut alone)?;
     alone.add_analyzer_rule(Arc::new(LocalTime));
     let together = distributed::planning(SessionStateBuilder::new_from_existing(alone.clone()))?;
-    Ok(Box::new(move |is_distributed| match is_distributed {
-        true => together.clone(),
-        false => alone.clone(),
-    }))
+    Ok(States {
+        functions: alone.scalar_functions().values().cloned().collect(),
+        bare: Box::new(move |is_distributed| match is_distributed {
+            true => together.clone(),
+            false => alone.clone(),
+        }),
+    })
 }
 
 /// Gives a state the tables, the zone and the moment of a statement.

@@ -18,6 +18,7 @@ use datafusion::{
         Signature, Volatility, utils::conjunction,
     },
 };
+use ringtail_threads::pause_for_urgent;
 use tokio::task::block_in_place;
 
 use crate::{error::Kind, runtime::Deadline};
@@ -50,9 +51,7 @@ pub(crate) fn interruptible(plan: LogicalPlan, is_wanted: &ScalarUDF) -> EngineR
     let asking = plan.transform_up_with_subqueries(|node| {
         Ok(match node {
             // It may pair rows and give none.
-            LogicalPlan::Join(mut join)
-                if !join.null_aware && (join.filter.is_some() || !join.on.is_empty()) =>
-            {
+            LogicalPlan::Join(mut join) if join.filter.is_some() || !join.on.is_empty() => {
                 join.filter = conjunction(std::iter::once(call()).chain(join.filter));
                 Transformed::yes(LogicalPlan::Join(join))
             }
@@ -85,6 +84,7 @@ impl ScalarUDFImpl for IsWanted {
     }
 
     fn invoke_with_args(&self, _: ScalarFunctionArgs) -> EngineResult<ColumnarValue> {
+        pause_for_urgent();
         if TURN_BEGAN.get().elapsed() >= TURN {
             block_in_place(|| sleep(PAUSE));
             TURN_BEGAN.set(Instant::now());

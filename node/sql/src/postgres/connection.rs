@@ -12,6 +12,7 @@ use pgwire::messages::{
     PgWireBackendMessage as Backend, PgWireFrontendMessage as Frontend,
     response::{CommandComplete, EmptyQueryResponse, ReadyForQuery, TransactionStatus},
 };
+use ringtail_threads::pause_for_urgent;
 use tokio::sync::{Notify, mpsc};
 
 use super::{
@@ -98,6 +99,7 @@ impl Connection {
         let answering = async {
             self.ready().await?;
             while let Some(message) = messages.recv().await {
+                pause_for_urgent();
                 self.take(message, cancel).await?;
             }
             Ok(())

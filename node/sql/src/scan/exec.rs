@@ -14,6 +14,7 @@ use datafusion::{
     },
 };
 use futures::{StreamExt as _, TryStreamExt as _, stream};
+use ringtail_threads::pause_for_urgent;
 use tokio::sync::Mutex;
 
 use super::{Pieces, Scan, Scanner};
@@ -111,8 +112,10 @@ impl ExecutionPlan for ScanExec {
         });
         let batches = pieces.try_flatten().map_ok(move |batch: RecordBatch| {
             let rows = batch.num_rows();
-            let cut =
-                move |from: usize| Ok::<_, SqlError>(batch.slice(from, rows_max.min(rows - from)));
+            let cut = move |from: usize| {
+                pause_for_urgent();
+                Ok::<_, SqlError>(batch.slice(from, rows_max.min(rows - from)))
+            };
             stream::iter((0..rows).step_by(rows_max).map(cut))
         });
         let batches = batches.try_flatten().err_into();

@@ -100,6 +100,17 @@ def with_adbc():
         (catalog,) = connection.adbc_get_objects(depth="all").read_all().to_pylist()
         tables = [table["table_name"] for table in catalog["catalog_db_schemas"][0]["db_schema_tables"]]
         assert connection.adbc_get_info()["vendor_name"] == "Ringtail"
+        for sql, expect in [
+            ("SELECT * FROM read_csv('visits.csv')", "not found"),
+            ("DROP TABLE events", "SQL only reads"),
+            ("SELECT repeat('0123456789', 1000000000)", "would be longer"),
+        ]:
+            try:
+                cursor.execute(sql)
+                cursor.fetchall()
+                raise AssertionError(f"{sql} is answered")
+            except dbapi.Error as error:
+                assert expect in str(error), error
     bearer = {"adbc.flight.sql.authorization_header": f"Bearer {key}"}
     with connect(**bearer) as connection, connection.cursor() as cursor:
         cursor.execute(SALE.format("$1", "$2", "$3"), (SHOP, 0.5, 1))

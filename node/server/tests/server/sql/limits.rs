@@ -350,20 +350,25 @@ async fn joins_that_explode_stop_nobody_and_end_with_their_clients() {
     ]);
     let client = connect(&node, &node.token()).await;
     let side = "(SELECT value % 2 AS half, value FROM generate_series(1, 300000))";
-    for condition in [
+    let conditions = [
         "a.half = b.half",
         "a.half = b.half AND a.value + b.value < 0",
         "a.value + b.value < 0",
         "true",
-    ] {
-        let sql =
-            format!("SELECT max(a.value + b.value) FROM {side} a JOIN {side} b ON {condition}");
+    ];
+    let joins = conditions.map(|condition| {
+        format!("SELECT max(a.value + b.value) FROM {side} a JOIN {side} b ON {condition}")
+    });
+    // Values that may be null make a join of its own kind.
+    let nullable = format!("SELECT nullif(half, 7) AS half FROM {side} s");
+    let not_in = format!("SELECT count(*) FROM ({nullable}) a WHERE half NOT IN ({nullable})");
+    for sql in joins.into_iter().chain([not_in]) {
         rows(&client, "SET statement_timeout = '2s'").await;
         let error = timeout(PATIENCE, client.simple_query(&sql))
             .await
             .unwrap()
             .unwrap_err();
-        assert!(told(&error).contains("within 2s"), "{condition}: {error:?}");
+        assert!(told(&error).contains("within 2s"), "{sql}: {error:?}");
 
         rows(&client, "RESET ALL").await;
         until_running(&node, 0.0).await;
@@ -375,6 +380,18 @@ async fn joins_that_explode_stop_nobody_and_end_with_their_clients() {
         );
         drop(leaving);
         until_running(&node, 0.0).await;
+    }
+}
+
+#[tokio::test]
+async fn a_join_that_can_be_interrupted_keeps_the_rules_of_null() {
+    let node = start(&[]);
+    let client = connect(&node, &node.token()).await;
+    for (others, expect) in [("(2), (5)", "1"), ("(2), (NULL)", "0")] {
+        let sql = format!(
+            "SELECT count(*) FROM (VALUES (1), (2), (NULL)) a(n) WHERE n NOT IN (SELECT m FROM (VALUES {others}) b(m))"
+        );
+        assert_eq!(rows(&client, &sql).await, [expect]);
     }
 }
 
