@@ -6,10 +6,10 @@ use serde::Serialize;
 use serde_json::{Value, json};
 
 use super::{
-    client::{Client, encoded},
+    client::Client,
     filter::Filters,
     output::{Output, field, table},
-    record::{self, Record},
+    record::{self, Record, path_of},
 };
 use crate::exit::{Exit, ExitError};
 
@@ -110,13 +110,12 @@ pub(super) async fn run<R: Record>(
     output: Output,
 ) -> Result<(), ExitError> {
     let kind = R::KIND;
-    let path_of = |one: &One| format!("/api/v1/sites/{}/{kind}s", encoded(&one.site));
     let (one, muted) = match arguments.command {
         Command::Record(command) => {
             return record::run(record::Arguments { command }, client, output).await;
         }
         Command::Log(one) => {
-            let all = client.get(&path_of(&one)).await?;
+            let all = client.get(&path_of::<R>(&one.site)).await?;
             let found = list(&all, &format!("{kind}s"))
                 .find(|record| record.get("id") == Some(&json!(one.id)));
             let found = found.ok_or_else(|| {
@@ -137,7 +136,7 @@ pub(super) async fn run<R: Record>(
         ),
         Command::Unmute(one) => (one, json!(false)),
     };
-    let path = format!("{}/{}", path_of(&one), one.id);
+    let path = format!("{}/{}", path_of::<R>(&one.site), one.id);
     let record = client.patch(&path, &json!({"muted": muted})).await?;
     output.print(&record, |record| {
         format!("{kind} {} is {}", one.id, field(record, "state"))

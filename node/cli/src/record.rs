@@ -97,20 +97,24 @@ impl Record for Link {
     const COLUMNS: &'static [&'static str] = &["id", "name", "expires", "made_by"];
 }
 
+/// Where a site's records of a kind are.
+pub(super) fn path_of<R: Record>(site: &str) -> String {
+    format!("/api/v1/sites/{}/{}s", encoded(site), R::KIND)
+}
+
 pub(super) async fn run<R: Record>(
     arguments: Arguments<R>,
     client: &Client,
     output: Output,
 ) -> Result<(), ExitError> {
     let kind = R::KIND;
-    let path_of = |site: &str| format!("/api/v1/sites/{}/{kind}s", encoded(site));
     match arguments.command {
         Command::Add { site, record } => {
             let mut record = json!(record);
             if let Some(Value::Array(filters)) = record.get_mut("filters") {
                 name_segments(filters, &site, client).await?;
             }
-            let added = client.post(&path_of(&site), &record).await?;
+            let added = client.post(&path_of::<R>(&site), &record).await?;
             output.print(&added, |added| match added.get("url") {
                 // A link's address is shown this once.
                 Some(_) => field(added, "url"),
@@ -118,13 +122,13 @@ pub(super) async fn run<R: Record>(
             })
         }
         Command::List { site } => {
-            let records = client.get(&path_of(&site)).await?;
+            let records = client.get(&path_of::<R>(&site)).await?;
             output.print(&records, |records| {
                 listing(records, &format!("{kind}s"), R::COLUMNS)
             })
         }
         Command::Remove { site, id } => {
-            let path = format!("{}/{id}", path_of(&site));
+            let path = format!("{}/{id}", path_of::<R>(&site));
             let removed = client.delete(&path).await?;
             output.print(&removed, |_| format!("removed {kind} {id}"))
         }
