@@ -23,6 +23,8 @@ pub(crate) struct SiteTask {
     pub(crate) noted_since: Option<LogIndex>,
     /// Whose rows the mirror has, if that is known.
     pub(crate) layout: Option<Layout>,
+    /// It had no rows when this node began to lead: there is little of it, and hardly any in the mirror.
+    pub(crate) is_new: bool,
     pub(crate) piece_bytes_max: u64,
 }
 
@@ -103,9 +105,10 @@ impl SiteTask {
         }
         let site = self.rows.site();
         // What is derived from the archive is written without notes.
-        let leaves_notes = site.generation == Generation(0);
+        if self.is_new || site.generation != Generation(0) {
+            return Ok(Extent::Whole);
+        }
         let known = self.reader.written(site).await?;
-        let known = known.filter(|_| leaves_notes);
         Ok(match (known, self.noted_since) {
             (Some(known), Some(since)) if known >= since => match self.noted.entries {
                 Some((_, last)) if last > known => Extent::TakeOver,

@@ -201,6 +201,7 @@ impl Turn<'_> {
             settled: self.moment.settled_of(noted.site),
             noted_since: tenure.noted_since,
             layout: tenure.layout(noted.site),
+            is_new: !tenure.unknown.contains(&noted.site),
             piece_bytes_max: self.options.piece_bytes_max,
             noted,
         }
