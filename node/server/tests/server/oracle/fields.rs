@@ -119,6 +119,19 @@ impl Site {
                 values: values.into_iter().map(str::to_owned).collect(),
             }
         });
+        let money = [("event:revenue", "amount"), ("event:currency", "currency")];
+        let money = money.map(|(name, column)| {
+            let values = events.iter().map(|event| event["revenue"][column].as_str());
+            let values: BTreeSet<&str> = values
+                .map(|value| value.map_or("(none)", shortest))
+                .collect();
+            Field {
+                name: name.to_owned(),
+                column,
+                is_of_events: true,
+                values: values.into_iter().map(str::to_owned).collect(),
+            }
+        });
         Self {
             domain,
             offset_ms,
@@ -127,6 +140,7 @@ impl Site {
                 .chain(of_visits)
                 .chain([goals])
                 .chain(properties)
+                .chain(money)
                 .collect(),
             events,
         }
@@ -134,6 +148,14 @@ impl Site {
 
     pub(super) fn field(&self, name: &str) -> &Field {
         self.fields.iter().find(|field| field.name == name).unwrap()
+    }
+}
+
+/// An amount without zeros at its end.
+fn shortest(text: &str) -> &str {
+    match text.contains('.') {
+        true => text.trim_end_matches('0').trim_end_matches('.'),
+        false => text,
     }
 }
 
@@ -150,7 +172,9 @@ impl Field {
     /// The value as reports show it, in SQL. Of goals each event has a list.
     pub(super) fn sql(&self, page: Page) -> String {
         match (self.column, page) {
-            ("props", _) => format!("coalesce({}, '(none)')", self.property().unwrap()),
+            ("props" | "amount" | "currency", _) => {
+                format!("coalesce({}, '(none)')", self.property().unwrap())
+            }
             ("page", Page::Entry) => "entry_page".to_owned(),
             ("hostname", Page::Entry) => "entry_hostname".to_owned(),
             ("entry_page" | "exit_page" | "entry_hostname" | "exit_hostname", _) => {
@@ -160,19 +184,25 @@ impl Field {
         }
     }
 
-    /// The property in SQL, null where the event has none; nothing for other fields.
+    /// A property or money in SQL, null where the event has none; nothing for other fields.
     pub(super) fn property(&self) -> Option<String> {
-        let key = self.name.strip_prefix("event:props:")?;
-        Some(format!("(props->>{})", quoted(key)))
+        Some(match self.column {
+            "amount" => "rtrim(rtrim(printf('%.6f', amount), '0'), '.')".to_owned(),
+            "currency" => "currency".to_owned(),
+            _ => format!(
+                "(props->>{})",
+                quoted(self.name.strip_prefix("event:props:")?)
+            ),
+        })
     }
 
     pub(super) fn is_goal(&self) -> bool {
         self.column == "goals"
     }
 
-    /// Goals and properties say who converted, not who might have.
+    /// Goals, properties and money say who converted, not who might have.
     pub(super) fn is_of_conversions(&self) -> bool {
-        matches!(self.column, "goals" | "props")
+        matches!(self.column, "goals" | "props" | "amount" | "currency")
     }
 
     /// Whole visits have these by the page that they enter by.
