@@ -131,10 +131,12 @@ async fn a_line_of_five_megabits_takes_large_objects_both_ways() {
         ..setup.archive.options().clone()
     };
     let archive = Archive::open(patient_for_little, "ring").await.unwrap();
-    // A kibibyte in 1.6 milliseconds.
+    // A kibibyte in 1.6 milliseconds, which the timer makes two at least.
     setup.proxy.always(Wire::Slow(Duration::from_micros(1_600)));
-    let object = large(2 << 20);
-    archive.put(&object).await.unwrap();
+    archive.put(&large(2 << 20)).await.unwrap();
+    // Over 30 seconds, after which the client would give up by its own rule.
+    let object = large(16 << 20);
+    setup.direct.put(&object).await.unwrap();
     assert_eq!(archive.get(&object.object).await.unwrap(), object.bytes);
 }
 
