@@ -18,11 +18,14 @@ mod log;
 mod many_sites;
 mod mirror;
 mod nats;
+mod neighbour;
 mod probe;
 mod ring;
 mod scan;
+mod shop;
 mod shop_log;
 mod sql;
+mod sql_abuse;
 mod stand;
 mod visible_latency;
 mod volume;
@@ -60,7 +63,7 @@ macro_rules! measurement {
 }
 
 /// All measurements, in the order in which they run.
-pub const MEASUREMENTS: [Measurement; 28] = [
+pub const MEASUREMENTS: [Measurement; 29] = [
     measurement!(idle, true),
     measurement!(http_beacon, true),
     measurement!(grpc_stream, true),
@@ -88,5 +91,6 @@ pub const MEASUREMENTS: [Measurement; 28] = [
     measurement!(nats_kill, false),
     measurement!(nats_power, false),
     measurement!(scan, false),
+    measurement!(shop, false),
     measurement!(sql, false),
 ];

@@ -2,7 +2,6 @@
 //! with one that nobody has asked for before, and while another site asks large questions.
 
 use std::{
-    cell::Cell,
     iter,
     time::{Duration, Instant},
 };
@@ -16,6 +15,7 @@ use super::{
     Figure, Goal,
     import::import,
     load::{Batches, Zipf, send_open},
+    neighbour::{Done, Neighbour},
     probe, shop_log,
     stand::Stand,
 };
@@ -30,11 +30,9 @@ const SITES: usize = 100;
 const BATCH: usize = 100;
 /// 20,000 events a second.
 const PAUSE: Duration = Duration::from_millis(5);
-const BATCHES: usize = 24_000;
+const BATCHES: usize = 48_000;
 const ROUNDS: u64 = 500;
-/// Pages with and without the greedy site take turns, so that a drift of the machine meets both.
-pub(super) const TURNS: u64 = 6;
-const TURN_ROUNDS: u64 = 50;
+const PAGES_AGAIN: u64 = 50;
 
 /// One run.
 pub(super) async fn measure() -> anyhow::Result<Vec<Figure>> {
@@ -69,41 +67,29 @@ pub(super) async fn measure() -> anyhow::Result<Vec<Figure>> {
             open_page(&stand, &queries(DOMAIN, None)).await?,
         );
     }
-    let (mut filtered, mut beside) = (probe::microseconds(), probe::microseconds());
-    for turn in 0..TURNS {
-        open_filtered(&stand, 2 * turn, &mut filtered).await?;
-        let done = Cell::new(false);
-        let opening = async {
-            let opened = open_filtered(&stand, 2 * turn + 1, &mut beside).await;
-            done.set(true);
-            opened
-        };
-        tokio::try_join!(opening, ask_greedily(&stand, turn, &done))?;
-    }
+    let (mut neighbour, mut asked) = (Neighbour::new(&stand), 0);
+    let pages = neighbour.beside(async |done| ask_greedily(&stand, &mut asked, &done).await);
+    let pages = pages.await?;
     if load.is_finished() {
         load.await??;
         bail!("ingest ended before the pages were measured");
     }
     load.abort();
     stand.end().await?;
-    let p99 = |latency| probe::milliseconds(latency, 0.99);
-    let figure = |name, value, unit, most, latency: &Histogram<u64>| {
-        Figure::new(name, value, unit)
-            .goal(Goal::AtMost(most))
-            .detail("p50_ms", probe::milliseconds(latency, 0.5))
-            .detail("samples", latency.len())
+    let figure = |name, most, latency: &Histogram<u64>| {
+        Figure::new(
+            name,
+            probe::milliseconds(latency, 0.99),
+            "ms, p99 of the page",
+        )
+        .goal(Goal::AtMost(most))
+        .detail("p50_ms", probe::milliseconds(latency, 0.5))
+        .detail("samples", latency.len())
     };
-    let (page, slowed) = ("ms, p99 of the page", p99(&beside) / p99(&filtered));
     Ok(vec![
-        figure("dashboard_query", p99(&latency), page, 10.0, &latency),
-        figure("dashboard_filtered", p99(&filtered), page, 100.0, &filtered),
-        figure(
-            "dashboard_neighbour",
-            slowed,
-            "times that p99",
-            1.2,
-            &beside,
-        ),
+        figure("dashboard_query", 10.0, &latency),
+        figure("dashboard_filtered", 100.0, &pages.alone),
+        pages.figure("dashboard_neighbour"),
         Figure::new("dashboard_again", again, "of the first time").goal(Goal::AtMost(0.1)),
     ])
 }
@@ -111,7 +97,7 @@ pub(super) async fn measure() -> anyhow::Result<Vec<Figure>> {
 /// The time of filtered pages that were just opened, as a share of their first time.
 async fn asked_again(stand: &Stand) -> anyhow::Result<f64> {
     let (mut first, mut again) = (probe::microseconds(), probe::microseconds());
-    for number in 0..TURN_ROUNDS {
+    for number in 0..PAGES_AGAIN {
         let page = queries(GREEDY, Some(&shop_log::filter(number)));
         probe::record(&mut first, open_page(stand, &page).await?);
         probe::record(&mut again, open_page(stand, &page).await?);
@@ -119,25 +105,13 @@ async fn asked_again(stand: &Stand) -> anyhow::Result<f64> {
     Ok(probe::milliseconds(&again, 0.5) / probe::milliseconds(&first, 0.5))
 }
 
-/// Opens the shop's page with the filters of a turn.
-pub(super) async fn open_filtered(
-    stand: &Stand,
-    turn: u64,
-    latency: &mut Histogram<u64>,
-) -> anyhow::Result<()> {
-    for number in turn * TURN_ROUNDS..(turn + 1) * TURN_ROUNDS {
-        let page = queries(SHOP, Some(&shop_log::filter(number)));
-        probe::record(latency, open_page(stand, &page).await?);
-    }
-    Ok(())
-}
-
 /// One large question after the other, each a new one.
-async fn ask_greedily(stand: &Stand, turn: u64, done: &Cell<bool>) -> anyhow::Result<()> {
-    for number in (0_u64..).take_while(|_| !done.get()) {
+async fn ask_greedily(stand: &Stand, asked: &mut u64, done: &Done) -> anyhow::Result<()> {
+    while !done.is_done() {
+        *asked += 1;
         let query = json!({ "site_id": GREEDY, "date_range": "30d", "metrics": ["visitors"],
             "dimensions": ["event:page", "visit:entry_page", "visit:exit_page"],
-            "filters": [["is_not", "event:page", [format!("/{turn}/{number}")]]],
+            "filters": [["is_not", "event:page", [format!("/{asked}")]]],
             "pagination": { "limit": 9 } });
         open_page(stand, &[query]).await?;
     }
@@ -145,7 +119,7 @@ async fn ask_greedily(stand: &Stand, turn: u64, done: &Cell<bool>) -> anyhow::Re
 }
 
 /// Asks everything at once, as a browser does; gives how long it took until the last answer.
-async fn open_page(stand: &Stand, queries: &[Value]) -> anyhow::Result<Duration> {
+pub(super) async fn open_page(stand: &Stand, queries: &[Value]) -> anyhow::Result<Duration> {
     let started = Instant::now();
     let asking = queries
         .iter()
@@ -155,7 +129,7 @@ async fn open_page(stand: &Stand, queries: &[Value]) -> anyhow::Result<Duration>
 }
 
 /// What the page asks for when it opens: headline with comparison, line, four lists, realtime.
-fn queries(domain: &str, filter: Option<&Value>) -> Vec<Value> {
+pub(super) fn queries(domain: &str, filter: Option<&Value>) -> Vec<Value> {
     let metrics = json!([
         "visitors",
         "visits",

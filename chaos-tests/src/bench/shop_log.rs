@@ -66,7 +66,8 @@ pub(super) fn write(path: &Path) -> anyhow::Result<()> {
 
 /// Another filter for each number: by a page, and by what the whole visit was.
 pub(super) fn filter(number: u64) -> Value {
-    let of_page = json!(["is", "event:page", [format!("/page/{}", number % PAGES)]]);
+    let pages = [format!("/page/{}", number % PAGES), format!("/{number}")];
+    let of_page = json!(["is", "event:page", pages]);
     let of_visit = match number % 3 {
         0 => json!(["is", "visit:device", ["Mobile"]]),
         1 => json!(["is", "visit:source", ["Google", "Bing"]]),

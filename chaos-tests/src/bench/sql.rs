@@ -1,8 +1,7 @@
-//! SQL over ten million events of a thousand sites, beside DuckDB on the same files; and what a greedy statement does to
+//! SQL over ten million events of a thousand sites, beside DuckDB on the same files; and what abuse of it does to
 //! another site's dashboard.
 
 use std::{
-    cell::Cell,
     fs::{self, File},
     io::{BufWriter, Write as _},
     path::Path,
@@ -15,15 +14,16 @@ use rand::{Rng as _, SeedableRng as _, seq::IndexedRandom as _};
 use rand_chacha::ChaCha8Rng;
 use serde_json::Value;
 use tokio::process::Command;
-use tokio_postgres::NoTls;
+use tokio_postgres::Config;
 
 use super::{
     Figure, Goal,
-    dashboard_query::{SHOP, TURNS, open_filtered},
+    dashboard_query::SHOP,
     import::import,
     load::Zipf,
-    probe,
+    neighbour::Neighbour,
     shop_log::{self, AGENTS, SOURCES},
+    sql_abuse::Abuse,
     stand::Stand,
 };
 
@@ -34,12 +34,6 @@ const SECONDS: i64 = 7 * 86_400;
 const AGE_SECONDS: i64 = 4 * 86_400;
 const PAGES: usize = 2_000;
 const IMPORTS_AT_ONCE: usize = 3;
-/// They keep all threads of SQL busy, and the last one takes all memory that it gets.
-const GREEDY: [&str; 3] = [
-    "SELECT page, visitor, count(*) FROM events GROUP BY 1, 2 ORDER BY 3 DESC LIMIT 1",
-    "SELECT count(*) FROM events a JOIN events b ON a.page = b.page AND a.time < b.time",
-    "SELECT * FROM events ORDER BY id",
-];
 
 /// One run.
 pub(super) async fn measure() -> anyhow::Result<Vec<Figure>> {
@@ -52,21 +46,8 @@ pub(super) async fn measure() -> anyhow::Result<Vec<Figure>> {
             .and_then(Value::as_f64)
             .context(name.to_owned())
     };
-    let (mut alone, mut beside) = (probe::microseconds(), probe::microseconds());
-    for turn in 0..TURNS {
-        open_filtered(&stand, 2 * turn, &mut alone).await?;
-        let is_done = Cell::new(false);
-        let opening = async {
-            let opened = open_filtered(&stand, 2 * turn + 1, &mut beside).await;
-            is_done.set(true);
-            opened
-        };
-        tokio::try_join!(opening, ask_greedily(&stand, &is_done))?;
-    }
-    stand.end().await?;
-    let p99 = |latency| probe::milliseconds(latency, 0.99);
     let times = "times DuckDB's time";
-    Ok(vec![
+    let mut figures = vec![
         Figure::new("sql", number("all_sites")?, times)
             .goal(Goal::AtMost(1.3))
             .detail("bench", asked.clone()),
@@ -78,15 +59,17 @@ pub(super) async fn measure() -> anyhow::Result<Vec<Figure>> {
             "s for a million events",
         )
         .goal(Goal::AtMost(2.0)),
-        Figure::new(
-            "sql_neighbour",
-            p99(&beside) / p99(&alone),
-            "times the p99 of a filtered page",
-        )
-        .goal(Goal::AtMost(1.2))
-        .detail("alone_ms", p99(&alone))
-        .detail("beside_ms", p99(&beside)),
-    ])
+    ];
+    let (mut neighbour, node) = (
+        Neighbour::new(&stand),
+        connection(&stand)?.parse::<Config>()?,
+    );
+    for (abuse, name) in Abuse::ALL {
+        let pages = neighbour.beside(async |done| abuse.run(node.clone(), done).await);
+        figures.push(pages.await?.figure(name));
+    }
+    stand.end().await?;
+    Ok(figures)
 }
 
 /// Sites by Zipf, and the shop; all of it archived.
@@ -174,18 +157,4 @@ async fn ask(stand: &Stand) -> anyhow::Result<Value> {
         String::from_utf8_lossy(&asked.stderr)
     );
     Ok(serde_json::from_slice(&asked.stdout)?)
-}
-
-/// Most of them are refused or end with their time; that is what they are for.
-async fn ask_greedily(stand: &Stand, is_done: &Cell<bool>) -> anyhow::Result<()> {
-    let (client, conversation) = tokio_postgres::connect(&connection(stand)?, NoTls).await?;
-    tokio::spawn(conversation);
-    client.batch_execute("SET statement_timeout = '1s'").await?;
-    for sql in GREEDY.iter().cycle().take_while(|_| !is_done.get()) {
-        if let Err(error) = client.batch_execute(sql).await {
-            let code = error.code().map(|code| code.code());
-            ensure!(matches!(code, Some("57014" | "53200")), "{sql}: {error:?}");
-        }
-    }
-    Ok(())
 }
