@@ -1,6 +1,6 @@
 //! The rows in which a site's state rests, and the seam through which pure code reads them.
 
-use std::ops::ControlFlow;
+use std::{collections::BTreeMap, ops::ControlFlow};
 
 use bytes::Bytes;
 
@@ -71,6 +71,27 @@ pub trait RowReader: Send + Sync {
             ControlFlow::Break(())
         })?;
         Ok(first)
+    }
+}
+
+/// Rows in memory.
+impl RowReader for BTreeMap<SiteRow, Bytes> {
+    fn get(&self, row: SiteRow) -> Result<Option<Bytes>, RowReadError> {
+        Ok(self.get(&row).cloned())
+    }
+
+    fn range(
+        &self,
+        from: SiteRow,
+        to: SiteRow,
+        visit: &mut dyn FnMut(SiteRow, Bytes) -> ControlFlow<()>,
+    ) -> Result<(), RowReadError> {
+        for (row, value) in self.range(from..).take_while(|(row, _)| **row <= to) {
+            if visit(*row, value.clone()).is_break() {
+                break;
+            }
+        }
+        Ok(())
     }
 }
 

@@ -27,7 +27,7 @@ use ringtail_proto::{
     stored::{BatchWriter, PartitionEntry, partition_entry::Body},
 };
 
-use support::{NoRows, Pool, Random, SITES, START_MS, entries, events_wanted};
+use support::{NO_ROWS, Pool, Random, SITES, START_MS, entries, events_wanted};
 
 fn main() {
     let entries = entries(events_wanted(1_000_000));
@@ -58,7 +58,7 @@ fn main() {
                     UnixMillis(entry.stamp_ms),
                     batch,
                     slice,
-                    &NoRows,
+                    &NO_ROWS,
                 )
                 .unwrap();
             accepted += verdicts.len();
@@ -70,7 +70,7 @@ fn main() {
     let writing = Instant::now();
     let written_bytes: usize = states
         .iter_mut()
-        .flat_map(|state| state.checkpoint(&NoRows).unwrap())
+        .flat_map(|state| state.checkpoint(&NO_ROWS).unwrap())
         .filter_map(|write| write.value.map(|value| value.len()))
         .sum();
     let checkpoint_us = writing.elapsed().as_secs_f64() * 1e6;
@@ -123,7 +123,7 @@ fn sum(view: &SiteView, by: Dimension) {
 fn scan(view: &SiteView, by: Dimension) {
     let range = (UnixMillis(START_MS), UnixMillis(START_MS + HOUR_MS));
     let read = |_: SiteRow, row: &Bytes| Ok(Arc::new(VisitBlock::decode(row).unwrap()));
-    let visits = SiteVisits::load(view, range, &NoRows, &read, usize::MAX);
+    let visits = SiteVisits::load(view, range, &NO_ROWS, &read, usize::MAX);
     let visits = visits.unwrap().unwrap();
     let question = Question {
         filter: Filter::everything(),
@@ -155,7 +155,7 @@ fn hot_hour() -> SiteView {
         let batch = writer.finish();
         let at = UnixMillis(START_MS + 1_000);
         state
-            .apply_events(LogIndex(round + 1), at, &batch, &batch.sites[0], &NoRows)
+            .apply_events(LogIndex(round + 1), at, &batch, &batch.sites[0], &NO_ROWS)
             .unwrap();
     }
     state.view()

@@ -25,7 +25,7 @@ use ringtail_proto::{
     stored::{PartitionEntry, partition_entry::Body},
 };
 
-use support::{NoRows, SITES, entries_of, events_wanted};
+use support::{NO_ROWS, SITES, entries_of, events_wanted};
 
 fn main() {
     let events = events_wanted(500_000);
@@ -68,7 +68,7 @@ fn us_per_event(entries: &[PartitionEntry], sites: usize, rules: &Option<Arc<Rul
             for slice in &batch.sites {
                 let at = (LogIndex(index as u64 + 1), UnixMillis(entry.stamp_ms));
                 let verdicts = states[slice.site as usize]
-                    .apply_events(at.0, at.1, batch, slice, &NoRows)
+                    .apply_events(at.0, at.1, batch, slice, &NO_ROWS)
                     .unwrap();
                 applied += verdicts.len();
             }

@@ -35,8 +35,8 @@ use ringtail_analytics::{
 use ringtail_proto::{Event, SiteRow, Text, UnixMillis};
 
 use support::{
-    START_MS, events_wanted,
-    shop::{DAY_MS, DAYS, Rows, shop},
+    Rows, START_MS, events_wanted,
+    shop::{DAY_MS, DAYS, shop},
 };
 
 /// As in a node.
@@ -96,7 +96,7 @@ fn main() {
     ];
     let mut found = Vec::new();
     let mut found_again = Vec::new();
-    let hours = shop.rows.0.iter();
+    let hours = shop.rows.iter();
     let hours = hours.filter(|(row, _)| matches!(row, SiteRow::Rows(_)));
     let known = Known {
         rows: hours

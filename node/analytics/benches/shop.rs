@@ -27,7 +27,7 @@ static ALLOCATOR: Cap<MiMalloc> = Cap::new(MiMalloc, usize::MAX);
 fn main() {
     let events = events_wanted(10_000_000);
     let shop = shop(events, |_| ());
-    let stored = shop.rows.0.values().map(Bytes::len).sum::<usize>() as f64 / events as f64;
+    let stored = shop.rows.values().map(Bytes::len).sum::<usize>() as f64 / events as f64;
     // They share bytes with the state at noon.
     drop((shop.state, shop.rows));
     // A view has all that reports read, and no ids of events.

@@ -2,12 +2,12 @@
 
 pub mod shop;
 
-use std::{ops::ControlFlow, sync::Arc};
+use std::{collections::BTreeMap, sync::Arc};
 
 use bytes::Bytes;
 use ringtail_proto::{
-    Acquisition, Client, Event, EventFlags, EventId, Place, RowReadError, RowReader, SiteId,
-    SiteRow, Text, UnixMillis, VisitorId,
+    Acquisition, Client, Event, EventFlags, EventId, Place, SiteId, SiteRow, Text, UnixMillis,
+    VisitorId,
     stored::{BatchWriter, PartitionEntry, partition_entry::Body},
 };
 
@@ -23,23 +23,11 @@ pub fn events_wanted(default: usize) -> usize {
         .unwrap_or(default)
 }
 
-/// A store without rows: nothing in this run comes late.
-pub struct NoRows;
+/// A store in memory.
+pub type Rows = BTreeMap<SiteRow, Bytes>;
 
-impl RowReader for NoRows {
-    fn get(&self, _row: SiteRow) -> Result<Option<Bytes>, RowReadError> {
-        Ok(None)
-    }
-
-    fn range(
-        &self,
-        _from: SiteRow,
-        _to: SiteRow,
-        _visit: &mut dyn FnMut(SiteRow, Bytes) -> ControlFlow<()>,
-    ) -> Result<(), RowReadError> {
-        Ok(())
-    }
-}
+/// For a run in which nothing comes late.
+pub static NO_ROWS: Rows = Rows::new();
 
 /// A small generator of its own, so that every run applies the same events.
 pub struct Random(pub u64);

@@ -1,46 +1,14 @@
 //! A shop over 30 days, applied and checkpointed as a node does it.
 
-use std::{
-    collections::BTreeMap,
-    ops::ControlFlow,
-    time::{Duration, Instant},
-};
+use std::time::{Duration, Instant};
 
-use bytes::Bytes;
 use ringtail_analytics::SiteState;
-use ringtail_proto::{
-    Event, LogIndex, RowReadError, RowReader, SiteId, SiteRow, Text, UnixMillis,
-    stored::BatchWriter,
-};
+use ringtail_proto::{Event, LogIndex, SiteId, Text, UnixMillis, stored::BatchWriter};
 
-use super::{Pool, Random, START_MS};
+use super::{Pool, Random, Rows, START_MS};
 
 pub const DAY_MS: i64 = 86_400_000;
 pub const DAYS: i64 = 30;
-
-/// A store in memory.
-#[derive(Default)]
-pub struct Rows(pub BTreeMap<SiteRow, Bytes>);
-
-impl RowReader for Rows {
-    fn get(&self, row: SiteRow) -> Result<Option<Bytes>, RowReadError> {
-        Ok(self.0.get(&row).cloned())
-    }
-
-    fn range(
-        &self,
-        from: SiteRow,
-        to: SiteRow,
-        visit: &mut dyn FnMut(SiteRow, Bytes) -> ControlFlow<()>,
-    ) -> Result<(), RowReadError> {
-        for (row, value) in self.0.range(from..=to) {
-            if visit(*row, value.clone()).is_break() {
-                break;
-            }
-        }
-        Ok(())
-    }
-}
 
 pub struct Shop {
     pub state: SiteState,
@@ -72,8 +40,8 @@ impl Shop {
         self.spent += begun.elapsed();
         for write in writes {
             match write.value {
-                Some(value) => self.rows.0.insert(write.row, value),
-                None => self.rows.0.remove(&write.row),
+                Some(value) => self.rows.insert(write.row, value),
+                None => self.rows.remove(&write.row),
             };
         }
     }
@@ -101,7 +69,7 @@ pub fn shop(events: usize, mut each: impl FnMut(&Event)) -> Shop {
     let mut shop = Shop {
         state: SiteState::new(SiteId(1)),
         at_noon: SiteState::new(SiteId(1)),
-        rows: Rows::default(),
+        rows: Rows::new(),
         spent: Duration::ZERO,
         index: 0,
     };

@@ -439,11 +439,6 @@ impl RowReader for Rows {
         to: SiteRow,
         visit: &mut dyn FnMut(SiteRow, Bytes) -> ControlFlow<()>,
     ) -> Result<(), RowReadError> {
-        for (row, value) in self.rows.range(from..=to) {
-            if visit(*row, value.clone()).is_break() {
-                break;
-            }
-        }
-        Ok(())
+        RowReader::range(&self.rows, from, to, visit)
     }
 }

@@ -56,30 +56,10 @@ impl Rows {
 
     fn roll_up(&mut self, zone: &Zone, hot_from: i64, days_max: usize) -> usize {
         let hot_from = HourStart(hot_from * HOUR_MS);
-        let writes = roll_up(self, zone, hot_from, KEY, days_max).unwrap();
+        let writes = roll_up(&self.0, zone, hot_from, KEY, days_max).unwrap();
         let count = writes.len();
         self.write(writes);
         count
-    }
-}
-
-impl RowReader for Rows {
-    fn get(&self, row: SiteRow) -> Result<Option<Bytes>, RowReadError> {
-        Ok(self.0.get(&row).cloned())
-    }
-
-    fn range(
-        &self,
-        from: SiteRow,
-        to: SiteRow,
-        visit: &mut dyn FnMut(SiteRow, Bytes) -> ControlFlow<()>,
-    ) -> Result<(), RowReadError> {
-        for (row, value) in self.0.range(from..=to) {
-            if visit(*row, value.clone()).is_break() {
-                break;
-            }
-        }
-        Ok(())
     }
 }
 
@@ -122,7 +102,7 @@ fn a_changed_hour_takes_its_day_and_month_along_and_they_come_back() {
     }
     rows.roll_up(&Zone::utc(), 33 * 24, usize::MAX);
     let hour = HourStart(25 * HOUR_MS);
-    let removals = remove_pages_over(&rows, &Zone::utc(), hour).unwrap();
+    let removals = remove_pages_over(&rows.0, &Zone::utc(), hour).unwrap();
     assert!(removals.iter().all(|write| write.value.is_none()));
     rows.write(removals);
     rows.add_hour(25, 0..5);
@@ -160,7 +140,7 @@ fn days_have_the_hours_of_their_zone() {
         let visit = fold_all(&[OwnedRow::bounce(1, 0)]);
         rows.0.insert(SiteRow::Page(hour), visit.encode());
     }
-    let writes = roll_up(&rows, &zone, HourStart(i64::MAX), KEY, 3).unwrap();
+    let writes = roll_up(&rows.0, &zone, HourStart(i64::MAX), KEY, 3).unwrap();
     rows.write(writes);
     let (days, _) = rows.totals();
     let events: Vec<u64> = days.iter().map(|(_, events)| *events).collect();
@@ -168,7 +148,7 @@ fn days_have_the_hours_of_their_zone() {
 }
 
 /// Rows whose hour pages before an hour are known and cannot be read.
-struct Away<'a>(&'a Rows, HourStart);
+struct Away<'a>(&'a dyn RowReader, HourStart);
 
 impl RowReader for Away<'_> {
     fn get(&self, row: SiteRow) -> Result<Option<Bytes>, RowReadError> {
@@ -202,7 +182,7 @@ fn hours_that_cannot_be_read_delay_their_own_day_and_month_alone() {
     }
     let (whole, hot_from) = (Rows(rows.0.clone()), HourStart(40 * 24 * HOUR_MS));
     let read = |rows: &Rows, days_max| {
-        let away = Away(rows, HourStart(3 * 24 * HOUR_MS));
+        let away = Away(&rows.0, HourStart(3 * 24 * HOUR_MS));
         roll_up(&away, &Zone::utc(), hot_from, KEY, days_max)
     };
     while let Ok(writes) = read(&rows, 2) {

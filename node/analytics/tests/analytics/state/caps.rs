@@ -111,7 +111,7 @@ fn a_big_site_writes_only_the_visits_that_changed() {
     site.apply(&hits);
     site.checkpoint();
     let hot_rows = |site: &TestSite| -> Vec<usize> {
-        let rows = site.rows.rows.iter();
+        let rows = site.rows.iter();
         rows.filter(|(row, _)| matches!(row, SiteRow::Hot(..)))
             .map(|(_, value)| value.len())
             .collect()
@@ -177,7 +177,7 @@ fn what_is_written_stays_below_twice_what_is_logged() {
         }
         site.checkpoint();
     }
-    let written = site.rows.written_bytes;
+    let written = site.written_bytes;
     assert!(
         written < 2 * logged_bytes,
         "{written} bytes written for {logged_bytes} logged: {:.2}",

@@ -59,7 +59,6 @@ fn ids_of_closed_hours_are_found_through_filter_and_rows_until_72_hours_have_pas
     }
     assert!(
         site.rows
-            .rows
             .keys()
             .any(|row| matches!(row, SiteRow::IdFilter(_)))
     );
@@ -73,20 +72,19 @@ fn ids_are_forgotten_with_their_rows_once_no_event_of_their_time_could_come() {
     site.apply(&[view(1, MONDAY, "/")]);
     site.checkpoint();
     // What another replica had written of an hour that is forgotten: a ring that begins with a mirror has it.
-    let mut rows = site.rows.rows.iter();
+    let mut rows = site.rows.iter();
     let ids = rows.find_map(|(row, value)| match row {
         SiteRow::Ids(hour, index) => Some((HourStart(hour.0 - 9 * HOUR), *index, value.clone())),
         _ => None,
     });
     let (hour, index, ids) = ids.unwrap();
-    site.rows.rows.insert(SiteRow::Ids(hour, index), ids);
+    site.rows.insert(SiteRow::Ids(hour, index), ids);
     let far = MONDAY + 80 * HOUR;
     site.apply(&[view(2, far, "/")]);
     site.checkpoint();
     site.apply(&[view(3, far + 3 * HOUR, "/")]);
     site.checkpoint();
     let hours: Vec<i64> = site
-        .rows
         .rows
         .keys()
         .filter_map(|row| match row {

@@ -57,7 +57,7 @@ fn rows_are_written_as_ever() {
         (site(true), ["site_row_v2.bin", "hour_rows_v1.bin"]),
         (site(false), ["site_row_v3.bin", "hour_rows_v2.bin"]),
     ] {
-        for (row, value) in &site.rows.rows {
+        for (row, value) in &site.rows {
             let hour = |hour: i64| (hour - MONDAY) / HOUR;
             match row {
                 SiteRow::Site => check(names[0], value),
@@ -67,7 +67,7 @@ fn rows_are_written_as_ever() {
                 _ => {}
             }
         }
-        let kinds = |kind: fn(&SiteRow) -> bool| site.rows.rows.keys().any(kind);
+        let kinds = |kind: fn(&SiteRow) -> bool| site.rows.keys().any(kind);
         assert!(kinds(|row| matches!(row, SiteRow::Rows(..))));
         assert!(kinds(|row| matches!(row, SiteRow::Ids(..))));
         assert!(kinds(|row| matches!(row, SiteRow::IdFilter(..))));
@@ -88,7 +88,7 @@ fn the_minutes_of_a_busy_hour_are_packed() {
     assert_eq!(in_memory.len(), 60);
     site.apply(&[view(9, MONDAY + 9 * HOUR, "/")]);
     site.checkpoint();
-    let row = &site.rows.rows[&SiteRow::Rows(HourStart(MONDAY))];
+    let row = &site.rows[&SiteRow::Rows(HourStart(MONDAY))];
     assert!(row.len() < 300 * size_of::<u64>());
     check("hour_rows_v3.bin", row);
     assert_eq!(minutes(&site), in_memory);
@@ -111,7 +111,7 @@ fn the_columns_of_a_busy_hour_are_dense() {
     site.checkpoint();
     check(
         "hour_rows_v4.bin",
-        &site.rows.rows[&SiteRow::Rows(HourStart(MONDAY))],
+        &site.rows[&SiteRow::Rows(HourStart(MONDAY))],
     );
     assert_eq!(cells(&site), in_memory);
 }
@@ -123,7 +123,7 @@ fn the_golden_site_rows_load() {
         let expect = site(is_of_older_ring);
         let mut loaded = expect.clone();
         let row = std::fs::read(path).unwrap();
-        loaded.rows.rows.insert(SiteRow::Site, row.into());
+        loaded.rows.insert(SiteRow::Site, row.into());
         loaded.restart();
         assert_eq!(loaded.hash(), expect.hash(), "{name}");
         assert_eq!(loaded.state().index(), expect.state().index(), "{name}");

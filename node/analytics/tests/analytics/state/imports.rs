@@ -190,7 +190,7 @@ fn lines_are_forgotten_with_the_keys_that_name_them() {
     let late = import_lines(&mut site, "third", &[1], start(2));
     assert_eq!(late, [Verdict::Late]);
     site.checkpoint();
-    let rows = site.rows.rows.keys();
+    let rows = site.rows.keys();
     let periods: Vec<i64> = rows
         .filter_map(|row| match row {
             SiteRow::Lines(period, _) => Some(period.0),

@@ -126,9 +126,9 @@ fn damaged_and_newer_rows_are_refused_with_a_reason() {
     let mut site = TestSite::with_settings(settings(30));
     site.apply(&[view(1, NOW, "/")]);
     site.checkpoint();
-    let good = site.rows.rows[&SiteRow::Site].to_vec();
+    let good = site.rows[&SiteRow::Site].to_vec();
     let load = |site: &mut TestSite, bytes: Vec<u8>| {
-        site.rows.rows.insert(SiteRow::Site, bytes.into());
+        site.rows.insert(SiteRow::Site, bytes.into());
         SiteState::load(SITE, &site.rows).unwrap_err()
     };
     let mut newer = good.clone();

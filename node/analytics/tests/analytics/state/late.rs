@@ -128,13 +128,13 @@ fn day_and_month_pages_over_a_changed_hour_are_removed_in_the_same_batch() {
     let month = SiteRow::MonthPage(HourStart(MONDAY - 24 * HOUR), 3);
     let other = SiteRow::DayPage(HourStart(MONDAY - 24 * HOUR), 3);
     for row in [day, month, other] {
-        site.rows.rows.insert(row, Bytes::from_static(b"page"));
+        site.rows.insert(row, Bytes::from_static(b"page"));
     }
     site.apply_at(MONDAY + 5 * HOUR, &[view(1, MONDAY + MINUTE, "/m")]);
     site.checkpoint();
-    assert!(!site.rows.rows.contains_key(&day));
-    assert!(!site.rows.rows.contains_key(&month));
-    assert!(site.rows.rows.contains_key(&other));
+    assert!(!site.rows.contains_key(&day));
+    assert!(!site.rows.contains_key(&month));
+    assert!(site.rows.contains_key(&other));
 }
 
 #[test]

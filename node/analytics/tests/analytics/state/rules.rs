@@ -87,7 +87,7 @@ fn a_bot_rule_that_dropped_real_visitors_is_repaired() {
     }
     assert_eq!(repaired.hash(), right.hash());
     assert_ne!(repaired.hash(), wrong.hash());
-    assert_eq!(repaired.rows.rows, right.rows.rows, "to the byte");
+    assert_eq!(repaired.rows, right.rows, "to the byte");
 }
 
 #[test]
@@ -411,7 +411,7 @@ fn a_subject_is_left_out_as_if_it_had_never_come() {
     site.checkpoint();
     never.checkpoint();
     assert_eq!(site.hash(), never.hash());
-    assert_eq!(site.rows.rows, never.rows.rows, "to the byte");
+    assert_eq!(site.rows, never.rows, "to the byte");
 }
 
 #[test]

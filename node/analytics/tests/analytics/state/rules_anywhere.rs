@@ -213,7 +213,7 @@ proptest! {
             site.settings(settings(30));
             prop_assert_eq!(&arrive_at(&mut site, &hits, &arrivals), &verdicts);
             site.checkpoint();
-            prop_assert_eq!(&site.rows.rows, &plain.rows.rows);
+            prop_assert_eq!(&site.rows, &plain.rows);
             prop_assert_eq!(site.hash(), plain.hash());
         }
     }

@@ -309,11 +309,7 @@ fn an_hour_with_a_robot_answers_alike_from_memory_and_from_the_store() {
     site.apply(&[view(99, MONDAY + 9 * HOUR, "/")]);
     site.checkpoint();
     site.restart();
-    assert!(
-        site.rows
-            .rows
-            .contains_key(&SiteRow::Rows(HourStart(MONDAY)))
-    );
+    assert!(site.rows.contains_key(&SiteRow::Rows(HourStart(MONDAY))));
     assert_eq!(answers(&site), in_memory);
 }
 
@@ -367,7 +363,7 @@ fn a_busy_hour_answers_alike_from_memory_and_from_the_store() {
     site.apply(&[view(999, MONDAY + 60 * HOUR, "/")]);
     site.checkpoint();
     site.restart();
-    let row = &site.rows.rows[&SiteRow::Rows(HourStart(MONDAY))];
+    let row = &site.rows[&SiteRow::Rows(HourStart(MONDAY))];
     // One block for all questions, as a cache keeps it.
     let block = Arc::new(VisitBlock::decode(row).unwrap());
     let kept = |_: SiteRow, _: &Bytes| Ok(Arc::clone(&block));

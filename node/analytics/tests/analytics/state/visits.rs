@@ -341,7 +341,7 @@ fn a_row_tells_whether_filters_see_all_of_its_events() {
         // Rows have what is no longer hot.
         site.apply(&[view(3, MONDAY + 5 * HOUR, "/")]);
         site.checkpoint();
-        let row = &site.rows.rows[&SiteRow::Rows(HourStart(MONDAY))];
+        let row = &site.rows[&SiteRow::Rows(HourStart(MONDAY))];
         assert_eq!(lacks_events(row), Ok(expect), "{is_old:?}");
     }
 }

@@ -2,7 +2,7 @@
 
 pub mod reference;
 
-use std::{collections::BTreeMap, ops::ControlFlow, sync::Arc};
+use std::{collections::BTreeMap, sync::Arc};
 
 use bytes::Bytes;
 use ringtail_analytics::{
@@ -11,8 +11,7 @@ use ringtail_analytics::{
 };
 use ringtail_proto::{
     Acquisition, Client, CurrencyCode, DropReason, Event, EventFlags, EventId, HourStart, LogIndex,
-    Place, Revenue, RowReadError, RowReader, RowWrite, SiteId, SiteRow, Text, UnixMillis, Verdict,
-    VisitorId,
+    Place, Revenue, SiteId, SiteRow, Text, UnixMillis, Verdict, VisitorId,
     stored::{BatchWriter, ImportMark, SiteCommand, SiteSettings, site_command},
 };
 
@@ -20,52 +19,6 @@ pub const MINUTE: i64 = 60_000;
 pub const HOUR: i64 = 60 * MINUTE;
 /// 2026-03-02 00:00 UTC, a Monday.
 pub const MONDAY: i64 = 1_772_409_600_000;
-
-/// A store in memory.
-#[derive(Clone, Debug, Default)]
-pub struct MemoryRows {
-    pub rows: BTreeMap<SiteRow, Bytes>,
-    pub written_bytes: usize,
-}
-
-impl MemoryRows {
-    pub fn write(&mut self, writes: Vec<RowWrite>) {
-        for write in writes {
-            match write.value {
-                Some(value) => {
-                    self.written_bytes += value.len();
-                    self.rows.insert(write.row, value);
-                }
-                None => {
-                    self.rows.remove(&write.row);
-                }
-            }
-        }
-    }
-}
-
-impl RowReader for MemoryRows {
-    fn get(&self, row: SiteRow) -> Result<Option<Bytes>, RowReadError> {
-        Ok(self.rows.get(&row).cloned())
-    }
-
-    fn range(
-        &self,
-        from: SiteRow,
-        to: SiteRow,
-        visit: &mut dyn FnMut(SiteRow, Bytes) -> ControlFlow<()>,
-    ) -> Result<(), RowReadError> {
-        if from > to {
-            return Ok(());
-        }
-        for (row, value) in self.rows.range(from..=to) {
-            if visit(*row, value.clone()).is_break() {
-                break;
-            }
-        }
-        Ok(())
-    }
-}
 
 /// One event, as a test says it.
 #[derive(Clone, Debug)]
@@ -246,7 +199,8 @@ impl Hit {
 pub struct TestSite {
     pub ruled: RuledState,
     pub rules: Option<Arc<Rules>>,
-    pub rows: MemoryRows,
+    pub rows: BTreeMap<SiteRow, Bytes>,
+    pub written_bytes: usize,
     pub index: u64,
     pub stamp: i64,
 }
@@ -277,7 +231,8 @@ impl TestSite {
         Self {
             ruled: RuledState::new(SITE, rules.clone()),
             rules,
-            rows: MemoryRows::default(),
+            rows: BTreeMap::new(),
+            written_bytes: 0,
             index: 0,
             stamp: MONDAY,
         }
@@ -344,8 +299,13 @@ impl TestSite {
     }
 
     pub fn checkpoint(&mut self) {
-        let writes = self.ruled.checkpoint(&self.rows).unwrap();
-        self.rows.write(writes);
+        for write in self.ruled.checkpoint(&self.rows).unwrap() {
+            self.written_bytes += write.value.as_ref().map_or(0, Bytes::len);
+            match write.value {
+                Some(value) => self.rows.insert(write.row, value),
+                None => self.rows.remove(&write.row),
+            };
+        }
     }
 
     /// Loses memory and comes back from the store, as of its last checkpoint.
@@ -366,18 +326,18 @@ impl TestSite {
             let key = view.settings().sketch_key;
             return Some(fold_dimension(rows.iter(), &rows, dimension, key));
         }
-        let page = self.rows.rows.get(&SiteRow::Page(hour))?;
+        let page = self.rows.get(&SiteRow::Page(hour))?;
         if HourPage::knows(page, dimension) {
             return HourPage::decode_dimension(page, dimension).unwrap();
         }
-        let rows = self.rows.rows.get(&SiteRow::Rows(hour))?;
+        let rows = self.rows.get(&SiteRow::Rows(hour))?;
         Some(fold_row(rows, dimension, view.settings().sketch_key).unwrap())
     }
 
     /// Every hour with data, in order.
     pub fn hours(&self) -> Vec<HourStart> {
         let view = self.state().view();
-        let stored = self.rows.rows.keys().filter_map(|row| match row {
+        let stored = self.rows.keys().filter_map(|row| match row {
             SiteRow::Page(hour) => Some(*hour),
             _ => None,
         });
