@@ -79,8 +79,16 @@ impl VisitCounter<'_> {
                 false => Err(QueryError::TooManyEvents),
             };
         };
+        let (is_large, is_over) = (self.is_last_lane, self.is_over);
+        let between_steps = || {
+            if is_large {
+                pause_for_urgent();
+            }
+            is_over()
+        };
         let asking = Asking {
             counter: self,
+            is_over: &between_steps,
             plan,
             span,
             visits,
@@ -92,6 +100,8 @@ impl VisitCounter<'_> {
 /// One span of a plan with its visits.
 struct Asking<'a> {
     counter: &'a VisitCounter<'a>,
+    /// As the counter's; in a large scan it pauses for small ones, too.
+    is_over: &'a (dyn Fn() -> bool + Sync),
     plan: &'a Plan,
     span: &'a Span,
     visits: SiteVisits,
@@ -135,7 +145,7 @@ impl Asking<'_> {
         counted.unlisted_events = scanned.unlisted_events;
         counted.outgrows_sums = outgrows_sums(&scanned, &whole);
         for row in scanned.rows {
-            if between_steps(self.counter.is_last_lane, self.counter.is_over) {
+            if (self.is_over)() {
                 return Err(QueryError::TooLong);
             }
             let group = (!groups.is_empty()).then(|| groups.get(&group_of(&row, &fields)));
@@ -215,10 +225,9 @@ impl Asking<'_> {
         let LaneLimits {
             rows_max, threads, ..
         } = self.counter.lane.limits;
-        let (is_large, is_over) = (self.counter.is_last_lane, self.counter.is_over);
         let limits = ScanLimits {
             rows_max,
-            is_over: &|| between_steps(is_large, is_over),
+            is_over: self.is_over,
         };
         let scan = Scan::new(&self.visits, &question);
         let shards = in_shards(threads, |shard| scan.count(shard, &limits));
@@ -229,14 +238,6 @@ impl Asking<'_> {
             Err(ScanError::Rows(error)) => Err(error.into()),
         }
     }
-}
-
-/// Lets a large scan pause for small ones. True when nobody waits for it any more.
-fn between_steps(is_large: bool, is_over: &dyn Fn() -> bool) -> bool {
-    if is_large {
-        pause_for_urgent();
-    }
-    is_over()
 }
 
 /// True when the sums of the same question have a sketch where the answer has a number of visitors.
