@@ -103,7 +103,11 @@ impl Resolver<'_> {
                 _ => return invalid("a filter on segments is [\"is\", \"segment\", [id, …]]"),
             };
             let any = ids.iter().map(|id| self.filters_of(id));
-            let any = json!(["or", any.collect::<Result<Vec<Value>, _>>()?]);
+            // Conversion rates leave out an "or" as a whole when it has a goal.
+            let any = match <[Value; 1]>::try_from(any.collect::<Result<Vec<_>, _>>()?) {
+                Ok([only]) => only,
+                Err(several) => json!(["or", several]),
+            };
             *filter = match parts.first().and_then(Value::as_str) {
                 Some("is") => any,
                 Some("is_not") => json!(["not", any]),

@@ -399,6 +399,21 @@ fn a_segment_stands_for_its_filters() {
 }
 
 #[test]
+fn a_segment_with_a_goal_converts_among_those_that_its_other_filters_leave() {
+    let filters = vec![
+        json!(["is", "visit:source", ["Google"]]),
+        json!(["is", "event:goal", ["Sign up"]]),
+    ];
+    let question = question(&["conversion_rate"], &[], json!([["is", "segment", [1]]]));
+    let mut request = QueryRequest::parse(question.to_string().as_bytes()).unwrap();
+    request
+        .resolve_segments(&|_| Some(filters.clone()))
+        .unwrap();
+    let resolved = serde_json::to_value(&request).unwrap();
+    assert_eq!(site().table(resolved), ": 100.0\n");
+}
+
+#[test]
 fn only_filters_on_segments_are_replaced() {
     let deep = (0..16).fold(json!(["is", "event:name", ["a", "segment"]]), |inner, _| {
         json!(["not", inner])

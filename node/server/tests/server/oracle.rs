@@ -71,9 +71,13 @@ async fn answers_are_those_that_sql_finds_in_the_events() {
     for node in &nodes {
         until_merged(node, &token).await;
     }
-    let mut questions: Vec<_> = Question::with_every_metric(&shop).collect();
-    questions.extend(Question::any(&shop, MADE_UP * 3 / 4, &mut random));
+    let mut questions = Question::any(&shop, MADE_UP * 3 / 4, &mut random);
     questions.extend(Question::any(&sample, MADE_UP / 4, &mut random));
+    for (number, question) in questions.iter_mut().enumerate().step_by(4) {
+        question.save_filters(&nodes[0], number.to_string()).await;
+    }
+    until_segments_are_known(&nodes, &token).await;
+    questions.extend(Question::with_every_metric(&shop));
     questions.shuffle(&mut random);
     let expected = expected(&[&shop, &sample], &questions);
     let all: Vec<(&Question<'_>, &Rows)> = questions.iter().zip(&expected).collect();
@@ -225,6 +229,21 @@ async fn until_merged(node: &Node, token: &str) {
             }
             assert!(begin.elapsed() < PATIENCE, "{report}");
             sleep(LOOK).await;
+        }
+    }
+}
+
+/// Waits until all nodes have the segments of the first.
+async fn until_segments_are_known(nodes: &[Node], token: &str) {
+    let begin = Instant::now();
+    for site in [SHOP, SAMPLE] {
+        let path = format!("/api/v1/sites/{site}/segments");
+        let known = async |node: &Node| node.send(Method::GET, &path, Some(token), "").await;
+        for node in nodes {
+            while known(node).await != known(&nodes[0]).await {
+                assert!(begin.elapsed() < PATIENCE, "segments stay unknown");
+                sleep(LOOK).await;
+            }
         }
     }
 }

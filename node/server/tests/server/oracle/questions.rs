@@ -6,12 +6,14 @@ use rand::{
     seq::{IndexedRandom as _, SliceRandom as _},
 };
 use rand_chacha::ChaCha8Rng;
+use reqwest::Method;
 use serde_json::{Value, json};
 
 use super::{
     fields::{Field, Site},
     filters::{Page, any_filter, condition, quoted, tests, without_conversions},
 };
+use crate::support::Node;
 
 const HOUR_MS: i64 = 3_600_000;
 /// The server cuts a range into no more.
@@ -33,6 +35,8 @@ pub(super) struct Question<'a> {
     range_ms: (i64, i64),
     dimensions: Vec<String>,
     filters: Vec<Value>,
+    /// Has the filters, and is asked for in their place.
+    segment: Option<Value>,
     pub(super) metrics: Vec<&'static str>,
 }
 
@@ -71,10 +75,20 @@ impl<'a> Question<'a> {
             range_ms,
             dimensions: possible(dimensions, range_ms),
             filters,
+            segment: None,
             metrics: Vec::new(),
         };
         question.metrics = question.possible_metrics();
         question
+    }
+
+    /// Keeps its filters as a segment, if it has any.
+    pub(super) async fn save_filters(&mut self, node: &Node, name: String) {
+        if !self.filters.is_empty() {
+            let path = format!("/api/v1/sites/{}/segments", self.site.domain);
+            let segment = json!({"name": name, "filters": self.filters});
+            self.segment = Some(node.admin(Method::POST, &path, segment).await["id"].take());
+        }
     }
 
     pub(super) fn body(&self) -> Value {
@@ -85,6 +99,9 @@ impl<'a> Question<'a> {
             "filters": self.filters,
             "metrics": self.metrics,
         });
+        if let Some(id) = &self.segment {
+            body["filters"] = json!([["is", "segment", [id]]]);
+        }
         if let Some(date) = self.date {
             body["date"] = json!(date.to_string());
         }
