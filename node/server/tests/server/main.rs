@@ -8,6 +8,7 @@ mod backup;
 mod collecting;
 mod erase;
 mod export;
+mod failing_disk;
 #[cfg(feature = "forecast")]
 mod forecasts;
 mod full_disks;
