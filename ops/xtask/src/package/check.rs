@@ -12,7 +12,7 @@ use crate::{
 };
 
 /// Packs the binary that the tests use, lays the package out in an empty folder, and asks systemd about the service. Then
-/// that binary runs as the containers run it.
+/// root installs the package in a scratch root, and that binary runs as the containers run it.
 pub(crate) fn check(workspace: &Workspace) -> anyhow::Result<()> {
     prerequisites::for_packages()?;
     prerequisites::for_package_check()?;
@@ -42,6 +42,10 @@ pub(crate) fn check(workspace: &Workspace) -> anyhow::Result<()> {
         verified.status.success() && complaints.is_empty(),
         "ringtail.service: {complaints}"
     );
+    match rustix::process::geteuid().is_root() {
+        true => run(Command::new(workspace.root.join("ops/debian/test")).arg(&package))?,
+        false => eprintln!("without root the package is not installed"),
+    }
     python(workspace, "ops/container/test", [root.join(BINARY)])
 }
 
