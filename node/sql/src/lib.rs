@@ -10,6 +10,7 @@
 //! Methods of `async_trait` traits hold none of DataFusion's plans or states: the compiler would prove anew for each that
 //! all of SQL's syntax tree is `Send`, which takes minutes.
 
+mod casts;
 mod catalog;
 mod distributed;
 mod engine;
@@ -18,6 +19,7 @@ mod flight;
 mod host;
 mod limits;
 mod local_time;
+mod named_cast;
 mod postgres;
 mod runtime;
 mod scan;

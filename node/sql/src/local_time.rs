@@ -1,54 +1,129 @@
-//! An instant that is cast to a time without a zone, or compared with one or with a date, is what the clocks of its zone
-//! show. Arrow takes those of UTC.
+//! Times without a zone, as Postgres makes them: of an instant by `AT TIME ZONE`, of a date by an interval.
+
+use std::sync::Arc;
 
 use datafusion::{
-    arrow::datatypes::DataType,
-    common::{
-        DFSchema, Result as EngineResult,
-        config::ConfigOptions,
-        tree_node::{Transformed, TreeNode as _},
+    arrow::{
+        array::AsArray as _,
+        datatypes::{DataType, TimeUnit::Nanosecond, TimestampNanosecondType},
     },
-    functions::datetime::expr_fn::to_local_time,
+    common::{DFSchema, Result as EngineResult, config::ConfigOptions},
     logical_expr::{
-        Expr, ExprSchemable as _, LogicalPlan, expr_rewriter::NamePreserver, utils::merge_schema,
+        ColumnarValue, Expr, ExprSchemable as _, ScalarFunctionArgs, ScalarUDF, ScalarUDFImpl,
+        Signature, Volatility, cast,
+        planner::{ExprPlanner, PlannerResult, RawBinaryExpr},
     },
-    optimizer::AnalyzerRule,
+    sql::sqlparser::ast::BinaryOperator,
+};
+use jiff::{
+    Timestamp,
+    tz::{Offset, TimeZone},
 };
 
-use crate::catalog::UTC;
+use crate::error::Kind;
 
-/// Runs behind the rule that makes the casts of comparisons.
-#[derive(Debug)]
-pub(crate) struct LocalTime;
+/// What `AT TIME ZONE` stands for.
+pub(crate) const TIMEZONE: &str = "timezone";
 
-impl AnalyzerRule for LocalTime {
-    fn name(&self) -> &str {
-        "local_time"
-    }
+pub(crate) const LOCAL: DataType = DataType::Timestamp(Nanosecond, None);
 
-    fn analyze(&self, plan: LogicalPlan, _: &ConfigOptions) -> EngineResult<LogicalPlan> {
-        let analysed = plan.transform_up_with_subqueries(|node| {
-            let (schema, names) = (merge_schema(&node.inputs()), NamePreserver::new(&node));
-            node.map_expressions(|expression| {
-                let name = names.save(&expression);
-                let local = expression.transform_up(|part| Ok(localised(part, &schema)))?;
-                Ok(local.update_data(|expression| name.restore(expression)))
-            })
-        });
-        Ok(analysed?.data)
+/// Of an instant, what the clocks of a zone show; of a time without a zone, the instant at which they show it.
+#[derive(Debug, PartialEq, Eq, Hash)]
+pub(crate) struct AtTimeZone {
+    signature: Signature,
+    /// In the connection's zone.
+    instant: DataType,
+}
+
+impl AtTimeZone {
+    /// For a connection in this zone.
+    pub(crate) fn function(zone: &str) -> ScalarUDF {
+        ScalarUDF::from(Self {
+            signature: Signature::user_defined(Volatility::Immutable),
+            instant: DataType::Timestamp(Nanosecond, Some(zone.into())),
+        })
     }
 }
 
-fn localised(expression: Expr, schema: &DFSchema) -> Transformed<Expr> {
-    let is_zoned = |operand: &Expr| matches!(operand.get_type(schema), Ok(DataType::Timestamp(_, Some(zone))) if &*zone != UTC);
-    match expression {
-        Expr::Cast(mut cast)
-            if matches!(cast.field.data_type(), DataType::Timestamp(_, None))
-                && is_zoned(&cast.expr) =>
-        {
-            cast.expr = Box::new(to_local_time(vec![*cast.expr]));
-            Transformed::yes(Expr::Cast(cast))
+impl ScalarUDFImpl for AtTimeZone {
+    fn name(&self) -> &str {
+        TIMEZONE
+    }
+
+    fn signature(&self) -> &Signature {
+        &self.signature
+    }
+
+    fn with_updated_config(&self, options: &ConfigOptions) -> Option<ScalarUDF> {
+        options.execution.time_zone.as_deref().map(Self::function)
+    }
+
+    fn coerce_types(&self, types: &[DataType]) -> EngineResult<Vec<DataType>> {
+        Ok(match types {
+            [_, DataType::Timestamp(_, None)] => vec![DataType::Utf8, LOCAL],
+            _ => vec![DataType::Utf8, self.instant.clone()],
+        })
+    }
+
+    fn return_type(&self, types: &[DataType]) -> EngineResult<DataType> {
+        Ok(match types {
+            [_, DataType::Timestamp(_, None)] => self.instant.clone(),
+            _ => LOCAL,
+        })
+    }
+
+    fn invoke_with_args(&self, call: ScalarFunctionArgs) -> EngineResult<ColumnarValue> {
+        let [ColumnarValue::Scalar(name), times] = call.args.as_slice() else {
+            return Err(Kind::Invalid
+                .error("the time zone has to be a constant")
+                .into());
+        };
+        let name = name.try_as_str().flatten().unwrap_or_default();
+        let zone = TimeZone::get(name).map_err(|_| {
+            Kind::Invalid.error(format!("{name:?} is no time zone like Europe/Berlin"))
+        })?;
+        let is_to_local = *call.return_type() == LOCAL;
+        let convert = |nanos: i64| {
+            let time = Timestamp::from_nanosecond(nanos.into()).ok()?;
+            let converted = match is_to_local {
+                true => Offset::UTC.to_timestamp(zone.to_datetime(time)),
+                false => zone.to_timestamp(Offset::UTC.to_datetime(time)),
+            };
+            i64::try_from(converted.ok()?.as_nanosecond()).ok()
+        };
+        let times = times.to_array(call.number_rows)?;
+        let times = times.as_primitive::<TimestampNanosecondType>();
+        let converted = times.unary_opt::<_, TimestampNanosecondType>(convert);
+        let converted = converted.with_data_type(call.return_type().clone());
+        Ok(ColumnarValue::Array(Arc::new(converted)))
+    }
+}
+
+/// A date with an interval is a time. Arrow would make a date of it, and lose the hours.
+#[derive(Debug)]
+pub(crate) struct DateWithInterval;
+
+impl ExprPlanner for DateWithInterval {
+    fn plan_binary_op(
+        &self,
+        mut sum: RawBinaryExpr,
+        schema: &DFSchema,
+    ) -> EngineResult<PlannerResult<RawBinaryExpr>> {
+        if matches!(sum.op, BinaryOperator::Plus | BinaryOperator::Minus) {
+            let kind = |side: &Expr| side.get_type(schema).ok();
+            // The right one first: in a long sum the left one is all the rest.
+            match kind(&sum.right) {
+                Some(DataType::Interval(_)) if kind(&sum.left) == Some(DataType::Date32) => {
+                    sum.left = cast(sum.left, LOCAL);
+                }
+                Some(DataType::Date32)
+                    if matches!(kind(&sum.left), Some(DataType::Interval(_))) =>
+                {
+                    sum.right = cast(sum.right, LOCAL);
+                }
+                _ => {}
+            }
         }
-        other => Transformed::no(other),
+        Ok(PlannerResult::Original(sum))
     }
 }

@@ -10,10 +10,12 @@ use datafusion::{
 };
 
 use crate::{
+    casts::Casts,
     catalog::{self, DATABASE, PUBLIC, UTC},
     distributed,
     limits::growth,
-    local_time::LocalTime,
+    local_time::{AtTimeZone, DateWithInterval},
+    named_cast,
     tables::{self, Reader},
 };
 
@@ -38,7 +40,10 @@ pub(crate) fn states(threads: usize) -> EngineResult<States> {
     catalog::register(&context)?;
     let mut alone = context.state();
     growth::register(&mut alone)?;
-    alone.add_analyzer_rule(Arc::new(LocalTime));
+    alone.add_analyzer_rule(Arc::new(Casts));
+    alone.register_udf(Arc::new(AtTimeZone::function(UTC)))?;
+    alone.register_udf(Arc::new(named_cast::function()))?;
+    alone.register_expr_planner(Arc::new(DateWithInterval))?;
     let together = distributed::planning(SessionStateBuilder::new_from_existing(alone.clone()))?;
     Ok(States {
         functions: alone.scalar_functions().values().cloned().collect(),

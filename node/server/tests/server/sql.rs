@@ -1,6 +1,8 @@
 //! SQL at real nodes: its numbers, its limits, a ring, and the clients that people use.
 
 mod clients;
+mod dialect;
+mod flight;
 mod limits;
 mod numbers;
 mod ring;
@@ -22,6 +24,10 @@ const SAMPLE: &str = "semicomplete.com";
 const SHOP: &str = "shop.test";
 /// Late events reach the numbers at once.
 const EAGER: &[(&str, &str)] = &[("RINGTAIL_CHECKPOINT_DIRTY_SECONDS_MAX", "1")];
+/// Neither ends before its time.
+const ENDLESS_ROWS: &str =
+    "SELECT value, repeat('x', 1000 + value % 2) FROM generate_series(1, 1000000000000)";
+const ENDLESS_SUM: &str = "SELECT sum(value % 7) FROM generate_series(1, 1000000000000)";
 
 fn start(environment: &[(&str, &str)]) -> Node {
     Node::start_with(tempfile::tempdir().unwrap(), &[], environment)

@@ -15,6 +15,10 @@ use datafusion::{
     },
     prelude::SessionContext,
 };
+use datafusion_postgres::datafusion_pg_functions::numeric::{
+    aliases::{create_ceiling_udf, create_sign_udf},
+    width_bucket::create_width_bucket_udf,
+};
 use serde_json::Value;
 
 use super::{
@@ -69,6 +73,9 @@ pub(super) fn register(context: &SessionContext) {
         );
     }
     context.register_udf(CurrentSetting(any()).into());
+    for function in [create_ceiling_udf, create_sign_udf, create_width_bucket_udf] {
+        context.register_udf(function());
+    }
     let interval = DataType::Interval(IntervalUnit::MonthDayNano);
     let factors = vec![interval.clone(), DataType::Float64];
     context.register_udf(create_udf(

@@ -3,13 +3,14 @@
 mod columns;
 mod lists;
 mod patterns;
+mod synonyms;
+mod syntax;
 
-use std::{mem::replace, ops::ControlFlow};
+use std::ops::ControlFlow;
 
 use datafusion::sql::sqlparser::ast::{
-    BinaryOperator, DataType, Expr, Function, FunctionArg, FunctionArgExpr, FunctionArgumentList,
-    FunctionArguments, Ident, ObjectName, Query, Select, Statement, Value, VisitMut as _,
-    VisitorMut,
+    BinaryOperator, DataType, Expr, FunctionArguments, Ident, Query, Select, Statement,
+    TableFactor, VisitMut as _, VisitorMut,
 };
 
 use super::last_part;
@@ -17,7 +18,9 @@ use crate::{
     catalog::functions::{MULTIPLE, PROPERTY},
     error::{Kind, Result, SqlError},
     limits::growth::BOUNDED,
+    named_cast::NAMED_CAST,
 };
+use syntax::{call, taken};
 
 /// The planner has to see these where they stand, and they make no value longer.
 const LEFT_ALONE: [&str; 5] = ["unnest", "grouping", "rollup", "cube", "count"];
@@ -36,6 +39,12 @@ impl VisitorMut for Rewriter {
 
     fn pre_visit_query(&mut self, query: &mut Query) -> ControlFlow<SqlError> {
         columns::order_by_position(query);
+        synonyms::translate_fetch(query);
+        ControlFlow::Continue(())
+    }
+
+    fn pre_visit_table_factor(&mut self, table: &mut TableFactor) -> ControlFlow<SqlError> {
+        synonyms::translate_table(table);
         ControlFlow::Continue(())
     }
 
@@ -61,18 +70,16 @@ impl VisitorMut for Rewriter {
         if let Some(other) = forms.iter().find_map(|form| form(expression)) {
             *expression = other;
         }
+        synonyms::translate(expression);
         patterns::translate_escape(expression);
         patterns::add_seconds(expression);
         if let Expr::Function(function) = expression {
-            let name = last_part(&function.name);
-            if name == "to_char"
-                && let Err(error) = patterns::translate_time(function)
-            {
+            if let Err(error) = patterns::translate_time(function) {
                 return ControlFlow::Break(error);
             }
             // There is one schema of functions.
             if function.name.0.len() > 1 {
-                function.name = Ident::new(name).into();
+                function.name = Ident::new(last_part(&function.name)).into();
             }
         }
         ControlFlow::Continue(())
@@ -90,8 +97,9 @@ impl VisitorMut for Rewriter {
             _ => false,
         };
         if may_grow {
-            let inner = replace(expression, Expr::value(Value::Null));
-            *expression = call(BOUNDED, vec![inner]);
+            *expression = call(BOUNDED, vec![taken(expression)]);
+        } else if matches!(expression, Expr::Cast { expr, .. } if columns::is_column(expr)) {
+            *expression = call(NAMED_CAST, vec![taken(expression)]);
         }
         ControlFlow::Continue(())
     }
@@ -140,22 +148,4 @@ fn as_multiple(expression: &Expr) -> Option<Expr> {
         MULTIPLE,
         vec![(**interval).clone(), (**factor).clone()],
     ))
-}
-
-fn call(name: &str, arguments: Vec<Expr>) -> Expr {
-    let arguments = arguments.into_iter().map(FunctionArgExpr::Expr);
-    Expr::Function(Function {
-        name: ObjectName::from(Ident::new(name)),
-        uses_odbc_syntax: false,
-        parameters: FunctionArguments::None,
-        args: FunctionArguments::List(FunctionArgumentList {
-            duplicate_treatment: None,
-            args: arguments.map(FunctionArg::Unnamed).collect(),
-            clauses: Vec::new(),
-        }),
-        filter: None,
-        null_treatment: None,
-        over: None,
-        within_group: Vec::new(),
-    })
 }

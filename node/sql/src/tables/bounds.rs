@@ -7,6 +7,8 @@ use datafusion::{
 };
 use ringtail_analytics::{DAY_MS, HOUR_MS};
 
+use crate::local_time::TIMEZONE;
+
 /// No zone is further from UTC.
 const OFFSET_MS_MAX: i64 = 14 * HOUR_MS;
 
@@ -93,8 +95,8 @@ fn slack(expression: &Expr) -> Option<(i64, i64)> {
     match expression {
         Expr::Column(column) if column.name == "time" => Some((0, 0)),
         Expr::Column(column) if column.name == "day" => Some(of_day),
-        Expr::ScalarFunction(call) if call.name() == "to_local_time" => {
-            let (before, after) = slack(call.args.first()?)?;
+        Expr::ScalarFunction(call) if ["to_local_time", TIMEZONE].contains(&call.name()) => {
+            let (before, after) = slack(call.args.last()?)?;
             Some((before + OFFSET_MS_MAX, after + OFFSET_MS_MAX))
         }
         Expr::Cast(cast)

@@ -12,15 +12,10 @@ use tokio::{
 use tokio_postgres::NoTls;
 
 use super::{
-    SHOP, command, connect, metric, refused, rows, send_visits, start, told, try_to_connect,
-    until_running,
+    ENDLESS_ROWS, ENDLESS_SUM, SHOP, command, connect, metric, refused, rows, send_visits, start,
+    told, try_to_connect, until_running,
 };
 use crate::support::{Node, refused_start, ring::PATIENCE};
-
-/// Neither ends before its time.
-const ENDLESS_ROWS: &str =
-    "SELECT value, repeat('x', 1000 + value % 2) FROM generate_series(1, 1000000000000)";
-const ENDLESS_SUM: &str = "SELECT sum(value % 7) FROM generate_series(1, 1000000000000)";
 
 fn key(node: &Node, scope: &str, site: &str) -> String {
     command(node, &["key", "add", "--scope", scope, "--site", site])

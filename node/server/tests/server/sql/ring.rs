@@ -17,7 +17,11 @@ use crate::support::{
 const SITES: u32 = 8;
 
 /// Each site has the visits of `send_visits`: 24 entries, 8 carts and 8 sales.
-const ANSWERS: [(&str, &[&str]); 6] = [
+const ANSWERS: [(&str, &[&str]); 7] = [
+    (
+        "SELECT count(*) FROM events WHERE time AT TIME ZONE 'Asia/Tokyo' = time::timestamp + INTERVAL '9 hours'",
+        &["320"],
+    ),
     (
         "SELECT count(*), count(DISTINCT site) FROM events",
         &["320 8"],

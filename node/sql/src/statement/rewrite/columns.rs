@@ -1,9 +1,10 @@
 //! The columns of an answer are named as in Postgres, and not by their expressions.
 
-use std::{collections::HashSet, iter::once, mem::replace};
+use std::{collections::HashSet, iter::once};
 
 use datafusion::sql::sqlparser::ast::{Expr, Ident, OrderByKind, Query, Select, SelectItem, Value};
 
+use super::syntax;
 use crate::statement::last_part;
 
 /// `count`, and as DataFusion wants each name once, `count_2`.
@@ -28,20 +29,20 @@ pub(super) fn name(select: &mut Select) {
             .chain(others)
             .find(|name| taken.insert(name.clone()));
         *item = SelectItem::ExprWithAlias {
-            expr: replace(expr, Expr::value(Value::Null)),
+            expr: syntax::taken(expr),
             alias: Ident::with_quote('"', name.unwrap_or(own)),
         };
     }
 }
 
-const fn is_column(expression: &Expr) -> bool {
+pub(super) const fn is_column(expression: &Expr) -> bool {
     matches!(
         expression,
         Expr::Identifier(_) | Expr::CompoundIdentifier(_)
     )
 }
 
-fn folded(name: &Ident) -> String {
+pub(super) fn folded(name: &Ident) -> String {
     match name.quote_style {
         Some(_) => name.value.clone(),
         None => name.value.to_lowercase(),

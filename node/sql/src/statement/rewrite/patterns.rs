@@ -1,18 +1,22 @@
-//! Literals that DataFusion reads otherwise: the patterns of `to_char`, `LIKE` and `format`, and times without seconds.
+//! Literals that DataFusion reads otherwise: the patterns of times, `LIKE` and `format`, and times without seconds.
 
 use std::ops::ControlFlow;
 
 use datafusion::sql::sqlparser::ast::{
-    DataType, Expr, Function, FunctionArg, FunctionArgExpr, FunctionArguments, Value,
-    visit_expressions_mut,
+    BinaryOperator, DataType, Expr, Function, FunctionArg, FunctionArgExpr, FunctionArguments,
+    Value, visit_expressions_mut,
 };
 use jiff::civil::DateTime;
 
-use super::{call, columns::own_name, last_part};
+use super::{
+    columns::own_name,
+    last_part,
+    syntax::{arguments, call, operation, taken, text},
+};
 use crate::error::{Kind, Result};
 
-/// Postgres's patterns of `to_char` and those of `strftime`, the longer first.
-const TIME_PATTERNS: [(&str, &str); 25] = [
+/// Postgres's patterns of times and those of `strftime`, the longer first.
+const TIME_PATTERNS: [(&str, &str); 26] = [
     ("%", "%%"),
     ("FMMonth", "%B"),
     ("FMDay", "%A"),
@@ -37,22 +41,48 @@ const TIME_PATTERNS: [(&str, &str); 25] = [
     ("AM", "%p"),
     ("PM", "%p"),
     ("MS", "%3f"),
+    ("US", "%6f"),
     ("ID", "%u"),
 ];
 
+/// What a time that is read has, unless its pattern has one of some fields: a pattern, and its text.
+const TIME_DEFAULTS: [(&[&str], &str, &str); 5] = [
+    (&["%m", "%-m", "%B", "%b", "%j", "%V"], " %m", " 01"),
+    (&["%d", "%-d", "%j", "%V"], " %d", " 01"),
+    (&["%H", "%I"], " %H", " 00"),
+    (&["%H", "%p"], " %p", " AM"),
+    (&["%M"], " %M", " 00"),
+];
+
+/// Of `to_char`, `to_date` and `to_timestamp`.
 pub(super) fn translate_time(function: &mut Function) -> Result<()> {
-    let FunctionArguments::List(list) = &mut function.args else {
+    let name = last_part(&function.name);
+    let is_reading = matches!(name.as_str(), "to_date" | "to_timestamp");
+    if !is_reading && name != "to_char" {
         return Ok(());
-    };
-    let Some(FunctionArg::Unnamed(FunctionArgExpr::Expr(Expr::Value(pattern)))) =
-        list.args.get_mut(1)
-    else {
+    }
+    let Ok([value, Expr::Value(pattern)]) = <[_; 2]>::try_from(arguments(function)) else {
         return Ok(());
     };
     let Value::SingleQuotedString(pattern) = &mut pattern.value else {
         return Ok(());
     };
-    let (mut rest, mut translated, mut is_quoted) = (pattern.as_str(), String::new(), false);
+    *pattern = as_strftime(&name, pattern)?;
+    if is_reading {
+        let mut missing = String::new();
+        for (fields, field, default) in TIME_DEFAULTS {
+            if !fields.iter().any(|field| pattern.contains(field)) {
+                *pattern += field;
+                missing += default;
+            }
+        }
+        *value = operation(taken(value), BinaryOperator::StringConcat, text(&missing));
+    }
+    Ok(())
+}
+
+fn as_strftime(function: &str, pattern: &str) -> Result<String> {
+    let (mut rest, mut translated, mut is_quoted) = (pattern, String::new(), false);
     while let Some(sign) = rest.chars().next() {
         let begins = |own: &str| {
             let head = rest.get(..own.len());
@@ -64,16 +94,15 @@ pub(super) fn translate_time(function: &mut Function) -> Result<()> {
             (None, '"') => is_quoted = !is_quoted,
             (None, sign) if sign.is_ascii_alphabetic() && !is_quoted => {
                 return Err(Kind::Invalid.error(format!(
-                    "to_char does not know {rest:?}: put text in double quotes, and take weeks and quarters by extract or date_trunc"
+                    "{function} does not know {rest:?}: put text in double quotes, and take weeks and quarters by extract or date_trunc"
                 )));
             }
             (None, sign) => translated.push(sign),
         }
-        let taken = known.map_or(sign.len_utf8(), |(own, _)| own.len());
-        rest = rest.get(taken..).unwrap_or_default();
+        let length = known.map_or(sign.len_utf8(), |(own, _)| own.len());
+        rest = rest.get(length..).unwrap_or_default();
     }
-    *pattern = translated;
-    Ok(())
+    Ok(translated)
 }
 
 /// `LIKE … ESCAPE '/'`: DataFusion knows the backslash alone.
@@ -140,7 +169,6 @@ pub(super) fn as_concatenation(format: &Expr) -> Option<Expr> {
     let Expr::Value(pattern) = arguments.next()? else {
         return None;
     };
-    let text = |text: &str| Expr::value(Value::SingleQuotedString(text.to_owned()));
     let pattern = pattern.into_string()?;
     let (mut rest, mut parts) = (pattern.as_str(), Vec::new());
     while let Some((before, after)) = rest.split_once('%') {

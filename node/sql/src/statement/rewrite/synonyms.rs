@@ -1,0 +1,108 @@
+//! Functions and clauses of Postgres that DataFusion has in other words.
+
+use datafusion::sql::sqlparser::ast::{
+    BinaryOperator, DataType, Expr, Fetch, Ident, LimitClause, Query, TableAliasColumnDef,
+    TableFactor, TimezoneInfo, Value,
+};
+
+use super::{
+    columns::folded,
+    last_part,
+    syntax::{arguments, call, cast, is_text, operation, taken, unnamed},
+};
+use crate::local_time::TIMEZONE;
+
+pub(super) fn translate(expression: &mut Expr) {
+    *expression = match expression {
+        Expr::AtTimeZone {
+            timestamp,
+            time_zone,
+        } => call(TIMEZONE, vec![taken(time_zone), taken(timestamp)]),
+        Expr::Substring {
+            expr,
+            substring_from: Some(pattern),
+            substring_for: None,
+            shorthand: false,
+            ..
+        } if is_text(pattern) => {
+            let groups = call("regexp_match", vec![taken(expr), taken(pattern)]);
+            call("array_element", vec![groups, one()])
+        }
+        Expr::Function(function) => {
+            let name = last_part(&function.name);
+            if name == "variance" {
+                function.name = Ident::new("var_samp").into();
+            }
+            match (name.as_str(), arguments(function).as_mut_slice()) {
+                ("date", [value]) => cast(taken(value), DataType::Date),
+                ("mod", [left, right]) => {
+                    operation(taken(left), BinaryOperator::Modulo, taken(right))
+                }
+                ("localtimestamp", []) => {
+                    let local = DataType::Timestamp(None, TimezoneInfo::None);
+                    cast(call("now", Vec::new()), local)
+                }
+                // DataFusion counts whole seconds from midnight in the connection's zone, and others from that of UTC.
+                ("to_timestamp", [seconds]) if !is_text(seconds) => {
+                    **seconds = cast(taken(seconds), DataType::DoublePrecision);
+                    return;
+                }
+                _ => return,
+            }
+        }
+        _ => return,
+    };
+}
+
+/// Names of functions that give tables have no case, and a series is named by its alias.
+pub(super) fn translate_table(table: &mut TableFactor) {
+    let TableFactor::Table {
+        name,
+        alias,
+        args: Some(args),
+        ..
+    } = table
+    else {
+        return;
+    };
+    let function = last_part(name);
+    if function == "generate_series" {
+        if let Some(alias) = alias.as_mut().filter(|alias| alias.columns.is_empty()) {
+            let name = Ident::with_quote('"', folded(&alias.name));
+            let data_type = None;
+            alias.columns.push(TableAliasColumnDef { name, data_type });
+        }
+        if let [_, _, step] = unnamed(&mut args.args).as_mut_slice()
+            && is_text(step)
+        {
+            let (fields, precision) = (None, None);
+            **step = cast(taken(step), DataType::Interval { fields, precision });
+        }
+    }
+    *name = Ident::new(function).into();
+}
+
+/// `FETCH FIRST 10 ROWS ONLY` is a `LIMIT`.
+pub(super) fn translate_fetch(query: &mut Query) {
+    let offset = match &query.limit_clause {
+        None => None,
+        Some(LimitClause::LimitOffset {
+            limit: None,
+            offset,
+            ..
+        }) => offset.clone(),
+        Some(_) => return,
+    };
+    let is_plain = |fetch: &mut Fetch| !fetch.percent && !fetch.with_ties;
+    if let Some(fetch) = query.fetch.take_if(is_plain) {
+        query.limit_clause = Some(LimitClause::LimitOffset {
+            limit: Some(fetch.quantity.unwrap_or_else(one)),
+            offset,
+            limit_by: Vec::new(),
+        });
+    }
+}
+
+fn one() -> Expr {
+    Expr::value(Value::Number("1".to_owned(), false))
+}
