@@ -9,8 +9,8 @@ use datafusion::{
     },
     common::{DFSchema, Result as EngineResult, config::ConfigOptions},
     logical_expr::{
-        ColumnarValue, Expr, ExprSchemable as _, ScalarFunctionArgs, ScalarUDF, ScalarUDFImpl,
-        Signature, Volatility, cast,
+        ColumnarValue, ExprSchemable as _, ScalarFunctionArgs, ScalarUDF, ScalarUDFImpl, Signature,
+        Volatility, cast,
         planner::{ExprPlanner, PlannerResult, RawBinaryExpr},
     },
     sql::sqlparser::ast::BinaryOperator,
@@ -87,7 +87,9 @@ impl ScalarUDFImpl for AtTimeZone {
             let time = Timestamp::from_nanosecond(nanos.into()).ok()?;
             let converted = match is_to_local {
                 true => Offset::UTC.to_timestamp(zone.to_datetime(time)),
-                false => zone.to_timestamp(Offset::UTC.to_datetime(time)),
+                false => zone
+                    .to_ambiguous_timestamp(Offset::UTC.to_datetime(time))
+                    .later(),
             };
             i64::try_from(converted.ok()?.as_nanosecond()).ok()
         };
@@ -99,27 +101,34 @@ impl ScalarUDFImpl for AtTimeZone {
     }
 }
 
-/// A date with an interval is a time. Arrow would make a date of it, and lose the hours.
+/// Sums and differences of times whose types differ.
 #[derive(Debug)]
-pub(crate) struct DateWithInterval;
+pub(crate) struct TimeArithmetic;
 
-impl ExprPlanner for DateWithInterval {
+impl ExprPlanner for TimeArithmetic {
     fn plan_binary_op(
         &self,
         mut sum: RawBinaryExpr,
         schema: &DFSchema,
     ) -> EngineResult<PlannerResult<RawBinaryExpr>> {
-        if matches!(sum.op, BinaryOperator::Plus | BinaryOperator::Minus) {
-            let kind = |side: &Expr| side.get_type(schema).ok();
-            // The right one first: in a long sum the left one is all the rest.
-            match kind(&sum.right) {
-                Some(DataType::Interval(_)) if kind(&sum.left) == Some(DataType::Date32) => {
-                    sum.left = cast(sum.left, LOCAL);
+        use DataType::{Date32, Interval, Timestamp};
+        if !matches!(sum.op, BinaryOperator::Plus | BinaryOperator::Minus) {
+            return Ok(PlannerResult::Original(sum));
+        }
+        // The right one first: in a long sum the left one is all the rest.
+        if let Ok(right @ (Date32 | Interval(_) | Timestamp(..))) = sum.right.get_type(schema)
+            && let Ok(left) = sum.left.get_type(schema)
+        {
+            match (left, right) {
+                // Arrow would make a date of them, and lose the hours.
+                (Date32, Interval(_)) => sum.left = cast(sum.left, LOCAL),
+                (Interval(_), Date32) => sum.right = cast(sum.right, LOCAL),
+                // It would take the time without a zone for one of UTC.
+                (Timestamp(_, None), zoned @ Timestamp(_, Some(_))) => {
+                    sum.left = cast(sum.left, zoned)
                 }
-                Some(DataType::Date32)
-                    if matches!(kind(&sum.left), Some(DataType::Interval(_))) =>
-                {
-                    sum.right = cast(sum.right, LOCAL);
+                (zoned @ Timestamp(_, Some(_)), Timestamp(_, None)) => {
+                    sum.right = cast(sum.right, zoned)
                 }
                 _ => {}
             }

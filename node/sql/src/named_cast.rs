@@ -12,7 +12,7 @@ use datafusion::{
     },
 };
 
-/// Stands around the cast of a column until all is named.
+/// Stands around a cast until all is named.
 pub(crate) const NAMED_CAST: &str = "named_cast";
 
 #[derive(Debug, PartialEq, Eq, Hash)]

@@ -14,7 +14,7 @@ use crate::{
     catalog::{self, DATABASE, PUBLIC, UTC},
     distributed,
     limits::growth,
-    local_time::{AtTimeZone, DateWithInterval},
+    local_time::{AtTimeZone, TimeArithmetic},
     named_cast,
     tables::{self, Reader},
 };
@@ -43,7 +43,7 @@ pub(crate) fn states(threads: usize) -> EngineResult<States> {
     alone.add_analyzer_rule(Arc::new(Casts));
     alone.register_udf(Arc::new(AtTimeZone::function(UTC)))?;
     alone.register_udf(Arc::new(named_cast::function()))?;
-    alone.register_expr_planner(Arc::new(DateWithInterval))?;
+    alone.register_expr_planner(Arc::new(TimeArithmetic))?;
     let together = distributed::planning(SessionStateBuilder::new_from_existing(alone.clone()))?;
     Ok(States {
         functions: alone.scalar_functions().values().cloned().collect(),

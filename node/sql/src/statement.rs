@@ -1,6 +1,7 @@
 //! From the text of a statement to a syntax tree that only reads, and that can be planned in bounded time.
 
 pub(crate) mod parameters;
+mod parser;
 mod rewrite;
 mod size;
 pub(crate) mod tokens;
@@ -9,8 +10,7 @@ use std::ops::ControlFlow;
 
 use datafusion::sql::sqlparser::{
     ast::{ObjectName, Statement, visit_relations},
-    dialect::PostgreSqlDialect,
-    parser::Parser,
+    parser::ParserError,
 };
 
 use crate::{
@@ -26,11 +26,15 @@ pub(crate) fn parse(sql: &str) -> Result<Statement> {
     let tokens = Tokens::of(sql)?;
     // What makes tools' questions about the catalog run also puts NULL for subqueries that DataFusion cannot plan. That
     // must not happen to numbers.
-    let statements = match Parser::parse_sql(&PostgreSqlDialect {}, sql) {
+    let statements = match parser::parse(sql) {
         Ok(statements) if !is_of_catalog(&statements) => statements,
         Ok(statements) => {
             statements.iter().try_for_each(check_size)?;
             catalog::tools::parse(&tokens)?
+        }
+        // The catalog's parser watches no clock, and may get further than ours.
+        Err(error) if error == ParserError::RecursionLimitExceeded || !tokens.is_shallow() => {
+            return Err(error.into());
         }
         Err(error) => catalog::tools::parse(&tokens)
             .ok()

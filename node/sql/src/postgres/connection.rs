@@ -373,7 +373,8 @@ impl Connection {
             };
             let (all, wanted) = (batch.num_rows(), batch.num_rows().min(rows_max - sent));
             portal.rest = (wanted < all).then(|| batch.slice(wanted, all - wanted));
-            for row in encode_recordbatch(Arc::clone(&fields), batch.slice(0, wanted)) {
+            let batch = values::with_whole_offsets(&batch.slice(0, wanted), &fields)?;
+            for row in encode_recordbatch(Arc::clone(&fields), batch) {
                 self.out.put(Backend::DataRow(row?)).await?;
             }
             sent += wanted;

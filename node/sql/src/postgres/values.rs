@@ -3,7 +3,15 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
-use datafusion::{arrow::datatypes::Schema, common::ParamValues};
+use datafusion::{
+    arrow::{
+        array::{ArrayRef, AsArray as _, RecordBatch, StringArray},
+        compute::{CastOptions, cast_with_options},
+        datatypes::{DataType, Schema},
+        util::display::FormatOptions,
+    },
+    common::ParamValues,
+};
 use datafusion_postgres::arrow_pg::datatypes::{
     arrow_schema_to_pg_fields, df::deserialize_parameters,
 };
@@ -12,13 +20,14 @@ use pgwire::{
     api::{
         Type,
         portal::{Format, Portal},
-        results::FieldInfo,
+        results::{FieldFormat, FieldInfo},
         stmt::StoredStatement,
     },
     messages::{data::RowDescription, extendedquery::Bind},
 };
 
 use crate::{
+    catalog::UTC,
     error::{Kind, Result},
     statement::parameters::{literal, quoted},
 };
@@ -38,6 +47,31 @@ pub(super) fn formats(codes: &[i16], values: usize) -> Result<Vec<i16>> {
 pub(super) fn fields(schema: &Schema, codes: &[i16]) -> Result<Vec<FieldInfo>> {
     let formats = Format::Individual(formats(codes, schema.fields().len())?);
     Ok(arrow_schema_to_pg_fields(schema, &formats, None)?)
+}
+
+/// The library writes the hours of an offset alone, and India's has minutes: instants that go as text are written here.
+pub(super) fn with_whole_offsets(batch: &RecordBatch, fields: &[FieldInfo]) -> Result<RecordBatch> {
+    let options = FormatOptions::new().with_timestamp_tz_format(Some("%Y-%m-%d %H:%M:%S%.6f%:z"));
+    let options = CastOptions {
+        format_options: options,
+        ..CastOptions::default()
+    };
+    let is_zoned = |column: &ArrayRef| matches!(column.data_type(), DataType::Timestamp(_, Some(zone)) if &**zone != UTC);
+    if !batch.columns().iter().any(is_zoned) {
+        return Ok(batch.clone());
+    }
+    let mut columns = Vec::new();
+    for (column, field) in batch.columns().iter().zip(fields) {
+        let mut column = Arc::clone(column);
+        if is_zoned(&column) && field.format() == FieldFormat::Text {
+            let texts = cast_with_options(&column, &DataType::Utf8, &options)?;
+            let texts = texts.as_string::<i32>().iter();
+            let texts = texts.map(|text| text.map(|text| text.strip_suffix(":00").unwrap_or(text)));
+            column = Arc::new(texts.collect::<StringArray>());
+        }
+        columns.push((field.name(), column));
+    }
+    Ok(RecordBatch::try_from_iter(columns)?)
 }
 
 pub(super) fn description(fields: &[FieldInfo]) -> RowDescription {

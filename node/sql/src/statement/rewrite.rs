@@ -9,8 +9,8 @@ mod syntax;
 use std::ops::ControlFlow;
 
 use datafusion::sql::sqlparser::ast::{
-    BinaryOperator, DataType, Expr, FunctionArguments, Ident, Query, Select, Statement,
-    TableFactor, VisitMut as _, VisitorMut,
+    BinaryOperator, Expr, FunctionArguments, Ident, Query, Select, Statement, TableFactor,
+    VisitMut as _, VisitorMut,
 };
 
 use super::last_part;
@@ -20,7 +20,7 @@ use crate::{
     limits::growth::BOUNDED,
     named_cast::NAMED_CAST,
 };
-use syntax::{call, taken};
+use syntax::{call, is_interval, taken};
 
 /// The planner has to see these where they stand, and they make no value longer.
 const LEFT_ALONE: [&str; 5] = ["unnest", "grouping", "rollup", "cube", "count"];
@@ -43,7 +43,7 @@ impl VisitorMut for Rewriter {
         ControlFlow::Continue(())
     }
 
-    fn pre_visit_table_factor(&mut self, table: &mut TableFactor) -> ControlFlow<SqlError> {
+    fn post_visit_table_factor(&mut self, table: &mut TableFactor) -> ControlFlow<SqlError> {
         synonyms::translate_table(table);
         ControlFlow::Continue(())
     }
@@ -98,7 +98,8 @@ impl VisitorMut for Rewriter {
         };
         if may_grow {
             *expression = call(BOUNDED, vec![taken(expression)]);
-        } else if matches!(expression, Expr::Cast { expr, .. } if columns::is_column(expr)) {
+        } else if matches!(expression, Expr::Cast { expr, .. } if !matches!(**expr, Expr::Value(_)))
+        {
             *expression = call(NAMED_CAST, vec![taken(expression)]);
         }
         ControlFlow::Continue(())
@@ -124,13 +125,6 @@ fn as_property(expression: &Expr) -> Option<Expr> {
 
 /// `3 * INTERVAL '1 day'`, with which Tableau and Metabase find weeks and quarters.
 fn as_multiple(expression: &Expr) -> Option<Expr> {
-    fn is_interval(expression: &Expr) -> bool {
-        match expression {
-            Expr::Nested(inner) => is_interval(inner),
-            Expr::Cast { data_type, .. } => matches!(data_type, DataType::Interval { .. }),
-            other => matches!(other, Expr::Interval(_)),
-        }
-    }
     let Expr::BinaryOp {
         left,
         op: BinaryOperator::Multiply,

@@ -109,7 +109,7 @@ impl Visitor for Size {
         self.copying += usize::from(copies_operands(expression));
         if self.copying > COPYING_MAX {
             return ControlFlow::Break(Kind::Limit.error(format!(
-                "coalesce, BETWEEN and IN stand at most {COPYING_MAX} deep in each other"
+                "coalesce, BETWEEN, IN and subqueries of expressions stand at most {COPYING_MAX} deep in each other"
             )));
         }
         self.depth += 1;
@@ -135,7 +135,13 @@ fn copies_operands(expression: &Expr) -> bool {
         }
         other => matches!(
             other,
-            Expr::Between { .. } | Expr::InList { .. } | Expr::AnyOp { .. } | Expr::AllOp { .. }
+            Expr::Between { .. }
+                | Expr::InList { .. }
+                | Expr::AnyOp { .. }
+                | Expr::AllOp { .. }
+                | Expr::Subquery(_)
+                | Expr::Exists { .. }
+                | Expr::InSubquery { .. }
         ),
     }
 }

@@ -55,6 +55,21 @@ impl<'a> Tokens<'a> {
         Ok(Self { sql, list })
     }
 
+    /// True when a parser ends soon even if it reads what is in brackets three times.
+    pub(crate) fn is_shallow(&self) -> bool {
+        const READINGS_MAX: u64 = 1 << 20;
+        let mut depth = 0_u32;
+        let readings = self.list.iter().map(|(token, _)| {
+            match token {
+                Token::LParen | Token::LBracket | Token::LBrace => depth += 1,
+                Token::RParen | Token::RBracket | Token::RBrace => depth = depth.saturating_sub(1),
+                _ => {}
+            }
+            3_u64.saturating_pow(depth)
+        });
+        readings.fold(0, u64::saturating_add) <= READINGS_MAX
+    }
+
     /// The texts between semicolons that are not empty.
     pub(crate) fn statements(&self) -> Vec<&'a str> {
         let statements = self.list.split(|(token, _)| *token == Token::SemiColon);

@@ -42,9 +42,14 @@ pub(crate) fn check(workspace: &Workspace) -> anyhow::Result<()> {
         verified.status.success() && complaints.is_empty(),
         "ringtail.service: {complaints}"
     );
-    match rustix::process::geteuid().is_root() {
+    let probe = Command::new("unshare")
+        .args(["--mount", "--net", "true"])
+        .output();
+    match probe.is_ok_and(|probe| probe.status.success()) {
         true => run(Command::new(workspace.root.join("ops/debian/test")).arg(&package))?,
-        false => eprintln!("without root the package is not installed"),
+        false => eprintln!(
+            "without the right to make namespaces, which root has, the package is not installed"
+        ),
     }
     python(workspace, "ops/container/test", [root.join(BINARY)])
 }

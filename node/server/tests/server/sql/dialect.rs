@@ -95,6 +95,10 @@ async fn statements_mean_what_they_do_in_postgres() {
             "SET timezone = 'Asia/Tokyo'; SELECT date_trunc('day', min(time)) FROM events",
             "2015-05-17 00:00:00.000000+09",
         ),
+        (
+            "SET timezone = 'Asia/Kolkata'; SELECT min(time), max(time) FILTER (WHERE false) FROM events",
+            "2015-05-17 15:35:13.000000+05:30 NULL",
+        ),
     ] {
         assert_eq!(rows(&client, sql).await, [expected], "{sql}");
     }
@@ -123,6 +127,7 @@ async fn statements_mean_what_they_do_in_postgres() {
         "Europe/Berlin",
     )
     .await;
+    refused(&client, "SELECT to_timestamp(1772939278000)", "too large").await;
     refused(&client, "SELECT 'abc' SIMILAR TO 'b'", "no SIMILAR TO").await;
     // However a day is written, it is that of the connection's zone.
     let day = rows(

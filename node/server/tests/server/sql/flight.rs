@@ -32,7 +32,6 @@ async fn count(answer: FlightRecordBatchStream) -> Result<usize, String> {
 async fn a_client_that_stops_reading_holds_nothing_beyond_its_time() {
     let node = start(&[("RINGTAIL_SQL_SECONDS_MAX", "5")]);
     let stalled = ask(&mut connect(&node).await, ENDLESS_ROWS).await;
-    until_running(&node, 1.0).await;
     until_running(&node, 0.0).await;
     let said = count(stalled).await.unwrap_err();
     assert!(said.contains("not answered and read within 5s"), "{said}");

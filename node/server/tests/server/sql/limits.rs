@@ -254,7 +254,7 @@ async fn statements_that_could_not_be_planned_are_refused() {
             "10 terms in CUBE",
         ),
         (
-            format!("SELECT {} {from}", nested(20, "coalesce(_, a)")),
+            format!("SELECT {} {from}", nested(10, "coalesce(_, a)")),
             "6 deep",
         ),
         (
@@ -267,6 +267,24 @@ async fn statements_that_could_not_be_planned_are_refused() {
                 nested(12, "(SELECT a + a + a + a AS a FROM _) t")
             ),
             "written out",
+        ),
+        (format!("SELECT {}", nested(22, "(SELECT _)")), "6 deep"),
+        // The parser would try millions of readings of each.
+        (
+            format!("SELECT {}", nested(40, "abs(_)")),
+            "nested too deeply",
+        ),
+        (
+            format!("SELECT {}", nested(60, "CAST(_ AS int)")),
+            "nested too deeply",
+        ),
+        (
+            format!(
+                "SELECT * FROM {}",
+                nested(11, "(((SELECT * FROM _) t))")
+                    .replace("FROM a", &format!("FROM a({})", "b,".repeat(5_000)))
+            ),
+            "nested too deeply",
         ),
         (twice, "more than 256 tables"),
         (

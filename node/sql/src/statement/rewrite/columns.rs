@@ -35,7 +35,7 @@ pub(super) fn name(select: &mut Select) {
     }
 }
 
-pub(super) const fn is_column(expression: &Expr) -> bool {
+const fn is_column(expression: &Expr) -> bool {
     matches!(
         expression,
         Expr::Identifier(_) | Expr::CompoundIdentifier(_)

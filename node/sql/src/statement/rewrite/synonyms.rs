@@ -1,14 +1,16 @@
 //! Functions and clauses of Postgres that DataFusion has in other words.
 
+use std::ops::ControlFlow;
+
 use datafusion::sql::sqlparser::ast::{
-    BinaryOperator, DataType, Expr, Fetch, Ident, LimitClause, Query, TableAliasColumnDef,
-    TableFactor, TimezoneInfo, Value,
+    BinaryOperator, DataType, ExactNumberInfo, Expr, Fetch, Ident, LimitClause, Query,
+    TableAliasColumnDef, TableFactor, TimezoneInfo, Value, visit_expressions_mut,
 };
 
 use super::{
     columns::folded,
     last_part,
-    syntax::{arguments, call, cast, is_text, operation, taken, unnamed},
+    syntax::{arguments, call, cast, is_interval, is_text, operation, taken, unnamed},
 };
 use crate::local_time::TIMEZONE;
 
@@ -18,6 +20,13 @@ pub(super) fn translate(expression: &mut Expr) {
             timestamp,
             time_zone,
         } => call(TIMEZONE, vec![taken(time_zone), taken(timestamp)]),
+        Expr::Cast {
+            data_type: float @ DataType::Float(ExactNumberInfo::None),
+            ..
+        } => {
+            *float = DataType::DoublePrecision;
+            return;
+        }
         Expr::Substring {
             expr,
             substring_from: Some(pattern),
@@ -44,7 +53,8 @@ pub(super) fn translate(expression: &mut Expr) {
                 }
                 // DataFusion counts whole seconds from midnight in the connection's zone, and others from that of UTC.
                 ("to_timestamp", [seconds]) if !is_text(seconds) => {
-                    **seconds = cast(taken(seconds), DataType::DoublePrecision);
+                    let micros = DataType::Decimal(ExactNumberInfo::PrecisionAndScale(16, 6));
+                    **seconds = cast(taken(seconds), micros);
                     return;
                 }
                 _ => return,
@@ -72,14 +82,34 @@ pub(super) fn translate_table(table: &mut TableFactor) {
             let data_type = None;
             alias.columns.push(TableAliasColumnDef { name, data_type });
         }
-        if let [_, _, step] = unnamed(&mut args.args).as_mut_slice()
-            && is_text(step)
-        {
-            let (fields, precision) = (None, None);
-            **step = cast(taken(step), DataType::Interval { fields, precision });
+        if let [start, end, step] = unnamed(&mut args.args).as_mut_slice() {
+            if is_text(step) {
+                let (fields, precision) = (None, None);
+                **step = cast(taken(step), DataType::Interval { fields, precision });
+            }
+            if is_interval(step) {
+                as_instant(start);
+                as_instant(end);
+            }
         }
     }
     *name = Ident::new(function).into();
+}
+
+/// The ends of a series have to be of one type, and are worked out before [`crate::casts`] could mend them.
+fn as_instant(end: &mut Expr) {
+    let instant = || DataType::Timestamp(None, TimezoneInfo::Tz);
+    let _ = visit_expressions_mut(end, |part| {
+        if let Expr::Cast {
+            data_type: time @ DataType::Timestamp(..),
+            ..
+        } = part
+        {
+            *time = instant();
+        }
+        ControlFlow::<()>::Continue(())
+    });
+    *end = cast(taken(end), instant());
 }
 
 /// `FETCH FIRST 10 ROWS ONLY` is a `LIMIT`.

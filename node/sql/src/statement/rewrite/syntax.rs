@@ -64,6 +64,14 @@ pub(super) fn is_text(expression: &Expr) -> bool {
     matches!(expression, Expr::Value(literal) if matches!(literal.value, Value::SingleQuotedString(_)))
 }
 
+pub(super) fn is_interval(expression: &Expr) -> bool {
+    match expression {
+        Expr::Nested(inner) => is_interval(inner),
+        Expr::Cast { data_type, .. } => matches!(data_type, DataType::Interval { .. }),
+        other => matches!(other, Expr::Interval(_)),
+    }
+}
+
 /// Leaves NULL in its place.
 pub(super) fn taken(expression: &mut Expr) -> Expr {
     replace(expression, Expr::value(Value::Null))
