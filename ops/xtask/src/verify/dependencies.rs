@@ -43,8 +43,8 @@ const OWNERS: [(&str, &[&str]); 15] = [
     ("lettre", &["node/forecast"]),
 ];
 
-/// Heavy dependencies that a folder's tests alone may name: they look at what is stored from behind.
-const FOR_TESTS: [(&str, &str); 1] = [("node/server", "scylla")];
+/// Heavy dependencies that a folder's tests alone may name: they look at what is stored, or ask as clients do.
+const FOR_TESTS: [(&str, &str); 2] = [("node/server", "scylla"), ("node/server", "arrow-flight")];
 
 /// What the pure product core must never reach, beside every crate of ours but proto.
 const NOT_IN_THE_PURE_CORE: [&str; 6] =
