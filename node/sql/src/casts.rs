@@ -84,7 +84,7 @@ fn as_in_postgres(expression: Expr, schema: &DFSchema) -> Transformed<Expr> {
 }
 
 /// That of an instant, unless it is UTC.
-fn zone_of(kind: &DataType) -> Option<Arc<str>> {
+pub(crate) fn zone_of(kind: &DataType) -> Option<Arc<str>> {
     match kind {
         DataType::Timestamp(_, Some(zone)) if ![UTC, "+00:00"].contains(&&**zone) => {
             Some(Arc::clone(zone))

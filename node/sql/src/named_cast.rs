@@ -4,13 +4,15 @@ use std::sync::Arc;
 
 use datafusion::{
     arrow::datatypes::{DataType, FieldRef},
-    common::{Result as EngineResult, utils::take_function_args},
+    common::Result as EngineResult,
     logical_expr::{
         ColumnarValue, Expr, ReturnFieldArgs, ScalarFunctionArgs, ScalarUDF, ScalarUDFImpl,
         Signature, Volatility,
         simplify::{ExprSimplifyResult, SimplifyContext},
     },
 };
+
+use crate::limits::growth::only;
 
 /// Stands around a cast until all is named.
 pub(crate) const NAMED_CAST: &str = "named_cast";
@@ -20,10 +22,6 @@ struct NamedCast(Signature);
 
 pub(crate) fn function() -> ScalarUDF {
     NamedCast(Signature::any(1, Volatility::Immutable)).into()
-}
-
-fn only<T>(arguments: impl IntoIterator<Item = T>) -> EngineResult<T> {
-    take_function_args(NAMED_CAST, arguments).map(|[only]| only)
 }
 
 impl ScalarUDFImpl for NamedCast {
@@ -52,10 +50,12 @@ impl ScalarUDFImpl for NamedCast {
         arguments: Vec<Expr>,
         _: &SimplifyContext,
     ) -> EngineResult<ExprSimplifyResult> {
-        only(arguments).map(ExprSimplifyResult::Simplified)
+        only(&arguments)
+            .cloned()
+            .map(ExprSimplifyResult::Simplified)
     }
 
     fn invoke_with_args(&self, call: ScalarFunctionArgs) -> EngineResult<ColumnarValue> {
-        only(call.args)
+        only(&call.args).cloned()
     }
 }

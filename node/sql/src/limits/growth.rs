@@ -247,7 +247,7 @@ impl ScalarUDFImpl for Multiplying {
     }
 }
 
-fn only<T>(arguments: &[T]) -> EngineResult<&T> {
+pub(crate) fn only<T>(arguments: &[T]) -> EngineResult<&T> {
     let missing = || Kind::Invalid.error("an argument is missing").into();
     arguments.first().ok_or_else(missing)
 }

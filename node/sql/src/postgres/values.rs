@@ -27,7 +27,7 @@ use pgwire::{
 };
 
 use crate::{
-    catalog::UTC,
+    casts::zone_of,
     error::{Kind, Result},
     statement::parameters::{literal, quoted},
 };
@@ -56,7 +56,7 @@ pub(super) fn with_whole_offsets(batch: &RecordBatch, fields: &[FieldInfo]) -> R
         format_options: options,
         ..CastOptions::default()
     };
-    let is_zoned = |column: &ArrayRef| matches!(column.data_type(), DataType::Timestamp(_, Some(zone)) if &**zone != UTC);
+    let is_zoned = |column: &ArrayRef| zone_of(column.data_type()).is_some();
     if !batch.columns().iter().any(is_zoned) {
         return Ok(batch.clone());
     }
