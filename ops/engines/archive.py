@@ -1,6 +1,6 @@
 """What the recipes for Spark, Trino and ClickHouse share: the objects to read, their columns, the rows that count.
 
-The views are those of ops/duckdb/archive.sql. ops/docs/archive.md says how each engine is started and gets its keys.
+The views are those of ops/engines/duckdb/archive.sql. ops/docs/archive.md says how each engine is started and gets its keys.
 """
 
 import os

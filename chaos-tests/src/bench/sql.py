@@ -93,7 +93,7 @@ def ratio(times):
 def main(postgres, grpc):
     node = psycopg.connect(postgres, autocommit=True)
     duck = duckdb.connect(config={"threads": 2})
-    with open(os.path.join(root, "ops/duckdb/archive.sql")) as recipe:
+    with open(os.path.join(root, "ops/engines/duckdb/archive.sql")) as recipe:
         duck.execute(recipe.read() + VIEWS)
     (site,) = node.execute(f"SELECT id FROM sites WHERE site = '{SITE}'").fetchone()
     (day,) = node.execute(f"SELECT min(day) + 3 FROM events WHERE site = '{SITE}'").fetchone()

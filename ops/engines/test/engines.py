@@ -35,7 +35,7 @@ class DuckDb:
         output([*self.command, "-c", f"INSTALL '{tools.httpfs}'; LOAD httpfs; {secret}"], env=self.environment)
 
     def run_after_recipe(self, folder, script):
-        command = [*self.command, "-init", self.recipes / "duckdb/archive.sql"]
+        command = [*self.command, "-init", self.recipes / "engines/duckdb/archive.sql"]
         return output(command, input=script, cwd=folder, env=self.environment)
 
     def ask(self, folder, queries):

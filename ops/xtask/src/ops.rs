@@ -16,7 +16,7 @@ pub(crate) fn ops(workspace: &Workspace, is_planted: bool) -> anyhow::Result<()>
     steps.run("prerequisites", prerequisites::for_ops);
     if steps.run("build", || build::binary(workspace, false).map(drop)) {
         steps.run("haproxy before a ring", || {
-            let mut test = script(workspace, "ops/haproxy/test", is_planted);
+            let mut test = script(workspace, "ops/deploy/haproxy/test", is_planted);
             // Its first argument is the binary.
             run(test.arg(workspace.binary("debug")))
         });
@@ -24,10 +24,18 @@ pub(crate) fn ops(workspace: &Workspace, is_planted: bool) -> anyhow::Result<()>
         steps.skip("haproxy before a ring", "the build failed");
     }
     steps.run("keepalived", || {
-        run(&mut script(workspace, "ops/keepalived/test", is_planted))
+        run(&mut script(
+            workspace,
+            "ops/deploy/keepalived/test",
+            is_planted,
+        ))
     });
     steps.run("prometheus and grafana", || {
-        run(&mut script(workspace, "ops/prometheus/check", is_planted))
+        run(&mut script(
+            workspace,
+            "ops/monitoring/prometheus/check",
+            is_planted,
+        ))
     });
     steps.run("chart", || {
         let helm = prerequisites::helm(&workspace.tools())?;

@@ -21,9 +21,13 @@ pub(crate) use check::{check, check_chart};
 
 /// Files of the package beside the binary: where they come from, where they go, their mode.
 const FILES: [(&str, &str, u32); 5] = [
-    ("ops/debian/postinst", "DEBIAN/postinst", 0o755),
-    ("ops/debian/prerm", "DEBIAN/prerm", 0o755),
-    ("ops/debian/ringtail.toml", "etc/ringtail.toml", 0o644),
+    ("ops/deploy/debian/postinst", "DEBIAN/postinst", 0o755),
+    ("ops/deploy/debian/prerm", "DEBIAN/prerm", 0o755),
+    (
+        "ops/deploy/debian/ringtail.toml",
+        "etc/ringtail.toml",
+        0o644,
+    ),
     ("LICENSE", "usr/share/doc/ringtail/copyright", 0o644),
     (
         "node/gateway/data/README.md",
@@ -64,7 +68,7 @@ fn build(
         lay(&workspace.root.join(from), &tree.join(to), mode)?;
     }
     lay(binary, &tree.join(BINARY), 0o755)?;
-    let unit = fs::read_to_string(workspace.root.join("ops/systemd/ringtail.service"))?;
+    let unit = fs::read_to_string(workspace.root.join("ops/deploy/systemd/ringtail.service"))?;
     // A package has no place in /usr/local.
     let packaged = unit.replace("/usr/local/bin/", "/usr/bin/");
     write(&tree.join(UNIT), &packaged)?;

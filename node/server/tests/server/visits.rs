@@ -28,7 +28,7 @@ fn sql(node: &Node, queries: &Value) -> Value {
     fs::write(folder.path().join("archive.paths"), paths).unwrap();
     duckdb(
         folder.path(),
-        &root().join("ops/duckdb/archive.sql"),
+        &root().join("ops/engines/duckdb/archive.sql"),
         queries,
     )
 }

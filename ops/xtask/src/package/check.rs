@@ -46,12 +46,12 @@ pub(crate) fn check(workspace: &Workspace) -> anyhow::Result<()> {
         .args(["--mount", "--net", "true"])
         .output();
     match probe.is_ok_and(|probe| probe.status.success()) {
-        true => run(Command::new(workspace.root.join("ops/debian/test")).arg(&package))?,
+        true => run(Command::new(workspace.root.join("ops/deploy/debian/test")).arg(&package))?,
         false => eprintln!(
             "without the right to make namespaces, which root has, the package is not installed"
         ),
     }
-    python(workspace, "ops/container/test", [root.join(BINARY)])
+    python(workspace, "ops/deploy/container/test", [root.join(BINARY)])
 }
 
 /// Renders the chart and looks at the result; with planted faults, each of which must be found, when asked for.
@@ -62,7 +62,7 @@ pub(crate) fn check_chart(
 ) -> anyhow::Result<()> {
     let planted = is_planted.then_some(OsStr::new("--planted"));
     let arguments = std::iter::once(helm.as_os_str()).chain(planted);
-    python(workspace, "ops/helm/check", arguments)
+    python(workspace, "ops/deploy/helm/check", arguments)
 }
 
 fn python(

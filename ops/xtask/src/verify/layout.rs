@@ -3,10 +3,11 @@
 use std::collections::BTreeSet;
 
 /// Everything that may lie at the top, and must.
-const TOP_LEVEL: [&str; 15] = [
+const TOP_LEVEL: [&str; 16] = [
     ".cargo",
     ".ci",
     ".clippy.toml",
+    ".gitattributes",
     ".gitignore",
     ".rustfmt.toml",
     "Cargo.lock",

@@ -1,4 +1,4 @@
-# docker build --file ops/container/Dockerfile --tag ringtail .
+# docker build --file ops/deploy/container/Dockerfile --tag ringtail .
 FROM rust:1.95-bookworm AS build
 WORKDIR /source
 COPY . .
@@ -12,7 +12,7 @@ RUN apt-get update \
     && useradd --uid 10001 --home-dir /var/lib/ringtail --shell /usr/sbin/nologin ringtail \
     && install --directory --owner ringtail --group ringtail --mode 700 /var/lib/ringtail /run/ringtail
 COPY --from=build /source/target/dist/ringtail /usr/bin/ringtail
-COPY ops/container/start /usr/lib/ringtail/start
+COPY ops/deploy/container/start /usr/lib/ringtail/start
 
 USER ringtail
 # The node's data are in `ringtail-data` in here, where `serve` and all other commands look by themselves.

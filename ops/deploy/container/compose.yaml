@@ -1,12 +1,12 @@
 # A ring of three nodes on one machine:
 #
-#     docker compose --file ops/container/compose.yaml up --detach --wait
+#     docker compose --file ops/deploy/container/compose.yaml up --detach --wait
 name: ringtail
 
 x-node: &node
   build:
-    context: ../..
-    dockerfile: ops/container/Dockerfile
+    context: ../../..
+    dockerfile: ops/deploy/container/Dockerfile
   image: ringtail
   restart: unless-stopped
   # As long as an orderly stop may take.

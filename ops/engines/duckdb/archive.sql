@@ -1,7 +1,7 @@
 -- The archive as tables of DuckDB:
 --
 --   ringtail archive ls --paths > archive.paths
---   duckdb -init ops/duckdb/archive.sql
+--   duckdb -init ops/engines/duckdb/archive.sql
 --
 -- For a ring, gather the paths of nodes that have all groups between them. For a bucket DuckDB has to know its keys:
 -- ops/docs/archive.md says how. `site` is the id that `ringtail site list` shows.

@@ -1,7 +1,7 @@
 # Three nodes keep three replicas of each site. Before a smaller number: `ringtail drain`, then `ringtail remove`.
 replicas: 3
 
-# The image that ops/container/Dockerfile makes, where the cluster finds it. No tag: the chart's version.
+# The image that ops/deploy/container/Dockerfile makes, where the cluster finds it. No tag: the chart's version.
 image:
   repository: ringtail
   tag: ""
