@@ -1,7 +1,7 @@
-// Puts what a front end has built where the node's crates embed it. Usage, in its folder: node pack.mjs BUILT SOURCE…
+// Copies a front end's build output to `dist/`, which the node embeds. Run it in the front end's folder: node pack.mjs BUILT SOURCE…
 //
-// `dist/` then holds the built files, each with its compressed variants; `dist.sha256` says what they were made of and
-// what came out, so that `cargo xtask verify` knows without Node whether they belong together.
+// Each file in `dist/` gets compressed variants. `dist.sha256` lists the hashes of the sources and outputs, so that `cargo xtask
+// verify` can detect an outdated build without Node.js.
 import { createHash } from "node:crypto";
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { dirname, join, relative } from "node:path";
@@ -9,41 +9,41 @@ import { brotliCompressSync, brotliDecompressSync, constants, gunzipSync, gzipSy
 
 const variants = [
   {
-    ending: ".br",
+    extension: ".br",
     compress: (bytes) =>
       brotliCompressSync(bytes, {
         params: { [constants.BROTLI_PARAM_QUALITY]: 11, [constants.BROTLI_PARAM_SIZE_HINT]: bytes.length },
       }),
     decompress: brotliDecompressSync,
   },
-  { ending: ".gz", compress: (bytes) => gzipSync(bytes, { level: 9 }), decompress: gunzipSync },
+  { extension: ".gz", compress: (bytes) => gzipSync(bytes, { level: 9 }), decompress: gunzipSync },
 ];
 
-/** Every file below a path, or the file itself. */
+/** Returns all files below a directory, or the path itself if it is a file. */
 function filesOf(path) {
   if (!statSync(path).isDirectory()) return [path];
   return readdirSync(path).flatMap((name) => filesOf(join(path, name)));
 }
 
-/** What the file holds; none when there is no such file. */
-function known(path) {
+/** Returns the contents of a file, or `undefined` if it does not exist. */
+function readIfExists(path) {
   return existsSync(path) ? readFileSync(path) : undefined;
 }
 
-/** Another release of Node may compress the same text to other bytes; a variant that still holds the text stays. */
+/** Reuses an existing variant with the same contents, because other Node.js versions may compress to different bytes. */
 function compressed(variant, path, bytes) {
-  const packed = known(path);
+  const packed = readIfExists(path);
   try {
     if (packed && variant.decompress(packed).equals(bytes)) return packed;
   } catch {
-    // It is damaged.
+    // The existing variant is corrupt.
   }
   return variant.compress(bytes);
 }
 
-/** Leaves a file alone that is as it should be: cargo compiles again what is newer than its last build. */
+/** Skips unchanged files, because a new modification time makes Cargo rebuild the crate. */
 function write(path, bytes) {
-  if (known(path)?.equals(bytes)) return;
+  if (readIfExists(path)?.equals(bytes)) return;
   mkdirSync(dirname(path), { recursive: true });
   writeFileSync(path, bytes);
 }
@@ -55,8 +55,8 @@ for (const file of filesOf(built)) {
   const bytes = readFileSync(file);
   results.set(path, bytes);
   for (const variant of variants) {
-    const packed = compressed(variant, path + variant.ending, bytes);
-    if (packed.length < bytes.length) results.set(path + variant.ending, packed);
+    const packed = compressed(variant, path + variant.extension, bytes);
+    if (packed.length < bytes.length) results.set(path + variant.extension, packed);
   }
 }
 

@@ -8,10 +8,10 @@ export default defineConfig({
   build: {
     outDir: "../node_modules/.built",
     emptyOutDir: true,
-    // The notices of the libraries that are bundled go with them.
+    // Include the licence notices of the bundled libraries.
     license: { fileName: "licenses.md" },
     target: "es2022",
-    // The page's Content-Security-Policy allows files of its own only.
+    // The Content-Security-Policy does not allow inlined assets.
     assetsInlineLimit: 0,
     modulePreload: false,
     reportCompressedSize: true,

@@ -1,17 +1,17 @@
-// The map of the world, drawn when the page is built: outlines of Natural Earth (public domain) as short SVG paths, by the
-// codes in which the node names countries. The page imports it as `virtual:world`.
+// Generates the world map at build time: Natural Earth outlines (public domain) as compact SVG paths, keyed by country code. The
+// dashboard imports it as `virtual:world`.
 import { createRequire } from "node:module";
 import { geoArea, geoCentroid, geoNaturalEarth1, geoPath } from "d3-geo";
 import countries from "i18n-iso-countries";
 import { feature } from "topojson-client";
 
 const load = createRequire(import.meta.url);
-/** Of the whole globe; what is empty at its edges is cut off, and the few islands there may stand over. */
+/** The width of the whole globe. The nearly empty edges are cropped, so a few islands overflow the view box. */
 const globeWidth = 1000;
 const [left, right] = [75, 985];
-/** Without Antarctica, where nobody browses. */
+/** The latitude range excludes Antarctica. */
 const [north, south] = [84, -56];
-/** What Natural Earth draws by itself and the codes know otherwise. */
+/** Country codes for regions that have their own outline in Natural Earth but no numeric ISO code. */
 const codesByName = { Kosovo: "XK", "N. Cyprus": "CY", Somaliland: "SO" };
 const antarctica = "AQ";
 
@@ -28,7 +28,7 @@ const [, top] = projection([0, north]);
 const height = Math.round(projection([0, south])[1] - top);
 projection.translate([projection.translate()[0] - left, projection.translate()[1] - top]);
 
-/** Whole numbers, each from the one before: a third of the length of what d3 writes. */
+/** Writes paths with relative integer coordinates, which are a third as long as d3's output. */
 class ShortPath {
   text = "";
   #ring = [];
@@ -43,7 +43,7 @@ class ShortPath {
     if (next[0] !== last[0] || next[1] !== last[1]) this.#ring.push(next);
   }
   closePath() {
-    // An island of a line or a point would not be seen.
+    // A polygon with fewer than three points would be invisible.
     if (this.#ring.length < 3) return;
     let [x, y] = this.#ring[0];
     this.text += `M${x} ${y}l`;
@@ -56,7 +56,7 @@ class ShortPath {
   }
 }
 
-/** `shapes`: a path for each country. `points`: the middle of those that are too small to be drawn. */
+/** Returns `shapes`, the path of each country, and `points`, the centres of countries that are too small to draw. */
 export function drawWorld() {
   const shapes = {};
   for (const { code, country } of features("110m")) {
@@ -68,7 +68,7 @@ export function drawWorld() {
   const areas = {};
   for (const { code, country } of features("50m")) {
     const area = geoArea(country);
-    // Outlying parts of a country have features of their own: the largest one stands for it.
+    // Outlying territories are separate features, so the largest feature represents the country.
     if (shapes[code] || area < (areas[code] ?? 0)) continue;
     areas[code] = area;
     points[code] = projection(geoCentroid(country)).map(Math.round);
@@ -76,7 +76,7 @@ export function drawWorld() {
   return { width: right - left, height, shapes, points };
 }
 
-/** The plugin that answers the import. */
+/** The Vite plugin that provides `virtual:world`. */
 export function world() {
   const name = "virtual:world";
   return {

@@ -1,4 +1,4 @@
-// Builds ringtail.js and plausible.js: classic scripts, minified, for every browser since 2017.
+// Builds ringtail.js and plausible.js as minified classic scripts for ES2017 browsers.
 
 import { fileURLToPath } from "node:url";
 import { build } from "esbuild";

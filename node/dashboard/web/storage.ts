@@ -1,6 +1,6 @@
-// What the browser remembers of a reader's choices; where storage is forbidden, nothing.
+// Stores user preferences in `localStorage`, if the browser allows it.
 
-export function recall(name: string): string | null {
+export function loadPreference(name: string): string | null {
   try {
     return localStorage.getItem("ringtail." + name);
   } catch {
@@ -8,10 +8,10 @@ export function recall(name: string): string | null {
   }
 }
 
-export function remember(name: string, value: string): void {
+export function savePreference(name: string, value: string): void {
   try {
     localStorage.setItem("ringtail." + name, value);
   } catch {
-    // Asked or guessed anew at the next load.
+    // Storage is unavailable, so the next page load uses the default.
   }
 }

@@ -1,37 +1,37 @@
-// Whether the visitor agreed. With `data-consent` nothing leaves the browser, and nothing is stored, before the answer.
+// Tracks the visitor's consent. With `data-consent`, nothing is sent or stored before the visitor decides.
 
-import { type Deliver, deliver, forget, resume } from "./delivery";
-import { turnPage } from "./engagement";
+import { clearQueue, type Deliver, deliver, resume } from "./delivery";
+import { startPage } from "./engagement";
 import { dataset, endpoint } from "./settings";
 
 const heldEventsMax = 20;
 
-/** Undefined: nobody asks. "true" or "false": the answer. Anything else: it is awaited. */
-export let answer = dataset.consent;
+/** `undefined` if consent is not required, "true" or "false" once decided, and any other value while the decision is pending. */
+export let consentState = dataset.consent;
 let held: (() => void)[] = [];
 
-export const deliverIfAgreed: Deliver = (event, callback) => {
+export const deliverWithConsent: Deliver = (event, callback) => {
   const send = (): void => deliver(event, callback);
-  if (answer == null || answer === "true") send();
-  else if (answer !== "false") held = held.concat(send).slice(-heldEventsMax);
+  if (consentState == null || consentState === "true") send();
+  else if (consentState !== "false") held = held.concat(send).slice(-heldEventsMax);
 };
 
-/** What an earlier page could not send waits for the answer, too. */
-export function begin(): void {
-  if (answer == null || answer === "true") resume(endpoint);
-  else if (answer === "false") forget();
+/** Applies the initial consent to the unsent events of an earlier page. */
+export function applyInitialConsent(): void {
+  if (consentState == null || consentState === "true") resume(endpoint);
+  else if (consentState === "false") clearQueue();
 }
 
-export function decide(isGiven: boolean): void {
+export function setConsent(isGiven: boolean): void {
   const events = held;
   held = [];
-  answer = "" + isGiven;
+  consentState = "" + isGiven;
   if (isGiven) {
     resume(endpoint);
     for (const send of events) send();
   } else {
-    forget();
-    // The page view was among what waited: a later yes counts the page anew.
-    if (events[0]) turnPage();
+    clearQueue();
+    // The held events included the page view, so a later consent must count the page again.
+    if (events[0]) startPage();
   }
 }

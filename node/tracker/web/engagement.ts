@@ -1,31 +1,31 @@
-// How long and how far a page was really read: the clock runs only while the page is visible and focused.
+// Measures time on page and scroll depth. Time counts only while the page is visible and focused.
 
 import type { Deliver } from "./delivery";
 
 const engagedMsMin = 1e3;
-/** A longer stretch without a change of focus is a sleeping computer, not a reader. */
+/** A longer interval without a focus change probably means that the computer was asleep. */
 const stretchMsMax = 18e5;
-/** Routers change the address first and scroll to the new page's beginning a moment later. */
+/** Routers change the URL first and scroll to the top of the new page shortly afterwards. */
 const settlingMsMax = 2e3;
 
-/** The page view that is measured; none while the page is not counted. */
-export let viewed: object | undefined;
+/** The page view being measured, or `undefined` if the page is not tracked. */
+export let currentView: object | undefined;
 let deliver: Deliver;
 let engagedMs = 0;
-/** When the clock was last started, 0 while it stands. */
+/** The time at which the timer was last started, or 0 while it is stopped. */
 let since = 0;
-let turnedAt = 0;
+let routeChangedAt = 0;
 let deepestPx = 0;
 let sentPercent = 0;
 
-function look(): void {
+function recordScroll(): void {
   const bottomPx = scrollY + innerHeight;
-  deepestPx = Date.now() - turnedAt < settlingMsMax ? bottomPx : Math.max(deepestPx, bottomPx);
+  deepestPx = Date.now() - routeChangedAt < settlingMsMax ? bottomPx : Math.max(deepestPx, bottomPx);
 }
 
 function scrollPercent(): number {
   const { body, documentElement: root } = document;
-  // Asked for late, because images and lists make a page grow while it is read.
+  // The height is read at report time, because images and lists can make the page grow.
   const heightPx = Math.max(root.scrollHeight, body ? body.scrollHeight : 0, 1);
   return Math.min(100, Math.round((deepestPx * 100) / heightPx));
 }
@@ -36,35 +36,35 @@ function tick(): void {
   since = document.hidden || !document.hasFocus() ? 0 : now;
 }
 
-/** Sends what has gathered since the last time, if it is worth a request. */
+/** Sends the engagement since the last report, unless it is negligible. */
 function report(): void {
   tick();
   const percent = scrollPercent();
-  if (!viewed || (engagedMs < engagedMsMin && percent <= sentPercent)) return;
-  // Under the address and with the properties of its page view, whose money must not count again.
-  deliver(Object.assign({}, viewed, { n: "engagement", sd: percent, e: Math.round(engagedMs), $: undefined }));
+  if (!currentView || (engagedMs < engagedMsMin && percent <= sentPercent)) return;
+  // Reuse the URL and properties of the page view, but not its revenue, which must count only once.
+  deliver(Object.assign({}, currentView, { n: "engagement", sd: percent, e: Math.round(engagedMs), $: undefined }));
   engagedMs = 0;
   sentPercent = percent;
 }
 
-/** Closes the page before and starts on the next one. */
-export function turnPage(view?: object): void {
+/** Reports the engagement of the previous page and starts measuring the next one. */
+export function startPage(view?: object): void {
   report();
-  // A page that was loaded has no position of another one.
-  turnedAt = viewed ? Date.now() : 0;
-  viewed = view;
+  // Only a route change inherits the scroll position of a previous page.
+  routeChangedAt = currentView ? Date.now() : 0;
+  currentView = view;
   engagedMs = deepestPx = sentPercent = 0;
-  look();
+  recordScroll();
 }
 
-export function watchReading(send: Deliver): void {
+export function watchEngagement(send: Deliver): void {
   deliver = send;
-  addEventListener("scroll", look, { passive: true });
+  addEventListener("scroll", recordScroll, { passive: true });
   addEventListener("focus", tick);
   addEventListener("blur", tick);
   addEventListener("pagehide", () => {
     report();
-    // The page may come back from the browser's cache, much later.
+    // Stop the timer, because the page may be restored from the back-forward cache much later.
     since = 0;
   });
   document.addEventListener("visibilitychange", () => (document.hidden ? report() : tick()));

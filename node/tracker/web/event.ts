@@ -1,27 +1,27 @@
-// One event as the node's Plausible-shaped endpoint reads it.
+// Builds events in the format of the node's Plausible-compatible endpoint.
 
-import { answer, deliverIfAgreed } from "./consent";
+import { consentState, deliverWithConsent } from "./consent";
 import type { Outcome } from "./delivery";
-import { turnPage } from "./engagement";
-import { domain, ignoredBecause, isHashRouted } from "./settings";
+import { startPage } from "./engagement";
+import { domain, ignoreReason, isHashRouted } from "./settings";
 
 export interface Options {
   props?: Record<string, string | number | boolean>;
   revenue?: { currency: string; amount: number | string };
   /** False if the event must not turn a bounce into a visit. */
   interactive?: boolean;
-  /** Stands for the page's own address. */
+  /** Overrides the page's URL. */
   url?: string;
   callback?: (result: Outcome & { ignored?: string }) => void;
 }
 
 export function track(name: string, options: Options = {}): void {
   const { callback } = options;
-  const ignored = answer === "false" ? "no consent" : ignoredBecause();
-  // JSON leaves out what is undefined.
+  const ignored = consentState === "false" ? "no consent" : ignoreReason();
+  // `JSON.stringify` omits undefined fields.
   const event = {
     n: name,
-    // What follows `#` stays in the browser unless it names pages.
+    // The fragment is sent only with hash routing.
     u: options.url || (isHashRouted ? location.href : location.href.split("#")[0]),
     d: domain,
     r: document.referrer || undefined,
@@ -31,12 +31,12 @@ export function track(name: string, options: Options = {}): void {
     p: options.props,
     $: options.revenue,
     i: options.interactive,
-    // What is held until the answer is sent only after a yes.
-    consent: answer == null ? undefined : true,
+    // A held event is sent only after consent is given.
+    consent: consentState == null ? undefined : true,
   };
-  if (name === "pageview") turnPage(ignored ? undefined : event);
+  if (name === "pageview") startPage(ignored ? undefined : event);
   if (ignored) {
-    console.info("Ringtail ignores this:", ignored);
+    console.info("Ringtail ignored event:", ignored);
     if (callback) callback({ ignored });
-  } else deliverIfAgreed(event, callback);
+  } else deliverWithConsent(event, callback);
 }

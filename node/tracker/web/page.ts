@@ -1,12 +1,12 @@
-// What both scripts ask of the page.
+// Page helpers that both scripts share.
 
-/** An author's own machine: nobody's visits. */
+/** Whether the page is served from the developer's own machine. */
 export const isLocal = /^(localhost|127(\.\d+){3}|\[::1\]|)$/.test(location.hostname);
 
-/** Tells a link to a file by its ending, one of a list with commas. */
-export const endings = (list: string): RegExp => new RegExp("\\.(" + list.replace(/[,\s]+/g, "|") + ")$", "i");
+/** Returns a pattern that matches any extension in a comma-separated list. */
+export const extensionPattern = (list: string): RegExp => new RegExp("\\.(" + list.replace(/[,\s]+/g, "|") + ")$", "i");
 
-/** Clicks with the left and the middle button. */
+/** Listens for clicks with the left and middle mouse buttons. */
 export function watchClicks(onClick: (target: Element) => void): void {
   const listen = (event: Event): void => {
     const { target } = event;

@@ -1,8 +1,8 @@
-// The tracker: counts page views and whatever the page reports through `ringtail(name, options)`.
-// No cookie, no identifier of the visitor. Its size is held under a budget by tests/unit/budget.test.mjs.
+// The tracker. It sends page views and the events that the page passes to `ringtail(name, options)`. It uses no cookies or visitor
+// identifiers. tests/unit/budget.test.mjs limits its size.
 
-import { begin, decide, deliverIfAgreed } from "./consent";
-import { watchReading } from "./engagement";
+import { applyInitialConsent, deliverWithConsent, setConsent } from "./consent";
+import { watchEngagement } from "./engagement";
 import { type Options, track } from "./event";
 import { watchLinks } from "./links";
 import { watchRoutes } from "./routes";
@@ -17,16 +17,16 @@ declare global {
   }
 }
 
-/** Anything but yes or no belongs to an event that happens to have this name. */
-const isAnswer = (call: Call): call is ["consent", boolean] => call[0] === "consent" && typeof call[1] === "boolean";
+/** A call without a boolean argument is a custom event named "consent". */
+const isConsentCall = (call: Call): call is ["consent", boolean] => call[0] === "consent" && typeof call[1] === "boolean";
 
 const before = window.ringtail;
-// The same script twice on a page must not count everything twice.
+// If the page includes the script twice, only the first copy runs.
 if (!before || !before.loaded) {
   let viewIfMissed: (() => void) | undefined;
   const api: Api = (...call) => {
-    if (isAnswer(call)) {
-      decide(call[1]);
+    if (isConsentCall(call)) {
+      setConsent(call[1]);
       if (call[1] && viewIfMissed) viewIfMissed();
     } else track(...(call as [string, Options?]));
   };
@@ -34,10 +34,10 @@ if (!before || !before.loaded) {
   window.ringtail = api;
 
   const calls = (before && before.q) || [];
-  // The page may know the answer already: its first view has to know it, too.
-  for (const call of calls) if (isAnswer(call)) decide(call[1]);
-  begin();
-  watchReading(deliverIfAgreed);
+  // Apply queued consent decisions before the first page view.
+  for (const call of calls) if (isConsentCall(call)) setConsent(call[1]);
+  applyInitialConsent();
+  watchEngagement(deliverWithConsent);
   watchLinks();
   if (dataset.manual == null) viewIfMissed = watchRoutes(track, isHashRouted);
   for (const call of calls) api(...call);

@@ -1,18 +1,18 @@
-// Page views: of the page that was loaded, and of those that a framework shows without loading them.
+// Tracks page views, both for page loads and for client-side route changes.
 
-import { viewed } from "./engagement";
+import { currentView } from "./engagement";
 
-/** `isHashRouted`: pages are told apart by what follows `#`, too. Gives a function that counts the page if it was not. */
+/** With `isHashRouted`, the fragment also identifies a page. Returns a function that counts the current page if it was missed. */
 export function watchRoutes(track: (name: string) => void, isHashRouted: boolean): () => void {
   let last = "";
-  /** A page is its path (with hash routing: its whole address), so typing into a search box is not a page view. */
+  /** The path identifies a page (the full URL with hash routing), so a changed query string is not a page view. */
   const name = (): string => (isHashRouted ? location.href : location.pathname);
   const view = (): void => {
     last = name();
     track("pageview");
   };
   const viewIfNew = (): void => {
-    // Before the first view the page is hidden: it will be counted by the address it has when it is shown.
+    // A page without a first view is still hidden. It is counted with its current URL when it becomes visible.
     if (last && last !== name()) view();
   };
 
@@ -23,16 +23,16 @@ export function watchRoutes(track: (name: string) => void, isHashRouted: boolean
   };
   addEventListener("popstate", viewIfNew);
   if (isHashRouted) addEventListener("hashchange", viewIfNew);
-  // The back button may bring a page out of the browser's cache, script and all.
+  // The back button can restore a page from the back-forward cache without running the script again.
   addEventListener("pageshow", (event) => event.persisted && view());
 
-  // A page that the browser prepares, or that waits in a background tab, has no reader yet.
+  // A prerendered page or background tab is not counted until it is visible.
   const show = (): void => {
     if (!last && !document.hidden) view();
   };
   show();
   document.addEventListener("visibilitychange", show);
   return () => {
-    if (last && !viewed) view();
+    if (last && !currentView) view();
   };
 }

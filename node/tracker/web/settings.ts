@@ -1,4 +1,4 @@
-// What the page's author wrote on the <script> element. Read once: `currentScript` is gone after the first run.
+// The attributes of the <script> element. They are read once, because `currentScript` is only set during the first run.
 
 import { isLocal } from "./page";
 
@@ -6,17 +6,17 @@ export const { dataset, src } = document.currentScript as HTMLScriptElement;
 
 export const domain = dataset.domain || location.hostname;
 export const endpoint = dataset.api || new URL(src).origin + "/api/event";
-/** Pages are told apart by what follows `#`, too. */
+/** Whether the URL fragment also identifies a page. */
 export const isHashRouted = dataset.hash != null;
 
-/** Why nothing may be sent from this page, or an empty string. */
-export function ignoredBecause(): string {
+/** Returns the reason why events from this page are ignored, or an empty string. */
+export function ignoreReason(): string {
   if (isLocal && dataset.local == null) return "local page";
   try {
-    // The way for a site's owner to leave their own visits out, in one browser.
+    // Site owners set this flag to exclude their own visits in one browser.
     if (localStorage.ringtail_ignore) return "ringtail_ignore";
   } catch {
-    // Storage is forbidden here, so nobody can have set the flag.
+    // Storage is blocked, so the flag cannot be set.
   }
   return "";
 }

@@ -1,80 +1,71 @@
-// The tracker's scripts on pages that people have, in a real browser, sending to a real node.
+// Both tracker scripts on realistic pages, in a real browser and against a real node.
 import assert from "node:assert/strict";
-import { after, before, test } from "node:test";
-import { startChromium } from "./support/chromium.mjs";
-import { startNode } from "./support/node.mjs";
+import { before, describe, test } from "node:test";
+import { chromium, node } from "./support/shared.mjs";
 import { startSite } from "./support/site.mjs";
 
-const domain = "site.test";
-const snippet = `window.plausible=window.plausible||function(){(plausible.q=plausible.q||[]).push(arguments)},
+describe("the tracker", () => {
+  const domain = "site.test";
+  const snippet = `window.plausible=window.plausible||function(){(plausible.q=plausible.q||[]).push(arguments)},
 plausible.init=plausible.init||function(i){plausible.o=i||{}};`;
 
-let node, chromium;
-
-before(async () => {
-  node = await startNode();
-  await node.cli("site", "add", domain, "--timezone", "UTC");
-  chromium = await startChromium({ hosts: [domain] });
-});
-
-after(async () => {
-  await chromium?.stop();
-  if (node) assert.equal(await node.stop(), 0);
-});
-
-/** Opens a page with this HTML. `until(name)` waits for the node's answer to an event of that name and gives the event. */
-async function open(html) {
-  const site = await startSite(domain, () => `<!doctype html><link rel="icon" href="data:,">${html}`);
-  const context = await chromium.visitor();
-  // Plausible's way to say that a test wants to be counted.
-  await context.addInitScript(() => {
-    window.__plausible = true;
+  before(async () => {
+    await node.cli("site", "add", domain, "--timezone", "UTC");
   });
-  const page = await context.newPage();
-  const events = [];
-  const problems = [];
-  page.on("request", (request) => request.url().endsWith("/api/event") && events.push(request.postDataJSON()));
-  page.on("pageerror", (error) => problems.push(error.message));
-  const until = async (name) => {
-    const answer = await page.waitForResponse((response) => response.request().postDataJSON()?.n === name);
-    assert.equal(answer.status(), 202, await answer.text());
-    assert.equal(answer.headers()["x-plausible-dropped"] ?? "0", "0", `${name} counts`);
-    return answer.request().postDataJSON();
-  };
-  return {
-    page,
-    events,
-    until,
-    load: () => page.goto(site.url + "/"),
-    close: async () => {
-      await context.close();
-      await site.stop();
-      assert.deepEqual(problems, []);
-    },
-  };
-}
 
-const counted = async (metric) => (await node.query({ site_id: domain, metrics: [metric], date_range: "day" })).results[0].metrics[0];
+  /** Opens a page with this HTML. `until(name)` waits until the node accepts an event with that name, and returns the event. */
+  async function open(html) {
+    const site = await startSite(domain, () => `<!doctype html><link rel="icon" href="data:,">${html}`);
+    const context = await chromium.visitor();
+    // This flag makes the Plausible script count automated browsers.
+    await context.addInitScript(() => {
+      window.__plausible = true;
+    });
+    const page = await context.newPage();
+    const events = [];
+    const problems = [];
+    page.on("request", (request) => request.url().endsWith("/api/event") && events.push(request.postDataJSON()));
+    page.on("pageerror", (error) => problems.push(error.message));
+    const until = async (name) => {
+      const response = await page.waitForResponse((response) => response.request().postDataJSON()?.n === name);
+      assert.equal(response.status(), 202, await response.text());
+      assert.equal(response.headers()["x-plausible-dropped"] ?? "0", "0", `${name} counts`);
+      return response.request().postDataJSON();
+    };
+    return {
+      page,
+      events,
+      until,
+      load: () => page.goto(site.url + "/"),
+      close: async () => {
+        await context.close();
+        await site.stop();
+        assert.deepEqual(problems, []);
+      },
+    };
+  }
 
-for (const [name, line] of [
-  ["script.js", (url) => `<script defer data-domain="${domain}" src="${url}/js/script.js"></script>`],
-  ["script.compat.js", (url) => `<script id="plausible" async data-domain="${domain}" src="${url}/js/script.compat.js"></script>`],
-  ["pa-….js", (url) => `<script async src="${url}/js/pa-0qY3de9XxgJYC_q5t8qII.js"></script><script>${snippet}plausible.init()</script>`],
-]) {
-  test(`a page with Plausible's line for ${name} is counted once its host is changed`, async () => {
-    const before = await counted("pageviews");
-    const { until, load, close } = await open(line(node.url));
-    const view = until("pageview");
-    await load();
-    assert.equal((await view).d, domain);
-    await close();
-    assert.equal((await counted("pageviews")) - before, 1);
-  });
-}
+  const counted = async (metric) => (await node.query({ site_id: domain, metrics: [metric], date_range: "day" })).results[0].metrics[0];
 
-test("clicks and forms are counted as Plausible counts them", async () => {
-  const stay = `onclick="event.preventDefault()"`;
-  const { page, until, load, close } = await open(`
+  for (const [name, line] of [
+    ["script.js", (url) => `<script defer data-domain="${domain}" src="${url}/js/script.js"></script>`],
+    ["script.compat.js", (url) => `<script id="plausible" async data-domain="${domain}" src="${url}/js/script.compat.js"></script>`],
+    ["pa-….js", (url) => `<script async src="${url}/js/pa-0qY3de9XxgJYC_q5t8qII.js"></script><script>${snippet}plausible.init()</script>`],
+  ]) {
+    test(`a page with Plausible's snippet for ${name} is counted after only its host is changed`, async () => {
+      const before = await counted("pageviews");
+      const { until, load, close } = await open(line(node.url));
+      const view = until("pageview");
+      await load();
+      assert.equal((await view).d, domain);
+      await close();
+      assert.equal((await counted("pageviews")) - before, 1);
+    });
+  }
+
+  test("clicks and forms are counted as Plausible counts them", async () => {
+    const stay = `onclick="event.preventDefault()"`;
+    const { page, until, load, close } = await open(`
     <script async src="${node.url}/js/pa-1.js"></script><script>${snippet}plausible.init()</script>
     <button id="button" class="big plausible-event-name=Add+to+cart plausible-event-size=XL plausible-revenue-amount=9.50 plausible-revenue-currency=EUR"><b><i>Add</i></b></button>
     <div class="plausible-event-name--Sign+up plausible-event-place--top"><p><a id="link" ${stay} href="https://other.test/in?a=1"><b><i><u>In</u></i></b></a></p></div>
@@ -85,93 +76,94 @@ test("clicks and forms are counted as Plausible counts them", async () => {
     <form id="tagged" class="plausible-event-name=Contact" onsubmit="return false"><input><button class="plausible-event-name=Never">Send</button></form>
     <form id="plain" onsubmit="return false"><button>Send</button></form>
     <form id="wrong" onsubmit="return false" novalidate><input type="email" value="x"><button>Send</button></form>`);
-  const view = until("pageview");
-  await load();
-  await view;
-  const check = async (selector, name, expect) => {
-    const event = until(name);
-    await page.click(selector);
-    const { n, p, $ } = await event;
-    assert.deepEqual({ n, p, $ }, { n: name, $: undefined, ...expect }, selector);
-  };
-  await check("#button i", "Add to cart", { p: { size: "XL" }, $: { amount: "9.50", currency: "EUR" } });
-  await check("#link u", "Sign up", { p: { place: "top", url: "https://other.test/in?a=1" } });
-  await check("#outbound", "Outbound Link: Click", { p: { url: "https://other.test/out?a=1" } });
-  await page.click("#inside");
-  await page.click("#drawing");
-  await page.click("#tagged input");
-  await check("#file", "File Download", { p: { url: new URL("/files/price-list.pdf", page.url()).href } });
-  await check("#tagged button", "Contact", { p: {} });
-  await check("#plain button", "Form: Submission", { p: {} });
-  await check("#wrong button", "Form: Submission", { p: {} });
-  await close();
-});
+    const view = until("pageview");
+    await load();
+    await view;
+    const check = async (selector, name, expect) => {
+      const event = until(name);
+      await page.click(selector);
+      const { n, p, $ } = await event;
+      assert.deepEqual({ n, p, $ }, { n: name, $: undefined, ...expect }, selector);
+    };
+    await check("#button i", "Add to cart", { p: { size: "XL" }, $: { amount: "9.50", currency: "EUR" } });
+    await check("#link u", "Sign up", { p: { place: "top", url: "https://other.test/in?a=1" } });
+    await check("#outbound", "Outbound Link: Click", { p: { url: "https://other.test/out?a=1" } });
+    await page.click("#inside");
+    await page.click("#drawing");
+    await page.click("#tagged input");
+    await check("#file", "File Download", { p: { url: new URL("/files/price-list.pdf", page.url()).href } });
+    await check("#tagged button", "Contact", { p: {} });
+    await check("#plain button", "Form: Submission", { p: {} });
+    await check("#wrong button", "Form: Submission", { p: {} });
+    await close();
+  });
 
-test("file types can be replaced and added to", async () => {
-  for (const [types, expected] of [
-    [`file-types="js,py"`, ["/a.js"]],
-    [`add-file-types="js"`, ["/a.js", "/a.pdf"]],
-    ["", ["/a.pdf"]],
-  ]) {
-    const { page, events, until, load, close } = await open(`
+  test("download file types can be replaced and extended", async () => {
+    for (const [types, expected] of [
+      [`file-types="js,py"`, ["/a.js"]],
+      [`add-file-types="js"`, ["/a.js", "/a.pdf"]],
+      ["", ["/a.pdf"]],
+    ]) {
+      const { page, events, until, load, close } = await open(`
       <script defer data-domain="${domain}" ${types} src="${node.url}/js/script.file-downloads.js"></script>
       <a onclick="event.preventDefault()" href="/a.js">js</a><a onclick="event.preventDefault()" href="/a.pdf">pdf</a>`);
-    const view = until("pageview");
-    await load();
-    await view;
-    const last = until("last");
-    for (const link of await page.locator("a").all()) await link.click();
-    await page.evaluate(() => window.plausible("last"));
-    await last;
-    const files = events.filter((event) => event.n === "File Download").map((event) => new URL(event.p.url).pathname);
-    assert.deepEqual(files, expected, types);
-    await close();
-  }
-});
+      const view = until("pageview");
+      await load();
+      await view;
+      const last = until("last");
+      for (const link of await page.locator("a").all()) await link.click();
+      await page.evaluate(() => window.plausible("last"));
+      await last;
+      const files = events.filter((event) => event.n === "File Download").map((event) => new URL(event.p.url).pathname);
+      assert.deepEqual(files, expected, types);
+      await close();
+    }
+  });
 
-test("a site that requires consent counts who agreed, with the page on which they did", async () => {
-  await node.cli("site", "set", domain, "--require-consent", "true");
-  const before = await counted("pageviews");
-  const { page, events, until, load, close } = await open(
-    `<script defer data-domain="${domain}" data-consent src="${node.url}/js/ringtail.js"></script>`,
-  );
-  await load();
-  assert.deepEqual(events, []);
-  const view = until("pageview");
-  await page.evaluate(() => window.ringtail("consent", true));
-  assert.equal((await view).consent, true);
-  await close();
-  assert.equal((await counted("pageviews")) - before, 1);
-  await node.cli("site", "set", domain, "--require-consent", "false");
-});
-
-test("scroll depth begins anew with a route, though the router scrolls up later", async () => {
-  for (const script of ["ringtail.js", "script.js"]) {
-    const { page, until, load, close } = await open(
-      `<script defer data-domain="${domain}" src="${node.url}/js/${script}"></script><div style="height: 8000px"></div>`,
+  test("a site that requires consent counts the current page after the visitor consents", async () => {
+    await node.cli("site", "set", domain, "--require-consent", "true");
+    const before = await counted("pageviews");
+    const { page, events, until, load, close } = await open(
+      `<script defer data-domain="${domain}" data-consent src="${node.url}/js/ringtail.js"></script>`,
     );
-    const view = until("pageview");
     await load();
-    await view;
-    /** The browser tells of a scroll with the next frame. */
-    const scroll = (to) =>
-      page.evaluate(
-        (to) =>
-          new Promise((resolve) => {
-            addEventListener("scroll", resolve, { once: true });
-            scrollTo(0, to);
-          }),
-        to,
-      );
-    const go = async (path) => {
-      const report = until("engagement");
-      await page.evaluate((path) => history.pushState(null, "", path), path);
-      return (await report).sd;
-    };
-    await scroll(8_000);
-    assert.equal(await go("/detail"), 100, script);
-    await scroll(0);
-    assert.ok((await go("/next")) < 20, script);
+    assert.deepEqual(events, []);
+    const view = until("pageview");
+    await page.evaluate(() => window.ringtail("consent", true));
+    assert.equal((await view).consent, true);
     await close();
-  }
+    assert.equal((await counted("pageviews")) - before, 1);
+    await node.cli("site", "set", domain, "--require-consent", "false");
+  });
+
+  test("scroll depth resets on a route change, even if the router scrolls up later", async () => {
+    for (const script of ["ringtail.js", "script.js"]) {
+      const { page, until, load, close } = await open(
+        `<script defer data-domain="${domain}" src="${node.url}/js/${script}"></script><div style="height: 8000px"></div>`,
+      );
+      const view = until("pageview");
+      await load();
+      await view;
+      /** Scrolls and waits for the scroll event, which fires on the next frame. */
+      const scroll = (to) =>
+        page.evaluate(
+          (to) =>
+            new Promise((resolve) => {
+              addEventListener("scroll", resolve, { once: true });
+              scrollTo(0, to);
+            }),
+          to,
+        );
+      const go = async (path) => {
+        const report = until("engagement");
+        await page.evaluate((path) => history.pushState(null, "", path), path);
+        return (await report).sd;
+      };
+      await scroll(8_000);
+      assert.equal(await go("/detail"), 100, script);
+      await scroll(0);
+      assert.ok((await go("/next")) < 20, script);
+      await close();
+    }
+  });
 });

@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import { readAddress, takeHanded, writeAddress } from "../../web/model/address";
+import { readAddress, takeCredential, writeAddress } from "../../web/model/address";
 
 const read = (path: string) => readAddress(new URL(path, "http://node"));
 
@@ -10,27 +10,27 @@ test.each([
   "/example.com?compare=none",
   "/example.com?period=day&metric=sales&currency=USD&f=is,visit:country,DE,FR&f=contains,event:page,/shop&goal=Purchase",
   "/",
-])("%s is read and written alike", (path) => expect(writeAddress(read(path))).toBe(path));
+])("%s survives a round trip", (path) => expect(writeAddress(read(path))).toBe(path));
 
-describe("what is wrong in an address", () => {
-  test("is left out", () =>
+describe("an invalid URL", () => {
+  test("has its invalid parameters dropped", () =>
     expect(writeAddress(read("/example.com?period=9y&compare=x&metric=y&currency=z&interval=z&f=x&from=2026-02-30&to=2026-03-01"))).toBe(
       "/example.com",
     ));
-  test("is put in order", () =>
+  test("has its reversed range sorted", () =>
     expect(read("/a?from=2026-02-01&to=2026-01-01").period).toEqual({ name: "custom", from: "2026-01-01", to: "2026-02-01" }));
-  test("names no site", () => expect(read("/%E0%A4%A").domain).toBeNull());
+  test("with a broken escape selects no site", () => expect(read("/%E0%A4%A").domain).toBeNull());
 });
 
 describe("a secret in the fragment", () => {
-  const take = (path: string) => takeHanded(new URL(path, "http://node"));
-  test("is taken out", () => {
+  const take = (path: string) => takeCredential(new URL(path, "http://node"));
+  test("is extracted", () => {
     expect(take("/a?period=day#token=s3cret")).toEqual({ secret: { key: "s3cret" }, rest: "/a?period=day" });
     expect(take("/#token=s3cret&x=1")).toEqual({ secret: { key: "s3cret" }, rest: "/#x=1" });
     expect(take("/a#sign-in=c0de")).toEqual({ secret: { code: "c0de" }, rest: "/a" });
   });
-  test("is taken out whole: none stays behind in the address", () =>
+  test("is removed from the URL together with any other secret", () =>
     expect(take("/a#sign-in=c0de&token=s3cret")).toEqual({ secret: { key: "s3cret" }, rest: "/a" }));
-  test("need not be there", () => expect(take("/a#x=1")).toBeNull());
+  test("is optional", () => expect(take("/a#x=1")).toBeNull());
   test("is never read from the query, which ends up in logs", () => expect(take("/?token=s3cret&sign-in=c0de")).toBeNull());
 });

@@ -6,7 +6,7 @@ describe("days", () => {
     ["2026-02-28", 1, "2026-03-01"],
     ["2024-02-28", 1, "2024-02-29"],
     ["2026-01-01", -1, "2025-12-31"],
-    // Both sides of a change of the clock: a day is a day.
+    // The range spans a daylight saving change.
     ["2026-03-28", 2, "2026-03-30"],
   ])("%s + %i days = %s", (day, days, expected) => expect(addDays(day, days)).toBe(expected));
 
@@ -22,12 +22,14 @@ describe("days", () => {
     ["2026-11-22", "2026-11-16"],
   ])("the week of %s begins on Monday, %s", (day, monday) => expect(startOfWeek(day)).toBe(monday));
 
-  test("ends and lengths count both days", () => {
+  test("ranges include both ends", () => {
     expect(endOfMonth("2024-02-10")).toBe("2024-02-29");
     expect(lengthDays({ from: "2026-03-01", to: "2026-03-31" })).toBe(31);
   });
 
-  test.each(["2026-02-30", "2026-13-01", "21.11.2026", "", "2026-1-1"])("%s is no day", (text) => expect(isDay(text)).toBe(false));
+  test.each(["2026-02-30", "2026-13-01", "21.11.2026", "", "2026-1-1"])("%s is not a valid date", (text) =>
+    expect(isDay(text)).toBe(false),
+  );
 });
 
 describe("the site's clock", () => {

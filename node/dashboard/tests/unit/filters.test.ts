@@ -1,21 +1,21 @@
 import { describe, expect, test } from "vitest";
 import {
-  clicked,
+  expandSegments,
   type Filter,
+  filterForRow,
   fromApi,
   isSame,
-  ofVisits,
   readFilters,
   sentence,
   toApi,
   toggle,
-  unfold,
+  toVisitFilters,
   writeFilter,
 } from "../../web/model/filters";
 
 const filter = (operator: Filter["operator"], dimension: string, ...values: string[]): Filter => ({ operator, dimension, values });
 
-describe("what the API is asked", () => {
+describe("the API format", () => {
   test.each([
     [filter("is", "visit:country", "DE", "FR"), ["is", "visit:country", ["DE", "FR"]]],
     [filter("contains_not", "event:page", "/Shop"), ["contains_not", "event:page", ["/Shop"], { case_sensitive: false }]],
@@ -23,7 +23,7 @@ describe("what the API is asked", () => {
     [filter("is", "segment", "7"), ["is", "segment", [7]]],
   ])("%j", (filter, expected) => expect(toApi(filter)).toEqual(expected));
 
-  test("a segment's filters come back as they were saved", () => {
+  test("a segment's filters survive a round trip", () => {
     const filters = [
       filter("is", "visit:source", "Google"),
       filter("contains", "event:page", "a"),
@@ -37,39 +37,39 @@ describe("what the API is asked", () => {
     [["contains", "event:page", ["how"], { case_sensitive: true }]],
     [["is", "event:page", ["/how"], { case_sensitive: false }]],
     [["has_done", ["is", "event:page", ["/how"], { case_sensitive: false }]]],
-  ])("a segment that means what the page cannot say stays whole: %j", (filter) => expect(fromApi([filter])).toBeNull());
+  ])("a segment that the dashboard cannot represent is not expanded: %j", (filter) => expect(fromApi([filter])).toBeNull());
 });
 
-describe("what is reached and bought is asked of visits", () => {
+describe("filters for goals and sales", () => {
   const anyEvent = ["contains", "event:name", [""]];
   const germany = filter("is", "visit:country", "DE");
   const shoes = filter("is", "event:page", "/shoes");
   const buyers = filter("has_done", "event:goal", "Purchase");
 
-  test("as it stands where no filter is of single events", () =>
-    expect(ofVisits([germany, buyers])).toEqual([toApi(germany), toApi(buyers)]));
-  test("in which one event passes all filters on events", () =>
-    expect(ofVisits([shoes, germany, filter("is_not", "event:hostname", "b.test"), buyers])).toEqual([
+  test("are unchanged if none applies to single events", () =>
+    expect(toVisitFilters([germany, buyers])).toEqual([toApi(germany), toApi(buyers)]));
+  test("require one event in the visit to match all event filters", () =>
+    expect(toVisitFilters([shoes, germany, filter("is_not", "event:hostname", "b.test"), buyers])).toEqual([
       toApi(germany),
       toApi(buyers),
       ["has_done", ["and", [["is", "event:page", ["/shoes"]], ["is_not", "event:hostname", ["b.test"]], anyEvent]]],
     ]));
-  test("but a sale with the property itself counts by its own value", () => {
+  test("also match a sale's own property if it has one", () => {
     const scarf = ["is", "event:props:product", ["Scarf"]];
-    expect(ofVisits([filter("is", "event:props:product", "Scarf")])).toEqual([
+    expect(toVisitFilters([filter("is", "event:props:product", "Scarf")])).toEqual([
       ["has_done", ["and", [scarf, anyEvent]]],
       ["or", [scarf, ["is", "event:props:product", ["(none)"]]]],
     ]);
   });
-  test("and a segment is what it stands for, or may be anything", () => {
+  test("expand a segment if possible, and otherwise treat it as an event filter", () => {
     const segment = filter("is", "segment", "7");
-    expect(unfold([germany, segment], [{ id: 7, filters: [toApi(shoes)] }])).toEqual([germany, shoes]);
-    expect(unfold([segment], [{ id: 7, filters: [5, ["or", []]] }])).toEqual([segment]);
-    expect(ofVisits([segment])).toEqual([["has_done", ["and", [["is", "segment", [7]], anyEvent]]]]);
+    expect(expandSegments([germany, segment], [{ id: 7, filters: [toApi(shoes)] }])).toEqual([germany, shoes]);
+    expect(expandSegments([segment], [{ id: 7, filters: [5, ["or", []]] }])).toEqual([segment]);
+    expect(toVisitFilters([segment])).toEqual([["has_done", ["and", [["is", "segment", [7]], anyEvent]]]]);
   });
 });
 
-describe("an address", () => {
+describe("a URL", () => {
   test.each([
     filter("is", "event:page", "/a,b", "/100%", "/%2C"),
     filter("contains", "event:props:plan", "pro"),
@@ -91,31 +91,30 @@ describe("an address", () => {
     "is,visit:country," + "x,".repeat(100),
   ])("with %s has no filter", (written) => expect(readFilters([written])).toEqual([]));
 
-  test("has at most 20 of them", () =>
+  test("has at most 20 filters", () =>
     expect(readFilters(Array.from({ length: 500 }, (_, at) => `is,event:page,/${at}`))).toHaveLength(20));
 });
 
 describe("a click on a row", () => {
-  const google = clicked("visit:source", "Google");
-  test("filters, and a second one takes the filter away", () => {
+  const google = filterForRow("visit:source", "Google");
+  test("adds a filter, and a second click removes it", () => {
     expect(toggle([], google)).toEqual([google]);
     expect(toggle([google], google)).toEqual([]);
   });
-  test("takes the place of its like, and leaves the others", () => {
+  test("replaces a filter with the same dimension and operator", () => {
     const others = [filter("is", "visit:country", "DE"), filter("is_not", "visit:source", "Bing")];
-    expect(toggle([google, ...others], clicked("visit:source", "Yahoo"))).toEqual([filter("is", "visit:source", "Yahoo"), ...others]);
+    expect(toggle([google, ...others], filterForRow("visit:source", "Yahoo"))).toEqual([filter("is", "visit:source", "Yahoo"), ...others]);
   });
-  test("on a second kind of event asks for both in one visit, and is taken back alike", () => {
-    const shoes = clicked("event:page", "/shoes");
-    const scarf = clicked("event:props:product", "Scarf");
+  test("on a second event dimension requires both events in one visit", () => {
+    const shoes = filterForRow("event:page", "/shoes");
+    const scarf = filterForRow("event:props:product", "Scarf");
     const both = toggle([google, shoes], scarf);
     expect(both).toEqual([google, shoes, filter("has_done", "event:props:product", "Scarf")]);
     expect(both.some((filter) => isSame(filter, scarf))).toBe(true);
     expect(toggle(both, scarf)).toEqual([google, shoes]);
-    expect(toggle([shoes], clicked("event:page", "/scarf"))).toEqual([filter("is", "event:page", "/scarf")]);
+    expect(toggle([shoes], filterForRow("event:page", "/scarf"))).toEqual([filter("is", "event:page", "/scarf")]);
   });
-  test("on a goal shows the whole visits of those who reached it", () =>
-    expect(clicked("event:goal", "Purchase").operator).toBe("has_done"));
+  test("on a goal selects whole visits", () => expect(filterForRow("event:goal", "Purchase").operator).toBe("has_done"));
 });
 
 test.each([
@@ -125,4 +124,4 @@ test.each([
   [filter("has_not_done", "event:props:orderId", "7"), "Visits without property orderId 7"],
   [filter("is", "event:props:plan", "pro"), "Property plan is pro"],
   [filter("is", "visit:source", ""), "Source is Direct / None"],
-])("%j reads %s", (filter, expected) => expect(sentence(filter)).toBe(expected));
+])("%j has the label %s", (filter, expected) => expect(sentence(filter)).toBe(expected));

@@ -1,18 +1,18 @@
 import { describe, expect, test } from "vitest";
 import {
-  axis,
   bucket,
-  changeText,
   country,
   days,
   duration,
-  estimated,
-  full,
-  margin,
+  formatAxis,
+  formatChange,
+  formatMargin,
+  formatShort,
+  formatTick,
+  formatValue,
+  markEstimate,
   money,
   share,
-  short,
-  tick,
 } from "../../web/model/format";
 
 test.each([
@@ -24,34 +24,34 @@ test.each([
 ])("%d seconds are %s", (seconds, text) => expect(duration(seconds)).toBe(text));
 
 describe("numbers", () => {
-  test("are in full until there is no room", () => {
-    expect(short(99_999)).toBe("99,999");
-    expect(short(1_234_567)).toMatch(/^1\.23M$/i);
-    expect(full(1_234_567)).toBe("1,234,567");
+  test("are abbreviated from 100,000", () => {
+    expect(formatShort(99_999)).toBe("99,999");
+    expect(formatShort(1_234_567)).toMatch(/^1\.23M$/i);
+    expect(formatValue(1_234_567)).toBe("1,234,567");
   });
-  test("that do not exist are a dash", () => expect(full(null)).toBe("–"));
-  test("of a kind", () => {
-    expect(full(46.4, "percent")).toBe("46%");
-    expect(full(61, "seconds")).toBe("1m 01s");
+  test("that are missing are shown as a dash", () => expect(formatValue(null)).toBe("–"));
+  test("are formatted according to their kind", () => {
+    expect(formatValue(46.4, "percent")).toBe("46%");
+    expect(formatValue(61, "seconds")).toBe("1m 01s");
   });
 });
 
-test("an axis is written in one way", () => {
-  expect(axis([0, 5_000], "count")).toEqual(["0", "5,000"]);
-  expect(axis([0, 50_000, 100_000], "count").map((text) => text.toUpperCase())).toEqual(["0", "50K", "100K"]);
+test("all labels of an axis have the same style", () => {
+  expect(formatAxis([0, 5_000], "count")).toEqual(["0", "5,000"]);
+  expect(formatAxis([0, 50_000, 100_000], "count").map((text) => text.toUpperCase())).toEqual(["0", "50K", "100K"]);
 });
 
-test("a month carries its year in January, or where it is asked for", () => {
-  expect(tick("2025-06-01", "month", false, true)).toMatch(/25/);
-  expect(tick("2025-07-01", "month", false, false)).not.toMatch(/25/);
-  expect(tick("2026-01-01", "month", false, false)).toMatch(/26/);
+test("a month label includes the year in January or on request", () => {
+  expect(formatTick("2025-06-01", "month", false, true)).toMatch(/25/);
+  expect(formatTick("2025-07-01", "month", false, false)).not.toMatch(/25/);
+  expect(formatTick("2026-01-01", "month", false, false)).toMatch(/26/);
 });
 
-test("an estimate says how far off it may be", () => expect(margin(0.0163)).toBe("±3.3%"));
+test("the margin of error is two standard errors", () => expect(formatMargin(0.0163)).toBe("±3.3%"));
 
-test("hours over several days are told apart by the day at midnight", () => {
-  expect(tick("2026-11-21 00:00:00", "hour", false, false)).toMatch(/21/);
-  expect(tick("2026-11-21 06:00:00", "hour", false, false)).toBe("06:00");
+test("an hourly axis over several days shows the date at midnight", () => {
+  expect(formatTick("2026-11-21 00:00:00", "hour", false, false)).toMatch(/21/);
+  expect(formatTick("2026-11-21 06:00:00", "hour", false, false)).toBe("06:00");
 });
 
 describe("change", () => {
@@ -67,7 +67,7 @@ describe("change", () => {
     [0.2, "percent", "0 pts"],
     [0.24, "rate", "+0.2 pts"],
     [12, "money", "+12%"],
-  ] as const)("of %d (%s) reads %s", (value, kind, text) => expect(changeText(value, kind)).toBe(text));
+  ] as const)("of %d (%s) is formatted as %s", (value, kind, text) => expect(formatChange(value, kind)).toBe(text));
 });
 
 describe("money", () => {
@@ -82,34 +82,34 @@ describe("money", () => {
     expect(money(value, currency)).toBe(long);
     expect(money(value, currency, true).replace("m", "M")).toBe(brief);
   });
-  test("of several currencies is never one sum, and breaks between its amounts", () => {
+  test("in several currencies is not summed, and can wrap between amounts", () => {
     const sold = [
       { value: 116.27, currency: "EUR" },
       { value: 9.8, currency: "USD" },
       { value: 0.4, currency: "GBP" },
     ];
-    expect(short(sold, "money")).toBe("€116 +\u00a0$10 +\u00a0£0.40");
-    expect(full(sold, "money")).toBe("€116.27 +\u00a0$9.80 +\u00a0£0.40");
+    expect(formatShort(sold, "money")).toBe("€116 +\u00a0$10 +\u00a0£0.40");
+    expect(formatValue(sold, "money")).toBe("€116.27 +\u00a0$9.80 +\u00a0£0.40");
   });
 });
 
-test("a rate is told to a tenth", () => {
-  expect(full(2.34, "rate")).toBe("2.3%");
-  expect(full(4, "rate")).toBe("4.0%");
-  expect(full(0, "rate")).toBe("0%");
-  expect(full(100, "rate")).toBe("100%");
+test("a rate has one decimal", () => {
+  expect(formatValue(2.34, "rate")).toBe("2.3%");
+  expect(formatValue(4, "rate")).toBe("4.0%");
+  expect(formatValue(0, "rate")).toBe("0%");
+  expect(formatValue(100, "rate")).toBe("100%");
 });
 
-test("an estimate looks like one", () => expect([estimated("12", true), estimated("12", false)]).toEqual(["≈12", "12"]));
+test("an estimate is marked", () => expect([markEstimate("12", true), markEstimate("12", false)]).toEqual(["≈12", "12"]));
 
-test("days name their year unless it is this one", () => {
+test("a date range omits the current year", () => {
   const range = { from: "2026-11-01", to: "2026-11-20" };
   expect(days(range)).toMatch(/2026$/);
   expect(days(range, "2026-12-01")).not.toMatch(/2026/);
   expect(days({ ...range, from: "2025-12-01" }, "2026-12-01")).toMatch(/2025.*2026/);
 });
 
-describe("parts", () => {
+describe("shares", () => {
   test.each([
     [25, 100, "25%"],
     [4, 1_000, "0.4%"],
@@ -120,13 +120,13 @@ describe("parts", () => {
   ])("%d of %d is %s", (part, whole, text) => expect(share(part, whole)).toBe(text));
 });
 
-test("countries have names, and unknown codes stay as they came", () => {
+test("country codes become names, and unknown codes are unchanged", () => {
   expect(country("DE")).toBe("Germany");
   expect(country("ZZZ")).toBe("ZZZ");
 });
 
-test("times are the site's, whatever the browser's zone is", () => {
+test("time labels do not depend on the browser's time zone", () => {
   expect(bucket("2026-11-21 23:00:00", "hour")).toMatch(/21.*23:00$/);
-  expect(tick("2026-11-21 23:00:00", "hour", true, false)).toBe("23:00");
+  expect(formatTick("2026-11-21 23:00:00", "hour", true, false)).toBe("23:00");
   expect(bucket("2026-11-01", "month")).toBe("November 2026");
 });

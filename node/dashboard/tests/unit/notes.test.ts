@@ -17,7 +17,7 @@ test.each([
   ["2026-12-19", days, []],
   ["2026-12-23", days, []],
   ["2026-12-21", [], []],
-])("%s among %j stands at %j", (at, labels, expected) => expect(places(at, labels)).toEqual(expected));
+])("%s among %j is in bucket %j", (at, labels, expected) => expect(places(at, labels)).toEqual(expected));
 
-test("a month that the range cuts has no notes of its other days", () =>
+test("a partial month excludes annotations outside the range", () =>
   expect(places("2026-12-02", ["2026-12-01"], { from: "2026-12-15", to: "2026-12-31" })).toEqual([]));

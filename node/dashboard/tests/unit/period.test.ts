@@ -10,7 +10,7 @@ function check(period: Period, comparison: Comparison, range: string, before: st
   expect(other && `${other.from} ${other.to}`).toBe(before);
 }
 
-describe("periods and what they are compared with", () => {
+describe("periods and their comparison ranges", () => {
   test("today with yesterday", () => check({ name: "day" }, "previous_period", "2026-11-21 2026-11-21", "2026-11-20 2026-11-20"));
   test("last days end yesterday", () => check({ name: "7d" }, "previous_period", "2026-11-14 2026-11-20", "2026-11-07 2026-11-13"));
   test("28 days", () => check({ name: "28d" }, "previous_period", "2026-10-24 2026-11-20", "2026-09-26 2026-10-23"));
@@ -47,9 +47,9 @@ test.each([
   ["year", "previous_period", "year_over_year"],
   ["month", "year_over_year", "year_over_year"],
   ["day", "none", ""],
-] as const)("%s against %s asks for %s", (name, comparison, asked) => {
+] as const)("%s compared with %s requests %s", (name, comparison, request) => {
   const before = compared({ name }, resolve({ name }, today), comparison);
-  expect([comparisonQuery({ name }, before, comparison) ?? []].flat().join(" ")).toBe(asked);
+  expect([comparisonQuery({ name }, before, comparison) ?? []].flat().join(" ")).toBe(request);
 });
 
 describe("stepping", () => {
@@ -69,12 +69,12 @@ test.each([
   ["2026-06-01", "2026-11-20", "week"],
   ["2025-11-01", "2026-10-31", "month"],
   ["2015-01-01", "2026-10-31", "month"],
-])("%s to %s is drawn by the %s", (from, to, interval) => expect(intervals({ from, to })[0]).toBe(interval));
+])("%s to %s has the default interval %s", (from, to, interval) => expect(intervals({ from, to })[0]).toBe(interval));
 
 describe("the latest days with visits", () => {
   test("are at most 28", () => {
     expect(latestRange(["2015-05-20", "2015-05-17", "2015-05-18"])).toEqual({ from: "2015-05-17", to: "2015-05-20" });
     expect(latestRange(["2015-05-20", "2015-01-01"])).toEqual({ from: "2015-05-20", to: "2015-05-20" });
   });
-  test("of no days are none", () => expect(latestRange([])).toBeNull());
+  test("are null without visits", () => expect(latestRange([])).toBeNull());
 });

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import type { Finding, Look, RingNode } from "../../web/api/ring";
-import { ago, bytes } from "../../web/model/format";
+import type { Finding, RingNode, RingSnapshot } from "../../web/api/ring";
+import { bytes, formatAge } from "../../web/model/format";
 import { groupRows, jobs, nodeRows, sentences, steps } from "../../web/model/ring";
 import { de } from "../../web/text/de";
 
@@ -24,8 +24,8 @@ const node = (id: number, change: Partial<RingNode> = {}): RingNode => ({
 });
 const lost: Partial<RingNode> = { heard: false, health: null, silent_because: "no answer within 1s", answered: "2026-12-21T11:57:10Z" };
 
-/** A ring of three whose third node may be down. */
-function look(findings: Finding[], change: Partial<RingNode> = {}): Look {
+/** Returns a ring of three nodes. `change` is applied to the third node. */
+function snapshot(findings: Finding[], change: Partial<RingNode> = {}): RingSnapshot {
   const isDown = change.heard === false;
   const group = (group: number, leader: number, lag: number) => ({
     group,
@@ -52,7 +52,7 @@ function look(findings: Finding[], change: Partial<RingNode> = {}): Look {
 
 const silent: Finding = { kind: "silent", nodes: [3], nodes_all: 3, groups_stopped: 0, groups_all: 2, can_spare_one: false };
 const commands = (findings: Finding[], change?: Partial<RingNode>): string[] =>
-  steps(look(findings, change), server).map(({ command }) => command.replace(` --server ${server}`, ""));
+  steps(snapshot(findings, change), server).map(({ command }) => command.replace(` --server ${server}`, ""));
 
 test("each finding has its commands", () => {
   expect(commands([{ kind: "well", nodes: 3, replicas: 3 }])).toEqual([]);
@@ -62,11 +62,11 @@ test("each finding has its commands", () => {
   const few: Finding = { kind: "few_replicas", groups: 2, groups_all: 2 };
   expect(commands([few], { state: "draining" })).toEqual(["ringtail token create", "ringtail activate 3"]);
   expect(commands([{ kind: "unsettled", groups: 1 }])).toEqual(["until ringtail status > /dev/null; do sleep 1; done"]);
-  expect(steps(look([silent]), server)[0]?.what).toContain("node 3 (192.0.2.3)");
+  expect(steps(snapshot([silent]), server)[0]?.what).toContain("node 3 (192.0.2.3)");
 });
 
-test("a generation that somebody wanted waits for the word", () => {
-  const found = look([]);
+test("a completed reprocessing recommends switching to it", () => {
+  const found = snapshot([]);
   const built = { is_paused: false, is_complete: true, progress: 1 };
   found.ring.reprocessing = [
     { site: "a.test", why: "rules", ...built },
@@ -76,44 +76,44 @@ test("a generation that somebody wanted waits for the word", () => {
   expect(steps(found, server).map(({ command }) => command)).toEqual([`ringtail reprocess switch --site a.test,c.test --server ${server}`]);
 });
 
-test("sentences are the node's in English, and made of the numbers in German", () => {
-  const { findings, ...ofBefore } = look([silent, { kind: "unsettled", groups: 1 }]).status.summary;
-  expect(sentences({ ...ofBefore, findings: findings! })).toEqual(["first", "next"]);
-  expect(sentences(ofBefore)).toEqual(["first", "next"]);
-  const say = (finding: Finding): string => de.ring.finding(finding, "");
-  expect(say(silent)).toBe(
+test("English uses the node's sentences, and German builds them from the findings", () => {
+  const { findings, ...withoutFindings } = snapshot([silent, { kind: "unsettled", groups: 1 }]).status.summary;
+  expect(sentences({ ...withoutFindings, findings: findings! })).toEqual(["first", "next"]);
+  expect(sentences(withoutFindings)).toEqual(["first", "next"]);
+  const translate = (finding: Finding): string => de.ring.finding(finding, "");
+  expect(translate(silent)).toBe(
     "1 von 3 Servern antwortet nicht: beim nächsten Ausfall wird nicht mehr gezählt. Starten Sie Server 3, oder nehmen Sie einen weiteren auf.",
   );
-  expect(say({ ...silent, nodes: [2, 3], groups_stopped: 1 })).toBe(
+  expect(translate({ ...silent, nodes: [2, 3], groups_stopped: 1 })).toBe(
     "2 von 3 Servern antworten nicht. 1 von 2 Gruppen zählen nichts Neues, Ereignisse warten auf der Platte. Starten Sie Server 2 oder 3.",
   );
   const failing = { kind: "archive_fails", nodes: [2], nodes_all: 3, reason: "…" } as const;
-  expect(say(failing)).toBe("Ereignisse von Server 2 werden nicht archiviert, und das Log wächst: …");
-  expect(say({ kind: "mirror_fails", reason: "…" })).toBe("Der Spiegel wird nicht beschrieben: …");
+  expect(translate(failing)).toBe("Ereignisse von Server 2 werden nicht archiviert, und das Log wächst: …");
+  expect(translate({ kind: "mirror_fails", reason: "…" })).toBe("Der Spiegel wird nicht beschrieben: …");
   expect(de.ring.finding({ kind: "new" } as unknown as Finding, "as it came")).toBe("as it came");
 });
 
-test("a silent node is shown with its last answer, and what it costs", () => {
-  const found = look([silent], lost);
+test("an unreachable node shows when it was last seen, and its groups are unhealthy", () => {
+  const found = snapshot([silent], lost);
   expect(nodeRows(found)[2]).toMatchObject({
-    state: "No answer",
-    isWell: false,
-    remarks: ["Last answer 2 minutes ago", "no answer within 1s"],
+    state: "Unreachable",
+    isHealthy: false,
+    remarks: ["Last seen 2 minutes ago", "no answer within 1s"],
   });
-  expect(groupRows(found).map(({ name, isWell, copies, lag }) => [name, isWell, copies, lag])).toEqual([
+  expect(groupRows(found).map(({ name, isHealthy, replicaNodes: copies, lag }) => [name, isHealthy, copies, lag])).toEqual([
     ["1", false, "1, 2", "1,204 (node 3)"],
     ["0 (metadata)", true, "1, 2", "0"],
   ]);
 });
 
-test("what is unusual about a node that answers is told", () => {
-  const odd = nodeRows(look([], { state: "draining", clock_offset_ms: -3_200, spool_files: 1, disk_full: true }))[2];
-  expect(odd).toMatchObject({ state: "Drained", isFull: true, disk: "12.5 GB" });
-  expect(odd?.remarks).toEqual(["1 file of events waits here for a leader", "Clock 3.2 s behind"]);
+test("a reachable node lists its unusual conditions", () => {
+  const row = nodeRows(snapshot([], { state: "draining", clock_offset_ms: -3_200, spool_files: 1, disk_full: true }))[2];
+  expect(row).toMatchObject({ state: "Drained", isFull: true, disk: "12.5 GB" });
+  expect(row?.remarks).toEqual(["1 spool file is waiting for a leader", "Clock 3.2 s behind"]);
 });
 
-test("jobs tell how far they are", () => {
-  const found = look([]);
+test("jobs show their progress", () => {
+  const found = snapshot([]);
   found.ring.plan = {
     waiting: 3,
     moves: [
@@ -141,14 +141,14 @@ test("jobs tell how far they are", () => {
   found.status.archive.failure = "access denied";
   const rows = jobs(found).map(({ what, state }) => `${what}: ${state}`);
   expect(rows.slice(0, 3)).toEqual([
-    "3 groups move: 40% copied",
-    "0.test anew, event by event: 42%",
-    "1.test anew, event by event: Paused",
+    "Moving 3 groups: 40% copied",
+    "Backfilling the events of 0.test: 42%",
+    "Backfilling the events of 1.test: Paused",
   ]);
   expect(rows.slice(9)).toEqual([
     "2 more: ",
-    "2 sites to derive anew: Not possible: no archive",
-    "Erasing a user of a.test: Clearing disks · node 2 needs 150 MB of free disk",
+    "Backfill of 2 sites: Not possible: no archive",
+    "Erasing a user of a.test: Deleting files · node 2 needs 150 MB of free disk space",
     "Mirror: 12 entries behind",
     "Archive: access denied",
   ]);
@@ -165,4 +165,4 @@ test.each([
   [-5, "0 seconds ago"],
   [59_000, "59 seconds ago"],
   [3_700_000, "1 hour ago"],
-])("%d milliseconds are %s", (milliseconds, text) => expect(ago(milliseconds)).toBe(text));
+])("%d milliseconds are %s", (milliseconds, text) => expect(formatAge(milliseconds)).toBe(text));

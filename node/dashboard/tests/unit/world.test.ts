@@ -3,13 +3,13 @@ import { expect, test } from "vitest";
 import countries from "../../../query/src/countries.txt?raw";
 import { shade } from "../../web/model/shade";
 
-/** Of these Natural Earth knows no outline of their own: overseas parts of France, Norway and others, and a few islands. */
-const without = "AQ BQ BV CC CX GF GI GP MQ RE SJ TK TV UM YT".split(" ");
+/** Natural Earth has no separate outline for these overseas territories and small islands. */
+const knownGaps = "AQ BQ BV CC CX GF GI GP MQ RE SJ TK TV UM YT".split(" ");
 
-test("every country that the node names has a place on the map", () => {
+test("every country that the node reports is on the map, except for the known gaps", () => {
   const named = countries.split("\n").filter(Boolean);
   const missing = named.map((line) => line.slice(0, 2)).filter((code) => !world.shapes[code] && !world.points[code]);
-  expect(missing).toEqual(without);
+  expect(missing).toEqual(knownGaps);
 });
 
 test("the map is small", () => expect(JSON.stringify(world).length).toBeLessThan(45_000));

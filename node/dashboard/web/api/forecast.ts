@@ -1,4 +1,4 @@
-// Forecasts, alerts and mailed reports, as the node's API has them.
+// API types for forecasts, alerts and email reports.
 
 import type { ApiFilter } from "../model/filters";
 import type { Query } from "./types";
@@ -10,9 +10,9 @@ export interface ForecastQuery {
   interval: "hour" | "day";
   filters: ApiFilter[];
   currency: string | null;
-  /** Buckets after the last finished one of the range. */
+  /** The number of buckets to forecast after the last complete bucket of the range. */
   horizon: number;
-  /** The odd bucket whose rows are wanted. */
+  /** The time of the anomaly to explain. */
   explain?: string;
 }
 
@@ -23,10 +23,10 @@ export interface Band {
   upper: number;
 }
 
-export interface Odd extends Band {
+export interface Anomaly extends Band {
   direction: "drop" | "spike";
   value: number;
-  /** The best explanation first; none when the difference is spread evenly. */
+  /** Possible causes, most likely first. Empty if the difference is spread evenly. */
   rows?: { dimension: string; name: string; value: number; usual: number | null; share: number }[];
 }
 
@@ -35,32 +35,32 @@ export interface Forecast {
   error: { relative: number } | null;
   past: Band[];
   forecast: Band[];
-  odd: Odd[];
+  odd: Anomaly[];
 }
 
-/** What alerts and mailed reports have in common. */
-export interface Sending {
+/** The fields that alerts and email reports share. */
+export interface Notifier {
   id: number;
   name: string;
   filters: unknown[];
   mail: string[];
-  /** Or the instant at which it ends. */
+  /** A string is the time at which muting ends. */
   muted: boolean | string;
   state: "ok" | "firing" | "muted" | "paused";
-  /** Why nothing can be judged. */
+  /** The reason why the condition cannot be checked. */
   problem: string | null;
-  /** The newest first. */
+  /** Notifications, newest first. */
   notices: { at: string; reason: string; deliveries: Delivery[] }[];
 }
 
 export interface Delivery {
-  /** A mail address, or "webhook". */
+  /** An email address, or "webhook". */
   to: string;
   state: "waiting" | "sent" | "failed" | "cancelled";
   error: string | null;
 }
 
-export interface Alert extends Sending {
+export interface Alert extends Notifier {
   on: "drop" | "spike" | "silence";
   metric: string;
   interval: "hour" | "day";
@@ -68,6 +68,6 @@ export interface Alert extends Sending {
   webhook: string | null;
 }
 
-export interface MailedReport extends Sending {
+export interface MailedReport extends Notifier {
   every: "week" | "month";
 }

@@ -1,20 +1,20 @@
-// What the node's HTTP API tells operators, as far as the page reads it.
+// The parts of the operator API that the ring page uses.
 
-/** The ring as one node sees it. */
-export interface Look {
+/** The state of the ring as reported by one node. */
+export interface RingSnapshot {
   status: Status;
   ring: Ring;
   erasures: Erasure[];
 }
 
-export type Condition = "well" | "settling" | "at_risk" | "stopped";
+export type RingHealth = "well" | "settling" | "at_risk" | "stopped";
 
 export interface Summary {
-  condition: Condition;
-  /** The worst, as a sentence with advice. */
+  condition: RingHealth;
+  /** The most severe finding, as a sentence with advice. */
   text: string;
   also: string[];
-  /** What stands behind each sentence; nodes of earlier versions do not tell. */
+  /** The data behind each sentence. Older nodes do not send it. */
   findings?: Finding[];
 }
 
@@ -24,18 +24,18 @@ export type Finding =
   | { kind: "disk_full"; nodes: number[]; is_refused: boolean }
   | { kind: "few_replicas"; groups: number; groups_all: number }
   | { kind: "unsettled"; groups: number }
-  /** `reason`: of the first of the nodes, which nodes of earlier versions do not name. */
+  /** `reason` is the error of the first node in `nodes`. Older nodes do not send `nodes`. */
   | { kind: "mirror_fails" | "archive_fails"; nodes?: readonly number[]; nodes_all?: number; reason: string };
 
-/** The node that was asked. */
+/** The status of the node that served the request. */
 export interface Status {
   summary: Summary;
   version: string;
   node: { id: number };
   archive: { location: string | null; failure: string | null };
-  /** `null`: nothing is mirrored. */
+  /** `null` if no mirror is configured. */
   mirror: { state: string; error: string | null; groups: { lag?: number | null }[] } | null;
-  /** Sites of groups that it leads. */
+  /** Backfills of the sites in groups that this node leads. */
   renewals: { waiting: number; refused: number; sites: { state: string; reason: string | null }[] };
 }
 
@@ -43,12 +43,12 @@ export interface Ring {
   nodes: RingNode[];
   groups: Group[];
   plan: {
-    /** Groups that will move. */
+    /** The number of groups that are waiting to move. */
     waiting: number;
-    /** Groups on their way. */
+    /** The moves in progress. */
     moves: { nodes: { voter: boolean; percent: number | null }[] }[];
   };
-  reprocessing?: Building[];
+  reprocessing?: GenerationBuild[];
 }
 
 export interface RingNode {
@@ -59,7 +59,7 @@ export interface RingNode {
   peer: string;
   heard: boolean;
   silent_because: string | null;
-  /** RFC 3339: when it last told how it is. */
+  /** The time of the node's last status response, in RFC 3339 format. */
   answered?: string | null;
   health: "replaying" | "ready" | "draining" | "failed" | null;
   clock_offset_ms: number | null;
@@ -73,7 +73,7 @@ export interface RingNode {
 export interface Group {
   group: number;
   leader: number | null;
-  /** Why nothing is known of its leader. */
+  /** The reason why the leader is unknown. */
   unknown: string | null;
   voters: number[];
   replicas: { node: number; lag: number | null }[];
@@ -81,13 +81,13 @@ export interface Group {
   lacks_replicas?: boolean;
 }
 
-/** A site that is derived anew. */
-export interface Building {
+/** A site whose history is being rebuilt. */
+export interface GenerationBuild {
   site: string;
   why: "rules" | "erasure" | "upgrade";
   is_paused: boolean;
   is_complete: boolean;
-  /** 0 to 1. */
+  /** A fraction from 0 to 1. */
   progress: number;
 }
 

@@ -1,4 +1,4 @@
-// The address bar holds the whole view, so that a link to it is the view, and the back button works.
+// The URL holds the entire view, so views can be linked and the back button works.
 
 import type { Secret } from "../api/types";
 import { isDay } from "./dates";
@@ -7,26 +7,26 @@ import { type MetricName, metricNames } from "./metrics";
 import { type Comparison, comparisons, type Interval, intervalNames, type Period, periods } from "./period";
 
 export interface View {
-  /** `null`: the site that was looked at last. */
+  /** `null` selects the most recently viewed site. */
   domain: string | null;
-  /** `null`: nobody has chosen one. */
+  /** `null` if the user has not chosen a period. */
   period: Period | null;
   comparison: Comparison;
   metric: MetricName;
-  /** In which the line of sales is drawn; `null`: the one of most sales. */
+  /** The currency of the sales chart. `null` selects the currency with the most sales. */
   currency: string | null;
-  /** `null`: the usual one for the period. */
+  /** `null` selects the default interval for the period. */
   interval: Interval | null;
-  /** All must hold. */
+  /** Filters are combined with AND. */
   filters: Filter[];
-  /** The goal that buyers and rates are told of, or `noGoal`; `null`: all goals that sell. */
+  /** The goal used for buyers and conversion rates, or `noGoal`. `null` selects all goals with revenue. */
   goal: string | null;
 }
 
-/** The page for operators, which is of no site. */
+/** The URL of the ring status page. */
 export const ringAddress = "/?ring";
 
-export const isOfRing = (url: URL): boolean => url.searchParams.has("ring");
+export const isRingUrl = (url: URL): boolean => url.searchParams.has("ring");
 
 export const noGoal = "-";
 
@@ -46,7 +46,7 @@ export function readAddress(url: URL): View {
   };
 }
 
-/** Path and query of a view; what is usual is left out. */
+/** Returns the path and query of a view, omitting default values. */
 export function writeAddress(view: View): string {
   const query = new URLSearchParams();
   const { period } = view;
@@ -62,7 +62,7 @@ export function writeAddress(view: View): string {
   if (view.interval) query.set("interval", view.interval);
   for (const filter of view.filters) query.append("f", writeFilter(filter));
   if (view.goal) query.set("goal", view.goal);
-  // These may stand as they are, and an address that people can read is one that they trust.
+  // These characters are valid in a query, and the URL is easier to read with them unescaped.
   const text = query.toString().replaceAll("%2C", ",").replaceAll("%3A", ":").replaceAll("%2F", "/");
   return "/" + encodeURIComponent(view.domain ?? "") + (text && "?" + text);
 }
@@ -71,7 +71,7 @@ function readDomain(path: string): string | null {
   try {
     return decodeURIComponent(path.replace(/^\/+|\/+$/g, "")) || null;
   } catch {
-    // A broken escape names no site.
+    // The path has an invalid escape sequence.
     return null;
   }
 }
@@ -86,14 +86,14 @@ function oneOf<Name extends string>(list: readonly Name[], name: string): Name |
   return list.find((item) => item === name);
 }
 
-/** What signs the browser in without a form, and the address without it. */
-export interface Handed {
+/** A credential passed in the URL, and the URL with the credential removed. */
+export interface UrlCredential {
   secret: Secret;
   rest: string;
 }
 
-/** What `#token=…` or `#sign-in=…` hands over. `null` if there is neither. */
-export function takeHanded(url: URL): Handed | null {
+/** Extracts `#token=…` or `#sign-in=…` from the URL. Returns `null` if it has neither. */
+export function takeCredential(url: URL): UrlCredential | null {
   const fragment = new URLSearchParams(url.hash.slice(1));
   const [key, code] = ["token", "sign-in"].map((name) => fragment.get(name)?.trim());
   if (!key && !code) return null;

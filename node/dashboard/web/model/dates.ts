@@ -1,11 +1,11 @@
-// Calendar arithmetic on plain days ("2026-11-21"). A day belongs to the site's zone, so nothing here may
-// look at the browser's own; UTC serves as a calendar without daylight saving.
+// Calendar arithmetic on dates such as "2026-11-21". Dates are in the site's time zone, so this module must not use the browser's. It
+// computes in UTC, which has no daylight saving time.
 
 export type Day = string;
 
 export interface Range {
   from: Day;
-  /** Included. */
+  /** The last day, inclusive. */
   to: Day;
 }
 
@@ -19,7 +19,7 @@ export const isDay = (text: string): boolean =>
 
 export const addDays = (day: Day, days: number): Day => print(new Date(parse(day).getTime() + days * dayMs));
 
-/** The same day of another month; the month's last day if it has no such day. */
+/** Adds months to a date. If the target month is too short, returns its last day. */
 export function addMonths(day: Day, months: number): Day {
   const date = parse(day);
   const dayOfMonth = date.getUTCDate();
@@ -34,13 +34,13 @@ export const startOfMonth = (day: Day): Day => day.slice(0, 8) + "01";
 export const startOfYear = (day: Day): Day => day.slice(0, 5) + "01-01";
 export const endOfMonth = (day: Day): Day => addDays(addMonths(startOfMonth(day), 1), -1);
 
-/** The Monday of the day's week. */
+/** Returns the Monday of the day's week. */
 export const startOfWeek = (day: Day): Day => addDays(day, -((parse(day).getUTCDay() + 6) % 7));
 
-/** Days in a range, both ends counted. */
+/** Returns the number of days in a range, including both ends. */
 export const lengthDays = (range: Range): number => Math.round((parse(range.to).getTime() - parse(range.from).getTime()) / dayMs) + 1;
 
-/** The wall clock of a zone, as the API writes times: "2026-11-21 13:05:00". */
+/** Returns the local time in `zone` in the API's format, such as "2026-11-21 13:05:00". */
 export function wallClock(zone: string, now: Date): string {
   const options: Intl.DateTimeFormatOptions = {
     year: "numeric",
@@ -55,7 +55,7 @@ export function wallClock(zone: string, now: Date): string {
   try {
     format = new Intl.DateTimeFormat("en-CA", { ...options, timeZone: zone });
   } catch {
-    // A zone younger than this browser: its own clock is nearer than nothing.
+    // The browser does not know this time zone, so fall back to its local zone.
     format = new Intl.DateTimeFormat("en-CA", options);
   }
   const part = Object.fromEntries(format.formatToParts(now).map(({ type, value }) => [type, value]));

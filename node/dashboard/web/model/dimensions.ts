@@ -1,4 +1,4 @@
-// What numbers are broken down and filtered by, and how its values read.
+// Report dimensions, and the display labels of their values.
 
 import { text } from "../text";
 import { country, languageName } from "./format";
@@ -9,21 +9,21 @@ const propertyPrefix = "event:props:";
 
 export const propertyDimension = (key: string): string => propertyPrefix + key;
 
-/** The key of a property's dimension; `null` for every other one. */
+/** Returns the key of a custom property dimension, or `null` for any other dimension. */
 export const propertyKey = (dimension: string): string | null =>
   dimension.startsWith(propertyPrefix) && dimension.length > propertyPrefix.length ? dimension.slice(propertyPrefix.length) : null;
 
 export const isDimension = (name: string): boolean => Object.hasOwn(text.dimensions, name) || propertyKey(name) !== null;
 
-/** Of single events; the others are the same for a whole visit. */
-export const isOfEvents = (dimension: string): boolean => dimension.startsWith("event:");
+/** Event dimensions can differ within a visit. All other dimensions are constant for the visit. */
+export const isEventDimension = (dimension: string): boolean => dimension.startsWith("event:");
 
 export const dimensionLabel = (name: string): string => propertyKey(name) ?? text.dimensions[name as KnownDimension] ?? name;
 
-/** How the API marks what was counted beyond the values that have a row of their own. */
+/** The API's value for the row that sums all values without a row of their own. */
 export const remainder = "(other)";
 
-/** How it names the events without a property. */
+/** The API's value for events that lack the property. */
 export const noProperty = "(none)";
 
 const { unknown } = text;
@@ -41,7 +41,7 @@ const unknownValues: Partial<Record<string, string>> = {
   "visit:os": unknown.other,
 };
 
-/** A value as people read it. */
+/** Returns the display label of a dimension value. */
 export function valueLabel(dimension: string, value: string): string {
   if (value === "" || value === "(not set)") return unknownValues[dimension] ?? unknown.none;
   if (dimension === "visit:country") return country(value);

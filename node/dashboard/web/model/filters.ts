@@ -1,56 +1,56 @@
-// Which events count: conditions that must all hold, as the page edits them, the address keeps them, and the API takes them.
+// Filters, and their conversion to and from the URL and the API format.
 
 import { text } from "../text";
-import { dimensionLabel, isDimension, isOfEvents, noProperty, propertyKey, valueLabel } from "./dimensions";
+import { dimensionLabel, isDimension, isEventDimension, noProperty, propertyKey, valueLabel } from "./dimensions";
 
 export const operators = ["is", "is_not", "contains", "contains_not", "has_done", "has_not_done"] as const;
 export type Operator = (typeof operators)[number];
 
 export interface Filter {
   operator: Operator;
-  /** A dimension of the API, or `segment`, whose one value is the segment's id. */
+  /** An API dimension, or `segment` with the segment's ID as the only value. */
   dimension: string;
   values: string[];
 }
 
-/** A filter in the API's words. */
+/** A filter in the API format. */
 export type ApiFilter = [string, ...unknown[]];
 
 export const segmentDimension = "segment";
 
-/** More than anybody sets by hand: an address may hold anything. */
+/** Limits for filters read from the URL, which can contain arbitrary input. */
 const filtersMax = 20;
 const valuesMax = 100;
 
 export const isText = (operator: Operator): boolean => operator === "contains" || operator === "contains_not";
 
-/** A visit has one source and one country; only its events differ from each other. */
+/** The `has_` operators apply only to event dimensions, because a visit has a single value for each other dimension. */
 export const operatorsOf = (dimension: string): readonly Operator[] =>
-  isOfEvents(dimension) ? operators : operators.filter((operator) => !operator.startsWith("has_"));
+  isEventDimension(dimension) ? operators : operators.filter((operator) => !operator.startsWith("has_"));
 
-/** What a click on a row means. Who reached a goal is worth a look as a whole visit: the event alone has no page views. */
-export const clicked = (dimension: string, value: string): Filter => ({
+/** Returns the filter for a clicked row. A goal selects whole visits, because the goal event alone has no page views. */
+export const filterForRow = (dimension: string, value: string): Filter => ({
   operator: dimension === "event:goal" ? "has_done" : "is",
   dimension,
   values: [value],
 });
 
-/** True for filters on the same value, be it of the event or of its visit: a row shows both as picked. */
-export const isSame = (a: Filter, b: Filter): boolean => writeFilter(asOfEvent(a)) === writeFilter(asOfEvent(b));
+/** Returns whether two filters select the same value, treating `is` and `has_done` as equal. */
+export const isSame = (a: Filter, b: Filter): boolean => writeFilter(asEventFilter(a)) === writeFilter(asEventFilter(b));
 
-const asOfEvent = (filter: Filter): Filter => (filter.operator === "has_done" ? { ...filter, operator: "is" } : filter);
+const asEventFilter = (filter: Filter): Filter => (filter.operator === "has_done" ? { ...filter, operator: "is" } : filter);
 
-/** All of these have to hold for one and the same event. */
-const isOfOneEvent = ({ operator, dimension }: Filter): boolean => isOfEvents(dimension) && !operator.startsWith("has_");
+/** Returns whether the filter applies to a single event. One event must match all such filters. */
+const isEventFilter = ({ operator, dimension }: Filter): boolean => isEventDimension(dimension) && !operator.startsWith("has_");
 
-/** Sets a filter, or takes it away if it stands already. One that was clicked on takes the place of its like. */
+/** Removes the filter if it is set. Otherwise adds it, replacing any filter with the same dimension and operator. */
 export function toggle(filters: Filter[], filter: Filter): Filter[] {
   if (filters.some((other) => isSame(other, filter))) return filters.filter((other) => !isSame(other, filter));
-  // Who looks at the shoes and buys a scarf does it in one visit, never in one event.
-  const isSecond = isOfOneEvent(filter) && filters.some((other) => isOfOneEvent(other) && other.dimension !== filter.dimension);
+  // A page view and a purchase can be in the same visit but never in the same event, so a second event filter applies to the visit.
+  const isSecond = isEventFilter(filter) && filters.some((other) => isEventFilter(other) && other.dimension !== filter.dimension);
   const added: Filter = isSecond ? { ...filter, operator: "has_done" } : filter;
-  const isLike = (other: Filter): boolean => other.dimension === added.dimension && other.operator === added.operator;
-  const at = filters.findIndex(isLike);
+  const hasSameKind = (other: Filter): boolean => other.dimension === added.dimension && other.operator === added.operator;
+  const at = filters.findIndex(hasSameKind);
   return at < 0 ? [...filters, added] : filters.map((other, position) => (position === at ? added : other));
 }
 
@@ -63,34 +63,35 @@ export function toApi({ operator, dimension, values }: Filter): ApiFilter {
 const anyEvent: ApiFilter = ["contains", "event:name", [""]];
 
 /**
- * The same filters for what is reached and bought. Nobody pays on the page of the shoes: a sale counts if such an event is in
- * its visit. Only a property that the sale has itself decides on it, so that a product's sales are its own.
+ * Converts filters for goal and revenue queries. A purchase rarely happens on the filtered page, so it counts if its visit contains a
+ * matching event. If the purchase itself has a filtered property, that value must match too, so that each product gets only its own
+ * sales.
  */
-export function ofVisits(filters: Filter[]): ApiFilter[] {
-  // What a segment stands for may be of events, too.
-  const isOfVisit = (filter: Filter): boolean => !isOfOneEvent(filter) && filter.dimension !== segmentDimension;
-  const ofEvents = filters.filter((filter) => !isOfVisit(filter));
+export function toVisitFilters(filters: Filter[]): ApiFilter[] {
+  // A segment may contain event filters.
+  const isVisitFilter = (filter: Filter): boolean => !isEventFilter(filter) && filter.dimension !== segmentDimension;
+  const ofEvents = filters.filter((filter) => !isVisitFilter(filter));
   if (ofEvents.length === 0) return filters.map(toApi);
   const properties = ofEvents.filter(({ dimension }) => propertyKey(dimension) !== null);
   return [
-    ...filters.filter(isOfVisit).map(toApi),
-    // The API wants a condition on events there, which a segment may lack.
+    ...filters.filter(isVisitFilter).map(toApi),
+    // `has_done` requires an event condition, which a segment may lack.
     ["has_done", ["and", [...ofEvents.map(toApi), anyEvent]]],
     ...properties.map((filter): ApiFilter => ["or", [toApi(filter), ["is", filter.dimension, [noProperty]]]]),
   ];
 }
 
-/** Segments replaced by what they stand for, where the page can tell. */
-export const unfold = (filters: Filter[], segments: { id: number; filters: unknown[] }[]): Filter[] =>
+/** Replaces each segment with its filters, if the dashboard can represent them. */
+export const expandSegments = (filters: Filter[], segments: { id: number; filters: unknown[] }[]): Filter[] =>
   filters.flatMap((filter) => {
     const segment = filter.dimension === segmentDimension && segments.find(({ id }) => String(id) === filter.values[0]);
     return (segment && fromApi(segment.filters)) || [filter];
   });
 
-/** The filters of a saved segment, if the page can edit them; others were made elsewhere and stay a segment. */
+/** Parses the filters of a saved segment. Returns `null` if the dashboard cannot represent them exactly. */
 export function fromApi(filters: unknown[]): Filter[] | null {
   const read = filters.map(readApi);
-  // What the page would write otherwise, such as a text whose capitals count, means something else.
+  // A filter that does not survive the round trip, such as a case-sensitive match, would change its meaning.
   return read.every((filter) => filter !== null) && JSON.stringify(read.map(toApi)) === JSON.stringify(filters) ? read : null;
 }
 
@@ -104,7 +105,7 @@ function readApi(filter: unknown): Filter | null {
   return valid({ operator, dimension: subject, values });
 }
 
-/** `is,visit:country,DE,FR` */
+/** Serializes a filter for the URL, such as `is,visit:country,DE,FR`. */
 export const writeFilter = ({ operator, dimension, values }: Filter): string =>
   [operator, dimension, ...values].map((part) => part.replaceAll("%", "%25").replaceAll(",", "%2C")).join(",");
 
@@ -127,7 +128,7 @@ function valid({ operator, dimension, values }: { operator: unknown; dimension: 
   return isValid ? { operator: known, dimension, values } : null;
 }
 
-/** A filter as its chip says it: "Country is Germany". */
+/** Returns the label of a filter, such as "Country is Germany". */
 export function sentence({ operator, dimension, values }: Filter): string {
   const labels = values.map((value) => (isText(operator) ? text.filter.quoted(value) : valueLabel(dimension, value)));
   const subject = propertyKey(dimension) === null ? dimensionLabel(dimension) : `${text.filter.property} ${dimensionLabel(dimension)}`;

@@ -1,58 +1,61 @@
-// Lays what is expected over a series, and the days to come behind it.
+// Merges a forecast into a time series.
 
-import type { Band, Forecast, Odd } from "../api/forecast";
+import type { Anomaly, Band, Forecast } from "../api/forecast";
 import { addDays, type Day, lengthDays, type Range } from "./dates";
 import type { Series } from "./series";
 
-/** The node's limits. */
+/** The limits of the forecast API. */
 const horizonDaysMax = 35;
 const rangeDaysMax = 750;
 
-/** What is expected of each bucket of a series. */
-export interface Expected {
+/** The forecast data for each bucket of a series. */
+export interface ForecastOverlay {
   bands: (Band | null)[];
-  /** The first bucket that is forecast; `null` when none is. */
-  aheadAt: number | null;
-  /** By their bucket. */
-  odd: Map<number, Odd>;
+  /** The index of the first forecast bucket, or `null` if there is none. */
+  forecastStart: number | null;
+  /** Anomalies by bucket index. */
+  odd: Map<number, Anomaly>;
 }
 
-/** Buckets to ask for: the rest of a range under way, and a few more if it reaches the present. `null`: nothing can be asked. */
+/**
+ * Returns the number of buckets to forecast: the rest of the range, and a few more if the range reaches the present. Returns `null` if
+ * the range cannot be forecast.
+ */
 export function horizonOf(range: Range, interval: "hour" | "day", today: Day): number | null {
   const length = lengthDays(range);
   if (length > rangeDaysMax || range.from > today) return null;
   if (range.to < addDays(today, length === 1 ? 0 : -1)) return 0;
-  const left = lengthDays({ from: today, to: range.to });
-  if (interval === "hour") return 24 * Math.min(7, Math.max(1, left));
-  return Math.min(horizonDaysMax, Math.max(left, length <= 14 ? 3 : 7));
+  const daysLeft = lengthDays({ from: today, to: range.to });
+  if (interval === "hour") return 24 * Math.min(7, Math.max(1, daysLeft));
+  return Math.min(horizonDaysMax, Math.max(daysLeft, length <= 14 ? 3 : 7));
 }
 
-/** One day stays one day; longer lines grow by what is forecast beyond their end. */
-export function overlay<Line extends Series>(series: Line, forecast: Forecast): Line & { expected: Expected } {
+/** Adds the expected ranges to a series. A series of more than one day is extended by the forecast buckets. */
+export function overlay<Line extends Series>(series: Line, forecast: Forecast): Line & { expected: ForecastOverlay } {
   const last = series.labels.at(-1) ?? "";
   const isOneDay = series.labels[0]?.slice(0, 10) === last.slice(0, 10);
   const added = isOneDay ? [] : forecast.forecast.map(({ time }) => time).filter((time) => time > last);
   const labels = [...series.labels, ...added];
-  const nothing = added.map(() => null);
+  const padding = added.map(() => null);
   const bands = new Map([...forecast.past, ...forecast.forecast].map((band) => [band.time, band]));
-  const aheadAt = labels.indexOf(forecast.forecast[0]?.time ?? "");
+  const forecastStart = labels.indexOf(forecast.forecast[0]?.time ?? "");
   return {
     ...series,
     labels,
-    values: [...series.values, ...nothing],
-    comparison: [...series.comparison, ...nothing],
-    comparisonLabels: [...series.comparisonLabels, ...nothing],
+    values: [...series.values, ...padding],
+    comparison: [...series.comparison, ...padding],
+    comparisonLabels: [...series.comparisonLabels, ...padding],
     expected: {
       bands: labels.map((label) => bands.get(label) ?? null),
-      aheadAt: aheadAt < 0 ? null : aheadAt,
-      odd: new Map(forecast.odd.map((odd) => [labels.indexOf(odd.time), odd] as const).filter(([at]) => at >= 0)),
+      forecastStart: forecastStart < 0 ? null : forecastStart,
+      odd: new Map(forecast.odd.map((anomaly) => [labels.indexOf(anomaly.time), anomaly] as const).filter(([at]) => at >= 0)),
     },
   };
 }
 
-/** The few that lie furthest from what was expected, in the order of time. */
-export const oddest = (odd: Odd[], count: number): Odd[] =>
-  odd
+/** Returns the `count` anomalies with the largest deviation, in chronological order. */
+export const largestAnomalies = (anomaly: Anomaly[], count: number): Anomaly[] =>
+  anomaly
     .toSorted((a, b) => Math.abs(b.value - b.expected) - Math.abs(a.value - a.expected))
     .slice(0, count)
     .toSorted((a, b) => a.time.localeCompare(b.time));

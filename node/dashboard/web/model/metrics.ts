@@ -1,68 +1,68 @@
-// The numbers on top, which are also the lines that can be drawn.
+// The headline metrics, each of which can also be charted.
 
 import { text } from "../text";
 import type { Kind } from "./format";
 
-/** Whose numbers: of everything that the filters let through, of the sales in its visits, or of those among it who reach the goal. */
-export type Part = "all" | "sales" | "goal";
+/** The events that a metric covers: all that match the filters, the sales in the matching visits, or the goal's conversions. */
+export type MetricScope = "all" | "sales" | "goal";
 
 export interface Metric {
   name: string;
-  of: Part;
-  /** Its name in the API; with a dimension another one may be meant. */
-  asks: string;
-  asksByDimension?: string;
+  scope: MetricScope;
+  /** The metric's name in the API. `apiNameByDimension` overrides it in queries with a dimension. */
+  apiName: string;
+  apiNameByDimension?: string;
   kind: Kind;
-  isBetterHigher: boolean;
-  /** What a bucket without any visit has: a count of none, or no rate at all. */
+  isHigherBetter: boolean;
+  /** The value of a bucket without visits: 0 for a count, `null` for a rate. */
   empty: 0 | null;
 }
 
 export const metrics = [
-  { name: "visitors", of: "all", asks: "visitors", kind: "count", isBetterHigher: true, empty: 0 },
-  { name: "buyers", of: "goal", asks: "visitors", kind: "count", isBetterHigher: true, empty: 0 },
+  { name: "visitors", scope: "all", apiName: "visitors", kind: "count", isHigherBetter: true, empty: 0 },
+  { name: "buyers", scope: "goal", apiName: "visitors", kind: "count", isHigherBetter: true, empty: 0 },
   {
     name: "conversion",
-    of: "goal",
-    asks: "conversion_rate",
-    // Of the visitors of that hour or that source, not of all.
-    asksByDimension: "group_conversion_rate",
+    scope: "goal",
+    apiName: "conversion_rate",
+    // The rate is relative to the visitors of each row, not to all visitors.
+    apiNameByDimension: "group_conversion_rate",
     kind: "rate",
-    isBetterHigher: true,
+    isHigherBetter: true,
     empty: null,
   },
-  { name: "sales", of: "sales", asks: "total_revenue", kind: "money", isBetterHigher: true, empty: 0 },
-  { name: "visits", of: "all", asks: "visits", kind: "count", isBetterHigher: true, empty: 0 },
-  { name: "pageviews", of: "all", asks: "pageviews", kind: "count", isBetterHigher: true, empty: 0 },
-  { name: "bounce_rate", of: "all", asks: "bounce_rate", kind: "percent", isBetterHigher: false, empty: null },
-  { name: "visit_duration", of: "all", asks: "visit_duration", kind: "seconds", isBetterHigher: true, empty: null },
+  { name: "sales", scope: "sales", apiName: "total_revenue", kind: "money", isHigherBetter: true, empty: 0 },
+  { name: "visits", scope: "all", apiName: "visits", kind: "count", isHigherBetter: true, empty: 0 },
+  { name: "pageviews", scope: "all", apiName: "pageviews", kind: "count", isHigherBetter: true, empty: 0 },
+  { name: "bounce_rate", scope: "all", apiName: "bounce_rate", kind: "percent", isHigherBetter: false, empty: null },
+  { name: "visit_duration", scope: "all", apiName: "visit_duration", kind: "seconds", isHigherBetter: true, empty: null },
 ] as const satisfies readonly Metric[];
 
 export type MetricName = (typeof metrics)[number]["name"];
 
 export const metricNames = metrics.map((metric) => metric.name);
 
-/** What a site has beside visits. */
-export interface Offer {
-  /** Its events carry money. */
+/** The optional kinds of data that a site has. */
+export interface SiteFeatures {
+  /** Whether any event has revenue. */
   hasSales: boolean;
-  /** There is a goal to tell buyers by. */
+  /** Whether a goal is selected. */
   hasGoal: boolean;
 }
 
-/** The metrics that say something about such a site. */
-export const metricsOf = ({ hasSales, hasGoal }: Offer): Metric[] =>
-  metrics.filter((metric: Metric) => (metric.of !== "goal" || hasGoal) && (metric.name !== "sales" || hasSales));
+/** Returns the metrics that apply to a site. */
+export const metricsOf = ({ hasSales, hasGoal }: SiteFeatures): Metric[] =>
+  metrics.filter((metric: Metric) => (metric.scope !== "goal" || hasGoal) && (metric.name !== "sales" || hasSales));
 
-/** What the API is asked for a part, in the order in which its answer has it. */
-export const asksOf = (part: Part, isByTime: boolean): string[] =>
-  partOf(part).map((metric) => (isByTime ? (metric.asksByDimension ?? metric.asks) : metric.asks));
+/** Returns the API metrics to request for a scope, in response order. */
+export const apiMetricNames = (part: MetricScope, isByTime: boolean): string[] =>
+  metricsInScope(part).map((metric) => (isByTime ? (metric.apiNameByDimension ?? metric.apiName) : metric.apiName));
 
-/** Where the answer about a metric's part has it. */
-export const positionOf = (metric: Metric): number => partOf(metric.of).findIndex(({ name }) => name === metric.name);
+/** Returns the index of a metric in the response for its scope. */
+export const positionOf = (metric: Metric): number => metricsInScope(metric.scope).findIndex(({ name }) => name === metric.name);
 
-const partOf = (part: Part): Metric[] => metrics.filter((metric) => metric.of === part);
+const metricsInScope = (part: MetricScope): Metric[] => metrics.filter((metric) => metric.scope === part);
 
-/** Who reaches a goal without money has bought nothing. */
-export const metricLabel = ({ name }: Metric, isSelling: boolean): string =>
-  name === "buyers" && !isSelling ? text.metrics.converted : text.metrics[name as MetricName];
+/** Returns the label of a metric. Visitors who reach a goal without revenue are not called buyers. */
+export const metricLabel = ({ name }: Metric, hasRevenue: boolean): string =>
+  name === "buyers" && !hasRevenue ? text.metrics.converted : text.metrics[name as MetricName];

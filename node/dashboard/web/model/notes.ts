@@ -1,12 +1,12 @@
-// Where the annotations of a site stand on the line.
+// Maps a site's annotations to chart buckets.
 
 import type { Annotation } from "../api/types";
 import { isDay, type Range, wallClock } from "./dates";
 
-/** On the site's clock, "2026-12-21 00:00:00" for one of a whole day. */
+/** Returns the annotation's time in the site's zone. An annotation for a whole day is at midnight. */
 export const timeOf = ({ at }: Annotation, zone: string): string => (isDay(at) ? at + " 00:00:00" : wallClock(zone, new Date(at)));
 
-/** The annotations of each bucket, by its position among the labels. */
+/** Groups annotations by bucket index. */
 export function notesAt(notes: Annotation[], labels: string[], range: Range, zone: string): Map<number, Annotation[]> {
   const found = new Map<number, Annotation[]>();
   for (const note of notes) {

@@ -1,21 +1,21 @@
-// The lists under the chart: which dimension each tab asks for, and which columns stand beside its values.
+// The breakdown panels below the chart: the dimension of each tab, its columns, and its rows.
 
-import { isOfEvents, propertyKey, remainder, valueLabel } from "./dimensions";
+import { isEventDimension, propertyKey, remainder, valueLabel } from "./dimensions";
 import type { Kind } from "./format";
-import type { Offer } from "./metrics";
+import type { SiteFeatures } from "./metrics";
 import type { Value } from "./values";
 
 export interface Tab {
   dimension: string;
-  /** Shares a menu with others of its kind, which tabs would have no room for. */
+  /** Whether the tab is listed in a drop-down menu to save space. */
   isInMenu?: boolean;
-  /** Beside visitors, where there are no sales to tell of. */
+  /** The column shown next to visitors when the site has no sales or goal. */
   second?: "pageviews" | "visits" | "bounce_rate";
 }
 
 export type PanelName = "sources" | "pages" | "places" | "devices" | "goals";
 
-/** The tabs of each card; those of goals are the site's own. */
+/** The tabs of each panel. The goals panel builds its tabs from the site's data. */
 export const panels: Record<Exclude<PanelName, "goals">, Tab[]> = {
   sources: [
     { dimension: "visit:channel", second: "bounce_rate" },
@@ -40,93 +40,93 @@ export type ColumnName = "visitors" | "buyers" | "conversion" | "sales" | "event
 
 export interface Column {
   name: ColumnName;
-  /** Of all that the filters let through, or of those among it who reach the goal. */
-  of: "all" | "goal";
-  /** Its name in the API. */
-  asks: string;
+  /** Whether the column covers all matching visitors or only those who reached the goal. */
+  scope: "all" | "goal";
+  /** The metric's name in the API. */
+  apiName: string;
   kind: Kind;
 }
 
 const columns: Record<ColumnName, Column> = {
-  visitors: { name: "visitors", of: "all", asks: "visitors", kind: "count" },
-  buyers: { name: "buyers", of: "goal", asks: "visitors", kind: "count" },
-  conversion: { name: "conversion", of: "goal", asks: "group_conversion_rate", kind: "rate" },
-  sales: { name: "sales", of: "all", asks: "total_revenue", kind: "money" },
-  events: { name: "events", of: "all", asks: "events", kind: "count" },
-  pageviews: { name: "pageviews", of: "all", asks: "pageviews", kind: "count" },
-  visits: { name: "visits", of: "all", asks: "visits", kind: "count" },
-  bounce_rate: { name: "bounce_rate", of: "all", asks: "bounce_rate", kind: "percent" },
+  visitors: { name: "visitors", scope: "all", apiName: "visitors", kind: "count" },
+  buyers: { name: "buyers", scope: "goal", apiName: "visitors", kind: "count" },
+  conversion: { name: "conversion", scope: "goal", apiName: "group_conversion_rate", kind: "rate" },
+  sales: { name: "sales", scope: "all", apiName: "total_revenue", kind: "money" },
+  events: { name: "events", scope: "all", apiName: "events", kind: "count" },
+  pageviews: { name: "pageviews", scope: "all", apiName: "pageviews", kind: "count" },
+  visits: { name: "visits", scope: "all", apiName: "visits", kind: "count" },
+  bounce_rate: { name: "bounce_rate", scope: "all", apiName: "bounce_rate", kind: "percent" },
 };
 
-/** Of goals the rate belongs to each row itself. */
-const rateOfGoal: Column = { name: "conversion", of: "all", asks: "conversion_rate", kind: "rate" };
+/** In the goals list, each row has the conversion rate of its own goal. */
+const goalRateColumn: Column = { name: "conversion", scope: "all", apiName: "conversion_rate", kind: "rate" };
 
-/** The columns of a tab on a site that offers so much, visitors first. */
-export function columnsOf({ dimension, second }: Tab, { hasSales, hasGoal }: Offer): Column[] {
+/** Returns the columns of a tab, starting with visitors. */
+export function columnsOf({ dimension, second }: Tab, { hasSales, hasGoal }: SiteFeatures): Column[] {
   const sales: ColumnName[] = hasSales ? ["sales"] : [];
   const names = (): ColumnName[] => {
     if (dimension === "event:goal") return ["visitors", "events", "conversion", ...sales];
     if (propertyKey(dimension) !== null) return ["visitors", "events", ...sales];
-    // A page is looked at before it sells: money comes with another page's event.
-    if (isOfEvents(dimension)) return hasGoal ? ["visitors", "pageviews", "buyers"] : ["visitors", "pageviews"];
+    // Pages have no sales column, because revenue usually arrives with an event on another page.
+    if (isEventDimension(dimension)) return hasGoal ? ["visitors", "pageviews", "buyers"] : ["visitors", "pageviews"];
     if (!hasSales && !hasGoal) return second ? ["visitors", second] : ["visitors"];
     return ["visitors", ...(hasGoal ? (["buyers", "conversion"] as const) : []), ...sales];
   };
-  return names().map((name) => (name === "conversion" && dimension === "event:goal" ? rateOfGoal : columns[name]));
+  return names().map((name) => (name === "conversion" && dimension === "event:goal" ? goalRateColumn : columns[name]));
 }
 
 /**
- * True for lists of the very events that pass the filters. Where sales or goals stand beside a value, all numbers are of whole
- * visits; only pages tell of their own views, which never sell.
+ * Returns whether a list counts only the events that match the filters. Lists with sales or goals count whole visits instead, except
+ * for the list of pages.
  */
-export const isOfViews = (dimension: string, { hasSales, hasGoal }: Offer): boolean =>
-  dimension === "event:page" || !(isOfEvents(dimension) || hasSales || hasGoal);
+export const countsMatchingEvents = (dimension: string, { hasSales, hasGoal }: SiteFeatures): boolean =>
+  dimension === "event:page" || !(isEventDimension(dimension) || hasSales || hasGoal);
 
 export interface ListRow {
   value: string;
   label: string;
-  /** By the name of the column. */
+  /** The values by column name. */
   cells: Partial<Record<ColumnName, Value>>;
-  /** Of visitors, against the range that is compared with; `null` where there were none. */
+  /** The change in visitors from the comparison range, or `null` if that range had none. */
   change: number | null;
   isRemainder: boolean;
 }
 
-interface AnsweredRow {
+interface ResponseRow {
   dimensions: string[];
   metrics: Value[];
   comparison?: { metrics: Value[]; change: (number | null)[] } | undefined;
 }
 
-/** Rows of an answer, one of each metric asked for, joined by value with those of a second answer about the same values. */
+/** The rows of one response, with one column for each requested metric. */
 export interface Table {
   columns: Column[];
-  rows: AnsweredRow[];
+  rows: ResponseRow[];
 }
 
-/** The rows as they are listed: the remainder last, because it is no value among the others. */
-export function listRows(dimension: string, lead: Table, follow: Table | null): ListRow[] {
-  const followed = new Map(follow?.rows.map((row) => [row.dimensions[0] ?? "", row]));
-  const cellsOf = (table: Table | null, row: AnsweredRow | undefined): [ColumnName, Value][] =>
+/** Joins two tables by dimension value in the order of `primary`. The remainder row comes last. */
+export function listRows(dimension: string, primary: Table, secondary: Table | null): ListRow[] {
+  const secondaryRows = new Map(secondary?.rows.map((row) => [row.dimensions[0] ?? "", row]));
+  const cellsOf = (table: Table | null, row: ResponseRow | undefined): [ColumnName, Value][] =>
     table?.columns.map((column, at) => [column.name, row?.metrics[at] ?? (row ? null : emptyOf(column))]) ?? [];
-  const changeOf = (table: Table | null, row: AnsweredRow | undefined): number | null => {
+  const changeOf = (table: Table | null, row: ResponseRow | undefined): number | null => {
     const at = table?.columns.findIndex((column) => column.name === "visitors") ?? -1;
     return row?.comparison?.metrics[at] ? (row.comparison.change[at] ?? null) : null;
   };
-  const listed = lead.rows.map((row): ListRow => {
+  const listed = primary.rows.map((row): ListRow => {
     const value = row.dimensions[0] ?? "";
     const isRemainder = value === remainder;
-    const other = followed.get(value);
+    const other = secondaryRows.get(value);
     return {
       value,
       label: isRemainder ? "" : valueLabel(dimension, value),
-      cells: Object.fromEntries([...cellsOf(lead, row), ...cellsOf(isRemainder ? null : follow, other)]),
-      change: changeOf(lead, row) ?? changeOf(follow, other),
+      cells: Object.fromEntries([...cellsOf(primary, row), ...cellsOf(isRemainder ? null : secondary, other)]),
+      change: changeOf(primary, row) ?? changeOf(secondary, other),
       isRemainder,
     };
   });
   return [...listed.filter((row) => !row.isRemainder), ...listed.filter((row) => row.isRemainder)];
 }
 
-/** A value that is absent from the second answer has none of what is counted there. */
+/** Returns the cell for a dimension value that is missing from the secondary response. */
 const emptyOf = (column: Column): 0 | null => (column.kind === "count" || column.kind === "rate" ? 0 : null);

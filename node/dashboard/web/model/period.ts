@@ -1,4 +1,4 @@
-// Which days a report covers, what they are compared with, and how finely they can be drawn.
+// Report periods, their comparison ranges, and their chart intervals.
 
 import { addDays, addMonths, type Day, endOfMonth, lengthDays, type Range, startOfMonth, startOfYear } from "./dates";
 
@@ -13,7 +13,7 @@ export type Comparison = (typeof comparisons)[number];
 export const intervalNames = ["hour", "day", "week", "month"] as const;
 export type Interval = (typeof intervalNames)[number];
 
-/** The days of a period; `null` for all time, whose beginning only the node knows. */
+/** Returns the date range of a period. Returns `null` for all time, because only the node knows its first day. */
 export function resolve(period: Period, today: Day): Range | null {
   const yesterday = addDays(today, -1);
   switch (period.name) {
@@ -30,21 +30,21 @@ export function resolve(period: Period, today: Day): Range | null {
     case "year":
       return { from: startOfYear(today), to: today };
     case "12mo":
-      // Whole months, without the current one.
+      // The range covers whole months and excludes the current one.
       return { from: addMonths(startOfMonth(today), -12), to: addDays(startOfMonth(today), -1) };
     default:
-      // Whole days, without today.
+      // The range covers whole days and excludes today.
       return { from: addDays(today, -Number.parseInt(period.name, 10)), to: yesterday };
   }
 }
 
-/** The days that a range is compared with; `null` if there are none. */
+/** Returns the comparison range, or `null` if there is none. */
 export function compared(period: Period, range: Range | null, comparison: Comparison): Range | null {
   if (!range || comparison === "none") return null;
   if (comparison === "year_over_year") return shiftMonths(range, -12);
   switch (period.name) {
     case "month": {
-      // The same first days of the month before, which may be a shorter one.
+      // Use the same days of the previous month, which may be shorter.
       const before = shiftMonths(range, -1);
       return { from: before.from, to: before.to < endOfMonth(before.from) ? before.to : endOfMonth(before.from) };
     }
@@ -60,8 +60,8 @@ export function compared(period: Period, range: Range | null, comparison: Compar
 }
 
 /**
- * How the node is asked for it. It counts the other range only as far as this one has come: by the calendar for a year
- * before, which may have a day more, else by the number of days.
+ * Returns the `compare` parameter of a query. The node truncates the comparison range to match the elapsed part of the main range: by
+ * calendar date for `year_over_year`, which allows for leap days, and otherwise by number of days.
  */
 export function comparisonQuery(period: Period, before: Range | null, comparison: Comparison): "year_over_year" | [Day, Day] | undefined {
   if (!before) return undefined;
@@ -73,7 +73,7 @@ const shiftMonths = (range: Range, months: number): Range => ({
   to: addMonths(range.to, months),
 });
 
-/** The range beside this one, of the same length, earlier (-1) or later (1). Whole months stay whole months. */
+/** Returns the previous (-1) or next (1) range of the same length. A range of whole months moves by whole months. */
 export function step(range: Range, direction: -1 | 1): Range {
   if (range.from === startOfMonth(range.from) && range.to === endOfMonth(range.to)) {
     const months = monthsIn(range) * direction;
@@ -86,7 +86,7 @@ export function step(range: Range, direction: -1 | 1): Range {
 const monthsIn = (range: Range): number =>
   (Number(range.to.slice(0, 4)) - Number(range.from.slice(0, 4))) * 12 + Number(range.to.slice(5, 7)) - Number(range.from.slice(5, 7)) + 1;
 
-/** Intervals that make a readable line, the usual one first. */
+/** Returns the intervals that suit a range, starting with the default. */
 export function intervals(range: Range): [Interval, ...Interval[]] {
   const days = lengthDays(range);
   if (days === 1) return ["hour"];
@@ -100,7 +100,7 @@ export function intervals(range: Range): [Interval, ...Interval[]] {
 
 const recentDaysMax = 28;
 
-/** The latest days with visits, out of days in any order: where to look on a site that has been quiet since. */
+/** Returns the most recent range with visits, up to 28 days long. `days` may be in any order. */
 export function latestRange(days: Day[]): Range | null {
   const last = days.reduce((latest, day) => (day > latest ? day : latest), "");
   if (!last) return null;

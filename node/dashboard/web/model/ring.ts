@@ -1,22 +1,22 @@
-// The ring for operators: what the nodes tell, in rows and sentences of the page's language.
+// Converts the ring's status to localized rows and sentences for the ring page.
 
-import type { Finding, Group, Look, RingNode, Summary } from "../api/ring";
+import type { Finding, Group, RingNode, RingSnapshot, Summary } from "../api/ring";
 import { text } from "../text";
-import { ago, bytes, dash, full, share } from "./format";
+import { bytes, dash, formatAge, formatValue, share } from "./format";
 
-const { ring: words } = text;
+const { ring: ringText } = text;
 
-/** As the alert on lagging replicas has it; a few entries are always on their way. */
+/** The threshold of the alert for lagging replicas. A small lag is normal. */
 const lagMax = 1_000;
-/** A node whose clock is further off leads nothing. */
+/** A node with a larger clock offset cannot lead a group. */
 const clockOffsetMsMax = 500;
 const jobsMax = 8;
 
-/** How the ring is and what to do, the worst first. */
+/** Returns the health summary with advice, most severe finding first. */
 export const sentences = ({ text, also, findings }: Summary): string[] =>
   [text, ...also].map((sentence, at) => {
     const finding = findings?.[at];
-    return finding ? words.finding(finding, sentence) : sentence;
+    return finding ? ringText.finding(finding, sentence) : sentence;
   });
 
 export interface Step {
@@ -24,36 +24,36 @@ export interface Step {
   command: string;
 }
 
-/** What to do next; `server` is the address that the commands ask. */
-export function steps({ status, ring }: Look, server: string): Step[] {
+/** Returns the recommended actions. `server` is the URL to use in their commands. */
+export function steps({ status, ring }: RingSnapshot, server: string): Step[] {
   const findings = (status.summary.findings ?? []).flatMap((finding) => stepsOf(finding, ring.nodes, server));
   const built = (ring.reprocessing ?? []).filter(({ why, is_complete }) => why === "rules" && is_complete).map(({ site }) => site);
   if (built.length === 0) return findings;
-  return [...findings, { what: words.steps.switch, command: `ringtail reprocess switch --site ${built.join(",")} --server ${server}` }];
+  return [...findings, { what: ringText.steps.switch, command: `ringtail reprocess switch --site ${built.join(",")} --server ${server}` }];
 }
 
 function stepsOf(finding: Finding, nodes: RingNode[], server: string): Step[] {
-  const join = { what: words.steps.join, command: `ringtail token create --server ${server}` };
+  const join = { what: ringText.steps.join, command: `ringtail token create --server ${server}` };
   const machines = (ids: number[]): string => ids.map((id) => machineOf(id, nodes)).join(", ");
   switch (finding.kind) {
     case "silent":
       return [
-        { what: words.steps.start(machines(finding.nodes)), command: "systemctl start ringtail" },
-        { what: words.steps.why, command: "journalctl --unit ringtail --lines 50" },
-        // Without a majority nobody is let in.
+        { what: ringText.steps.start(machines(finding.nodes)), command: "systemctl start ringtail" },
+        { what: ringText.steps.why, command: "journalctl --unit ringtail --lines 50" },
+        // A node cannot join without a quorum.
         ...(finding.groups_stopped > 0 ? [] : [join]),
       ];
     case "disk_full":
-      return [{ what: words.steps.room(machines(finding.nodes)), command: "du --human-readable --max-depth 1 /var/lib/ringtail" }];
+      return [{ what: ringText.steps.room(machines(finding.nodes)), command: "du --human-readable --max-depth 1 /var/lib/ringtail" }];
     case "few_replicas": {
       const drained = nodes.filter(({ state }) => state === "draining");
       return [
         join,
-        ...drained.map(({ id }) => ({ what: words.steps.activate(id), command: `ringtail activate ${id} --server ${server}` })),
+        ...drained.map(({ id }) => ({ what: ringText.steps.activate(id), command: `ringtail activate ${id} --server ${server}` })),
       ];
     }
     case "unsettled":
-      return [{ what: words.steps.wait, command: `until ringtail status --server ${server} > /dev/null; do sleep 1; done` }];
+      return [{ what: ringText.steps.wait, command: `until ringtail status --server ${server} > /dev/null; do sleep 1; done` }];
     default:
       return [];
   }
@@ -61,17 +61,17 @@ function stepsOf(finding: Finding, nodes: RingNode[], server: string): Step[] {
 
 function machineOf(id: number, nodes: RingNode[]): string {
   const node = nodes.find((node) => node.id === id);
-  return node ? `${words.node(id)} (${hostOf(node)})` : words.node(id);
+  return node ? `${ringText.node(id)} (${hostOf(node)})` : ringText.node(id);
 }
 
 const hostOf = ({ peer }: RingNode): string => peer.replace(/:\d+$/, "");
 
 export interface NodeRow {
   id: number;
-  place: string;
+  address: string;
   state: string;
-  isWell: boolean;
-  /** What is unusual. */
+  isHealthy: boolean;
+  /** Unusual conditions of the node. */
   remarks: string[];
   disk: string;
   isFull: boolean;
@@ -79,15 +79,15 @@ export interface NodeRow {
   replicas: number;
 }
 
-export function nodeRows({ status, ring }: Look): NodeRow[] {
-  // Times are those of the node that was asked, whatever the browser's clock says.
+export function nodeRows({ status, ring }: RingSnapshot): NodeRow[] {
+  // Use the responding node's clock, because the browser's may differ.
   const now = ring.nodes.find(({ id }) => id === status.node.id)?.answered;
   const members = ring.nodes.filter(({ state }) => state !== "left");
   return members.map((node) => ({
     id: node.id,
-    place: [hostOf(node), node.zone].filter(Boolean).join(", "),
+    address: [hostOf(node), node.zone].filter(Boolean).join(", "),
     state: stateOf(node),
-    isWell: node.heard && node.health === "ready",
+    isHealthy: node.heard && node.health === "ready",
     remarks: [...remarksOf(node, now ?? null)],
     disk: node.disk_free_bytes == null ? dash : bytes(node.disk_free_bytes),
     isFull: node.disk_full ?? false,
@@ -97,34 +97,34 @@ export function nodeRows({ status, ring }: Look): NodeRow[] {
 }
 
 function stateOf({ heard, health, state }: RingNode): string {
-  if (!heard) return words.states.silent;
-  if (health && health !== "ready") return words.states[health];
-  return state === "active" ? words.states.ready : words.states[state === "draining" ? "drained" : "joining"];
+  if (!heard) return ringText.states.silent;
+  if (health && health !== "ready") return ringText.states[health];
+  return state === "active" ? ringText.states.ready : ringText.states[state === "draining" ? "drained" : "joining"];
 }
 
 function* remarksOf(node: RingNode, now: string | null): Generator<string> {
-  if (!node.heard && node.answered && now) yield words.lastAnswer(ago(Date.parse(now) - Date.parse(node.answered)));
+  if (!node.heard && node.answered && now) yield ringText.lastSeen(formatAge(Date.parse(now) - Date.parse(node.answered)));
   if (node.silent_because) yield node.silent_because;
-  if (node.spool_files) yield words.spooled(node.spool_files);
+  if (node.spool_files) yield ringText.spooled(node.spool_files);
   const offset = node.clock_offset_ms ?? 0;
-  if (Math.abs(offset) > clockOffsetMsMax) yield words.clock(full(Math.abs(offset) / 1_000), offset > 0);
+  if (Math.abs(offset) > clockOffsetMsMax) yield ringText.clock(formatValue(Math.abs(offset) / 1_000), offset > 0);
 }
 
 export interface GroupRow {
   name: string;
-  isWell: boolean;
-  /** Nodes that answer and hold one. */
-  copies: string;
+  isHealthy: boolean;
+  /** The reachable nodes that hold a replica. */
+  replicaNodes: string;
   leader: string;
   lag: string;
   reason: string | null;
 }
 
-/** Those that need a look come first. */
-export function groupRows({ ring }: Look): GroupRow[] {
+/** Returns a row for each group, unhealthy groups first. */
+export function groupRows({ ring }: RingSnapshot): GroupRow[] {
   const silent = new Set(ring.nodes.filter(({ heard }) => !heard).map(({ id }) => id));
   const rows = ring.groups.map((group) => groupRow(group, silent));
-  return [...rows.filter(({ isWell }) => !isWell), ...rows.filter(({ isWell }) => isWell)];
+  return [...rows.filter(({ isHealthy }) => !isHealthy), ...rows.filter(({ isHealthy }) => isHealthy)];
 }
 
 function groupRow(group: Group, silent: Set<number>): GroupRow {
@@ -133,11 +133,11 @@ function groupRow(group: Group, silent: Set<number>): GroupRow {
     { node: 0, lag: 0 },
   );
   return {
-    name: group.group === 0 ? words.groups.metadata : String(group.group),
-    isWell: !group.lacks_replicas && group.leader !== null && group.settled && lagging.lag <= lagMax,
-    copies: group.voters.filter((node) => !silent.has(node)).join(", ") || dash,
+    name: group.group === 0 ? ringText.groups.metadata : String(group.group),
+    isHealthy: !group.lacks_replicas && group.leader !== null && group.settled && lagging.lag <= lagMax,
+    replicaNodes: group.voters.filter((node) => !silent.has(node)).join(", ") || dash,
     leader: group.leader === null ? dash : String(group.leader),
-    lag: lagging.lag > 0 ? words.groups.lagOf(full(lagging.lag), lagging.node) : "0",
+    lag: lagging.lag > 0 ? ringText.groups.lagOf(formatValue(lagging.lag), lagging.node) : "0",
     reason: group.unknown,
   };
 }
@@ -148,57 +148,58 @@ export interface Job {
   isFailing?: boolean;
 }
 
-/** What is under way, and what goes on all the time. */
-export function jobs({ status, ring, erasures }: Look): Job[] {
+/** Returns the running jobs, followed by the mirror and the archive. */
+export function jobs({ status, ring, erasures }: RingSnapshot): Job[] {
   const { archive, mirror } = status;
   const lag = Math.max(0, ...(mirror?.groups ?? []).map(({ lag }) => lag ?? 0));
   return [
     ...moves(ring.plan),
-    ...some(ring.reprocessing ?? [], ({ site, why, is_paused, is_complete, progress }) => ({
-      what: words.jobs.building[why](site),
-      state: is_complete ? words.jobs.built : is_paused ? words.jobs.paused : share(progress, 1),
+    ...truncatedJobs(ring.reprocessing ?? [], ({ site, why, is_paused, is_complete, progress }) => ({
+      what: ringText.jobs.building[why](site),
+      state: is_complete ? ringText.jobs.built : is_paused ? ringText.jobs.paused : share(progress, 1),
     })),
-    ...renewals(status),
-    ...some(
+    ...backfillJobs(status),
+    ...truncatedJobs(
       erasures.filter(({ state }) => state !== "done" && state !== "refused"),
       ({ site, what, state, nodes }) => ({
-        what: words.jobs.erasure[what](site),
-        state: [words.jobs.erasureStates[state], ...room(nodes)].join(" · "),
+        what: ringText.jobs.erasure[what](site),
+        state: [ringText.jobs.erasureStates[state], ...spaceRequests(nodes)].join(" · "),
       }),
     ),
     mirror
       ? {
-          what: words.jobs.mirror,
+          what: ringText.jobs.mirror,
           state:
-            mirror.error ?? (mirror.state !== "up" ? words.jobs.connecting : lag > 0 ? words.jobs.behind(full(lag)) : words.jobs.upToDate),
+            mirror.error ??
+            (mirror.state !== "up" ? ringText.jobs.connecting : lag > 0 ? ringText.jobs.behind(formatValue(lag)) : ringText.jobs.upToDate),
           isFailing: mirror.error !== null,
         }
-      : { what: words.jobs.mirror, state: words.jobs.off },
-    { what: words.jobs.archive, state: archive.failure ?? archive.location ?? words.jobs.off, isFailing: archive.failure !== null },
+      : { what: ringText.jobs.mirror, state: ringText.jobs.off },
+    { what: ringText.jobs.archive, state: archive.failure ?? archive.location ?? ringText.jobs.off, isFailing: archive.failure !== null },
   ];
 }
 
-function moves({ moves, waiting }: Look["ring"]["plan"]): Job[] {
+function moves({ moves, waiting }: RingSnapshot["ring"]["plan"]): Job[] {
   if (moves.length + waiting === 0) return [];
   const copied = moves.flatMap(({ nodes }) => nodes.map(({ voter, percent }) => (voter ? 100 : (percent ?? 0))));
-  const state = moves.length > 0 ? words.jobs.copied(share(Math.min(...copied), 100)) : words.jobs.waits;
-  return [{ what: words.jobs.moves(Math.max(moves.length, waiting)), state }];
+  const state = moves.length > 0 ? ringText.jobs.copied(share(Math.min(...copied), 100)) : ringText.jobs.waits;
+  return [{ what: ringText.jobs.moves(Math.max(moves.length, waiting)), state }];
 }
 
-/** Sites that wait for an event-by-event copy of their past, or never get one. */
-function renewals({ renewals: { waiting, refused, sites } }: Look["status"]): Job[] {
+/** Returns rows for the sites whose backfill is waiting or was refused. */
+function backfillJobs({ renewals: { waiting, refused, sites } }: RingSnapshot["status"]): Job[] {
   const reason = sites.find(({ state }) => state === "refused")?.reason;
   return [
-    ...(waiting > 0 ? [{ what: words.jobs.renewals(waiting), state: words.jobs.waits }] : []),
-    ...(refused > 0 ? [{ what: words.jobs.renewals(refused), state: words.jobs.refused(reason ?? dash) }] : []),
+    ...(waiting > 0 ? [{ what: ringText.jobs.renewals(waiting), state: ringText.jobs.waits }] : []),
+    ...(refused > 0 ? [{ what: ringText.jobs.renewals(refused), state: ringText.jobs.refused(reason ?? dash) }] : []),
   ];
 }
 
-const room = (nodes: Look["erasures"][number]["nodes"]): string[] =>
-  nodes.flatMap(({ node, waits_for_free_bytes: wanted }) => (wanted ? [words.jobs.wantsRoom(node, bytes(wanted))] : []));
+const spaceRequests = (nodes: RingSnapshot["erasures"][number]["nodes"]): string[] =>
+  nodes.flatMap(({ node, waits_for_free_bytes: neededBytes }) => (neededBytes ? [ringText.jobs.needsSpace(node, bytes(neededBytes))] : []));
 
-/** The first of a list, and how many more there are. */
-function some<Item>(list: Item[], job: (item: Item) => Job): Job[] {
+/** Returns rows for the first items of a list, and one row that counts the rest. */
+function truncatedJobs<Item>(list: Item[], job: (item: Item) => Job): Job[] {
   const more = list.length - jobsMax;
-  return [...list.slice(0, jobsMax).map(job), ...(more > 0 ? [{ what: text.panels.more(full(more)), state: "" }] : [])];
+  return [...list.slice(0, jobsMax).map(job), ...(more > 0 ? [{ what: text.panels.more(formatValue(more)), state: "" }] : [])];
 }

@@ -1,21 +1,21 @@
-// The numbers of an answer, of which money is a kind of its own.
+// Metric values: plain numbers and amounts of money.
 
-/** An amount as the API tells it; amounts of several currencies are never summed. */
+/** An amount in one currency. Amounts in different currencies are never summed. */
 export interface Money {
   value: number;
-  /** ISO 4217. */
+  /** An ISO 4217 code. */
   currency: string;
 }
 
 export type Value = number | Money | Money[] | null;
 
-/** The amounts of a value; none of a plain number. */
+/** Returns the amounts of money in a value. A plain number has none. */
 export function amounts(value: Value | undefined): Money[] {
   if (value == null || typeof value === "number") return [];
   return Array.isArray(value) ? value : [value];
 }
 
-/** What can be drawn or compared: of several currencies the amount in the one that is asked for, or the first. */
+/** Returns a value as a number. For money, returns the amount in `currency`, or the first amount if no currency is given. */
 export function numberOf(value: Value | undefined, currency?: string | null): number | null {
   if (value == null || typeof value === "number") return value ?? null;
   const all = amounts(value);

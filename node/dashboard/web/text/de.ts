@@ -1,10 +1,10 @@
-// Dieselben Texte auf Deutsch.
+// All German texts of the dashboard.
 
 import type { Texts } from ".";
 
 const plural = (count: number, one: string, many: string): string => (count === 1 ? one : many);
 
-/** Nichts, wenn es für alle gilt. */
+/** Returns an empty string if the finding applies to all nodes. */
 const whose = ({ nodes = [], nodes_all = 0 }: { nodes?: readonly number[]; nodes_all?: number }): string =>
   nodes.length < nodes_all ? ` von Server ${nodes.join(" und ")}` : "";
 
@@ -14,9 +14,9 @@ export const de: Texts = {
     stillLoading: "Es wird noch gezählt …",
     language: "Sprache",
     source: "IP-Geolokalisierung von DB-IP",
-    nodeIsSilent: "Der Server antwortet nicht. Vielleicht startet er gerade neu.",
+    noResponse: "Der Server antwortet nicht. Vielleicht startet er gerade neu.",
     unreadable: "Die Antwort des Servers war nicht lesbar.",
-    answered: (status) => `Der Server antwortet mit ${status}`,
+    failedWithStatus: (status) => `Der Server antwortet mit ${status}`,
     problems: {
       invalid_request: "Das nimmt der Server so nicht an. Bitte prüfen Sie die Angaben.",
       unauthenticated: "Sie sind nicht mehr angemeldet.",
@@ -35,11 +35,11 @@ export const de: Texts = {
       `Alle hinter dem Proxy ${names} zählen als ein Besucher, solange die Einstellung trusted_proxies des Servers ihn nicht nennt.`,
     noSiteYet: "Noch keine Website",
     addSite: "Legen Sie die erste auf der Kommandozeile des Servers an und laden Sie neu:",
-    lookAgain: "Noch einmal nachsehen",
+    refresh: "Noch einmal nachsehen",
     noSuchSite: (domain) => `Keine Website „${domain}“`,
     noSuchSiteHint: "Auf diesem Server gibt es sie nicht, oder Sie dürfen sie nicht sehen.",
     showSites: "Meine Websites zeigen",
-    signInOtherwise: "Anders anmelden",
+    switchAccount: "Anders anmelden",
     signedIn: (name) => `Angemeldet als ${name}`,
     signOut: "Abmelden",
     shared: "Für Sie freigegeben, zum Lesen",
@@ -82,15 +82,15 @@ export const de: Texts = {
     make: "Link anlegen",
     until: (day) => `bis ${day}`,
     ended: (day) => `endete am ${day}`,
-    withdraw: (name) => `Link für ${name} zurückziehen`,
+    revoke: (name) => `Link für ${name} zurückziehen`,
   },
   forecast: {
     band: "Erwartet",
-    byItsEnd: "Bis zum Ende erwartet",
+    projectedTotal: "Bis zum Ende erwartet",
     bandHint: "19 von 20 Werten liegen in diesem Band",
     bandWithError: (error) => `Erwartet, bisher ${error} daneben`,
     ahead: "Prognose",
-    young: {
+    tooLittleHistory: {
       day: (count, needed) => `Eine Prognose braucht ${needed} ganze Tage Verlauf; bisher ${count}.`,
       hour: (count, needed) => `Eine Prognose braucht ${needed} ganze Stunden Verlauf; bisher ${count}.`,
     },
@@ -99,7 +99,7 @@ export const de: Texts = {
     odd: "Auffällig",
     more: (count) => `${count} weitere`,
     fewer: "Weniger",
-    instead: (lower, upper) => `statt erwarteter ${lower} bis ${upper}`,
+    expectedRange: (lower, upper) => `statt erwarteter ${lower} bis ${upper}`,
     looking: "Der Grund wird gesucht …",
     columns: ["Woher es kommt", "Sonst", "Diesmal", "Erklärt"],
     rowsHint: "Zeilen können dieselben Besucher meinen. Wählen Sie eine, um die Seite danach zu filtern.",
@@ -148,7 +148,7 @@ export const de: Texts = {
     title: "Neues Ziel",
     kind: "Erreicht durch",
     kinds: { event: "Ein Ereignis", page: "Einen Seitenaufruf" },
-    wanted: { event: "Ereignis", page: "Seite" },
+    targetLabel: { event: "Ereignis", page: "Seite" },
     pattern: "`/danke` ist eine Seite, `/bestellung/*` sind alle Seiten darunter, `/shop/**` auch die tieferen.",
     name: "Name (optional)",
     submit: "Zum Ziel machen",
@@ -201,7 +201,7 @@ export const de: Texts = {
   view: {
     label: "Was gezeigt wird",
     comparedWith: (days) => `Vergleich: ${days}`,
-    usualPeriod: "Zurück zum üblichen Zeitraum",
+    resetPeriod: "Zurück zum üblichen Zeitraum",
     noComparison: "Mit nichts vergleichen",
     removeFilter: (filter) => `Filter entfernen: ${filter}`,
     editFilter: (filter) => `Filter ändern: ${filter}`,
@@ -252,7 +252,7 @@ export const de: Texts = {
     label: "Name",
     submit: "Sichern",
     delete: "Löschen",
-    unfold: "Seine Filter zeigen",
+    expandSegments: "Seine Filter zeigen",
     unknown: (id) => `Nr. ${id}`,
     gone: "Dieses Segment gibt es nicht mehr: Nehmen Sie es aus den Filtern.",
   },
@@ -271,7 +271,7 @@ export const de: Texts = {
     comparedIn: (value, days) => `${value} im Zeitraum ${days}`,
     upToNow: ", bis zur selben Uhrzeit",
     points: () => "Pkt.",
-    estimate: (margin) => `geschätzt, ${margin} in 19 von 20 Fällen`,
+    estimate: (formatMargin) => `geschätzt, ${formatMargin} in 19 von 20 Fällen`,
     overTime: (metric) => `${metric} im Verlauf`,
     chart: (metric) => `${metric} im Verlauf. Pfeiltasten lesen einzelne Werte.`,
     soFar: " bisher",
@@ -369,8 +369,8 @@ export const de: Texts = {
     open: "Zustand des Rings",
     title: "Ring",
     toSites: "Zurück zu den Websites",
-    notYours: "Diese Seite ist für Betreiber",
-    notYoursHint: "Sie braucht einen Admin-Schlüssel für alle Websites.",
+    forbidden: "Diese Seite ist für Betreiber",
+    forbiddenHint: "Sie braucht einen Admin-Schlüssel für alle Websites.",
     asOf: (time, node, version) => `Stand ${time}, von Server ${node} (${version})`,
     stale: (time) => `Was darunter steht, ist von ${time}. Vielleicht weiß ein anderer Server mehr.`,
     finding: (finding, sentence) => {
@@ -425,9 +425,9 @@ export const de: Texts = {
       state: "Zustand",
       disk: "Freier Platz",
       leads: "Leitet",
-      copies: "Kopien",
+      replicaNodes: "Kopien",
       group: "Gruppe",
-      copiesOn: "Kopien auf",
+      replicasOn: "Kopien auf",
       leader: "Leiter",
       lag: "Rückstand",
       job: "Was",
@@ -441,14 +441,14 @@ export const de: Texts = {
       drained: "Abgezogen",
       joining: "Kommt hinzu",
     },
-    lastAnswer: (ago) => `Letzte Antwort ${ago}`,
+    lastSeen: (formatAge) => `Letzte Antwort ${formatAge}`,
     spooled: (files) =>
       `${files} ${plural(files, "Datei", "Dateien")} mit Ereignissen ${plural(files, "wartet", "warten")} hier auf einen Leiter`,
     clock: (seconds, isAhead) => `Uhr geht ${seconds} s ${isAhead ? "vor" : "nach"}`,
     diskFull: "Kein Platz für Ereignisse",
     groups: {
-      allWell: (all) => (all === 1 ? "Die Gruppe ist in Ordnung" : `Alle ${all} Gruppen sind in Ordnung`),
-      someUnwell: (some, all) => `${some} von ${all} Gruppen brauchen Aufmerksamkeit`,
+      allHealthy: (all) => (all === 1 ? "Die Gruppe ist in Ordnung" : `Alle ${all} Gruppen sind in Ordnung`),
+      someUnhealthy: (some, all) => `${some} von ${all} Gruppen brauchen Aufmerksamkeit`,
       showAll: (all) => `Alle ${all} zeigen`,
       metadata: "0 (Metadaten)",
       lagOf: (entries, node) => `${entries} (Server ${node})`,
@@ -480,7 +480,7 @@ export const de: Texts = {
         done: "Fertig",
         refused: "Abgelehnt",
       },
-      wantsRoom: (node, room) => `Server ${node} braucht ${room} freien Platz`,
+      needsSpace: (node, room) => `Server ${node} braucht ${room} freien Platz`,
       mirror: "Spiegel",
       archive: "Archiv",
       off: "Keiner",

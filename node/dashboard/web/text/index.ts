@@ -1,6 +1,6 @@
-// The language of the page. English is the measure: a text that another language lacks does not compile.
+// Selects the page's language. The English texts define the type, so a missing translation is a compile error.
 
-import { recall, remember } from "../storage";
+import { loadPreference, savePreference } from "../storage";
 import { de } from "./de";
 import { en } from "./en";
 
@@ -16,19 +16,19 @@ export const languages: { code: Language; name: string }[] = [
 
 const isLanguage = (code: string | null | undefined): code is Language => languages.some((language) => language.code === code);
 
-/** What somebody chose on this browser, else the first of the browser's languages that the page has. */
-function find(): Language {
-  const chosen = recall("language");
+/** Returns the stored language, or else the browser's first supported language, or else English. */
+function detectLanguage(): Language {
+  const chosen = loadPreference("language");
   if (isLanguage(chosen)) return chosen;
-  const wanted = typeof navigator === "undefined" ? [] : navigator.languages;
-  return wanted.map((language) => language.split("-")[0]).find(isLanguage) ?? "en";
+  const preferred = typeof navigator === "undefined" ? [] : navigator.languages;
+  return preferred.map((language) => language.split("-")[0]).find(isLanguage) ?? "en";
 }
 
-export const language = find();
+export const language = detectLanguage();
 export const text: Texts = texts[language];
 
-/** The page is loaded anew: its texts are constants. */
+/** Stores the language and reloads the page, because the texts are constants. */
 export function chooseLanguage(code: Language): void {
-  remember("language", code);
+  savePreference("language", code);
   location.reload();
 }

@@ -1,10 +1,11 @@
-// A new alert or mailed report.
+// The form that creates an alert or an email report.
 
-import { createSignal, For, Show } from "solid-js";
-import { type Metric, metricLabel, metricsOf, type Offer } from "../model/metrics";
+import { createSignal, For } from "solid-js";
+import { type Metric, metricLabel, metricsOf, type SiteFeatures } from "../model/metrics";
 import { text } from "../text";
 import { createAttempt } from "./attempt";
-import { type Frame, filtersOf } from "./panel";
+import { Show } from "./conditional";
+import { filtersOf, type QueryContext } from "./panel";
 import { useClient } from "./session";
 
 const alertKinds = ["drop", "spike", "silence"] as const;
@@ -14,9 +15,9 @@ const silenceMinutes = [15, 60, 180, 720, 1440];
 type Kind = (typeof alertKinds | typeof reportKinds)[number];
 type Save = (record: object) => Promise<unknown>;
 
-export function AlertForm(props: { frame: Frame; offer: Offer; onAlert: Save; onReport: Save }) {
+export function AlertForm(props: { context: QueryContext; features: SiteFeatures; onAlert: Save; onReport: Save }) {
   const canMail = useClient().has("mail");
-  const { attempt, Refusal } = createAttempt();
+  const { attempt, ErrorMessage } = createAttempt();
   const [kind, setKind] = createSignal<Kind>("drop");
   const [metricName, setMetricName] = createSignal("visitors");
   const [interval, chooseInterval] = createSignal<"day" | "hour">("day");
@@ -27,18 +28,23 @@ export function AlertForm(props: { frame: Frame; offer: Offer; onAlert: Save; on
   const [webhook, setWebhook] = createSignal("");
 
   const isReport = (): boolean => kind() === "week" || kind() === "month";
-  const isOfMetric = (): boolean => kind() === "drop" || kind() === "spike";
-  const metric = (): Metric => metricsOf(props.offer).find(({ name }) => name === metricName()) ?? metricsOf(props.offer)[0]!;
-  const usualName = (): string => text.alerts.kinds[kind()] + (isOfMetric() ? ": " + metricLabel(metric(), props.frame.isSelling) : "");
+  const isMetricAlert = (): boolean => kind() === "drop" || kind() === "spike";
+  const metric = (): Metric => metricsOf(props.features).find(({ name }) => name === metricName()) ?? metricsOf(props.features)[0]!;
+  const defaultName = (): string =>
+    text.alerts.kinds[kind()] + (isMetricAlert() ? ": " + metricLabel(metric(), props.context.hasRevenue) : "");
   const addresses = (): string[] =>
     mail()
       .split(/[\s,]+/)
       .filter(Boolean);
 
   const add = async (): Promise<void> => {
-    const frame = isFiltered() ? props.frame : { ...props.frame, filters: [], visitFilters: [] };
-    const common = { name: name().trim() || usualName(), mail: addresses(), filters: filtersOf(frame, isOfMetric() ? metric().of : "all") };
-    const condition = isOfMetric() ? { metric: metric().asks, interval: interval() } : { silence_minutes: minutes() };
+    const context = isFiltered() ? props.context : { ...props.context, filters: [], visitFilters: [] };
+    const common = {
+      name: name().trim() || defaultName(),
+      mail: addresses(),
+      filters: filtersOf(context, isMetricAlert() ? metric().scope : "all"),
+    };
+    const condition = isMetricAlert() ? { metric: metric().apiName, interval: interval() } : { silence_minutes: minutes() };
     await (isReport()
       ? props.onReport({ ...common, every: kind() })
       : props.onAlert({ ...common, ...condition, on: kind(), webhook: webhook().trim() || null }));
@@ -64,18 +70,18 @@ export function AlertForm(props: { frame: Frame; offer: Offer; onAlert: Save; on
         </label>
         <label>
           <span>{text.alerts.name}</span>
-          <input autocomplete="off" placeholder={usualName()} value={name()} onInput={(event) => setName(event.currentTarget.value)} />
+          <input autocomplete="off" placeholder={defaultName()} value={name()} onInput={(event) => setName(event.currentTarget.value)} />
         </label>
       </div>
-      <Show when={isOfMetric()}>
+      <Show when={isMetricAlert()}>
         <div class="pair">
           <label>
             <span>{text.metrics.label}</span>
             <select onChange={(event) => setMetricName(event.currentTarget.value)}>
-              <For each={metricsOf(props.offer)}>
+              <For each={metricsOf(props.features)}>
                 {(choice) => (
                   <option value={choice.name} selected={choice.name === metricName()}>
-                    {metricLabel(choice, props.frame.isSelling)}
+                    {metricLabel(choice, props.context.hasRevenue)}
                   </option>
                 )}
               </For>
@@ -104,7 +110,7 @@ export function AlertForm(props: { frame: Frame; offer: Offer; onAlert: Save; on
           </select>
         </label>
       </Show>
-      <Show when={props.frame.filters.length > 0}>
+      <Show when={props.context.filters.length > 0}>
         <label class="choice">
           <input type="checkbox" checked={isFiltered()} onChange={(event) => setFiltered(event.currentTarget.checked)} />
           <span>{text.alerts.withFilters}</span>
@@ -125,7 +131,7 @@ export function AlertForm(props: { frame: Frame; offer: Offer; onAlert: Save; on
       <Show when={!canMail}>
         <p class="hint muted">{text.alerts.noMail}</p>
       </Show>
-      <Refusal />
+      <ErrorMessage />
       <div class="row">
         <button type="submit" class="primary" disabled={addresses().length === 0 && (isReport() || !webhook().trim())}>
           {text.alerts.add}

@@ -1,23 +1,24 @@
-// The alerts and mailed reports of a site, and what has come of them.
+// The dialog that lists a site's alerts and email reports with their delivery status.
 
-import { createSignal, For, Index, onCleanup, Show } from "solid-js";
-import type { Alert, MailedReport, Sending } from "../api/forecast";
+import { createSignal, For, Index, onCleanup } from "solid-js";
+import type { Alert, MailedReport, Notifier } from "../api/forecast";
 import { wallClock } from "../model/dates";
-import { shortBucket } from "../model/format";
-import { type Metric, metricLabel, metrics, type Offer } from "../model/metrics";
+import { formatShortBucket } from "../model/format";
+import { type Metric, metricLabel, metrics, type SiteFeatures } from "../model/metrics";
 import { text } from "../text";
 import { AlertForm } from "./alert_form";
 import { createAttempt } from "./attempt";
+import { Show } from "./conditional";
 import { Cross, Dialog } from "./dialog";
-import type { Frame } from "./panel";
+import type { QueryContext } from "./panel";
 import { createRecords, type Records } from "./records";
 
-/** Deliveries move on while the window is open. */
+/** The lists are polled while the dialog is open, because the delivery status changes. */
 const refreshMs = 3_000;
 
 interface AlertsProps {
-  frame: Frame;
-  offer: Offer;
+  context: QueryContext;
+  features: SiteFeatures;
   timezone: string;
 }
 
@@ -38,13 +39,13 @@ export function Alerts(props: AlertsProps) {
 }
 
 function Lists(props: AlertsProps) {
-  const [pulse, setPulse] = createSignal(0);
-  const ticking = setInterval(() => setPulse(pulse() + 1), refreshMs);
+  const [refreshTick, setRefreshTick] = createSignal(0);
+  const ticking = setInterval(() => setRefreshTick(refreshTick() + 1), refreshMs);
   onCleanup(() => clearInterval(ticking));
-  const alerts = createRecords(() => props.frame.site_id, "alerts", pulse);
-  const reports = createRecords(() => props.frame.site_id, "reports", pulse);
-  const { attempt, Refusal } = createAttempt();
-  // By their place, so that a button keeps the focus when its entry changes.
+  const alerts = createRecords(() => props.context.site_id, "alerts", refreshTick);
+  const reports = createRecords(() => props.context.site_id, "reports", refreshTick);
+  const { attempt, ErrorMessage } = createAttempt();
+  // Entries are keyed by index, so that a button keeps the focus when its entry changes.
   const entries = <Kind extends "alerts" | "reports">(records: Records<Kind>) => (
     <Index each={records.list()}>
       {(record) => (
@@ -60,29 +61,29 @@ function Lists(props: AlertsProps) {
   return (
     <div class="form">
       <Show when={alerts.list().length + reports.list().length > 0} fallback={<p class="muted">{text.alerts.hint}</p>}>
-        <ul class="entries sendings" aria-label={text.alerts.title}>
+        <ul class="entries notifiers" aria-label={text.alerts.title}>
           {entries(alerts)}
           {entries(reports)}
         </ul>
       </Show>
-      <Refusal />
-      <AlertForm frame={props.frame} offer={props.offer} onAlert={alerts.save} onReport={reports.save} />
+      <ErrorMessage />
+      <AlertForm context={props.context} features={props.features} onAlert={alerts.save} onReport={reports.save} />
     </div>
   );
 }
 
 function Entry(props: { record: Alert | MailedReport; timezone: string; onMute: (muted: boolean) => void; onRemove: () => void }) {
-  const time = (instant: string): string => shortBucket(wallClock(props.timezone, new Date(instant)), "hour");
+  const time = (instant: string): string => formatShortBucket(wallClock(props.timezone, new Date(instant)), "hour");
   const isMuted = (): boolean => props.record.state === "muted";
   const state = (): string => {
     const { state, muted } = props.record;
     return state === "muted" && typeof muted === "string" ? text.alerts.mutedUntil(time(muted)) : text.alerts.states[state];
   };
-  const last = (): Sending["notices"][number] | undefined => props.record.notices[0];
+  const last = (): Notifier["notices"][number] | undefined => props.record.notices[0];
   const failures = () => last()?.deliveries.filter(({ state, error }) => error && state !== "cancelled") ?? [];
   return (
-    <li data-testid="sending">
-      <div class="sending-head">
+    <li data-testid="notifier">
+      <div class="notifier-head">
         <p>
           <strong>{props.record.name}</strong>{" "}
           <Show when={state()}>
@@ -126,7 +127,7 @@ function Entry(props: { record: Alert | MailedReport; timezone: string; onMute: 
   );
 }
 
-/** "Drop · Visitors · by day · owner@example.org" */
+/** Returns a summary such as "Drop · Visitors · daily · owner@example.org". */
 function summary(record: Alert | MailedReport): string {
   const what =
     "every" in record
@@ -139,6 +140,6 @@ function summary(record: Alert | MailedReport): string {
 }
 
 function labelOf(name: string): string {
-  const known = metrics.find((metric: Metric) => metric.asks === name || metric.asksByDimension === name);
+  const known = metrics.find((metric: Metric) => metric.apiName === name || metric.apiNameByDimension === name);
   return known ? metricLabel(known, true) : name;
 }

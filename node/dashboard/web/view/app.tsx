@@ -1,18 +1,19 @@
-// The whole page: signing in, finding the site that the address names, and its dashboard.
+// The root component: it signs the user in, finds the site named in the URL, and shows its dashboard.
 
-import { createEffect, createMemo, createSignal, For, type JSX, Match, onCleanup, Show, Switch } from "solid-js";
-import { problem } from "../api/client";
+import { createEffect, createMemo, createSignal, For, type JSX, onCleanup, Switch } from "solid-js";
+import { errorMessage } from "../api/client";
 import type { Account, Site } from "../api/types";
-import { isOfRing, readAddress, ringAddress, type View, writeAddress } from "../model/address";
-import { recall, remember } from "../storage";
+import { isRingUrl, readAddress, ringAddress, type View, writeAddress } from "../model/address";
+import { loadPreference, savePreference } from "../storage";
 import { chooseLanguage, type Language, language, languages, text } from "../text";
+import { Match, Show } from "./conditional";
 import { Dashboard } from "./dashboard";
-import { Mark } from "./mark";
+import { Logo } from "./logo";
 import { RingPage } from "./ring";
 import { ClientProvider, createSession, useClient } from "./session";
 import { SignIn } from "./sign_in";
 
-const isRing = isOfRing(new URL(location.href));
+const isRing = isRingUrl(new URL(location.href));
 
 export function App() {
   const session = createSession();
@@ -22,7 +23,7 @@ export function App() {
         when={session.client()}
         keyed
         fallback={
-          <Show when={!session.isPending()} fallback={<Waiting>{text.app.loading}</Waiting>}>
+          <Show when={!session.isPending()} fallback={<LoadingPage>{text.app.loading}</LoadingPage>}>
             <SignIn problem={session.problem()} onToken={(token) => void session.signIn(token)} />
           </Show>
         }
@@ -37,7 +38,7 @@ export function App() {
       </Show>
       <footer class="foot">
         <span class="brand">
-          <Mark />
+          <Logo />
           Ringtail
         </span>
         <Show when={session.client()}>
@@ -66,10 +67,10 @@ export function App() {
   );
 }
 
-/** Who came by a shared link may have a key as well. */
+/** Shows the account in the footer. A guest with a shared link gets a button to sign in with a key. */
 function SignedIn(props: { account: Account; onSignOut: () => void; children: JSX.Element }) {
   const isGuest = (): boolean => props.account.scope === "link";
-  // "key 3 (Ada)" is Ada.
+  // Extracts "Ada" from "key 3 (Ada)".
   const name = (): string => /\((.+)\)$/.exec(props.account.name)?.[1] ?? props.account.name;
   return (
     <span class="signed-in">
@@ -82,10 +83,10 @@ function SignedIn(props: { account: Account; onSignOut: () => void; children: JS
   );
 }
 
-function Waiting(props: { children: string }) {
+function LoadingPage(props: { children: string }) {
   return (
-    <main class="alone">
-      <Mark />
+    <main class="centered">
+      <Logo />
       <p class="muted" role="status">
         {props.children}
       </p>
@@ -113,7 +114,7 @@ function Sites(props: { onSignOut: () => void }) {
       },
       (cause) => {
         if (control.signal.aborted) return;
-        setError(problem(cause));
+        setError(errorMessage(cause));
       },
     );
   });
@@ -132,12 +133,12 @@ function Sites(props: { onSignOut: () => void }) {
     const all = sites() ?? [];
     const named = view().domain;
     if (named !== null) return all.find((site) => site.domain === named) ?? null;
-    return all.find((site) => site.domain === recall("site")) ?? all[0] ?? null;
+    return all.find((site) => site.domain === loadPreference("site")) ?? all[0] ?? null;
   });
   createEffect(() => {
     const shown = site();
     if (!shown) return;
-    remember("site", shown.domain);
+    savePreference("site", shown.domain);
     document.title = `${shown.domain} · Ringtail`;
     if (view().domain === null) history.replaceState(null, "", writeAddress({ ...view(), domain: shown.domain }));
   });
@@ -149,24 +150,24 @@ function Sites(props: { onSignOut: () => void }) {
           {text.app.proxies(proxies().join(", "))}
         </p>
       </Show>
-      <Switch fallback={<Waiting>{text.app.loading}</Waiting>}>
+      <Switch fallback={<LoadingPage>{text.app.loading}</LoadingPage>}>
         <Match when={site()}>{(site) => <Dashboard site={site()} sites={sites() ?? []} view={view()} onView={change} />}</Match>
         <Match when={sites()?.length === 0}>
-          <main class="alone">
-            <Mark />
+          <main class="centered">
+            <Logo />
             <h1>{text.app.noSiteYet}</h1>
             <p class="muted">{text.app.addSite}</p>
             <pre>
               <code>ringtail site add example.com --timezone Europe/Berlin</code>
             </pre>
             <button type="button" onClick={() => setAttempt((attempt) => attempt + 1)}>
-              {text.app.lookAgain}
+              {text.app.refresh}
             </button>
           </main>
         </Match>
         <Match when={sites()}>
-          <main class="alone">
-            <Mark />
+          <main class="centered">
+            <Logo />
             <h1>{text.app.noSuchSite(view().domain ?? "")}</h1>
             <p class="muted">{text.app.noSuchSiteHint}</p>
             <div class="row">
@@ -174,14 +175,14 @@ function Sites(props: { onSignOut: () => void }) {
                 {text.app.showSites}
               </button>
               <button type="button" onClick={props.onSignOut}>
-                {text.app.signInOtherwise}
+                {text.app.switchAccount}
               </button>
             </div>
           </main>
         </Match>
         <Match when={error()}>
-          <main class="alone">
-            <Mark />
+          <main class="centered">
+            <Logo />
             <h1>{text.app.sitesFailed}</h1>
             <p class="warning" role="alert">
               {error()}
@@ -191,7 +192,7 @@ function Sites(props: { onSignOut: () => void }) {
                 {text.app.tryAgain}
               </button>
               <button type="button" onClick={props.onSignOut}>
-                {text.app.signInOtherwise}
+                {text.app.switchAccount}
               </button>
             </div>
           </main>

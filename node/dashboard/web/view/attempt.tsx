@@ -1,26 +1,27 @@
-// Changes that the node may refuse, and its reason.
+// Runs a user action that can fail, and displays its error.
 
-import { type Accessor, createSignal, type JSX, Show } from "solid-js";
-import { problem } from "../api/client";
+import { type Accessor, createSignal, type JSX } from "solid-js";
+import { errorMessage } from "../api/client";
+import { Show } from "./conditional";
 
 export function createAttempt(): {
-  attempt: (deed: () => Promise<unknown>) => Promise<void>;
+  attempt: (action: () => Promise<unknown>) => Promise<void>;
   isRunning: Accessor<boolean>;
-  Refusal: () => JSX.Element;
+  ErrorMessage: () => JSX.Element;
 } {
   const [error, setError] = createSignal<string | null>(null);
   const [isRunning, setRunning] = createSignal(false);
   return {
-    attempt: async (deed) => {
-      // A second click means the same change.
+    attempt: async (action) => {
+      // Ignore repeated clicks while the action is running.
       if (isRunning()) return;
       setRunning(true);
       setError(null);
-      await deed().catch((cause) => setError(problem(cause)));
+      await action().catch((cause) => setError(errorMessage(cause)));
       setRunning(false);
     },
     isRunning,
-    Refusal: () => (
+    ErrorMessage: () => (
       <Show when={error()}>
         <p class="warning" role="alert">
           {error()}

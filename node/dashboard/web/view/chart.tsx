@@ -1,20 +1,21 @@
-// The line of one metric over time, with the comparison's line and the expected band behind it.
+// The chart of one metric over time, with the comparison series and the expected range.
 
-import { createEffect, createMemo, createSignal, For, on, onCleanup, onMount, Show } from "solid-js";
+import { createEffect, createMemo, createSignal, For, on, onCleanup, onMount } from "solid-js";
 import uPlot from "uplot";
+import { Show } from "./conditional";
 import "uplot/dist/uPlot.min.css";
 import type { Annotation } from "../api/types";
-import type { Expected } from "../model/forecast";
-import { about, axis, bucket, estimated, full, tick } from "../model/format";
+import type { ForecastOverlay } from "../model/forecast";
+import { bucket, formatAxis, formatExpected, formatTick, formatValue, markEstimate } from "../model/format";
 import type { Metric } from "../model/metrics";
 import type { Interval } from "../model/period";
 import type { Series } from "../model/series";
 import { text } from "../text";
 
-/** A longer line shows the same months of several years. */
+/** With more months than this, every axis label includes the year. */
 const monthsWithoutYearMax = 24;
 
-/** The place of the band's upper end among the lines. */
+/** The index of the series that holds the upper bound of the expected range. */
 const upperSeries = 5;
 
 interface Hovered {
@@ -25,75 +26,78 @@ interface Hovered {
 
 export function Chart(props: {
   series: Series;
-  expected: Expected | null;
+  expected: ForecastOverlay | null;
   metric: Metric;
-  /** The metric's name for people. */
+  /** The display name of the metric. */
   label: string;
-  /** Of money. */
+  /** The currency, if the metric is money. */
   currency: string | null;
   interval: Interval;
-  /** By the bucket that they belong to. */
+  /** Annotations by bucket index. */
   notes: Map<number, Annotation[]>;
   isStale: boolean;
   isEstimate: boolean;
 }) {
-  let frame!: HTMLDivElement;
+  let container!: HTMLDivElement;
   let plot: uPlot | undefined;
   const [hovered, setHovered] = createSignal<Hovered | null>(null);
   const hasComparison = createMemo(() => props.series.comparison.some((value) => Boolean(value)));
   const isOneDay = (): boolean => new Set(props.series.labels.map((label) => label.slice(0, 10))).size === 1;
 
-  const say = (value: number | null | undefined): string =>
-    estimated(
-      full(
+  const formatPoint = (value: number | null | undefined): string =>
+    markEstimate(
+      formatValue(
         props.metric.kind === "money" && value != null && props.currency ? { value, currency: props.currency } : value,
         props.metric.kind,
       ),
       props.isEstimate && value != null,
     );
 
-  const isAhead = (at: number): boolean => at >= (props.expected?.aheadAt ?? Infinity);
-  const sayAbout = (value: number): string => about(value, props.metric.kind, props.currency);
-  /** "830 – 1,120"; empty for a bucket without a band. */
-  const sayBand = (at: number): string => {
+  const isAhead = (at: number): boolean => at >= (props.expected?.forecastStart ?? Infinity);
+  const formatBound = (value: number): string => formatExpected(value, props.metric.kind, props.currency);
+  /** Formats the expected range, such as "830 – 1,120". Returns an empty string if the bucket has none. */
+  const formatBand = (at: number): string => {
     const band = props.expected?.bands[at];
-    return band ? `${sayAbout(band.lower)} – ${sayAbout(band.upper)}` : "";
+    return band ? `${formatBound(band.lower)} – ${formatBound(band.upper)}` : "";
   };
-  const ofBands = (part: "expected" | "lower" | "upper") => props.series.labels.map((_, at) => props.expected?.bands[at]?.[part] ?? null);
+  const bandValues = (part: "expected" | "lower" | "upper") =>
+    props.series.labels.map((_, at) => props.expected?.bands[at]?.[part] ?? null);
 
-  /** A bucket that is still filling up must not look like a fall; alone it is all there is, and a point anyway. */
-  const isOpen = (at: number): boolean => at > 0 && at === props.series.openAt;
+  /** The incomplete bucket is drawn dotted so that it does not look like a drop, unless it is the first bucket. */
+  const isIncomplete = (at: number): boolean => at > 0 && at === props.series.incompleteIndex;
 
   const data = (): uPlot.AlignedData => [
     props.series.labels.map((_, at) => at),
     hasComparison() ? props.series.comparison : props.series.labels.map(() => null),
-    props.series.values.map((value, at) => (isOpen(at) ? null : value)),
-    props.series.values.map((value, at) => (isOpen(at) || isOpen(at + 1) ? value : null)),
-    ofBands("expected").map((value, at) => (isAhead(at) ? value : null)),
-    // Not drawn as a line; the axis has to reach it.
-    ofBands("upper"),
+    props.series.values.map((value, at) => (isIncomplete(at) ? null : value)),
+    props.series.values.map((value, at) => (isIncomplete(at) || isIncomplete(at + 1) ? value : null)),
+    bandValues("expected").map((value, at) => (isAhead(at) ? value : null)),
+    // This series is not drawn. It only makes the axis include the upper bound.
+    bandValues("upper"),
   ];
 
   const build = (): void => {
     plot?.destroy();
-    setHovered(null);
-    const style = getComputedStyle(frame);
+    // The data can refresh at any time, so the tooltip stays on its bucket across a rebuild.
+    if ((hovered()?.at ?? 0) >= props.series.labels.length) setHovered(null);
+    const hoveredAt = hovered()?.at;
+    const style = getComputedStyle(container);
     const colour = (name: string): string => style.getPropertyValue("--" + name).trim();
     const font = `12px ${style.fontFamily}`;
-    const look = { stroke: colour("muted"), font, ticks: { show: false } };
+    const axisStyle = { stroke: colour("muted"), font, ticks: { show: false } };
     const dots = (): boolean => props.series.labels.length === 1;
     const options: uPlot.Options = {
-      width: frame.clientWidth,
-      height: frame.clientHeight,
+      width: container.clientWidth,
+      height: container.clientHeight,
       padding: [12, 22, 0, 0],
       legend: { show: false },
       scales: {
         x: { time: false, range: (_, from, to) => (from === to ? [from - 1, to + 1] : [from, to]) },
-        y: { range: (_, __, top) => [0, ceiling(top, props.metric)] },
+        y: { range: (_, __, top) => [0, axisMax(top, props.metric)] },
       },
       cursor: {
         y: false,
-        // The line stands on the bucket that is read, not between two.
+        // Snap the cursor to the nearest bucket.
         move: (self, left, top) => (left < 0 ? [left, top] : [self.valToPos(self.posToIdx(left), "x"), top]),
         drag: { x: false, y: false, setScale: false },
         points: {
@@ -104,12 +108,19 @@ export function Chart(props: {
         },
       },
       hooks: {
-        drawAxes: [(self) => band(self, ofBands("lower"), ofBands("upper"), colour("band"))],
+        ready: [(self) => self === plot && hoveredAt !== undefined && self.setCursor({ left: self.valToPos(hoveredAt, "x"), top: 0 })],
+        drawAxes: [(self) => band(self, bandValues("lower"), bandValues("upper"), colour("band"))],
         draw: [
-          (self) => mark(self, [...props.notes.keys()], colour("muted")),
+          (self) => drawMarkers(self, [...props.notes.keys()], colour("muted")),
           (self) => {
             for (const [at, { value, direction }] of props.expected?.odd ?? [])
-              ring(self, at, value, colour((direction === "spike") === props.metric.isBetterHigher ? "good" : "bad"), colour("card"));
+              drawAnomaly(
+                self,
+                at,
+                value,
+                colour((direction === "spike") === props.metric.isHigherBetter ? "good" : "bad"),
+                colour("card"),
+              );
           },
         ],
         setCursor: [
@@ -123,7 +134,7 @@ export function Chart(props: {
       },
       axes: [
         {
-          ...look,
+          ...axisStyle,
           size: 28,
           gap: 8,
           grid: { show: false },
@@ -132,13 +143,13 @@ export function Chart(props: {
           values: (_, splits) => splits.map((at) => label(at)),
         },
         {
-          ...look,
+          ...axisStyle,
           size: (_, values) => Math.max(30, ...(values ?? []).map((value) => 14 + value.length * 7)),
           gap: 8,
           grid: { stroke: colour("hairline"), width: 1 },
           space: 52,
           incrs: increments(props.metric),
-          values: (_, splits) => axis(splits, props.metric.kind, props.currency),
+          values: (_, splits) => formatAxis(splits, props.metric.kind, props.currency),
         },
       ],
       series: [
@@ -147,8 +158,8 @@ export function Chart(props: {
         {
           stroke: colour("line"),
           width: 2,
-          // Two tints over each other would tell nothing apart.
-          fill: (self) => (props.expected ? "transparent" : shade(self, colour("line-shade"), colour("line-shade-end"))),
+          // The fill is omitted when the expected range is shown, because two overlapping fills are hard to read.
+          fill: (self) => (props.expected ? "transparent" : fillGradient(self, colour("line-shade"), colour("line-shade-end"))),
           points: { show: dots(), size: 9, fill: colour("line") },
         },
         { stroke: colour("line"), width: 2, dash: [2, 4], points: { show: false } },
@@ -156,20 +167,20 @@ export function Chart(props: {
         { paths: () => null, points: { show: false } },
       ],
     };
-    plot = new uPlot(options, data(), frame);
+    plot = new uPlot(options, data(), container);
   };
 
   const label = (at: number): string => {
     const bucket = props.series.labels[at];
     return bucket === undefined
       ? ""
-      : tick(bucket, props.interval, isOneDay(), at === 0 || props.series.labels.length > monthsWithoutYearMax);
+      : formatTick(bucket, props.interval, isOneDay(), at === 0 || props.series.labels.length > monthsWithoutYearMax);
   };
 
   onMount(() => {
     build();
-    const resized = new ResizeObserver(() => plot?.setSize({ width: frame.clientWidth, height: frame.clientHeight }));
-    resized.observe(frame);
+    const resized = new ResizeObserver(() => plot?.setSize({ width: container.clientWidth, height: container.clientHeight }));
+    resized.observe(container);
     const dark = matchMedia("(prefers-color-scheme: dark)");
     dark.addEventListener("change", build);
     onCleanup(() => {
@@ -193,7 +204,7 @@ export function Chart(props: {
   return (
     <div class="chart" classList={{ "is-stale": props.isStale }}>
       <div
-        ref={frame}
+        ref={container}
         id="chart"
         class="chart-frame"
         role="group"
@@ -207,8 +218,10 @@ export function Chart(props: {
           <div
             class="tip"
             role="status"
-            classList={{ "is-left": point().left > frame.clientWidth / 2 }}
-            style={{ transform: `translate(${point().left}px, ${Math.max(8, Math.min(point().top - 20, frame.clientHeight - 120))}px)` }}
+            classList={{ "is-left": point().left > container.clientWidth / 2 }}
+            style={{
+              transform: `translate(${point().left}px, ${Math.max(8, Math.min(point().top - 20, container.clientHeight - 120))}px)`,
+            }}
           >
             <div class="tip-box">
               <Show when={props.series.values[point().at] != null}>
@@ -216,9 +229,9 @@ export function Chart(props: {
                   <span class="swatch" />
                   <span>
                     {bucket(props.series.labels[point().at] ?? "", props.interval)}
-                    {point().at === props.series.openAt && <span class="muted">{text.metrics.soFar}</span>}
+                    {point().at === props.series.incompleteIndex && <span class="muted">{text.metrics.soFar}</span>}
                   </span>
-                  <strong>{say(props.series.values[point().at])}</strong>
+                  <strong>{formatPoint(props.series.values[point().at])}</strong>
                 </p>
               </Show>
               <Show when={props.series.values[point().at] == null && isAhead(point().at) && props.expected?.bands[point().at]}>
@@ -226,15 +239,15 @@ export function Chart(props: {
                   <p class="tip-line">
                     <span class="swatch is-ahead" />
                     <span>{bucket(band().time, props.interval)}</span>
-                    <strong>{estimated(sayAbout(band().expected), true)}</strong>
+                    <strong>{markEstimate(formatBound(band().expected), true)}</strong>
                   </p>
                 )}
               </Show>
-              <Show when={sayBand(point().at)}>
+              <Show when={formatBand(point().at)}>
                 {(range) => (
                   <p class="tip-line muted">
                     <span class="swatch is-band" />
-                    <span>{point().at === props.series.openAt ? text.forecast.byItsEnd : text.forecast.band}</span>
+                    <span>{point().at === props.series.incompleteIndex ? text.forecast.projectedTotal : text.forecast.band}</span>
                     <strong>{range()}</strong>
                   </p>
                 )}
@@ -244,7 +257,7 @@ export function Chart(props: {
                   <p class="tip-line muted">
                     <span class="swatch is-before" />
                     <span>{bucket(before(), props.interval)}</span>
-                    <strong>{say(props.series.comparison[point().at])}</strong>
+                    <strong>{formatPoint(props.series.comparison[point().at])}</strong>
                   </p>
                 )}
               </Show>
@@ -260,9 +273,9 @@ export function Chart(props: {
             {(label, at) => (
               <tr>
                 <th scope="row">{[bucket(label, props.interval), ...(props.notes.get(at()) ?? []).map((note) => note.text)].join(", ")}</th>
-                <td>{say(props.series.values[at()])}</td>
+                <td>{formatPoint(props.series.values[at()])}</td>
                 <Show when={props.expected}>
-                  <td>{sayBand(at()) && `${text.forecast.band} ${sayBand(at())}`}</td>
+                  <td>{formatBand(at()) && `${text.forecast.band} ${formatBand(at())}`}</td>
                 </Show>
               </tr>
             )}
@@ -273,14 +286,14 @@ export function Chart(props: {
   );
 }
 
-/** The top of the axis: a little air above the highest value, never a flat zero. */
-function ceiling(top: number | null, metric: Metric): number {
+/** Returns the axis maximum: slightly above the highest value, and never zero. */
+function axisMax(top: number | null, metric: Metric): number {
   if (metric.kind === "percent") return 100;
   if (metric.kind === "rate") return Math.min(100, Math.max(top ?? 0, 1) * 1.08);
   return Math.max(top ?? 0, metric.kind === "seconds" ? 30 : 4) * 1.08;
 }
 
-/** Steps of the axis that read well: whole visitors, and parts of minutes and hours. */
+/** Returns the allowed axis steps: whole numbers for counts, and round fractions of minutes and hours for durations. */
 function increments(metric: Metric): number[] {
   if (metric.kind === "percent") return [25, 50];
   if (metric.kind === "rate") return [0.5, 1, 2, 5, 10, 25, 50];
@@ -288,15 +301,15 @@ function increments(metric: Metric): number[] {
   return Array.from({ length: 14 }, (_, power) => [1, 2, 5].map((step) => step * 10 ** power)).flat();
 }
 
-/** A dotted line with a head at each place. */
-function mark({ ctx, bbox, valToPos }: uPlot, places: number[], colour: string): void {
+/** Draws a dotted vertical line with a dot on top at each bucket index. */
+function drawMarkers({ ctx, bbox, valToPos }: uPlot, indexes: number[], colour: string): void {
   ctx.save();
   ctx.strokeStyle = colour;
   ctx.fillStyle = colour;
   ctx.lineWidth = devicePixelRatio;
   ctx.setLineDash([2, 4].map((length) => length * devicePixelRatio));
-  for (const place of places) {
-    const x = Math.round(valToPos(place, "x", true));
+  for (const index of indexes) {
+    const x = Math.round(valToPos(index, "x", true));
     ctx.beginPath();
     ctx.moveTo(x, bbox.top);
     ctx.lineTo(x, bbox.top + bbox.height);
@@ -308,7 +321,7 @@ function mark({ ctx, bbox, valToPos }: uPlot, places: number[], colour: string):
   ctx.restore();
 }
 
-/** The area between two lines, over the buckets that have both. */
+/** Fills the area between the lower and upper bounds. */
 function band({ ctx, valToPos }: uPlot, lower: (number | null)[], upper: (number | null)[], colour: string): void {
   const edge = (values: (number | null)[]) => values.flatMap((value, at) => (value === null ? [] : [[at, Math.max(0, value)] as const]));
   ctx.save();
@@ -319,11 +332,11 @@ function band({ ctx, valToPos }: uPlot, lower: (number | null)[], upper: (number
   ctx.restore();
 }
 
-/** Around an odd value. */
-function ring({ ctx, valToPos }: uPlot, at: number, value: number, colour: string, ground: string): void {
+/** Draws a circle around an anomalous value. */
+function drawAnomaly({ ctx, valToPos }: uPlot, at: number, value: number, colour: string, background: string): void {
   ctx.save();
   ctx.strokeStyle = colour;
-  ctx.fillStyle = ground;
+  ctx.fillStyle = background;
   ctx.lineWidth = 2 * devicePixelRatio;
   ctx.setLineDash([]);
   ctx.beginPath();
@@ -333,7 +346,7 @@ function ring({ ctx, valToPos }: uPlot, at: number, value: number, colour: strin
   ctx.restore();
 }
 
-function shade(self: uPlot, from: string, to: string): CanvasGradient | string {
+function fillGradient(self: uPlot, from: string, to: string): CanvasGradient | string {
   const { top, height } = self.bbox;
   if (!Number.isFinite(top) || !Number.isFinite(height)) return from;
   const gradient = self.ctx.createLinearGradient(0, top, 0, top + height);

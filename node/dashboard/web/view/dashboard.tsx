@@ -1,24 +1,24 @@
-// One site: the days and filters that all its reports share, and where the answers stand.
+// The dashboard of one site. It holds the period and filters that all reports share, and lays out the reports.
 
-import { createEffect, createMemo, createSignal, on, onCleanup, Show } from "solid-js";
+import { createEffect, createMemo, createSignal, on, onCleanup } from "solid-js";
 import type { Answer, Query, Site } from "../api/types";
 import { defaultPeriod, type View } from "../model/address";
 import { type Range, todayIn, wallClock } from "../model/dates";
-import { clicked, ofVisits, toApi, toggle, unfold } from "../model/filters";
-import { days, margin, short } from "../model/format";
-import { asksOf, metricLabel, metrics, type Offer, type Part } from "../model/metrics";
+import { expandSegments, filterForRow, toApi, toggle, toVisitFilters } from "../model/filters";
+import { days, formatMargin, formatShort } from "../model/format";
+import { apiMetricNames, type MetricScope, metricLabel, metrics, type SiteFeatures } from "../model/metrics";
 import { panels } from "../model/panels";
 import { compared, comparisonQuery, latestRange, type Period, resolve } from "../model/period";
 import { amounts, numberOf } from "../model/values";
 import { text } from "../text";
 import { Alerts } from "./alerts";
+import { Show } from "./conditional";
+import { CountriesPanel } from "./countries";
 import { DownloadEvents } from "./download";
 import { Goals } from "./goals";
-import { createOffer, targetOf } from "./offer";
 import { Overview } from "./overview";
-import { type Frame, filtersOf, Panel, type PanelProps } from "./panel";
+import { filtersOf, Panel, type PanelProps, type QueryContext } from "./panel";
 import { PeriodPicker } from "./period_picker";
-import { Places } from "./places";
 import { createRealtime, RealtimeCount } from "./realtime";
 import { createRecords } from "./records";
 import { createReport, unlistedEvents } from "./report";
@@ -27,8 +27,9 @@ import { useClient } from "./session";
 import { Setup } from "./setup";
 import { Share } from "./share";
 import { SitePicker } from "./site_picker";
+import { createSiteProfile, selectGoals } from "./site_profile";
 
-/** Reports over today follow the visitors, but not with every single one. */
+/** The minimum time between refreshes of reports that include today. */
 const refreshMsMin = 5_000;
 const latestDaysMax = 60;
 
@@ -36,20 +37,20 @@ export function Dashboard(props: { site: Site; sites: Site[]; view: View; onView
   const client = useClient();
   const domain = (): string => props.site.domain;
   const [clock, setClock] = createSignal(new Date());
-  /** Moves reports over the present, and those over the chosen days as long as these can still change. */
-  const [presentPulse, setPresentPulse] = createSignal(0);
-  const [pulse, setPulse] = createSignal(0);
+  /** `liveTick` refreshes the reports about the present. `refreshTick` refreshes the selected range while it can still change. */
+  const [liveTick, setLiveTick] = createSignal(0);
+  const [refreshTick, setRefreshTick] = createSignal(0);
   const today = createMemo(() => todayIn(props.site.timezone, clock()));
 
-  // Nobody has chosen a period and the usual one is empty: then the latest days that have visits.
+  // If no period is selected and the default period is empty, the dashboard shows the most recent days with visits.
   const [latest, setLatest] = createSignal<{ domain: string; range: Range } | null>(null);
-  // A new day makes yesterday part of the usual period.
+  // After midnight the default period includes one more day, so the fallback is computed again.
   createEffect(on(today, () => setLatest(null), { defer: true }));
   const fallback = (): Range | null => (latest()?.domain === domain() ? latest()!.range : null);
   const period = createMemo((): Period => {
     const range = fallback();
     if (props.view.period || !range) return props.view.period ?? defaultPeriod;
-    // A site's first day is today, which the usual period leaves out.
+    // The default period excludes today, so a site on its first day shows today.
     return range.from === today() ? { name: "day" } : { name: "custom", ...range };
   });
   const range = createMemo(() => resolve(period(), today()), null, { equals: sameRange });
@@ -58,47 +59,47 @@ export function Dashboard(props: { site: Site; sites: Site[]; view: View; onView
   const goals = createRecords(domain, "goals");
   const segments = createRecords(domain, "segments");
   const notes = createRecords(domain, "annotations");
-  const site = createOffer(domain, goals.list, presentPulse, () => dateRange(range()), pulse);
-  const target = createMemo(() => targetOf(site(), props.view.goal));
-  const offer = createMemo((): Offer => ({ hasSales: site().sales.length > 0, hasGoal: target().goals.length > 0 }));
-  const frame = createMemo(
-    (): Frame => ({
+  const site = createSiteProfile(domain, goals.list, liveTick, () => dateRange(range()), refreshTick);
+  const target = createMemo(() => selectGoals(site(), props.view.goal));
+  const features = createMemo((): SiteFeatures => ({ hasSales: site().sales.length > 0, hasGoal: target().goals.length > 0 }));
+  const context = createMemo(
+    (): QueryContext => ({
       site_id: domain(),
       date_range: dateRange(range()),
       filters: props.view.filters.map(toApi),
-      visitFilters: ofVisits(unfold(props.view.filters, segments.list())),
+      visitFilters: toVisitFilters(expandSegments(props.view.filters, segments.list())),
       compare: comparisonQuery(period(), before(), props.view.comparison),
       ...target(),
     }),
   );
 
-  const totalQuery = (of: Part): Query => {
-    const { site_id, date_range, compare } = frame();
-    const all = filtersOf(frame(), of);
+  const totalQuery = (scope: MetricScope): Query => {
+    const { site_id, date_range, compare } = context();
+    const all = filtersOf(context(), scope);
     return {
       site_id,
       date_range,
       ...(all.length > 0 && { filters: all }),
-      metrics: asksOf(of, false),
+      metrics: apiMetricNames(scope, false),
       ...(compare && { include: { compare } }),
     };
   };
-  const total = createReport(() => totalQuery("all"), pulse);
-  const sold = createReport(() => (offer().hasSales ? totalQuery("sales") : null), pulse);
-  const converted = createReport(() => (offer().hasGoal ? totalQuery("goal") : null), pulse);
-  const visitors = (): number | null => numberOf(total.answer()?.results[0]?.metrics[0]);
-  // Said only of what is asked for now, not of a range whose numbers still stand there while the next ones come.
+  const total = createReport(() => totalQuery("all"), refreshTick);
+  const sold = createReport(() => (features().hasSales ? totalQuery("sales") : null), refreshTick);
+  const converted = createReport(() => (features().hasGoal ? totalQuery("goal") : null), refreshTick);
+  const visitors = (): number | null => numberOf(total.response()?.results[0]?.metrics[0]);
+  // Only a response to the current query counts. The previous response stays visible while the next one loads.
   const isEmpty = createMemo((): boolean => {
-    const asked = total.asked();
+    const request = total.request();
     const isCurrent =
-      asked &&
-      JSON.stringify([asked.site_id, asked.date_range, asked.filters ?? []]) ===
-        JSON.stringify([domain(), frame().date_range, frame().filters]);
+      request &&
+      JSON.stringify([request.site_id, request.date_range, request.filters ?? []]) ===
+        JSON.stringify([domain(), context().date_range, context().filters]);
     return !!isCurrent && !visitors();
   });
   const isFiltered = (): boolean => props.view.filters.length > 0;
 
-  const quiet = createReport(
+  const activeDays = createReport(
     (): Query | null =>
       isEmpty()
         ? {
@@ -110,69 +111,69 @@ export function Dashboard(props: { site: Site; sites: Site[]; view: View; onView
             pagination: { limit: latestDaysMax },
           }
         : null,
-    pulse,
+    refreshTick,
   );
   const lastRange = createMemo(() =>
     latestRange(
-      quiet
-        .answer()
+      activeDays
+        .response()
         ?.results.map((row) => row.dimensions[0]?.slice(0, 10) ?? "")
         .filter(Boolean) ?? [],
     ),
   );
-  const isNew = (): boolean => isEmpty() && quiet.answer() !== null && !lastRange();
+  const isNew = (): boolean => isEmpty() && activeDays.response() !== null && !lastRange();
   createEffect(() => {
     const found = lastRange();
-    const usual = range();
-    // With filters a period may be empty that has visits.
-    const isElsewhere = found && usual && (found.from > usual.to || found.to < usual.from);
-    if (isElsewhere && isEmpty() && !props.view.period) setLatest({ domain: domain(), range: found });
+    const defaultRange = range();
+    // Filters can make a period empty even though it has visits.
+    const isOutsideRange = found && defaultRange && (found.from > defaultRange.to || found.to < defaultRange.from);
+    if (isOutsideRange && isEmpty() && !props.view.period) setLatest({ domain: domain(), range: found });
   });
 
   const soldToday = createReport(
-    () => (offer().hasSales ? { site_id: domain(), date_range: [today(), today()], metrics: ["total_revenue"] } : null),
-    presentPulse,
+    () => (features().hasSales ? { site_id: domain(), date_range: [today(), today()], metrics: ["total_revenue"] } : null),
+    liveTick,
   );
   const salesToday = (): string | null => {
-    const answer = soldToday.answer();
+    const response = soldToday.response();
     const currency = site().currency;
-    if (!answer || !currency) return null;
-    const sold = amounts(answer.results[0]?.metrics[0]);
-    return short(sold.length > 0 ? sold : { value: 0, currency });
+    if (!response || !currency) return null;
+    const sold = amounts(response.results[0]?.metrics[0]);
+    return formatShort(sold.length > 0 ? sold : { value: 0, currency });
   };
 
-  // Numbers that can still move, move: at once, or as soon as the last time is long enough ago.
+  // Refreshes the reports that can still change, at most once per `refreshMsMin`.
   let refreshed = Date.now();
-  let waiting: ReturnType<typeof setTimeout> | undefined;
-  const canMove = (): boolean => isNew() || (range()?.to ?? today()) >= today();
+  let refreshTimer: ReturnType<typeof setTimeout> | undefined;
+  const canChange = (): boolean => isNew() || (range()?.to ?? today()) >= today();
   const refresh = (): void => {
     setClock(new Date());
-    if (waiting !== undefined) return;
+    if (refreshTimer !== undefined) return;
     const waitMs = isNew() ? 0 : Math.max(0, refreshed + refreshMsMin - Date.now());
-    waiting = setTimeout(() => {
-      waiting = undefined;
+    refreshTimer = setTimeout(() => {
+      refreshTimer = undefined;
       refreshed = Date.now();
-      setPresentPulse((pulse) => pulse + 1);
-      if (canMove()) setPulse((pulse) => pulse + 1);
+      setLiveTick((refreshTick) => refreshTick + 1);
+      if (canChange()) setRefreshTick((refreshTick) => refreshTick + 1);
     }, waitMs);
   };
-  onCleanup(() => clearTimeout(waiting));
+  onCleanup(() => clearTimeout(refreshTimer));
   const realtime = createRealtime(domain, refresh);
-  const ticking = setInterval(() => setClock(new Date()), 60_000);
-  onCleanup(() => clearInterval(ticking));
+  const clockTimer = setInterval(() => setClock(new Date()), 60_000);
+  onCleanup(() => clearInterval(clockTimer));
 
   const addGoal = async (goal: object): Promise<void> => {
     await goals.save(goal);
-    setPulse((pulse) => pulse + 1);
+    setRefreshTick((refreshTick) => refreshTick + 1);
   };
 
-  // What each card reads of it, and nothing more, is what moves the card.
-  const card: PanelProps = {
-    get frame() {
-      return frame();
+  // Getters make each panel depend only on the properties that it reads.
+  const panelProps: PanelProps = {
+    get context() {
+      return context();
     },
-    get offer() {
-      return offer();
+    get features() {
+      return features();
     },
     get visitors() {
       return visitors();
@@ -180,8 +181,8 @@ export function Dashboard(props: { site: Site; sites: Site[]; view: View; onView
     get filters() {
       return props.view.filters;
     },
-    pulse,
-    onPick: (dimension: string, value: string) => props.onView({ filters: toggle(props.view.filters, clicked(dimension, value)) }),
+    refreshTick,
+    onPick: (dimension: string, value: string) => props.onView({ filters: toggle(props.view.filters, filterForRow(dimension, value)) }),
   };
 
   return (
@@ -207,7 +208,7 @@ export function Dashboard(props: { site: Site; sites: Site[]; view: View; onView
             <Share domain={domain()} />
           </Show>
           <Show when={client.canEdit && client.has("forecast")}>
-            <Alerts frame={frame()} offer={offer()} timezone={props.site.timezone} />
+            <Alerts context={context()} features={features()} timezone={props.site.timezone} />
           </Show>
         </div>
         <PeriodPicker
@@ -235,7 +236,7 @@ export function Dashboard(props: { site: Site; sites: Site[]; view: View; onView
           {(message) => (
             <div class="notice warning" role="alert" data-testid="failure">
               <p>{message()}</p>
-              <button type="button" onClick={() => setPulse((pulse) => pulse + 1)}>
+              <button type="button" onClick={() => setRefreshTick((refreshTick) => refreshTick + 1)}>
                 {text.app.tryAgain}
               </button>
             </div>
@@ -245,30 +246,30 @@ export function Dashboard(props: { site: Site; sites: Site[]; view: View; onView
         <Show when={!isNew() || !client.canEdit} fallback={<Setup domain={domain()} />}>
           <Scope
             view={props.view}
-            frame={frame()}
+            context={context()}
             range={range()}
             before={before()}
             today={today()}
-            offer={site()}
+            profile={site()}
             segments={segments}
             onView={props.onView}
           />
           <Overview
             view={props.view}
-            frame={frame()}
+            context={context()}
             range={range()}
             before={before()}
-            totals={{ all: total.answer(), sales: sold.answer(), goal: converted.answer() }}
-            firstDay={total.asked()?.date_range === "all" ? (total.answer()?.meta.date_range?.[0].slice(0, 10) ?? null) : null}
-            offer={offer()}
+            totals={{ all: total.response(), sales: sold.response(), goal: converted.response() }}
+            firstDay={total.request()?.date_range === "all" ? (total.response()?.meta.date_range?.[0].slice(0, 10) ?? null) : null}
+            features={features()}
             notes={notes}
             currency={site().currency}
             timezone={props.site.timezone}
             clock={clock()}
             today={today()}
-            pulse={pulse}
+            refreshTick={refreshTick}
             isSlow={total.isSlow() || sold.isSlow() || converted.isSlow()}
-            onPick={card.onPick}
+            onPick={panelProps.onPick}
             onView={props.onView}
           >
             <Show when={isEmpty()}>
@@ -286,49 +287,54 @@ export function Dashboard(props: { site: Site; sites: Site[]; view: View; onView
           </Overview>
           <div class="panels">
             <div class="stack">
-              <Panel {...card} name="sources" tabs={panels.sources} menu={text.panels.moreSources} />
-              <Places {...card} />
+              <Panel {...panelProps} name="sources" tabs={panels.sources} menu={text.panels.moreSources} />
+              <CountriesPanel {...panelProps} />
             </div>
             <div class="stack">
-              <Panel {...card} name="pages" tabs={panels.pages} />
-              <Panel {...card} name="devices" tabs={panels.devices} />
-              <Goals {...card} site={site()} onGoal={addGoal} />
+              <Panel {...panelProps} name="pages" tabs={panels.pages} />
+              <Panel {...panelProps} name="devices" tabs={panels.devices} />
+              <Goals {...panelProps} site={site()} onGoal={addGoal} />
             </div>
           </div>
         </Show>
       </main>
 
       <div class="footnotes">
-        <AsOf site={props.site} answer={total.answer()} isSelling={target().isSelling} unlisted={unlistedEvents(frame().date_range)} />
+        <AsOf
+          site={props.site}
+          response={total.response()}
+          hasRevenue={target().hasRevenue}
+          unlisted={unlistedEvents(context().date_range)}
+        />
         <Show when={client.account.scope !== "link" && !isNew()}>
-          <DownloadEvents of={frame()} />
+          <DownloadEvents query={context()} />
         </Show>
       </div>
     </>
   );
 }
 
-/** How things stand with the numbers: their time, their error, and what is still on its way. */
-function AsOf(props: { site: Site; answer: Answer | null; isSelling: boolean; unlisted: number }) {
-  // A node that knows the latest events tells how things stand now; the stamp is that of the last event, however long ago.
+/** The footnote with the time of the data, its margin of error, and any missing events. */
+function AsOf(props: { site: Site; response: Answer | null; hasRevenue: boolean; unlisted: number }) {
+  // A fresh response is current as of now. Its `as_of` is the time of the last event, which may be much earlier.
   const asOf = createMemo((): string | null => {
-    const meta = props.answer?.meta;
+    const meta = props.response?.meta;
     if (!meta?.as_of) return null;
     const date = meta.is_fresh === false ? new Date(meta.as_of) : new Date();
     return Number.isNaN(date.getTime()) ? null : wallClock(props.site.timezone, date).slice(11);
   });
   const estimates = (): string =>
-    (props.answer?.meta.approximate ?? [])
+    (props.response?.meta.approximate ?? [])
       .map((estimate) => {
-        const metric = metrics.find(({ asks }) => asks === estimate.metric);
-        return `${metric ? metricLabel(metric, props.isSelling) : estimate.metric} ${margin(estimate.relative_standard_error)}`;
+        const metric = metrics.find(({ apiName }) => apiName === estimate.metric);
+        return `${metric ? metricLabel(metric, props.hasRevenue) : estimate.metric} ${formatMargin(estimate.relative_standard_error)}`;
       })
       .join(", ");
-  const late = (): number => props.answer?.meta.pending_late ?? 0;
+  const late = (): number => props.response?.meta.pending_late ?? 0;
   return (
     <p class="muted" data-testid="as-of">
-      <Show when={asOf()}>{(time) => text.report.asOf(time(), props.site.timezone)}</Show>
-      <Show when={props.answer?.meta.is_fresh === false}>
+      <Show when={asOf()}>{(time) => <span>{text.report.asOf(time(), props.site.timezone)}</span>}</Show>
+      <Show when={props.response?.meta.is_fresh === false}>
         <span data-testid="behind">{" · " + text.report.behind}</span>
       </Show>
       <Show when={estimates()}>{(found) => <span data-testid="estimates">{" · " + text.report.estimates(found())}</span>}</Show>

@@ -1,4 +1,4 @@
-// A window over the page. The browser keeps the focus inside, closes it with Escape, and gives the focus back.
+// A modal dialog. The browser traps the focus and closes the dialog on Escape.
 
 import { type JSX, onCleanup, onMount } from "solid-js";
 import { text } from "../text";

@@ -1,8 +1,8 @@
-// Files for spreadsheets: the whole of a list, and the events behind all lists.
+// CSV downloads of a full list and of the raw events.
 
 import type { JSX } from "solid-js";
 import type { Query } from "../api/types";
-import { beside, fileName, whole } from "../model/csv";
+import { fetchAllRows, fileName, joinTables } from "../model/csv";
 import { text } from "../text";
 import { createAttempt } from "./attempt";
 import { Progress } from "./progress";
@@ -11,13 +11,13 @@ import { useClient } from "./session";
 
 export function Download(props: { queries: () => { all: Query | null; sales?: Query | null; goal: Query | null }; label: string }) {
   const client = useClient();
-  const table = (query: Query): Promise<string> => whole(query, (page) => client.csv(page));
+  const table = (query: Query): Promise<string> => fetchAllRows(query, (page) => client.csv(page));
   const download = async (): Promise<void> => {
     const { all, sales, goal } = props.queries();
     if (!all) return;
-    const [ofAll, ofSales, ofGoal] = await Promise.all([table(all), sales && table(sales), goal && table(goal)]);
-    const withSales = ofSales ? beside(ofAll, ofSales) : ofAll;
-    save(fileName(all), ofGoal ? beside(withSales, ofGoal, "goal_") : withSales);
+    const [allTable, salesTable, goalTable] = await Promise.all([table(all), sales && table(sales), goal && table(goal)]);
+    const withSales = salesTable ? joinTables(allTable, salesTable) : allTable;
+    save(fileName(all), goalTable ? joinTables(withSales, goalTable, "goal_") : withSales);
   };
   return (
     <Button title={text.panels.download(props.label)} download={download}>
@@ -27,10 +27,10 @@ export function Download(props: { queries: () => { all: Query | null; sales?: Qu
   );
 }
 
-export function DownloadEvents(props: { of: Pick<Query, "site_id" | "date_range"> }) {
+export function DownloadEvents(props: { query: Pick<Query, "site_id" | "date_range"> }) {
   const client = useClient();
   const download = async (): Promise<void> =>
-    save(fileName(props.of, "events"), await client.events(props.of.site_id, props.of.date_range));
+    save(fileName(props.query, "events"), await client.events(props.query.site_id, props.query.date_range));
   return (
     <Button title={text.report.eventsHint} download={download}>
       {text.report.events}
@@ -39,7 +39,7 @@ export function DownloadEvents(props: { of: Pick<Query, "site_id" | "date_range"
 }
 
 function Button(props: { title: string; download: () => Promise<void>; children: JSX.Element }) {
-  const { attempt, isRunning, Refusal } = createAttempt();
+  const { attempt, isRunning, ErrorMessage } = createAttempt();
   const isSlow = createSlow(isRunning);
   return (
     <div class="download">
@@ -47,13 +47,13 @@ function Button(props: { title: string; download: () => Promise<void>; children:
         {props.children}
       </button>
       <Progress isSlow={isSlow()} />
-      <Refusal />
+      <ErrorMessage />
     </div>
   );
 }
 
 function save(name: string, table: BlobPart): void {
-  // Excel takes a file without the mark for one in the letters of its country.
+  // Without a byte order mark, Excel assumes the local code page instead of UTF-8.
   const file = new Blob(["\ufeff", table], { type: "text/csv" });
   const link = document.createElement("a");
   link.href = URL.createObjectURL(file);

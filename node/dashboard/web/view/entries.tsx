@@ -1,15 +1,16 @@
-// Lines in a window, each with a way to take it back.
+// A list in a dialog, with a remove button for each entry.
 
-import { For, type JSX, Show } from "solid-js";
+import { For, type JSX } from "solid-js";
+import { Show } from "./conditional";
 import { Cross } from "./dialog";
 
 export function Entries<Item>(props: {
   label: string;
   each: Item[];
   children: (item: Item) => JSX.Element;
-  /** What the cross does, in words. */
+  /** The accessible label of the remove button. */
   remove: (item: Item) => string;
-  /** `null`: it is not the reader's to do. */
+  /** `null` if the user may not remove entries. */
   onRemove: ((item: Item) => void) | null;
 }) {
   return (

@@ -1,15 +1,15 @@
-// Makes a filter or changes one: by what, how, and which values. Values come from the node, for the days and the other
-// filters that are set.
+// The dialog that creates or edits a filter. It suggests values that match the current period and the other filters.
 
-import { createMemo, createSignal, For, Show } from "solid-js";
+import { createMemo, createSignal, For } from "solid-js";
 import type { Query } from "../api/types";
 import { dimensionLabel, propertyDimension, propertyKey, remainder, valueLabel } from "../model/dimensions";
-import { type Filter, isText, type Operator, ofVisits, operatorsOf, toApi } from "../model/filters";
-import { short } from "../model/format";
+import { type Filter, isText, type Operator, operatorsOf, toApi, toVisitFilters } from "../model/filters";
+import { formatShort } from "../model/format";
 import { panels } from "../model/panels";
 import { text } from "../text";
+import { Show } from "./conditional";
 import { Dialog } from "./dialog";
-import type { Frame } from "./panel";
+import type { QueryContext } from "./panel";
 import { Progress } from "./progress";
 import { createReport } from "./report";
 
@@ -18,14 +18,14 @@ const otherProperty = "other";
 const panelNames = Object.keys(panels) as (keyof typeof panels)[];
 
 export function FilterDialog(props: {
-  /** `null`: a new one. */
+  /** `null` creates a new filter. */
   filter: Filter | null;
-  frame: Frame;
-  /** Those beside it. */
+  context: QueryContext;
+  /** The other active filters. */
   others: Filter[];
   propertyKeys: string[];
   onClose: () => void;
-  /** `null`: it shall go. */
+  /** Called with `null` to remove the filter. */
   onApply: (filter: Filter | null) => void;
 }) {
   const [dimension, setDimension] = createSignal(props.filter?.dimension ?? panels.sources[0]!.dimension);
@@ -53,13 +53,13 @@ export function FilterDialog(props: {
     if (!operatorsOf(next).includes(operator())) setOperator("is");
   };
 
-  const offered = createReport(
+  const suggestions = createReport(
     (): Query | null => {
       if (isText(operator()) || isNaming()) return null;
-      const wanted = typed().trim();
-      const filters = operator().startsWith("has_") ? ofVisits(props.others) : props.others.map(toApi);
-      if (wanted) filters.push(["contains", dimension(), [wanted], { case_sensitive: false }]);
-      const { site_id, date_range } = props.frame;
+      const search = typed().trim();
+      const filters = operator().startsWith("has_") ? toVisitFilters(props.others) : props.others.map(toApi);
+      if (search) filters.push(["contains", dimension(), [search], { case_sensitive: false }]);
+      const { site_id, date_range } = props.context;
       return {
         site_id,
         date_range,
@@ -72,14 +72,14 @@ export function FilterDialog(props: {
     () => 0,
   );
   const rows = createMemo(() => {
-    const answered = offered.answer()?.results ?? [];
-    const listed = answered.map((row) => ({ value: row.dimensions[0] ?? "", visitors: row.metrics[0] ?? null }));
+    const results = suggestions.response()?.results ?? [];
+    const listed = results.map((row) => ({ value: row.dimensions[0] ?? "", visitors: row.metrics[0] ?? null }));
     const missing = values().filter((value) => !listed.some((row) => row.value === value));
     return [...missing.map((value) => ({ value, visitors: null })), ...listed.filter((row) => row.value !== remainder)];
   });
   const toggle = (value: string): void =>
     void setValues((values) => (values.includes(value) ? values.filter((other) => other !== value) : [...values, value]));
-  const isTypedNew = (): boolean => !!typed().trim() && !offered.isLoading() && !rows().some((row) => row.value === typed().trim());
+  const isTypedNew = (): boolean => !!typed().trim() && !suggestions.isLoading() && !rows().some((row) => row.value === typed().trim());
 
   const chosen = (): string[] => (isText(operator()) ? [typed().trim()].filter(Boolean) : values());
   const apply = (event: SubmitEvent): void => {
@@ -154,13 +154,13 @@ export function FilterDialog(props: {
         </Show>
         <Show when={!isText(operator()) && !isNaming()}>
           <fieldset class="choices" aria-label={text.filter.value}>
-            <Progress isSlow={offered.isSlow()} />
+            <Progress isSlow={suggestions.isSlow()} />
             <For each={rows()}>
               {(row) => (
                 <label class="choice">
                   <input type="checkbox" checked={values().includes(row.value)} onChange={() => toggle(row.value)} />
                   <span>{valueLabel(dimension(), row.value)}</span>
-                  <span class="muted">{row.visitors === null ? "" : short(row.visitors)}</span>
+                  <span class="muted">{row.visitors === null ? "" : formatShort(row.visitors)}</span>
                 </label>
               )}
             </For>
@@ -170,9 +170,9 @@ export function FilterDialog(props: {
               </button>
             </Show>
             <Show
-              when={offered.error()}
+              when={suggestions.error()}
               fallback={
-                <Show when={offered.answer() && rows().length === 0}>
+                <Show when={suggestions.response() && rows().length === 0}>
                   <p class="note muted">{text.filter.noValue}</p>
                 </Show>
               }

@@ -1,34 +1,35 @@
-// A new goal: an event, or a view of pages. It counts all of the past.
+// The dialog that creates an event goal or a page goal. A goal also applies to past events.
 
-import { createSignal, For, Show } from "solid-js";
+import { createSignal, For } from "solid-js";
 import { text } from "../text";
 import { createAttempt } from "./attempt";
+import { Show } from "./conditional";
 import { Dialog } from "./dialog";
 import type { GoalsProps } from "./goals";
 import { Prose } from "./prose";
 import { createReport } from "./report";
 
-const pagesOfferedMax = 200;
+const suggestionsMax = 200;
 
 export function GoalDialog(props: GoalsProps & { onClose: () => void }) {
-  const { attempt, Refusal } = createAttempt();
+  const { attempt, ErrorMessage } = createAttempt();
   const [kind, setKind] = createSignal<"event" | "page">("event");
-  const [wanted, setWanted] = createSignal("");
+  const [pattern, setPattern] = createSignal("");
   const [name, setName] = createSignal("");
   const pages = createReport(
     () => ({
-      site_id: props.frame.site_id,
-      date_range: props.frame.date_range,
+      site_id: props.context.site_id,
+      date_range: props.context.date_range,
       dimensions: ["event:page"],
       metrics: ["visitors"],
-      pagination: { limit: pagesOfferedMax },
+      pagination: { limit: suggestionsMax },
     }),
     () => 0,
   );
-  const offered = (): string[] =>
-    kind() === "event" ? props.site.events : (pages.answer()?.results ?? []).map((row) => row.dimensions[0] ?? "");
+  const suggestions = (): string[] =>
+    kind() === "event" ? props.site.events : (pages.response()?.results ?? []).map((row) => row.dimensions[0] ?? "");
   const add = async (): Promise<void> => {
-    await props.onGoal({ name: name().trim() || wanted().trim(), [kind()]: wanted().trim() });
+    await props.onGoal({ name: name().trim() || pattern().trim(), [kind()]: pattern().trim() });
     props.onClose();
   };
   return (
@@ -48,18 +49,18 @@ export function GoalDialog(props: GoalsProps & { onClose: () => void }) {
           </select>
         </label>
         <label>
-          <span>{text.goal.wanted[kind()]}</span>
+          <span>{text.goal.targetLabel[kind()]}</span>
           <input
             required
             list="goal-offered"
             spellcheck={false}
             autocomplete="off"
-            value={wanted()}
-            onInput={(event) => setWanted(event.currentTarget.value)}
+            value={pattern()}
+            onInput={(event) => setPattern(event.currentTarget.value)}
           />
         </label>
         <datalist id="goal-offered">
-          <For each={offered()}>{(value) => <option value={value} />}</For>
+          <For each={suggestions()}>{(value) => <option value={value} />}</For>
         </datalist>
         <Show when={kind() === "page"}>
           <p class="hint muted">
@@ -68,11 +69,11 @@ export function GoalDialog(props: GoalsProps & { onClose: () => void }) {
         </Show>
         <label>
           <span>{text.goal.name}</span>
-          <input placeholder={wanted()} autocomplete="off" value={name()} onInput={(event) => setName(event.currentTarget.value)} />
+          <input placeholder={pattern()} autocomplete="off" value={name()} onInput={(event) => setName(event.currentTarget.value)} />
         </label>
-        <Refusal />
+        <ErrorMessage />
         <div class="row">
-          <button type="submit" class="primary" disabled={!wanted().trim()}>
+          <button type="submit" class="primary" disabled={!pattern().trim()}>
             {text.goal.submit}
           </button>
         </div>

@@ -1,30 +1,31 @@
-// Goals, and the properties of events. Without a goal that sells nobody is known as a buyer, so this card offers to make one.
+// The panel for goals and event properties. If the site has no goal, it suggests events to create one from.
 
-import { createMemo, createSignal, For, Show } from "solid-js";
+import { createMemo, createSignal, For } from "solid-js";
 import { propertyDimension, propertyKey } from "../model/dimensions";
 import type { Tab } from "../model/panels";
 import { text } from "../text";
 import { createAttempt } from "./attempt";
+import { Show } from "./conditional";
 import { Dialog } from "./dialog";
 import { GoalDialog } from "./goal_dialog";
-import type { SiteOffer } from "./offer";
 import { Panel, type PanelProps } from "./panel";
 import { useClient } from "./session";
+import type { SiteProfile } from "./site_profile";
 
-const eventsOfferedMax = 5;
+const suggestionsMax = 5;
 
 export interface GoalsProps extends PanelProps {
-  site: SiteOffer;
+  site: SiteProfile;
   onGoal: (goal: object) => Promise<void>;
 }
 
 export function Goals(props: GoalsProps) {
   const client = useClient();
-  const [named, setNamed] = createSignal<string[]>([]);
+  const [enteredDimensions, setEnteredDimensions] = createSignal<string[]>([]);
   const [opened, setOpened] = createSignal<"goal" | "property" | null>(null);
   const tabs = createMemo((): Tab[] => {
     const filtered = props.filters.map((filter) => propertyKey(filter.dimension)).filter((key) => key !== null);
-    const dimensions = new Set([...[...props.site.propertyKeys, ...filtered].map(propertyDimension), ...named()]);
+    const dimensions = new Set([...[...props.site.propertyKeys, ...filtered].map(propertyDimension), ...enteredDimensions()]);
     return [{ dimension: "event:goal" }, ...[...dimensions].map((dimension) => ({ dimension, isInMenu: true }))];
   });
   return (
@@ -38,7 +39,7 @@ export function Goals(props: GoalsProps) {
           dimension === "event:goal" && props.site.goals.length === 0 && client.canEdit ? <NoGoal {...props} /> : null
         }
         onOther={() => setOpened("property")}
-        wanted={named().at(-1) ?? null}
+        forcedDimension={enteredDimensions().at(-1) ?? null}
       >
         <Show when={client.canEdit}>
           <button type="button" class="quiet" onClick={() => setOpened("goal")}>
@@ -53,7 +54,7 @@ export function Goals(props: GoalsProps) {
         <Dialog title={text.filter.propertyName} onClose={() => setOpened(null)}>
           <PropertyForm
             onName={(key) => {
-              setNamed((dimensions) => [...dimensions, propertyDimension(key)]);
+              setEnteredDimensions((dimensions) => [...dimensions, propertyDimension(key)]);
               setOpened(null);
             }}
           />
@@ -87,13 +88,13 @@ function PropertyForm(props: { onName: (key: string) => void }) {
 }
 
 function NoGoal(props: GoalsProps) {
-  const { attempt, Refusal } = createAttempt();
-  const offered = (): string[] => [...new Set([...props.site.sales, ...props.site.events])].slice(0, eventsOfferedMax);
+  const { attempt, ErrorMessage } = createAttempt();
+  const suggestions = (): string[] => [...new Set([...props.site.sales, ...props.site.events])].slice(0, suggestionsMax);
   return (
     <div class="note" data-testid="no-goal">
       <p class="muted">{props.site.sales[0] ? text.panels.salesHint(props.site.sales[0]) : text.panels.goalsHint}</p>
       <div class="row">
-        <For each={offered()}>
+        <For each={suggestions()}>
           {(event) => (
             <button type="button" onClick={() => void attempt(() => props.onGoal({ name: event, event }))}>
               {text.panels.makeGoal(event)}
@@ -101,7 +102,7 @@ function NoGoal(props: GoalsProps) {
           )}
         </For>
       </div>
-      <Refusal />
+      <ErrorMessage />
     </div>
   );
 }

@@ -1,26 +1,26 @@
-// The numbers on top, each of which also chooses the line below.
+// The headline metrics. Selecting one shows it in the chart.
 
-import { Show } from "solid-js";
 import type { Answer } from "../api/types";
 import type { Range } from "../model/dates";
-import { changeText, dash, days, estimated, full, type Kind, margin, roundedChange, short } from "../model/format";
-import { type Metric, type MetricName, metricLabel, type Part, positionOf } from "../model/metrics";
+import { dash, days, formatChange, formatMargin, formatShort, formatValue, type Kind, markEstimate, roundedChange } from "../model/format";
+import { type Metric, type MetricName, type MetricScope, metricLabel, positionOf } from "../model/metrics";
 import type { Value } from "../model/values";
 import { text } from "../text";
+import { Show } from "./conditional";
 import { Tabs } from "./tabs";
 
-interface Look {
-  answers: Record<Part, Answer | null>;
-  /** What the numbers are compared with, for the tooltip. */
+interface TileContext {
+  responses: Record<MetricScope, Answer | null>;
+  /** The comparison range, shown in the tooltip. */
   comparedWith: Range | null;
-  /** The range holds the present: the other one was counted up to the same time. */
-  isUnderWay: boolean;
-  isSelling: boolean;
-  /** In which no sale is told. */
+  /** Whether the range includes the present. If so, the comparison range was counted up to the same time. */
+  includesToday: boolean;
+  hasRevenue: boolean;
+  /** The currency in which zero sales are shown. */
   currency: string | null;
 }
 
-export function Headline(props: Look & { metrics: Metric[]; selected: MetricName; onSelect: (metric: MetricName) => void }) {
+export function Headline(props: TileContext & { metrics: Metric[]; selected: MetricName; onSelect: (metric: MetricName) => void }) {
   return (
     <Tabs
       class={"headline has-" + props.metrics.length}
@@ -33,26 +33,28 @@ export function Headline(props: Look & { metrics: Metric[]; selected: MetricName
   );
 }
 
-function Tile(props: Look & { metric: Metric }) {
-  const row = () => props.answers[props.metric.of]?.results[0] ?? null;
+function Tile(props: TileContext & { metric: Metric }) {
+  const row = () => props.responses[props.metric.scope]?.results[0] ?? null;
   const at = (): number => positionOf(props.metric);
-  const orNone = (value: Value | undefined): Value =>
+  const orZero = (value: Value | undefined): Value =>
     value ?? (props.metric.kind === "money" && props.currency ? { value: 0, currency: props.currency } : null);
-  const value = (): Value => orNone(row()?.metrics[at()]);
-  const before = (): Value => orNone(row()?.comparison?.metrics[at()]);
-  // Where there were no visitors before, or no sales, there is no change either, whatever the arithmetic says of zero.
+  const value = (): Value => orZero(row()?.metrics[at()]);
+  const before = (): Value => orZero(row()?.comparison?.metrics[at()]);
+  // A change from zero visitors or zero sales is not meaningful, so it is not shown.
   const hadAny = (): boolean => Boolean(row()?.comparison?.metrics[0]);
-  const moved = (): number | null => (before() !== null && hadAny() ? (row()?.comparison?.change[at()] ?? null) : null);
-  const estimate = () => props.answers[props.metric.of]?.meta.approximate?.find(({ metric }) => metric === props.metric.asks);
+  const changeValue = (): number | null => (before() !== null && hadAny() ? (row()?.comparison?.change[at()] ?? null) : null);
+  const estimate = () => props.responses[props.metric.scope]?.meta.approximate?.find(({ metric }) => metric === props.metric.apiName);
   const title = (): string => {
     const error = estimate();
-    return full(value(), props.metric.kind) + (error ? ` (${text.metrics.estimate(margin(error.relative_standard_error))})` : "");
+    return (
+      formatValue(value(), props.metric.kind) + (error ? ` (${text.metrics.estimate(formatMargin(error.relative_standard_error))})` : "")
+    );
   };
   const beforeTitle = (range: Range): string =>
-    text.metrics.comparedIn(full(before(), props.metric.kind), days(range)) + (props.isUnderWay ? text.metrics.upToNow : "");
+    text.metrics.comparedIn(formatValue(before(), props.metric.kind), days(range)) + (props.includesToday ? text.metrics.upToNow : "");
   return (
     <span class="tile">
-      <span class="tile-label">{metricLabel(props.metric, props.isSelling)}</span>
+      <span class="tile-label">{metricLabel(props.metric, props.hasRevenue)}</span>
       <Show when={row()} fallback={<span class="tile-value skeleton" aria-hidden="true" />}>
         <span
           class="tile-value"
@@ -61,13 +63,18 @@ function Tile(props: Look & { metric: Metric }) {
           data-value={dataValue(value())}
           title={title()}
         >
-          {estimated(short(value(), props.metric.kind), estimate() !== undefined)}
+          {markEstimate(formatShort(value(), props.metric.kind), estimate() !== undefined)}
         </span>
       </Show>
       <span class="tile-change">
         <Show when={props.comparedWith} fallback={" "}>
           {(range) => (
-            <Change value={moved()} kind={props.metric.kind} isBetterHigher={props.metric.isBetterHigher} title={beforeTitle(range())} />
+            <Change
+              value={changeValue()}
+              kind={props.metric.kind}
+              isHigherBetter={props.metric.isHigherBetter}
+              title={beforeTitle(range())}
+            />
           )}
         </Show>
       </span>
@@ -77,19 +84,19 @@ function Tile(props: Look & { metric: Metric }) {
 
 const dataValue = (value: Value): string => (value === null ? "" : typeof value === "number" ? String(value) : JSON.stringify(value));
 
-function Change(props: { value: number | null; kind: Kind; isBetterHigher: boolean; title: string }) {
-  const moved = (): number => roundedChange(props.value ?? 0, props.kind);
+function Change(props: { value: number | null; kind: Kind; isHigherBetter: boolean; title: string }) {
+  const changeValue = (): number => roundedChange(props.value ?? 0, props.kind);
   const tone = (): string => {
-    if (!moved()) return "is-even";
-    return moved() > 0 === props.isBetterHigher ? "is-good" : "is-bad";
+    if (!changeValue()) return "is-even";
+    return changeValue() > 0 === props.isHigherBetter ? "is-good" : "is-bad";
   };
   return (
     <Show
-      when={moved()}
+      when={changeValue()}
       keyed
       fallback={
         <span class="is-even" title={props.title}>
-          {props.value === null ? dash : changeText(0, props.kind)}
+          {props.value === null ? dash : formatChange(0, props.kind)}
         </span>
       }
     >
@@ -98,7 +105,7 @@ function Change(props: { value: number | null; kind: Kind; isBetterHigher: boole
           <svg class="arrow" viewBox="0 0 10 10" aria-hidden="true">
             <path d={value > 0 ? "M5 1 9.5 9h-9z" : "M5 9 .5 1h9z"} />
           </svg>
-          {changeText(value, props.kind)}
+          {formatChange(value, props.kind)}
         </span>
       )}
     </Show>

@@ -1,30 +1,31 @@
-// The table of a card. A click on a row shows only what belongs to it; its value is the button for the keyboard.
+// The table of a panel. Clicking a row filters the dashboard by its value.
 
-import { For, Index, Show } from "solid-js";
+import { For, Index } from "solid-js";
 import { dimensionLabel } from "../model/dimensions";
-import { clicked, type Filter, isSame } from "../model/filters";
-import { changeText, dash, estimated, full, share, short } from "../model/format";
+import { type Filter, filterForRow, isSame } from "../model/filters";
+import { dash, formatChange, formatShort, formatValue, markEstimate, share } from "../model/format";
 import type { Column, ColumnName, ListRow } from "../model/panels";
 import { amounts, numberOf } from "../model/values";
 import { text } from "../text";
+import { Show } from "./conditional";
 
 const { columns: names } = text.panels;
 
-interface Look {
+interface ListContext {
   dimension: string;
   columns: Column[];
-  /** By which the rows are ordered, and which the bars show. */
+  /** The column that determines the row order and the bar lengths. */
   sorted: Column;
   isCompared: boolean;
-  isSelling: boolean;
+  hasRevenue: boolean;
   isEstimate: (column: Column) => boolean;
-  /** Of the whole range. */
+  /** The total visitors in the range. */
   visitors: number | null;
   filters: Filter[];
 }
 
 export function List(
-  props: Look & { rows: ListRow[]; onSort: (column: ColumnName) => void; onPick: (dimension: string, value: string) => void },
+  props: ListContext & { rows: ListRow[]; onSort: (column: ColumnName) => void; onPick: (dimension: string, value: string) => void },
 ) {
   const most = (): number =>
     props.rows.reduce((most, row) => (row.isRemainder ? most : Math.max(most, numberOf(row.cells[props.sorted.name]) ?? 0)), 0);
@@ -48,14 +49,14 @@ export function List(
                       title={
                         column.name === "conversion"
                           ? text.panels.conversionTitle
-                          : text.panels.sortBy(columnLabel(column, props.isSelling))
+                          : text.panels.sortBy(columnLabel(column, props.hasRevenue))
                       }
                       onClick={() => props.onSort(column.name)}
                     >
-                      {columnLabel(column, props.isSelling)}
+                      {columnLabel(column, props.hasRevenue)}
                     </button>
                   </th>
-                  <Show when={column.name === "visitors" && hasPart(props)}>
+                  <Show when={column.name === "visitors" && showsShare(props)}>
                     <th scope="col" class="number is-part" title={names.part}>
                       <span class="visually-hidden">{names.part}</span>%
                     </th>
@@ -71,27 +72,27 @@ export function List(
           </tr>
         </thead>
         <tbody>
-          {/* By position, so that new numbers leave the focus where it is. */}
-          <Index each={props.rows}>{(row) => <Line {...props} row={row()} most={most()} />}</Index>
+          {/* Rows are keyed by index, so that a refresh does not move the focus. */}
+          <Index each={props.rows}>{(row) => <TableRow {...props} row={row()} most={most()} />}</Index>
         </tbody>
       </table>
     </div>
   );
 }
 
-/** Where there are no sales to tell of, there is room for the part of all visitors. */
-const hasPart = (look: Look): boolean => look.columns.length < 3;
+/** The share column is shown only if there is space for it. */
+const showsShare = (list: ListContext): boolean => list.columns.length < 3;
 
-const columnLabel = (column: Column, isSelling: boolean): string =>
-  column.name === "buyers" && !isSelling ? names.converted : names[column.name];
+const columnLabel = (column: Column, hasRevenue: boolean): string =>
+  column.name === "buyers" && !hasRevenue ? names.converted : names[column.name];
 
-function Line(props: Look & { row: ListRow; most: number; onPick: (dimension: string, value: string) => void }) {
+function TableRow(props: ListContext & { row: ListRow; most: number; onPick: (dimension: string, value: string) => void }) {
   const amount = (): number => numberOf(props.row.cells[props.sorted.name]) ?? 0;
   const width = (): number => (props.row.isRemainder || amount() <= 0 ? 0 : Math.max(0.5, (amount() / props.most) * 100));
-  const isPicked = (): boolean => props.filters.some((filter) => isSame(filter, clicked(props.dimension, props.row.value)));
+  const isPicked = (): boolean => props.filters.some((filter) => isSame(filter, filterForRow(props.dimension, props.row.value)));
   const pick = (): void => void (props.row.isRemainder || props.onPick(props.dimension, props.row.value));
   return (
-    // The button in the row takes the keys, and its click arrives here.
+    // The button in the row handles the keyboard, and its click event bubbles up to the row.
     <tr classList={{ "is-remainder": props.row.isRemainder, "is-picked": isPicked() }} data-value={props.row.value} onClick={pick}>
       <th scope="row">
         <svg class="bar" viewBox="0 0 100 1" preserveAspectRatio="none" aria-hidden="true">
@@ -119,16 +120,16 @@ function Line(props: Look & { row: ListRow; most: number; onPick: (dimension: st
                 class={"number is-" + column.name}
                 classList={{ "is-none": !numberOf(value()), "is-stacked": amounts(value()).length > 1 }}
                 data-column={column.name}
-                title={full(value(), column.kind)}
+                title={formatValue(value(), column.kind)}
               >
-                {estimated(short(value(), column.kind), props.isEstimate(column) && value() != null)}
+                {markEstimate(formatShort(value(), column.kind), props.isEstimate(column) && value() != null)}
               </td>
-              <Show when={column.name === "visitors" && hasPart(props)}>
+              <Show when={column.name === "visitors" && showsShare(props)}>
                 <td class="number is-part">{props.visitors === null ? "" : share(numberOf(value()) ?? 0, props.visitors)}</td>
               </Show>
               <Show when={column.name === "visitors" && props.isCompared}>
                 <td class={"number is-change " + tone(props.row.change)}>
-                  {props.row.change === null ? dash : changeText(props.row.change)}
+                  {props.row.change === null ? dash : formatChange(props.row.change)}
                 </td>
               </Show>
             </>

@@ -1,12 +1,13 @@
-// The annotations of a site in a window, where those who may add others and take them away.
+// The dialog that lists a site's annotations. Administrators can add and remove them.
 
-import { createSignal, Show } from "solid-js";
+import { createSignal } from "solid-js";
 import type { Annotation } from "../api/types";
 import type { Day } from "../model/dates";
 import { days } from "../model/format";
 import { timeOf } from "../model/notes";
 import { text } from "../text";
 import { createAttempt } from "./attempt";
+import { Show } from "./conditional";
 import { Dialog } from "./dialog";
 import { Entries } from "./entries";
 import type { Records } from "./records";
@@ -16,7 +17,7 @@ const charactersMax = 300;
 
 interface NotesProps {
   notes: Records<"annotations">;
-  /** The last one on the line. */
+  /** The last day of the chart, used as the default for a new annotation. */
   day: Day;
   timezone: string;
 }
@@ -42,15 +43,15 @@ export function Notes(props: NotesProps) {
 
 function List(props: NotesProps) {
   const client = useClient();
-  const { attempt, Refusal } = createAttempt();
+  const { attempt, ErrorMessage } = createAttempt();
   const [day, setDay] = createSignal(props.day);
-  const [said, setSaid] = createSignal("");
+  const [noteText, setNoteText] = createSignal("");
   const [link, setLink] = createSignal("");
   const dayOf = (note: Annotation): Day => timeOf(note, props.timezone).slice(0, 10);
   const latestFirst = (): Annotation[] => props.notes.list().toSorted((a, b) => dayOf(b).localeCompare(dayOf(a)));
   const add = async (): Promise<void> => {
-    await props.notes.save({ at: day(), text: said().trim(), link: link().trim() || null });
-    setSaid("");
+    await props.notes.save({ at: day(), text: noteText().trim(), link: link().trim() || null });
+    setNoteText("");
     setLink("");
   };
   return (
@@ -89,15 +90,21 @@ function List(props: NotesProps) {
         </label>
         <label>
           <span>{text.notes.text}</span>
-          <input required autofocus maxlength={charactersMax} value={said()} onInput={(event) => setSaid(event.currentTarget.value)} />
+          <input
+            required
+            autofocus
+            maxlength={charactersMax}
+            value={noteText()}
+            onInput={(event) => setNoteText(event.currentTarget.value)}
+          />
         </label>
         <label>
           <span>{text.notes.link}</span>
           <input type="url" placeholder="https://" value={link()} onInput={(event) => setLink(event.currentTarget.value)} />
         </label>
-        <Refusal />
+        <ErrorMessage />
         <div class="row">
-          <button type="submit" class="primary" disabled={!said().trim()}>
+          <button type="submit" class="primary" disabled={!noteText().trim()}>
             {text.notes.add}
           </button>
         </div>

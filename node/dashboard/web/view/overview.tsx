@@ -1,24 +1,25 @@
-// The numbers on top and the line of one of them.
+// The headline metrics and the chart of the selected metric.
 
-import { type Accessor, createMemo, For, type JSX, Show } from "solid-js";
+import { type Accessor, createMemo, For, type JSX } from "solid-js";
 import type { ForecastQuery } from "../api/forecast";
 import type { Answer, Query } from "../api/types";
 import type { View } from "../model/address";
 import { type Range, wallClock } from "../model/dates";
 import { horizonOf, overlay } from "../model/forecast";
-import { asksOf, type Metric, metricLabel, metricsOf, type Offer, type Part, positionOf } from "../model/metrics";
+import { apiMetricNames, type Metric, type MetricScope, metricLabel, metricsOf, positionOf, type SiteFeatures } from "../model/metrics";
 import { notesAt } from "../model/notes";
 import { type Interval, intervals } from "../model/period";
-import { align, bucketLabels, bucketOf, type Lines } from "../model/series";
+import { align, bucketLabels, bucketOf, type SeriesInput } from "../model/series";
 import { amounts, numberOf } from "../model/values";
 import { text } from "../text";
 import { Chart } from "./chart";
+import { Show } from "./conditional";
 import { Download } from "./download";
 import { createForecast } from "./forecast";
+import { ForecastSummary } from "./forecast_summary";
 import { Headline } from "./headline";
 import { Notes } from "./notes";
-import { Outlook } from "./outlook";
-import { type Frame, filtersOf } from "./panel";
+import { filtersOf, type QueryContext } from "./panel";
 import { Progress } from "./progress";
 import type { Records } from "./records";
 import { createReport, isEstimate } from "./report";
@@ -26,27 +27,27 @@ import { useClient } from "./session";
 
 export function Overview(props: {
   view: View;
-  frame: Frame;
-  /** `null`: all time, of which the total's answer knows the first day. */
+  context: QueryContext;
+  /** `null` for all time, in which case `firstDay` gives the start. */
   range: Range | null;
   before: Range | null;
-  totals: Record<Part, Answer | null>;
+  totals: Record<MetricScope, Answer | null>;
   firstDay: string | null;
-  offer: Offer;
+  features: SiteFeatures;
   notes: Records<"annotations">;
   currency: string | null;
   timezone: string;
   clock: Date;
   today: string;
-  pulse: Accessor<number>;
+  refreshTick: Accessor<number>;
   isSlow: boolean;
   onView: (change: Partial<View>) => void;
   onPick: (dimension: string, value: string) => void;
-  /** Stands over the line of an empty period. */
+  /** Displayed over the chart when the period is empty. */
   children: JSX.Element;
 }) {
   const client = useClient();
-  const shownMetrics = createMemo(() => metricsOf(props.offer));
+  const shownMetrics = createMemo(() => metricsOf(props.features));
   const metric = createMemo((): Metric => shownMetrics().find((metric) => metric.name === props.view.metric) ?? shownMetrics()[0]!);
 
   const drawn = createMemo((): Range | null => props.range ?? (props.firstDay ? { from: props.firstDay, to: props.today } : null), null, {
@@ -58,7 +59,7 @@ export function Overview(props: {
   });
   const interval = createMemo((): Interval => choices().find((choice) => choice === props.view.interval) ?? choices()[0]);
 
-  // Amounts of several currencies are never summed, and would need an axis each.
+  // The chart shows one currency at a time, because amounts in different currencies cannot be summed.
   const currencies = createMemo((): string[] =>
     amounts(props.totals.sales?.results[0]?.metrics[0])
       .toSorted((a, b) => b.value - a.value)
@@ -66,36 +67,36 @@ export function Overview(props: {
   );
   const currency = createMemo(() => currencies().find((name) => name === props.view.currency) ?? currencies()[0] ?? props.currency);
 
-  const lineQuery = (date_range: Query["date_range"], of = metric().of): Query => {
-    const all = filtersOf(props.frame, of);
+  const lineQuery = (date_range: Query["date_range"], scope = metric().scope): Query => {
+    const all = filtersOf(props.context, scope);
     return {
-      site_id: props.frame.site_id,
+      site_id: props.context.site_id,
       date_range,
       ...(all.length > 0 && { filters: all }),
-      metrics: asksOf(of, true),
+      metrics: apiMetricNames(scope, true),
       dimensions: ["time:" + interval()],
       include: { time_labels: true },
     };
   };
-  const line = createReport(() => (drawn() ? lineQuery(props.frame.date_range) : null), props.pulse);
-  const lineBefore = createReport(() => (props.before ? lineQuery([props.before.from, props.before.to]) : null), props.pulse);
+  const line = createReport(() => (drawn() ? lineQuery(props.context.date_range) : null), props.refreshTick);
+  const lineBefore = createReport(() => (props.before ? lineQuery([props.before.from, props.before.to]) : null), props.refreshTick);
 
   const series = createMemo(() => {
-    const answer = line.answer();
-    const asked = line.asked();
-    // For a moment the answer is about another part of the visitors than the metric is.
-    if (!answer || !asked || !isAbout(asked, metric())) return null;
-    const shown = intervalOf(asked);
-    const earlier = lineBefore.answer();
-    const earlierAsked = lineBefore.asked();
-    const rows = (answer: Answer) =>
-      answer.results.map(({ dimensions, metrics }) => ({ dimensions, metrics: metrics.map((value) => numberOf(value, currency())) }));
-    const lines: Lines = {
-      labels: labels(answer.meta.time_labels, asked, shown, drawn()),
-      rows: rows(answer),
+    const response = line.response();
+    const request = line.request();
+    // Just after the metric changes, the response may still belong to the previous metric's scope.
+    if (!response || !request || !includesMetric(request, metric())) return null;
+    const shown = intervalOf(request);
+    const earlier = lineBefore.response();
+    const earlierRequest = lineBefore.request();
+    const rows = (response: Answer) =>
+      response.results.map(({ dimensions, metrics }) => ({ dimensions, metrics: metrics.map((value) => numberOf(value, currency())) }));
+    const lines: SeriesInput = {
+      labels: labels(response.meta.time_labels, request, shown, drawn()),
+      rows: rows(response),
       comparison:
-        earlier && earlierAsked && intervalOf(earlierAsked) === shown && isAbout(earlierAsked, metric())
-          ? { labels: labels(earlier.meta.time_labels, earlierAsked, shown, null), rows: rows(earlier) }
+        earlier && earlierRequest && intervalOf(earlierRequest) === shown && includesMetric(earlierRequest, metric())
+          ? { labels: labels(earlier.meta.time_labels, earlierRequest, shown, null), rows: rows(earlier) }
           : undefined,
     };
     return { shown, ...align(lines, shown, positionOf(metric()), metric().empty, wallClock(props.timezone, props.clock)) };
@@ -107,11 +108,11 @@ export function Overview(props: {
     const horizon = horizonOf(range, width, props.today);
     if (horizon === null) return null;
     return {
-      site_id: props.frame.site_id,
-      metric: metric().asks,
+      site_id: props.context.site_id,
+      metric: metric().apiName,
       date_range: [range.from, range.to],
       interval: width,
-      filters: filtersOf(props.frame, metric().of),
+      filters: filtersOf(props.context, metric().scope),
       currency: metric().kind === "money" ? currency() : null,
       horizon,
     };
@@ -120,9 +121,9 @@ export function Overview(props: {
     forecastQuery()?.horizon ? bucketOf(wallClock(props.timezone, props.clock), interval()) : "",
   );
   const overlaid = createMemo(() => {
-    const [known, answer] = [series(), forecast.answer()];
-    // While the line loads, it is still that of another question.
-    return known && answer && !answer.unavailable && !line.isLoading() ? overlay(known, answer) : null;
+    const [known, response] = [series(), forecast.response()];
+    // While the series is loading, the displayed one belongs to the previous query.
+    return known && response && !response.unavailable && !line.isLoading() ? overlay(known, response) : null;
   });
 
   const notes = createMemo(() => {
@@ -134,11 +135,11 @@ export function Overview(props: {
     <section class="card overview" classList={{ "is-loading": line.isLoading() }}>
       <Progress isSlow={props.isSlow || line.isSlow()} />
       <Headline
-        answers={props.totals}
+        responses={props.totals}
         metrics={shownMetrics()}
         comparedWith={props.before}
-        isUnderWay={(props.range?.to ?? "") >= props.today}
-        isSelling={props.frame.isSelling}
+        includesToday={(props.range?.to ?? "") >= props.today}
+        hasRevenue={props.context.hasRevenue}
         currency={props.currency}
         selected={metric().name as View["metric"]}
         onSelect={(metric) => props.onView({ metric })}
@@ -149,9 +150,9 @@ export function Overview(props: {
           <Download
             label={text.metrics.overTime(text.metrics.label)}
             queries={() => ({
-              all: lineQuery(props.frame.date_range, "all"),
-              sales: props.offer.hasSales ? lineQuery(props.frame.date_range, "sales") : null,
-              goal: props.offer.hasGoal ? lineQuery(props.frame.date_range, "goal") : null,
+              all: lineQuery(props.context.date_range, "all"),
+              sales: props.features.hasSales ? lineQuery(props.context.date_range, "sales") : null,
+              goal: props.features.hasGoal ? lineQuery(props.context.date_range, "goal") : null,
             })}
           />
           <Show when={metric().kind === "money" && currencies().length > 1}>
@@ -194,12 +195,12 @@ export function Overview(props: {
               series={drawn()}
               expected={overlaid()?.expected ?? null}
               metric={metric()}
-              label={metricLabel(metric(), props.frame.isSelling)}
+              label={metricLabel(metric(), props.context.hasRevenue)}
               currency={currency()}
               interval={drawn().shown}
               notes={notes()}
               isStale={line.isLoading()}
-              isEstimate={isEstimate(line.answer(), metric().asksByDimension ?? metric().asks)}
+              isEstimate={isEstimate(line.response(), metric().apiNameByDimension ?? metric().apiName)}
             />
           )}
         </Show>
@@ -207,13 +208,13 @@ export function Overview(props: {
       </div>
       <Show when={!line.error() && forecastQuery()}>
         {(query) => (
-          <Outlook
+          <ForecastSummary
             query={query()}
-            answer={forecast.answer()}
+            response={forecast.response()}
             error={forecast.error()}
             metric={metric()}
-            label={metricLabel(metric(), props.frame.isSelling)}
-            isAhead={overlaid()?.expected.aheadAt != null}
+            label={metricLabel(metric(), props.context.hasRevenue)}
+            isAhead={overlaid()?.expected.forecastStart != null}
             onPick={props.onPick}
           />
         )}
@@ -222,12 +223,12 @@ export function Overview(props: {
   );
 }
 
-const isAbout = (query: Query, metric: Metric): boolean => query.metrics.join() === asksOf(metric.of, true).join();
+const includesMetric = (query: Query, metric: Metric): boolean => query.metrics.join() === apiMetricNames(metric.scope, true).join();
 const intervalOf = (query: Query): Interval => (query.dimensions?.[0] ?? "time:day").slice("time:".length) as Interval;
 
-/** The node's own labels know days of 23 and 25 hours; without them, every bucket of the range that was asked for. */
-function labels(sent: string[] | undefined, asked: Query, interval: Interval, drawn: Range | null): string[] {
+/** Prefers the node's labels, which account for days of 23 and 25 hours. Otherwise generates labels for the range. */
+function labels(sent: string[] | undefined, request: Query, interval: Interval, drawn: Range | null): string[] {
   if (sent && sent.length > 0) return sent;
-  const range = typeof asked.date_range === "string" ? drawn : { from: asked.date_range[0], to: asked.date_range[1] };
+  const range = typeof request.date_range === "string" ? drawn : { from: request.date_range[0], to: request.date_range[1] };
   return range ? bucketLabels(range, interval) : [];
 }

@@ -1,82 +1,92 @@
-// A card with the first values of a dimension. Two answers make its table, one of all visitors and one of those who reach
-// the goal: the one by which it is ordered leads, the other one is asked about the same values.
+// A panel with the top values of a dimension. Its table joins two responses: one for all visitors, and one for visitors who reached the
+// goal. The primary query contains the sort column; the secondary query fetches the same dimension values.
 
-import { type Accessor, createEffect, createMemo, createSignal, createUniqueId, For, type JSX, on, Show } from "solid-js";
+import { type Accessor, createEffect, createMemo, createSignal, createUniqueId, For, type JSX, on } from "solid-js";
 import type { Query } from "../api/types";
 import { rowsMax } from "../model/csv";
 import { dimensionLabel, noProperty, propertyKey, remainder } from "../model/dimensions";
 import type { ApiFilter, Filter } from "../model/filters";
-import { short } from "../model/format";
-import type { Offer, Part } from "../model/metrics";
-import { type Column, type ColumnName, columnsOf, isOfViews, listRows, type PanelName, type Tab, type Table } from "../model/panels";
+import { formatShort } from "../model/format";
+import type { MetricScope, SiteFeatures } from "../model/metrics";
+import {
+  type Column,
+  type ColumnName,
+  columnsOf,
+  countsMatchingEvents,
+  listRows,
+  type PanelName,
+  type Tab,
+  type Table,
+} from "../model/panels";
 import { text } from "../text";
+import { Show } from "./conditional";
 import { Download } from "./download";
 import { List } from "./list";
 import { Progress } from "./progress";
 import { createReport, isEstimate, type Report } from "./report";
 import { Tabs } from "./tabs";
 
-const rowsAtFirst = 9;
-const rowsMore = 50;
-/** No dimension has that name. */
+const initialRows = 9;
+const rowsPerPage = 50;
+/** The value of the menu's last option. No dimension has this name. */
 const other = "other";
 
-/** What all reports of the page have in common. */
-export interface Frame {
+/** The query parameters that all reports on the page share. */
+export interface QueryContext {
   site_id: string;
   date_range: Query["date_range"];
   filters: ApiFilter[];
-  /** The same for what is reached and bought: see `ofVisits`. */
+  /** The filters for goal and revenue queries. See `toVisitFilters`. */
   visitFilters: ApiFilter[];
   compare: NonNullable<Query["include"]>["compare"];
-  /** The goals that buyers and rates are told of. */
+  /** The goals used for buyers and conversion rates. */
   goals: string[];
-  /** These goals come with money: who reaches them buys. */
-  isSelling: boolean;
+  /** Whether these goals have revenue. */
+  hasRevenue: boolean;
 }
 
-/** What a card needs to know of the page around it. */
+/** The dashboard state that every panel receives. */
 export interface PanelProps {
-  frame: Frame;
-  offer: Offer;
-  /** Of the whole range, to tell parts of. */
+  context: QueryContext;
+  features: SiteFeatures;
+  /** The total visitors in the range, used to compute each row's share. */
   visitors: number | null;
   filters: Filter[];
-  pulse: Accessor<number>;
+  refreshTick: Accessor<number>;
   onPick: (dimension: string, value: string) => void;
 }
 
 /**
- * The filters of one part of the numbers: of the very events that pass, or of what is reached and bought in their visits. Who
- * looks at a page reaches the goal on another one.
+ * Returns the filters for a metric scope. They apply to single events if `isEventLevel` is set. Otherwise they apply to whole visits,
+ * because a visitor usually reaches the goal on a different page.
  */
-export function filtersOf({ filters, visitFilters, goals }: Frame, part: Part, isOfEvents = part === "all"): ApiFilter[] {
+export function filtersOf({ filters, visitFilters, goals }: QueryContext, scope: MetricScope, isEventLevel = scope === "all"): ApiFilter[] {
   const reached: ApiFilter = ["is", "event:goal", goals];
-  if (isOfEvents) return part === "goal" ? [...filters, ["has_done", reached]] : filters;
-  return part === "goal" ? [...visitFilters, reached] : visitFilters;
+  if (isEventLevel) return scope === "goal" ? [...filters, ["has_done", reached]] : filters;
+  return scope === "goal" ? [...visitFilters, reached] : visitFilters;
 }
 
 export function Panel(
   props: PanelProps & {
     name: PanelName;
     tabs: Tab[];
-    /** Names the tabs that share a menu. */
+    /** The label of the drop-down menu of tabs. */
     menu?: string;
-    /** Stands before the list of a dimension. */
-    picture?: (dimension: string, column: Column) => JSX.Element;
-    /** Stands in place of an empty list. */
+    /** Renders content before the list. */
+    renderVisual?: (dimension: string, column: Column) => JSX.Element;
+    /** Renders content in place of an empty list. */
     whenEmpty?: (dimension: string) => JSX.Element;
-    /** The menu's last entry names one that is not in it. */
+    /** Called when the user selects the menu option to enter another property. */
     onOther?: () => void;
-    /** Is shown from the moment it is named. */
-    wanted?: string | null;
-    /** Stands at the end of the head. */
+    /** A dimension to switch to whenever this value changes. */
+    forcedDimension?: string | null;
+    /** Displayed at the end of the header. */
     children?: JSX.Element;
   },
 ) {
   const id = createUniqueId();
   const [chosen, setDimension] = createSignal(props.tabs[0]!.dimension);
-  const [limit, setLimit] = createSignal(rowsAtFirst);
+  const [limit, setLimit] = createSignal(initialRows);
   const [sorted, setSorted] = createSignal<ColumnName>("visitors");
   const tab = createMemo((): Tab => props.tabs.find((tab) => tab.dimension === chosen()) ?? props.tabs[0]!);
   const dimension = (): string => tab().dimension;
@@ -85,93 +95,93 @@ export function Panel(
   const inMenu = (): Tab[] => props.tabs.filter((tab) => tab.isInMenu);
 
   createEffect(() => {
-    if (props.wanted) setDimension(props.wanted);
+    if (props.forcedDimension) setDimension(props.forcedDimension);
   });
-  // A list that was opened stays open only for what it was opened on.
-  const subject = createMemo(() => JSON.stringify([props.frame.site_id, dimension()]));
-  createEffect(on(subject, () => setLimit(rowsAtFirst), { defer: true }));
+  // An expanded list collapses when the site or dimension changes.
+  const subject = createMemo(() => JSON.stringify([props.context.site_id, dimension()]));
+  createEffect(on(subject, () => setLimit(initialRows), { defer: true }));
 
-  const columns = createMemo(() => columnsOf(tab(), props.offer));
-  const leader = createMemo((): Column => columns().find((column) => column.name === sorted()) ?? columns()[0]!);
-  // In this order: each asks at once, and at first the goal's follows.
-  const ofAll = createReport(() => ask("all"), props.pulse);
-  const ofGoal = createReport(() => ask("goal"), props.pulse);
+  const columns = createMemo(() => columnsOf(tab(), props.features));
+  const sortColumn = createMemo((): Column => columns().find((column) => column.name === sorted()) ?? columns()[0]!);
+  // The order matters: each query is evaluated immediately, and the goal query initially depends on the first report.
+  const allReport = createReport(() => queryFor("all"), props.refreshTick);
+  const goalReport = createReport(() => queryFor("goal"), props.refreshTick);
 
-  function reportOf(of: Column["of"]): Report {
-    return of === "all" ? ofAll : ofGoal;
+  function reportOf(scope: Column["scope"]): Report {
+    return scope === "all" ? allReport : goalReport;
   }
 
-  function lead(): Report {
-    return reportOf(leader().of);
+  function primary(): Report {
+    return reportOf(sortColumn().scope);
   }
 
-  function ask(of: Column["of"]): Query | null {
-    if (of === leader().of) return rowsOf(of, limit());
-    const values = leadingValues();
-    return values.length > 0 ? rowsOf(of, values.length, ["is", dimension(), values]) : null;
+  function queryFor(scope: Column["scope"]): Query | null {
+    if (scope === sortColumn().scope) return rowsQuery(scope, limit());
+    const values = primaryValues();
+    return values.length > 0 ? rowsQuery(scope, values.length, ["is", dimension(), values]) : null;
   }
 
-  /** The first rows of a part in the order of the list; `null` where no column tells of that part. */
-  function rowsOf(of: Column["of"], limit: number, ...only: ApiFilter[]): Query | null {
-    const { site_id, date_range, compare } = props.frame;
-    const asked = columns().filter((column) => column.of === of);
-    if (asked.length === 0) return null;
+  /** Returns the query for the top rows of a scope, or `null` if the scope has no columns. */
+  function rowsQuery(scope: Column["scope"], limit: number, ...only: ApiFilter[]): Query | null {
+    const { site_id, date_range, compare } = props.context;
+    const requested = columns().filter((column) => column.scope === scope);
+    if (requested.length === 0) return null;
     const all = [
-      ...filtersOf(props.frame, of, isOfViews(dimension(), props.offer)),
+      ...filtersOf(props.context, scope, countsMatchingEvents(dimension(), props.features)),
       ...only,
-      // Most events have no such property, and say nothing about it.
+      // Exclude the events that lack this property.
       ...(propertyKey(dimension()) === null ? [] : [["is_not", dimension(), [noProperty]] satisfies ApiFilter]),
     ];
-    const isLeading = of === leader().of;
+    const isPrimary = scope === sortColumn().scope;
     return {
       site_id,
       date_range,
       ...(all.length > 0 && { filters: all }),
       dimensions: [dimension()],
-      metrics: asked.map((column) => column.asks),
-      ...(isLeading && { order_by: [[leader().asks, "desc"]] }),
-      include: { ...(isLeading && { total_rows: true }), ...(compare && of === "all" && { compare }) },
+      metrics: requested.map((column) => column.apiName),
+      ...(isPrimary && { order_by: [[sortColumn().apiName, "desc"]] }),
+      include: { ...(isPrimary && { total_rows: true }), ...(compare && scope === "all" && { compare }) },
       pagination: { limit },
     };
   }
 
-  /** The values that the leading answer lists, once it is the one that was asked for. */
-  function leadingValues(): string[] {
-    const asked = lead().asked();
-    if (asked?.dimensions?.[0] !== dimension() || asked.order_by?.[0]?.[0] !== leader().asks) return [];
+  /** Returns the dimension values of the primary response, once it matches the current tab and sort order. */
+  function primaryValues(): string[] {
+    const requested = primary().request();
+    if (requested?.dimensions?.[0] !== dimension() || requested.order_by?.[0]?.[0] !== sortColumn().apiName) return [];
     const values =
-      lead()
-        .answer()
+      primary()
+        .response()
         ?.results.map((row) => row.dimensions[0] ?? "") ?? [];
     return values.filter((value) => value !== remainder);
   }
 
-  // An answer is read by what it was asked for: for a moment that is the tab before.
+  // Each response is interpreted using its own query, which belongs to the previous tab while the next one loads.
   const shown = createMemo(() => {
-    const asked = lead().asked()?.dimensions?.[0];
-    const shownTab = props.tabs.find((tab) => tab.dimension === asked) ?? tab();
-    const all = columnsOf(shownTab, props.offer);
-    const table = (of: Column["of"]): Table | null => {
-      const query = reportOf(of).asked();
+    const requested = primary().request()?.dimensions?.[0];
+    const shownTab = props.tabs.find((tab) => tab.dimension === requested) ?? tab();
+    const all = columnsOf(shownTab, props.features);
+    const table = (scope: Column["scope"]): Table | null => {
+      const query = reportOf(scope).request();
       if (!query || query.dimensions?.[0] !== shownTab.dimension) return null;
-      const own = all.filter((column) => column.of === of);
+      const own = all.filter((column) => column.scope === scope);
       return {
-        columns: query.metrics.flatMap((metric) => own.find((column) => column.asks === metric) ?? []),
-        rows: reportOf(of).answer()?.results ?? [],
+        columns: query.metrics.flatMap((metric) => own.find((column) => column.apiName === metric) ?? []),
+        rows: reportOf(scope).response()?.results ?? [],
       };
     };
-    const leading = table(leader().of);
-    const following = table(leader().of === "all" ? "goal" : "all");
-    return { tab: shownTab, columns: all, rows: leading ? listRows(shownTab.dimension, leading, following) : [] };
+    const primaryTable = table(sortColumn().scope);
+    const secondaryTable = table(sortColumn().scope === "all" ? "goal" : "all");
+    return { tab: shownTab, columns: all, rows: primaryTable ? listRows(shownTab.dimension, primaryTable, secondaryTable) : [] };
   });
-  const hidden = (): number => Math.max(0, (lead().answer()?.meta.total_rows ?? 0) - shown().rows.length);
-  const isSlow = (): boolean => ofAll.isSlow() || ofGoal.isSlow();
-  const error = (): string | null => lead().error() ?? ofAll.error() ?? ofGoal.error();
+  const hidden = (): number => Math.max(0, (primary().response()?.meta.total_rows ?? 0) - shown().rows.length);
+  const isSlow = (): boolean => allReport.isSlow() || goalReport.isSlow();
+  const error = (): string | null => primary().error() ?? allReport.error() ?? goalReport.error();
 
   return (
     <section
       class="card panel"
-      classList={{ "is-loading": lead().isLoading() }}
+      classList={{ "is-loading": primary().isLoading() }}
       aria-label={text.panels[props.name]}
       data-testid={"panel-" + props.name}
     >
@@ -216,10 +226,13 @@ export function Panel(
         </Show>
         <div class="tools">
           {props.children}
-          <Download label={dimensionLabel(dimension())} queries={() => ({ all: rowsOf("all", rowsMax), goal: rowsOf("goal", rowsMax) })} />
+          <Download
+            label={dimensionLabel(dimension())}
+            queries={() => ({ all: rowsQuery("all", rowsMax), goal: rowsQuery("goal", rowsMax) })}
+          />
         </div>
       </header>
-      <div id={id} role={hasTabs() ? "tabpanel" : undefined} class="panel-body" classList={{ "is-open": limit() > rowsAtFirst }}>
+      <div id={id} role={hasTabs() ? "tabpanel" : undefined} class="panel-body" classList={{ "is-open": limit() > initialRows }}>
         <Show
           when={!error()}
           fallback={
@@ -228,8 +241,8 @@ export function Panel(
             </p>
           }
         >
-          {props.picture?.(dimension(), leader())}
-          <Show when={lead().answer()} fallback={<Skeleton />}>
+          {props.renderVisual?.(dimension(), sortColumn())}
+          <Show when={primary().response()} fallback={<Skeleton />}>
             <Show
               when={shown().rows.length > 0}
               fallback={props.whenEmpty?.(dimension()) ?? <p class="note muted">{text.panels.nothing}</p>}
@@ -238,11 +251,11 @@ export function Panel(
                 dimension={shown().tab.dimension}
                 columns={shown().columns}
                 rows={shown().rows}
-                sorted={leader()}
+                sorted={sortColumn()}
                 onSort={setSorted}
                 isCompared={shown().rows.some((row) => row.change !== null)}
-                isSelling={props.frame.isSelling}
-                isEstimate={(column) => isEstimate(reportOf(column.of).answer(), column.asks)}
+                hasRevenue={props.context.hasRevenue}
+                isEstimate={(column) => isEstimate(reportOf(column.scope).response(), column.apiName)}
                 visitors={props.visitors}
                 filters={props.filters}
                 onPick={props.onPick}
@@ -251,15 +264,15 @@ export function Panel(
           </Show>
         </Show>
       </div>
-      <Show when={hidden() > 0 || limit() > rowsAtFirst}>
+      <Show when={hidden() > 0 || limit() > initialRows}>
         <footer class="panel-foot">
           <Show when={hidden() > 0}>
-            <button type="button" class="quiet" onClick={() => setLimit((limit() === rowsAtFirst ? 0 : limit()) + rowsMore)}>
-              {text.panels.more(short(hidden()))}
+            <button type="button" class="quiet" onClick={() => setLimit((limit() === initialRows ? 0 : limit()) + rowsPerPage)}>
+              {text.panels.more(formatShort(hidden()))}
             </button>
           </Show>
-          <Show when={limit() > rowsAtFirst}>
-            <button type="button" class="quiet" onClick={() => setLimit(rowsAtFirst)}>
+          <Show when={limit() > initialRows}>
+            <button type="button" class="quiet" onClick={() => setLimit(initialRows)}>
               {text.panels.fewer}
             </button>
           </Show>

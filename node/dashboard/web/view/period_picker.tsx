@@ -1,9 +1,10 @@
-// Which days, and beside which others. Native controls: every keyboard and every phone knows them.
+// The period and comparison selectors. They use native controls, which work with keyboards and on phones.
 
-import { createEffect, createSignal, For, on, Show } from "solid-js";
+import { createEffect, createSignal, For, on } from "solid-js";
 import { type Day, isDay, type Range } from "../model/dates";
 import { type Comparison, comparisons, type Period, type PeriodName, periods, step } from "../model/period";
 import { text } from "../text";
+import { Show } from "./conditional";
 
 export function PeriodPicker(props: {
   period: Period;

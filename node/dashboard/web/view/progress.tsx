@@ -1,7 +1,7 @@
-import { Show } from "solid-js";
 import { text } from "../text";
+import { Show } from "./conditional";
 
-/** The sign at the upper edge of a card whose answer takes its time. */
+/** The progress bar at the top of a card whose request is slow. */
 export function Progress(props: { isSlow: boolean }) {
   return (
     <Show when={props.isSlow}>

@@ -1,6 +1,6 @@
 import { For } from "solid-js";
 
-/** A text in which words between backticks are code. */
+/** Renders text, displaying the parts between backticks as code. */
 export function Prose(props: { text: string }) {
   return <For each={props.text.split("`")}>{(part, at) => (at() % 2 === 1 ? <code>{part}</code> : part)}</For>;
 }

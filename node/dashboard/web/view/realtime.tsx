@@ -1,9 +1,10 @@
-// The count of present visitors, moved by the node's pushes.
+// The number of current visitors, updated by server-sent events.
 
-import { type Accessor, createEffect, createSignal, onCleanup, Show } from "solid-js";
+import { type Accessor, createEffect, createSignal, onCleanup } from "solid-js";
 import type { Realtime as Update } from "../api/types";
-import { full } from "../model/format";
+import { formatValue } from "../model/format";
 import { text } from "../text";
+import { Show } from "./conditional";
 
 const retryMs = 10_000;
 
@@ -12,7 +13,7 @@ export interface RealtimeState {
   isConnected: Accessor<boolean>;
 }
 
-/** Listens while the tab is visible; `onUpdate` hears every push. */
+/** Subscribes while the browser tab is visible. Calls `onUpdate` for every event. */
 export function createRealtime(domain: Accessor<string>, onUpdate: () => void): RealtimeState {
   const [visitors, setVisitors] = createSignal<number | null>(null);
   const [isConnected, setConnected] = createSignal(false);
@@ -37,7 +38,7 @@ export function createRealtime(domain: Accessor<string>, onUpdate: () => void): 
       });
       source.onerror = () => {
         setConnected(false);
-        // A lost connection comes back by itself. After a refusal the browser gives up, and the reports learn the reason.
+        // The browser reconnects after a lost connection, but not after an error response. Refreshing the reports displays that error.
         if (source.readyState !== EventSource.CLOSED) return;
         onUpdate();
         retry = setTimeout(listen, retryMs);
@@ -61,7 +62,7 @@ export function RealtimeCount(props: { state: RealtimeState }) {
       <span class="dot" aria-hidden="true" />
       <Show when={props.state.visitors() !== null} fallback={<span class="muted">{text.realtime.connecting}</span>}>
         <strong class="count" data-testid="realtime-count">
-          {full(props.state.visitors())}
+          {formatValue(props.state.visitors())}
         </strong>
         <span>{text.realtime.visitors(props.state.visitors() ?? 0)}</span>
         <Show when={!props.state.isConnected()}>

@@ -1,79 +1,79 @@
-// One query of the page: asked again when it changes, the one before aborted. What was shown stays until the
-// new answer is there, so nothing flickers.
+// Runs a query, and runs it again when it changes, cancelling the previous request. The previous response stays visible until the new
+// one arrives, so the page does not flicker.
 
 import { type Accessor, createEffect, createMemo, createSignal, onCleanup } from "solid-js";
-import { problem } from "../api/client";
+import { errorMessage } from "../api/client";
 import type { Answer, Query } from "../api/types";
 import { useClient } from "./session";
 
-/** From then on a reader wonders whether anything still happens. */
+/** A request that takes longer than this shows a progress bar. */
 const slowMsMin = 1_000;
 
 export interface Report {
-  answer: Accessor<Answer | null>;
-  /** The query that `answer` belongs to. */
-  asked: Accessor<Query | null>;
+  response: Accessor<Answer | null>;
+  /** The query that `response` belongs to. */
+  request: Accessor<Query | null>;
   error: Accessor<string | null>;
   isLoading: Accessor<boolean>;
-  /** It has been loading for longer than a second. */
+  /** Whether the report has been loading for longer than `slowMsMin`. */
   isSlow: Accessor<boolean>;
 }
 
-/** Those that stand on the page. */
+/** All reports that are currently on the page. */
 const [reports, setReports] = createSignal<Report[]>([]);
 
-/** The most events that an answer about these days could not look at. */
+/** Returns the largest number of events that any response for this range had to exclude. */
 export function unlistedEvents(range: Query["date_range"]): number {
-  const shown = reports().filter((report) => String(report.asked()?.date_range) === String(range));
-  return Math.max(0, ...shown.map((report) => report.answer()?.meta.unlisted_events ?? 0));
+  const shown = reports().filter((report) => String(report.request()?.date_range) === String(range));
+  return Math.max(0, ...shown.map((report) => report.response()?.meta.unlisted_events ?? 0));
 }
 
-/** `query` gives `null` while there is nothing to ask; `pulse` asks the same again, quietly. */
-export function createReport(query: Accessor<Query | null>, pulse: Accessor<number>): Report {
+/** `query` returns `null` while there is nothing to fetch. `refreshTick` repeats the query without a loading state. */
+export function createReport(query: Accessor<Query | null>, refreshTick: Accessor<number>): Report {
   const client = useClient();
-  const [shown, setShown] = createSignal<{ answer: Answer; asked: Query } | null>(null);
+  const [shown, setShown] = createSignal<{ response: Answer; request: Query } | null>(null);
   const [error, setError] = createSignal<string | null>(null);
   const [isLoading, setLoading] = createSignal(false);
-  // A query with the same content is the same query, whatever made it anew.
+  // Queries are compared by content.
   const distinct = createMemo(query, null, { equals: (a, b) => JSON.stringify(a) === JSON.stringify(b) });
   let site: string | undefined;
 
   createEffect(() => {
-    const asked = distinct();
+    const request = distinct();
     setError(null);
-    setLoading(asked !== null);
-    // Another site's numbers must not stand under this site's name, not even for a moment.
-    if (asked?.site_id !== site) setShown(null);
-    site = asked?.site_id;
-    if (!asked) return;
+    setLoading(request !== null);
+    // Never show one site's data under another site's name.
+    if (request?.site_id !== site) setShown(null);
+    site = request?.site_id;
+    if (!request) return;
 
     const control = new AbortController();
     onCleanup(() => control.abort());
     let isRunning = false;
-    const ask = async (): Promise<void> => {
+    const fetchReport = async (): Promise<void> => {
       isRunning = true;
       try {
-        const answer = await client.query(asked, control.signal);
+        const response = await client.query(request, control.signal);
         if (control.signal.aborted) return;
-        setShown({ answer, asked });
+        setShown({ response, request });
         setError(null);
       } catch (cause) {
         if (control.signal.aborted) return;
-        setError(problem(cause));
+        setError(errorMessage(cause));
       }
       isRunning = false;
       setLoading(false);
     };
     createEffect(() => {
-      pulse();
-      // A slow answer is waited for: asked anew at each pulse, it would never come.
-      if (!isRunning) void ask();
+      refreshTick();
+      // A running request is not restarted. Otherwise a request that is slower than the refresh interval would never finish.
+      if (!isRunning) void fetchReport();
     });
   });
 
   const report: Report = {
-    answer: () => shown()?.answer ?? null,
-    asked: () => shown()?.asked ?? null,
+    response: () => shown()?.response ?? null,
+    request: () => shown()?.request ?? null,
     error,
     isLoading,
     isSlow: createSlow(isLoading),
@@ -88,12 +88,12 @@ export function createSlow(isLoading: Accessor<boolean>): Accessor<boolean> {
   createEffect(() => {
     setSlow(false);
     if (!isLoading()) return;
-    const waiting = setTimeout(() => setSlow(true), slowMsMin);
-    onCleanup(() => clearTimeout(waiting));
+    const timer = setTimeout(() => setSlow(true), slowMsMin);
+    onCleanup(() => clearTimeout(timer));
   });
   return isSlow;
 }
 
-/** True if an answer calls a metric an estimate. */
-export const isEstimate = (answer: Answer | null, metric: string): boolean =>
-  answer?.meta.approximate?.some((estimate) => estimate.metric === metric) ?? false;
+/** Returns whether the response marks a metric as an estimate. */
+export const isEstimate = (response: Answer | null, metric: string): boolean =>
+  response?.meta.approximate?.some((estimate) => estimate.metric === metric) ?? false;

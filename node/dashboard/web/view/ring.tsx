@@ -1,18 +1,19 @@
-// The page for operators: how the ring is and what to do, then the nodes, groups and jobs behind it.
+// The ring status page for operators: overall health, recommended actions, nodes, groups and jobs.
 
-import { createEffect, createMemo, Index, Show } from "solid-js";
-import type { Look } from "../api/ring";
+import { createEffect, createMemo, Index } from "solid-js";
+import type { RingSnapshot } from "../api/ring";
 import { clockTime } from "../model/format";
 import { sentences, steps } from "../model/ring";
 import { text } from "../text";
-import { Mark } from "./mark";
+import { Show } from "./conditional";
+import { Logo } from "./logo";
+import { createPoll } from "./poll";
 import { Prose } from "./prose";
 import { Groups, Jobs, Nodes } from "./ring_tables";
 import { useClient } from "./session";
 import { Snippet } from "./snippet";
-import { createWatch } from "./watch";
 
-const { ring: words } = text;
+const { ring: ringText } = text;
 
 export function RingPage(props: { onSignOut: () => void }) {
   const client = useClient();
@@ -20,16 +21,16 @@ export function RingPage(props: { onSignOut: () => void }) {
     <Show
       when={client.isOperator}
       fallback={
-        <main class="alone">
-          <Mark />
-          <h1>{words.notYours}</h1>
-          <p class="muted">{words.notYoursHint}</p>
+        <main class="centered">
+          <Logo />
+          <h1>{ringText.forbidden}</h1>
+          <p class="muted">{ringText.forbiddenHint}</p>
           <div class="row">
             <a class="button" href="/">
               {text.app.showSites}
             </a>
             <button type="button" onClick={props.onSignOut}>
-              {text.app.signInOtherwise}
+              {text.app.switchAccount}
             </button>
           </div>
         </main>
@@ -42,52 +43,52 @@ export function RingPage(props: { onSignOut: () => void }) {
 
 function Ring() {
   const client = useClient();
-  const { latest, error } = createWatch((signal) => client.ring(signal));
-  const look = (): Look | null => latest()?.answer ?? null;
-  const said = createMemo((): string[] => {
-    const [found, failure] = [look(), error()];
-    // What was true before is not said of a ring that nobody hears from.
+  const { latest, error } = createPoll((signal) => client.ring(signal));
+  const snapshot = (): RingSnapshot | null => latest()?.response ?? null;
+  const messages = createMemo((): string[] => {
+    const [found, failure] = [snapshot(), error()];
+    // If the node does not respond, show the error instead of an outdated health summary.
     return failure ? [failure] : found ? sentences(found.status.summary) : [text.app.loading];
   });
-  const condition = (): string => (error() ? "silent" : (look()?.status.summary.condition ?? "unknown"));
+  const condition = (): string => (error() ? "silent" : (snapshot()?.status.summary.condition ?? "unknown"));
   createEffect(() => {
-    document.title = `${said()[0]} · Ringtail`;
+    document.title = `${messages()[0]} · Ringtail`;
   });
   return (
     <>
       <header class="top">
         <div class="top-site">
-          <h1 class="site-name">{words.title}</h1>
+          <h1 class="site-name">{ringText.title}</h1>
           <Show when={latest()}>
             {(latest) => (
               <p class="muted" data-testid="as-of">
-                {words.asOf(clockTime(latest().at), latest().answer.status.node.id, latest().answer.status.version)}
+                {ringText.asOf(clockTime(latest().at), latest().response.status.node.id, latest().response.status.version)}
               </p>
             )}
           </Show>
         </div>
         <a class="button" href="/">
-          {words.toSites}
+          {ringText.toSites}
         </a>
       </header>
       <main class="ring">
-        <section class="card verdict" data-condition={condition()} data-testid="verdict">
+        <section class="card health" data-condition={condition()} data-testid="health">
           <div role="status">
-            <p class="verdict-text">
+            <p class="health-text">
               <span class="dot" aria-hidden="true" />
-              <span>{said()[0]}</span>
+              <span>{messages()[0]}</span>
             </p>
-            <Index each={said().slice(1)}>{(sentence) => <p>{sentence()}</p>}</Index>
+            <Index each={messages().slice(1)}>{(sentence) => <p>{sentence()}</p>}</Index>
           </div>
-          <Show when={error() ? latest() : null}>{(latest) => <p class="muted">{words.stale(clockTime(latest().at))}</p>}</Show>
-          <Show when={error() ? null : look()}>{(look) => <Steps look={look()} />}</Show>
+          <Show when={error() ? latest() : null}>{(latest) => <p class="muted">{ringText.stale(clockTime(latest().at))}</p>}</Show>
+          <Show when={error() ? null : snapshot()}>{(snapshot) => <Steps snapshot={snapshot()} />}</Show>
         </section>
-        <Show when={look()}>
-          {(look) => (
+        <Show when={snapshot()}>
+          {(snapshot) => (
             <div class="ring-parts" classList={{ "is-stale": error() !== null }}>
-              <Nodes look={look()} />
-              <Groups look={look()} />
-              <Jobs look={look()} />
+              <Nodes snapshot={snapshot()} />
+              <Groups snapshot={snapshot()} />
+              <Jobs snapshot={snapshot()} />
             </div>
           )}
         </Show>
@@ -96,8 +97,8 @@ function Ring() {
   );
 }
 
-function Steps(props: { look: Look }) {
-  const list = createMemo(() => steps(props.look, location.origin));
+function Steps(props: { snapshot: RingSnapshot }) {
+  const list = createMemo(() => steps(props.snapshot, location.origin));
   return (
     <Show when={list().length > 0}>
       <ol class="steps">
@@ -112,7 +113,7 @@ function Steps(props: { look: Look }) {
       </ol>
       <Show when={list().some(({ command }) => command.includes("--server"))}>
         <p class="hint muted">
-          <Prose text={words.steps.hint} />
+          <Prose text={ringText.steps.hint} />
         </p>
       </Show>
     </Show>

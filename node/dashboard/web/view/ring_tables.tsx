@@ -1,15 +1,16 @@
-// Nodes, groups and jobs of the ring, a table each.
+// The tables of nodes, groups and jobs on the ring status page.
 
-import { createMemo, createSignal, Index, type JSX, Show } from "solid-js";
-import type { Look } from "../api/ring";
+import { createMemo, createSignal, Index, type JSX } from "solid-js";
+import type { RingSnapshot } from "../api/ring";
 import { groupRows, jobs, nodeRows } from "../model/ring";
 import { text } from "../text";
+import { Show } from "./conditional";
 
-const { ring: words } = text;
+const { ring: ringText } = text;
 const groupsMax = 8;
 
-/** A card with a table; its heading names both. */
-function Facts(props: {
+/** A card with a table. The heading also labels the table. */
+function TableCard(props: {
   name: string;
   title: string;
   isEmpty?: boolean;
@@ -43,29 +44,29 @@ function Facts(props: {
   );
 }
 
-export function Nodes(props: { look: Look }) {
-  const { node, state, disk, leads, copies } = words.columns;
+export function Nodes(props: { snapshot: RingSnapshot }) {
+  const { node, state, disk, leads, replicaNodes: copies } = ringText.columns;
   return (
-    <Facts
+    <TableCard
       name="nodes"
-      title={words.nodes}
+      title={ringText.nodes}
       columns={[{ name: node }, { name: state }, { name: disk }, { name: leads, isMinor: true }, { name: copies, isMinor: true }]}
     >
-      <Index each={nodeRows(props.look)}>
+      <Index each={nodeRows(props.snapshot)}>
         {(row) => (
           <tr data-node={row().id}>
             <th scope="row">
               {row().id}
-              <small>{row().place}</small>
+              <small>{row().address}</small>
             </th>
             <td>
-              <span classList={{ "is-bad": !row().isWell }}>{row().state}</span>
+              <span classList={{ "is-bad": !row().isHealthy }}>{row().state}</span>
               <Index each={row().remarks}>{(remark) => <small>{remark()}</small>}</Index>
             </td>
             <td class="is-short" classList={{ "is-bad": row().isFull }}>
               {row().disk}
               <Show when={row().isFull}>
-                <small>{words.diskFull}</small>
+                <small>{ringText.diskFull}</small>
               </Show>
             </td>
             <td class="is-minor">{row().leads}</td>
@@ -73,27 +74,27 @@ export function Nodes(props: { look: Look }) {
           </tr>
         )}
       </Index>
-    </Facts>
+    </TableCard>
   );
 }
 
-export function Groups(props: { look: Look }) {
+export function Groups(props: { snapshot: RingSnapshot }) {
   const [isOpen, setOpen] = createSignal(false);
-  const rows = createMemo(() => groupRows(props.look));
-  const bad = (): number => rows().filter(({ isWell }) => !isWell).length;
+  const rows = createMemo(() => groupRows(props.snapshot));
+  const bad = (): number => rows().filter(({ isHealthy }) => !isHealthy).length;
   const shown = () => (isOpen() ? rows() : rows().slice(0, Math.min(bad(), groupsMax)));
-  const { group, copiesOn, leader, lag } = words.columns;
+  const { group, replicasOn, leader, lag } = ringText.columns;
   return (
-    <Facts
+    <TableCard
       name="groups"
-      title={bad() > 0 ? words.groups.someUnwell(bad(), rows().length) : words.groups.allWell(rows().length)}
-      columns={[{ name: group }, { name: copiesOn }, { name: leader }, { name: lag }]}
+      title={bad() > 0 ? ringText.groups.someUnhealthy(bad(), rows().length) : ringText.groups.allHealthy(rows().length)}
+      columns={[{ name: group }, { name: replicasOn }, { name: leader }, { name: lag }]}
       isEmpty={shown().length === 0}
       foot={
         <Show when={isOpen() || rows().length > shown().length}>
           <div class="panel-foot">
             <button type="button" class="quiet" aria-expanded={isOpen()} onClick={() => setOpen(!isOpen())}>
-              {isOpen() ? text.panels.fewer : words.groups.showAll(rows().length)}
+              {isOpen() ? text.panels.fewer : ringText.groups.showAll(rows().length)}
             </button>
           </div>
         </Show>
@@ -103,8 +104,8 @@ export function Groups(props: { look: Look }) {
         {(row) => (
           <tr>
             <th scope="row">{row().name}</th>
-            <td classList={{ "is-bad": !row().isWell }}>
-              {row().copies}
+            <td classList={{ "is-bad": !row().isHealthy }}>
+              {row().replicaNodes}
               <Show when={row().reason}>{(reason) => <small>{reason()}</small>}</Show>
             </td>
             <td>{row().leader}</td>
@@ -112,14 +113,14 @@ export function Groups(props: { look: Look }) {
           </tr>
         )}
       </Index>
-    </Facts>
+    </TableCard>
   );
 }
 
-export function Jobs(props: { look: Look }) {
+export function Jobs(props: { snapshot: RingSnapshot }) {
   return (
-    <Facts name="jobs" title={words.jobs.title} columns={[{ name: words.columns.job }, { name: words.columns.state }]}>
-      <Index each={jobs(props.look)}>
+    <TableCard name="jobs" title={ringText.jobs.title} columns={[{ name: ringText.columns.job }, { name: ringText.columns.state }]}>
+      <Index each={jobs(props.snapshot)}>
         {(job) => (
           <tr>
             <th scope="row">{job().what}</th>
@@ -127,6 +128,6 @@ export function Jobs(props: { look: Look }) {
           </tr>
         )}
       </Index>
-    </Facts>
+    </TableCard>
   );
 }

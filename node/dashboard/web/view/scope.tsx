@@ -1,27 +1,28 @@
-// What is shown, as words that can be taken away: the days, what they are compared with, and each filter.
+// Removable chips that show the period, the comparison and each filter.
 
-import { createSignal, For, type JSX, Show } from "solid-js";
+import { createSignal, For, type JSX } from "solid-js";
 import type { Segment } from "../api/types";
 import { noGoal, type View } from "../model/address";
 import type { Day, Range } from "../model/dates";
 import { type Filter, fromApi, segmentDimension, sentence } from "../model/filters";
 import { days } from "../model/format";
 import { text } from "../text";
+import { Show } from "./conditional";
 import { Cross } from "./dialog";
 import { FilterDialog } from "./filter_dialog";
-import type { SiteOffer } from "./offer";
-import type { Frame } from "./panel";
+import type { QueryContext } from "./panel";
 import type { Records } from "./records";
 import { SegmentDialog } from "./segment_dialog";
 import { useClient } from "./session";
+import type { SiteProfile } from "./site_profile";
 
 export function Scope(props: {
   view: View;
-  frame: Frame;
+  context: QueryContext;
   range: Range | null;
   before: Range | null;
   today: Day;
-  offer: SiteOffer;
+  profile: SiteProfile;
   segments: Records<"segments">;
   onView: (change: Partial<View>) => void;
 }) {
@@ -30,7 +31,7 @@ export function Scope(props: {
   const [segment, setSegment] = createSignal<Segment | "new" | null>(null);
   const filters = (): Filter[] => props.view.filters;
   let add!: HTMLButtonElement;
-  /** The button that was pressed is gone with its filter, and the focus with it. */
+  /** Removing a filter also removes the focused button, so the focus moves to the add button. */
   const remove = (filters: Filter[]): void => {
     props.onView({ filters });
     add.focus();
@@ -59,7 +60,7 @@ export function Scope(props: {
           <Chip
             testId="range"
             onRemove={props.view.period ? () => props.onView({ period: null, interval: null }) : null}
-            remove={text.view.usualPeriod}
+            remove={text.view.resetPeriod}
           >
             {days(range(), props.today)}
           </Chip>
@@ -121,26 +122,26 @@ export function Scope(props: {
           </button>
         </div>
       </Show>
-      <Show when={props.offer.goals.length > 0}>
+      <Show when={props.profile.goals.length > 0}>
         <select
           class="chip is-button goal"
           aria-label={text.view.goal}
           data-testid="goal"
           onChange={(event) => props.onView({ goal: event.currentTarget.value || null })}
         >
-          <Show when={props.offer.goals.some((goal) => goal.isSelling)}>
+          <Show when={props.profile.goals.some((goal) => goal.hasRevenue)}>
             <option value="" selected={!props.view.goal}>
               {text.view.goalOfSales}
             </option>
           </Show>
-          <For each={props.offer.goals}>
+          <For each={props.profile.goals}>
             {(goal) => (
               <option value={goal.name} selected={goal.name === props.view.goal}>
                 {text.view.goalNamed(goal.name)}
               </option>
             )}
           </For>
-          <option value={noGoal} selected={props.frame.goals.length === 0}>
+          <option value={noGoal} selected={props.context.goals.length === 0}>
             {text.view.noGoal}
           </option>
         </select>
@@ -150,9 +151,9 @@ export function Scope(props: {
         {(filter) => (
           <FilterDialog
             filter={filter === "new" ? null : filter}
-            frame={props.frame}
+            context={props.context}
             others={filters().filter((other) => other !== filter)}
-            propertyKeys={props.offer.propertyKeys}
+            propertyKeys={props.profile.propertyKeys}
             onClose={() => setEdited(null)}
             onApply={(next) => replace(filter, next ? [next] : [])}
           />
@@ -179,7 +180,7 @@ function Chip(props: {
   children: JSX.Element;
   edit?: string;
   onEdit?: () => void;
-  /** What the cross does, in words. */
+  /** The accessible label of the remove button. */
   remove: string;
   onRemove: (() => void) | null;
 }) {

@@ -1,24 +1,25 @@
-// Gives the present filters a name, or changes a segment that has one.
+// The dialog that saves the current filters as a segment, or edits a segment.
 
-import { createSignal, For, Show } from "solid-js";
+import { createSignal, For } from "solid-js";
 import type { Segment } from "../api/types";
 import { type Filter, fromApi, segmentDimension, sentence, toApi } from "../model/filters";
 import { text } from "../text";
 import { createAttempt } from "./attempt";
+import { Show } from "./conditional";
 import { Dialog } from "./dialog";
 import type { Records } from "./records";
 
 const nameCharactersMax = 100;
 
 export function SegmentDialog(props: {
-  /** `null`: a new one of the present filters. */
+  /** `null` creates a segment from the current filters. */
   segment: Segment | null;
   filters: Filter[];
   segments: Records<"segments">;
   onClose: () => void;
   onFilters: (filters: Filter[]) => void;
 }) {
-  const { attempt, Refusal } = createAttempt();
+  const { attempt, ErrorMessage } = createAttempt();
   const [name, setName] = createSignal(props.segment?.name ?? "");
   const saved = (): Filter[] | null => (props.segment ? fromApi(props.segment.filters) : props.filters);
   const chip = (id: number): Filter => ({ operator: "is", dimension: segmentDimension, values: [String(id)] });
@@ -26,8 +27,8 @@ export function SegmentDialog(props: {
 
   const save = async (): Promise<void> => {
     const filters = props.segment?.filters ?? props.filters.map(toApi);
-    const kept = await props.segments.save({ name: name().trim(), filters }, props.segment?.id);
-    if (!props.segment) props.onFilters([chip(kept.id)]);
+    const created = await props.segments.save({ name: name().trim(), filters }, props.segment?.id);
+    if (!props.segment) props.onFilters([chip(created.id)]);
     props.onClose();
   };
   const remove = async (id: number): Promise<void> => {
@@ -35,7 +36,7 @@ export function SegmentDialog(props: {
     props.onFilters(props.filters.filter((filter) => !isOwn(filter)));
     props.onClose();
   };
-  const unfold = (own: Filter[]): void => {
+  const expandSegments = (own: Filter[]): void => {
     props.onFilters(props.filters.flatMap((filter) => (isOwn(filter) ? own : [filter])));
     props.onClose();
   };
@@ -58,7 +59,7 @@ export function SegmentDialog(props: {
             {(filter) => <li>{filter.dimension === segmentDimension ? text.segment.name : sentence(filter)}</li>}
           </For>
         </ul>
-        <Refusal />
+        <ErrorMessage />
         <div class="row">
           <button type="submit" class="primary" disabled={!name().trim()}>
             {text.segment.submit}
@@ -68,8 +69,8 @@ export function SegmentDialog(props: {
               <>
                 <Show when={saved()}>
                   {(own) => (
-                    <button type="button" onClick={() => unfold(own())}>
-                      {text.segment.unfold}
+                    <button type="button" onClick={() => expandSegments(own())}>
+                      {text.segment.expandSegments}
                     </button>
                   )}
                 </Show>

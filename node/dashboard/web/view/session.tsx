@@ -1,17 +1,17 @@
-// Who is asking. The browser keeps a cookie that no script can read; the node tells whose it is.
+// The sign-in state. The session is an HttpOnly cookie, so the page asks the node which account it belongs to.
 
 import { type Accessor, createContext, createSignal, useContext } from "solid-js";
 import { ApiError, account, Client, signIn, signOut } from "../api/client";
 import type { Secret } from "../api/types";
-import { takeHanded } from "../model/address";
+import { takeCredential } from "../model/address";
 
-/** Why somebody has to sign in who wanted to see the page. */
+/** The reason why the sign-in form is shown. */
 export type Problem = "token" | "link" | "ended" | "node";
 
 export interface Session {
-  /** `null` while nobody is signed in. */
+  /** `null` if the user is not signed in. */
   client: Accessor<Client | null>;
-  /** True until the node has said who is signed in. */
+  /** True until the node has reported the account. */
   isPending: Accessor<boolean>;
   problem: Accessor<Problem | null>;
   signIn: (token: string) => Promise<void>;
@@ -22,57 +22,57 @@ export function createSession(): Session {
   const [client, setClient] = createSignal<Client | null>(null);
   const [isPending, setPending] = createSignal(true);
   const [problem, setProblem] = createSignal<Problem | null>(null);
-  /** A shared link that was opened by somebody with a key, whose browser keeps that. */
-  let setAside: Secret | null = null;
+  /** A shared link that was opened while signed in with a key. It takes effect after the user signs out. */
+  let deferredLink: Secret | null = null;
 
-  const enter = async (secret: Secret | null, whenRefused: Problem): Promise<void> => {
+  const startSession = async (secret: Secret | null, problemIfRejected: Problem): Promise<void> => {
     setPending(true);
     let found: Problem | null = null;
-    setAside = null;
+    deferredLink = null;
     if (secret) {
       await signIn(secret).catch((error) => {
-        if (isAnswer(error, 409)) setAside = secret;
-        else found = isAnswer(error, 401) ? whenRefused : "node";
+        if (hasStatus(error, 409)) deferredLink = secret;
+        else found = hasStatus(error, 401) ? problemIfRejected : "node";
       });
     }
     try {
-      // Who opens an old link in a browser that is signed in stays so.
-      const entered = new Client(await account(), () => client() === entered && leave("ended"));
-      setClient(entered);
+      // An expired link does not end an existing session.
+      const newClient = new Client(await account(), () => client() === newClient && endSession("ended"));
+      setClient(newClient);
     } catch (error) {
-      leave(found ?? (isAnswer(error, 401) ? null : "node"));
+      endSession(found ?? (hasStatus(error, 401) ? null : "node"));
     }
     setPending(false);
   };
-  const leave = (problem: Problem | null): void => {
+  const endSession = (problem: Problem | null): void => {
     setProblem(problem);
     setClient(null);
   };
 
-  const handed = takeHanded(new URL(location.href));
-  if (handed) history.replaceState(null, "", handed.rest);
-  void enter(handed?.secret ?? null, "link");
+  const credential = takeCredential(new URL(location.href));
+  if (credential) history.replaceState(null, "", credential.rest);
+  void startSession(credential?.secret ?? null, "link");
 
   return {
     client,
     isPending,
     problem,
-    signIn: (key) => enter({ key }, "token"),
+    signIn: (key) => startSession({ key }, "token"),
     signOut: async () => {
-      // Whether it worked is what the node says next.
+      // The following request shows whether signing out succeeded.
       await signOut().catch(() => undefined);
-      await enter(setAside, "link");
+      await startSession(deferredLink, "link");
     },
   };
 }
 
-const isAnswer = (error: unknown, status: number): boolean => error instanceof ApiError && error.status === status;
+const hasStatus = (error: unknown, status: number): boolean => error instanceof ApiError && error.status === status;
 
 const ClientContext = createContext<Client>();
 export const ClientProvider = ClientContext.Provider;
 
 export function useClient(): Client {
   const client = useContext(ClientContext);
-  if (!client) throw new Error("used outside of ClientProvider");
+  if (!client) throw new Error("useClient must be called inside ClientProvider");
   return client;
 }

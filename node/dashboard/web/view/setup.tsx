@@ -1,4 +1,4 @@
-// A site that has never been visited: how to begin.
+// Setup instructions for a site without visits.
 
 import { text } from "../text";
 import { Prose } from "./prose";

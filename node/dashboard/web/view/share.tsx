@@ -1,16 +1,17 @@
-// Links that show the page of one site to others.
+// The dialog that creates and revokes shared links to a site's dashboard.
 
-import { createSignal, For, Show } from "solid-js";
+import { createSignal, For } from "solid-js";
 import type { SharedLink } from "../api/types";
 import { days } from "../model/format";
 import { text } from "../text";
 import { createAttempt } from "./attempt";
+import { Show } from "./conditional";
 import { Dialog } from "./dialog";
 import { Entries } from "./entries";
 import { createRecords } from "./records";
 import { Snippet } from "./snippet";
 
-const endsInDays = [7, 30, 90, 365];
+const expiryChoices = [7, 30, 90, 365];
 
 export function Share(props: { domain: string }) {
   const [isOpen, setOpen] = createSignal(false);
@@ -30,41 +31,41 @@ export function Share(props: { domain: string }) {
 
 function Links(props: { domain: string }) {
   const links = createRecords(() => props.domain, "links");
-  const { attempt, Refusal } = createAttempt();
+  const { attempt, ErrorMessage } = createAttempt();
   const [name, setName] = createSignal("");
-  const [lastsDays, setLastsDays] = createSignal(0);
-  const [made, setMade] = createSignal<SharedLink | null>(null);
-  const make = async (): Promise<void> => {
-    setMade(await links.save({ name: name().trim(), ...(lastsDays() > 0 && { expires_days: lastsDays() }) }));
+  const [expiryDays, setExpiryDays] = createSignal(0);
+  const [created, setCreated] = createSignal<SharedLink | null>(null);
+  const create = async (): Promise<void> => {
+    setCreated(await links.save({ name: name().trim(), ...(expiryDays() > 0 && { expires_days: expiryDays() }) }));
     setName("");
   };
-  const withdraw = async (link: SharedLink): Promise<void> => {
+  const revoke = async (link: SharedLink): Promise<void> => {
     await links.remove(link.id);
-    if (made()?.id === link.id) setMade(null);
+    if (created()?.id === link.id) setCreated(null);
   };
   return (
     <form
       class="form"
       onSubmit={(event) => {
         event.preventDefault();
-        void attempt(make);
+        void attempt(create);
       }}
     >
       <p class="muted">{text.share.hint}</p>
       <Entries
         label={text.share.title}
         each={links.list()}
-        remove={(link) => text.share.withdraw(link.name)}
-        onRemove={(link) => void attempt(() => withdraw(link))}
+        remove={(link) => text.share.revoke(link.name)}
+        onRemove={(link) => void attempt(() => revoke(link))}
       >
         {(link) => (
           <>
             <span>{link.name}</span>
-            <span class="muted">{end(link)}</span>
+            <span class="muted">{expiryLabel(link)}</span>
           </>
         )}
       </Entries>
-      <Show when={made()?.url}>
+      <Show when={created()?.url}>
         {(url) => (
           <div role="status">
             <p class="hint">{text.share.made}</p>
@@ -79,13 +80,13 @@ function Links(props: { domain: string }) {
         </label>
         <label>
           <span>{text.share.end}</span>
-          <select onChange={(event) => setLastsDays(Number(event.currentTarget.value))}>
+          <select onChange={(event) => setExpiryDays(Number(event.currentTarget.value))}>
             <option value="0">{text.share.never}</option>
-            <For each={endsInDays}>{(days) => <option value={days}>{text.share.inDays(days)}</option>}</For>
+            <For each={expiryChoices}>{(days) => <option value={days}>{text.share.inDays(days)}</option>}</For>
           </select>
         </label>
       </div>
-      <Refusal />
+      <ErrorMessage />
       <div class="row">
         <button type="submit" class="primary" disabled={!name().trim()}>
           {text.share.make}
@@ -95,7 +96,7 @@ function Links(props: { domain: string }) {
   );
 }
 
-function end({ expires }: SharedLink): string {
+function expiryLabel({ expires }: SharedLink): string {
   if (!expires) return "";
   const day = expires.slice(0, 10);
   return (Date.parse(expires) <= Date.now() ? text.share.ended : text.share.until)(days({ from: day, to: day }));

@@ -1,6 +1,7 @@
-import { createSignal, Show } from "solid-js";
+import { createSignal } from "solid-js";
 import { text } from "../text";
-import { Mark } from "./mark";
+import { Show } from "./conditional";
+import { Logo } from "./logo";
 import { Prose } from "./prose";
 import type { Problem } from "./session";
 
@@ -11,8 +12,8 @@ export function SignIn(props: { problem: Problem | null; onToken: (token: string
     if (token().trim()) props.onToken(token().trim());
   };
   return (
-    <main class="alone">
-      <Mark />
+    <main class="centered">
+      <Logo />
       <h1>{text.signIn.title}</h1>
       <Show when={props.problem} fallback={<p class="muted">{text.signIn.hint}</p>}>
         {(problem) => (

@@ -1,8 +1,9 @@
-// The site's name; a searchable list when the token sees several.
+// The site's name, which opens a searchable list if the account has several sites.
 
-import { createMemo, createSignal, For, onCleanup, Show } from "solid-js";
+import { createMemo, createSignal, For, onCleanup } from "solid-js";
 import type { Site } from "../api/types";
 import { text } from "../text";
+import { Show } from "./conditional";
 
 const matchesMax = 50;
 
@@ -14,8 +15,8 @@ export function SitePicker(props: { sites: Site[]; domain: string; onSelect: (do
   let button: HTMLButtonElement | undefined;
 
   const matching = createMemo(() => {
-    const wanted = typed().trim().toLowerCase();
-    return props.sites.filter((site) => site.domain.toLowerCase().includes(wanted));
+    const search = typed().trim().toLowerCase();
+    return props.sites.filter((site) => site.domain.toLowerCase().includes(search));
   });
   const shown = (): Site[] => matching().slice(0, matchesMax);
 

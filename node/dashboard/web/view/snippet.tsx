@@ -1,4 +1,4 @@
-// A text to be taken elsewhere.
+// A code snippet with a copy button.
 
 import { createSignal } from "solid-js";
 import { text } from "../text";
@@ -11,7 +11,7 @@ export function Snippet(props: { text: string }) {
       await navigator.clipboard.writeText(props.text);
       setCopied(props.text);
     } catch {
-      // The clipboard needs TLS or a permission: the text is selected instead, ready for the keyboard.
+      // The clipboard requires HTTPS and permission. Without them, select the text so that the user can copy it.
       getSelection()?.selectAllChildren(code);
     }
   };

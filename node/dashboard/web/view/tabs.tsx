@@ -1,4 +1,4 @@
-// Tabs by the ARIA pattern: one stop for the tab key, arrows between them.
+// Tabs that follow the ARIA pattern: the list is one tab stop, and the arrow keys move between tabs.
 
 import { For, type JSX } from "solid-js";
 
@@ -40,7 +40,7 @@ export function Tabs(props: {
       <For each={props.items}>
         {(item, at) => {
           const isSelected = (): boolean => item.id === props.selected;
-          // A selection from outside the tabs' list leaves the first one reachable by keyboard.
+          // If no tab in this list is selected, the first one is the tab stop.
           const isStop = (): boolean => isSelected() || (at() === 0 && !props.items.some((other) => other.id === props.selected));
           return (
             <button

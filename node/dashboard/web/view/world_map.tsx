@@ -1,15 +1,16 @@
-// The countries on a map, darker where more comes from. It repeats the list for the eye, so that a click on a country
-// does what a click on its row does; keyboard and screen reader have the list.
+// A world map shaded by value. Clicking a country filters by it. The map repeats the data of the list, which keyboard and screen reader
+// users use instead.
 
 import world from "virtual:world";
-import { createMemo, createSignal, For, Show } from "solid-js";
+import { createMemo, createSignal, For } from "solid-js";
 import { valueLabel } from "../model/dimensions";
 import { shade } from "../model/shade";
+import { Show } from "./conditional";
 
 export interface CountryValue {
   code: string;
   value: number;
-  /** As people read it. */
+  /** The formatted value. */
   text: string;
 }
 
@@ -19,12 +20,12 @@ export default function WorldMap(props: { label: string; values: CountryValue[];
   const [hovered, setHovered] = createSignal<{ code: string; left: number; top: number } | null>(null);
   const byCode = createMemo(() => new Map(props.values.map((value) => [value.code, value])));
   const most = (): number => props.values.reduce((most, { value }) => Math.max(most, value), 0);
-  const look = (code: string): string => "land is-" + shade(byCode().get(code)?.value ?? 0, most());
+  const className = (code: string): string => "land is-" + shade(byCode().get(code)?.value ?? 0, most());
   const codeAt = (event: MouseEvent): string | null => (event.target instanceof Element ? event.target.getAttribute("data-code") : null);
-  let frame!: HTMLDivElement;
+  let container!: HTMLDivElement;
   const hover = (event: PointerEvent): void => {
     const code = codeAt(event);
-    const box = frame.getBoundingClientRect();
+    const box = container.getBoundingClientRect();
     setHovered(code ? { code, left: event.clientX - box.left, top: event.clientY - box.top } : null);
   };
   const pick = (event: MouseEvent): void => {
@@ -32,8 +33,8 @@ export default function WorldMap(props: { label: string; values: CountryValue[];
     if (code && byCode().has(code)) props.onPick(code);
   };
   return (
-    <div class="map" ref={frame}>
-      {/* biome-ignore lint/a11y/useKeyWithClickEvents: the list beside it takes the keys. */}
+    <div class="map" ref={container}>
+      {/* biome-ignore lint/a11y/useKeyWithClickEvents: the list next to the map handles the keyboard. */}
       <svg
         viewBox={`0 0 ${world.width} ${world.height}`}
         role="img"
@@ -44,11 +45,19 @@ export default function WorldMap(props: { label: string; values: CountryValue[];
         onClick={pick}
       >
         <For each={codes}>
-          {(code) => <path class={look(code)} classList={{ "is-there": byCode().has(code) }} d={world.shapes[code]} data-code={code} />}
+          {(code) => (
+            <path class={className(code)} classList={{ "has-visitors": byCode().has(code) }} d={world.shapes[code]} data-code={code} />
+          )}
         </For>
         <For each={props.values.filter(({ code }) => world.points[code])}>
           {({ code }) => (
-            <circle class={look(code) + " is-there"} cx={world.points[code]![0]} cy={world.points[code]![1]} r="5" data-code={code} />
+            <circle
+              class={className(code) + " has-visitors"}
+              cx={world.points[code]![0]}
+              cy={world.points[code]![1]}
+              r="5"
+              data-code={code}
+            />
           )}
         </For>
       </svg>
@@ -56,7 +65,7 @@ export default function WorldMap(props: { label: string; values: CountryValue[];
         {(point) => (
           <div
             class="map-tip"
-            classList={{ "is-left": point().left > frame.clientWidth / 2 }}
+            classList={{ "is-left": point().left > container.clientWidth / 2 }}
             style={{ transform: `translate(${point().left}px, ${point().top}px)` }}
           >
             <div class="tip-box">

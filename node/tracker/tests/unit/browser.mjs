@@ -1,4 +1,4 @@
-// A hand-made browser, just large enough for the built tracker: the test owns its clock, network and storage.
+// A minimal fake browser for the built tracker. Tests control its clock, network and storage.
 
 import { webcrypto } from "node:crypto";
 import { readFileSync } from "node:fs";
@@ -17,7 +17,7 @@ class Target {
   }
 }
 
-/** The element of the script, with the attributes `data-…` and others. */
+/** Creates the script element. `data` holds its `data-…` attributes. */
 function scriptElement(data, attributes) {
   const own = Object.entries(data).map(([name, value]) => [`data-${name}`, value]);
   const all = new Map([...own, ...Object.entries(attributes)]);
@@ -30,9 +30,13 @@ function scriptElement(data, attributes) {
 }
 
 /**
- * Opens a page and runs a script in it.
- * `data` and `attributes`: what its element says; `serve(source)`: the script as the node serves it; `answer(body, n)`: status of the n-th request, or an Error;
- * `storage`: an object (survives pages), or null where storage is forbidden; `before(window)` runs first.
+ * Opens a page and runs a tracker script in it.
+ *
+ * - `data` and `attributes` are the attributes of the script element.
+ * - `serve(source)` transforms the script as the node would.
+ * - `respond(body, n)` returns the status of the nth request, or an Error.
+ * - `storage` is an object that can be shared between pages, or `null` if storage is blocked.
+ * - `before(window)` runs before the script.
  */
 export function open(
   url,
@@ -41,7 +45,7 @@ export function open(
     data = { domain: "example.com" },
     attributes = {},
     serve = (source) => source,
-    answer = () => 202,
+    respond = () => 202,
     storage = {},
     visible = true,
     referrer = "",
@@ -101,7 +105,7 @@ export function open(
     fetch: (to, request) => {
       const body = JSON.parse(request.body);
       sent.push({ to, request, body });
-      const outcome = answer(body, sent.length);
+      const outcome = respond(body, sent.length);
       return outcome instanceof Error ? Promise.reject(outcome) : Promise.resolve({ status: outcome });
     },
     get localStorage() {
@@ -151,7 +155,7 @@ export function open(
       document.hidden = !isVisible;
       documentEvents.fire("visibilitychange");
     },
-    /** Runs timers that are due within `ms`, in order, letting answers arrive in between. */
+    /** Runs the timers that are due within `ms` in order, and lets responses arrive between them. */
     async elapse(ms) {
       const end = now + ms;
       for (;;) {

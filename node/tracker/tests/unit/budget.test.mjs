@@ -9,7 +9,7 @@ for (const [name, bytesMax] of [
   ["plausible.js", 2_800],
 ]) {
   test(`${name} fits into ${bytesMax} bytes, minified and gzipped`, () => {
-    // Level 6 is what servers use: the bytes that really travel.
+    // Level 6 is the usual compression level of web servers.
     const bytes = gzipSync(readFileSync(scriptUrl(name)), { level: 6 }).length;
     assert.ok(bytes <= bytesMax, `${bytes} bytes`);
   });

@@ -2,12 +2,12 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { open } from "./browser.mjs";
 
-const asked = { domain: "example.com", consent: "" };
-const said = (page) => page.bodies().map((body) => [body.n, new URL(body.u).pathname, body.consent]);
+const consentRequired = { domain: "example.com", consent: "" };
+const sentEvents = (page) => page.bodies().map((body) => [body.n, new URL(body.u).pathname, body.consent]);
 
-test("with data-consent nothing leaves the browser, nor is stored, before the answer", async () => {
+test("with data-consent, nothing is sent or stored before the visitor decides", async () => {
   const storage = {};
-  const page = open("https://example.com/a", { data: asked, storage });
+  const page = open("https://example.com/a", { data: consentRequired, storage });
   page.window.ringtail("signup");
   page.go("/b");
   page.wait(5_000);
@@ -17,14 +17,14 @@ test("with data-consent nothing leaves the browser, nor is stored, before the an
   assert.deepEqual(Object.keys(storage), []);
 });
 
-test("what waited is sent after a yes, and says so", () => {
-  const page = open("https://example.com/a", { data: asked });
+test("held events are sent with the consent flag after consent is given", () => {
+  const page = open("https://example.com/a", { data: consentRequired });
   page.window.ringtail("signup");
   page.go("/b");
   page.window.ringtail("consent", true);
   page.window.ringtail("purchase");
   assert.deepEqual(
-    said(page).filter(([name]) => name !== "engagement"),
+    sentEvents(page).filter(([name]) => name !== "engagement"),
     [
       ["pageview", "/a", true],
       ["signup", "/a", true],
@@ -33,19 +33,19 @@ test("what waited is sent after a yes, and says so", () => {
     ],
   );
   page.window.ringtail("consent", true);
-  assert.equal(page.bodies("pageview").length, 2, "the same answer again changes nothing");
+  assert.equal(page.bodies("pageview").length, 2, "repeating the decision changes nothing");
 });
 
-test("of what waits the newest 20 events are kept", () => {
-  const page = open("https://example.com/", { data: asked });
+test("only the newest 20 held events are kept", () => {
+  const page = open("https://example.com/", { data: consentRequired });
   for (let n = 0; n < 50; n++) page.window.ringtail("event " + n);
   page.window.ringtail("consent", true);
   assert.equal(page.sent.length, 20);
   assert.equal(page.bodies().at(-1).n, "event 49");
 });
 
-test("after a no nothing is sent, also of what waited", async () => {
-  const page = open("https://example.com/a", { data: asked });
+test("after consent is denied, neither new nor held events are sent", async () => {
+  const page = open("https://example.com/a", { data: consentRequired });
   page.window.ringtail("consent", false);
   let result;
   page.window.ringtail("signup", { callback: (answer) => (result = answer) });
@@ -57,21 +57,21 @@ test("after a no nothing is sent, also of what waited", async () => {
   assert.equal(result.ignored, "no consent");
 });
 
-test("who says yes after a no is counted from the present page on, once", () => {
+test("consent after a denial counts the current page once", () => {
   for (const path of ["/a", "/b"]) {
-    const page = open("https://example.com/a", { data: asked });
+    const page = open("https://example.com/a", { data: consentRequired });
     page.window.ringtail("consent", false);
     page.go(path);
     page.window.ringtail("consent", true);
     page.window.ringtail("consent", false);
     page.window.ringtail("consent", true);
-    assert.deepEqual(said(page), [["pageview", path, true]]);
+    assert.deepEqual(sentEvents(page), [["pageview", path, true]]);
   }
 });
 
-test("who withdraws is not counted any more, and leaves nothing in the browser", async () => {
+test("withdrawing consent stops tracking and clears the storage", async () => {
   const storage = {};
-  const page = open("https://example.com/a", { storage, answer: () => new Error("offline") });
+  const page = open("https://example.com/a", { storage, respond: () => new Error("offline") });
   await page.settle();
   assert.ok(storage.ringtail_queue);
   page.window.ringtail("consent", false);
@@ -80,12 +80,12 @@ test("who withdraws is not counted any more, and leaves nothing in the browser",
   page.window.ringtail("signup");
   assert.equal(page.sent.length, 1);
   page.window.ringtail("consent", true);
-  assert.deepEqual(said(page).at(-1), ["pageview", "/b", true]);
+  assert.deepEqual(sentEvents(page).at(-1), ["pageview", "/b", true]);
 });
 
-test("what is under way when the visitor withdraws is not sent again", async () => {
+test("a request in flight is not retried after consent is withdrawn", async () => {
   for (const outcome of [new Error("offline"), 503]) {
-    const page = open("https://example.com/a", { answer: () => outcome });
+    const page = open("https://example.com/a", { respond: () => outcome });
     page.window.ringtail("consent", false);
     await page.elapse(10 * 60_000);
     page.fire("online");
@@ -94,10 +94,10 @@ test("what is under way when the visitor withdraws is not sent again", async () 
   }
 });
 
-test("what an earlier page could not send waits for the answer, too", async () => {
+test("unsent events from an earlier page also wait for consent", async () => {
   const second = async (consent) => {
     const storage = {};
-    await open("https://example.com/a", { storage, answer: () => new Error("offline") }).settle();
+    await open("https://example.com/a", { storage, respond: () => new Error("offline") }).settle();
     const page = open("https://example.com/b", { storage, data: { domain: "example.com", consent } });
     await page.elapse(60_000);
     return page;
@@ -106,7 +106,7 @@ test("what an earlier page could not send waits for the answer, too", async () =
   assert.equal(asking.sent.length, 0);
   asking.window.ringtail("consent", true);
   assert.deepEqual(
-    said(asking).map(([, path]) => path),
+    sentEvents(asking).map(([, path]) => path),
     ["/a", "/b"],
   );
   const refused = await second("false");
@@ -114,21 +114,21 @@ test("what an earlier page could not send waits for the answer, too", async () =
   assert.deepEqual(Object.keys(refused.storage), []);
 });
 
-test("a page that knows the answer can say it in the attribute, or before the script is there", () => {
-  assert.deepEqual(said(open("https://example.com/", { data: { consent: "true" } })), [["pageview", "/", true]]);
+test("consent can be given in the attribute or before the script loads", () => {
+  assert.deepEqual(sentEvents(open("https://example.com/", { data: { consent: "true" } })), [["pageview", "/", true]]);
   assert.equal(open("https://example.com/", { data: { consent: "false" } }).sent.length, 0);
   const before = (answer) => (window) => {
     window.ringtail = { q: [["signup"], ["consent", answer]] };
   };
   const agreed = open("https://example.com/", { before: before(true) });
-  assert.deepEqual(said(agreed), [
+  assert.deepEqual(sentEvents(agreed), [
     ["pageview", "/", true],
     ["signup", "/", true],
   ]);
   assert.equal(open("https://example.com/", { before: before(false) }).sent.length, 0);
 });
 
-test("an event may be called consent, too", () => {
+test("a custom event can be named consent", () => {
   const page = open("https://example.com/", { before: (window) => (window.ringtail = { q: [["consent"]] }) });
   page.window.ringtail("consent", { props: { form: "newsletter" } });
   assert.deepEqual(

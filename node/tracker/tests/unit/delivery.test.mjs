@@ -5,26 +5,26 @@ import { open } from "./browser.mjs";
 const key = "ringtail_queue";
 const ids = (page) => page.sent.map((request) => request.body.id);
 
-test("a failed send is repeated with the same id until it succeeds", async () => {
+test("a failed request is retried with the same ID until it succeeds", async () => {
   const outcomes = [new Error("offline"), 503, 429, 202];
-  const page = open("https://example.com/", { answer: (_body, n) => outcomes[n - 1] });
+  const page = open("https://example.com/", { respond: (_body, n) => outcomes[n - 1] });
   await page.elapse(10 * 60_000);
   assert.equal(page.sent.length, 4);
   assert.equal(new Set(ids(page)).size, 1);
-  // HAProxy tells by this form that the beacon may be repeated.
+  // HAProxy retries a beacon only if its ID has this format.
   assert.match(ids(page)[0], /^[0-9a-f]{8}-[0-9a-f]{4}-4[0-9a-f]{3}-8[0-9a-f]{3}-[0-9a-f]{12}$/);
   assert.equal(page.storage[key], undefined, "nothing is left behind");
   assert.equal(page.waitingTimers(), 0);
 });
 
-test("a refusal is an answer: it is not repeated", async () => {
-  const page = open("https://example.com/", { answer: () => 400 });
+test("a rejected event is not retried", async () => {
+  const page = open("https://example.com/", { respond: () => 400 });
   await page.elapse(10 * 60_000);
   assert.equal(page.sent.length, 1);
 });
 
 test("attempts are bounded", async () => {
-  const page = open("https://example.com/", { answer: () => 500 });
+  const page = open("https://example.com/", { respond: () => 500 });
   await page.elapse(60 * 60_000);
   assert.equal(page.sent.length, 5);
   assert.equal(page.storage[key], undefined);
@@ -39,9 +39,9 @@ test("nothing is stored in the browser while sending works", async () => {
   assert.deepEqual(Object.keys(storage), []);
 });
 
-test("what one page could not send, the next one does, with the same id", async () => {
+test("the next page sends the unsent events of the previous page with the same IDs", async () => {
   const storage = {};
-  const first = open("https://example.com/a", { storage, answer: () => new Error("offline") });
+  const first = open("https://example.com/a", { storage, respond: () => new Error("offline") });
   first.window.ringtail("signup");
   await first.settle();
   assert.equal(JSON.parse(storage[key]).length, 2);
@@ -52,9 +52,9 @@ test("what one page could not send, the next one does, with the same id", async 
   assert.equal(storage[key], undefined);
 });
 
-test("what waits is bounded in number and in age", async () => {
+test("the retry queue is limited in size and age", async () => {
   const storage = {};
-  const page = open("https://example.com/", { storage, answer: () => new Error("offline") });
+  const page = open("https://example.com/", { storage, respond: () => new Error("offline") });
   for (let n = 0; n < 50; n++) page.window.ringtail("event " + n);
   await page.settle();
   const waiting = JSON.parse(storage[key]);
@@ -67,13 +67,13 @@ test("what waits is bounded in number and in age", async () => {
   assert.deepEqual(
     later.bodies().map((body) => body.n),
     ["pageview"],
-    "it would be counted in the wrong visit",
+    "an expired event would be counted in the wrong visit",
   );
 });
 
-test("back online sends at once", async () => {
+test("queued events are sent as soon as the browser is online again", async () => {
   let isOnline = false;
-  const page = open("https://example.com/", { answer: () => (isOnline ? 202 : new Error("offline")) });
+  const page = open("https://example.com/", { respond: () => (isOnline ? 202 : new Error("offline")) });
   await page.settle();
   isOnline = true;
   page.fire("online");
@@ -82,9 +82,9 @@ test("back online sends at once", async () => {
   assert.equal(page.storage[key], undefined);
 });
 
-test("forbidden or damaged storage costs no event", async () => {
+test("blocked or corrupt storage loses no event", async () => {
   const outcomes = [new Error("offline"), 202];
-  const forbidden = open("https://example.com/", { storage: null, answer: (_body, n) => outcomes[n - 1] });
+  const forbidden = open("https://example.com/", { storage: null, respond: (_body, n) => outcomes[n - 1] });
   await forbidden.elapse(60_000);
   assert.equal(forbidden.sent.length, 2);
   for (const value of ["{", "null", "7", '"x"']) {
@@ -94,9 +94,9 @@ test("forbidden or damaged storage costs no event", async () => {
   }
 });
 
-test("the callback hears of failure too, once", async () => {
+test("the callback is called once on failure", async () => {
   const results = [];
-  const page = open("https://example.com/", { answer: (body) => (body.n === "signup" ? new Error("offline") : 202) });
+  const page = open("https://example.com/", { respond: (body) => (body.n === "signup" ? new Error("offline") : 202) });
   page.window.ringtail("signup", { callback: (result) => results.push(result) });
   await page.elapse(60_000);
   assert.equal(results.length, 1);

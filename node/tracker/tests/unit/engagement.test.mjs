@@ -33,7 +33,7 @@ test("scroll depth is the deepest point, in percent of the page's height when it
   assert.deepEqual(reports(page).at(-1), ["/a", 0, 100], "never more than 100");
 });
 
-test("a glance that adds nothing sends nothing", () => {
+test("a short view without further scrolling sends nothing", () => {
   const page = open("https://example.com/a");
   page.show(false);
   page.show(true);
@@ -44,10 +44,10 @@ test("a glance that adds nothing sends nothing", () => {
   page.show(true);
   page.wait(700);
   page.show(false);
-  assert.deepEqual(reports(page).at(-1), ["/a", 1_100, 25], "short glances add up");
+  assert.deepEqual(reports(page).at(-1), ["/a", 1_100, 25], "short views add up");
 });
 
-test("a navigation inside the page closes the page before, under its own address", () => {
+test("a route change reports the previous page's engagement under its own URL", () => {
   const page = open("https://example.com/a");
   page.wait(4_000);
   page.scroll(3_000);
@@ -64,10 +64,10 @@ test("a navigation inside the page closes the page before, under its own address
 });
 
 for (const [router, ms] of [
-  ["at once", 0],
-  ["when its data are there", 900],
+  ["immediately", 0],
+  ["after its data has loaded", 900],
 ]) {
-  test(`scroll depth begins anew with a route, whose router scrolls up ${router}`, () => {
+  test(`scroll depth resets on a route change when the router scrolls up ${router}`, () => {
     const page = open("https://example.com/list");
     page.wait(5_000);
     page.scroll(3_000);
@@ -86,7 +86,7 @@ for (const [router, ms] of [
   });
 }
 
-test("who scrolls down and up again on the next route has seen it", () => {
+test("scrolling down and back up on a new route keeps the deepest point", () => {
   const page = open("https://example.com/list");
   page.go("/detail");
   page.wait(3_000);
@@ -96,7 +96,7 @@ test("who scrolls down and up again on the next route has seen it", () => {
   assert.deepEqual(reports(page).at(-1), ["/detail", 3_000, 75]);
 });
 
-test("time in the back-forward cache or asleep is not reading", () => {
+test("time in the back-forward cache is not counted, and time asleep is capped", () => {
   const page = open("https://example.com/a");
   page.wait(2_000);
   page.fire("pagehide");

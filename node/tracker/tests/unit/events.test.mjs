@@ -9,7 +9,7 @@ test("a custom event carries props, revenue and interactivity", async () => {
     props: { plan: "large", seats: 3 },
     revenue: { currency: "EUR", amount: "12.50" },
     interactive: false,
-    callback: (answer) => (result = answer),
+    callback: (outcome) => (result = outcome),
   });
   const [body] = page.bodies("purchase");
   assert.deepEqual(body.p, { plan: "large", seats: 3 });
@@ -19,7 +19,7 @@ test("a custom event carries props, revenue and interactivity", async () => {
   assert.deepEqual({ ...result }, { status: 202 });
 });
 
-test("calls made before the script has loaded are sent, after the page view and in their order", () => {
+test("calls made before the script loads are sent in order after the page view", () => {
   const page = open("https://example.com/", {
     before: (window) => {
       window.ringtail = (...call) => {
@@ -37,7 +37,7 @@ test("calls made before the script has loaded are sent, after the page view and 
   assert.deepEqual(page.bodies("first")[0].p, { a: "1" });
 });
 
-test("links count only when asked for, without their queries", () => {
+test("link clicks are tracked only if enabled, and without the query string", () => {
   const silent = open("https://example.com/");
   silent.click("https://elsewhere.example/x");
   silent.click("/files/report.pdf");
@@ -61,7 +61,7 @@ test("links count only when asked for, without their queries", () => {
   );
 });
 
-test("the file types of downloads can be named", () => {
+test("the file types of downloads are configurable", () => {
   const page = open("https://example.com/", { data: { domain: "example.com", downloads: "epub, mobi" } });
   page.click("/book.epub");
   page.click("/book.pdf");

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { open } from "./browser.mjs";
 
-test("with data-manual the page says what a page view is, and where", () => {
+test("with data-manual, the page sends its own page views and URLs", () => {
   const page = open("https://example.com/orders/4711", { data: { domain: "example.com", manual: "" } });
   page.go("/orders/4712");
   page.fire("pageshow", { persisted: true });
@@ -23,7 +23,7 @@ test("with data-manual the page says what a page view is, and where", () => {
   );
 });
 
-test("money of a page view counts once, not again when the page is left", () => {
+test("the revenue of a page view is not repeated in its engagement event", () => {
   const page = open("https://example.com/", { data: { manual: "" } });
   page.window.ringtail("pageview", { revenue: { currency: "EUR", amount: 10 } });
   page.wait(3_000);

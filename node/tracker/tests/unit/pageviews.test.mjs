@@ -4,13 +4,13 @@ import { open } from "./browser.mjs";
 
 const uuid = /^[0-9a-f]{8}-[0-9a-f]{4}-4[0-9a-f]{3}-[89ab][0-9a-f]{3}-[0-9a-f]{12}$/;
 
-test("a page view carries what the endpoint reads and nothing else", () => {
+test("a page view has exactly the fields that the endpoint reads", () => {
   const page = open("https://example.com/shop?utm_source=news#top", { referrer: "https://search.example/" });
   assert.equal(page.sent.length, 1);
   const [{ to, request, body }] = page.sent;
   assert.equal(to, "https://stats.example.org/api/event");
   assert.equal(request.method, "POST");
-  assert.equal(typeof request.body, "string", "goes as text/plain");
+  assert.equal(typeof request.body, "string", "is sent as text/plain");
   assert.equal(request.keepalive, true);
   const { id, ...rest } = body;
   assert.match(id, uuid);
@@ -24,14 +24,14 @@ test("a page view carries what the endpoint reads and nothing else", () => {
   });
 });
 
-test("the endpoint and the domain can be named, the domain defaults to the host", () => {
+test("the endpoint and domain are configurable, and the domain defaults to the host", () => {
   const named = open("https://www.example.com/", { data: { domain: "shop", api: "/collect" } });
   assert.equal(named.sent[0].to, "/collect");
   assert.equal(named.sent[0].body.d, "shop");
   assert.equal(open("https://www.example.com/", { data: {} }).sent[0].body.d, "www.example.com");
 });
 
-test("every navigation inside the page is a page view, the same path is not", () => {
+test("a route change is a page view only if the path changes", () => {
   const page = open("https://example.com/");
   page.go("/a");
   page.go("/a?q=typing");
@@ -45,13 +45,13 @@ test("every navigation inside the page is a page view, the same path is not", ()
   assert.equal(new Set(page.sent.map((request) => request.body.id)).size, page.sent.length, "every event has its own id");
 });
 
-test("pushState still does what it did", () => {
+test("pushState still changes the location", () => {
   const page = open("https://example.com/");
   page.go("/moved");
   assert.equal(page.window.location.pathname, "/moved");
 });
 
-test("hash routing counts what follows the #, and says so", () => {
+test("hash routing counts fragment changes and sets the h flag", () => {
   const page = open("https://example.com/#/one", { data: { domain: "example.com", hash: "" } });
   page.hash("#/two");
   page.hash("#/two");
@@ -64,7 +64,7 @@ test("hash routing counts what follows the #, and says so", () => {
   );
 });
 
-test("a prerendered or hidden page is counted once, when it is seen", () => {
+test("a prerendered or hidden page is counted once when it becomes visible", () => {
   const page = open("https://example.com/start", { visible: false });
   page.go("/final");
   assert.equal(page.sent.length, 0);
@@ -77,7 +77,7 @@ test("a prerendered or hidden page is counted once, when it is seen", () => {
   );
 });
 
-test("a page out of the back-forward cache is a new view", () => {
+test("a page restored from the back-forward cache is a new view", () => {
   const page = open("https://example.com/");
   page.fire("pageshow", { persisted: false });
   assert.equal(page.bodies("pageview").length, 1);
@@ -101,7 +101,7 @@ for (const url of ["http://localhost:3000/", "http://127.0.0.1/", "http://[::1]:
   });
 }
 
-test("ringtail_ignore silences the browser and tells the caller", () => {
+test("ringtail_ignore disables tracking and is reported to the callback", () => {
   const page = open("https://example.com/", { storage: { ringtail_ignore: "true" } });
   let result;
   page.window.ringtail("signup", { callback: (answer) => (result = answer) });

@@ -1,23 +1,23 @@
-// What Plausible's pages and its documentation rely on. Clicks and forms need a real page: see the dashboard's browser tests.
+// Compatibility with Plausible's documented behaviour. Clicks and forms need a real page, so the browser tests cover them.
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { open } from "./browser.mjs";
 
 const load = (url, options = {}) => open(url, { script: "plausible.js", ...options });
-/** The script as the node serves it for a name that stands for options. */
+/** Injects options into the script, as the node does based on the script's file name. */
 const served = (options) => (source) => source.replace('JSON.parse("{}")', JSON.stringify(options));
-const said = (page) => page.bodies().map((body) => [body.n, body.u]);
-/** What Plausible has pages put beside the script. */
+const sentEvents = (page) => page.bodies().map((body) => [body.n, body.u]);
+/** Simulates Plausible's inline snippet. */
 const snippet = (options) => (window) => {
   const calls = [];
   window.plausible = Object.assign((...call) => calls.push(call), { q: calls, o: options });
 };
 
-test("the line with data-domain counts, and sends to the script's own host", () => {
+test("the snippet with data-domain sends events to the script's host", () => {
   const page = load("https://example.com/shop?utm_source=news", { referrer: "https://search.example/" });
   const { to, request, body } = page.sent[0];
   assert.equal(to, "https://stats.example.org/api/event");
-  assert.equal(typeof request.body, "string", "goes as text/plain");
+  assert.equal(typeof request.body, "string", "is sent as text/plain");
   const { id, ...rest } = body;
   assert.match(id, /^[0-9a-f]{8}-/);
   assert.deepEqual(rest, {
@@ -33,7 +33,7 @@ test("the line with data-domain counts, and sends to the script's own host", () 
   assert.equal(page.bodies("pageview").length, 2);
 });
 
-test("the line without it waits for plausible.init, whichever of the two comes first", () => {
+test("without data-domain, tracking starts at plausible.init, called before or after the script loads", () => {
   const late = load("https://example.com/", { data: {} });
   late.window.plausible("early");
   assert.equal(late.sent.length, 0);
@@ -50,7 +50,7 @@ test("the line without it waits for plausible.init, whichever of the two comes f
   assert.equal(early.window.plausible.l, true);
 });
 
-test("a site's own script waits for plausible.init, even if it names its domain", () => {
+test("a site-specific script waits for plausible.init even with data-domain", () => {
   const page = load("https://blog.example.com/", { serve: served({ awaitsInit: true }) });
   assert.equal(page.sent.length, 0);
   page.window.plausible.init();
@@ -62,7 +62,7 @@ test("two scripts or two calls of init count once", () => {
   page.runAgain();
   assert.deepEqual(page.logged, []);
   page.window.plausible.init({ customProperties: { second: "1" } });
-  assert.match(page.logged[0], /initialised already/);
+  assert.match(page.logged[0], /already initialized/);
   page.window.plausible("x");
   assert.deepEqual(
     page.bodies().map((body) => [body.n, body.p]),
@@ -73,7 +73,7 @@ test("two scripts or two calls of init count once", () => {
   );
 });
 
-test("properties come from attributes, options and the event, which wins", () => {
+test("properties are merged from attributes, options and the event, in rising priority", () => {
   const page = load("https://example.com/", {
     attributes: { "event-author": "Jane", "event-plan": "free" },
     before: snippet({ customProperties: (name) => ({ plan: "pro", event: name }) }),
@@ -88,7 +88,7 @@ test("properties come from attributes, options and the event, which wins", () =>
   );
 });
 
-test("an event has its revenue, its address and its part in bounces", () => {
+test("an event carries its revenue, URL and interactive flag", () => {
   const page = load("https://example.com/");
   const revenue = { currency: "USD", amount: 10.29 };
   page.window.plausible("Purchase", { revenue, interactive: false, url: "https://example.com/thanks" });
@@ -98,14 +98,14 @@ test("an event has its revenue, its address and its part in bounces", () => {
   assert.equal(old.u, "https://example.com/old");
 });
 
-test("transformRequest changes or drops events, and the reading of a page keeps its new address", () => {
+test("transformRequest changes or drops events, and engagement uses the changed URL", () => {
   const transformRequest = (event) => (event.n === "secret" ? null : { ...event, u: event.u.replace(/\d+/, "ID") });
   const page = load("https://example.com/orders/17", { before: snippet({ transformRequest }) });
   const results = [];
   page.window.plausible("secret", { callback: (result) => results.push(result) });
   page.wait(4_000);
   page.fire("pagehide");
-  assert.deepEqual(said(page), [
+  assert.deepEqual(sentEvents(page), [
     ["pageview", "https://example.com/orders/ID"],
     ["engagement", "https://example.com/orders/ID"],
   ]);
@@ -113,15 +113,15 @@ test("transformRequest changes or drops events, and the reading of a page keeps 
   assert.match(page.logged[0], /transformRequest/);
 });
 
-test("without autoCapturePageviews the page says what a page view is", () => {
+test("without autoCapturePageviews, the page sends its own page views", () => {
   const page = load("https://example.com/", { serve: served({ autoCapturePageviews: false }) });
   page.go("/a");
   assert.equal(page.sent.length, 0);
   page.window.plausible("pageview", { u: "https://example.com/custom" });
-  assert.deepEqual(said(page), [["pageview", "https://example.com/custom"]]);
+  assert.deepEqual(sentEvents(page), [["pageview", "https://example.com/custom"]]);
 });
 
-test("hash routing counts what follows the #", () => {
+test("hash routing counts fragment changes", () => {
   const page = load("https://example.com/#/one", { serve: served({ hashBasedRouting: true }) });
   page.hash("#/two");
   assert.deepEqual(
@@ -133,7 +133,7 @@ test("hash routing counts what follows the #", () => {
   );
 });
 
-test("pages are left out by data-exclude and data-include, other events are not", () => {
+test("data-exclude and data-include filter page views but not other events", () => {
   const check = (path, data, expect) => {
     const page = load("https://example.com" + path, { data: { domain: "example.com", ...data } });
     assert.equal(page.sent.length, expect ? 1 : 0, `${path} ${JSON.stringify(data)}`);
@@ -154,10 +154,10 @@ test("pages are left out by data-exclude and data-include, other events are not"
   const routed = load("https://example.com/private", { data: { domain: "example.com", exclude: "/private" } });
   routed.wait(9_000);
   routed.go("/public");
-  assert.deepEqual(said(routed), [["pageview", "https://example.com/public"]], "a page that is left out has no reading time");
+  assert.deepEqual(sentEvents(routed), [["pageview", "https://example.com/public"]], "an excluded page reports no engagement");
 });
 
-test("the owner's browser, robots and local pages are left out, and callers hear of it", () => {
+test("opted-out browsers, automation and local pages are ignored, and the callback is called", () => {
   const check = (url, options, reason) => {
     const page = load(url, options);
     let calls = 0;
@@ -183,9 +183,9 @@ test("the owner's browser, robots and local pages are left out, and callers hear
   assert.deepEqual(quiet.logged, []);
 });
 
-test("the callback hears the status, or the error", async () => {
+test("the callback receives the status or the error", async () => {
   const outcomes = [202, 400, new Error("offline")];
-  const page = load("https://example.com/", { answer: (_body, n) => outcomes[n - 2] ?? 202 });
+  const page = load("https://example.com/", { respond: (_body, n) => outcomes[n - 2] ?? 202 });
   const results = [];
   for (const name of ["a", "b", "c"]) page.window.plausible(name, { callback: (result) => results.push(result) });
   await page.settle();

@@ -1,11 +1,11 @@
-// What people do on the page: tagged elements and forms, links to other sites, files.
+// Tracks tagged elements, forms, outbound links and file downloads.
 
-import { endings, watchClicks } from "../page";
+import { extensionPattern, watchClicks } from "../page";
 import { track } from "./event";
 import { fileTypes, options } from "./options";
 
-const usualFiles = "pdf,xlsx,docx,txt,rtf,csv,exe,key,pps,ppt,pptx,7z,pkg,rar,gz,zip,avi,mov,mp4,mpeg,wmv,midi,mp3,wav,wma,dmg";
-/** Site builders put the classes on a wrapper of the element, or of its wrapper. */
+const defaultFileTypes = "pdf,xlsx,docx,txt,rtf,csv,exe,key,pps,ppt,pptx,7z,pkg,rar,gz,zip,avi,mov,mp4,mpeg,wmv,midi,mp3,wav,wma,dmg";
+/** The number of ancestors to search, because site builders often put the classes on a wrapper element. */
 const stepsMax = 3;
 
 interface Tag {
@@ -14,7 +14,7 @@ interface Tag {
   revenue?: Record<string, string>;
 }
 
-/** Reads `plausible-event-name=Sign+up plausible-event-plan=pro plausible-revenue-amount=9`; `--` may stand for `=`. */
+/** Parses classes such as `plausible-event-name=Sign+up` and `plausible-revenue-amount=9`. `--` may replace `=`. */
 function tagOf(element: Element): Tag {
   const tag: Tag = { props: {} };
   const classes = (element.getAttribute("class") || "").split(/\s+/);
@@ -28,17 +28,17 @@ function tagOf(element: Element): Tag {
   return tag;
 }
 
-/** The outermost tag on the way up from an element. */
-function tagAround(start: Element, isClick: boolean): Tag | undefined {
+/** Returns the outermost tag on the element or its nearest ancestors. */
+function findTag(start: Element, isClick: boolean): Tag | undefined {
   const link = isClick && start.closest("a");
   let found: Tag | undefined;
   let steps = 0;
   for (let element: Element | null = start; element && steps <= stepsMax; element = element.parentElement) {
-    // A form counts when it is sent, not when somebody clicks into it.
+    // A form counts when it is submitted, not when it is clicked.
     if (isClick && element instanceof HTMLFormElement) return;
     const tag = tagOf(element);
     if (tag.name) found = tag;
-    // However deep in a link the click was, it was a click on the link.
+    // A click anywhere inside a link counts as a click on the link.
     steps = link && link.contains(element) ? 1 : steps + 1;
   }
   return found;
@@ -46,12 +46,12 @@ function tagAround(start: Element, isClick: boolean): Tag | undefined {
 
 export function watchActions(): void {
   const { fileDownloads, formSubmissions, outboundLinks } = options;
-  const isFile = fileDownloads && endings(fileTypes(usualFiles));
+  const isFile = fileDownloads && extensionPattern(fileTypes(defaultFileTypes));
 
   watchClicks((target) => {
     const link = target.closest("a");
-    const tag = tagAround(target, true);
-    // Links within drawings have no parts.
+    const tag = findTag(target, true);
+    // Links in SVG images have no URL components.
     const url = link && link.protocol && link.href;
     if (tag) {
       if (url) tag.props.url = url;
@@ -66,11 +66,11 @@ export function watchActions(): void {
     "submit",
     (event) => {
       const form = event.target as HTMLFormElement;
-      const tag = tagAround(form, false);
+      const tag = findTag(form, false);
       if (tag) track(tag.name!, tag);
       else if (formSubmissions && (form.noValidate || form.checkValidity())) track("Form: Submission");
     },
-    // Before the page's own code, which may stop the event.
+    // Listen in the capture phase, because the page's own code may stop propagation.
     true,
   );
 }

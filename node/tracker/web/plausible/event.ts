@@ -1,35 +1,35 @@
-// One event, as Plausible's script composes it.
+// Builds events as Plausible's script does.
 
 import { type Callback, deliver } from "../delivery";
-import { turnPage } from "../engagement";
-import { attributeProperties, type EventOptions, ignoredBecause, options } from "./options";
+import { startPage } from "../engagement";
+import { attributeProperties, type EventOptions, ignoreReason, options } from "./options";
 
-/** What the page's functions make of the event; nothing when they drop it. */
-function compose(name: string, given: EventOptions): object | null {
+/** Builds the event and applies the page's hooks. Returns `null` if a hook drops the event. */
+function compose(name: string, eventOptions: EventOptions): object | null {
   const { customProperties: custom, hashBasedRouting, transformRequest } = options;
   const event = {
     n: name,
-    u: given.u || given.url || location.href,
+    u: eventOptions.u || eventOptions.url || location.href,
     d: options.domain,
     r: document.referrer || null,
     w: screen.width,
     l: navigator.language,
     h: hashBasedRouting ? 1 : undefined,
-    p: Object.assign(attributeProperties(), given.meta, typeof custom === "function" ? custom(name) : custom, given.props),
-    $: given.revenue,
-    i: given.interactive,
+    p: Object.assign(attributeProperties(), eventOptions.meta, typeof custom === "function" ? custom(name) : custom, eventOptions.props),
+    $: eventOptions.revenue,
+    i: eventOptions.interactive,
   };
   return transformRequest ? transformRequest(event) : event;
 }
 
-export function track(name: string, given: EventOptions = {}): void {
-  let ignored = ignoredBecause(name);
-  const event = ignored ? null : compose(name, given);
+export function track(name: string, eventOptions: EventOptions = {}): void {
+  let ignored = ignoreReason(name);
+  const event = ignored ? null : compose(name, eventOptions);
   if (!event) ignored = ignored || "transformRequest";
-  if (name === "pageview") turnPage(event || undefined);
-  if (event) deliver(event, given.callback as Callback);
+  if (name === "pageview") startPage(event || undefined);
+  if (event) deliver(event, eventOptions.callback as Callback);
   else {
     if (options.logging !== false) console.warn("Ignoring Event: " + ignored);
-    if (given.callback) (given.callback as () => void)();
+    if (eventOptions.callback) (eventOptions.callback as () => void)();
   }
 }

@@ -1,5 +1,4 @@
-// What a page says to Plausible's script: attributes of the element, the name under which the script is asked for, and
-// `plausible.init(options)`.
+// Reads the Plausible options from the script's attributes, its file name, and `plausible.init(options)`.
 
 import type { Callback } from "../delivery";
 import { isLocal } from "../page";
@@ -17,7 +16,7 @@ export interface Options {
   hashBasedRouting?: boolean;
   logging?: boolean;
   outboundLinks?: boolean;
-  /** Nothing comes of an event for which this gives nothing. */
+  /** Changes an event before it is sent. Returning `null` drops the event. */
   transformRequest?: (event: object) => object | null;
 }
 
@@ -31,16 +30,16 @@ export interface EventOptions {
   callback?: Callback | ((outcome?: undefined) => void);
 }
 
-/** The node writes here what the script's name stands for, such as `{"outboundLinks":true}` for `script.outbound-links.js`. */
+/** The node replaces this with the options in the file name, such as `{"outboundLinks":true}` for `script.outbound-links.js`. */
 const served: Partial<Options> & { awaitsInit?: boolean } = JSON.parse("{}");
 
-/** The script looks for itself by this name where the browser does not tell. */
+/** The script element. It is found by ID if `currentScript` is unavailable. */
 const script = (document.currentScript || document.getElementById("plausible")) as HTMLScriptElement;
 const { dataset } = script;
 
 export let options: Options;
 
-/** True for the line that has its options in attributes; the other one is followed by `plausible.init()`. */
+/** Whether the attributes hold the full configuration. Otherwise the script waits for `plausible.init()`. */
 export const isComplete = dataset.domain && !served.awaitsInit;
 
 export function configure(overrides: Partial<Options>): void {
@@ -51,49 +50,49 @@ export function configure(overrides: Partial<Options>): void {
   );
 }
 
-/** The properties that the attributes `event-…` give to every event. */
+/** Returns the properties that the `event-…` attributes add to every event. */
 export function attributeProperties(): Properties {
   const found: Properties = {};
   for (const { name, value } of Array.from(script.attributes)) if (/^event-/.test(name)) found[name.slice(6)] = value;
   return found;
 }
 
-/** File types of the attributes `file-types` and `add-file-types`. */
-export function fileTypes(usual: string): string {
+/** Returns the download file types from the options or the `file-types` and `add-file-types` attributes. */
+export function fileTypes(defaultTypes: string): string {
   const { fileDownloads } = options;
   const added = script.getAttribute("add-file-types");
   return (
     ((fileDownloads as { fileExtensions?: string[] }).fileExtensions || "") + "" ||
-    (added ? added + "," + usual : script.getAttribute("file-types") || usual)
+    (added ? added + "," + defaultTypes : script.getAttribute("file-types") || defaultTypes)
   );
 }
 
-/** True if one of the rules, with commas between, fits the page: `*` stands for anything but a slash, `**` for anything. */
-function fits(rules: string): boolean {
+/** Returns whether the page matches any comma-separated rule. `*` matches within a path segment, and `**` across segments. */
+function matchesPage(rules: string): boolean {
   const path = location.pathname + (options.hashBasedRouting ? location.hash : "");
   return rules.split(",").some((rule) => {
     const pattern = rule
       .trim()
       .replace(/[^\w*]/g, "\\$&")
       .replace(/\*\*?/g, (stars) => (stars[1] ? ".*" : "[^/]*"));
-    // Nothing between two commas is no rule.
+    // Skip empty rules.
     return pattern && new RegExp("^" + pattern + "/?$").test(path);
   });
 }
 
-/** Why this event is not sent, or an empty string. */
-export function ignoredBecause(event: string): string {
+/** Returns the reason why the event is ignored, or an empty string. */
+export function ignoreReason(event: string): string {
   const page = window as unknown as Record<string, unknown>;
   if (!options.captureOnLocalhost) {
     if (isLocal) return "localhost";
-    // Tests of a site are no visits, unless they are tests of its counting.
+    // Automated browsers are ignored, unless the test sets `__plausible`.
     if ((navigator.webdriver || page._phantom || page.__nightmare || page.Cypress) && !page.__plausible) return "automation";
   }
   try {
     if (localStorage.plausible_ignore === "true") return "localStorage flag";
   } catch {
-    // Storage is forbidden here, so nobody can have set the flag.
+    // Storage is blocked, so the flag cannot be set.
   }
   const { include, exclude } = dataset;
-  return event === "pageview" && ((include && !fits(include)) || (exclude && fits(exclude))) ? "exclusion rule" : "";
+  return event === "pageview" && ((include && !matchesPage(include)) || (exclude && matchesPage(exclude))) ? "exclusion rule" : "";
 }

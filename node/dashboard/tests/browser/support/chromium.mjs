@@ -1,16 +1,17 @@
-// Chromium as visitors and merchants use it.
+// Starts Chromium and creates browser contexts for site visitors and dashboard users.
+import assert from "node:assert/strict";
 import { chromium } from "playwright-core";
 
-/** Headless Chromium calls itself a robot, and would rightly be counted as one. */
+/** The default user agent of headless Chromium would be classified as a bot. */
 const userAgent = (version, isPhone) =>
   `Mozilla/5.0 (${isPhone ? "Linux; Android 10; K" : "X11; Linux x86_64"}) AppleWebKit/537.36 (KHTML, like Gecko) ` +
   `Chrome/${version}.0.0.0 ${isPhone ? "Mobile " : ""}Safari/537.36`;
 
-/** Other tests may keep the machine busy. */
+/** The timeout is long because other tests may keep the machine busy. */
 const waitMsMax = 120_000;
 
-/** `hosts` lead to this machine, whatever the network says of them. */
-export async function startChromium({ hosts = [] } = {}) {
+/** All host names that end in `.test` resolve to the loopback address. */
+export async function startChromium() {
   const browser = await chromium.launch({
     executablePath: process.env.CHROMIUM ?? "/usr/bin/chromium",
     args: [
@@ -22,18 +23,21 @@ export async function startChromium({ hosts = [] } = {}) {
       "--disable-background-networking",
       "--disable-component-update",
       "--disable-sync",
-      `--host-resolver-rules=${hosts.map((host) => `MAP ${host} 127.0.0.1`).join(",")}`,
+      "--host-resolver-rules=MAP *.test 127.0.0.1",
     ],
   });
   return {
-    /** A person with a browser of that version; versions tell visitors apart who share an address. */
+    /** Creates a site visitor. Visitors share one IP address, so the browser version distinguishes them. */
     async visitor(version = 131, { isPhone = false } = {}) {
       const viewport = { width: 390, height: 844 };
       const context = await browser.newContext({ userAgent: userAgent(version, isPhone), ...(isPhone && { viewport }) });
       context.setDefaultTimeout(waitMsMax);
       return context;
     },
-    /** A person who reads the numbers. Keeps what must not happen: see `assertQuiet`. */
+    /**
+     * Opens a page for a dashboard user. `problems` collects page and console errors, and `requested` collects request URLs. `close`
+     * fails if the page threw an uncaught error.
+     */
     async merchant(options = {}) {
       const context = await browser.newContext({ viewport: { width: 1280, height: 900 }, locale: "en-GB", ...options });
       context.setDefaultTimeout(waitMsMax);
@@ -45,7 +49,27 @@ export async function startChromium({ hosts = [] } = {}) {
         if (message.type() === "error") problems.push(`console: ${message.text()}`);
       });
       page.on("request", (request) => requested.push(request.url()));
-      return { page, problems, requested, close: () => context.close() };
+      const pending = new Set();
+      page.on("request", (request) => request.resourceType() === "fetch" && pending.add(request));
+      page.on("requestfinished", (request) => pending.delete(request));
+      page.on("requestfailed", (request) => pending.delete(request));
+      // Requests of the previous document may never report their end.
+      page.on("domcontentloaded", () => pending.clear());
+
+      /** Waits until no report is loading and no API request is in flight. */
+      const idle = async () => {
+        const deadline = Date.now() + waitMsMax;
+        do {
+          assert.ok(Date.now() < deadline, `requests are still pending: ${[...pending].map((request) => request.url())}`);
+          await page.evaluate(() => new Promise(requestAnimationFrame));
+        } while (pending.size > 0 || (await page.locator(".is-loading").count()) > 0);
+      };
+      const close = async () => {
+        await context.close();
+        const uncaught = problems.filter((problem) => problem.startsWith("error:"));
+        assert.deepEqual(uncaught, []);
+      };
+      return { page, problems, requested, idle, close };
     },
     stop: () => browser.close(),
   };

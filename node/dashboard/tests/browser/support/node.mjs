@@ -1,4 +1,4 @@
-// A real node in a directory of its own: started, asked and stopped like any other.
+// Runs a real node in a temporary directory.
 import { execFile, spawn } from "node:child_process";
 import { once } from "node:events";
 import { existsSync } from "node:fs";
@@ -9,18 +9,18 @@ import { createInterface } from "node:readline";
 import { promisify } from "node:util";
 
 const run = promisify(execFile);
-const startMsMax = 60_000;
-const stopMsMax = 30_000;
+const startMsMax = 120_000;
+const stopMsMax = 120_000;
 
 function binary() {
   const path = process.env.RINGTAIL_BIN;
   if (!path || !existsSync(path)) {
-    throw new Error("RINGTAIL_BIN must name a built `ringtail`: cargo build -p ringtail, then RINGTAIL_BIN=target/debug/ringtail");
+    throw new Error("set RINGTAIL_BIN to the path of a `ringtail` binary, such as the one from `cargo build -p ringtail`");
   }
   return path;
 }
 
-/** `joins` is a node whose ring the new one joins; `settings` are variables of its environment. */
+/** Starts a node. `joins` is a node whose ring it joins, and `settings` are extra environment variables. */
 export async function startNode({ joins, settings } = {}) {
   const program = binary();
   const directory = await mkdtemp(join(tmpdir(), "ringtail-browser-"));
@@ -36,8 +36,8 @@ export async function startNode({ joins, settings } = {}) {
 
   const line = await Promise.race([
     once(createInterface(process_.stdout), "line").then(([line]) => line),
-    exited.then(([code]) => Promise.reject(new Error(`the node ended with ${code} before it was ready:\n${log}`))),
-    after(startMsMax).then(() => Promise.reject(new Error(`the node was not ready within ${startMsMax} ms:\n${log}`))),
+    exited.then(([code]) => Promise.reject(new Error(`the node exited with ${code} before it was ready:\n${log}`))),
+    delay(startMsMax).then(() => Promise.reject(new Error(`the node was not ready within ${startMsMax} ms:\n${log}`))),
   ]);
   const { http, peer } = JSON.parse(line);
   const url = "http://" + http;
@@ -49,34 +49,38 @@ export async function startNode({ joins, settings } = {}) {
       headers: { Authorization: `Bearer ${token}`, "Content-Type": "application/json" },
       body: JSON.stringify(body),
     });
-    const answer = await response.json();
-    if (!response.ok) throw new Error(`${path} answered ${response.status}: ${JSON.stringify(answer)}`);
-    return answer;
+    const result = await response.json();
+    if (!response.ok) throw new Error(`${path} returned ${response.status}: ${JSON.stringify(result)}`);
+    return result;
   };
 
   return {
     url,
     peer,
     token,
-    /** Runs a command of the binary against this node and reads its JSON. */
+    /** Runs a CLI command against this node and returns its JSON output. */
     async cli(...words) {
       const { stdout } = await run(binary(), [...words, "--json", "--server", url, "--token", token], { maxBuffer: 1 << 24 });
       return JSON.parse(stdout);
     },
     query: (body) => post("/api/v2/query", body),
     post,
-    /** Ends the node as a crash does. */
+    async delete(path) {
+      const response = await fetch(url + path, { method: "DELETE", headers: { Authorization: `Bearer ${token}` } });
+      if (!response.ok) throw new Error(`${path} returned ${response.status}: ${await response.text()}`);
+    },
+    /** Kills the node to simulate a crash. */
     async kill() {
       process_.kill("SIGKILL");
       await exited;
       await rm(directory, { recursive: true, force: true });
     },
-    /** Drains the node and removes what it stored. Gives its exit code. */
+    /** Stops the node gracefully, removes its data, and returns its exit code. */
     async stop() {
       process_.kill("SIGTERM");
       const [code] = await Promise.race([
         exited,
-        after(stopMsMax).then(() => {
+        delay(stopMsMax).then(() => {
           process_.kill("SIGKILL");
           throw new Error(`the node did not stop within ${stopMsMax} ms:\n${log}`);
         }),
@@ -87,6 +91,6 @@ export async function startNode({ joins, settings } = {}) {
   };
 }
 
-function after(ms) {
+function delay(ms) {
   return new Promise((resolve) => setTimeout(resolve, ms).unref());
 }

@@ -1,10 +1,10 @@
-// The access log of a real web server, as history of a site.
+// Imports the sample access log as the history of a site.
 import assert from "node:assert/strict";
 import { fileURLToPath } from "node:url";
 
 const log = fileURLToPath(new URL("../../../../../ops/sample/access.log.gz", import.meta.url));
 export const domain = "semicomplete.com";
-/** The days of the sample log. */
+/** The date range of the sample log. */
 export const [from, to] = ["2015-05-17", "2015-05-20"];
 
 export async function importSample(node) {

@@ -1,9 +1,7 @@
-// A site with the tracker on its pages, as its owner would embed it.
+// A small shop whose pages embed the tracker.
 import { startSite } from "./site.mjs";
 
-export const shopDomain = "shop.test";
-
-export async function startShop(nodeUrl) {
+export async function startShop(shopDomain, nodeUrl) {
   const page = (title) => `<!doctype html>
 <html lang="en">
 <head><meta charset="utf-8"><title>${title}</title>

@@ -1,8 +1,8 @@
-// A web site on this machine: one page for every path.
+// A local web server that returns a page for every path.
 import { once } from "node:events";
 import { createServer } from "node:http";
 
-/** `page(path)` gives the HTML of a path. */
+/** `page(path)` returns the HTML for a path. */
 export async function startSite(domain, page) {
   const server = createServer((request, response) => {
     response.writeHead(200, { "Content-Type": "text/html; charset=utf-8" });

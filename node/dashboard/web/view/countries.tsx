@@ -1,47 +1,47 @@
-// Countries: a map beside the list. The map asks for itself, because it shows all of them.
+// The countries panel. The map has its own query, because it shows all countries and not only the top rows.
 
 import { createMemo, lazy, Suspense } from "solid-js";
-import { short } from "../model/format";
-import { type Column, isOfViews, panels } from "../model/panels";
+import { formatShort } from "../model/format";
+import { type Column, countsMatchingEvents, panels } from "../model/panels";
 import { numberOf } from "../model/values";
 import { text } from "../text";
 import { filtersOf, Panel, type PanelProps } from "./panel";
 import { createReport } from "./report";
 
-/** The outlines are half as large as the rest of the page, and are not waited for. */
+/** The map is loaded lazily, because its outlines are half the size of the rest of the page. */
 const WorldMap = lazy(() => import("./world_map"));
 const countriesMax = 300;
 const country = "visit:country";
 
-export function Places(props: PanelProps) {
+export function CountriesPanel(props: PanelProps) {
   return (
     <Panel
       {...props}
       name="places"
       tabs={panels.places}
-      picture={(dimension, column) => (dimension === country ? <Countries {...props} column={column} /> : null)}
+      renderVisual={(dimension, column) => (dimension === country ? <Countries {...props} column={column} /> : null)}
     />
   );
 }
 
 function Countries(props: PanelProps & { column: Column }) {
   const report = createReport(() => {
-    const { site_id, date_range } = props.frame;
-    const all = filtersOf(props.frame, props.column.of, isOfViews(country, props.offer));
+    const { site_id, date_range } = props.context;
+    const all = filtersOf(props.context, props.column.scope, countsMatchingEvents(country, props.features));
     return {
       site_id,
       date_range,
       ...(all.length > 0 && { filters: all }),
       dimensions: [country],
-      metrics: [props.column.asks],
+      metrics: [props.column.apiName],
       pagination: { limit: countriesMax },
     };
-  }, props.pulse);
+  }, props.refreshTick);
   const values = createMemo(() =>
-    (report.answer()?.results ?? []).map((row) => ({
+    (report.response()?.results ?? []).map((row) => ({
       code: row.dimensions[0] ?? "",
       value: numberOf(row.metrics[0]) ?? 0,
-      text: short(row.metrics[0], props.column.kind),
+      text: formatShort(row.metrics[0], props.column.kind),
     })),
   );
   return (

@@ -1,0 +1,18 @@
+// Runs every `*.test.mjs` suite in one process, so that the suites share one browser and one node.
+
+import { readdirSync, readFileSync } from "node:fs";
+import "./accessibility.test.mjs";
+import "./sign_in.test.mjs";
+import "./shop.test.mjs";
+import "./sales.test.mjs";
+import "./visits.test.mjs";
+import "./tracker.test.mjs";
+// This suite is the last user of the shared node, because it triggers a proxy warning that stays on every page.
+import "./dashboard.test.mjs";
+import "./forecast.test.mjs";
+import "./ring.test.mjs";
+
+const source = readFileSync(new URL(import.meta.url), "utf8");
+for (const file of readdirSync(new URL(".", import.meta.url))) {
+  if (file.endsWith(".test.mjs") && !source.includes(`"./${file}"`)) throw new Error(`${file} never runs; import it in all.mjs`);
+}

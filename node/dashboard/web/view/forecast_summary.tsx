@@ -1,0 +1,150 @@
+// The forecast legend below the chart, and the anomalies with their possible causes.
+
+import { createSignal, For, Switch } from "solid-js";
+import type { Anomaly, Forecast, ForecastQuery } from "../api/forecast";
+import { dimensionLabel, valueLabel } from "../model/dimensions";
+import { largestAnomalies } from "../model/forecast";
+import { bucket, dash, formatChange, formatExpected, formatShortBucket, share } from "../model/format";
+import type { Metric } from "../model/metrics";
+import { text } from "../text";
+import { Match, Show } from "./conditional";
+import { Dialog } from "./dialog";
+import { createForecast } from "./forecast";
+
+const anomaliesShownMax = 4;
+
+interface ForecastSummaryProps {
+  query: ForecastQuery;
+  response: Forecast | null;
+  error: string | null;
+  metric: Metric;
+  /** The display name of the metric. */
+  label: string;
+  /** Whether the chart shows future buckets. */
+  isAhead: boolean;
+  onPick: (dimension: string, value: string) => void;
+}
+
+export function ForecastSummary(props: ForecastSummaryProps) {
+  const [opened, setOpened] = createSignal<Anomaly | null>(null);
+  const [showsAll, setShowsAll] = createSignal(false);
+  const all = (): Anomaly[] => props.response?.odd ?? [];
+  const shown = (): Anomaly[] => (showsAll() ? all() : largestAnomalies(all(), anomaliesShownMax));
+  const unavailable = (): string | null => {
+    const unavailable = props.response?.unavailable;
+    if (!unavailable) return props.error && text.forecast.failed(props.error);
+    const { interval } = props.query;
+    return unavailable.reason === "too_sparse"
+      ? text.forecast.sparse[interval]
+      : text.forecast.tooLittleHistory[interval](unavailable.buckets, unavailable.buckets_min);
+  };
+  return (
+    <div class="forecast-summary" data-testid="forecast-summary">
+      <Show when={unavailable()}>{(message) => <p class="muted">{message()}</p>}</Show>
+      <Show when={props.response?.error}>
+        {(error) => (
+          <p class="legend muted">
+            <span title={text.forecast.bandHint}>
+              <span class="swatch is-band" /> {text.forecast.bandWithError(share(error().relative, 1))}
+            </span>
+            <Show when={props.isAhead}>
+              <span>
+                <span class="swatch is-ahead" /> {text.forecast.ahead}
+              </span>
+            </Show>
+          </p>
+        )}
+      </Show>
+      <Show when={all().length > 0}>
+        <div class="anomalies">
+          <span class="muted">{text.forecast.odd}</span>
+          <For each={shown()}>
+            {(anomaly) => (
+              <button type="button" data-testid="anomaly" aria-haspopup="dialog" onClick={() => setOpened(anomaly)}>
+                {formatShortBucket(anomaly.time, props.query.interval)}{" "}
+                <span class={isGood(anomaly, props.metric) ? "is-good" : "is-bad"}>{change(anomaly, props.metric)}</span>
+              </button>
+            )}
+          </For>
+          <Show when={all().length > anomaliesShownMax}>
+            <button type="button" class="quiet" aria-expanded={showsAll()} onClick={() => setShowsAll(!showsAll())}>
+              {showsAll() ? text.forecast.fewer : text.forecast.more(all().length - anomaliesShownMax)}
+            </button>
+          </Show>
+        </div>
+      </Show>
+      <Show when={opened()}>
+        {(anomaly) => (
+          <Dialog title={bucket(anomaly().time, props.query.interval)} onClose={() => setOpened(null)}>
+            <Explanation
+              {...props}
+              odd={anomaly()}
+              onPick={(dimension, value) => {
+                setOpened(null);
+                props.onPick(dimension, value);
+              }}
+            />
+          </Dialog>
+        )}
+      </Show>
+    </div>
+  );
+}
+
+function Explanation(props: ForecastSummaryProps & { odd: Anomaly }) {
+  const explained = createForecast(() => ({ ...props.query, explain: props.odd.time }));
+  const rows = (): Anomaly["rows"] => explained.response()?.odd.find(({ time }) => time === props.odd.time)?.rows;
+  const format = (value: number | null): string => (value === null ? dash : formatExpected(value, props.metric.kind, props.query.currency));
+  return (
+    <div class="form" data-testid="explanation">
+      <p>
+        <span class="tile-label">{props.label}</span>
+        <br />
+        <span class="tile-value">{format(props.odd.value)}</span>{" "}
+        <span class="muted">{text.forecast.expectedRange(format(props.odd.lower), format(props.odd.upper))}</span>
+      </p>
+      <div aria-live="polite">
+        <Switch fallback={<p class="muted">{text.forecast.looking}</p>}>
+          <Match when={explained.error()}>{(message) => <p class="warning">{message()}</p>}</Match>
+          <Match when={rows()?.length}>
+            <table class="causes">
+              <thead>
+                <tr>
+                  <For each={text.forecast.columns}>{(name) => <th scope="col">{name}</th>}</For>
+                </tr>
+              </thead>
+              <tbody>
+                <For each={rows()}>
+                  {(row) => (
+                    <tr>
+                      <th scope="row">
+                        <button type="button" onClick={() => props.onPick(row.dimension, row.name)}>
+                          <span class="muted">{dimensionLabel(row.dimension)}</span> {valueLabel(row.dimension, row.name)}
+                        </button>
+                      </th>
+                      <td>{format(row.usual)}</td>
+                      <td>{format(row.value)}</td>
+                      <td>{share(row.share, 1)}</td>
+                    </tr>
+                  )}
+                </For>
+              </tbody>
+            </table>
+            <p class="hint muted">{text.forecast.rowsHint}</p>
+          </Match>
+          <Match when={explained.response()}>
+            <p>{text.forecast.even}</p>
+          </Match>
+        </Switch>
+      </div>
+    </div>
+  );
+}
+
+const isGood = (anomaly: Anomaly, metric: Metric): boolean => (anomaly.direction === "spike") === metric.isHigherBetter;
+
+/** Formats the deviation from the expected value, in points for rates and in percent for other metrics. */
+function change({ value, expected }: Anomaly, { kind }: Metric): string {
+  const isInPoints = kind === "percent" || kind === "rate";
+  return formatChange(isInPoints ? value - expected : (100 * (value - expected)) / Math.max(Math.abs(expected), 0.01), kind);
+}

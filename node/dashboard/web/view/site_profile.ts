@@ -1,0 +1,70 @@
+// Detects a site's sales, goals and properties, which determine the metrics that the dashboard shows.
+
+import { type Accessor, createMemo } from "solid-js";
+import type { Goal, Query } from "../api/types";
+import { noGoal } from "../model/address";
+import { noProperty, remainder } from "../model/dimensions";
+import { amounts } from "../model/values";
+import { createReport } from "./report";
+
+/** The maximum number of event names or property keys to fetch. */
+const namesMax = 200;
+
+export interface SiteProfile {
+  goals: { name: string; hasRevenue: boolean }[];
+  /** The names of events with revenue. */
+  sales: string[];
+  /** The names of custom events, most frequent first. */
+  events: string[];
+  /** The currency with the most sales. */
+  currency: string | null;
+  /** The property keys in the range, sorted by visitors in descending order. */
+  propertyKeys: string[];
+}
+
+export function createSiteProfile(
+  domain: Accessor<string>,
+  goals: Accessor<Goal[]>,
+  liveTick: Accessor<number>,
+  range: Accessor<Query["date_range"]>,
+  refreshTick: Accessor<number>,
+): Accessor<SiteProfile> {
+  const breakdownQuery = (dimension: string, date_range: Query["date_range"], metrics: string[]): Query => ({
+    site_id: domain(),
+    date_range,
+    dimensions: [dimension],
+    metrics,
+    pagination: { limit: namesMax },
+  });
+  const names = createReport(() => breakdownQuery("event:name", "all", ["events", "total_revenue"]), liveTick);
+  const properties = createReport(() => breakdownQuery("event:props", range(), ["visitors"]), refreshTick);
+
+  const profile = (): SiteProfile => {
+    const events = (names.response()?.results ?? []).map((row) => ({ name: row.dimensions[0] ?? "", revenue: amounts(row.metrics[1]) }));
+    const sales = events.filter(({ revenue }) => revenue.length > 0);
+    const most = sales.flatMap(({ revenue }) => revenue).toSorted((a, b) => b.value - a.value)[0];
+    return {
+      goals: goals().map(({ name, event }) => ({ name, hasRevenue: sales.some((sale) => sale.name === event) })),
+      sales: sales.map(({ name }) => name),
+      events: events.map(({ name }) => name).filter((name) => name !== "pageview" && name !== "engagement" && !name.startsWith("(")),
+      currency: most?.currency ?? null,
+      propertyKeys: (properties.response()?.results ?? [])
+        .map((row) => row.dimensions[0] ?? "")
+        .filter((key) => key !== remainder && key !== noProperty),
+    };
+  };
+  // The queries refresh often but rarely change, so compare by content to avoid rebuilding the dependent views.
+  return createMemo(profile, undefined, { equals: (a, b) => JSON.stringify(a) === JSON.stringify(b) });
+}
+
+export interface GoalSelection {
+  goals: string[];
+  hasRevenue: boolean;
+}
+
+/** Returns the goals used for buyers and conversion rates: the selected goal, or else all goals with revenue. */
+export function selectGoals(profile: SiteProfile, chosen: string | null): GoalSelection {
+  const named = profile.goals.filter((goal) => goal.name === chosen);
+  const goals = named.length > 0 ? named : chosen === noGoal ? [] : profile.goals.filter((goal) => goal.hasRevenue);
+  return { goals: goals.map((goal) => goal.name), hasRevenue: goals.length > 0 && goals.every((goal) => goal.hasRevenue) };
+}
