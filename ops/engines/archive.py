@@ -1,13 +1,14 @@
-"""What the recipes for Spark, Trino and ClickHouse share: the objects to read, their columns, the rows that count.
+"""Shared code of the Spark, Trino and ClickHouse recipes: the objects to read, their columns, and the views.
 
-The views are those of ops/engines/duckdb/archive.sql. ops/docs/archive.md says how each engine is started and gets its keys.
+The views match those of ops/engines/duckdb/archive.sql. ops/docs/archive.md explains how to start each engine and give
+it credentials.
 """
 
 import os
 import re
 import sys
 
-# Name and type; `?` marks what may be null.
+# The name and type of each column. `?` marks a nullable column.
 COLUMNS = {
     "events": """
         site u64, time_ms i64, client_time_ms i64?, stamp_ms i64, log_index u64, slice u32, slice_offset u32, verdict text,
@@ -28,26 +29,26 @@ COLUMNS = {
     """,
 }
 
-# Engines take *, ?, brackets and braces for patterns, and would read something else or nothing.
+# Paths must not contain *, ?, brackets or braces, because the engines would treat them as glob patterns.
 PATH = re.compile(r"(?P<place>[^*?\[\]{}\\]+)/v1/table=(?P<table>\w+)/(?P<name>group=\d+/received=[\d-]+/[\da-f-]+\.parquet)")
 
 
 def columns(table):
-    """Name, type and whether it may be null, of each column."""
+    """Returns the name, type and nullability of each column."""
     return [(name, kind, bool(mark)) for name, kind, mark in re.findall(r"(\w+) (\w+)(\??)", COLUMNS[table])]
 
 
 def objects(lines):
-    """Table → folder → names of the objects below it, from lines of `ringtail archive ls --paths`.
+    """Parses the output of `ringtail archive ls --paths` into a mapping of table → folder → object names.
 
-    An object that several nodes list is taken once. Raises ValueError for a line that is not the path of an object.
+    An object listed by several nodes is included once. Raises ValueError for a line that is not an object path.
     """
     found = {table: {} for table in COLUMNS}
     seen = set()
     for line in filter(None, (line.rstrip("\r\n") for line in lines)):
         path = PATH.fullmatch(line)
         if not path:
-            raise ValueError(f"not a path of `ringtail archive ls --paths`, or one with *?[]{{}}\\ in it: {line[:200]!r}")
+            raise ValueError(f"not a path of `ringtail archive ls --paths`, or it contains one of *?[]{{}}\\: {line[:200]!r}")
         place, table, name = path.groups()
         if table in found and (table, name) not in seen:
             seen.add((table, name))
@@ -61,11 +62,11 @@ def is_in_bucket(path):
 
 
 def views():
-    """Name → query over `stored_events` and `stored_visits`, in SQL that all engines understand."""
+    """Returns the query of each view over `stored_events` and `stored_visits`, in SQL that all engines accept."""
     names = ", ".join(name for name, _, _ in columns("visits"))
     return {
         "events": "SELECT * FROM stored_events WHERE verdict IN ('accepted', 'late')",
-        # What was said last of an hour counts; a row without visitor says that it has none.
+        # Only the latest version of each hour counts. A row without a visitor marks an hour without visits.
         "visits": f"""SELECT {names}
 FROM (SELECT *, max(log_index) OVER (PARTITION BY site, generation, hour_ms) AS newest FROM stored_visits)
 WHERE log_index = newest AND visitor IS NOT NULL""",
@@ -73,12 +74,12 @@ WHERE log_index = newest AND visitor IS NOT NULL""",
 
 
 def quoted(text):
-    """As a literal of SQL."""
+    """Returns the text as an SQL string literal."""
     return "'" + text.replace("'", "''") + "'"
 
 
 def print_script(statements):
-    """Prints the statements that this function makes of the objects on standard input."""
+    """Reads object paths from standard input and prints the SQL that `statements` generates for them."""
     try:
         found = objects(sys.stdin)
     except ValueError as error:

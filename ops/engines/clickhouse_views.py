@@ -1,9 +1,9 @@
 #!/usr/bin/env python3
-"""Prints the archive as views of ClickHouse.
+"""Prints SQL that creates ClickHouse views of the archive.
 
     ringtail archive ls --paths | ops/engines/clickhouse_views.py > archive.sql
 
-A bucket is reached through the named collection `archive`, which has its address and keys.
+S3 archives are read through the named collection `archive`, which must hold the bucket's URL and credentials.
 """
 
 import archive
@@ -22,7 +22,7 @@ TYPES = {
 
 
 def statements(objects):
-    # By default a statement may have 256 KiB, which are the paths of under 2,000 objects.
+    # The default limit of 256 KiB per statement is reached with fewer than 2,000 object paths.
     yield "SET max_query_size = 1073741824"
     for table, folders in objects.items():
         structure = ", ".join(
@@ -37,7 +37,7 @@ def statements(objects):
 
 
 def source(folder, names, structure):
-    """The table function that reads exactly these objects."""
+    """Returns the table function that reads exactly these objects."""
     if not archive.is_in_bucket(folder):
         paths = ",\n    ".join(quoted(f"{folder}/{name}") for name in names)
         return f"file([\n    {paths}\n], Parquet, {structure})"

@@ -1,4 +1,4 @@
-"""The archive as temporary views of Spark.
+"""Creates temporary Spark views of the archive.
 
     ringtail archive ls --paths > archive.paths
     PYTHONPATH=ops/engines pyspark
@@ -7,7 +7,7 @@
 
 import archive
 
-# Spark has no unsigned numbers: it reads each as the next wider type.
+# Spark has no unsigned integers, so it reads each as the next wider type.
 TYPES = {
     "u8": "SMALLINT",
     "u32": "BIGINT",
@@ -21,7 +21,7 @@ TYPES = {
 
 
 def create_views(spark, paths_file):
-    """Makes `stored_events`, `events` and `visits` of the objects that the file lists, or makes them again."""
+    """Creates or replaces the views `stored_events`, `events` and `visits` over the objects listed in the file."""
     with open(paths_file, encoding="utf-8") as lines:
         objects = archive.objects(lines)
     for table, folders in objects.items():

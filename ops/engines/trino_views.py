@@ -1,10 +1,10 @@
 #!/usr/bin/env python3
-"""Prints the archive as views of Trino, for a schema of a Hive catalog with `hive.recursive-directories=true`.
+"""Prints SQL that creates Trino views of the archive, for a Hive catalog with `hive.recursive-directories=true`.
 
     ringtail archive ls --paths | ops/engines/trino_views.py > archive.sql
     trino --catalog hive --schema ringtail --file archive.sql
 
-A table of Hive is a whole folder, replaced objects included: the views keep the rows of those that are listed.
+A Hive table covers a whole folder, including replaced objects, so the views keep only the rows of the listed objects.
 """
 
 import archive
@@ -30,7 +30,7 @@ def statements(objects):
         for number, (folder, names) in enumerate(folders.items(), 1):
             url = folder if archive.is_in_bucket(folder) else f"file://{folder}"
             whole = f"folder_{number}_of_{table}"
-            # The table is external: dropping it deletes no object.
+            # The table is external, so dropping it deletes no objects.
             yield f"DROP TABLE IF EXISTS {whole}"
             yield f"CREATE TABLE {whole} ({definitions})\nWITH (format = 'PARQUET', external_location = {quoted(url)})"
             parts.append(listed(whole, url, names))
@@ -43,17 +43,17 @@ def statements(objects):
 
 
 def listed(table, url, names):
-    """Rows of these objects. An object that is gone would leave them out in silence, so the objects are counted."""
+    """Selects the rows of these objects. The query counts the objects, so that a missing one causes an error."""
     paths = ",\n    ".join(quoted(f"{url}/{name}") for name in names)
-    complaint = "listed objects are missing: list the paths again, and see that hive.recursive-directories is true"
+    message = "listed objects are missing: list the paths again, and check that hive.recursive-directories is true"
     return f"""SELECT * FROM (
 WITH listed AS (SELECT *, "$path" AS path FROM {table} WHERE "$path" IN (
     {paths}))
-SELECT * FROM listed WHERE (SELECT if(count(DISTINCT path) = {len(names)}, true, fail('{complaint}')) FROM listed))"""
+SELECT * FROM listed WHERE (SELECT if(count(DISTINCT path) = {len(names)}, true, fail('{message}')) FROM listed))"""
 
 
 def unsigned(name):
-    """Trino reads 64 bits as signed, and visitors are hashes that use all of them."""
+    """Converts a column to unsigned. Trino reads 64-bit integers as signed, but visitor hashes use all 64 bits."""
     return f"CAST({name} + if({name} < 0, DECIMAL '{2**64}', 0) AS decimal(20, 0)) AS {name}"
 
 

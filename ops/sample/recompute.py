@@ -1,17 +1,17 @@
 #!/usr/bin/env python3
-"""Counts an access log a second time, with SQL over its raw lines.
+"""Computes the metrics of an access log independently, with SQL over its raw lines.
 
-Shares no code with Ringtail: Python's standard library, SQLite, and the published list of crawler patterns. What is
-counted is said in ops/docs/glossary.md:
+The script shares no code with Ringtail. It uses Python's standard library, SQLite and the published list of crawler
+patterns, and follows the definitions in ops/docs/glossary.md:
 
 * a page view is a GET with status 2xx or 304 whose last path segment has no extension of a static file;
-* a page is its path without escapes;
-* of the page views, a user agent that is absent, matches a crawler pattern or is none of a person by `more.txt` is a bot;
-* of the rest, a view that a listed host or one below it refers to is spam;
+* a page is its percent-decoded path;
+* a page view is from a bot if its user agent is absent, matches a crawler pattern, or is not a person in `more.txt`;
+* any other page view is spam if its referrer is a listed host or one of its subdomains;
 * a visitor is an address with its user agent;
 * a visit ends at a gap of more than 30 minutes (and spans at most 24 hours, which this log never reaches);
 * a bounce is a visit of one page view;
-* a source is the host of the first page view's referrer without `www.`; what is no host name is no source.
+* a source is the host of the first page view's referrer without `www.`; an invalid host name gives no source.
 
 Usage: recompute.py LOG CRAWLER_PATTERNS [--spam FOLDER] [--own-host HOST]…  → one JSON document on stdout
 """
@@ -49,8 +49,8 @@ create table request (
 );
 create table agent (agent text primary key, is_bot integer);
 
--- Each well-formed line has one fate; the first rule that applies decides.
-create view fate as
+-- Each well-formed line has one outcome. The first rule that applies wins.
+create view outcome as
 select request.*, agent.is_bot,
     case
         when not (method = 'GET' and (status between 200 and 299 or status = 304) and is_page(extension))
@@ -58,13 +58,13 @@ select request.*, agent.is_bot,
         when agent.is_bot then 'bot'
         when is_spam(referrer_host) then 'spam_referrer'
         else 'counted'
-    end as fate
+    end as outcome
 from request join agent using (agent);
 
 create table view as
 select line, at, date(at, 'unixepoch') as day, strftime('%Y-%m-%d %H:00:00', at, 'unixepoch') as hour,
     page, referrer_host, address || ' ' || agent as visitor
-from fate where 0;
+from outcome where 0;
 """
 
 VISITS = """
@@ -97,7 +97,7 @@ def host_of(referrer):
 
 
 def parse(line):
-    """The fields of a line, or None when it is not one of the format."""
+    """Returns the fields of a line, or None if it is not in the combined log format."""
     match = COMBINED.match(line)
     if not match:
         return None
@@ -116,7 +116,7 @@ def parse(line):
 
 
 def load(database, log):
-    """Fills `request`; answers lines and malformed lines."""
+    """Fills the `request` table. Returns the numbers of lines and of malformed lines."""
     lines = malformed = 0
     for number, line in enumerate(read_lines(log), 1):
         lines += 1
@@ -139,14 +139,14 @@ def mark_bots(database, patterns_path):
 
 
 def read_senders(path):
-    """Kinds of sender and their patterns, in order: the first that matches decides."""
+    """Returns the sender kinds and their patterns in order. The first match wins."""
     lines = path.read_text(encoding="utf-8").splitlines()
     rows = [line.split(" | ", 1) for line in lines if line and not line.startswith("#")]
     return [(kind, re.compile(pattern)) for kind, pattern in rows]
 
 
 def read_spammers(folder):
-    """Hosts of the published list, with those that the second file adds, and without those that it takes out."""
+    """Returns the hosts in spammers.json, with the additions and exemptions in more.txt applied."""
     spammers = set(json.loads((folder / "spammers.json").read_text(encoding="utf-8"))["spamReferrers"])
     for line in (folder / "more.txt").read_text(encoding="utf-8").splitlines():
         if line.startswith("-"):
@@ -162,7 +162,8 @@ def is_spam(host, spammers):
 
 
 def sources(database, own_hosts):
-    """Visits by the referring host of their first page view: the least and the most, since a log's seconds tie."""
+    """Returns the minimum and maximum visits per referring host. Timestamps in seconds can tie for a visit's first
+    view."""
     rows = database.execute(
         """
         select distinct visit.visitor, visit.number, run.referrer_host
@@ -193,19 +194,19 @@ def recompute(log, patterns, spammers, own_hosts):
         insert into view
         select line, at, date(at, 'unixepoch'), strftime('%Y-%m-%d %H:00:00', at, 'unixepoch'),
             page, referrer_host, address || ' ' || agent
-        from fate where fate = 'counted'
+        from outcome where outcome = 'counted'
         """
     )
     for statement in VISITS.split(";"):
         database.execute(statement, {"gap": GAP_SECONDS_MAX} if ":gap" in statement else {})
     longest = database.execute("select max(last - first) from visit").fetchone()[0] or 0
     if longest > VISIT_SECONDS_MAX:
-        sys.exit(f"a visit lasts {longest} s: this script does not cut long visits")
+        sys.exit(f"a visit lasts {longest} s: this script does not support splitting long visits")
 
     rows = lambda query: database.execute(query).fetchall()
     table = lambda query: {row[0]: (row[1] if len(row) == 2 else list(row[1:])) for row in rows(query)}
     one = lambda query: rows(query)[0][0]
-    dropped = table("select fate, count(*) from fate where fate != 'counted' group by fate")
+    dropped = table("select outcome, count(*) from outcome where outcome != 'counted' group by outcome")
     if malformed:
         dropped["malformed"] = malformed
     return {
@@ -229,14 +230,14 @@ def recompute(log, patterns, spammers, own_hosts):
 
 
 def main():
-    arguments = argparse.ArgumentParser(description="counts an access log with SQL")
+    arguments = argparse.ArgumentParser(description="compute the metrics of an access log with SQL")
     arguments.add_argument("log")
-    arguments.add_argument("patterns", help="crawler-user-agents.json, with more.txt beside it")
+    arguments.add_argument("patterns", help="crawler-user-agents.json, with more.txt in the same folder")
     arguments.add_argument("--spam", type=Path, help="folder of spammers.json and more.txt")
-    arguments.add_argument("--own-host", action="append", default=[], help="referrers from here are no source")
-    given = arguments.parse_args()
-    spammers = read_spammers(given.spam) if given.spam else set()
-    json.dump(recompute(given.log, given.patterns, spammers, given.own_host), sys.stdout, indent=1, sort_keys=True)
+    arguments.add_argument("--own-host", action="append", default=[], help="a host whose referrals are internal")
+    options = arguments.parse_args()
+    spammers = read_spammers(options.spam) if options.spam else set()
+    json.dump(recompute(options.log, options.patterns, spammers, options.own_host), sys.stdout, indent=1, sort_keys=True)
     print()
 
 

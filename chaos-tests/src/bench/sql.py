@@ -1,6 +1,6 @@
-"""Asks a node and DuckDB twenty questions of BI tools, of all sites and of one; prints the times as JSON.
+"""Times twenty typical BI queries on a node and on DuckDB, for all sites and for one, and prints the results as JSON.
 
-sql.py ENVIRONMENT POSTGRES_URL GRPC_ADDRESS, in a folder with the `archive.paths` of the node.
+Usage: sql.py ENVIRONMENT POSTGRES_URL GRPC_ADDRESS, in a folder that contains the node's `archive.paths`.
 """
 import json
 import math
@@ -23,8 +23,8 @@ import duckdb
 import psycopg
 from adbc_driver_flightsql import dbapi
 
-# `{s}` chooses the sites, `{day}` is the fourth day of the history.
-QUESTIONS = {
+# `{s}` is the condition that selects the sites, and `{day}` is the fourth day of the history.
+QUERIES = {
     "total": "SELECT count(*) FROM events WHERE {s}",
     "by_day": "SELECT day, count(*) FROM events WHERE {s} GROUP BY 1 ORDER BY 1",
     "by_hour": "SELECT extract(hour FROM time), count(*) FROM events WHERE {s} GROUP BY 1 ORDER BY 1",
@@ -47,12 +47,12 @@ QUESTIONS = {
     "pages_from_google": "SELECT page, count(*) FROM events WHERE {s} AND visitor IN "
     "(SELECT visitor FROM visits WHERE {s} AND source = 'Google') GROUP BY 1 ORDER BY 2 DESC, 1 LIMIT 10",
 }
-# The same tables over the recipe's views. Sites stay numbers there, and all zones are UTC.
+# Equivalent tables on top of the DuckDB recipe's views. Sites are numeric IDs there, and all times are UTC.
 VIEWS = """
-CREATE SCHEMA alike;
-CREATE VIEW alike.events AS
+CREATE SCHEMA equivalent;
+CREATE VIEW equivalent.events AS
 SELECT *, epoch_ms(time_ms) AS time, epoch_ms(time_ms)::DATE AS day FROM temp.main.events WHERE name <> 'engagement';
-CREATE VIEW alike.visits AS
+CREATE VIEW equivalent.visits AS
 SELECT * EXCLUDE (pageviews), epoch_ms(first_ms)::DATE AS day, visit_pageviews AS pageviews, visit_duration_ms / 1000 AS duration
 FROM temp.main.visits WHERE is_bounce IS NOT NULL AND generation = 0;
 """
@@ -61,27 +61,27 @@ SERIES = "SELECT day, visitors FROM metrics WHERE site = 'shop.example' AND day 
 FRAME = "SELECT * FROM events WHERE site = 'site-1.example' LIMIT 1000000"
 
 
-def timed(ask, turns):
-    """The seconds of each turn, and the answer."""
+def timed(run, runs):
+    """Returns the duration of each run in seconds, and the last result."""
     seconds = []
-    for _ in range(turns):
-        begun = time.perf_counter()
-        answer = ask()
-        seconds.append(time.perf_counter() - begun)
-    return seconds, answer
+    for _ in range(runs):
+        start = time.perf_counter()
+        result = run()
+        seconds.append(time.perf_counter() - start)
+    return seconds, result
 
 
 def compare(node, duck, own_sites, duck_sites, day):
-    """Milliseconds of the node and of DuckDB by question, each the best of three."""
+    """Returns the node's and DuckDB's time for each query in milliseconds, as the best of three runs."""
     times = {}
-    for name, sql in QUESTIONS.items():
-        theirs = sql.format(s=duck_sites, day=day).replace("FROM events", "FROM alike.events").replace("FROM visits", "FROM alike.visits")
-        own, answer = timed(lambda sql=sql: node.execute(sql.format(s=own_sites, day=day), prepare=False).fetchall(), 3)
-        peer, expected = timed(lambda theirs=theirs: duck.execute(theirs).fetchall(), 3)
-        # The archive lacks the visits of each site's last hours, which the node has in memory.
+    for name, sql in QUERIES.items():
+        duck_sql = sql.format(s=duck_sites, day=day).replace("FROM events", "FROM equivalent.events").replace("FROM visits", "FROM equivalent.visits")
+        own, result = timed(lambda sql=sql: node.execute(sql.format(s=own_sites, day=day), prepare=False).fetchall(), 3)
+        peer, expected = timed(lambda duck_sql=duck_sql: duck.execute(duck_sql).fetchall(), 3)
+        # The archive lacks the visits of each site's last hours, which are still in the node's memory.
         tolerance = 0.05 if "visits" in sql else 0
-        sums = [float(sum(row[-1] for row in rows)) for rows in (answer, expected)]
-        assert math.isclose(*sums, rel_tol=tolerance), (name, answer, expected)
+        sums = [float(sum(row[-1] for row in rows)) for rows in (result, expected)]
+        assert math.isclose(*sums, rel_tol=tolerance), (name, result, expected)
         times[name] = [round(1000 * min(own)), round(1000 * min(peer))]
     return times
 
@@ -97,8 +97,8 @@ def main(postgres, grpc):
         duck.execute(recipe.read() + VIEWS)
     (site,) = node.execute(f"SELECT id FROM sites WHERE site = '{SITE}'").fetchone()
     (day,) = node.execute(f"SELECT min(day) + 3 FROM events WHERE site = '{SITE}'").fetchone()
-    of_all = compare(node, duck, "true", "true", day)
-    of_one = compare(node, duck, f"site = '{SITE}'", f"site = {site}", day)
+    all_sites = compare(node, duck, "true", "true", day)
+    one_site = compare(node, duck, f"site = '{SITE}'", f"site = {site}", day)
     series, days = timed(lambda: node.execute(SERIES).fetchall(), 50)
     assert len(days) >= 30, days
     login = {"username": "bench", "password": urllib.parse.urlsplit(postgres).password}
@@ -106,13 +106,13 @@ def main(postgres, grpc):
         frames, frame = timed(lambda: (cursor.execute(FRAME), cursor.fetch_df())[1], 3)
     assert len(frame) == 1_000_000
     print(json.dumps({
-        "all_sites": ratio(of_all),
-        "one_site": ratio(of_one),
+        "all_sites": ratio(all_sites),
+        "one_site": ratio(one_site),
         "series_ms": 1000 * statistics.median(series),
         "frame_seconds": min(frames),
         "events": node.execute("SELECT count(*) FROM events").fetchone()[0],
-        "all_sites_ms": of_all,
-        "one_site_ms": of_one,
+        "all_sites_ms": all_sites,
+        "one_site_ms": one_site,
     }))
 
 

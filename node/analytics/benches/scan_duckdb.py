@@ -1,4 +1,4 @@
-"""Asks DuckDB the questions of the benchmark `scan` on two threads; prints milliseconds as JSON.
+"""Runs the queries of the `scan` benchmark in DuckDB on two threads, and prints the milliseconds as JSON.
 
 scan_duckdb.py ENVIRONMENT CSV
 """
@@ -18,7 +18,7 @@ import duckdb
 
 BROWSER = "browser = 'Browser 3'"
 COLOUR = "colour = 'colour 7'"
-QUESTIONS = {
+QUERIES = {
     "totals": ("true", None),
     "pages": ("true", "page"),
     "browser": (BROWSER, None),
@@ -35,15 +35,15 @@ def main(csv):
     connection = duckdb.connect(config={"threads": 2})
     connection.execute(f"copy (select * from read_csv('{csv}', header=true)) to '{parquet}' (format parquet, compression zstd)")
     found = {}
-    for name, (condition, by) in QUESTIONS.items():
+    for name, (condition, by) in QUERIES.items():
         counted = "count(*) filter (name <> 'engagement'), count(distinct visitor)"
         columns, group = (f"{by}, ", " group by 1") if by else ("", "")
         query = f"select {columns}{counted} from '{parquet}' where {condition}{group}"
         times = []
         for _ in range(3):
-            began = time.monotonic()
+            start = time.monotonic()
             connection.execute(query).fetchall()
-            times.append(time.monotonic() - began)
+            times.append(time.monotonic() - start)
         found[name] = round(min(times) * 1000)
     print(json.dumps(found))
 

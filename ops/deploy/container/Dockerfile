@@ -5,7 +5,7 @@ COPY . .
 RUN cargo build --locked --profile dist --package ringtail
 
 FROM debian:bookworm-slim
-# Certificates for archives in a bucket; curl asks whether the node is ready.
+# The CA certificates are needed for S3 archives, and curl for the health check.
 RUN apt-get update \
     && apt-get install --yes --no-install-recommends ca-certificates curl \
     && rm -rf /var/lib/apt/lists/* \
@@ -15,7 +15,7 @@ COPY --from=build /source/target/dist/ringtail /usr/bin/ringtail
 COPY ops/deploy/container/start /usr/lib/ringtail/start
 
 USER ringtail
-# The node's data are in `ringtail-data` in here, where `serve` and all other commands look by themselves.
+# The data directory is `ringtail-data` below this one, which is the default of `serve` and all other commands.
 WORKDIR /var/lib/ringtail
 VOLUME /var/lib/ringtail
 ENV RINGTAIL_HTTP_ADDRESS=0.0.0.0:8080 \

@@ -9,21 +9,21 @@ x-node: &node
     dockerfile: ops/deploy/container/Dockerfile
   image: ringtail
   restart: unless-stopped
-  # As long as an orderly stop may take.
+  # The maximum duration of a graceful shutdown.
   stop_grace_period: 2m
 
 x-ring: &ring
   RING: node-1 node-2 node-3
   ADMIN_TOKEN_FILE: /run/ringtail/admin.token
   RINGTAIL_PEER_ADDRESS: 0.0.0.0:7000
-  # A proxy on this machine comes from the network's gateway; it tells visitors' addresses.
+  # A proxy on the host connects from the network's gateway address, and is trusted to report visitor addresses.
   RINGTAIL_TRUSTED_PROXIES: '["172.16.80.1/32"]'
 
 services:
   node-1:
     <<: *node
     environment: {<<: *ring, RINGTAIL_PEER_ADVERTISED: "node-1:7000"}
-    # On loopback only: nodes speak plain HTTP, so a proxy with TLS belongs in front of them.
+    # The port is published on loopback only, because nodes serve plain HTTP. Put a TLS proxy in front of them.
     ports: ["127.0.0.1:8080:8080"]
     volumes: ["node-1:/var/lib/ringtail", "secrets:/run/ringtail"]
   node-2:
@@ -41,7 +41,7 @@ volumes:
   node-1:
   node-2:
   node-3:
-  # The admin token, made at the first start.
+  # Holds the admin token, which is generated at the first start.
   secrets:
 
 networks:

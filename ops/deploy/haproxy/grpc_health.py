@@ -1,4 +1,4 @@
-"""Asks gRPC's health service in as much HTTP/2 as that takes (RFC 9113; HPACK literals without Huffman, RFC 7541)."""
+"""A minimal HTTP/2 client for the gRPC health service (RFC 9113; HPACK literals without Huffman coding, RFC 7541)."""
 
 import socket
 import struct
@@ -16,7 +16,7 @@ def literal(name, value):
 
 
 def is_serving(address, seconds_max=5):
-    """True if the answer is SERVING; raises OSError if the connection ends without one."""
+    """Returns whether the status is SERVING. Raises OSError if the connection closes without a response."""
     host, port = address.rsplit(":", 1)
     fields = [
         (b":method", b"POST"),
@@ -38,13 +38,13 @@ def is_serving(address, seconds_max=5):
         while True:
             start = stream.read(9)
             if len(start) < 9:
-                raise OSError("the connection ended without an answer")
+                raise OSError("the connection closed without a response")
             kind, flags = start[3], start[4]
             payload = stream.read(int.from_bytes(start[:3], "big"))
             if kind in (SETTINGS, PING) and not flags & ACK:
                 connection.sendall(frame(kind, ACK, 0, payload if kind == PING else b""))
             elif kind == DATA and payload:
-                # Five bytes of envelope, then field 1 (status) = 1 (SERVING).
+                # A five-byte gRPC prefix is followed by field 1 (status) with the value 1 (SERVING).
                 return payload[5:] == b"\x08\x01"
             elif kind == GOAWAY or kind == HEADERS and flags & END_STREAM:
                 return False

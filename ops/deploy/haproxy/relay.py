@@ -1,7 +1,7 @@
-"""A second address of a node, which can fail the way a node fails.
+"""A proxy for a real node that simulates node failures.
 
-It hands each request to the real node, so whatever it lets through is counted there, and what a client was told can be
-compared with what was counted.
+Requests are forwarded to the real node, so a test can compare the responses that clients received with the events that
+were counted.
 """
 
 import http.client
@@ -15,20 +15,20 @@ OPEN = {"status": "ready", "ingest": "open"}
 
 
 class Relay:
-    """Modes:
+    """A proxy whose `mode` selects the failure:
 
-    pass      hands requests on, and answers
-    drop      hands requests on, and closes the connection without an answer: the worst moment to die
-    in_doubt  hands requests on, and answers 503
-    stall     hands requests on, and never answers
-    refuse    answers 503 and hands nothing on
-    full      says in its health that the disk is full, and else passes
+    pass      forwards the request and returns the response
+    drop      forwards the request and closes the connection without a response
+    in_doubt  forwards the request and returns 503
+    stall     forwards the request and never responds
+    refuse    returns 503 without forwarding the request
+    full      reports a full disk in the health check, and otherwise behaves like `pass`
     """
 
     def __init__(self, node_http):
         self.node_http = node_http
         self.mode = "pass"
-        self.seen = 0
+        self.request_count = 0
         self.is_dead = threading.Event()
         self.lock = threading.Lock()
         self.sockets = set()
@@ -38,7 +38,7 @@ class Relay:
             protocol_version = "HTTP/1.1"
 
             def handle_any(self):
-                relay.answer(self)
+                relay.handle_request(self)
 
             do_GET = do_POST = do_HEAD = do_OPTIONS = handle_any
 
@@ -67,21 +67,21 @@ class Relay:
         self.thread = threading.Thread(target=self.server.serve_forever, args=(0.01,), daemon=True)
         self.thread.start()
 
-    def answer(self, handler):
+    def handle_request(self, handler):
         body = handler.rfile.read(int(handler.headers.get("Content-Length") or 0))
         mode = self.mode
         if handler.path == "/health/ready":
             document = dict(OPEN, ingest="full") if mode == "full" else OPEN
             return self.reply(handler, 200, json.dumps(document, separators=(",", ":")).encode())
         with self.lock:
-            self.seen += 1
+            self.request_count += 1
         if mode == "refuse":
             return self.reply(handler, 503, b'{"kind":"unavailable"}')
         connection = http.client.HTTPConnection(self.node_http, timeout=10)
         headers = {name: value for name, value in handler.headers.items() if name.lower() != "connection"}
         connection.request(handler.command, handler.path, body, headers)
         response = connection.getresponse()
-        answer = response.read()
+        content = response.read()
         connection.close()
         if self.is_dead.is_set() or mode == "drop":
             handler.close_connection = True
@@ -92,7 +92,7 @@ class Relay:
             handler.close_connection = True
             self.is_dead.wait(30)
             return None
-        return self.reply(handler, response.status, answer)
+        return self.reply(handler, response.status, content)
 
     def reply(self, handler, status, body):
         handler.send_response(status)
@@ -101,7 +101,7 @@ class Relay:
         handler.wfile.write(body)
 
     def kill(self):
-        """What the system does to a killed process: the port is closed, every connection is reset."""
+        """Simulates a killed process: closes the port and resets every connection."""
         self.is_dead.set()
         self.server.socket.close()
         with self.lock:
@@ -117,4 +117,4 @@ def reset(connection):
         connection.shutdown(socket.SHUT_RDWR)
         connection.close()
     except OSError:
-        pass  # The other side was faster.
+        pass  # The peer has already closed the connection.

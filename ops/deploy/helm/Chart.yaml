@@ -1,6 +1,6 @@
 apiVersion: v2
 name: ringtail
-description: A ring of nodes that count visits to web sites
+description: A ring of Ringtail web analytics nodes
 type: application
 version: 0.1.0
 appVersion: 0.1.0

@@ -1,26 +1,28 @@
-# Three nodes keep three replicas of each site. Before a smaller number: `ringtail drain`, then `ringtail remove`.
+# Three nodes keep three replicas of each site. Before scaling down, run `ringtail drain` and then `ringtail remove`.
 replicas: 3
 
-# The image that ops/deploy/container/Dockerfile makes, where the cluster finds it. No tag: the chart's version.
+# The image built from ops/deploy/container/Dockerfile. An empty tag selects the chart's version.
 image:
   repository: ringtail
   tag: ""
 
-# The volume of each node. No class: the cluster's default.
+# The volume of each node. An empty class selects the cluster's default.
 storage:
   size: 20Gi
   class: ""
 
-# Settings of every node by their names in ops/docs/settings.md. Behind an ingress all visitors are one until its
-# addresses are in `trusted_proxies`.
+# Settings for every node, named as in ops/docs/settings.md. All visitors behind an ingress are counted as one until its
+# addresses are listed in `trusted_proxies`.
 settings: {}
   # trusted_proxies: ["10.1.2.3/32"]
 
-# A Secret with variables for every node, such as AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY for an archive in a bucket.
+# A Secret with environment variables for every node, such as AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY for an S3
+# archive.
 environmentSecret: ""
 
-# A Secret with the ring's admin token as `admin.token`. None: the chart makes one with a random token, and keeps it.
+# A Secret that holds the ring's admin token under the key `admin.token`. If empty, the chart generates a token and
+# keeps it.
 adminTokenSecret: ""
 
-# Requests and limits of each node.
+# The resource requests and limits of each node.
 resources: {}

@@ -1,12 +1,12 @@
--- The archive as tables of DuckDB:
+-- Creates DuckDB views of the archive:
 --
 --   ringtail archive ls --paths > archive.paths
 --   duckdb -init ops/engines/duckdb/archive.sql
 --
--- For a ring, gather the paths of nodes that have all groups between them. For a bucket DuckDB has to know its keys:
--- ops/docs/archive.md says how. `site` is the id that `ringtail site list` shows.
+-- For a ring, concatenate the paths from enough nodes to cover all groups. For an S3 archive, DuckDB needs credentials;
+-- see ops/docs/archive.md. The `site` column holds the ID that `ringtail site list` shows.
 
--- An object that several nodes list is taken once.
+-- An object listed by several nodes is included once.
 CREATE TEMP TABLE archive_objects AS
 SELECT DISTINCT ON (name) regexp_extract(path, '/v1/table=.*') AS name, path
 FROM read_csv('archive.paths', header = false, delim = '\t', columns = {'path': 'VARCHAR'});
@@ -14,7 +14,7 @@ FROM read_csv('archive.paths', header = false, delim = '\t', columns = {'path': 
 SET VARIABLE event_files = (SELECT list(path ORDER BY name) FROM archive_objects WHERE name LIKE '/v1/table=events/%');
 SET VARIABLE visit_files = (SELECT list(path ORDER BY name) FROM archive_objects WHERE name LIKE '/v1/table=visits/%');
 
--- A young archive has no events, and for some hours no visits: these tables stand for them.
+-- A new archive has no event objects, and no visit objects for some hours. These empty tables replace them.
 CREATE TEMP TABLE no_events (
     site UBIGINT, time_ms BIGINT, client_time_ms BIGINT, stamp_ms BIGINT, log_index UBIGINT, slice UINTEGER,
     slice_offset UINTEGER, verdict VARCHAR, drop_reason VARCHAR, stored_drop_reason VARCHAR, rule_version UTINYINT,
@@ -36,12 +36,12 @@ CREATE TEMP TABLE no_visits (
     is_engaged BOOLEAN
 );
 
--- Every stored event, also duplicates and those kept with a drop reason.
+-- All stored events, including duplicates and dropped events.
 CREATE TEMP VIEW stored_events AS
 FROM query(if(getvariable('event_files') IS NULL, 'FROM no_events',
               'FROM read_parquet(getvariable(''event_files''), hive_partitioning = false)'));
 
--- Those that count.
+-- The events that count in reports.
 CREATE TEMP VIEW events AS
 SELECT * FROM stored_events WHERE verdict IN ('accepted', 'late');
 
@@ -49,7 +49,8 @@ CREATE TEMP VIEW stored_visits AS
 FROM query(if(getvariable('visit_files') IS NULL, 'FROM no_visits',
               'FROM read_parquet(getvariable(''visit_files''), hive_partitioning = false)'));
 
--- A visit's part in each of its hours. What was said last of an hour counts; a row without visitor says that it has none.
+-- One row for each hour of each visit. Only the latest version of an hour counts. A row without a visitor marks an hour
+-- without visits.
 CREATE TEMP VIEW visits AS
 SELECT * EXCLUDE (newest)
 FROM (SELECT *, max(log_index) OVER (PARTITION BY site, generation, hour_ms) AS newest FROM stored_visits)

@@ -1,7 +1,7 @@
-"""Each engine, set up as ops/docs/archive.md says.
+"""Drivers for each query engine, configured as described in ops/docs/archive.md.
 
-`ask(folder, queries)` runs the recipe on `archive.paths` in the folder, then the queries. It returns their rows as
-dictionaries of plain values, or raises `Failed`.
+`run_queries(folder, queries)` runs the recipe on `archive.paths` in the folder and then runs the queries. It returns
+their rows as dictionaries of plain values, or raises `Failed`.
 """
 
 import base64
@@ -15,7 +15,7 @@ import sys
 from servers import Failed, free_ports, output, request, start, wait_for
 from tools import JVM
 
-# Runs the scripts on standard input, which have NUL between them, in one session of ClickHouse.
+# Runs the NUL-separated scripts on standard input in one ClickHouse session.
 CHDB = """
 import sys
 from chdb.session import Session
@@ -38,7 +38,7 @@ class DuckDb:
         command = [*self.command, "-init", self.recipes / "engines/duckdb/archive.sql"]
         return output(command, input=script, cwd=folder, env=self.environment)
 
-    def ask(self, folder, queries):
+    def run_queries(self, folder, queries):
         script = "".join(f"SELECT to_json(found) FROM ({query}) found;\n" for query in queries)
         rows = json_lines(self.run_after_recipe(folder, script))
         return convert(rows, event_id=lambda escaped: escaped.encode().decode("unicode_escape").encode("latin-1").hex())
@@ -50,9 +50,9 @@ class ClickHouse:
         self.keys = f"""CREATE NAMED COLLECTION archive AS url = '{store.endpoint}/{store.bucket}/',
                         access_key_id = '{store.key_id}', secret_access_key = '{store.secret}'"""
 
-    def ask(self, folder, queries):
-        scripts = [self.keys, printed(self.recipes / "engines/clickhouse_views.py", folder), *queries]
-        # Ids are bytes, which it writes into JSON as they are.
+    def run_queries(self, folder, queries):
+        scripts = [self.keys, run_recipe(self.recipes / "engines/clickhouse_views.py", folder), *queries]
+        # ClickHouse writes the raw bytes of event IDs into its JSON output.
         lines = output([sys.executable, "-c", CHDB], input="\0".join(scripts), cwd=folder, errors="surrogateescape")
         return convert(json_lines(lines), event_id=lambda raw: raw.encode(errors="surrogateescape").hex())
 
@@ -64,7 +64,8 @@ class Spark:
             "spark.hadoop.fs.s3a.endpoint": store.endpoint,
             "spark.hadoop.fs.s3a.endpoint.region": store.region,
             "spark.hadoop.fs.s3a.path.style.access": "true",
-            # The rest is the test's own. These keys and no others: a machine's role is never asked for.
+            # The remaining settings are specific to the test. Spark must use only its credentials, never an instance
+            # role.
             "spark.hadoop.fs.s3a.aws.credentials.provider": FROM_ENVIRONMENT,
             "spark.hadoop.hadoop.tmp.dir": folder,
             "spark.driver.extraClassPath": tools.hadoop_aws / "*",
@@ -81,7 +82,7 @@ class Spark:
         added = {**store.environment(), "PYSPARK_SUBMIT_ARGS": submit, "PYSPARK_PYTHON": sys.executable}
         os.environ.update(added, SPARK_LOCAL_IP="127.0.0.1")
         self.spark = importlib.import_module("pyspark.sql").SparkSession.builder.getOrCreate()
-        # No other engine is to find these keys.
+        # The other engines must not inherit these credentials.
         for name in added:
             del os.environ[name]
         process = self.spark.sparkContext._gateway.proc
@@ -89,7 +90,7 @@ class Spark:
         stack.callback(process.kill)
         stack.callback(self.spark.stop)
 
-    def ask(self, folder, queries):
+    def run_queries(self, folder, queries):
         sys.path.insert(0, str(self.recipes / "engines"))
         try:
             importlib.import_module("spark_views").create_views(self.spark, folder / "archive.paths")
@@ -130,7 +131,7 @@ class Trino:
             http-server.log.enabled=false
             discovery.uri=http://{address}
         """)
-        # Each of its other plugins takes seconds to load.
+        # Load only the Hive plugin, because each other plugin takes seconds to load.
         (folder / "plugin").mkdir()
         (folder / "plugin/hive").symlink_to(tools.trino / "plugin/hive")
         java = ["java", *JVM, "-Xmx2G", "-Djdk.attach.allowAttachSelf=true", "-Dconfig=etc/config.properties"]
@@ -139,14 +140,14 @@ class Trino:
         self.command = ["java", *JVM, "-jar", tools.trino_cli, "--server", f"http://{address}", "--catalog", "hive"]
         self.query("CREATE SCHEMA ringtail")
 
-    def ask(self, folder, queries):
-        (folder / "archive.sql").write_text(printed(self.recipes / "engines/trino_views.py", folder))
+    def run_queries(self, folder, queries):
+        (folder / "archive.sql").write_text(run_recipe(self.recipes / "engines/trino_views.py", folder))
         output([*self.command, "--schema", "ringtail", "--file", "archive.sql"], cwd=folder)
         rows = [row for query in queries for row in self.query(query)]
         return convert(rows, event_id=lambda text: base64.b64decode(text).hex(), visitor=int, visitor_previous=int)
 
     def query(self, query):
-        """By HTTP, because the command line cannot write a map as JSON."""
+        """Runs a query over HTTP, because the Trino CLI cannot write a map as JSON."""
         headers = {"X-Trino-User": "test", "X-Trino-Catalog": "hive", "X-Trino-Schema": "ringtail"}
         rows, step = [], ("POST", "/v1/statement", query)
         while step:
@@ -159,7 +160,7 @@ class Trino:
         return rows
 
 
-def printed(recipe, folder):
+def run_recipe(recipe, folder):
     return output([recipe], input=(folder / "archive.paths").read_text())
 
 
@@ -168,12 +169,12 @@ def json_lines(text):
 
 
 def convert(rows, **conversions):
-    """Gives the named columns the form that all engines have in common."""
+    """Converts the named columns to a representation that is the same for all engines."""
     for row in rows:
         for name, conversion in conversions.items():
             if row.get(name) is not None:
                 row[name] = conversion(row[name])
         if "props" in row:
-            # A map of ClickHouse is never null.
+            # ClickHouse maps cannot be null, so null is normalized to an empty map.
             row["props"] = row["props"] or {}
     return rows

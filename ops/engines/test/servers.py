@@ -1,4 +1,4 @@
-"""A node and an object store on loopback. Each is ended by the `contextlib.ExitStack` that it is given."""
+"""Runs a node and an object store on loopback. The given `contextlib.ExitStack` stops each process."""
 
 import contextlib
 import http.client
@@ -10,11 +10,11 @@ import socket
 import subprocess
 import time
 
-PATIENCE_SECONDS = 300
+TIMEOUT_SECONDS = 300
 
 
 class Store:
-    """SeaweedFS with one bucket, which it shows to one pair of keys."""
+    """A SeaweedFS server with one bucket that requires one pair of credentials."""
 
     bucket, region = "analytics", "eu-1"
 
@@ -29,7 +29,7 @@ class Store:
         self.address = f"127.0.0.1:{ports['s3.port']}"
         self.endpoint = f"http://{self.address}"
         for part in ("master", "volume", "filer", "s3"):
-            # It has no flag for the place of these.
+            # SeaweedFS has no flag for the location of these sockets, so they are removed afterwards.
             left = pathlib.Path(f"/tmp/seaweedfs-{part}-grpc-{ports[f'{part}.port.grpc']}.sock")
             stack.callback(left.unlink, missing_ok=True)
         command = [tools.weed, "server", "-dir=.", "-ip=127.0.0.1", "-ip.bind=127.0.0.1", "-master.telemetry=false"]
@@ -42,12 +42,12 @@ class Store:
             "-filer.localSocket=filer.sock",
         ]
         process = start([*command, *(f"-{name}={port}" for name, port in ports.items())], folder, stack)
-        wait_for("the store refuses a request without keys", self.refuses_strangers, process)
-        # A bucket is a folder of the filer.
-        status, said = request(f"127.0.0.1:{ports['filer.port']}", "POST", f"/buckets/{self.bucket}/")
-        assert status == 201, (status, said)
+        wait_for("the store rejects a request without credentials", self.requires_credentials, process)
+        # A bucket is a folder in the filer.
+        status, body = request(f"127.0.0.1:{ports['filer.port']}", "POST", f"/buckets/{self.bucket}/")
+        assert status == 201, (status, body)
 
-    def refuses_strangers(self):
+    def requires_credentials(self):
         return request(self.address, "GET", f"/{self.bucket}")[0] == 403
 
     def environment(self):
@@ -55,7 +55,7 @@ class Store:
 
 
 class Node:
-    """One process of `ringtail serve`."""
+    """A `ringtail serve` process."""
 
     def __init__(self, binary, folder, archive, environment, stack):
         folder.mkdir()
@@ -70,42 +70,42 @@ class Node:
         self.token = (folder / "data/admin.token").read_text().strip()
 
     def command(self, *arguments):
-        """What it prints."""
+        """Runs a CLI command and returns its output."""
         command = [self.binary, *arguments, "--server", f"http://{self.http}"]
         return output(command, env={**os.environ, "RINGTAIL_TOKEN": self.token})
 
-    def ask(self, method, path, document=None):
+    def call_api(self, method, path, document=None):
         headers = {"Authorization": f"Bearer {self.token}", "Content-Type": "application/json"}
-        status, answer = request(self.http, method, path, None if document is None else json.dumps(document), headers)
-        assert status in (200, 201), (path, status, answer)
-        return json.loads(answer)
+        status, content = request(self.http, method, path, None if document is None else json.dumps(document), headers)
+        assert status in (200, 201), (path, status, content)
+        return json.loads(content)
 
     def seal(self):
-        """Returns when all is in the archive."""
+        """Archives all events and visits, and waits until that is complete."""
 
         def is_sealed():
-            visits = self.ask("POST", "/api/v1/archive/seal", {})["visits"]
-            return visits == 0 and all(group["unsealed"] is None for group in self.ask("GET", "/api/v1/archive")["groups"])
+            visits = self.call_api("POST", "/api/v1/archive/seal", {})["visits"]
+            return visits == 0 and all(group["unsealed"] is None for group in self.call_api("GET", "/api/v1/archive")["groups"])
 
-        wait_for("all is archived", is_sealed)
+        wait_for("everything is archived", is_sealed)
 
     def paths(self):
         return self.command("archive", "ls", "--paths")
 
 
 class Failed(Exception):
-    """A program or a query ended with this error."""
+    """A program or query failed."""
 
 
 def output(command, **options):
-    done = subprocess.run(command, check=False, capture_output=True, text=True, timeout=PATIENCE_SECONDS, **options)
+    done = subprocess.run(command, check=False, capture_output=True, text=True, timeout=TIMEOUT_SECONDS, **options)
     if done.returncode:
         raise Failed(done.stderr or done.stdout)
     return done.stdout
 
 
 def start(command, folder, stack, **options):
-    """A process that works in this folder and writes its log there."""
+    """Starts a process that uses this folder as its working directory and for its log."""
     with open(folder / "log", "w") as log:
         process = subprocess.Popen(command, **{"cwd": folder, "stdout": log, "stderr": log, **options})
     process.log = folder / "log"
@@ -120,8 +120,8 @@ def free_ports(count):
 
 
 def request(address, method, path, body=None, headers=None):
-    """Status and body; 0 while nothing listens."""
-    with contextlib.closing(http.client.HTTPConnection(address, timeout=PATIENCE_SECONDS)) as connection:
+    """Returns the status and body. The status is 0 if the connection fails."""
+    with contextlib.closing(http.client.HTTPConnection(address, timeout=TIMEOUT_SECONDS)) as connection:
         try:
             connection.request(method, path, body, headers or {})
             response = connection.getresponse()
@@ -130,9 +130,9 @@ def request(address, method, path, body=None, headers=None):
         return response.status, response.read()
 
 
-def wait_for(what, condition, process=None):
-    deadline = time.monotonic() + PATIENCE_SECONDS
+def wait_for(description, condition, process=None):
+    deadline = time.monotonic() + TIMEOUT_SECONDS
     while not condition():
-        assert not process or process.poll() is None, f"ended before {what}: {process.log.read_text()[-3000:]}"
-        assert time.monotonic() < deadline, f"not within {PATIENCE_SECONDS} s: {what}"
+        assert not process or process.poll() is None, f"the process exited before {description}: {process.log.read_text()[-3000:]}"
+        assert time.monotonic() < deadline, f"timed out after {TIMEOUT_SECONDS} s waiting until {description}"
         time.sleep(0.2)

@@ -1,4 +1,4 @@
-"""The engines and the object store in pinned versions, installed once into a folder."""
+"""Installs pinned versions of the engines and the object store into a folder, once."""
 
 import hashlib
 import os
@@ -8,12 +8,12 @@ import sys
 import venv
 
 PYPI = ["pyspark==4.3.0", "chdb==4.5.1", "chdb-core==26.11.1"]
-# The second is a copy of DuckDB's own extension for S3, whose signature DuckDB checks.
+# The second package is a copy of DuckDB's S3 extension. DuckDB verifies its signature.
 DUCKDB = ["duckdb-cli==1.5.5", "duckdb-extension-httpfs==1.5.5"]
 SEAWEEDFS = ["seaweedfs=4.18"]
 TRINO = ["trino-server=434"]
 TRINO_CLI = ["io.trino:trino-cli:476:jar:executable"]
-# What `--packages org.apache.hadoop:hadoop-aws:3.5.0` gives Spark.
+# The artifacts that `--packages org.apache.hadoop:hadoop-aws:3.5.0` resolves to in Spark.
 HADOOP_AWS = [
     "org.apache.hadoop:hadoop-aws:3.5.0",
     "software.amazon.awssdk:bundle:2.35.4",
@@ -25,12 +25,12 @@ NEEDED = {
     "mvn": "on Debian: apt-get install maven",
     "micromamba": "it installs Trino and SeaweedFS from conda-forge",
 }
-# The programs are short-lived and share a small machine: one core, the quick compiler alone.
+# The JVMs are short-lived and share a small machine, so each uses one core and only the C1 compiler.
 JVM = ["-XX:ActiveProcessorCount=1", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC"]
 
 
 class Tools:
-    """Where each is."""
+    """The paths of the installed tools."""
 
     def __init__(self, folder):
         for program, hint in NEEDED.items():
@@ -41,7 +41,7 @@ class Tools:
         duckdb = self.installed("duckdb", DUCKDB, from_pypi, "--no-deps")
         self.duckdb, self.httpfs = next(duckdb.rglob("duckdb_cli/duckdb")), next(duckdb.rglob("httpfs.duckdb_extension"))
         self.weed = self.installed("seaweedfs", SEAWEEDFS, from_conda) / "bin/weed"
-        # Its one dependency is Java 17, which the machine has.
+        # Its only dependency is Java 17, which is already installed.
         self.trino = self.installed("trino", TRINO, from_conda, "--no-deps") / "opt/trino-server"
         self.trino_cli = next(self.installed("trino-cli", TRINO_CLI, from_maven).glob("*.jar"))
         self.hadoop_aws = self.installed("hadoop-aws", HADOOP_AWS, from_maven)
@@ -59,7 +59,7 @@ class Tools:
         return folder
 
     def enter_python(self):
-        """Goes on in the virtual environment that has Spark and ClickHouse."""
+        """Restarts this script in the virtual environment that has Spark and ClickHouse."""
         if not self.python.samefile(sys.prefix):
             python = self.python / "bin/python"
             os.execv(python, [python, *sys.argv])

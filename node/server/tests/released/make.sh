@@ -1,6 +1,8 @@
 #!/bin/sh
-# Stores what a user of a released binary has: make.sh BINARY FOLDER. Needs curl, fallocate, GNU tar and date.
-# The folder gets stopped.tar.gz, killed.tar.gz and backup.tar.gz. They hold no path of this machine: data lie in /srv/ringtail.
+# Creates fixtures of the data that a released binary stores. Usage: make.sh BINARY FOLDER
+#
+# Requires curl, fallocate, GNU tar and date. Writes stopped.tar.gz, killed.tar.gz and backup.tar.gz to FOLDER. The node
+# runs in /srv/ringtail, so that the fixtures contain no machine-specific paths.
 set -eu
 binary=$(realpath "$1")
 mkdir -p "$2"
@@ -21,21 +23,21 @@ start() { # data directory
     node=$!
     read -r ready <"$1.ready"
     http=$(echo "$ready" | sed 's/.*"http": *"\([^"]*\)".*/\1/')
-    # A young ring refuses some settings for a moment.
-    until ask ring | grep -q '"feature_gate": *[1-9]'; do sleep 0.1; done
+    # A new ring rejects some settings until its feature level is set.
+    until call_api ring | grep -q '"feature_gate": *[1-9]'; do sleep 0.1; done
 }
 
-ask() { # path, more for curl
+call_api() { # path, extra curl arguments
     path=$1
     shift
     curl -sSf "http://$http/api/v1/$path" -H "Authorization: Bearer $(cat "$data/admin.token")" -H 'Content-Type: application/json' "$@"
 }
 
 ringtail() {
-    "$binary" "$@" --data-dir "$data" --json >>answers
+    "$binary" "$@" --data-dir "$data" --json >>responses
 }
 
-event() { # number, minutes ago, name, further fields
+event() { # number, minutes ago, name, extra fields
     agent=$browser
     [ $(($1 % 3)) = 0 ] && agent=$phone
     printf '{"id": "00000000-0000-4000-8000-%012d", "time": "%s", "name": "%s", "visitor": "visitor %d", "user_id": "user %d",
@@ -45,7 +47,7 @@ event() { # number, minutes ago, name, further fields
 }
 
 send() { # events
-    ask events -d "{\"site\": \"shop.example\", \"events\": [$1]}" >>answers
+    call_api events -d "{\"site\": \"shop.example\", \"events\": [$1]}" >>responses
 }
 
 fill() {
@@ -71,7 +73,7 @@ fill() {
 }
 
 pack() { # folder
-    # The store's journal is nearly all zeros: as holes they take no room.
+    # The store's journal is mostly zeros, which take no space in a sparse file.
     find "$1" -name '*.jnl' -exec fallocate --dig-holes {} +
     tar -c --sparse --sort=name --owner=0 --group=0 "$1" | gzip -9n >"$to/$1.tar.gz"
 }

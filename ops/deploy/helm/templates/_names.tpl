@@ -8,7 +8,7 @@ app.kubernetes.io/instance: {{ .Release.Name }}
 {{ .Values.adminTokenSecret | default (printf "%s-admin-token" .Release.Name) }}
 {{- end }}
 
-{{- /* What the other nodes call a node's pod, without its number. */ -}}
+{{- /* The DNS domain of the pods, which nodes use to reach each other. */ -}}
 {{- define "ringtail.peers" -}}
 {{ .Release.Name }}-peers.{{ .Release.Namespace }}.svc
 {{- end }}

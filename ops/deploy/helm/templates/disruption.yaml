@@ -1,4 +1,4 @@
-# Two of three replicas have to answer: the cluster takes away one node at a time.
+# A quorum needs two of three replicas, so Kubernetes may evict only one node at a time.
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:

@@ -6,7 +6,7 @@ metadata:
 spec:
   serviceName: {{ .Release.Name }}-peers
   replicas: {{ .Values.replicas }}
-  # All start at once: one that cannot must not keep the others away. Updates still go node by node.
+  # Pods start in parallel, so that one failing pod does not block the others. Updates still roll one node at a time.
   podManagementPolicy: Parallel
   minReadySeconds: 10
   selector:
@@ -15,10 +15,10 @@ spec:
     metadata:
       labels: {{- include "ringtail.labels" . | nindent 8 }}
     spec:
-      # Kubernetes would set RINGTAIL_PORT and others, which are no settings.
+      # Otherwise Kubernetes sets variables such as RINGTAIL_PORT, which are not valid settings.
       enableServiceLinks: false
       automountServiceAccountToken: false
-      # As long as an orderly stop may take.
+      # The maximum duration of a graceful shutdown.
       terminationGracePeriodSeconds: 120
       securityContext:
         runAsNonRoot: true
@@ -41,7 +41,7 @@ spec:
           env:
             - name: POD
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
-            # Whom a new node asks. It does not follow `replicas`, so that a new number restarts no node.
+            # The nodes that a new node contacts. The list is independent of `replicas`, so scaling restarts no node.
             - name: RING
               value: "{{ range $number := until 3 }}{{ if $number }} {{ end }}{{ $.Release.Name }}-{{ $number }}.{{ include "ringtail.peers" $ }}{{ end }}"
             - name: ADMIN_TOKEN_FILE
@@ -50,7 +50,7 @@ spec:
               value: 0.0.0.0:7000
             - name: RINGTAIL_PEER_ADVERTISED
               value: $(POD).{{ include "ringtail.peers" . }}:7000
-            # A pod's label since Kubernetes 1.35; empty before.
+            # Pods have this label since Kubernetes 1.35. On older versions the zone is empty.
             - name: RINGTAIL_ZONE
               valueFrom: {fieldRef: {fieldPath: "metadata.labels['topology.kubernetes.io/zone']"}}
             {{- range $name, $value := .Values.settings }}
@@ -66,7 +66,7 @@ spec:
             - {name: grpc, containerPort: 7001}
             - {name: postgres, containerPort: 5432}
             - {name: peer, containerPort: 7000}
-          # A node that waits for its ring does not answer yet.
+          # A node does not respond while it is waiting to join its ring.
           startupProbe:
             httpGet: {path: /health/live, port: http}
             periodSeconds: 2
@@ -80,7 +80,7 @@ spec:
             periodSeconds: 2
             failureThreshold: 2
           lifecycle:
-            # Until no service sends requests here any more. Then SIGTERM: the node hands its groups over and finishes.
+            # Wait until the services stop routing here. On SIGTERM, the node then transfers its leaderships and exits.
             preStop: {exec: {command: [sleep, "5"]}}
           securityContext:
             allowPrivilegeEscalation: false
@@ -92,7 +92,7 @@ spec:
           volumeMounts:
             - {name: data, mountPath: /var/lib/ringtail}
             - {name: admin-token, mountPath: /run/ringtail, readOnly: true}
-            # An import from standard input is laid there first.
+            # An import from standard input is buffered here.
             - {name: import, mountPath: /tmp}
       volumes:
         - name: admin-token

@@ -7,7 +7,7 @@ metadata:
   name: {{ $name }}
   labels: {{- include "ringtail.labels" . | nindent 4 }}
   annotations:
-    # The volumes stay as well, and the nodes in them know this token.
+    # The secret is kept on uninstall, because the volumes are kept too and their nodes use this token.
     helm.sh/resource-policy: keep
 data:
   admin.token: {{ if $present }}{{ index $present.data "admin.token" }}{{ else }}{{ randAlphaNum 48 | b64enc }}{{ end }}

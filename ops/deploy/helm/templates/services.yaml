@@ -1,4 +1,4 @@
-# For visitors, reports and senders of events: any node takes any request.
+# The service for beacons, reports and event producers. Any node can serve any request.
 apiVersion: v1
 kind: Service
 metadata:
@@ -11,7 +11,7 @@ spec:
     - {name: grpc, port: 7001, targetPort: grpc}
     - {name: postgres, port: 5432, targetPort: postgres}
 ---
-# Gives each node a name of its own, before it is ready as well: it needs the others to become so.
+# Gives each node a DNS name even before it is ready, because nodes must reach each other to become ready.
 apiVersion: v1
 kind: Service
 metadata:

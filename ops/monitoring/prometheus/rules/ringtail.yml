@@ -1,10 +1,10 @@
-# Rules over the flow, one group for each stage in its order, then the ring and the edge. ops/docs/ring-operations.md says
-# what to do about each alert; `check` beside this folder holds that every metric here exists.
+# Recording and alerting rules, with one group for each pipeline stage followed by the ring and the edge.
+# ops/docs/ring-operations.md explains how to respond to each alert. ../check verifies that every metric exists.
 #
-# Severity: `page` wakes somebody, `ticket` waits for the morning.
-# A counter of failures is absent until the first failure, and increase() does not see a series that begins above zero.
-# Hence `increase(x[…]) > 0 or (x > 0 unless x offset …)`.
-# Histograms are exported as summaries: quantiles are those of one node over the last minute and cannot be averaged.
+# The severity `page` needs an immediate response, and `ticket` can wait for working hours.
+# A failure counter is absent until the first failure, and increase() misses a series that starts above zero. Such rules
+# therefore use `increase(x[…]) > 0 or (x > 0 unless x offset …)`.
+# Histograms are exported as summaries. Their quantiles cover one node's last minute and cannot be averaged.
 
 groups:
   - name: collect
@@ -18,19 +18,19 @@ groups:
         for: 2m
         labels: {severity: page, stage: collect}
         annotations:
-          summary: "{{ $labels.instance }} refuses {{ $value | humanize }} requests with events a second: {{ $labels.kind }}"
+          summary: "{{ $labels.instance }} is rejecting {{ $value | humanize }} event requests per second: {{ $labels.kind }}"
       - alert: RingtailNoEvents
         expr: sum(rate(ringtail_collect_events_total[15m])) == 0 and sum(rate(ringtail_collect_events_total[1h] offset 1d)) > 0
         for: 5m
         labels: {severity: page, stage: collect}
         annotations:
-          summary: "no events for a quarter of an hour; yesterday at this time there were some"
+          summary: "no events have arrived for 15 minutes, although there was traffic at this time yesterday"
 
   - name: enrich
     rules:
       - record: ringtail:enrich_dropped:rate5m
         expr: sum by (instance, reason) (rate(ringtail_enrich_dropped_total[5m]))
-      # Of the events that were understood. Robots and those who do not consent are no fault of ours.
+      # The share of parsed events that were dropped because of an error. Bots and missing consent are not errors.
       - record: ringtail:enrich_dropped_by_fault:ratio5m
         expr: >-
           sum(rate(ringtail_enrich_dropped_total{reason=~"unknown_site|origin|malformed|too_long|too_late|absurd_time|rate_limited"}[5m]))
@@ -40,7 +40,7 @@ groups:
         for: 15m
         labels: {severity: ticket, stage: enrich}
         annotations:
-          summary: "{{ $value | humanizePercentage }} of the events are dropped for a reason that somebody can repair"
+          summary: "{{ $value | humanizePercentage }} of events are dropped because of invalid data, wrong settings or rate limits"
 
   - name: route
     rules:
@@ -48,42 +48,42 @@ groups:
         expr: sum by (instance) (rate(ringtail_route_events_total[1m]))
       - record: ringtail:route_refused:rate5m
         expr: sum by (instance, kind) (rate(ringtail_route_refused_total[5m]))
-      # The gauge is set by each submission, so it says nothing without traffic. Events are refused from 256 MiB on.
+      # The gauge is updated on each submission, so it is stale without traffic. Events are rejected at 256 MiB.
       - alert: RingtailRouteBacklog
         expr: ringtail_route_in_flight_bytes > 192 * 1024 * 1024 and rate(ringtail_route_submissions_total[1m]) > 0
         for: 1m
         labels: {severity: page, stage: route}
         annotations:
-          summary: "{{ $labels.instance }} has {{ $value | humanize1024 }}B of events on their way; at 256 MiB it refuses"
-      # Events wait in the spool while their partition has no quorum, and are forwarded when it has one again.
+          summary: "{{ $labels.instance }} has {{ $value | humanize1024 }}B of events in flight; it rejects events at 256 MiB"
+      # Events are spooled while their partition has no quorum, and are forwarded when it recovers.
       - alert: RingtailEventsWaitInSpool
         expr: ringtail_route_spool_files > 0
         for: 2m
         labels: {severity: page, stage: route}
         annotations:
-          summary: "{{ $value }} files of events wait in the spool of {{ $labels.instance }}"
+          summary: "{{ $value }} spool files on {{ $labels.instance }} are waiting to be forwarded"
       - alert: RingtailSpooledOnOneDisk
         expr: increase(ringtail_route_spooled_without_copy_events_total[10m]) > 0
         labels: {severity: ticket, stage: route}
         annotations:
-          summary: "{{ $labels.instance }} spooled {{ $value | humanize }} events that no other node holds"
+          summary: "{{ $labels.instance }} spooled {{ $value | humanize }} events without a copy on another node"
       - alert: RingtailSpoolFull
         expr: increase(ringtail_route_spool_full_total[10m]) > 0
         labels: {severity: page, stage: route}
         annotations:
-          summary: "the spool of {{ $labels.instance }} is full: events are refused"
+          summary: "the spool of {{ $labels.instance }} is full, so events are rejected"
       - alert: RingtailSpoolLosesEvents
         expr: increase(ringtail_route_spool_damaged_files_total[1h]) + increase(ringtail_route_spool_refused_events_total[1h]) > 0
         labels: {severity: page, stage: route}
         annotations:
-          summary: "the spool of {{ $labels.instance }} holds what cannot be forwarded"
-      # 0 closed, 1 half-open, 2 open.
+          summary: "the spool of {{ $labels.instance }} has damaged files or rejected events that cannot be forwarded"
+      # The state is 0 when closed, 1 when half-open and 2 when open.
       - alert: RingtailBreakerOpen
         expr: ringtail_route_breaker_state > 0
         for: 1m
         labels: {severity: ticket, stage: route}
         annotations:
-          summary: "{{ $labels.instance }} does not reach node {{ $labels.peer }}"
+          summary: "{{ $labels.instance }} cannot reach node {{ $labels.peer }}"
 
   - name: replicate
     rules:
@@ -102,7 +102,7 @@ groups:
         for: 5m
         labels: {severity: ticket, stage: replicate}
         annotations:
-          summary: "on {{ $labels.instance }} one commit in a hundred takes {{ $value | humanizeDuration }} or more"
+          summary: "the p99 commit latency on {{ $labels.instance }} is {{ $value | humanizeDuration }}"
       - alert: RingtailEntriesFail
         expr: >-
           increase(ringtail_replicate_failed_total[10m]) > 0
@@ -116,14 +116,14 @@ groups:
           or (ringtail_log_failures_total > 0 unless ringtail_log_failures_total offset 10m)
         labels: {severity: page, stage: replicate}
         annotations:
-          summary: "the log of {{ $labels.instance }} could not be written: its disk has failed, the node ends itself"
+          summary: "{{ $labels.instance }} could not write its log; its disk has failed and the node will exit"
       - alert: RingtailLogKeepsSegments
         expr: >-
           increase(ringtail_log_retire_failures_total[1h]) > 0
           or (ringtail_log_retire_failures_total > 0 unless ringtail_log_retire_failures_total offset 1h)
         labels: {severity: ticket, stage: replicate}
         annotations:
-          summary: "{{ $labels.instance }} could not set segments of its log aside"
+          summary: "{{ $labels.instance }} could not retire old log segments"
 
   - name: aggregate
     rules:
@@ -134,18 +134,18 @@ groups:
         for: 5m
         labels: {severity: ticket, stage: aggregate}
         annotations:
-          summary: "on {{ $labels.instance }} one entry in a hundred is visible only after {{ $value | humanizeDuration }}"
+          summary: "the p99 apply latency on {{ $labels.instance }} is {{ $value | humanizeDuration }}"
       - alert: RingtailPoisonedEntry
         expr: >-
           increase(ringtail_aggregate_poisoned_entries_total[1h]) > 0
           or (ringtail_aggregate_poisoned_entries_total > 0 unless ringtail_aggregate_poisoned_entries_total offset 1h)
         labels: {severity: ticket, stage: aggregate}
         annotations:
-          summary: "{{ $labels.instance }} skipped an entry that it could not apply: a bug of Ringtail"
+          summary: "{{ $labels.instance }} skipped an entry that it could not apply; this is a bug in Ringtail"
 
   - name: checkpoint
     rules:
-      # Value bytes given to the store for each byte of logged events; the goal is below 2.
+      # The value bytes written to the store for each byte of logged events. The target is below 2.
       - record: ringtail:checkpoint_write_amplification:ratio1h
         expr: >-
           sum by (instance) (increase(ringtail_checkpoint_value_bytes_total[1h]))
@@ -155,8 +155,8 @@ groups:
         for: 5m
         labels: {severity: page, stage: checkpoint}
         annotations:
-          summary: "{{ $labels.instance }} cannot write the state of {{ $value }} sites; its log grows and its next start is slow"
-      # A changed site is written within ten minutes. A node that was not there twenty minutes ago has had less time.
+          summary: "{{ $labels.instance }} cannot checkpoint {{ $value }} sites; its log is growing and its next start will be slow"
+      # A changed site is checkpointed within ten minutes. The last condition excludes nodes that started recently.
       - alert: RingtailCheckpointsStand
         expr: >-
           min_over_time(sum by (instance) (ringtail_checkpoint_sites_dirty)[20m:1m]) > 0
@@ -165,23 +165,23 @@ groups:
         for: 5m
         labels: {severity: page, stage: checkpoint}
         annotations:
-          summary: "{{ $labels.instance }} has had changed sites for twenty minutes and wrote none"
+          summary: "{{ $labels.instance }} has changed sites but has written no checkpoint for 20 minutes"
       - alert: RingtailStoreFailed
         expr: >-
           increase(ringtail_checkpoint_write_failures_total[10m]) > 0
           or (ringtail_checkpoint_write_failures_total > 0 unless ringtail_checkpoint_write_failures_total offset 10m)
         labels: {severity: page, stage: checkpoint}
         annotations:
-          summary: "the store of {{ $labels.instance }} could not be written"
+          summary: "{{ $labels.instance }} could not write to its checkpoint store"
       - alert: RingtailStoreFull
         expr: >-
           increase(ringtail_checkpoint_full_total[10m]) > 0
           or (ringtail_checkpoint_full_total > 0 unless ringtail_checkpoint_full_total offset 10m)
         labels: {severity: page, stage: checkpoint}
         annotations:
-          summary: "{{ $labels.instance }} writes no checkpoints: less than its reserve is free on the disk"
-      # `connected` stays 1 when the servers go away later, the breaker is absent until something was asked.
-      # What they refuse is tried again about once a minute.
+          summary: "{{ $labels.instance }} cannot write checkpoints because its free disk space is below the reserve"
+      # `connected` stays 1 if the servers fail later, and the breaker metric is absent before the first request.
+      # Rejected writes are retried about once a minute.
       - alert: RingtailMirrorAway
         expr: >-
           ringtail_mirror_breaker > 0 or ringtail_mirror_connected == 0
@@ -189,54 +189,55 @@ groups:
         for: 15m
         labels: {severity: ticket, stage: checkpoint}
         annotations:
-          summary: "{{ $labels.instance }} cannot mirror its checkpoints: ScyllaDB or Cassandra does not answer, or refuses"
+          summary: "{{ $labels.instance }} cannot mirror its checkpoints: ScyllaDB or Cassandra is unreachable or rejects writes"
 
   - name: archive
     rules:
-      # Steps that fail are tried again all the time; one that fails now and then is no news.
+      # Failed steps are retried continuously, so only persistent failures raise the alert.
       - alert: RingtailArchiveWaits
         expr: increase(ringtail_archive_failures_total[15m]) > 0
         for: 30m
         labels: {severity: ticket, stage: archive}
         annotations:
-          summary: "{{ $labels.instance }} has not been able to archive for half an hour: its log grows"
-      # Who backs up seldom needs more than two days here. A node forgets its backups when it restarts, Prometheus does not.
+          summary: "archiving on {{ $labels.instance }} has been failing for 30 minutes, so its log is growing"
+      # Raise the two-day threshold if you back up less often. The metric resets when a node restarts, so the rule looks
+      # back eight days.
       - alert: RingtailBackupIsOld
         expr: time() - max(max_over_time(ringtail_backup_finished_unix_seconds[8d])) > 2 * 24 * 3600
         labels: {severity: ticket, stage: archive}
         annotations:
-          summary: "the last backup was finished {{ $value | humanizeDuration }} ago"
+          summary: "the last backup finished {{ $value | humanizeDuration }} ago"
       - alert: RingtailBackupFailed
         expr: >-
           increase(ringtail_backup_failures_total[1h]) > 0
           or (ringtail_backup_failures_total > 0 unless ringtail_backup_failures_total offset 1h)
         labels: {severity: ticket, stage: archive}
         annotations:
-          summary: "a backup that {{ $labels.instance }} was asked for has failed"
-      # Minutes are usual. 0 says that none is open.
+          summary: "a backup coordinated by {{ $labels.instance }} has failed"
+      # An erasure normally takes minutes. The metric is 0 if none is pending.
       - alert: RingtailErasureStands
         expr: time() - min(ringtail_erasure_oldest_unix_seconds > 0) > 6 * 3600
         labels: {severity: ticket, stage: archive}
         annotations:
-          summary: "somebody was to be erased {{ $value | humanizeDuration }} ago and is not yet"
+          summary: "an erasure requested {{ $value | humanizeDuration }} ago is not complete"
 
   - name: disk
     rules:
-      # The default reserve is 256 MiB; below it events are refused.
+      # Events are rejected when the free space is below the reserve, which defaults to 256 MiB.
       - alert: RingtailDiskAlmostFull
         expr: ringtail_disk_free_bytes < 1024 * 1024 * 1024
         for: 1m
         labels: {severity: page, stage: replicate}
         annotations:
-          summary: "{{ $labels.instance }} has {{ $value | humanize1024 }}B left on its disk; below its reserve it refuses events"
+          summary: "{{ $labels.instance }} has {{ $value | humanize1024 }}B of free disk space; it rejects events below its reserve"
       - alert: RingtailDiskFullWithinADay
         expr: predict_linear(ringtail_disk_free_bytes[2h], 24 * 3600) < 256 * 1024 * 1024
         for: 30m
         labels: {severity: ticket, stage: replicate}
         annotations:
-          summary: "at this rate the disk of {{ $labels.instance }} is full within a day"
+          summary: "at the current rate, the disk of {{ $labels.instance }} will be full within a day"
 
-  # The nodes have no metrics of this stage; the edge sees each question and its answer.
+  # These rules use the edge's metrics, which cover every query and its response.
   - name: query
     rules:
       - record: ringtail:query_answers:rate5m
@@ -246,13 +247,13 @@ groups:
         for: 5m
         labels: {severity: page, stage: query}
         annotations:
-          summary: "{{ $value | humanizePercentage }} of the answers to questions are errors of ours"
+          summary: "{{ $value | humanizePercentage }} of queries fail with a server error"
       - alert: RingtailQueriesSlow
         expr: haproxy_backend_response_time_average_seconds{proxy="query"} > 2 and sum without (code) (rate(haproxy_backend_http_responses_total{proxy="query"}[5m])) > 0
         for: 5m
         labels: {severity: ticket, stage: query}
         annotations:
-          summary: "the last 1,024 questions through {{ $labels.instance }} took {{ $value | humanizeDuration }} on the average"
+          summary: "the last 1,024 queries through {{ $labels.instance }} took {{ $value | humanizeDuration }} on average"
 
   - name: ring
     rules:
@@ -261,65 +262,65 @@ groups:
         for: 1m
         labels: {severity: ticket}
         annotations:
-          summary: "{{ $labels.instance }} does not answer"
+          summary: "{{ $labels.instance }} is not responding"
       - alert: RingtailMajorityDown
         expr: count(up{job="ringtail"}) - sum(up{job="ringtail"}) >= count(up{job="ringtail"}) / 2
         for: 20s
         labels: {severity: page}
         annotations:
-          summary: "{{ $value }} nodes do not answer: no majority is left"
+          summary: "{{ $value }} nodes are not responding, so the ring has no quorum"
       - alert: RingtailMalformedPeerMessages
         expr: >-
           increase(ringtail_replicate_malformed_messages_total[10m]) > 0
           or (ringtail_replicate_malformed_messages_total > 0 unless ringtail_replicate_malformed_messages_total offset 10m)
         labels: {severity: ticket}
         annotations:
-          summary: "{{ $labels.instance }} got messages that no ringtail of this version sends"
+          summary: "{{ $labels.instance }} received malformed messages from a peer"
       # An election takes about a second.
       - alert: RingtailGroupsWithoutLeader
         expr: ringtail_replicate_leaderless_groups > 0
         for: 30s
         labels: {severity: page, stage: replicate}
         annotations:
-          summary: "{{ $labels.instance }} knows no leader of {{ $value }} of its groups: their events wait in spools"
-      # Every node counts those of the whole ring. New replicas are copied meanwhile, which may take its time.
+          summary: "{{ $value }} groups on {{ $labels.instance }} have no leader, so their events are being spooled"
+      # Every node reports the count for the whole ring. The delay allows time to copy new replicas.
       - alert: RingtailTooFewReplicas
         expr: max(ringtail_replicate_underreplicated_groups) > 0
         for: 10m
         labels: {severity: ticket, stage: replicate}
         annotations:
-          summary: "{{ $value }} groups have had fewer replicas than they should for ten minutes"
-      # As the groups' leaders see it, on whichever node they are.
+          summary: "{{ $value }} groups have been under-replicated for ten minutes"
+      # The lag is reported by the leader of each group.
       - alert: RingtailReplicaLags
         expr: ringtail_replicate_lag_entries > 1000
         for: 10m
         labels: {severity: ticket, stage: replicate}
         annotations:
-          summary: "a replica of a group that {{ $labels.instance }} leads lacks {{ $value }} entries"
-      # A node further off leads nothing while another can.
+          summary: "a replica of a group led by {{ $labels.instance }} is {{ $value }} entries behind"
+      # A node with a much larger offset leads no group as long as another node can.
       - alert: RingtailClockOff
         expr: abs(ringtail_replicate_clock_offset_seconds) > 0.25
         for: 1m
         labels: {severity: ticket, stage: replicate}
         annotations:
-          summary: "the clock of {{ $labels.instance }} is {{ $value | humanizeDuration }} off those of the other nodes"
-      # A node renews its certificate when it starts in the second half of the certificate's year.
+          summary: "the clock of {{ $labels.instance }} differs from the other nodes by {{ $value | humanizeDuration }}"
+      # A node renews its one-year certificate when it starts with less than half of that time left.
       - alert: RingtailCertificateGrowsOld
         expr: ringtail_replicate_certificate_expires_seconds - time() < 60 * 24 * 3600
         for: 1h
         labels: {severity: ticket, stage: replicate}
         annotations:
-          summary: "{{ $labels.instance }} is refused by the other nodes in {{ $value | humanizeDuration }} unless it is restarted before"
+          summary: "the certificate of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}; restart the node to renew it"
       - alert: RingtailStrangersAtTheDoor
         expr: increase(ringtail_replicate_connections_refused_total[10m]) + increase(ringtail_replicate_handshakes_given_up_total[10m]) > 100
         labels: {severity: ticket, stage: replicate}
         annotations:
-          summary: "{{ $labels.instance }} turned {{ $value | humanize }} connections to its peer port away in ten minutes"
+          summary: "{{ $labels.instance }} rejected {{ $value | humanize }} connections to its peer port in ten minutes"
       - alert: RingtailJoinsRefused
         expr: increase(ringtail_replicate_joins_refused_total[10m]) > 10
         labels: {severity: ticket, stage: replicate}
         annotations:
-          summary: "{{ $labels.instance }} refused {{ $value | humanize }} attempts to join the ring in ten minutes"
+          summary: "{{ $labels.instance }} rejected {{ $value | humanize }} attempts to join the ring in ten minutes"
 
   - name: edge
     rules:
@@ -328,26 +329,26 @@ groups:
         for: 1m
         labels: {severity: ticket}
         annotations:
-          summary: "the edge {{ $labels.instance }} does not answer; the other one has the address"
+          summary: "the edge {{ $labels.instance }} is not responding; the other edge holds the shared address"
       - alert: RingtailAllEdgesDown
         expr: sum(up{job="edge"}) == 0
         for: 20s
         labels: {severity: page}
         annotations:
-          summary: "no edge answers: nothing reaches the ring"
+          summary: "no edge is responding, so no traffic reaches the ring"
       - alert: RingtailEdgeSeesNoNode
         expr: haproxy_backend_active_servers{proxy=~"collect|query"} == 0
         for: 10s
         labels: {severity: page}
         annotations:
-          summary: "{{ $labels.instance }} has no node for {{ $labels.proxy }}"
+          summary: "{{ $labels.instance }} has no available node in the backend {{ $labels.proxy }}"
       - alert: RingtailEdgeMissesNode
         expr: haproxy_server_status{proxy=~"collect|query", state="DOWN"} == 1
         for: 2m
         labels: {severity: ticket}
         annotations:
-          summary: "{{ $labels.instance }} has taken {{ $labels.server }} out of {{ $labels.proxy }}"
-      # Beacons that the edge answered with an error of its own or of a node's.
+          summary: "{{ $labels.instance }} has marked {{ $labels.server }} as down in the backend {{ $labels.proxy }}"
+      # The share of beacons that got a server error from the edge or a node.
       - alert: RingtailBeaconsFail
         expr: >-
           sum(rate(haproxy_backend_http_responses_total{proxy=~"collect|collect_full", code="5xx"}[5m]))
@@ -355,4 +356,4 @@ groups:
         for: 1m
         labels: {severity: page, stage: collect}
         annotations:
-          summary: "{{ $value | humanizePercentage }} of the beacons are answered with an error"
+          summary: "{{ $value | humanizePercentage }} of beacons fail with a server error"

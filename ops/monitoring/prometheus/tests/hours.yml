@@ -1,10 +1,10 @@
-# Alerts that look back over hours: evaluated seldom, so that the test is quick.
+# Tests of the alerts that span hours. A long evaluation interval keeps them fast.
 
 rule_files: [../rules/ringtail.yml]
 evaluation_interval: 5m
 
 tests:
-  - name: collect, silence after a day with traffic is told, a site that never had any is not missed
+  - name: collect, missing events alert if there was traffic a day earlier
     interval: 5m
     input_series:
       - series: 'ringtail_collect_events_total{instance="a", interface="plausible"}'
@@ -17,9 +17,9 @@ tests:
         alertname: RingtailNoEvents
         exp_alerts:
           - exp_labels: {severity: page, stage: collect}
-            exp_annotations: {summary: "no events for a quarter of an hour; yesterday at this time there were some"}
+            exp_annotations: {summary: "no events have arrived for 15 minutes, although there was traffic at this time yesterday"}
 
-  - name: disk, little is left, or little will be left tomorrow
+  - name: disk, free space is low now or will be within a day
     interval: 1m
     input_series:
       - series: 'ringtail_disk_free_bytes{instance="low"}'
@@ -33,14 +33,14 @@ tests:
         alertname: RingtailDiskAlmostFull
         exp_alerts:
           - exp_labels: {severity: page, stage: replicate, instance: low}
-            exp_annotations: {summary: "low has 512MiB left on its disk; below its reserve it refuses events"}
+            exp_annotations: {summary: "low has 512MiB of free disk space; it rejects events below its reserve"}
       - eval_time: 3h
         alertname: RingtailDiskFullWithinADay
         exp_alerts:
           - exp_labels: {severity: ticket, stage: replicate, instance: falls}
-            exp_annotations: {summary: "at this rate the disk of falls is full within a day"}
+            exp_annotations: {summary: "at the current rate, the disk of falls will be full within a day"}
 
-  - name: archive, backups that fail and one that is old are told, also after its node has forgotten it
+  - name: archive, failed and old backups alert, even after the node has restarted
     interval: 1h
     input_series:
       - series: 'ringtail_backup_finished_unix_seconds{instance="a"}'
@@ -57,17 +57,17 @@ tests:
         alertname: RingtailBackupIsOld
         exp_alerts:
           - exp_labels: {severity: ticket, stage: archive}
-            exp_annotations: {summary: "the last backup was finished 2d 23h 0m 0s ago"}
+            exp_annotations: {summary: "the last backup finished 2d 23h 0m 0s ago"}
       - eval_time: 29h
         alertname: RingtailBackupFailed
         exp_alerts:
           - exp_labels: {severity: ticket, stage: archive, instance: b}
-            exp_annotations: {summary: "a backup that b was asked for has failed"}
+            exp_annotations: {summary: "a backup coordinated by b has failed"}
       - eval_time: 40h
         alertname: RingtailBackupFailed
         exp_alerts: []
 
-  - name: archive, an erasure that takes long is told once for the ring
+  - name: archive, a slow erasure raises one alert for the whole ring
     interval: 5m
     input_series:
       - series: 'ringtail_erasure_oldest_unix_seconds{instance="a"}'
@@ -82,4 +82,4 @@ tests:
         alertname: RingtailErasureStands
         exp_alerts:
           - exp_labels: {severity: ticket, stage: archive}
-            exp_annotations: {summary: "somebody was to be erased 7h 0m 0s ago and is not yet"}
+            exp_annotations: {summary: "an erasure requested 7h 0m 0s ago is not complete"}

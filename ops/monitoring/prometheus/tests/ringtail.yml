@@ -1,10 +1,10 @@
-# Each alert once when it must speak and once when it must not. Run by `check`.
+# Tests that each alert fires when it should, and not otherwise. Run by ../check.
 
 rule_files: [../rules/ringtail.yml]
 evaluation_interval: 30s
 
 tests:
-  - name: collect, a node that refuses is named with the reason, and clients' mistakes wake nobody
+  - name: collect, server-side rejections alert with their kind, and client errors do not
     interval: 30s
     input_series:
       - series: 'ringtail_collect_refused_total{instance="a", kind="storage_full"}'
@@ -19,14 +19,14 @@ tests:
         alertname: RingtailRefusesEvents
         exp_alerts:
           - exp_labels: {severity: page, stage: collect, instance: a, kind: storage_full}
-            exp_annotations: {summary: "a refuses 1 requests with events a second: storage_full"}
+            exp_annotations: {summary: "a is rejecting 1 event requests per second: storage_full"}
     promql_expr_test:
       - expr: ringtail:collect_refused:rate5m{kind="invalid_request"}
         eval_time: 8m
         exp_samples:
           - {labels: 'ringtail:collect_refused:rate5m{instance="a", kind="invalid_request"}', value: 100}
 
-  - name: enrich, events lost by a wrong setting are told, robots are not
+  - name: enrich, drops caused by a wrong setting alert, and dropped bots do not
     interval: 30s
     input_series:
       - series: 'ringtail_collect_events_total{instance="a", interface="events"}'
@@ -43,9 +43,9 @@ tests:
         alertname: RingtailDropsMany
         exp_alerts:
           - exp_labels: {severity: ticket, stage: enrich}
-            exp_annotations: {summary: "25% of the events are dropped for a reason that somebody can repair"}
+            exp_annotations: {summary: "25% of events are dropped because of invalid data, wrong settings or rate limits"}
 
-  - name: route, a backlog counts only while events come
+  - name: route, a backlog alerts only while events arrive
     interval: 30s
     input_series:
       - series: 'ringtail_route_in_flight_bytes{instance="a"}'
@@ -61,7 +61,7 @@ tests:
         alertname: RingtailRouteBacklog
         exp_alerts:
           - exp_labels: {severity: page, stage: route, instance: a}
-            exp_annotations: {summary: "a has 200MiB of events on their way; at 256 MiB it refuses"}
+            exp_annotations: {summary: "a has 200MiB of events in flight; it rejects events at 256 MiB"}
 
   - name: route, the spool and the breakers
     interval: 30s
@@ -88,29 +88,29 @@ tests:
         alertname: RingtailEventsWaitInSpool
         exp_alerts:
           - exp_labels: {severity: page, stage: route, instance: a}
-            exp_annotations: {summary: "7 files of events wait in the spool of a"}
+            exp_annotations: {summary: "7 spool files on a are waiting to be forwarded"}
       - eval_time: 8m
         alertname: RingtailSpooledOnOneDisk
         exp_alerts:
           - exp_labels: {severity: ticket, stage: route, instance: a}
-            exp_annotations: {summary: "a spooled 10 events that no other node holds"}
+            exp_annotations: {summary: "a spooled 10 events without a copy on another node"}
       - eval_time: 8m
         alertname: RingtailSpoolFull
         exp_alerts:
           - exp_labels: {severity: page, stage: route, instance: a}
-            exp_annotations: {summary: "the spool of a is full: events are refused"}
+            exp_annotations: {summary: "the spool of a is full, so events are rejected"}
       - eval_time: 8m
         alertname: RingtailSpoolLosesEvents
         exp_alerts:
           - exp_labels: {severity: page, stage: route, instance: a}
-            exp_annotations: {summary: "the spool of a holds what cannot be forwarded"}
+            exp_annotations: {summary: "the spool of a has damaged files or rejected events that cannot be forwarded"}
       - eval_time: 8m
         alertname: RingtailBreakerOpen
         exp_alerts:
           - exp_labels: {severity: ticket, stage: route, instance: a, peer: "2"}
-            exp_annotations: {summary: "a does not reach node 2"}
+            exp_annotations: {summary: "a cannot reach node 2"}
 
-  - name: replicate, slow commits, and failures that begin a series
+  - name: replicate, slow commits, and the first failure of a series
     interval: 30s
     input_series:
       - series: 'ringtail_replicate_commit_seconds{instance="slow", quantile="0.99"}'
@@ -139,7 +139,7 @@ tests:
         alertname: RingtailCommitsSlowly
         exp_alerts:
           - exp_labels: {severity: ticket, stage: replicate, instance: slow, quantile: "0.99"}
-            exp_annotations: {summary: "on slow one commit in a hundred takes 500ms or more"}
+            exp_annotations: {summary: "the p99 commit latency on slow is 500ms"}
       - eval_time: 4m
         alertname: RingtailEntriesFail
         exp_alerts: []
@@ -155,19 +155,19 @@ tests:
         alertname: RingtailLogFailed
         exp_alerts:
           - exp_labels: {severity: page, stage: replicate, instance: a}
-            exp_annotations: {summary: "the log of a could not be written: its disk has failed, the node ends itself"}
+            exp_annotations: {summary: "a could not write its log; its disk has failed and the node will exit"}
       - eval_time: 6m
         alertname: RingtailLogKeepsSegments
         exp_alerts:
           - exp_labels: {severity: ticket, stage: replicate, instance: a}
-            exp_annotations: {summary: "a could not set segments of its log aside"}
+            exp_annotations: {summary: "a could not retire old log segments"}
       - eval_time: 6m
         alertname: RingtailMalformedPeerMessages
         exp_alerts:
           - exp_labels: {severity: ticket, instance: a}
-            exp_annotations: {summary: "a got messages that no ringtail of this version sends"}
+            exp_annotations: {summary: "a received malformed messages from a peer"}
 
-  - name: aggregate, one poisoned entry is told whether it begins the series or not
+  - name: aggregate, a poisoned entry alerts whether or not it is the first
     interval: 30s
     input_series:
       - series: 'ringtail_replicate_apply_seconds{instance="a", quantile="0.99"}'
@@ -181,16 +181,16 @@ tests:
         alertname: RingtailAppliesSlowly
         exp_alerts:
           - exp_labels: {severity: ticket, stage: aggregate, instance: a, quantile: "0.99"}
-            exp_annotations: {summary: "on a one entry in a hundred is visible only after 2s"}
+            exp_annotations: {summary: "the p99 apply latency on a is 2s"}
       - eval_time: 10m
         alertname: RingtailPoisonedEntry
         exp_alerts:
           - exp_labels: {severity: ticket, stage: aggregate, instance: first}
-            exp_annotations: {summary: "first skipped an entry that it could not apply: a bug of Ringtail"}
+            exp_annotations: {summary: "first skipped an entry that it could not apply; this is a bug in Ringtail"}
           - exp_labels: {severity: ticket, stage: aggregate, instance: again}
-            exp_annotations: {summary: "again skipped an entry that it could not apply: a bug of Ringtail"}
+            exp_annotations: {summary: "again skipped an entry that it could not apply; this is a bug in Ringtail"}
 
-  - name: checkpoint, sites that fail, a node that writes none, a store that fails
+  - name: checkpoint, failing sites, stalled checkpoints and a failing store
     interval: 1m
     input_series:
       - series: 'ringtail_checkpoint_sites_failing{instance="a", group="1"}'
@@ -227,24 +227,24 @@ tests:
         alertname: RingtailSitesCannotBeCheckpointed
         exp_alerts:
           - exp_labels: {severity: page, stage: checkpoint, instance: a}
-            exp_annotations: {summary: "a cannot write the state of 3 sites; its log grows and its next start is slow"}
+            exp_annotations: {summary: "a cannot checkpoint 3 sites; its log is growing and its next start will be slow"}
       - eval_time: 40m
         alertname: RingtailCheckpointsStand
         exp_alerts:
           - exp_labels: {severity: page, stage: checkpoint, instance: stands}
-            exp_annotations: {summary: "stands has had changed sites for twenty minutes and wrote none"}
+            exp_annotations: {summary: "stands has changed sites but has written no checkpoint for 20 minutes"}
       - eval_time: 12m
         alertname: RingtailStoreFailed
         exp_alerts:
           - exp_labels: {severity: page, stage: checkpoint, instance: a}
-            exp_annotations: {summary: "the store of a could not be written"}
+            exp_annotations: {summary: "a could not write to its checkpoint store"}
       - eval_time: 30m
         alertname: RingtailStoreFull
         exp_alerts:
           - exp_labels: {severity: page, stage: checkpoint, instance: a}
-            exp_annotations: {summary: "a writes no checkpoints: less than its reserve is free on the disk"}
+            exp_annotations: {summary: "a cannot write checkpoints because its free disk space is below the reserve"}
 
-  - name: checkpoint, servers of the mirror that never came, went, or refuse
+  - name: checkpoint, mirror servers that never connect, disconnect or reject writes
     interval: 1m
     input_series:
       - series: 'ringtail_mirror_connected{instance="never"}'
@@ -269,13 +269,13 @@ tests:
         alertname: RingtailMirrorAway
         exp_alerts:
           - exp_labels: {severity: ticket, stage: checkpoint, instance: never}
-            exp_annotations: {summary: "never cannot mirror its checkpoints: ScyllaDB or Cassandra does not answer, or refuses"}
+            exp_annotations: {summary: "never cannot mirror its checkpoints: ScyllaDB or Cassandra is unreachable or rejects writes"}
           - exp_labels: {severity: ticket, stage: checkpoint, instance: refused}
-            exp_annotations: {summary: "refused cannot mirror its checkpoints: ScyllaDB or Cassandra does not answer, or refuses"}
+            exp_annotations: {summary: "refused cannot mirror its checkpoints: ScyllaDB or Cassandra is unreachable or rejects writes"}
           - exp_labels: {severity: ticket, stage: checkpoint, instance: gone}
-            exp_annotations: {summary: "gone cannot mirror its checkpoints: ScyllaDB or Cassandra does not answer, or refuses"}
+            exp_annotations: {summary: "gone cannot mirror its checkpoints: ScyllaDB or Cassandra is unreachable or rejects writes"}
 
-  - name: archive, what fails all the time is told, what fails now and then is not
+  - name: archive, persistent failures alert, and occasional ones do not
     interval: 1m
     input_series:
       - series: 'ringtail_archive_failures_total{instance="a"}'
@@ -290,9 +290,9 @@ tests:
         alertname: RingtailArchiveWaits
         exp_alerts:
           - exp_labels: {severity: ticket, stage: archive, instance: a}
-            exp_annotations: {summary: "a has not been able to archive for half an hour: its log grows"}
+            exp_annotations: {summary: "archiving on a has been failing for 30 minutes, so its log is growing"}
 
-  - name: query, errors and slow answers, as the edge sees them
+  - name: query, errors and slow responses at the edge
     interval: 30s
     input_series:
       - series: 'haproxy_backend_http_responses_total{instance="edge", proxy="query", code="2xx"}'
@@ -306,14 +306,14 @@ tests:
         alertname: RingtailQueriesFail
         exp_alerts:
           - exp_labels: {severity: page, stage: query}
-            exp_annotations: {summary: "2% of the answers to questions are errors of ours"}
+            exp_annotations: {summary: "2% of queries fail with a server error"}
       - eval_time: 15m
         alertname: RingtailQueriesSlow
         exp_alerts:
           - exp_labels: {severity: ticket, stage: query, instance: edge, proxy: query}
-            exp_annotations: {summary: "the last 1,024 questions through edge took 3s on the average"}
+            exp_annotations: {summary: "the last 1,024 queries through edge took 3s on average"}
 
-  - name: ring, one node of three is a ticket, two wake somebody
+  - name: ring, one node down is a ticket, and two of three is a page
     interval: 10s
     input_series:
       - series: 'up{job="ringtail", instance="a"}'
@@ -330,7 +330,7 @@ tests:
         alertname: RingtailNodeDown
         exp_alerts:
           - exp_labels: {severity: ticket, job: ringtail, instance: a}
-            exp_annotations: {summary: "a does not answer"}
+            exp_annotations: {summary: "a is not responding"}
       - eval_time: 8m
         alertname: RingtailMajorityDown
         exp_alerts: []
@@ -338,9 +338,9 @@ tests:
         alertname: RingtailMajorityDown
         exp_alerts:
           - exp_labels: {severity: page}
-            exp_annotations: {summary: "2 nodes do not answer: no majority is left"}
+            exp_annotations: {summary: "2 nodes are not responding, so the ring has no quorum"}
 
-  - name: edge, gone, without nodes, or failing beacons
+  - name: edge, an edge that is down, has no nodes, or fails beacons
     interval: 10s
     input_series:
       - series: 'up{job="edge", instance="one"}'
@@ -364,7 +364,7 @@ tests:
         alertname: RingtailEdgeDown
         exp_alerts:
           - exp_labels: {severity: ticket, job: edge, instance: one}
-            exp_annotations: {summary: "the edge one does not answer; the other one has the address"}
+            exp_annotations: {summary: "the edge one is not responding; the other edge holds the shared address"}
       - eval_time: 5m
         alertname: RingtailAllEdgesDown
         exp_alerts: []
@@ -372,7 +372,7 @@ tests:
         alertname: RingtailAllEdgesDown
         exp_alerts:
           - exp_labels: {severity: page}
-            exp_annotations: {summary: "no edge answers: nothing reaches the ring"}
+            exp_annotations: {summary: "no edge is responding, so no traffic reaches the ring"}
       - eval_time: 4m
         alertname: RingtailEdgeSeesNoNode
         exp_alerts: []
@@ -380,19 +380,19 @@ tests:
         alertname: RingtailEdgeSeesNoNode
         exp_alerts:
           - exp_labels: {severity: page, instance: two, proxy: collect}
-            exp_annotations: {summary: "two has no node for collect"}
+            exp_annotations: {summary: "two has no available node in the backend collect"}
       - eval_time: 8m
         alertname: RingtailEdgeMissesNode
         exp_alerts:
           - exp_labels: {severity: ticket, instance: two, proxy: collect, server: node1, state: DOWN}
-            exp_annotations: {summary: "two has taken node1 out of collect"}
+            exp_annotations: {summary: "two has marked node1 as down in the backend collect"}
       - eval_time: 8m
         alertname: RingtailBeaconsFail
         exp_alerts:
           - exp_labels: {severity: page, stage: collect}
-            exp_annotations: {summary: "1% of the beacons are answered with an error"}
+            exp_annotations: {summary: "1% of beacons fail with a server error"}
 
-  - name: ring, a group without a leader is told once an election has had its time
+  - name: ring, a group without a leader alerts after the time for an election
     interval: 30s
     input_series:
       - series: 'ringtail_replicate_leaderless_groups{instance="a"}'
@@ -407,9 +407,9 @@ tests:
         alertname: RingtailGroupsWithoutLeader
         exp_alerts:
           - exp_labels: {severity: page, stage: replicate, instance: a}
-            exp_annotations: {summary: "a knows no leader of 2 of its groups: their events wait in spools"}
+            exp_annotations: {summary: "2 groups on a have no leader, so their events are being spooled"}
 
-  - name: ring, groups with fewer replicas are told once new ones have had their time
+  - name: ring, under-replicated groups alert after the time to copy replicas
     interval: 1m
     input_series:
       - series: 'ringtail_replicate_underreplicated_groups{instance="a"}'
@@ -424,9 +424,9 @@ tests:
         alertname: RingtailTooFewReplicas
         exp_alerts:
           - exp_labels: {severity: ticket, stage: replicate}
-            exp_annotations: {summary: "17 groups have had fewer replicas than they should for ten minutes"}
+            exp_annotations: {summary: "17 groups have been under-replicated for ten minutes"}
 
-  - name: ring, a replica that lags for long is told, one that catches up is not
+  - name: ring, a persistent lag alerts, and a replica that catches up does not
     interval: 1m
     input_series:
       - series: 'ringtail_replicate_lag_entries{instance="a"}'
@@ -441,9 +441,9 @@ tests:
         alertname: RingtailReplicaLags
         exp_alerts:
           - exp_labels: {severity: ticket, stage: replicate, instance: a}
-            exp_annotations: {summary: "a replica of a group that a leads lacks 5000 entries"}
+            exp_annotations: {summary: "a replica of a group led by a is 5000 entries behind"}
 
-  - name: ring, a clock is told in either direction before its node may lead no more
+  - name: ring, a clock offset in either direction alerts before it prevents leadership
     interval: 30s
     input_series:
       - series: 'ringtail_replicate_clock_offset_seconds{instance="a"}'
@@ -458,9 +458,9 @@ tests:
         alertname: RingtailClockOff
         exp_alerts:
           - exp_labels: {severity: ticket, stage: replicate, instance: a}
-            exp_annotations: {summary: "the clock of a is 300ms off those of the other nodes"}
+            exp_annotations: {summary: "the clock of a differs from the other nodes by 300ms"}
 
-  - name: ring, a certificate is told two months before it expires
+  - name: ring, a certificate alerts two months before it expires
     interval: 1m
     input_series:
       - series: 'ringtail_replicate_certificate_expires_seconds{instance="a"}'
@@ -475,9 +475,9 @@ tests:
         alertname: RingtailCertificateGrowsOld
         exp_alerts:
           - exp_labels: {severity: ticket, stage: replicate, instance: a}
-            exp_annotations: {summary: "a is refused by the other nodes in 50d 0h 0m 0s unless it is restarted before"}
+            exp_annotations: {summary: "the certificate of a expires in 50d 0h 0m 0s; restart the node to renew it"}
 
-  - name: ring, strangers and guessers at the peer port are told
+  - name: ring, rejected peer connections and join attempts alert
     interval: 30s
     input_series:
       - series: 'ringtail_replicate_connections_refused_total{instance="a"}'
@@ -500,7 +500,7 @@ tests:
         alertname: RingtailStrangersAtTheDoor
         exp_alerts:
           - exp_labels: {severity: ticket, stage: replicate, instance: a}
-            exp_annotations: {summary: "a turned 300 connections to its peer port away in ten minutes"}
+            exp_annotations: {summary: "a rejected 300 connections to its peer port in ten minutes"}
       - eval_time: 1m
         alertname: RingtailJoinsRefused
         exp_alerts: []
@@ -508,4 +508,4 @@ tests:
         alertname: RingtailJoinsRefused
         exp_alerts:
           - exp_labels: {severity: ticket, stage: replicate, instance: a}
-            exp_annotations: {summary: "a refused 20 attempts to join the ring in ten minutes"}
+            exp_annotations: {summary: "a rejected 20 attempts to join the ring in ten minutes"}

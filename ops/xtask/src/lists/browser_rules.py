@@ -1,4 +1,4 @@
-"""Prints the rules of uap-core as JSON: ua-parser-builtins carries them as calls in Python."""
+"""Prints the uap-core rules as JSON, extracted from the Python source of ua-parser-builtins."""
 
 import ast
 import json
@@ -15,8 +15,8 @@ with open(sys.argv[1], encoding="utf-8") as source:
 for call in ast.walk(tree):
     if isinstance(call, ast.Call) and call.func.id in rules:
         if call.keywords:
-            sys.exit(f"line {call.lineno}: a rule has a new part")
-        # Parts of versions after the minor one are not shown.
+            sys.exit(f"line {call.lineno}: a rule has unsupported keyword arguments")
+        # Version components after the minor version are not used.
         texts = zip(FIELDS[call.func.id], map(ast.literal_eval, call.args))
         rules[call.func.id].append({field: text for field, text in texts if text is not None})
 

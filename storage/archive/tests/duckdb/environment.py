@@ -1,4 +1,4 @@
-"""Packages from PyPI, DuckDB unless others are named, in a virtual environment of their own."""
+"""Installs PyPI packages (DuckDB by default) into a virtual environment."""
 import fcntl
 import os
 import subprocess
@@ -9,14 +9,14 @@ REQUIREMENT = "duckdb==2.0.0"
 
 
 def ensure(folder, requirements=REQUIREMENT):
-    """Goes on in the virtual environment, which is made at the first time."""
+    """Restarts the script in the virtual environment, creating it first if necessary."""
     python = os.path.join(folder, "bin", "python")
     if os.path.realpath(sys.prefix) == os.path.realpath(folder):
         return
     marker = os.path.join(folder, requirements)
     os.makedirs(os.path.dirname(folder), exist_ok=True)
     with open(folder + ".lock", "w") as lock:
-        # Several tests may want it at the same time.
+        # Several tests may create the environment at the same time.
         fcntl.flock(lock, fcntl.LOCK_EX)
         if not os.path.exists(marker):
             venv.create(folder, with_pip=True, clear=True)

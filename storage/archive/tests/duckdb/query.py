@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Runs a file of SQL in a folder, then queries: their rows as one JSON object on standard output.
+"""Runs an SQL file in a folder, then runs the queries on standard input and prints their rows as one JSON object.
 
     query.py VENV FOLDER FILE < {"name": "SELECT …", …}
 """

@@ -1,10 +1,10 @@
 #!/usr/bin/env python3
-"""What DuckDB finds in an archive: one JSON object on standard output.
+"""Reads an archive with DuckDB and prints the results as one JSON object.
 
-    totals.py VENV ARCHIVE            totals of all tables
-    totals.py VENV ARCHIVE --write F  writes the events anew to F with COPY, and says how long that took
+    totals.py VENV ARCHIVE            prints the totals of all tables
+    totals.py VENV ARCHIVE --write F  copies the events to the file F and prints the time taken
 
-VENV is a folder for a virtual environment with duckdb in it; it is made when it is not there.
+VENV is the folder of a virtual environment with DuckDB. It is created if it does not exist.
 """
 import json
 import os
@@ -41,7 +41,7 @@ def totals(connection, archive):
             SELECT DISTINCT "group"::BIGINT, received::VARCHAR FROM {events} ORDER BY ALL"""),
         "ids": rows(connection, f"SELECT lower(hex(event_id)) FROM {events} ORDER BY 1 LIMIT 3"),
         "changes": rows(connection, f"SELECT kind, count(*) FROM {changes} GROUP BY kind ORDER BY kind"),
-        # The rows with the highest index stand for an hour.
+        # Only the rows with the highest log index count for each hour.
         "visits": rows(connection, f"""
             SELECT site, count(visitor), sum(pageviews)::BIGINT, count(visit_events)
             FROM (SELECT *, max(log_index) OVER (PARTITION BY site, generation, hour_ms) AS newest FROM {visits})
@@ -57,9 +57,9 @@ def write(connection, archive, target):
     count = connection.execute("SELECT count(*) FROM events").fetchone()[0]
     seconds = []
     for _ in range(3):
-        began = time.monotonic()
+        start = time.monotonic()
         connection.execute(f"COPY events TO '{target}' (FORMAT parquet, COMPRESSION zstd)")
-        seconds.append(time.monotonic() - began)
+        seconds.append(time.monotonic() - start)
     return {"rows": count, "seconds": sorted(seconds)[1], "bytes": os.path.getsize(target)}
 
 

@@ -1,10 +1,10 @@
 #!/usr/bin/env python3
-"""An SMTP server (aiosmtpd) on loopback that takes mail only over TLS and after a login.
+"""An SMTP server (aiosmtpd) on loopback that requires TLS and a login.
 
     smtp_server.py VENV starttls|tls CERTIFICATE KEY
 
-Prints its port, then each mail as a line of JSON, and ends with its standard input. It has no mailbox `nobody`, and asks
-`later` once to come again.
+Prints its port and then each email as a line of JSON. Exits when standard input closes. The mailbox `nobody` does not
+exist, and the first delivery to `later` fails with a temporary error.
 """
 import asyncio
 import email.policy
@@ -21,13 +21,13 @@ import environment
 
 
 class Mailboxes:
-    has_put_off = False
+    has_deferred = False
 
     async def handle_RCPT(self, server, session, envelope, address, options):
         if address.startswith("nobody@"):
             return "550 no such mailbox"
-        if address.startswith("later@") and not self.has_put_off:
-            self.has_put_off = True
+        if address.startswith("later@") and not self.has_deferred:
+            self.has_deferred = True
             return "451 come again"
         envelope.rcpt_tos.append(address)
         return "250 OK"

@@ -1,16 +1,16 @@
--- Events as they were said, as visits: what ops/docs/glossary.md and no code of the product says.
+-- Derives visits from raw events as defined in ops/docs/glossary.md, independently of the product's code.
 --
--- sites.json, goals.json and events.json are lines of JSON, events in the shape that `ringtail subscribe` prints.
+-- sites.json, goals.json and events.json are JSON Lines files. Events have the format that `ringtail subscribe` prints.
 
--- Nothing divided by nothing is null.
+-- Division by zero gives null.
 SET ieee_floating_point_ops = false;
 SET error_on_division_by_zero = false;
 
 CREATE TABLE site AS FROM read_json('sites.json', columns = {site: 'VARCHAR', offset_ms: 'BIGINT'});
--- A page goal is a regular expression here.
+-- A page goal is given as a regular expression.
 CREATE TABLE goal AS FROM read_json('goals.json', columns = {goal: 'VARCHAR', event: 'VARCHAR', page: 'VARCHAR'});
 
-CREATE TABLE said AS
+CREATE TABLE raw_event AS
 SELECT
     row_number() OVER () AS event, site, offset_ms, epoch_ms(time) AS time_ms, visitor, name, interactive,
     name = 'engagement' AS is_engagement, coalesce(engaged_ms, 0) AS engaged_ms, scroll_depth,
@@ -35,23 +35,23 @@ FROM read_json('events.json', columns = {
     browser_version: 'VARCHAR', os: 'VARCHAR', os_version: 'VARCHAR', device: 'VARCHAR', screen: 'VARCHAR', language: 'VARCHAR'})
 JOIN site USING (site);
 
--- A run has no gap of more than 30 minutes. Engagement is told when it ends, and counts from when it began.
+-- A run has no gap of more than 30 minutes. An engagement event is sent at its end but counts from its start.
 CREATE TABLE run AS
 SELECT *, count_if(before_ms IS NULL OR begin_ms - before_ms > 1_800_000) OVER in_order AS run
 FROM (
     SELECT *, max(time_ms) OVER (in_order ROWS BETWEEN UNBOUNDED PRECEDING AND 1 PRECEDING) AS before_ms
-    FROM (SELECT *, if(is_engagement, time_ms - engaged_ms, time_ms) AS begin_ms FROM said)
+    FROM (SELECT *, if(is_engagement, time_ms - engaged_ms, time_ms) AS begin_ms FROM raw_event)
     WINDOW in_order AS (PARTITION BY site, visitor ORDER BY begin_ms, time_ms, event))
 WINDOW in_order AS (PARTITION BY site, visitor ORDER BY begin_ms, time_ms, event);
 
--- What lasts over an hour's end belongs to each hour with its share.
+-- An engagement that crosses an hour boundary is split between the hours.
 CREATE TABLE part AS
 SELECT
     row_number() OVER () AS part, event, site, visitor, run, name, page, is_engagement, interactive,
     least(time_ms, end_ms - 1) AS time_ms,
     if(is_engagement, least(time_ms, end_ms) - greatest(begin_ms, end_ms - 3_600_000), 0) AS engaged_ms,
     if(time_ms < end_ms, scroll_depth, NULL) AS scroll_depth,
-    -- After 24 local hours another visit begins.
+    -- A new visit starts after 24 local hours.
     (hour - min(hour) OVER (PARTITION BY site, visitor, run)) // 24 AS leg
 FROM (
     SELECT *, (hour + 1) * 3_600_000 - offset_ms AS end_ms
@@ -60,11 +60,11 @@ FROM (
         FROM run));
 
 CREATE TABLE goals_met AS
-SELECT said.event, list(goal.goal) AS goals
-FROM said JOIN goal ON said.name = goal.event OR said.name = 'pageview' AND regexp_full_match(said.page, goal.page)
-GROUP BY said.event;
+SELECT raw_event.event, list(goal.goal) AS goals
+FROM raw_event JOIN goal ON raw_event.name = goal.event OR raw_event.name = 'pageview' AND regexp_full_match(raw_event.page, goal.page)
+GROUP BY raw_event.event;
 
--- Engagement alone makes no visit.
+-- A run with only engagement events is not a visit.
 CREATE TABLE visit AS
 SELECT
     row_number() OVER () AS visit, site, visitor, run, leg,
@@ -79,23 +79,24 @@ SELECT
 FROM part LEFT JOIN goals_met USING (event)
 GROUP BY ALL HAVING first_ms IS NOT NULL;
 
--- Each event with what its visit is.
+-- Each event, joined with the attributes of its visit.
 CREATE TABLE seen AS
 SELECT
-    part.part, visit.*, part.time_ms, part.is_engagement, said.name, said.page, said.hostname, said.props, said.amount,
-    said.currency, coalesce(goals, []) AS goals,
+    part.part, visit.*, part.time_ms, part.is_engagement, raw_event.name, raw_event.page, raw_event.hostname, raw_event.props, raw_event.amount,
+    raw_event.currency, coalesce(goals, []) AS goals,
     entry.page AS entry_page, entry.hostname AS entry_hostname, exit.page AS exit_page, exit.hostname AS exit_hostname,
     first.* EXCLUDE (event, site, offset_ms, time_ms, visitor, name, interactive, is_engagement, engaged_ms, scroll_depth,
                      props, amount, currency, page, hostname)
 FROM part
 JOIN visit USING (site, visitor, run, leg)
-JOIN said USING (event)
-JOIN said AS first ON first.event = first_event
-LEFT JOIN said AS entry ON entry.event = entry_event
-LEFT JOIN said AS exit ON exit.event = exit_event
+JOIN raw_event USING (event)
+JOIN raw_event AS first ON first.event = first_event
+LEFT JOIN raw_event AS entry ON entry.event = entry_event
+LEFT JOIN raw_event AS exit ON exit.event = exit_event
 LEFT JOIN goals_met ON goals_met.event = part.event;
 
--- Reading, and the part that it passes filters with: the latest view of its page, else the next one, else itself.
+-- Each engagement, with the event that filters use for it: the latest view of its page, else the next view, else
+-- itself.
 CREATE TABLE reading AS
 SELECT
     read.part AS reading, read.time_ms AS read_ms, part.engaged_ms, part.scroll_depth,

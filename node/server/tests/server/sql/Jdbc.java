@@ -10,7 +10,7 @@ import java.sql.Timestamp;
 import java.util.ArrayList;
 import java.util.List;
 
-/** Asks a node as Tableau, Metabase and DBeaver do through pgJDBC, and prints what they see as JSON. */
+/** Queries a node through pgJDBC as Tableau, Metabase and DBeaver do, and prints the results as JSON. */
 public class Jdbc {
     static final String SITE = "semicomplete.com";
 
@@ -36,7 +36,7 @@ public class Jdbc {
         }
     }
 
-    /** From the fifth time on the driver prepares the statement, and wants its values as bytes. */
+    /** From the fifth execution on, the driver prepares the statement and requests binary results. */
     static List<List<String>> series(Connection connection) throws SQLException {
         String sql = "SELECT \"metrics\".\"day\" AS \"day\", SUM(\"metrics\".\"visitors\") AS \"sum\" "
             + "FROM \"public\".\"metrics\" \"metrics\" WHERE site = ? AND day >= ? GROUP BY 1 ORDER BY 1";
@@ -44,14 +44,14 @@ public class Jdbc {
             statement.setString(1, SITE);
             statement.setDate(2, Date.valueOf("2015-05-18"));
             List<List<String>> first = rows(statement.executeQuery(), "day", "sum");
-            for (int turn = 0; turn < 7; turn++) {
-                check(rows(statement.executeQuery(), "day", "sum").equals(first), "turn " + turn);
+            for (int run = 0; run < 7; run++) {
+                check(rows(statement.executeQuery(), "day", "sum").equals(first), "execution " + run);
             }
             return first;
         }
     }
 
-    /** In steps, which the driver takes only within a transaction. */
+    /** Fetches rows in batches, which the driver does only inside a transaction. */
     static int events(Connection connection) throws SQLException {
         connection.setAutoCommit(false);
         try (PreparedStatement statement = connection.prepareStatement("SELECT * FROM events WHERE site = ? AND time < ?")) {
@@ -78,13 +78,13 @@ public class Jdbc {
         }
     }
 
-    /** Some columns of all rows, each value as JSON. */
-    static List<List<String>> rows(ResultSet answer, String... columns) throws SQLException {
+    /** Returns the given columns of all rows, with each value as JSON. */
+    static List<List<String>> rows(ResultSet results, String... columns) throws SQLException {
         List<List<String>> rows = new ArrayList<>();
-        while (answer.next()) {
+        while (results.next()) {
             List<String> row = new ArrayList<>();
             for (String column : columns) {
-                Object value = answer.getObject(column);
+                Object value = results.getObject(column);
                 row.add(value instanceof Number ? value.toString() : "\"" + value + "\"");
             }
             rows.add(row);
@@ -92,9 +92,9 @@ public class Jdbc {
         return rows;
     }
 
-    static void check(boolean holds, String what) {
-        if (!holds) {
-            throw new AssertionError(what);
+    static void check(boolean condition, String description) {
+        if (!condition) {
+            throw new AssertionError(description);
         }
     }
 }

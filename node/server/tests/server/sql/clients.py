@@ -1,6 +1,6 @@
-"""Asks a node as programs in Python do, and prints what they see as JSON.
+"""Queries a node with Python SQL clients, and prints the results as JSON.
 
-clients.py ENVIRONMENT CLIENT, with the node in PGHOST, PGPORT, PGPASSWORD and RINGTAIL_GRPC.
+Usage: clients.py ENVIRONMENT CLIENT. PGHOST, PGPORT, PGPASSWORD and RINGTAIL_GRPC identify the node.
 """
 import datetime
 import decimal
@@ -31,12 +31,12 @@ def with_psycopg():
 
     with psycopg.connect("dbname=ringtail user=anyone") as connection:
         series = SERIES.format("%s", "%s")
-        # From the sixth time on it prepares the statement.
-        answers = [connection.execute(series, (SITE, SECOND_DAY), binary=turn % 2).fetchall() for turn in range(12)]
-        assert all(answer == answers[0] for answer in answers), answers
+        # From the sixth execution on, psycopg prepares the statement.
+        results = [connection.execute(series, (SITE, SECOND_DAY), binary=run % 2).fetchall() for run in range(12)]
+        assert all(result == results[0] for result in results), results
         try:
             connection.execute("SELECT nothing FROM events")
-            raise AssertionError("an unknown column is answered")
+            raise AssertionError("a query with an unknown column succeeded")
         except psycopg.ProgrammingError:
             connection.rollback()
         sale = connection.execute(SALE.format("%s", "%s", "%s"), (SHOP, decimal.Decimal("0.5"), 1)).fetchone()
@@ -48,15 +48,15 @@ def with_psycopg():
             cursor.itersize = 500
             cursor.execute("SELECT page FROM events WHERE site = %s", (SITE,))
             assert sum(1 for _ in cursor) == events
-        return {"series": answers[0], "events": events, "sale": [sale[0].timestamp(), float(sale[1]), *sale[2:]]}
+        return {"series": results[0], "events": events, "sale": [sale[0].timestamp(), float(sale[1]), *sale[2:]]}
 
 
 def with_sqlalchemy():
-    """What Superset does with a new database, by both drivers."""
+    """Inspects the database as Superset does, with both drivers."""
     import pandas
     import sqlalchemy
 
-    seen = []
+    schemas = []
     for driver in ["psycopg2", "psycopg"]:
         engine = sqlalchemy.create_engine(f"postgresql+{driver}://anyone@/ringtail")
         inspector = sqlalchemy.inspect(engine)
@@ -66,13 +66,13 @@ def with_sqlalchemy():
         metrics = sqlalchemy.Table("metrics", sqlalchemy.MetaData(), autoload_with=engine)
         series = sqlalchemy.select(metrics.c.day, metrics.c.visitors).order_by(metrics.c.day)
         series = series.where(metrics.c.site == SITE, metrics.c.day >= SECOND_DAY)
-        seen.append({
+        schemas.append({
             "tables": sorted(inspector.get_table_names()),
             "sites": [[column["name"], str(column["type"])] for column in inspector.get_columns("sites")],
             "series": pandas.read_sql(series, engine).values.tolist(),
         })
-    assert seen[0] == seen[1], seen
-    return seen[0]
+    assert schemas[0] == schemas[1], schemas
+    return schemas[0]
 
 
 def with_adbc():
@@ -86,7 +86,7 @@ def with_adbc():
         try:
             with connect(**options) as connection, connection.cursor() as cursor:
                 cursor.execute("SELECT 1")
-            raise AssertionError("a stranger is answered")
+            raise AssertionError("a query without a valid key succeeded")
         except dbapi.Error as error:
             assert "UNAUTHENTICATED" in str(error), error
     with connect(username="anyone", password=key) as connection, connection.cursor() as cursor:
@@ -108,7 +108,7 @@ def with_adbc():
             try:
                 cursor.execute(sql)
                 cursor.fetchall()
-                raise AssertionError(f"{sql} is answered")
+                raise AssertionError(f"{sql} succeeded")
             except dbapi.Error as error:
                 assert expect in str(error), error
     bearer = {"adbc.flight.sql.authorization_header": f"Bearer {key}"}
