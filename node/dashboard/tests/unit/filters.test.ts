@@ -3,10 +3,10 @@ import {
   expandSegments,
   type Filter,
   filterForRow,
+  filterLabel,
   fromApi,
   isSame,
   readFilters,
-  sentence,
   toApi,
   toggle,
   toVisitFilters,
@@ -124,4 +124,4 @@ test.each([
   [filter("has_not_done", "event:props:orderId", "7"), "Visits without property orderId 7"],
   [filter("is", "event:props:plan", "pro"), "Property plan is pro"],
   [filter("is", "visit:source", ""), "Source is Direct / None"],
-])("%j has the label %s", (filter, expected) => expect(sentence(filter)).toBe(expected));
+])("%j has the label %s", (filter, expected) => expect(filterLabel(filter)).toBe(expected));

@@ -1,18 +1,18 @@
 import { describe, expect, test } from "vitest";
 import {
   bucket,
-  country,
+  countryName,
   days,
-  duration,
   formatAxis,
   formatChange,
+  formatDuration,
   formatMargin,
+  formatMoney,
+  formatShare,
   formatShort,
   formatTick,
   formatValue,
   markEstimate,
-  money,
-  share,
 } from "../../web/model/format";
 
 test.each([
@@ -21,7 +21,7 @@ test.each([
   [65, "1m 05s"],
   [3_599, "59m 59s"],
   [7_380, "2h 03m"],
-])("%d seconds are %s", (seconds, text) => expect(duration(seconds)).toBe(text));
+])("%d seconds are %s", (seconds, text) => expect(formatDuration(seconds)).toBe(text));
 
 describe("numbers", () => {
   test("are abbreviated from 100,000", () => {
@@ -79,8 +79,8 @@ describe("money", () => {
     [1_500, "JPY", "¥1,500", "¥1,500"],
     [3, "no such", "3 no such", "3 no such"],
   ])("%d %s is %s, or %s", (value, currency, long, brief) => {
-    expect(money(value, currency)).toBe(long);
-    expect(money(value, currency, true).replace("m", "M")).toBe(brief);
+    expect(formatMoney(value, currency)).toBe(long);
+    expect(formatMoney(value, currency, true).replace("m", "M")).toBe(brief);
   });
   test("in several currencies is not summed, and can wrap between amounts", () => {
     const sold = [
@@ -117,12 +117,12 @@ describe("shares", () => {
     [0, 10, "0%"],
     [11, 10, "100%"],
     [1, 0, "–"],
-  ])("%d of %d is %s", (part, whole, text) => expect(share(part, whole)).toBe(text));
+  ])("%d of %d is %s", (part, whole, text) => expect(formatShare(part, whole)).toBe(text));
 });
 
 test("country codes become names, and unknown codes are unchanged", () => {
-  expect(country("DE")).toBe("Germany");
-  expect(country("ZZZ")).toBe("ZZZ");
+  expect(countryName("DE")).toBe("Germany");
+  expect(countryName("ZZZ")).toBe("ZZZ");
 });
 
 test("time labels do not depend on the browser's time zone", () => {

@@ -1,12 +1,21 @@
 import { describe, expect, test } from "vitest";
-import { type Comparison, compared, comparisonQuery, intervals, latestRange, type Period, resolve, step } from "../../web/model/period";
+import {
+  type Comparison,
+  comparisonQuery,
+  comparisonRange,
+  intervals,
+  latestRange,
+  type Period,
+  resolvePeriod,
+  step,
+} from "../../web/model/period";
 
 const today = "2026-11-21";
 
 function check(period: Period, comparison: Comparison, range: string, before: string | null): void {
-  const resolved = resolve(period, today);
+  const resolved = resolvePeriod(period, today);
   expect(`${resolved?.from} ${resolved?.to}`).toBe(range);
-  const other = compared(period, resolved, comparison);
+  const other = comparisonRange(period, resolved, comparison);
   expect(other && `${other.from} ${other.to}`).toBe(before);
 }
 
@@ -26,18 +35,18 @@ describe("periods and their comparison ranges", () => {
   test("no comparison", () => check({ name: "7d" }, "none", "2026-11-14 2026-11-20", null));
 
   test("all time has neither range nor comparison", () => {
-    expect(resolve({ name: "all" }, today)).toBeNull();
-    expect(compared({ name: "all" }, null, "previous_period")).toBeNull();
+    expect(resolvePeriod({ name: "all" }, today)).toBeNull();
+    expect(comparisonRange({ name: "all" }, null, "previous_period")).toBeNull();
   });
 
   test("the last day of a long month is compared with the last of a shorter one", () => {
-    const range = resolve({ name: "month" }, "2026-03-31")!;
-    expect(compared({ name: "month" }, range, "previous_period")).toEqual({ from: "2026-02-01", to: "2026-02-28" });
+    const range = resolvePeriod({ name: "month" }, "2026-03-31")!;
+    expect(comparisonRange({ name: "month" }, range, "previous_period")).toEqual({ from: "2026-02-01", to: "2026-02-28" });
   });
 
   test("a leap day is compared with 28 February", () => {
     const range = { from: "2024-02-29", to: "2024-02-29" };
-    expect(compared({ name: "custom", ...range }, range, "year_over_year")).toEqual({ from: "2023-02-28", to: "2023-02-28" });
+    expect(comparisonRange({ name: "custom", ...range }, range, "year_over_year")).toEqual({ from: "2023-02-28", to: "2023-02-28" });
   });
 });
 
@@ -48,7 +57,7 @@ test.each([
   ["month", "year_over_year", "year_over_year"],
   ["day", "none", ""],
 ] as const)("%s compared with %s requests %s", (name, comparison, request) => {
-  const before = compared({ name }, resolve({ name }, today), comparison);
+  const before = comparisonRange({ name }, resolvePeriod({ name }, today), comparison);
   expect([comparisonQuery({ name }, before, comparison) ?? []].flat().join(" ")).toBe(request);
 });
 

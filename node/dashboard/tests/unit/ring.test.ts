@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import type { Finding, RingNode, RingSnapshot } from "../../web/api/ring";
-import { bytes, formatAge } from "../../web/model/format";
+import { formatAge, formatBytes } from "../../web/model/format";
 import { groupRows, jobs, nodeRows, sentences, steps } from "../../web/model/ring";
 import { de } from "../../web/text/de";
 
@@ -62,7 +62,7 @@ test("each finding has its commands", () => {
   const few: Finding = { kind: "few_replicas", groups: 2, groups_all: 2 };
   expect(commands([few], { state: "draining" })).toEqual(["ringtail token create", "ringtail activate 3"]);
   expect(commands([{ kind: "unsettled", groups: 1 }])).toEqual(["until ringtail status > /dev/null; do sleep 1; done"]);
-  expect(steps(snapshot([silent]), server)[0]?.what).toContain("node 3 (192.0.2.3)");
+  expect(steps(snapshot([silent]), server)[0]?.label).toContain("node 3 (192.0.2.3)");
 });
 
 test("a completed reprocessing recommends switching to it", () => {
@@ -139,7 +139,7 @@ test("jobs show their progress", () => {
   ];
   found.status.mirror = { state: "up", error: null, groups: [{ lag: 0 }, { lag: 12 }] };
   found.status.archive.failure = "access denied";
-  const rows = jobs(found).map(({ what, state }) => `${what}: ${state}`);
+  const rows = jobs(found).map(({ label, state }) => `${label}: ${state}`);
   expect(rows.slice(0, 3)).toEqual([
     "Moving 3 groups: 40% copied",
     "Backfilling the events of 0.test: 42%",
@@ -159,7 +159,7 @@ test.each([
   [150e6, "150 MB"],
   [12.54e9, "12.5 GB"],
   [2e12, "2 TB"],
-])("%d bytes are %s", (count, text) => expect(bytes(count)).toBe(text));
+])("%d bytes are %s", (count, text) => expect(formatBytes(count)).toBe(text));
 
 test.each([
   [-5, "0 seconds ago"],

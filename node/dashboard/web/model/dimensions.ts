@@ -1,7 +1,7 @@
 // Report dimensions, and the display labels of their values.
 
 import { text } from "../text";
-import { country, languageName } from "./format";
+import { countryName, languageName } from "./format";
 
 export type KnownDimension = keyof typeof text.dimensions;
 
@@ -44,7 +44,7 @@ const unknownValues: Partial<Record<string, string>> = {
 /** Returns the display label of a dimension value. */
 export function valueLabel(dimension: string, value: string): string {
   if (value === "" || value === "(not set)") return unknownValues[dimension] ?? unknown.none;
-  if (dimension === "visit:country") return country(value);
+  if (dimension === "visit:country") return countryName(value);
   if (dimension === "visit:language") return languageName(value);
   const isNamedByNode = dimension === "visit:channel" || dimension === "visit:device" || dimension === "visit:source";
   return isNamedByNode && Object.hasOwn(text.values, value) ? text.values[value]! : value;

@@ -102,22 +102,22 @@ function readApi(filter: unknown): Filter | null {
     const inner = readApi(subject);
     return inner?.operator === "is" ? { ...inner, operator } : null;
   }
-  return valid({ operator, dimension: subject, values });
+  return validateFilter({ operator, dimension: subject, values });
 }
 
 /** Serializes a filter for the URL, such as `is,visit:country,DE,FR`. */
 export const writeFilter = ({ operator, dimension, values }: Filter): string =>
   [operator, dimension, ...values].map((part) => part.replaceAll("%", "%25").replaceAll(",", "%2C")).join(",");
 
-export function readFilters(written: string[]): Filter[] {
-  const read = written.slice(0, filtersMax).map((filter) => {
+export function readFilters(serialized: string[]): Filter[] {
+  const read = serialized.slice(0, filtersMax).map((filter) => {
     const parts = filter.split(",").map((part) => part.replaceAll("%2C", ",").replaceAll("%25", "%"));
-    return valid({ operator: parts[0], dimension: parts[1], values: parts.slice(2) });
+    return validateFilter({ operator: parts[0], dimension: parts[1], values: parts.slice(2) });
   });
   return read.filter((filter) => filter !== null);
 }
 
-function valid({ operator, dimension, values }: { operator: unknown; dimension: unknown; values: unknown }): Filter | null {
+function validateFilter({ operator, dimension, values }: { operator: unknown; dimension: unknown; values: unknown }): Filter | null {
   const known = operators.find((name) => name === operator);
   if (!known || typeof dimension !== "string" || !Array.isArray(values)) return null;
   if (values.length === 0 || values.length > valuesMax || !values.every((value) => typeof value === "string")) return null;
@@ -129,7 +129,7 @@ function valid({ operator, dimension, values }: { operator: unknown; dimension: 
 }
 
 /** Returns the label of a filter, such as "Country is Germany". */
-export function sentence({ operator, dimension, values }: Filter): string {
+export function filterLabel({ operator, dimension, values }: Filter): string {
   const labels = values.map((value) => (isText(operator) ? text.filter.quoted(value) : valueLabel(dimension, value)));
   const subject = propertyKey(dimension) === null ? dimensionLabel(dimension) : `${text.filter.property} ${dimensionLabel(dimension)}`;
   return text.filter.sentence(operator, subject, labels.join(text.filter.or));

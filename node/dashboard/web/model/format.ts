@@ -30,18 +30,18 @@ export function formatValue(value: Value | undefined, kind: Kind = "count"): str
   if (typeof value !== "number")
     return (
       amounts(value)
-        .map((amount) => money(amount.value, amount.currency))
+        .map((amount) => formatMoney(amount.value, amount.currency))
         .join(amountSeparator) || dash
     );
   if (kind === "percent") return percent.format(value / 100);
   if (kind === "rate") return (value === 0 || value === 100 ? percent : ratePercent).format(value / 100);
-  if (kind === "seconds") return duration(value);
+  if (kind === "seconds") return formatDuration(value);
   return plain.format(value);
 }
 
 /** Formats a forecast value with the precision of a measured one. Amounts of 100 or more have no cents. */
 export function formatExpected(value: number, kind: Kind, currency: string | null): string {
-  if (kind === "money" && currency) return money(value, currency, true);
+  if (kind === "money" && currency) return formatMoney(value, currency, true);
   return formatValue(kind === "rate" ? value : Math.round(value), kind);
 }
 
@@ -54,7 +54,7 @@ export function formatShort(value: Value | undefined, kind: Kind = "count"): str
     // With several amounts, cents are shown only for amounts below 1.
     return (
       all
-        .map((amount) => money(amount.value, amount.currency, true, all.length > 1 && Math.abs(amount.value) >= 1))
+        .map((amount) => formatMoney(amount.value, amount.currency, true, all.length > 1 && Math.abs(amount.value) >= 1))
         .join(amountSeparator) || dash
     );
   }
@@ -62,7 +62,7 @@ export function formatShort(value: Value | undefined, kind: Kind = "count"): str
 }
 
 /** Formats an amount of money. The short form omits the cents of large amounts. */
-export function money(value: number, currency: string, isShort = false, isWhole = false): string {
+export function formatMoney(value: number, currency: string, isShort = false, isWhole = false): string {
   const size = Math.abs(value);
   const length: Intl.NumberFormatOptions = !isShort
     ? {}
@@ -83,14 +83,14 @@ export function money(value: number, currency: string, isShort = false, isWhole 
 export function formatAxis(values: number[], kind: Kind, currency: string | null = null): string[] {
   if (kind === "money" && currency) {
     const isWhole = values.every(Number.isInteger);
-    return values.map((value) => money(value, currency, true, isWhole));
+    return values.map((value) => formatMoney(value, currency, true, isWhole));
   }
   const isWide = kind === "count" && values.some((value) => value >= compactAxisFrom);
   return values.map((value) => (isWide ? compact.format(value) : formatValue(value, kind)));
 }
 
 /** Formats seconds as "8s", "1m 05s" or "2h 03m". */
-export function duration(seconds: number): string {
+export function formatDuration(seconds: number): string {
   const total = Math.max(0, Math.round(seconds));
   const pad = (number: number): string => String(number).padStart(2, "0");
   if (total < 60) return `${total}s`;
@@ -105,13 +105,13 @@ const byteUnits = [
 ] as const;
 
 /** Formats a size, such as "12.5 GB". */
-export function bytes(count: number): string {
+export function formatBytes(count: number): string {
   const [unit, size] = byteUnits.find(([, size]) => count >= size) ?? (["kilobyte", 1e3] as const);
   return new Intl.NumberFormat(locale, { style: "unit", unit, maximumSignificantDigits: 3 }).format(count / size);
 }
 
 /** Formats a time of day in the browser's time zone, such as "14:03:22". */
-export const clockTime = (at: Date): string => at.toLocaleTimeString(locale);
+export const clockTime = (parseLabel: Date): string => parseLabel.toLocaleTimeString(locale);
 
 const ageUnits = [
   ["day", 86_400],
@@ -128,7 +128,7 @@ export function formatAge(milliseconds: number): string {
 }
 
 /** Formats a ratio, such as "12%". Below 1% it has one decimal, so that a row with visitors never shows 0%. */
-export function share(part: number, whole: number): string {
+export function formatShare(part: number, whole: number): string {
   if (whole <= 0) return dash;
   const ratio = Math.min(1, part / whole);
   return ratio > 0 && ratio < 0.01 ? finePercent.format(Math.max(ratio, 0.001)) : percent.format(ratio);
@@ -154,7 +154,7 @@ export function formatChange(value: number, kind: Kind = "count"): string {
 /** Rounds a change as it is displayed, so that a change shown as zero has no direction. Conversion rates keep one decimal. */
 export const roundedChange = (value: number, kind: Kind): number => (kind === "rate" ? Math.round(value * 10) / 10 : Math.round(value));
 
-const at = (label: string): Date => new Date(label.slice(0, 10) + "T" + (label.slice(11) || "00:00:00") + "Z");
+const parseLabel = (label: string): Date => new Date(label.slice(0, 10) + "T" + (label.slice(11) || "00:00:00") + "Z");
 const date = (options: Intl.DateTimeFormatOptions): Intl.DateTimeFormat => new Intl.DateTimeFormat(locale, { timeZone: "UTC", ...options });
 
 const dayMonth = date({ day: "numeric", month: "short" });
@@ -167,28 +167,28 @@ const monthShortYear = date({ month: "short", year: "2-digit" });
 
 /** Formats the full label of a time bucket. */
 export function bucket(label: string, interval: Interval): string {
-  if (interval === "hour") return `${weekday.format(at(label))}, ${label.slice(11, 16)}`;
-  if (interval === "day") return weekday.format(at(label));
-  if (interval === "week") return text.period.weekOf(dayMonthYear.format(at(label)));
-  return monthYear.format(at(label));
+  if (interval === "hour") return `${weekday.format(parseLabel(label))}, ${label.slice(11, 16)}`;
+  if (interval === "day") return weekday.format(parseLabel(label));
+  if (interval === "week") return text.period.weekOf(dayMonthYear.format(parseLabel(label)));
+  return monthYear.format(parseLabel(label));
 }
 
 /** Formats the short label of a day or hour. */
 export const formatShortBucket = (label: string, interval: "hour" | "day"): string =>
-  interval === "hour" ? `${dayMonth.format(at(label))}, ${label.slice(11, 16)}` : weekdayShort.format(at(label));
+  interval === "hour" ? `${dayMonth.format(parseLabel(label))}, ${label.slice(11, 16)}` : weekdayShort.format(parseLabel(label));
 
 /** Formats an axis label. A month includes the year in January or if `withYear` is set. */
 export function formatTick(label: string, interval: Interval, isOneDay: boolean, withYear: boolean): string {
-  if (interval === "hour") return isOneDay || !label.endsWith("00:00:00") ? label.slice(11, 16) : dayMonth.format(at(label));
-  if (interval === "month") return (withYear || label.slice(5, 7) === "01" ? monthShortYear : monthShort).format(at(label));
-  return dayMonth.format(at(label));
+  if (interval === "hour") return isOneDay || !label.endsWith("00:00:00") ? label.slice(11, 16) : dayMonth.format(parseLabel(label));
+  if (interval === "month") return (withYear || label.slice(5, 7) === "01" ? monthShortYear : monthShort).format(parseLabel(label));
+  return dayMonth.format(parseLabel(label));
 }
 
 /** Formats a range as "21 Nov 2026" or "1 – 20 Nov 2026". Omits the year if it is the year of `today`. */
 export function days(range: Range, today = ""): string {
   const isThisYear = [range.from, range.to].every((day) => day.slice(0, 4) === today.slice(0, 4));
   const format = isThisYear ? dayMonth : dayMonthYear;
-  return range.from === range.to ? format.format(at(range.from)) : format.formatRange(at(range.from), at(range.to));
+  return range.from === range.to ? format.format(parseLabel(range.from)) : format.formatRange(parseLabel(range.from), parseLabel(range.to));
 }
 
 /** Marks an estimate, as in "≈1,234". */
@@ -209,7 +209,7 @@ export function languageName(tag: string): string {
 const regions = new Intl.DisplayNames([locale], { type: "region", fallback: "code" });
 
 /** Returns the name for a two-letter country code. */
-export function country(code: string): string {
+export function countryName(code: string): string {
   try {
     return /^[A-Z]{2}$/.test(code) ? (regions.of(code) ?? code) : code;
   } catch {

@@ -10,7 +10,7 @@ export interface Tab {
   /** Whether the tab is listed in a drop-down menu to save space. */
   isInMenu?: boolean;
   /** The column shown next to visitors when the site has no sales or goal. */
-  second?: "pageviews" | "visits" | "bounce_rate";
+  extraColumn?: "pageviews" | "visits" | "bounce_rate";
 }
 
 export type PanelName = "sources" | "pages" | "places" | "devices" | "goals";
@@ -18,25 +18,25 @@ export type PanelName = "sources" | "pages" | "places" | "devices" | "goals";
 /** The tabs of each panel. The goals panel builds its tabs from the site's data. */
 export const panels: Record<Exclude<PanelName, "goals">, Tab[]> = {
   sources: [
-    { dimension: "visit:channel", second: "bounce_rate" },
-    { dimension: "visit:source", second: "bounce_rate" },
-    { dimension: "visit:utm_campaign", second: "bounce_rate" },
-    { dimension: "visit:referrer", second: "bounce_rate", isInMenu: true },
-    { dimension: "visit:utm_source", second: "bounce_rate", isInMenu: true },
-    { dimension: "visit:utm_medium", second: "bounce_rate", isInMenu: true },
-    { dimension: "visit:utm_content", second: "bounce_rate", isInMenu: true },
-    { dimension: "visit:utm_term", second: "bounce_rate", isInMenu: true },
+    { dimension: "visit:channel", extraColumn: "bounce_rate" },
+    { dimension: "visit:source", extraColumn: "bounce_rate" },
+    { dimension: "visit:utm_campaign", extraColumn: "bounce_rate" },
+    { dimension: "visit:referrer", extraColumn: "bounce_rate", isInMenu: true },
+    { dimension: "visit:utm_source", extraColumn: "bounce_rate", isInMenu: true },
+    { dimension: "visit:utm_medium", extraColumn: "bounce_rate", isInMenu: true },
+    { dimension: "visit:utm_content", extraColumn: "bounce_rate", isInMenu: true },
+    { dimension: "visit:utm_term", extraColumn: "bounce_rate", isInMenu: true },
   ],
   pages: [
-    { dimension: "event:page", second: "pageviews" },
-    { dimension: "visit:entry_page", second: "bounce_rate" },
-    { dimension: "visit:exit_page", second: "visits" },
+    { dimension: "event:page", extraColumn: "pageviews" },
+    { dimension: "visit:entry_page", extraColumn: "bounce_rate" },
+    { dimension: "visit:exit_page", extraColumn: "visits" },
   ],
   places: [{ dimension: "visit:country" }, { dimension: "visit:language" }],
   devices: [{ dimension: "visit:device" }, { dimension: "visit:browser" }, { dimension: "visit:os" }],
 };
 
-export type ColumnName = "visitors" | "buyers" | "conversion" | "sales" | "events" | NonNullable<Tab["second"]>;
+export type ColumnName = "visitors" | "buyers" | "conversion" | "sales" | "events" | NonNullable<Tab["extraColumn"]>;
 
 export interface Column {
   name: ColumnName;
@@ -62,14 +62,14 @@ const columns: Record<ColumnName, Column> = {
 const goalRateColumn: Column = { name: "conversion", scope: "all", apiName: "conversion_rate", kind: "rate" };
 
 /** Returns the columns of a tab, starting with visitors. */
-export function columnsOf({ dimension, second }: Tab, { hasSales, hasGoal }: SiteFeatures): Column[] {
+export function columnsOf({ dimension, extraColumn }: Tab, { hasSales, hasGoal }: SiteFeatures): Column[] {
   const sales: ColumnName[] = hasSales ? ["sales"] : [];
   const names = (): ColumnName[] => {
     if (dimension === "event:goal") return ["visitors", "events", "conversion", ...sales];
     if (propertyKey(dimension) !== null) return ["visitors", "events", ...sales];
     // Pages have no sales column, because revenue usually arrives with an event on another page.
     if (isEventDimension(dimension)) return hasGoal ? ["visitors", "pageviews", "buyers"] : ["visitors", "pageviews"];
-    if (!hasSales && !hasGoal) return second ? ["visitors", second] : ["visitors"];
+    if (!hasSales && !hasGoal) return extraColumn ? ["visitors", extraColumn] : ["visitors"];
     return ["visitors", ...(hasGoal ? (["buyers", "conversion"] as const) : []), ...sales];
   };
   return names().map((name) => (name === "conversion" && dimension === "event:goal" ? goalRateColumn : columns[name]));

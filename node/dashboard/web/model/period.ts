@@ -14,7 +14,7 @@ export const intervalNames = ["hour", "day", "week", "month"] as const;
 export type Interval = (typeof intervalNames)[number];
 
 /** Returns the date range of a period. Returns `null` for all time, because only the node knows its first day. */
-export function resolve(period: Period, today: Day): Range | null {
+export function resolvePeriod(period: Period, today: Day): Range | null {
   const yesterday = addDays(today, -1);
   switch (period.name) {
     case "custom":
@@ -39,7 +39,7 @@ export function resolve(period: Period, today: Day): Range | null {
 }
 
 /** Returns the comparison range, or `null` if there is none. */
-export function compared(period: Period, range: Range | null, comparison: Comparison): Range | null {
+export function comparisonRange(period: Period, range: Range | null, comparison: Comparison): Range | null {
   if (!range || comparison === "none") return null;
   if (comparison === "year_over_year") return shiftMonths(range, -12);
   switch (period.name) {

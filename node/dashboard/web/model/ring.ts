@@ -2,7 +2,7 @@
 
 import type { Finding, Group, RingNode, RingSnapshot, Summary } from "../api/ring";
 import { text } from "../text";
-import { bytes, dash, formatAge, formatValue, share } from "./format";
+import { dash, formatAge, formatBytes, formatShare, formatValue } from "./format";
 
 const { ring: ringText } = text;
 
@@ -20,7 +20,7 @@ export const sentences = ({ text, also, findings }: Summary): string[] =>
   });
 
 export interface Step {
-  what: string;
+  label: string;
   command: string;
 }
 
@@ -29,31 +29,31 @@ export function steps({ status, ring }: RingSnapshot, server: string): Step[] {
   const findings = (status.summary.findings ?? []).flatMap((finding) => stepsOf(finding, ring.nodes, server));
   const built = (ring.reprocessing ?? []).filter(({ why, is_complete }) => why === "rules" && is_complete).map(({ site }) => site);
   if (built.length === 0) return findings;
-  return [...findings, { what: ringText.steps.switch, command: `ringtail reprocess switch --site ${built.join(",")} --server ${server}` }];
+  return [...findings, { label: ringText.steps.switch, command: `ringtail reprocess switch --site ${built.join(",")} --server ${server}` }];
 }
 
 function stepsOf(finding: Finding, nodes: RingNode[], server: string): Step[] {
-  const join = { what: ringText.steps.join, command: `ringtail token create --server ${server}` };
+  const join = { label: ringText.steps.join, command: `ringtail token create --server ${server}` };
   const machines = (ids: number[]): string => ids.map((id) => machineOf(id, nodes)).join(", ");
   switch (finding.kind) {
     case "silent":
       return [
-        { what: ringText.steps.start(machines(finding.nodes)), command: "systemctl start ringtail" },
-        { what: ringText.steps.why, command: "journalctl --unit ringtail --lines 50" },
+        { label: ringText.steps.start(machines(finding.nodes)), command: "systemctl start ringtail" },
+        { label: ringText.steps.why, command: "journalctl --unit ringtail --lines 50" },
         // A node cannot join without a quorum.
         ...(finding.groups_stopped > 0 ? [] : [join]),
       ];
     case "disk_full":
-      return [{ what: ringText.steps.room(machines(finding.nodes)), command: "du --human-readable --max-depth 1 /var/lib/ringtail" }];
+      return [{ label: ringText.steps.room(machines(finding.nodes)), command: "du --human-readable --max-depth 1 /var/lib/ringtail" }];
     case "few_replicas": {
       const drained = nodes.filter(({ state }) => state === "draining");
       return [
         join,
-        ...drained.map(({ id }) => ({ what: ringText.steps.activate(id), command: `ringtail activate ${id} --server ${server}` })),
+        ...drained.map(({ id }) => ({ label: ringText.steps.activate(id), command: `ringtail activate ${id} --server ${server}` })),
       ];
     }
     case "unsettled":
-      return [{ what: ringText.steps.wait, command: `until ringtail status --server ${server} > /dev/null; do sleep 1; done` }];
+      return [{ label: ringText.steps.wait, command: `until ringtail status --server ${server} > /dev/null; do sleep 1; done` }];
     default:
       return [];
   }
@@ -89,7 +89,7 @@ export function nodeRows({ status, ring }: RingSnapshot): NodeRow[] {
     state: stateOf(node),
     isHealthy: node.heard && node.health === "ready",
     remarks: [...remarksOf(node, now ?? null)],
-    disk: node.disk_free_bytes == null ? dash : bytes(node.disk_free_bytes),
+    disk: node.disk_free_bytes == null ? dash : formatBytes(node.disk_free_bytes),
     isFull: node.disk_full ?? false,
     leads: node.leads,
     replicas: node.replicas,
@@ -143,7 +143,7 @@ function groupRow(group: Group, silent: Set<number>): GroupRow {
 }
 
 export interface Job {
-  what: string;
+  label: string;
   state: string;
   isFailing?: boolean;
 }
@@ -155,51 +155,53 @@ export function jobs({ status, ring, erasures }: RingSnapshot): Job[] {
   return [
     ...moves(ring.plan),
     ...truncatedJobs(ring.reprocessing ?? [], ({ site, why, is_paused, is_complete, progress }) => ({
-      what: ringText.jobs.building[why](site),
-      state: is_complete ? ringText.jobs.built : is_paused ? ringText.jobs.paused : share(progress, 1),
+      label: ringText.jobs.building[why](site),
+      state: is_complete ? ringText.jobs.built : is_paused ? ringText.jobs.paused : formatShare(progress, 1),
     })),
     ...backfillJobs(status),
     ...truncatedJobs(
       erasures.filter(({ state }) => state !== "done" && state !== "refused"),
       ({ site, what, state, nodes }) => ({
-        what: ringText.jobs.erasure[what](site),
+        label: ringText.jobs.erasure[what](site),
         state: [ringText.jobs.erasureStates[state], ...spaceRequests(nodes)].join(" · "),
       }),
     ),
     mirror
       ? {
-          what: ringText.jobs.mirror,
+          label: ringText.jobs.mirror,
           state:
             mirror.error ??
             (mirror.state !== "up" ? ringText.jobs.connecting : lag > 0 ? ringText.jobs.behind(formatValue(lag)) : ringText.jobs.upToDate),
           isFailing: mirror.error !== null,
         }
-      : { what: ringText.jobs.mirror, state: ringText.jobs.off },
-    { what: ringText.jobs.archive, state: archive.failure ?? archive.location ?? ringText.jobs.off, isFailing: archive.failure !== null },
+      : { label: ringText.jobs.mirror, state: ringText.jobs.off },
+    { label: ringText.jobs.archive, state: archive.failure ?? archive.location ?? ringText.jobs.off, isFailing: archive.failure !== null },
   ];
 }
 
 function moves({ moves, waiting }: RingSnapshot["ring"]["plan"]): Job[] {
   if (moves.length + waiting === 0) return [];
   const copied = moves.flatMap(({ nodes }) => nodes.map(({ voter, percent }) => (voter ? 100 : (percent ?? 0))));
-  const state = moves.length > 0 ? ringText.jobs.copied(share(Math.min(...copied), 100)) : ringText.jobs.waits;
-  return [{ what: ringText.jobs.moves(Math.max(moves.length, waiting)), state }];
+  const state = moves.length > 0 ? ringText.jobs.copied(formatShare(Math.min(...copied), 100)) : ringText.jobs.waits;
+  return [{ label: ringText.jobs.moves(Math.max(moves.length, waiting)), state }];
 }
 
 /** Returns rows for the sites whose backfill is waiting or was refused. */
 function backfillJobs({ renewals: { waiting, refused, sites } }: RingSnapshot["status"]): Job[] {
   const reason = sites.find(({ state }) => state === "refused")?.reason;
   return [
-    ...(waiting > 0 ? [{ what: ringText.jobs.renewals(waiting), state: ringText.jobs.waits }] : []),
-    ...(refused > 0 ? [{ what: ringText.jobs.renewals(refused), state: ringText.jobs.refused(reason ?? dash) }] : []),
+    ...(waiting > 0 ? [{ label: ringText.jobs.renewals(waiting), state: ringText.jobs.waits }] : []),
+    ...(refused > 0 ? [{ label: ringText.jobs.renewals(refused), state: ringText.jobs.refused(reason ?? dash) }] : []),
   ];
 }
 
 const spaceRequests = (nodes: RingSnapshot["erasures"][number]["nodes"]): string[] =>
-  nodes.flatMap(({ node, waits_for_free_bytes: neededBytes }) => (neededBytes ? [ringText.jobs.needsSpace(node, bytes(neededBytes))] : []));
+  nodes.flatMap(({ node, waits_for_free_bytes: neededBytes }) =>
+    neededBytes ? [ringText.jobs.needsSpace(node, formatBytes(neededBytes))] : [],
+  );
 
 /** Returns rows for the first items of a list, and one row that counts the rest. */
 function truncatedJobs<Item>(list: Item[], job: (item: Item) => Job): Job[] {
   const more = list.length - jobsMax;
-  return [...list.slice(0, jobsMax).map(job), ...(more > 0 ? [{ what: text.panels.more(formatValue(more)), state: "" }] : [])];
+  return [...list.slice(0, jobsMax).map(job), ...(more > 0 ? [{ label: text.panels.more(formatValue(more)), state: "" }] : [])];
 }

@@ -5,7 +5,7 @@ import type { Texts } from ".";
 const plural = (count: number, one: string, many: string): string => (count === 1 ? one : many);
 
 /** Returns an empty string if the finding applies to all nodes. */
-const whose = ({ nodes = [], nodes_all = 0 }: { nodes?: readonly number[]; nodes_all?: number }): string =>
+const ofNodes = ({ nodes = [], nodes_all = 0 }: { nodes?: readonly number[]; nodes_all?: number }): string =>
   nodes.length < nodes_all ? ` von Server ${nodes.join(" und ")}` : "";
 
 export const de: Texts = {
@@ -401,9 +401,9 @@ export const de: Texts = {
         case "unsettled":
           return `${finding.groups} ${plural(finding.groups, "Gruppe zieht um oder wählt", "Gruppen ziehen um oder wählen")} einen Leiter: Halten Sie noch keinen Server an.`;
         case "mirror_fails":
-          return `Der Spiegel wird${whose(finding)} nicht beschrieben: ${finding.reason}`;
+          return `Der Spiegel wird${ofNodes(finding)} nicht beschrieben: ${finding.reason}`;
         case "archive_fails":
-          return `Ereignisse${whose(finding)} werden nicht archiviert, und das Log wächst: ${finding.reason}`;
+          return `Ereignisse${ofNodes(finding)} werden nicht archiviert, und das Log wächst: ${finding.reason}`;
         default:
           return sentence;
       }

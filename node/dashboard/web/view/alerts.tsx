@@ -40,8 +40,8 @@ export function Alerts(props: AlertsProps) {
 
 function Lists(props: AlertsProps) {
   const [refreshTick, setRefreshTick] = createSignal(0);
-  const ticking = setInterval(() => setRefreshTick(refreshTick() + 1), refreshMs);
-  onCleanup(() => clearInterval(ticking));
+  const timer = setInterval(() => setRefreshTick(refreshTick() + 1), refreshMs);
+  onCleanup(() => clearInterval(timer));
   const alerts = createRecords(() => props.context.site_id, "alerts", refreshTick);
   const reports = createRecords(() => props.context.site_id, "reports", refreshTick);
   const { attempt, ErrorMessage } = createAttempt();
@@ -129,14 +129,14 @@ function Entry(props: { record: Alert | MailedReport; timezone: string; onMute: 
 
 /** Returns a summary such as "Drop · Visitors · daily · owner@example.org". */
 function summary(record: Alert | MailedReport): string {
-  const what =
+  const condition =
     "every" in record
       ? [text.alerts.kinds[record.every]]
       : record.on === "silence"
         ? [text.alerts.kinds.silence, text.alerts.minutes(record.silence_minutes)]
         : [text.alerts.kinds[record.on], labelOf(record.metric), text.alerts.intervals[record.interval]];
   const webhook = "webhook" in record && record.webhook ? [text.alerts.webhookAt(new URL(record.webhook).host)] : [];
-  return [...what, ...(record.filters.length > 0 ? [text.alerts.filtered] : []), ...record.mail, ...webhook].join(" · ");
+  return [...condition, ...(record.filters.length > 0 ? [text.alerts.filtered] : []), ...record.mail, ...webhook].join(" · ");
 }
 
 function labelOf(name: string): string {

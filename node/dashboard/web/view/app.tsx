@@ -104,16 +104,16 @@ function Sites(props: { onSignOut: () => void }) {
 
   createEffect(() => {
     attempt();
-    const control = new AbortController();
-    onCleanup(() => control.abort());
-    client.sites(control.signal).then(
+    const controller = new AbortController();
+    onCleanup(() => controller.abort());
+    client.sites(controller.signal).then(
       ({ sites, overlooked_proxies }) => {
         setError(null);
         setProxies(overlooked_proxies ?? []);
         setSites(sites.toSorted((a, b) => a.domain.localeCompare(b.domain)));
       },
       (cause) => {
-        if (control.signal.aborted) return;
+        if (controller.signal.aborted) return;
         setError(errorMessage(cause));
       },
     );

@@ -8,7 +8,7 @@ import { expandSegments, filterForRow, toApi, toggle, toVisitFilters } from "../
 import { days, formatMargin, formatShort } from "../model/format";
 import { apiMetricNames, type MetricScope, metricLabel, metrics, type SiteFeatures } from "../model/metrics";
 import { panels } from "../model/panels";
-import { compared, comparisonQuery, latestRange, type Period, resolve } from "../model/period";
+import { comparisonQuery, comparisonRange, latestRange, type Period, resolvePeriod } from "../model/period";
 import { amounts, numberOf } from "../model/values";
 import { text } from "../text";
 import { Alerts } from "./alerts";
@@ -53,8 +53,8 @@ export function Dashboard(props: { site: Site; sites: Site[]; view: View; onView
     // The default period excludes today, so a site on its first day shows today.
     return range.from === today() ? { name: "day" } : { name: "custom", ...range };
   });
-  const range = createMemo(() => resolve(period(), today()), null, { equals: sameRange });
-  const before = createMemo(() => compared(period(), range(), props.view.comparison), null, { equals: sameRange });
+  const range = createMemo(() => resolvePeriod(period(), today()), null, { equals: sameRange });
+  const before = createMemo(() => comparisonRange(period(), range(), props.view.comparison), null, { equals: sameRange });
 
   const goals = createRecords(domain, "goals");
   const segments = createRecords(domain, "segments");
@@ -85,7 +85,7 @@ export function Dashboard(props: { site: Site; sites: Site[]; view: View; onView
     };
   };
   const total = createReport(() => totalQuery("all"), refreshTick);
-  const sold = createReport(() => (features().hasSales ? totalQuery("sales") : null), refreshTick);
+  const salesReport = createReport(() => (features().hasSales ? totalQuery("sales") : null), refreshTick);
   const converted = createReport(() => (features().hasGoal ? totalQuery("goal") : null), refreshTick);
   const visitors = (): number | null => numberOf(total.response()?.results[0]?.metrics[0]);
   // Only a response to the current query counts. The previous response stays visible while the next one loads.
@@ -130,16 +130,16 @@ export function Dashboard(props: { site: Site; sites: Site[]; view: View; onView
     if (isOutsideRange && isEmpty() && !props.view.period) setLatest({ domain: domain(), range: found });
   });
 
-  const soldToday = createReport(
+  const salesTodayReport = createReport(
     () => (features().hasSales ? { site_id: domain(), date_range: [today(), today()], metrics: ["total_revenue"] } : null),
     liveTick,
   );
   const salesToday = (): string | null => {
-    const response = soldToday.response();
+    const response = salesTodayReport.response();
     const currency = site().currency;
     if (!response || !currency) return null;
-    const sold = amounts(response.results[0]?.metrics[0]);
-    return formatShort(sold.length > 0 ? sold : { value: 0, currency });
+    const sales = amounts(response.results[0]?.metrics[0]);
+    return formatShort(sales.length > 0 ? sales : { value: 0, currency });
   };
 
   // Refreshes the reports that can still change, at most once per `refreshMsMin`.
@@ -232,7 +232,7 @@ export function Dashboard(props: { site: Site; sites: Site[]; view: View; onView
             </p>
           )}
         </Show>
-        <Show when={total.error() ?? sold.error() ?? converted.error()}>
+        <Show when={total.error() ?? salesReport.error() ?? converted.error()}>
           {(message) => (
             <div class="notice warning" role="alert" data-testid="failure">
               <p>{message()}</p>
@@ -259,7 +259,7 @@ export function Dashboard(props: { site: Site; sites: Site[]; view: View; onView
             context={context()}
             range={range()}
             before={before()}
-            totals={{ all: total.response(), sales: sold.response(), goal: converted.response() }}
+            totals={{ all: total.response(), sales: salesReport.response(), goal: converted.response() }}
             firstDay={total.request()?.date_range === "all" ? (total.response()?.meta.date_range?.[0].slice(0, 10) ?? null) : null}
             features={features()}
             notes={notes}
@@ -268,7 +268,7 @@ export function Dashboard(props: { site: Site; sites: Site[]; view: View; onView
             clock={clock()}
             today={today()}
             refreshTick={refreshTick}
-            isSlow={total.isSlow() || sold.isSlow() || converted.isSlow()}
+            isSlow={total.isSlow() || salesReport.isSlow() || converted.isSlow()}
             onPick={panelProps.onPick}
             onView={props.onView}
           >

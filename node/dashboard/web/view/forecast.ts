@@ -19,11 +19,11 @@ export function createForecast(
     const parsedQuery = JSON.parse(request) as ForecastQuery | null;
     currentBucket();
     if (!parsedQuery) return;
-    const control = new AbortController();
-    onCleanup(() => control.abort());
-    client.forecast(parsedQuery, control.signal).then(
-      (response) => control.signal.aborted || setLast({ key: request, response }),
-      (cause) => control.signal.aborted || setLast({ key: request, error: errorMessage(cause) }),
+    const controller = new AbortController();
+    onCleanup(() => controller.abort());
+    client.forecast(parsedQuery, controller.signal).then(
+      (response) => controller.signal.aborted || setLast({ key: request, response }),
+      (cause) => controller.signal.aborted || setLast({ key: request, error: errorMessage(cause) }),
     );
   });
   const current = createMemo(() => (last()?.key === key() ? last() : null));

@@ -4,7 +4,7 @@ import { createSignal, For, Switch } from "solid-js";
 import type { Anomaly, Forecast, ForecastQuery } from "../api/forecast";
 import { dimensionLabel, valueLabel } from "../model/dimensions";
 import { largestAnomalies } from "../model/forecast";
-import { bucket, dash, formatChange, formatExpected, formatShortBucket, share } from "../model/format";
+import { bucket, dash, formatChange, formatExpected, formatShare, formatShortBucket } from "../model/format";
 import type { Metric } from "../model/metrics";
 import { text } from "../text";
 import { Match, Show } from "./conditional";
@@ -45,7 +45,7 @@ export function ForecastSummary(props: ForecastSummaryProps) {
         {(error) => (
           <p class="legend muted">
             <span title={text.forecast.bandHint}>
-              <span class="swatch is-band" /> {text.forecast.bandWithError(share(error().relative, 1))}
+              <span class="swatch is-band" /> {text.forecast.bandWithError(formatShare(error().relative, 1))}
             </span>
             <Show when={props.isAhead}>
               <span>
@@ -78,7 +78,7 @@ export function ForecastSummary(props: ForecastSummaryProps) {
           <Dialog title={bucket(anomaly().time, props.query.interval)} onClose={() => setOpened(null)}>
             <Explanation
               {...props}
-              odd={anomaly()}
+              anomaly={anomaly()}
               onPick={(dimension, value) => {
                 setOpened(null);
                 props.onPick(dimension, value);
@@ -91,17 +91,17 @@ export function ForecastSummary(props: ForecastSummaryProps) {
   );
 }
 
-function Explanation(props: ForecastSummaryProps & { odd: Anomaly }) {
-  const explained = createForecast(() => ({ ...props.query, explain: props.odd.time }));
-  const rows = (): Anomaly["rows"] => explained.response()?.odd.find(({ time }) => time === props.odd.time)?.rows;
+function Explanation(props: ForecastSummaryProps & { anomaly: Anomaly }) {
+  const explained = createForecast(() => ({ ...props.query, explain: props.anomaly.time }));
+  const rows = (): Anomaly["rows"] => explained.response()?.odd.find(({ time }) => time === props.anomaly.time)?.rows;
   const format = (value: number | null): string => (value === null ? dash : formatExpected(value, props.metric.kind, props.query.currency));
   return (
     <div class="form" data-testid="explanation">
       <p>
         <span class="tile-label">{props.label}</span>
         <br />
-        <span class="tile-value">{format(props.odd.value)}</span>{" "}
-        <span class="muted">{text.forecast.expectedRange(format(props.odd.lower), format(props.odd.upper))}</span>
+        <span class="tile-value">{format(props.anomaly.value)}</span>{" "}
+        <span class="muted">{text.forecast.expectedRange(format(props.anomaly.lower), format(props.anomaly.upper))}</span>
       </p>
       <div aria-live="polite">
         <Switch fallback={<p class="muted">{text.forecast.looking}</p>}>
@@ -124,7 +124,7 @@ function Explanation(props: ForecastSummaryProps & { odd: Anomaly }) {
                       </th>
                       <td>{format(row.usual)}</td>
                       <td>{format(row.value)}</td>
-                      <td>{share(row.share, 1)}</td>
+                      <td>{formatShare(row.share, 1)}</td>
                     </tr>
                   )}
                 </For>

@@ -3,7 +3,7 @@
 import { For, Index } from "solid-js";
 import { dimensionLabel } from "../model/dimensions";
 import { type Filter, filterForRow, isSame } from "../model/filters";
-import { dash, formatChange, formatShort, formatValue, markEstimate, share } from "../model/format";
+import { dash, formatChange, formatShare, formatShort, formatValue, markEstimate } from "../model/format";
 import type { Column, ColumnName, ListRow } from "../model/panels";
 import { amounts, numberOf } from "../model/values";
 import { text } from "../text";
@@ -125,7 +125,7 @@ function TableRow(props: ListContext & { row: ListRow; most: number; onPick: (di
                 {markEstimate(formatShort(value(), column.kind), props.isEstimate(column) && value() != null)}
               </td>
               <Show when={column.name === "visitors" && showsShare(props)}>
-                <td class="number is-part">{props.visitors === null ? "" : share(numberOf(value()) ?? 0, props.visitors)}</td>
+                <td class="number is-part">{props.visitors === null ? "" : formatShare(numberOf(value()) ?? 0, props.visitors)}</td>
               </Show>
               <Show when={column.name === "visitors" && props.isCompared}>
                 <td class={"number is-change " + tone(props.row.change)}>

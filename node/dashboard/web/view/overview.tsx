@@ -50,11 +50,15 @@ export function Overview(props: {
   const shownMetrics = createMemo(() => metricsOf(props.features));
   const metric = createMemo((): Metric => shownMetrics().find((metric) => metric.name === props.view.metric) ?? shownMetrics()[0]!);
 
-  const drawn = createMemo((): Range | null => props.range ?? (props.firstDay ? { from: props.firstDay, to: props.today } : null), null, {
-    equals: (a, b) => a?.from === b?.from && a?.to === b?.to,
-  });
+  const chartRange = createMemo(
+    (): Range | null => props.range ?? (props.firstDay ? { from: props.firstDay, to: props.today } : null),
+    null,
+    {
+      equals: (a, b) => a?.from === b?.from && a?.to === b?.to,
+    },
+  );
   const choices = createMemo((): [Interval, ...Interval[]] => {
-    const known = drawn();
+    const known = chartRange();
     return known ? intervals(known) : ["day"];
   });
   const interval = createMemo((): Interval => choices().find((choice) => choice === props.view.interval) ?? choices()[0]);
@@ -67,7 +71,7 @@ export function Overview(props: {
   );
   const currency = createMemo(() => currencies().find((name) => name === props.view.currency) ?? currencies()[0] ?? props.currency);
 
-  const lineQuery = (date_range: Query["date_range"], scope = metric().scope): Query => {
+  const seriesQuery = (date_range: Query["date_range"], scope = metric().scope): Query => {
     const all = filtersOf(props.context, scope);
     return {
       site_id: props.context.site_id,
@@ -78,21 +82,21 @@ export function Overview(props: {
       include: { time_labels: true },
     };
   };
-  const line = createReport(() => (drawn() ? lineQuery(props.context.date_range) : null), props.refreshTick);
-  const lineBefore = createReport(() => (props.before ? lineQuery([props.before.from, props.before.to]) : null), props.refreshTick);
+  const seriesReport = createReport(() => (chartRange() ? seriesQuery(props.context.date_range) : null), props.refreshTick);
+  const comparisonReport = createReport(() => (props.before ? seriesQuery([props.before.from, props.before.to]) : null), props.refreshTick);
 
   const series = createMemo(() => {
-    const response = line.response();
-    const request = line.request();
+    const response = seriesReport.response();
+    const request = seriesReport.request();
     // Just after the metric changes, the response may still belong to the previous metric's scope.
     if (!response || !request || !includesMetric(request, metric())) return null;
     const shown = intervalOf(request);
-    const earlier = lineBefore.response();
-    const earlierRequest = lineBefore.request();
+    const earlier = comparisonReport.response();
+    const earlierRequest = comparisonReport.request();
     const rows = (response: Answer) =>
       response.results.map(({ dimensions, metrics }) => ({ dimensions, metrics: metrics.map((value) => numberOf(value, currency())) }));
     const lines: SeriesInput = {
-      labels: labels(response.meta.time_labels, request, shown, drawn()),
+      labels: labels(response.meta.time_labels, request, shown, chartRange()),
       rows: rows(response),
       comparison:
         earlier && earlierRequest && intervalOf(earlierRequest) === shown && includesMetric(earlierRequest, metric())
@@ -103,7 +107,7 @@ export function Overview(props: {
   });
 
   const forecastQuery = createMemo((): ForecastQuery | null => {
-    const [range, width] = [drawn(), interval()];
+    const [range, width] = [chartRange(), interval()];
     if (!client.has("forecast") || !range || (width !== "hour" && width !== "day")) return null;
     const horizon = horizonOf(range, width, props.today);
     if (horizon === null) return null;
@@ -123,17 +127,17 @@ export function Overview(props: {
   const overlaid = createMemo(() => {
     const [known, response] = [series(), forecast.response()];
     // While the series is loading, the displayed one belongs to the previous query.
-    return known && response && !response.unavailable && !line.isLoading() ? overlay(known, response) : null;
+    return known && response && !response.unavailable && !seriesReport.isLoading() ? overlay(known, response) : null;
   });
 
   const notes = createMemo(() => {
-    const range = drawn();
+    const range = chartRange();
     return range ? notesAt(props.notes.list(), series()?.labels ?? [], range, props.timezone) : new Map<number, never>();
   });
 
   return (
-    <section class="card overview" classList={{ "is-loading": line.isLoading() }}>
-      <Progress isSlow={props.isSlow || line.isSlow()} />
+    <section class="card overview" classList={{ "is-loading": seriesReport.isLoading() }}>
+      <Progress isSlow={props.isSlow || seriesReport.isSlow()} />
       <Headline
         responses={props.totals}
         metrics={shownMetrics()}
@@ -146,13 +150,13 @@ export function Overview(props: {
       />
       <div class="overview-body">
         <div class="tools">
-          <Notes notes={props.notes} day={drawn()?.to ?? props.today} timezone={props.timezone} />
+          <Notes notes={props.notes} day={chartRange()?.to ?? props.today} timezone={props.timezone} />
           <Download
             label={text.metrics.overTime(text.metrics.label)}
             queries={() => ({
-              all: lineQuery(props.context.date_range, "all"),
-              sales: props.features.hasSales ? lineQuery(props.context.date_range, "sales") : null,
-              goal: props.features.hasGoal ? lineQuery(props.context.date_range, "goal") : null,
+              all: seriesQuery(props.context.date_range, "all"),
+              sales: props.features.hasSales ? seriesQuery(props.context.date_range, "sales") : null,
+              goal: props.features.hasGoal ? seriesQuery(props.context.date_range, "goal") : null,
             })}
           />
           <Show when={metric().kind === "money" && currencies().length > 1}>
@@ -182,7 +186,7 @@ export function Overview(props: {
             </select>
           </Show>
         </div>
-        <Show when={line.error()}>
+        <Show when={seriesReport.error()}>
           {(message) => (
             <p class="note warning" role="alert">
               {message()}
@@ -190,23 +194,23 @@ export function Overview(props: {
           )}
         </Show>
         <Show when={overlaid() ?? series()} fallback={<div class="chart chart-frame skeleton" aria-hidden="true" />}>
-          {(drawn) => (
+          {(chartSeries) => (
             <Chart
-              series={drawn()}
+              series={chartSeries()}
               expected={overlaid()?.expected ?? null}
               metric={metric()}
               label={metricLabel(metric(), props.context.hasRevenue)}
               currency={currency()}
-              interval={drawn().shown}
+              interval={chartSeries().shown}
               notes={notes()}
-              isStale={line.isLoading()}
-              isEstimate={isEstimate(line.response(), metric().apiNameByDimension ?? metric().apiName)}
+              isStale={seriesReport.isLoading()}
+              isEstimate={isEstimate(seriesReport.response(), metric().apiNameByDimension ?? metric().apiName)}
             />
           )}
         </Show>
         {props.children}
       </div>
-      <Show when={!line.error() && forecastQuery()}>
+      <Show when={!seriesReport.error() && forecastQuery()}>
         {(query) => (
           <ForecastSummary
             query={query()}
@@ -227,8 +231,8 @@ const includesMetric = (query: Query, metric: Metric): boolean => query.metrics.
 const intervalOf = (query: Query): Interval => (query.dimensions?.[0] ?? "time:day").slice("time:".length) as Interval;
 
 /** Prefers the node's labels, which account for days of 23 and 25 hours. Otherwise generates labels for the range. */
-function labels(sent: string[] | undefined, request: Query, interval: Interval, drawn: Range | null): string[] {
+function labels(sent: string[] | undefined, request: Query, interval: Interval, chartRange: Range | null): string[] {
   if (sent && sent.length > 0) return sent;
-  const range = typeof request.date_range === "string" ? drawn : { from: request.date_range[0], to: request.date_range[1] };
+  const range = typeof request.date_range === "string" ? chartRange : { from: request.date_range[0], to: request.date_range[1] };
   return range ? bucketLabels(range, interval) : [];
 }

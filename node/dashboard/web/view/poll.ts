@@ -16,23 +16,23 @@ export interface Poll<Result> {
 export function createPoll<Result>(fetchResult: (signal: AbortSignal) => Promise<Result>): Poll<Result> {
   const [latest, setLatest] = createSignal<{ response: Result; at: Date } | null>(null);
   const [error, setError] = createSignal<string | null>(null);
-  const control = new AbortController();
+  const controller = new AbortController();
   let timer: ReturnType<typeof setTimeout> | undefined;
   const poll = async (): Promise<void> => {
     let failure: string | null = null;
     try {
-      const response = await fetchResult(AbortSignal.any([control.signal, AbortSignal.timeout(timeoutMs)]));
-      if (!control.signal.aborted) setLatest({ response, at: new Date() });
+      const response = await fetchResult(AbortSignal.any([controller.signal, AbortSignal.timeout(timeoutMs)]));
+      if (!controller.signal.aborted) setLatest({ response, at: new Date() });
     } catch (cause) {
       failure = errorMessage(cause);
     }
-    if (control.signal.aborted) return;
+    if (controller.signal.aborted) return;
     setError(failure);
     timer = setTimeout(() => void poll(), pauseMs);
   };
   void poll();
   onCleanup(() => {
-    control.abort();
+    controller.abort();
     clearTimeout(timer);
   });
   return { latest, error };

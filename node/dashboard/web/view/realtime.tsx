@@ -24,13 +24,13 @@ export function createRealtime(domain: Accessor<string>, onUpdate: () => void): 
   onCleanup(() => document.removeEventListener("visibilitychange", onVisibility));
 
   createEffect((before: string | undefined) => {
-    const present = domain();
-    if (present !== before) setVisitors(null);
-    if (!isVisible()) return present;
+    const currentDomain = domain();
+    if (currentDomain !== before) setVisitors(null);
+    if (!isVisible()) return currentDomain;
     let source: EventSource;
     let retry: ReturnType<typeof setTimeout> | undefined;
     const listen = (): void => {
-      source = new EventSource("/api/v1/realtime?site=" + encodeURIComponent(present));
+      source = new EventSource("/api/v1/realtime?site=" + encodeURIComponent(currentDomain));
       source.addEventListener("realtime", ({ data }) => {
         setConnected(true);
         setVisitors((JSON.parse(data) as Update).visitors);
@@ -50,7 +50,7 @@ export function createRealtime(domain: Accessor<string>, onUpdate: () => void): 
       clearTimeout(retry);
       setConnected(false);
     });
-    return present;
+    return currentDomain;
   });
 
   return { visitors, isConnected };

@@ -26,10 +26,10 @@ export function createRecords<Kind extends keyof Kept>(
     const site = domain();
     const changesBefore = changes;
     refreshTick?.();
-    const control = new AbortController();
-    onCleanup(() => control.abort());
+    const controller = new AbortController();
+    onCleanup(() => controller.abort());
     // Errors are ignored, because the reports already display them. The list stays empty until it is fetched again.
-    client.records(site, kind, control.signal).then(
+    client.records(site, kind, controller.signal).then(
       // Discard a list that was requested before a local change, because it would hide that change until the next refresh.
       (list) => (refreshTick && changes > changesBefore) || setStored({ domain: site, list }),
       () => undefined,

@@ -47,18 +47,18 @@ export function createReport(query: Accessor<Query | null>, refreshTick: Accesso
     site = request?.site_id;
     if (!request) return;
 
-    const control = new AbortController();
-    onCleanup(() => control.abort());
+    const controller = new AbortController();
+    onCleanup(() => controller.abort());
     let isRunning = false;
     const fetchReport = async (): Promise<void> => {
       isRunning = true;
       try {
-        const response = await client.query(request, control.signal);
-        if (control.signal.aborted) return;
+        const response = await client.query(request, controller.signal);
+        if (controller.signal.aborted) return;
         setShown({ response, request });
         setError(null);
       } catch (cause) {
-        if (control.signal.aborted) return;
+        if (controller.signal.aborted) return;
         setError(errorMessage(cause));
       }
       isRunning = false;

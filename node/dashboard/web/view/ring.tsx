@@ -105,7 +105,7 @@ function Steps(props: { snapshot: RingSnapshot }) {
         <Index each={list()}>
           {(step) => (
             <li>
-              <p>{step().what}</p>
+              <p>{step().label}</p>
               <Snippet text={step().command} />
             </li>
           )}

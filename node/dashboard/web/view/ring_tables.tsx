@@ -81,13 +81,15 @@ export function Nodes(props: { snapshot: RingSnapshot }) {
 export function Groups(props: { snapshot: RingSnapshot }) {
   const [isOpen, setOpen] = createSignal(false);
   const rows = createMemo(() => groupRows(props.snapshot));
-  const bad = (): number => rows().filter(({ isHealthy }) => !isHealthy).length;
-  const shown = () => (isOpen() ? rows() : rows().slice(0, Math.min(bad(), groupsMax)));
+  const unhealthyCount = (): number => rows().filter(({ isHealthy }) => !isHealthy).length;
+  const shown = () => (isOpen() ? rows() : rows().slice(0, Math.min(unhealthyCount(), groupsMax)));
   const { group, replicasOn, leader, lag } = ringText.columns;
   return (
     <TableCard
       name="groups"
-      title={bad() > 0 ? ringText.groups.someUnhealthy(bad(), rows().length) : ringText.groups.allHealthy(rows().length)}
+      title={
+        unhealthyCount() > 0 ? ringText.groups.someUnhealthy(unhealthyCount(), rows().length) : ringText.groups.allHealthy(rows().length)
+      }
       columns={[{ name: group }, { name: replicasOn }, { name: leader }, { name: lag }]}
       isEmpty={shown().length === 0}
       foot={
@@ -123,7 +125,7 @@ export function Jobs(props: { snapshot: RingSnapshot }) {
       <Index each={jobs(props.snapshot)}>
         {(job) => (
           <tr>
-            <th scope="row">{job().what}</th>
+            <th scope="row">{job().label}</th>
             <td classList={{ "is-bad": job().isFailing }}>{job().state}</td>
           </tr>
         )}

@@ -4,7 +4,7 @@ import { createSignal, For, type JSX } from "solid-js";
 import type { Segment } from "../api/types";
 import { noGoal, type View } from "../model/address";
 import type { Day, Range } from "../model/dates";
-import { type Filter, fromApi, segmentDimension, sentence } from "../model/filters";
+import { type Filter, filterLabel, fromApi, segmentDimension } from "../model/filters";
 import { days } from "../model/format";
 import { text } from "../text";
 import { Show } from "./conditional";
@@ -41,7 +41,7 @@ export function Scope(props: {
   const label = (filter: Filter): string =>
     filter.dimension === segmentDimension
       ? `${text.segment.name}: ${segmentOf(filter)?.name ?? text.segment.unknown(filter.values[0] ?? "")}`
-      : sentence(filter);
+      : filterLabel(filter);
   const replace = (old: Filter | "new" | null, next: Filter[]): void => {
     const others = filters().flatMap((filter) => (filter === old ? next : [filter]));
     props.onView({ filters: old === "new" ? [...others, ...next] : others });

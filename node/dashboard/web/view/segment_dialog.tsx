@@ -2,7 +2,7 @@
 
 import { createSignal, For } from "solid-js";
 import type { Segment } from "../api/types";
-import { type Filter, fromApi, segmentDimension, sentence, toApi } from "../model/filters";
+import { type Filter, filterLabel, fromApi, segmentDimension, toApi } from "../model/filters";
 import { text } from "../text";
 import { createAttempt } from "./attempt";
 import { Show } from "./conditional";
@@ -56,7 +56,7 @@ export function SegmentDialog(props: {
         </label>
         <ul class="sentences">
           <For each={saved() ?? []}>
-            {(filter) => <li>{filter.dimension === segmentDimension ? text.segment.name : sentence(filter)}</li>}
+            {(filter) => <li>{filter.dimension === segmentDimension ? text.segment.name : filterLabel(filter)}</li>}
           </For>
         </ul>
         <ErrorMessage />
