@@ -21,7 +21,7 @@ pub struct LogId {
 pub struct LogEntry {
     #[prost(message, optional, tag = "1")]
     pub id: ::core::option::Option<LogId>,
-    /// How the body is to be read, as the log on disk keeps it.
+    /// The type of the body, as stored in the log on disk.
     #[prost(uint32, tag = "2")]
     pub kind: u32,
     #[prost(bytes = "bytes", tag = "3")]
@@ -34,17 +34,18 @@ pub struct AppendFrames {
 }
 #[derive(Clone, PartialEq, ::prost::Message)]
 pub struct AppendFrame {
-    /// Chosen by the sender for each run of appends in order; an empty append ends the session.
+    /// Identifies an ordered sequence of appends, and is chosen by the sender. A frame without an
+    /// append ends the session.
     #[prost(uint64, tag = "1")]
     pub session: u64,
     #[prost(uint32, tag = "2")]
     pub group: u32,
     #[prost(message, optional, tag = "3")]
     pub append: ::core::option::Option<Append>,
-    /// A single append outside the order of the others.
+    /// A heartbeat is a single append that is not ordered with the others.
     #[prost(bool, tag = "4")]
     pub is_heartbeat: bool,
-    /// Of a heartbeat: a majority has acknowledged the leader a short time ago.
+    /// For a heartbeat: whether a quorum has recently acknowledged the leader.
     #[prost(bool, tag = "5")]
     pub is_backed: bool,
 }
@@ -75,19 +76,19 @@ pub struct AppendReply {
 pub mod append_reply {
     #[derive(Clone, PartialEq, Eq, Hash, ::prost::Oneof)]
     pub enum Outcome {
-        /// Everything up to here is on disk; absent before the first entry.
+        /// All entries up to this one are on disk. The log ID is absent if the log is empty.
         #[prost(message, tag = "2")]
         Matched(super::Matched),
-        /// The entry before the append is not here.
+        /// The replica does not have the entry that precedes the append.
         #[prost(message, tag = "3")]
         Conflict(super::LogId),
-        /// Somebody leads a later term.
+        /// The replica has seen a higher vote.
         #[prost(message, tag = "4")]
         HigherVote(super::Vote),
-        /// The session broke; the text says why.
+        /// The session failed with this error message.
         #[prost(string, tag = "5")]
         Closed(::prost::alloc::string::String),
-        /// The session is over, and all its appends were answered.
+        /// The session has ended, and every append has been answered.
         #[prost(message, tag = "6")]
         Ended(super::Ended),
     }
@@ -109,7 +110,7 @@ pub struct VoteRequest {
     pub last: ::core::option::Option<LogId>,
     #[prost(bool, tag = "4")]
     pub is_leadership_transfer: bool,
-    /// Only asks whether the vote would be granted.
+    /// A pre-vote, which only asks whether the vote would be granted.
     #[prost(bool, tag = "5")]
     pub is_trial: bool,
 }
@@ -137,7 +138,7 @@ pub struct TransferLeaderRequest {
 pub struct TransferLeaderReply {
     #[prost(bool, tag = "1")]
     pub is_accepted: bool,
-    /// Why it was not.
+    /// The reason if the transfer was not accepted.
     #[prost(string, tag = "2")]
     pub refusal: ::prost::alloc::string::String,
 }
@@ -156,7 +157,8 @@ pub mod snapshot_chunk {
         Rows(super::SnapshotRows),
         #[prost(message, tag = "3")]
         End(super::SnapshotEnd),
-        /// In the place of rows: the hashes of parts that the receiver holds, 16 bytes each; together they make one part.
+        /// Replaces rows that the receiver already has: the 16-byte hashes of parts that together form
+        /// one part.
         #[prost(bytes, tag = "4")]
         Held(::prost::bytes::Bytes),
     }
@@ -167,13 +169,13 @@ pub struct SnapshotHead {
     pub group: u32,
     #[prost(message, optional, tag = "2")]
     pub vote: ::core::option::Option<Vote>,
-    /// What the rows hold, as the sender's raft adapter encodes it.
+    /// The snapshot's metadata, as encoded by the sender's Raft adapter.
     #[prost(bytes = "bytes", tag = "3")]
     pub meta: ::prost::bytes::Bytes,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct SnapshotRows {
-    /// Key and value in turns.
+    /// Each key belongs to the value at the same index.
     #[prost(bytes = "bytes", repeated, tag = "1")]
     pub keys: ::prost::alloc::vec::Vec<::prost::bytes::Bytes>,
     #[prost(bytes = "bytes", repeated, tag = "2")]
@@ -183,7 +185,7 @@ pub struct SnapshotRows {
 pub struct SnapshotEnd {
     #[prost(uint64, tag = "1")]
     pub rows: u64,
-    /// BLAKE3 over the rows in order.
+    /// The BLAKE3 hash of all rows in order.
     #[prost(bytes = "bytes", tag = "2")]
     pub hash: ::prost::bytes::Bytes,
 }
@@ -194,13 +196,14 @@ pub struct HeldPartsRequest {
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct HeldPartsReply {
-    /// 16 bytes for each part, one after the other.
+    /// The concatenated 16-byte hashes of the parts.
     #[prost(bytes = "bytes", tag = "1")]
     pub hashes: ::prost::bytes::Bytes,
-    /// More is being read elsewhere: it is worth asking again before anything is sent.
+    /// Whether the receiver is still prefetching parts. If so, the sender should ask again before it
+    /// sends.
     #[prost(bool, tag = "2")]
     pub is_gathering: bool,
-    /// One chunk may name several of these parts: true of every receiver.
+    /// Whether one chunk may refer to several parts. Every receiver sets this.
     #[prost(bool, tag = "3")]
     pub takes_several: bool,
 }
@@ -300,8 +303,8 @@ pub mod raft_client {
             self.inner = self.inner.max_encoding_message_size(limit);
             self
         }
-        /// One stream for each pair of nodes and kind of traffic carries the appends of all groups; a frame with many of them
-        /// is one message.
+        /// Carries the appends of all groups, on one stream for each pair of nodes and traffic class. One
+        /// message can hold many frames.
         pub async fn replicate(
             &mut self,
             request: impl tonic::IntoStreamingRequest<Message = super::AppendFrames>,
@@ -371,7 +374,7 @@ pub mod raft_client {
                 .insert(GrpcMethod::new("ringtail.peer.v1.Raft", "TransferLeader"));
             self.inner.unary(req, path, codec).await
         }
-        /// The state of a group, in chunks; the first message names it.
+        /// Sends a snapshot of a group in chunks. The first message identifies the group.
         pub async fn install_snapshot(
             &mut self,
             request: impl tonic::IntoStreamingRequest<Message = super::SnapshotChunk>,
@@ -393,7 +396,8 @@ pub mod raft_client {
                 .insert(GrpcMethod::new("ringtail.peer.v1.Raft", "InstallSnapshot"));
             self.inner.client_streaming(req, path, codec).await
         }
-        /// What arrived of a snapshot whose transfer broke, and rows that the receiver has from elsewhere: they need not be sent.
+        /// Lists the snapshot parts that the receiver already has, from an interrupted transfer or another
+        /// source. The sender can skip them.
         pub async fn held_parts(
             &mut self,
             request: impl tonic::IntoRequest<super::HeldPartsRequest>,
@@ -436,8 +440,8 @@ pub mod raft_server {
             >
             + std::marker::Send
             + 'static;
-        /// One stream for each pair of nodes and kind of traffic carries the appends of all groups; a frame with many of them
-        /// is one message.
+        /// Carries the appends of all groups, on one stream for each pair of nodes and traffic class. One
+        /// message can hold many frames.
         async fn replicate(
             &self,
             request: tonic::Request<tonic::Streaming<super::AppendFrames>>,
@@ -453,12 +457,13 @@ pub mod raft_server {
             tonic::Response<super::TransferLeaderReply>,
             tonic::Status,
         >;
-        /// The state of a group, in chunks; the first message names it.
+        /// Sends a snapshot of a group in chunks. The first message identifies the group.
         async fn install_snapshot(
             &self,
             request: tonic::Request<tonic::Streaming<super::SnapshotChunk>>,
         ) -> std::result::Result<tonic::Response<super::SnapshotReply>, tonic::Status>;
-        /// What arrived of a snapshot whose transfer broke, and rows that the receiver has from elsewhere: they need not be sent.
+        /// Lists the snapshot parts that the receiver already has, from an interrupted transfer or another
+        /// source. The sender can skip them.
         async fn held_parts(
             &self,
             request: tonic::Request<super::HeldPartsRequest>,
@@ -806,14 +811,14 @@ pub mod raft_server {
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct JoinRequest {
-    /// `id.secret` of the token.
+    /// The join token, in the form `id.secret`.
     #[prost(string, tag = "1")]
     pub token: ::prost::alloc::string::String,
     #[prost(message, optional, tag = "3")]
     pub addresses: ::core::option::Option<NodeAddresses>,
     #[prost(string, tag = "4")]
     pub zone: ::prost::alloc::string::String,
-    /// Chosen by the caller: asking again after a lost answer gives the same node.
+    /// An idempotency key chosen by the caller. A retry with the same key returns the same node ID.
     #[prost(bytes = "bytes", tag = "5")]
     pub attempt: ::prost::bytes::Bytes,
     #[prost(uint32, tag = "6")]
@@ -830,20 +835,22 @@ pub struct NodeAddresses {
 }
 #[derive(Clone, PartialEq, ::prost::Message)]
 pub struct JoinReply {
-    /// 16 bytes.
+    /// The 16-byte cluster ID.
     #[prost(bytes = "bytes", tag = "1")]
     pub cluster: ::prost::bytes::Bytes,
     #[prost(uint64, tag = "2")]
     pub node: u64,
-    /// DER.
+    /// The certificate of the ring's authority, in DER format.
     #[prost(bytes = "bytes", tag = "4")]
     pub authority_certificate: ::prost::bytes::Bytes,
-    /// PKCS#8, DER: every node makes its own certificate, and can admit others.
+    /// The authority's key in PKCS#8 DER format. Each node issues its own certificate and can admit
+    /// other nodes.
     #[prost(bytes = "bytes", tag = "5")]
     pub authority_key: ::prost::bytes::Bytes,
     #[prost(message, repeated, tag = "6")]
     pub nodes: ::prost::alloc::vec::Vec<PeerNode>,
-    /// The ring's salts, as `FetchSalts` gives them: a joiner that made its own could come to lead with them.
+    /// The ring's salts, in the format of `FetchSalts`. Without them, a new node could become leader
+    /// with salts of its own.
     #[prost(bytes = "bytes", tag = "7")]
     pub salts: ::prost::bytes::Bytes,
 }
@@ -856,16 +863,16 @@ pub struct PeerNode {
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct ProposeRequest {
-    /// A metadata entry as the log keeps it.
+    /// A metadata entry in the log's encoding.
     #[prost(bytes = "bytes", tag = "1")]
     pub entry: ::prost::bytes::Bytes,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct ProposeReply {
-    /// The machine's reply.
+    /// The state machine's response.
     #[prost(bytes = "bytes", tag = "1")]
     pub reply: ::prost::bytes::Bytes,
-    /// Where the entry stands in the log.
+    /// The log index of the entry.
     #[prost(uint64, tag = "2")]
     pub index: u64,
 }
@@ -880,7 +887,7 @@ pub struct ReadIndexReply {
 pub struct FetchSaltsRequest {}
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct FetchSaltsReply {
-    /// The salts file, as it is stored.
+    /// The contents of the salts file.
     #[prost(bytes = "bytes", tag = "1")]
     pub salts: ::prost::bytes::Bytes,
 }
@@ -895,7 +902,7 @@ pub mod joining_client {
     )]
     use tonic::codegen::*;
     use tonic::codegen::http::Uri;
-    /// The only service that a node without a certificate of the ring may call.
+    /// The only service that can be called without a certificate of the ring.
     #[derive(Debug, Clone)]
     pub struct JoiningClient<T> {
         inner: tonic::client::Grpc<T>,
@@ -976,7 +983,7 @@ pub mod joining_client {
             self.inner = self.inner.max_encoding_message_size(limit);
             self
         }
-        /// Spends a token and makes the caller a node of the ring.
+        /// Consumes a join token and adds the caller to the ring.
         pub async fn join(
             &mut self,
             request: impl tonic::IntoRequest<super::JoinRequest>,
@@ -1013,13 +1020,13 @@ pub mod joining_server {
     /// Generated trait containing gRPC methods that should be implemented for use with JoiningServer.
     #[async_trait]
     pub trait Joining: std::marker::Send + std::marker::Sync + 'static {
-        /// Spends a token and makes the caller a node of the ring.
+        /// Consumes a join token and adds the caller to the ring.
         async fn join(
             &self,
             request: tonic::Request<super::JoinRequest>,
         ) -> std::result::Result<tonic::Response<super::JoinReply>, tonic::Status>;
     }
-    /// The only service that a node without a certificate of the ring may call.
+    /// The only service that can be called without a certificate of the ring.
     #[derive(Debug)]
     pub struct JoiningServer<T> {
         inner: Arc<T>,
@@ -1270,7 +1277,7 @@ pub mod ring_client {
             self.inner = self.inner.max_encoding_message_size(limit);
             self
         }
-        /// Proposes a metadata command at the leader of group 0.
+        /// Proposes a metadata command to the leader of group 0.
         pub async fn propose(
             &mut self,
             request: impl tonic::IntoRequest<super::ProposeRequest>,
@@ -1292,7 +1299,8 @@ pub mod ring_client {
                 .insert(GrpcMethod::new("ringtail.peer.v1.Ring", "Propose"));
             self.inner.unary(req, path, codec).await
         }
-        /// Up to where a node has to have applied group 0 to know everything that was acknowledged before; asked of the leader.
+        /// Returns the index of group 0 that a node must apply to see all acknowledged changes. Only the
+        /// leader serves this call.
         pub async fn read_index(
             &mut self,
             request: impl tonic::IntoRequest<super::ReadIndexRequest>,
@@ -1314,7 +1322,7 @@ pub mod ring_client {
                 .insert(GrpcMethod::new("ringtail.peer.v1.Ring", "ReadIndex"));
             self.inner.unary(req, path, codec).await
         }
-        /// The salts of visitor ids, which never enter a log.
+        /// Returns the salts for visitor IDs, which are never written to a log.
         pub async fn fetch_salts(
             &mut self,
             request: impl tonic::IntoRequest<super::FetchSaltsRequest>,
@@ -1354,17 +1362,18 @@ pub mod ring_server {
     /// Generated trait containing gRPC methods that should be implemented for use with RingServer.
     #[async_trait]
     pub trait Ring: std::marker::Send + std::marker::Sync + 'static {
-        /// Proposes a metadata command at the leader of group 0.
+        /// Proposes a metadata command to the leader of group 0.
         async fn propose(
             &self,
             request: tonic::Request<super::ProposeRequest>,
         ) -> std::result::Result<tonic::Response<super::ProposeReply>, tonic::Status>;
-        /// Up to where a node has to have applied group 0 to know everything that was acknowledged before; asked of the leader.
+        /// Returns the index of group 0 that a node must apply to see all acknowledged changes. Only the
+        /// leader serves this call.
         async fn read_index(
             &self,
             request: tonic::Request<super::ReadIndexRequest>,
         ) -> std::result::Result<tonic::Response<super::ReadIndexReply>, tonic::Status>;
-        /// The salts of visitor ids, which never enter a log.
+        /// Returns the salts for visitor IDs, which are never written to a log.
         async fn fetch_salts(
             &self,
             request: tonic::Request<super::FetchSaltsRequest>,
@@ -1617,12 +1626,13 @@ pub mod ring_server {
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct ForwardRequest {
-    /// Chosen by the sender, never twice on one stream.
+    /// Chosen by the sender, and unique within a stream.
     #[prost(uint64, tag = "1")]
     pub sequence: u64,
     #[prost(uint32, tag = "2")]
     pub group: u32,
-    /// A batch or a command as the log keeps it, with its version byte, without its stamp: the leader appends that.
+    /// A batch or command in the log's encoding, including the version byte. The leader appends the
+    /// timestamp.
     #[prost(bytes = "bytes", tag = "3")]
     pub entry: ::prost::bytes::Bytes,
 }
@@ -1637,10 +1647,10 @@ pub struct ForwardReply {
 pub mod forward_reply {
     #[derive(Clone, PartialEq, Eq, Hash, ::prost::Oneof)]
     pub enum Answer {
-        /// A quorum holds it on disk.
+        /// A quorum has stored the entry on disk.
         #[prost(message, tag = "2")]
         Committed(super::Committed),
-        /// It is applied: apply's reply.
+        /// The entry was applied. The value is the state machine's response.
         #[prost(bytes, tag = "3")]
         Applied(::prost::bytes::Bytes),
         #[prost(message, tag = "4")]
@@ -1651,26 +1661,26 @@ pub mod forward_reply {
 pub struct Committed {}
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct Refused {
-    /// An error kind's code.
+    /// The code of the error kind.
     #[prost(string, tag = "1")]
     pub kind: ::prost::alloc::string::String,
     #[prost(string, tag = "2")]
     pub message: ::prost::alloc::string::String,
-    /// True when the events may be in the log nonetheless.
+    /// True if the events may be committed despite the error.
     #[prost(bool, tag = "3")]
     pub may_commit: bool,
-    /// Who leads instead, if it is known.
+    /// The current leader, if known.
     #[prost(uint64, optional, tag = "4")]
     pub leader: ::core::option::Option<u64>,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct KeepSpooledRequest {
-    /// The node that sends this.
+    /// The ID of the sending node.
     #[prost(uint64, tag = "1")]
     pub owner: u64,
     #[prost(uint64, tag = "2")]
     pub file: u64,
-    /// The file as its owner keeps it, with its checksum.
+    /// The contents of the spool file, including its checksum.
     #[prost(bytes = "bytes", tag = "3")]
     pub content: ::prost::bytes::Bytes,
 }
@@ -1690,13 +1700,13 @@ pub struct AskSpooledRequest {
     #[prost(uint64, repeated, tag = "1")]
     pub files: ::prost::alloc::vec::Vec<u64>,
 }
-/// Files in neither list still wait at their owner.
+/// A file in neither list is still waiting at its owner.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct AskSpooledReply {
-    /// Their events are in their logs: copies may go.
+    /// Files whose events are in the log. Their copies can be deleted.
     #[prost(uint64, repeated, tag = "1")]
     pub done: ::prost::alloc::vec::Vec<u64>,
-    /// The owner lost them: whoever keeps a copy forwards it.
+    /// Files that the owner has lost. A node that holds a copy must forward it.
     #[prost(uint64, repeated, tag = "2")]
     pub lost: ::prost::alloc::vec::Vec<u64>,
 }
@@ -1791,7 +1801,7 @@ pub mod events_client {
             self.inner = self.inner.max_encoding_message_size(limit);
             self
         }
-        /// Events on their way to the leader; answers come as they become known, matched by sequence.
+        /// Forwards events to the leader. Replies arrive in any order and are matched by sequence number.
         pub async fn forward(
             &mut self,
             request: impl tonic::IntoStreamingRequest<Message = super::ForwardRequest>,
@@ -1816,7 +1826,7 @@ pub mod events_client {
                 .insert(GrpcMethod::new("ringtail.peer.v1.Events", "Forward"));
             self.inner.streaming(req, path, codec).await
         }
-        /// Keeps a copy of what another node spooled, on disk before the answer.
+        /// Stores a copy of another node's spool file. Replies once the copy is on disk.
         pub async fn keep_spooled(
             &mut self,
             request: impl tonic::IntoRequest<super::KeepSpooledRequest>,
@@ -1841,7 +1851,7 @@ pub mod events_client {
                 .insert(GrpcMethod::new("ringtail.peer.v1.Events", "KeepSpooled"));
             self.inner.unary(req, path, codec).await
         }
-        /// The events of these spool files are in their log.
+        /// Deletes the copies of spool files whose events are now in the log.
         pub async fn drop_spooled(
             &mut self,
             request: impl tonic::IntoRequest<super::DropSpooledRequest>,
@@ -1866,7 +1876,7 @@ pub mod events_client {
                 .insert(GrpcMethod::new("ringtail.peer.v1.Events", "DropSpooled"));
             self.inner.unary(req, path, codec).await
         }
-        /// What became of spool files, asked of their owner by whoever keeps copies.
+        /// Returns the state of spool files. A node that holds copies calls this on their owner.
         pub async fn ask_spooled(
             &mut self,
             request: impl tonic::IntoRequest<super::AskSpooledRequest>,
@@ -1912,12 +1922,12 @@ pub mod events_server {
             >
             + std::marker::Send
             + 'static;
-        /// Events on their way to the leader; answers come as they become known, matched by sequence.
+        /// Forwards events to the leader. Replies arrive in any order and are matched by sequence number.
         async fn forward(
             &self,
             request: tonic::Request<tonic::Streaming<super::ForwardRequest>>,
         ) -> std::result::Result<tonic::Response<Self::ForwardStream>, tonic::Status>;
-        /// Keeps a copy of what another node spooled, on disk before the answer.
+        /// Stores a copy of another node's spool file. Replies once the copy is on disk.
         async fn keep_spooled(
             &self,
             request: tonic::Request<super::KeepSpooledRequest>,
@@ -1925,7 +1935,7 @@ pub mod events_server {
             tonic::Response<super::KeepSpooledReply>,
             tonic::Status,
         >;
-        /// The events of these spool files are in their log.
+        /// Deletes the copies of spool files whose events are now in the log.
         async fn drop_spooled(
             &self,
             request: tonic::Request<super::DropSpooledRequest>,
@@ -1933,7 +1943,7 @@ pub mod events_server {
             tonic::Response<super::DropSpooledReply>,
             tonic::Status,
         >;
-        /// What became of spool files, asked of their owner by whoever keeps copies.
+        /// Returns the state of spool files. A node that holds copies calls this on their owner.
         async fn ask_spooled(
             &self,
             request: tonic::Request<super::AskSpooledRequest>,
@@ -2236,13 +2246,13 @@ pub mod events_server {
         const NAME: &'static str = SERVICE_NAME;
     }
 }
-/// What the answer has to include at least.
+/// The minimum log position that the response must reflect.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct Seen {
-    /// This entry of the site's partition.
+    /// The index of an entry in the site's partition that must be applied.
     #[prost(uint64, tag = "1")]
     pub index: u64,
-    /// All events up to this entry, late ones too.
+    /// All events up to this index must be included, even late ones.
     #[prost(uint64, tag = "2")]
     pub complete: u64,
 }
@@ -2250,29 +2260,28 @@ pub struct Seen {
 pub struct ReportRequest {
     #[prost(uint64, tag = "1")]
     pub site: u64,
-    /// As the caller named it.
+    /// The domain as the client specified it.
     #[prost(string, tag = "2")]
     pub domain: ::prost::alloc::string::String,
-    /// IANA name; empty is UTC.
+    /// An IANA time zone name. Empty means UTC.
     #[prost(string, tag = "3")]
     pub timezone: ::prost::alloc::string::String,
-    /// The request of the public API, JSON.
+    /// The public API's request, as JSON.
     #[prost(bytes = "bytes", tag = "4")]
     pub request: ::prost::bytes::Bytes,
     #[prost(message, optional, tag = "5")]
     pub seen: ::core::option::Option<Seen>,
-    /// What decides which day is today.
+    /// The current time, which determines relative date ranges.
     #[prost(int64, tag = "6")]
     pub now_ms: i64,
-    /// The answer may come from a replica that is not in touch with its group.
+    /// Whether a replica that has lost contact with its group may respond.
     #[prost(bool, tag = "7")]
     pub may_be_stale: bool,
-    /// The replica answers only with late events that it has merged already: to merge them it would have to checkpoint the
-    /// site, and another replica may have done that.
+    /// If set, the replica responds only if it has already merged the required late events. Merging
+    /// needs a checkpoint of the site, which another replica may already have made.
     #[prost(bool, tag = "8")]
     pub must_not_merge: bool,
-    /// The generation of the site's history that is asked, and how often the site was switched to another one, as the asking
-    /// node knows.
+    /// The generation to query and the site's number of generation switches, as known to the caller.
     #[prost(uint32, tag = "9")]
     pub generation: u32,
     #[prost(uint64, tag = "10")]
@@ -2280,7 +2289,7 @@ pub struct ReportRequest {
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct ReportReply {
-    /// The answer of the public API, JSON.
+    /// The public API's response, as JSON.
     #[prost(bytes = "bytes", tag = "1")]
     pub response: ::prost::bytes::Bytes,
 }
@@ -2288,7 +2297,7 @@ pub struct ReportReply {
 pub struct CurrentVisitorsRequest {
     #[prost(uint64, tag = "1")]
     pub site: u64,
-    /// The answer may come from a replica that is not in touch with its group.
+    /// Whether a replica that has lost contact with its group may respond.
     #[prost(bool, tag = "2")]
     pub may_be_stale: bool,
 }
@@ -2298,7 +2307,7 @@ pub struct CurrentVisitorsReply {
     pub visitors: u64,
     #[prost(int64, tag = "2")]
     pub as_of_unix_ms: i64,
-    /// The replica is not in touch with its group.
+    /// Whether the replica has lost contact with its group.
     #[prost(bool, tag = "3")]
     pub is_stale: bool,
 }
@@ -2306,13 +2315,13 @@ pub struct CurrentVisitorsReply {
 pub struct FindEventRequest {
     #[prost(uint64, tag = "1")]
     pub site: u64,
-    /// 16 bytes.
+    /// The 16-byte event ID.
     #[prost(bytes = "bytes", tag = "2")]
     pub id: ::prost::bytes::Bytes,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct FindEventReply {
-    /// JSON; empty when no such event was accepted.
+    /// The event as JSON. Empty if no such event was accepted.
     #[prost(bytes = "bytes", tag = "1")]
     pub found: ::prost::bytes::Bytes,
 }
@@ -2327,10 +2336,10 @@ pub struct ImportPositionRequest {
 pub struct ImportPositionReply {
     #[prost(uint64, tag = "1")]
     pub lines: u64,
-    /// 32 bytes.
+    /// The 32-byte hash of the imported lines.
     #[prost(bytes = "bytes", tag = "2")]
     pub hash: ::prost::bytes::Bytes,
-    /// The entry of the site's partition at which that is so.
+    /// The log index at which this position was read.
     #[prost(uint64, tag = "3")]
     pub index: u64,
 }
@@ -2343,7 +2352,7 @@ pub struct ImportKeyRequest {
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct ImportKeyReply {
-    /// 16 bytes, a secret.
+    /// The 16-byte secret key.
     #[prost(bytes = "bytes", tag = "1")]
     pub key: ::prost::bytes::Bytes,
 }
@@ -2369,7 +2378,7 @@ pub mod queries_client {
     )]
     use tonic::codegen::*;
     use tonic::codegen::http::Uri;
-    /// The asking node has checked the caller's key. The answering node never asks further.
+    /// The calling node has already authorized the client. The serving node never forwards the request.
     #[derive(Debug, Clone)]
     pub struct QueriesClient<T> {
         inner: tonic::client::Grpc<T>,
@@ -2450,7 +2459,7 @@ pub mod queries_client {
             self.inner = self.inner.max_encoding_message_size(limit);
             self
         }
-        /// A report over one site.
+        /// Runs a report query for one site.
         pub async fn report(
             &mut self,
             request: impl tonic::IntoRequest<super::ReportRequest>,
@@ -2472,7 +2481,7 @@ pub mod queries_client {
                 .insert(GrpcMethod::new("ringtail.peer.v1.Queries", "Report"));
             self.inner.unary(req, path, codec).await
         }
-        /// The number of current visitors of a site.
+        /// Returns the number of current visitors of a site.
         pub async fn current_visitors(
             &mut self,
             request: impl tonic::IntoRequest<super::CurrentVisitorsRequest>,
@@ -2497,7 +2506,7 @@ pub mod queries_client {
                 .insert(GrpcMethod::new("ringtail.peer.v1.Queries", "CurrentVisitors"));
             self.inner.unary(req, path, codec).await
         }
-        /// What became of an event.
+        /// Looks up an event by its ID.
         pub async fn find_event(
             &mut self,
             request: impl tonic::IntoRequest<super::FindEventRequest>,
@@ -2519,7 +2528,7 @@ pub mod queries_client {
                 .insert(GrpcMethod::new("ringtail.peer.v1.Queries", "FindEvent"));
             self.inner.unary(req, path, codec).await
         }
-        /// How far an import has come. Only the leader of the site's partition answers.
+        /// Returns the progress of an import. Only the leader of the site's partition serves this call.
         pub async fn import_position(
             &mut self,
             request: impl tonic::IntoRequest<super::ImportPositionRequest>,
@@ -2544,7 +2553,8 @@ pub mod queries_client {
                 .insert(GrpcMethod::new("ringtail.peer.v1.Queries", "ImportPosition"));
             self.inner.unary(req, path, codec).await
         }
-        /// The key under which the visitors of an import are hashed. Only the leader of the metadata answers.
+        /// Returns the key that hashes the visitors of an import. Only the metadata leader serves this
+        /// call.
         pub async fn import_key(
             &mut self,
             request: impl tonic::IntoRequest<super::ImportKeyRequest>,
@@ -2566,7 +2576,7 @@ pub mod queries_client {
                 .insert(GrpcMethod::new("ringtail.peer.v1.Queries", "ImportKey"));
             self.inner.unary(req, path, codec).await
         }
-        /// Ends an import: its late events are in the numbers, its key is forgotten.
+        /// Finishes an import: merges its late events and deletes its key.
         pub async fn finish_import(
             &mut self,
             request: impl tonic::IntoRequest<super::FinishImportRequest>,
@@ -2606,12 +2616,12 @@ pub mod queries_server {
     /// Generated trait containing gRPC methods that should be implemented for use with QueriesServer.
     #[async_trait]
     pub trait Queries: std::marker::Send + std::marker::Sync + 'static {
-        /// A report over one site.
+        /// Runs a report query for one site.
         async fn report(
             &self,
             request: tonic::Request<super::ReportRequest>,
         ) -> std::result::Result<tonic::Response<super::ReportReply>, tonic::Status>;
-        /// The number of current visitors of a site.
+        /// Returns the number of current visitors of a site.
         async fn current_visitors(
             &self,
             request: tonic::Request<super::CurrentVisitorsRequest>,
@@ -2619,12 +2629,12 @@ pub mod queries_server {
             tonic::Response<super::CurrentVisitorsReply>,
             tonic::Status,
         >;
-        /// What became of an event.
+        /// Looks up an event by its ID.
         async fn find_event(
             &self,
             request: tonic::Request<super::FindEventRequest>,
         ) -> std::result::Result<tonic::Response<super::FindEventReply>, tonic::Status>;
-        /// How far an import has come. Only the leader of the site's partition answers.
+        /// Returns the progress of an import. Only the leader of the site's partition serves this call.
         async fn import_position(
             &self,
             request: tonic::Request<super::ImportPositionRequest>,
@@ -2632,12 +2642,13 @@ pub mod queries_server {
             tonic::Response<super::ImportPositionReply>,
             tonic::Status,
         >;
-        /// The key under which the visitors of an import are hashed. Only the leader of the metadata answers.
+        /// Returns the key that hashes the visitors of an import. Only the metadata leader serves this
+        /// call.
         async fn import_key(
             &self,
             request: tonic::Request<super::ImportKeyRequest>,
         ) -> std::result::Result<tonic::Response<super::ImportKeyReply>, tonic::Status>;
-        /// Ends an import: its late events are in the numbers, its key is forgotten.
+        /// Finishes an import: merges its late events and deletes its key.
         async fn finish_import(
             &self,
             request: tonic::Request<super::FinishImportRequest>,
@@ -2646,7 +2657,7 @@ pub mod queries_server {
             tonic::Status,
         >;
     }
-    /// The asking node has checked the caller's key. The answering node never asks further.
+    /// The calling node has already authorized the client. The serving node never forwards the request.
     #[derive(Debug)]
     pub struct QueriesServer<T> {
         inner: Arc<T>,
@@ -3029,7 +3040,7 @@ pub mod queries_server {
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct NodeLookRequest {
-    /// Sites whose generations are asked for.
+    /// The sites whose generations to report.
     #[prost(uint64, repeated, tag = "1")]
     pub sites: ::prost::alloc::vec::Vec<u64>,
 }
@@ -3042,10 +3053,12 @@ pub struct NodeLookReply {
     pub version: ::prost::alloc::string::String,
     #[prost(message, repeated, tag = "3")]
     pub groups: ::prost::alloc::vec::Vec<GroupLook>,
-    /// Files of events that wait on the node's disk for a leader: it must not go before they have.
+    /// The number of spool files waiting for a leader. The node must not be removed until they are
+    /// forwarded.
     #[prost(uint64, tag = "4")]
     pub spool_files: u64,
-    /// Dropped events of the sites that were asked for which the node has not stored since its start.
+    /// The number of dropped events of the requested sites that the node has not stored since it
+    /// started.
     #[prost(uint64, tag = "5")]
     pub drops_not_kept: u64,
 }
@@ -3055,11 +3068,11 @@ pub struct GroupLook {
     pub group: u32,
     #[prost(uint64, tag = "2")]
     pub term: u64,
-    /// Who leads, as far as the node knows.
+    /// The leader, as known to this node.
     #[prost(uint64, optional, tag = "3")]
     pub leader: ::core::option::Option<u64>,
-    /// The last entry of the node's log, the last that it knows to be committed, the last that it has applied, and the last
-    /// that its log gave up.
+    /// The indexes of the node's last log entry, and of its last committed, applied and purged
+    /// entries.
     #[prost(uint64, tag = "4")]
     pub last: u64,
     #[prost(uint64, tag = "5")]
@@ -3068,26 +3081,27 @@ pub struct GroupLook {
     pub applied: u64,
     #[prost(uint64, tag = "7")]
     pub purged: u64,
-    /// What only the leader knows; empty of another node.
+    /// The progress of each replica. Empty unless this node is the leader.
     #[prost(message, repeated, tag = "8")]
     pub replicas: ::prost::alloc::vec::Vec<ReplicaLook>,
-    /// Absent of a node that archives nothing, and where no sites were asked for.
+    /// Absent if the node has no archive or no sites were requested.
     #[prost(message, optional, tag = "9")]
     pub archive: ::core::option::Option<ArchiveLook>,
-    /// The generations of the sites that were asked for, as the log of this replica has them.
+    /// The generations of the requested sites, according to this replica's log.
     #[prost(message, repeated, tag = "10")]
     pub generations: ::prost::alloc::vec::Vec<GenerationLook>,
-    /// Of the sites that were asked for, those whose oldest events the archive has given up.
+    /// The requested sites whose oldest events have been removed from the archive.
     #[prost(uint64, repeated, tag = "11")]
     pub shortened: ::prost::alloc::vec::Vec<u64>,
 }
-/// What is archived of a group.
+/// The archive progress of a group.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct ArchiveLook {
-    /// The last entry that is; absent before the first seal.
+    /// The index of the last archived entry. Absent if nothing has been archived yet.
     #[prost(uint64, optional, tag = "1")]
     pub sealed: ::core::option::Option<u64>,
-    /// Entries up to here may never have been archived, and the stamp of the first that was; absent while that is not known.
+    /// Entries up to `began_after` may be missing from the archive; absent if unknown. `began_ms` is
+    /// the leader timestamp of the first archived entry.
     #[prost(uint64, optional, tag = "2")]
     pub began_after: ::core::option::Option<u64>,
     #[prost(sint64, tag = "3")]
@@ -3100,15 +3114,16 @@ pub struct GenerationLook {
     pub site: u64,
     #[prost(uint32, tag = "2")]
     pub generation: u32,
-    /// The replica holds all that it is derived from, and feeds it.
+    /// Whether the generation is fully built and active on this replica.
     #[prost(bool, tag = "3")]
     pub is_complete: bool,
-    /// Up to where it is built, and what it is built of lies up to where; 0 where nothing is being built.
+    /// The build has reached index `built` and ends at index `through`. Both are 0 if no build is
+    /// running.
     #[prost(uint64, tag = "4")]
     pub built: u64,
     #[prost(uint64, tag = "5")]
     pub through: u64,
-    /// Events that were applied for it since the node's process started.
+    /// The number of events applied to the generation since the process started.
     #[prost(uint64, tag = "6")]
     pub events: u64,
 }
@@ -3118,40 +3133,43 @@ pub struct ReplicaLook {
     pub node: u64,
     #[prost(bool, tag = "2")]
     pub is_voter: bool,
-    /// Up to where the replica's log is known to be the leader's; absent while nothing is known.
+    /// The last index known to match the leader's log. Absent if unknown.
     #[prost(uint64, optional, tag = "3")]
     pub matched: ::core::option::Option<u64>,
 }
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct VitalsRequest {
-    /// How old the calling node is: it grows older at each start and once a minute, and its data directory with it.
+    /// The caller's incarnation number. It is stored in the data directory, and increases at each
+    /// start and once a minute.
     #[prost(uint64, tag = "1")]
     pub age: u64,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct VitalsReply {
-    /// What the node takes for the time, in milliseconds since the Unix epoch.
+    /// The node's clock, in milliseconds since the Unix epoch.
     #[prost(int64, tag = "1")]
     pub unix_ms: i64,
-    /// Its disk is near its limit: it takes no events.
+    /// Whether the disk is nearly full, in which case the node accepts no events.
     #[prost(bool, tag = "2")]
     pub is_storage_full: bool,
-    /// It is about to stop.
+    /// Whether the node is shutting down.
     #[prost(bool, tag = "3")]
     pub is_stopping: bool,
-    /// What has to be free on its disk before it can erase what was removed from its store; 0 when it does not wait for that.
+    /// The free disk space needed to purge deleted data from the store, or 0 if the node is not
+    /// waiting for space.
     #[prost(uint64, tag = "4")]
     pub erasing_wants_bytes: u64,
-    /// The greatest age that the calling node has ever told. One that is younger has the data of an old copy.
+    /// The highest incarnation number that the caller has ever reported. A caller with a lower number
+    /// is running on an old copy of its data directory.
     #[prost(uint64, tag = "5")]
     pub caller_age: u64,
-    /// What is free on the disk of its data; absent where the system does not tell.
+    /// The free space on the data disk. Absent if the operating system does not report it.
     #[prost(uint64, optional, tag = "6")]
     pub disk_free_bytes: ::core::option::Option<u64>,
-    /// Why it mirrors nothing; empty when it does, or has no mirror.
+    /// The mirror's error. Empty if the mirror works or is not configured.
     #[prost(string, tag = "7")]
     pub mirror_failure: ::prost::alloc::string::String,
-    /// Why it archives nothing; empty when it does, or has no archive.
+    /// The archive's error. Empty if the archive works or is not configured.
     #[prost(string, tag = "8")]
     pub archive_failure: ::prost::alloc::string::String,
 }
@@ -3250,7 +3268,7 @@ pub mod look_client {
             self.inner = self.inner.max_encoding_message_size(limit);
             self
         }
-        /// How the node is, and what it knows of the groups that it has a replica of.
+        /// Returns the status of the node and of each group that it has a replica of.
         pub async fn node(
             &mut self,
             request: impl tonic::IntoRequest<super::NodeLookRequest>,
@@ -3272,7 +3290,7 @@ pub mod look_client {
                 .insert(GrpcMethod::new("ringtail.peer.v1.Look", "Node"));
             self.inner.unary(req, path, codec).await
         }
-        /// What decides whether the node should lead.
+        /// Returns the health data that determines whether the node should lead groups.
         pub async fn vitals(
             &mut self,
             request: impl tonic::IntoRequest<super::VitalsRequest>,
@@ -3294,7 +3312,7 @@ pub mod look_client {
                 .insert(GrpcMethod::new("ringtail.peer.v1.Look", "Vitals"));
             self.inner.unary(req, path, codec).await
         }
-        /// The calling node is about to stop: nobody hands anything over to it.
+        /// Announces that the caller is about to stop, so that no leadership is transferred to it.
         pub async fn leaving(
             &mut self,
             request: impl tonic::IntoRequest<super::LeavingRequest>,
@@ -3331,17 +3349,17 @@ pub mod look_server {
     /// Generated trait containing gRPC methods that should be implemented for use with LookServer.
     #[async_trait]
     pub trait Look: std::marker::Send + std::marker::Sync + 'static {
-        /// How the node is, and what it knows of the groups that it has a replica of.
+        /// Returns the status of the node and of each group that it has a replica of.
         async fn node(
             &self,
             request: tonic::Request<super::NodeLookRequest>,
         ) -> std::result::Result<tonic::Response<super::NodeLookReply>, tonic::Status>;
-        /// What decides whether the node should lead.
+        /// Returns the health data that determines whether the node should lead groups.
         async fn vitals(
             &self,
             request: tonic::Request<super::VitalsRequest>,
         ) -> std::result::Result<tonic::Response<super::VitalsReply>, tonic::Status>;
-        /// The calling node is about to stop: nobody hands anything over to it.
+        /// Announces that the caller is about to stop, so that no leadership is transferred to it.
         async fn leaving(
             &self,
             request: tonic::Request<super::LeavingRequest>,
@@ -3594,10 +3612,10 @@ pub mod look_server {
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct FetchObjectRequest {
-    /// Below the archive's prefix.
+    /// The path relative to the archive's prefix.
     #[prost(bytes = "bytes", tag = "1")]
     pub path: ::prost::bytes::Bytes,
-    /// BLAKE3 of the object, and its size.
+    /// The object's BLAKE3 hash and size.
     #[prost(bytes = "bytes", tag = "2")]
     pub hash: ::prost::bytes::Bytes,
     #[prost(uint64, tag = "3")]
@@ -3699,7 +3717,7 @@ pub mod objects_client {
             self.inner = self.inner.max_encoding_message_size(limit);
             self
         }
-        /// The bytes of an object, in order. NOT_FOUND when this node does not have it.
+        /// Streams the contents of an object. Fails with NOT_FOUND if this node does not have it.
         pub async fn fetch(
             &mut self,
             request: impl tonic::IntoRequest<super::FetchObjectRequest>,
@@ -3745,7 +3763,7 @@ pub mod objects_server {
             >
             + std::marker::Send
             + 'static;
-        /// The bytes of an object, in order. NOT_FOUND when this node does not have it.
+        /// Streams the contents of an object. Fails with NOT_FOUND if this node does not have it.
         async fn fetch(
             &self,
             request: tonic::Request<super::FetchObjectRequest>,
@@ -3917,17 +3935,18 @@ pub mod objects_server {
 pub struct FollowRequest {
     #[prost(uint32, tag = "1")]
     pub group: u32,
-    /// 0 for all sites of the group.
+    /// The site ID, or 0 for all sites of the group.
     #[prost(uint64, tag = "2")]
     pub site: u64,
-    /// Absent: from now on; the answer says where that is.
+    /// The position to resume after. If absent, starts at the current position, which the reply
+    /// returns.
     #[prost(message, optional, tag = "3")]
     pub after: ::core::option::Option<FeedPosition>,
-    /// Also duplicates and dropped events.
+    /// Whether to include duplicate and dropped events.
     #[prost(bool, tag = "4")]
     pub every_verdict: bool,
 }
-/// Behind an event of the group's log.
+/// The position just after an event in the group's log.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct FeedPosition {
     #[prost(uint64, tag = "1")]
@@ -3939,16 +3958,16 @@ pub struct FeedPosition {
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct FollowReply {
-    /// A SubscribeResponse of the public API, without its cursor.
+    /// An encoded `ringtail.v1.SubscribeResponse` without its cursor.
     #[prost(bytes = "bytes", tag = "1")]
     pub events: ::prost::bytes::Bytes,
     #[prost(message, optional, tag = "2")]
     pub through: ::core::option::Option<FeedPosition>,
 }
-/// What a cursor of the public API is.
+/// The contents of the public API's opaque cursor.
 #[derive(Clone, PartialEq, ::prost::Message)]
 pub struct Cursor {
-    /// The site that was asked for; 0 for all.
+    /// The subscribed site, or 0 for all sites.
     #[prost(uint64, tag = "1")]
     pub site: u64,
     #[prost(message, repeated, tag = "2")]
@@ -3972,7 +3991,7 @@ pub mod feeds_client {
     )]
     use tonic::codegen::*;
     use tonic::codegen::http::Uri;
-    /// The asking node has checked the caller's key. The answering node never asks further.
+    /// The calling node has already authorized the client. The serving node never forwards the request.
     #[derive(Debug, Clone)]
     pub struct FeedsClient<T> {
         inner: tonic::client::Grpc<T>,
@@ -4053,8 +4072,9 @@ pub mod feeds_client {
             self.inner = self.inner.max_encoding_message_size(limit);
             self
         }
-        /// One page: at most a megabyte. Who is behind everything waits for some seconds and then gets an empty one. Not a stream:
-        /// one that nobody reads would fill the connection that other messages share.
+        /// Returns one page of at most a megabyte. If there are no new events, waits a few seconds and
+        /// returns an empty page. This is not a streaming call, because an unread stream would block the
+        /// connection that other calls share.
         pub async fn follow(
             &mut self,
             request: impl tonic::IntoRequest<super::FollowRequest>,
@@ -4091,14 +4111,15 @@ pub mod feeds_server {
     /// Generated trait containing gRPC methods that should be implemented for use with FeedsServer.
     #[async_trait]
     pub trait Feeds: std::marker::Send + std::marker::Sync + 'static {
-        /// One page: at most a megabyte. Who is behind everything waits for some seconds and then gets an empty one. Not a stream:
-        /// one that nobody reads would fill the connection that other messages share.
+        /// Returns one page of at most a megabyte. If there are no new events, waits a few seconds and
+        /// returns an empty page. This is not a streaming call, because an unread stream would block the
+        /// connection that other calls share.
         async fn follow(
             &self,
             request: tonic::Request<super::FollowRequest>,
         ) -> std::result::Result<tonic::Response<super::FollowReply>, tonic::Status>;
     }
-    /// The asking node has checked the caller's key. The answering node never asks further.
+    /// The calling node has already authorized the client. The serving node never forwards the request.
     #[derive(Debug)]
     pub struct FeedsServer<T> {
         inner: Arc<T>,
@@ -4262,16 +4283,16 @@ pub mod feeds_server {
 pub struct UploadRequest {
     #[prost(uint32, tag = "1")]
     pub group: u32,
-    /// Where the backup goes, as the operator named it. Keys are the node's own.
+    /// The destination that the operator specified. The node uses its own credentials.
     #[prost(string, tag = "2")]
     pub to: ::prost::alloc::string::String,
-    /// The backup, which is being written there.
+    /// The name of the backup being written.
     #[prost(string, tag = "3")]
     pub name: ::prost::alloc::string::String,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct UploadReply {
-    /// What the group consists of so far, and what of it was not there yet.
+    /// The parts and bytes processed so far, and how many of them were new to the store.
     #[prost(uint64, tag = "1")]
     pub parts: u64,
     #[prost(uint64, tag = "2")]
@@ -4280,7 +4301,7 @@ pub struct UploadReply {
     pub new_parts: u64,
     #[prost(uint64, tag = "4")]
     pub new_bytes: u64,
-    /// JSON, as the catalogue has it; empty until the end.
+    /// The group's entry in the backup manifest, as JSON. Set only in the last message.
     #[prost(bytes = "bytes", tag = "5")]
     pub backup: ::prost::bytes::Bytes,
 }
@@ -4295,7 +4316,7 @@ pub mod backups_client {
     )]
     use tonic::codegen::*;
     use tonic::codegen::http::Uri;
-    /// The asking node has checked the caller's key.
+    /// The calling node has already authorized the client.
     #[derive(Debug, Clone)]
     pub struct BackupsClient<T> {
         inner: tonic::client::Grpc<T>,
@@ -4376,8 +4397,8 @@ pub mod backups_client {
             self.inner = self.inner.max_encoding_message_size(limit);
             self
         }
-        /// Stores a group that the node leads, as it is now. Tells every second how far that is; the last message has the backup.
-        /// It ends with the stream.
+        /// Uploads the current state of a group that this node leads. Reports progress every second; the
+        /// last message describes the backup. Closing the stream cancels the upload.
         pub async fn upload(
             &mut self,
             request: impl tonic::IntoRequest<super::UploadRequest>,
@@ -4423,14 +4444,14 @@ pub mod backups_server {
             >
             + std::marker::Send
             + 'static;
-        /// Stores a group that the node leads, as it is now. Tells every second how far that is; the last message has the backup.
-        /// It ends with the stream.
+        /// Uploads the current state of a group that this node leads. Reports progress every second; the
+        /// last message describes the backup. Closing the stream cancels the upload.
         async fn upload(
             &self,
             request: tonic::Request<super::UploadRequest>,
         ) -> std::result::Result<tonic::Response<Self::UploadStream>, tonic::Status>;
     }
-    /// The asking node has checked the caller's key.
+    /// The calling node has already authorized the client.
     #[derive(Debug)]
     pub struct BackupsServer<T> {
         inner: Arc<T>,
