@@ -54,8 +54,7 @@ describe("accessibility", () => {
 
   for (const [name, { path, open }] of Object.entries(views)) {
     test(`${name} is accessible`, async () => {
-      // Transitions are disabled, because contrast must be measured on the final colours.
-      const { page, idle, close } = await chromium.merchant({ reducedMotion: "reduce" });
+      const { page, idle, close } = await chromium.merchant();
       await page.goto(`${node.url}${path}#token=${node.token}`);
       await open(page);
       await idle();

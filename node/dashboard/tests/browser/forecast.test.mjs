@@ -135,7 +135,7 @@ describe("forecasts and alerts", () => {
 
   test("the forecast, its explanation and the alerts are accessible in every appearance", async () => {
     await node.cli("alert", "add", "Quiet", "--site", domain, "--on", "silence", "--mail", "a@shop.test");
-    const { page, close } = await open({ reducedMotion: "reduce" });
+    const { page, close } = await open();
     const check = async (view) => {
       await forEachAppearance(page, async (appearance) => {
         assert.deepEqual(await violations(page), [], `${view}, ${appearance}`);

@@ -126,7 +126,7 @@ describe("sales", () => {
   }
 
   test("sales, filters and the segment dialog are accessible in every appearance", async () => {
-    const { page, idle, close } = await open("?period=all&f=is,event:page,/shoes&f=is,visit:device,Desktop", { reducedMotion: "reduce" });
+    const { page, idle, close } = await open("?period=all&f=is,event:page,/shoes&f=is,visit:device,Desktop");
     await waitForText(cell(page, "devices", "Desktop", "sales"), "€132 + $20");
     await idle();
     await assertAccessible(page);

@@ -17,6 +17,8 @@ const monthsWithoutYearMax = 24;
 
 /** The index of the series that holds the upper bound of the expected range. */
 const upperSeries = 5;
+/** The CSS custom properties that the chart draws with. */
+const colourNames = ["bad", "band", "card", "good", "hairline", "line", "line-before", "line-shade", "line-shade-end", "muted"] as const;
 
 interface Hovered {
   at: number;
@@ -82,7 +84,9 @@ export function Chart(props: {
     if ((hovered()?.at ?? 0) >= props.series.labels.length) setHovered(null);
     const hoveredAt = hovered()?.at;
     const style = getComputedStyle(container);
-    const colour = (name: string): string => style.getPropertyValue("--" + name).trim();
+    // uPlot draws in a microtask. The chart may be removed by then, and a removed element has no computed style.
+    const palette = new Map(colourNames.map((name) => [name, style.getPropertyValue("--" + name).trim()]));
+    const colour = (name: (typeof colourNames)[number]): string => palette.get(name)!;
     const font = `12px ${style.fontFamily}`;
     const axisStyle = { stroke: colour("muted"), font, ticks: { show: false } };
     const dots = (): boolean => props.series.labels.length === 1;

@@ -39,7 +39,9 @@ export async function startChromium() {
      * fails if the page threw an uncaught error.
      */
     async merchant(options = {}) {
-      const context = await browser.newContext({ viewport: { width: 1280, height: 900 }, locale: "en-GB", ...options });
+      // Animations cost CPU time without a GPU, and contrast must be measured on the final colours.
+      const defaults = { viewport: { width: 1280, height: 900 }, locale: "en-GB", reducedMotion: "reduce" };
+      const context = await browser.newContext({ ...defaults, ...options });
       context.setDefaultTimeout(waitMsMax);
       const page = await context.newPage();
       const problems = [];
