@@ -15,7 +15,7 @@ use ringtail_proto::{
 };
 
 /// Set this variable to write the golden file anew; only a new version byte is a reason to.
-const REWRITE: &str = "RINGTAIL_REWRITE_GOLDEN";
+const REWRITE: &str = "RINGTAIL_UPDATE";
 
 fn event(number: u128, page: &str) -> Event {
     Event {
@@ -79,7 +79,7 @@ fn the_encoding_of_an_entry_never_changes() {
     let golden = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/golden/partition_entry.v1.hex");
     let events = [event(1, "/a"), event(2, "/b")];
     let written = hex::encode(entry(&events).to_log());
-    if std::env::var_os(REWRITE).is_some() {
+    if std::env::var(REWRITE).is_ok_and(|value| value == "1") {
         fs::write(&golden, &written).unwrap();
     }
     assert_eq!(written, fs::read_to_string(&golden).unwrap().trim());

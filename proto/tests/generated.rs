@@ -8,7 +8,7 @@ use std::{collections::BTreeMap, fs, path::Path};
 use prost::Message as _;
 
 /// Set this variable to write the tracked files anew.
-const WRITE: &str = "RINGTAIL_WRITE_GENERATED";
+const WRITE: &str = "RINGTAIL_UPDATE";
 
 const SOURCES: [&str; 13] = [
     "ringtail/v1/collector.proto",
@@ -35,7 +35,7 @@ fn generated_code_is_that_of_the_protocol_buffers() {
     let tracked = root.join("src/generated");
     let fresh = tempfile::tempdir().unwrap();
     generate(root, fresh.path());
-    if std::env::var_os(WRITE).is_some() {
+    if std::env::var(WRITE).is_ok_and(|value| value == "1") {
         fs::remove_dir_all(&tracked).unwrap();
         fs::create_dir(&tracked).unwrap();
         for (name, bytes) in files(fresh.path()) {

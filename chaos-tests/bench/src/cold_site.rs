@@ -15,7 +15,7 @@ use super::{
     probe,
     stand::Stand,
 };
-use crate::client::USER_AGENT;
+use ringtail_harness::client::USER_AGENT;
 
 const SITES: usize = 10_000;
 /// Events of each site.

@@ -19,7 +19,7 @@ use super::{
     probe, shop_log,
     stand::Stand,
 };
-use crate::sample_log::{self, SAMPLE_DAYS};
+use ringtail_harness::sample_log::{self, SAMPLE_DAYS};
 
 const DOMAIN: &str = "semicomplete.com";
 /// Has 100,000 visits in the 30 days.

@@ -13,7 +13,7 @@ use tokio::{
 };
 
 use super::{Figure, Goal, probe, stand::Stand};
-use crate::client::USER_AGENT;
+use ringtail_harness::client::USER_AGENT;
 
 /// Browsers that send at the same time.
 const CONNECTIONS: usize = 64;

@@ -6,7 +6,7 @@ use anyhow::{Context, ensure};
 use serde_json::Value;
 
 use super::{Figure, Goal, probe, stand::Stand};
-use crate::sample_log;
+use ringtail_harness::sample_log;
 
 /// How often it is repeated.
 const REPEATS: u64 = 40;

@@ -21,7 +21,7 @@ use tonic::{Request, transport::Channel};
 use uuid::Uuid;
 
 use super::probe::{microseconds, record};
-use crate::client::USER_AGENT;
+use ringtail_harness::client::USER_AGENT;
 
 /// Batches on their way on one stream.
 const IN_FLIGHT_MAX: usize = 64;

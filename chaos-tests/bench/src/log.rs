@@ -25,7 +25,7 @@ pub(super) async fn measure() -> anyhow::Result<Vec<Figure>> {
 /// Runs a crate's bench and reads its last line, a JSON document.
 pub(super) async fn cargo_bench(package: &str, bench: &str) -> anyhow::Result<Value> {
     let cargo = std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into());
-    let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
+    let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..");
     let output = Command::new(cargo)
         .args(["bench", "--quiet", "--package", package, "--bench", bench])
         .current_dir(root)

@@ -13,8 +13,8 @@ use std::{
 use anyhow::{Context, ensure};
 use hdrhistogram::Histogram;
 use reqwest::Method;
-use ringtail_local_cassandra::{LocalCassandra, Options};
 use ringtail_proto::wire::v1::CollectRequest;
+use ringtail_testkit::cassandra::{LocalCassandra, Options};
 use serde_json::{Value, json};
 use tokio::{process::Command, task::spawn_blocking};
 

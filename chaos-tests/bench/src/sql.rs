@@ -137,7 +137,7 @@ fn connection(stand: &Stand) -> anyhow::Result<String> {
 
 /// The times of the questions, from Python.
 async fn ask(stand: &Stand) -> anyhow::Result<Value> {
-    let binary = crate::process::binary()?;
+    let binary = ringtail_harness::process::binary()?;
     let listed = Command::new(&binary)
         .args(["archive", "ls", "--paths", "--data-dir"])
         .arg(stand.folder.path().join("data"))
@@ -145,7 +145,7 @@ async fn ask(stand: &Stand) -> anyhow::Result<Value> {
         .await?;
     fs::write(stand.folder.path().join("archive.paths"), listed.stdout)?;
     let asked = Command::new("python3")
-        .arg(concat!(env!("CARGO_MANIFEST_DIR"), "/src/bench/sql.py"))
+        .arg(concat!(env!("CARGO_MANIFEST_DIR"), "/src/sql.py"))
         .arg(binary.with_file_name("sql-bench"))
         .args([connection(stand)?, stand.node.grpc.clone()])
         .current_dir(stand.folder.path())

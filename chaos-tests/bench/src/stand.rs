@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 use tempfile::TempDir;
 use tokio::time::sleep;
 
-use crate::{
+use ringtail_harness::{
     client::Client,
     process::{Node, NodeOptions},
 };

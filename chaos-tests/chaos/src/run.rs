@@ -19,11 +19,11 @@ use tokio::{
     time::sleep,
 };
 
-use crate::{
+use crate::watch::watch_counts;
+use ringtail_harness::{
     checkers::Violation,
     client::Client,
     process::{Node, NodeOptions},
-    watch::watch_counts,
     workload::{Driver, DriverOptions, Endpoint, GeneratorOptions, Ledger, Outcome, Site},
 };
 

@@ -5,11 +5,11 @@ use std::collections::BTreeMap;
 use anyhow::ensure;
 use jiff::Timestamp;
 
-use crate::{
+use crate::run::Reader;
+use ringtail_harness::{
     checkers::{check_numbers, check_pages, sessionise},
     client::Client,
     process::Node,
-    run::Reader,
     workload::{Generator, GeneratorOptions, Ledger, Site},
 };
 

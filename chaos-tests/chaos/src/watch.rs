@@ -7,9 +7,9 @@ use tokio::{
     time::sleep,
 };
 
-use crate::{
+use crate::run::Reader;
+use ringtail_harness::{
     checkers::{Monotonic, Violation},
-    run::Reader,
     workload::{Endpoint, Site},
 };
 

@@ -2,21 +2,22 @@
 
 use std::{
     io::Write as _,
-    path::Path,
+    path::{Path, PathBuf},
     process::{Command, Stdio},
 };
 
 use serde_json::Value;
 
 /// Runs a file of SQL in a folder; the rows of these queries by their names.
-pub(crate) fn duckdb(folder: &Path, file: &Path, queries: &Value) -> Value {
+pub fn duckdb(folder: &Path, file: &Path, queries: &Value) -> Value {
     let script = concat!(
         env!("CARGO_MANIFEST_DIR"),
         "/../../storage/archive/tests/duckdb/query.py"
     );
-    let environment = concat!(env!("CARGO_TARGET_TMPDIR"), "/duckdb");
+    let environment = environment_folder();
     let mut child = Command::new("python3")
-        .args([script, environment])
+        .arg(script)
+        .arg(environment)
         .args([folder, file])
         .stdin(Stdio::piped())
         .stdout(Stdio::piped())
@@ -28,4 +29,10 @@ pub(crate) fn duckdb(folder: &Path, file: &Path, queries: &Value) -> Value {
     let output = child.wait_with_output().unwrap();
     assert!(output.status.success());
     serde_json::from_slice(&output.stdout).unwrap()
+}
+
+/// Returns the Python environment that the archive's tests also use. Cargo sets `CARGO_TARGET_TMPDIR` only for test programs.
+fn environment_folder() -> PathBuf {
+    let profile = ringtail_harness::process::profile_folder().unwrap();
+    profile.with_file_name("tmp").join("duckdb")
 }

@@ -1,70 +1,77 @@
 //! A real node in a temporary folder, and words to talk to it.
 
-#![allow(dead_code, clippy::unwrap_used, clippy::indexing_slicing)]
+#![allow(
+    missing_docs,
+    clippy::unwrap_used,
+    clippy::indexing_slicing,
+    reason = "a fixture that cannot be set up fails its test by panicking"
+)]
 
-pub(crate) mod duckdb;
-pub(crate) mod ring;
-pub(crate) mod traces;
+pub mod duckdb;
+pub mod ring;
+pub mod traces;
 
 use std::{
-    io::{BufRead as _, BufReader},
     path::{Path, PathBuf},
-    process::{Child, Command, ExitStatus, Output, Stdio},
+    process::{Command, ExitStatus, Output, Stdio},
+    time::Duration,
 };
 
 use reqwest::{Method, StatusCode};
-use rustix::process::{Pid, Signal, kill_process};
+use ringtail_harness::process::{self, ReadyLine, ServerProcess, add_serve_arguments};
+use rustix::process::Signal;
 use serde_json::Value;
 
 /// The environment of a node that keeps its log instead of archiving it.
-pub(crate) const WITHOUT_ARCHIVE: &[(&str, &str)] = &[("RINGTAIL_ARCHIVE", "none")];
+pub const WITHOUT_ARCHIVE: &[(&str, &str)] = &[("RINGTAIL_ARCHIVE", "none")];
 
 /// Partitions of new rings: fewer than the default, whose elections and heartbeats cost several nodes on one machine much of
 /// their time.
-pub(crate) const PARTITIONS: u32 = 4;
+pub const PARTITIONS: u32 = 4;
+
+/// The longest start, including a join or a restore on a busy machine.
+const READY_AFTER_MAX: Duration = Duration::from_secs(300);
+
+/// Returns the path of the binary under test.
+pub fn binary() -> PathBuf {
+    process::binary().unwrap()
+}
 
 /// `ringtail serve`, on any ports where it is told none.
-pub(crate) fn serve(data: &Path, arguments: &[&str]) -> Command {
-    let mut command = Command::new(env!("CARGO_BIN_EXE_ringtail"));
-    command.arg("serve");
-    for address in ["--http", "--grpc", "--postgres", "--peer"] {
-        if !arguments.contains(&address) {
-            command.args([address, "127.0.0.1:0"]);
-        }
+pub fn serve(data: &Path, arguments: &[&str]) -> Command {
+    let mut command = Command::new(binary());
+    add_serve_arguments(&mut command, data, arguments);
+    if !arguments.contains(&"--peer") {
+        command.args(["--peer", "127.0.0.1:0"]);
     }
     let log = std::env::var("RINGTAIL_LOG").unwrap_or("warn".to_owned());
     command
-        .arg("--data-dir")
-        .arg(data)
-        .args(arguments)
         .env("RINGTAIL_PARTITIONS", PARTITIONS.to_string())
-        // Tells tests which binary to run; a node would tell that it sets nothing.
-        .env_remove("RINGTAIL_BIN")
         .env("RINGTAIL_LOG", log);
     command
 }
 
 /// Runs a command line that asks no node.
-pub(crate) fn ringtail(arguments: &[&str], environment: &[(&str, &str)]) -> Output {
-    let mut command = Command::new(env!("CARGO_BIN_EXE_ringtail"));
+pub fn ringtail(arguments: &[&str], environment: &[(&str, &str)]) -> Output {
+    let mut command = Command::new(binary());
     command.args(arguments).envs(environment.iter().copied());
     command.output().unwrap()
 }
 
 /// Starts a node that must not start; what it says on stderr.
-pub(crate) fn refused_start(arguments: &[&str]) -> String {
+pub fn refused_start(arguments: &[&str]) -> String {
     refused_start_in(&tempfile::tempdir().unwrap(), arguments)
 }
 
 /// The same, in this directory.
-pub(crate) fn refused_start_in(data: &tempfile::TempDir, arguments: &[&str]) -> String {
+pub fn refused_start_in(data: &tempfile::TempDir, arguments: &[&str]) -> String {
     let output = serve(data.path(), arguments).output().unwrap();
     assert!(!output.status.success(), "{arguments:?}");
     String::from_utf8_lossy(&output.stderr).into_owned()
 }
 
 /// Starts a node and kills it as soon as its directory holds a file.
-pub(crate) fn killed_once_it_is(
+pub fn killed_once_it_is(
     data: tempfile::TempDir,
     arguments: &[&str],
     file: &str,
@@ -83,39 +90,35 @@ pub(crate) fn killed_once_it_is(
 }
 
 /// A running node; it ends with this value.
-pub(crate) struct Node {
-    child: Child,
-    pub(crate) data: tempfile::TempDir,
-    pub(crate) http: String,
-    pub(crate) grpc: String,
+pub struct TestNode {
+    child: ServerProcess,
+    pub data: tempfile::TempDir,
+    pub http: String,
+    pub grpc: String,
     /// Empty where the node has not told it.
-    pub(crate) postgres: String,
-    pub(crate) peer: String,
+    pub postgres: String,
+    pub peer: String,
     client: reqwest::Client,
 }
 
-impl Node {
+impl TestNode {
     /// Starts a node and waits until it is ready.
-    pub(crate) fn start() -> Self {
+    pub fn start() -> Self {
         Self::start_in(tempfile::tempdir().unwrap(), &[])
     }
 
     /// Starts a node that joins this one's ring.
-    pub(crate) fn start_joining(&self) -> Self {
+    pub fn start_joining(&self) -> Self {
         self.start_joining_with(&[])
     }
 
     /// The same, with an environment of its own.
-    pub(crate) fn start_joining_with(&self, environment: &[(&str, &str)]) -> Self {
+    pub fn start_joining_with(&self, environment: &[(&str, &str)]) -> Self {
         self.start_joining_in(tempfile::tempdir().unwrap(), environment)
     }
 
     /// The same, on this directory.
-    pub(crate) fn start_joining_in(
-        &self,
-        data: tempfile::TempDir,
-        environment: &[(&str, &str)],
-    ) -> Self {
+    pub fn start_joining_in(&self, data: tempfile::TempDir, environment: &[(&str, &str)]) -> Self {
         let made = self.cli(&["token", "create"]);
         let token = String::from_utf8(made.stdout).unwrap();
         assert!(
@@ -128,12 +131,12 @@ impl Node {
     }
 
     /// Starts a node on this directory; what else it is told comes last.
-    pub(crate) fn start_in(data: tempfile::TempDir, arguments: &[&str]) -> Self {
+    pub fn start_in(data: tempfile::TempDir, arguments: &[&str]) -> Self {
         Self::start_with(data, arguments, &[])
     }
 
     /// Starts a node on this directory, with arguments and environment of its own.
-    pub(crate) fn start_with(
+    pub fn start_with(
         data: tempfile::TempDir,
         arguments: &[&str],
         environment: &[(&str, &str)],
@@ -144,12 +147,12 @@ impl Node {
     }
 
     /// Starts a node whose stderr goes to a file.
-    pub(crate) fn start_logged() -> (Self, tempfile::NamedTempFile) {
+    pub fn start_logged() -> (Self, tempfile::NamedTempFile) {
         Self::start_logged_at("warn")
     }
 
     /// The same, with everything from this level on.
-    pub(crate) fn start_logged_at(level: &str) -> (Self, tempfile::NamedTempFile) {
+    pub fn start_logged_at(level: &str) -> (Self, tempfile::NamedTempFile) {
         let data = tempfile::tempdir().unwrap();
         let file = tempfile::NamedTempFile::new().unwrap();
         let mut command = serve(data.path(), &[]);
@@ -159,7 +162,7 @@ impl Node {
     }
 
     /// Starts a node whose stdout and stderr are these.
-    pub(crate) async fn start_mute(output: impl Fn() -> Stdio) -> Self {
+    pub async fn start_mute(output: impl Fn() -> Stdio) -> Self {
         let data = tempfile::tempdir().unwrap();
         let mut command = serve(data.path(), &[]);
         command.env("RINGTAIL_LOG", "debug");
@@ -174,68 +177,67 @@ impl Node {
     }
 
     /// Runs what [`serve`] made, and waits until the node is ready.
-    pub(crate) fn run(mut command: Command, data: tempfile::TempDir) -> Self {
-        let mut child = command.stdout(Stdio::piped()).spawn().unwrap();
-        let mut line = String::new();
-        let mut stdout = BufReader::new(child.stdout.take().unwrap());
-        stdout.read_line(&mut line).unwrap();
+    pub fn run(mut command: Command, data: tempfile::TempDir) -> Self {
+        let child = ServerProcess::spawn(&mut command).unwrap();
+        let line = child
+            .first_line_blocking(READY_AFTER_MAX)
+            .unwrap()
+            .to_owned();
         Self::of(child, data, &line)
     }
 
     /// A node that serves at these addresses, as it has told them.
-    pub(crate) fn of(child: Child, data: tempfile::TempDir, addresses: &str) -> Self {
-        let ready: Value = serde_json::from_str(addresses).unwrap();
-        let address = |name: &str| ready[name].as_str().unwrap().to_owned();
+    pub fn of(child: impl Into<ServerProcess>, data: tempfile::TempDir, addresses: &str) -> Self {
+        let child = child.into();
+        let ready = ReadyLine::parse(addresses).unwrap();
         Self {
             child,
-            http: format!("http://{}", address("http")),
-            grpc: format!("http://{}", address("grpc")),
-            postgres: ready["postgres"].as_str().unwrap_or_default().to_owned(),
-            peer: address("peer"),
+            http: format!("http://{}", ready.http),
+            grpc: format!("http://{}", ready.grpc),
+            postgres: ready.postgres.unwrap_or_default(),
+            peer: ready.peer,
             data,
             client: client(),
         }
     }
 
     /// The process stands still until [`Self::go_on`].
-    pub(crate) fn freeze(&self) {
+    pub fn freeze(&self) {
         self.signal(Signal::STOP);
     }
 
     /// The process goes on.
-    pub(crate) fn go_on(&self) {
+    pub fn go_on(&self) {
         self.signal(Signal::CONT);
     }
 
     /// The process is asked to end; see [`Self::terminate`] for one that is waited for.
-    pub(crate) fn ask_to_end(&self) {
+    pub fn ask_to_end(&self) {
         self.signal(Signal::TERM);
     }
 
     /// True until the process has ended.
-    pub(crate) fn is_running(&mut self) -> bool {
+    pub fn is_running(&mut self) -> bool {
         self.child.try_wait().unwrap().is_none()
     }
 
     /// The process is told that its configuration or certificate has changed.
-    pub(crate) fn hang_up(&self) {
+    pub fn hang_up(&self) {
         self.signal(Signal::HUP);
     }
 
     fn signal(&self, signal: Signal) {
-        let pid = Pid::from_raw(self.child.id().try_into().unwrap());
-        kill_process(pid.unwrap(), signal).unwrap();
+        self.child.signal(signal).unwrap();
     }
 
     /// The process ends without a word; its directory stays.
-    pub(crate) fn kill(mut self) -> tempfile::TempDir {
+    pub fn kill(mut self) -> tempfile::TempDir {
         self.child.kill().unwrap();
-        self.child.wait().unwrap();
         std::mem::replace(&mut self.data, tempfile::tempdir().unwrap())
     }
 
     /// The process is asked to end, and does so in order; its directory stays.
-    pub(crate) async fn terminate(self) -> tempfile::TempDir {
+    pub async fn terminate(self) -> tempfile::TempDir {
         self.ask_to_end();
         let (status, data) = self.ended().await;
         assert!(status.success(), "{status}");
@@ -243,24 +245,19 @@ impl Node {
     }
 
     /// The process has ended by itself or will; its directory stays.
-    pub(crate) async fn ended(mut self) -> (ExitStatus, tempfile::TempDir) {
-        let status = loop {
-            if let Some(status) = self.child.try_wait().unwrap() {
-                break status;
-            }
-            tokio::time::sleep(std::time::Duration::from_millis(10)).await;
-        };
+    pub async fn ended(mut self) -> (ExitStatus, tempfile::TempDir) {
+        let status = self.child.wait().await.unwrap();
         let data = std::mem::replace(&mut self.data, tempfile::tempdir().unwrap());
         (status, data)
     }
 
     /// The admin token.
-    pub(crate) fn token(&self) -> String {
+    pub fn token(&self) -> String {
         std::fs::read_to_string(self.data.path().join("admin.token")).unwrap()
     }
 
     /// A request; the answer's status and its JSON (or its text).
-    pub(crate) async fn send(
+    pub async fn send(
         &self,
         method: Method,
         path: &str,
@@ -285,7 +282,7 @@ impl Node {
     }
 
     /// A request of the administrator that succeeds.
-    pub(crate) async fn admin(&self, method: Method, path: &str, body: Value) -> Value {
+    pub async fn admin(&self, method: Method, path: &str, body: Value) -> Value {
         let token = self.token();
         let (status, answer) = self
             .send(method, path, Some(&token), body.to_string())
@@ -295,14 +292,14 @@ impl Node {
     }
 
     /// The first row's metrics of a report.
-    pub(crate) async fn metrics(&self, query: Value) -> Value {
+    pub async fn metrics(&self, query: Value) -> Value {
         let report = self.admin(Method::POST, "/api/v2/query", query).await;
         report["results"][0]["metrics"].clone()
     }
 
     /// Runs the command line against this node.
-    pub(crate) fn cli(&self, arguments: &[&str]) -> Output {
-        Command::new(env!("CARGO_BIN_EXE_ringtail"))
+    pub fn cli(&self, arguments: &[&str]) -> Output {
+        Command::new(binary())
             .args(arguments)
             .arg("--data-dir")
             .arg(self.data.path())
@@ -311,8 +308,8 @@ impl Node {
     }
 
     /// Runs the command line against this node with a token of another one.
-    pub(crate) fn cli_as(&self, token: &str, arguments: &[&str]) -> Output {
-        Command::new(env!("CARGO_BIN_EXE_ringtail"))
+    pub fn cli_as(&self, token: &str, arguments: &[&str]) -> Output {
+        Command::new(binary())
             .args(arguments)
             .args(["--server", &self.http])
             .env("RINGTAIL_TOKEN", token.trim())
@@ -321,23 +318,16 @@ impl Node {
     }
 
     /// The first word of a line of what the system says of the process.
-    pub(crate) fn status_of_process(&self, name: &str) -> String {
-        let status = std::fs::read_to_string(format!("/proc/{}/status", self.child.id())).unwrap();
+    pub fn status_of_process(&self, name: &str) -> String {
+        let status =
+            std::fs::read_to_string(format!("/proc/{}/status", self.child.id().unwrap())).unwrap();
         let line = status.lines().find(|line| line.starts_with(name)).unwrap();
         line.split_whitespace().nth(1).unwrap().to_owned()
     }
 
     /// A path in the node's data directory.
-    pub(crate) fn path(&self, name: &str) -> PathBuf {
+    pub fn path(&self, name: &str) -> PathBuf {
         self.data.path().join(name)
-    }
-}
-
-impl Drop for Node {
-    fn drop(&mut self) {
-        // One that was killed before is gone already.
-        drop(self.child.kill());
-        drop(self.child.wait());
     }
 }
 

@@ -6,18 +6,18 @@ use reqwest::{Method, StatusCode};
 use serde_json::{Value, json};
 use tokio::time::{Instant, sleep};
 
-use super::{Node, PARTITIONS};
+use super::{PARTITIONS, TestNode};
 
-pub(crate) const SITE: &str = "ring.test";
-pub(crate) const BROWSER: &str = "Mozilla/5.0 (X11; Linux x86_64) AppleWebKit/537.36 (KHTML, like Gecko) Chrome/142.0.0.0 Safari/537.36";
+pub const SITE: &str = "ring.test";
+pub const BROWSER: &str = "Mozilla/5.0 (X11; Linux x86_64) AppleWebKit/537.36 (KHTML, like Gecko) Chrome/142.0.0.0 Safari/537.36";
 /// Nothing here takes longer, or something is wrong.
-pub(crate) const PATIENCE: Duration = Duration::from_secs(60);
+pub const PATIENCE: Duration = Duration::from_secs(60);
 /// Between two looks at something that takes its time.
-pub(crate) const LOOK: Duration = Duration::from_millis(50);
+pub const LOOK: Duration = Duration::from_millis(50);
 
 /// Waits until the ring, as this node knows it, is as described.
-pub(crate) async fn until_ring(
-    node: &Node,
+pub async fn until_ring(
+    node: &TestNode,
     token: &str,
     what: &str,
     is_so: impl Fn(&Value) -> bool,
@@ -36,7 +36,7 @@ pub(crate) async fn until_ring(
 }
 
 /// A ring takes a moment to use all that its nodes know.
-pub(crate) async fn until_all_is_used(node: &Node) {
+pub async fn until_all_is_used(node: &TestNode) {
     until_ring(node, &node.token(), "all known is used", |ring| {
         ring["feature_gate"] == ring["feature_level"]
     })
@@ -44,7 +44,7 @@ pub(crate) async fn until_all_is_used(node: &Node) {
 }
 
 /// Every group has so many voters and a leader, and nothing is on its way.
-pub(crate) fn is_settled(ring: &Value, voters: usize) -> bool {
+pub fn is_settled(ring: &Value, voters: usize) -> bool {
     let groups = ring["groups"].as_array().unwrap();
     ring["plan"]["done"] == json!(true)
         && groups.len() == 1 + PARTITIONS as usize
@@ -56,13 +56,13 @@ pub(crate) fn is_settled(ring: &Value, voters: usize) -> bool {
 }
 
 /// A ring of three: the first node, the two that joined it, and the admin token.
-pub(crate) async fn ring_of_three() -> (Vec<Node>, String) {
+pub async fn ring_of_three() -> (Vec<TestNode>, String) {
     ring_of_three_with(&[]).await
 }
 
 /// The same, with an environment for all three.
-pub(crate) async fn ring_of_three_with(environment: &[(&str, &str)]) -> (Vec<Node>, String) {
-    let first = Node::start_with(tempfile::tempdir().unwrap(), &[], environment);
+pub async fn ring_of_three_with(environment: &[(&str, &str)]) -> (Vec<TestNode>, String) {
+    let first = TestNode::start_with(tempfile::tempdir().unwrap(), &[], environment);
     let token = first.token();
     first
         .admin(Method::POST, "/api/v1/sites", json!({"domain": SITE}))
@@ -79,12 +79,12 @@ pub(crate) async fn ring_of_three_with(environment: &[(&str, &str)]) -> (Vec<Nod
 }
 
 /// Sends a page view with an id of its own; repeats it, as trackers do, until it is taken.
-pub(crate) async fn send(node: &Node, token: &str, number: u64) {
+pub async fn send(node: &TestNode, token: &str, number: u64) {
     send_to(node, token, SITE, number).await;
 }
 
 /// The same, to another site.
-pub(crate) async fn send_to(node: &Node, token: &str, site: &str, number: u64) {
+pub async fn send_to(node: &TestNode, token: &str, site: &str, number: u64) {
     let begin = Instant::now();
     loop {
         let (status, answer) = try_to_send_to(node, token, site, number).await;
@@ -100,8 +100,8 @@ pub(crate) async fn send_to(node: &Node, token: &str, site: &str, number: u64) {
 }
 
 /// Sends it once.
-pub(crate) async fn try_to_send_to(
-    node: &Node,
+pub async fn try_to_send_to(
+    node: &TestNode,
     token: &str,
     site: &str,
     number: u64,
@@ -124,7 +124,7 @@ pub(crate) async fn try_to_send_to(
 
 /// The number that stands for the visitor of an event, wherever our files hold one. To be asked for before the event has
 /// left the log.
-pub(crate) async fn visitor_of(node: &Node, token: &str, site: &str, event: uuid::Uuid) -> u64 {
+pub async fn visitor_of(node: &TestNode, token: &str, site: &str, event: uuid::Uuid) -> u64 {
     let begin = Instant::now();
     let path = format!("/api/v1/events/{event}?site={site}");
     loop {
@@ -138,7 +138,7 @@ pub(crate) async fn visitor_of(node: &Node, token: &str, site: &str, event: uuid
 }
 
 /// A page view as a browser sends it; the path makes it another event.
-pub(crate) async fn beacon(node: &Node, user_agent: &str, page: u64) {
+pub async fn beacon(node: &TestNode, user_agent: &str, page: u64) {
     let event = json!({
         "domain": SITE,
         "name": "pageview",
@@ -155,7 +155,7 @@ pub(crate) async fn beacon(node: &Node, user_agent: &str, page: u64) {
 }
 
 /// The page views of a node's report; none while it has none to give.
-pub(crate) async fn count(node: &Node, token: &str) -> Option<u64> {
+pub async fn count(node: &TestNode, token: &str) -> Option<u64> {
     let query = json!({"site_id": SITE, "metrics": ["pageviews"], "date_range": "all"});
     let query = query.to_string();
     let (_, report) = node
@@ -165,7 +165,7 @@ pub(crate) async fn count(node: &Node, token: &str) -> Option<u64> {
 }
 
 /// Waits until a node's report counts so many page views, and never more.
-pub(crate) async fn until_counted(node: &Node, token: &str, expect: u64) {
+pub async fn until_counted(node: &TestNode, token: &str, expect: u64) {
     let begin = Instant::now();
     loop {
         let counted = count(node, token).await;

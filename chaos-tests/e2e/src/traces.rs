@@ -13,9 +13,9 @@ use aho_corasick::AhoCorasick;
 use packed::Packed;
 
 /// Finds texts and numbers as they stand, and inside of whatever is packed.
-pub(crate) struct Traces {
+pub struct Traces {
     /// How many things are looked for.
-    pub(crate) count: usize,
+    pub count: usize,
     /// Which of them each pattern stands for.
     things: Vec<usize>,
     patterns: AhoCorasick,
@@ -25,7 +25,7 @@ pub(crate) struct Traces {
 impl Traces {
     /// Of these texts, then of these numbers in every shape that files may hold them in. The numbers have to be long ones,
     /// which nothing else is by chance.
-    pub(crate) fn of(texts: &[&str], numbers: &[u64]) -> Self {
+    pub fn of(texts: &[&str], numbers: &[u64]) -> Self {
         let texts = texts.iter().map(|text| vec![text.as_bytes().to_vec()]);
         let numbers = numbers.iter().map(|number| shapes(*number));
         let shapes: Vec<Vec<Vec<u8>>> = texts.chain(numbers).collect();
@@ -40,7 +40,7 @@ impl Traces {
     }
 
     /// The files below a folder that hold one of them, and which ones.
-    pub(crate) fn find(&self, folder: &Path) -> Vec<(PathBuf, BTreeSet<usize>)> {
+    pub fn find(&self, folder: &Path) -> Vec<(PathBuf, BTreeSet<usize>)> {
         let mut found = Vec::new();
         let mut folders = vec![folder.to_owned()];
         while let Some(folder) = folders.pop() {

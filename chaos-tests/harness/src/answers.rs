@@ -11,20 +11,15 @@ use crate::{
 };
 
 /// What is asked of each hour and of all of them together.
-pub(crate) const NUMBERS: [&str; 4] = ["events", "pageviews", "visits", "visitors"];
+pub const NUMBERS: [&str; 4] = ["events", "pageviews", "visits", "visitors"];
 /// What is asked of each page.
-pub(crate) const PAGE_NUMBERS: [&str; 2] = ["events", "pageviews"];
+pub const PAGE_NUMBERS: [&str; 2] = ["events", "pageviews"];
 
 /// More rows than this are not answered at once.
 const ROWS_MAX: usize = 10_000;
 
 /// A question about a site.
-pub(crate) fn question(
-    site: &Site,
-    days: &[String; 2],
-    metrics: &[&str],
-    dimensions: &[&str],
-) -> Value {
+pub fn question(site: &Site, days: &[String; 2], metrics: &[&str], dimensions: &[&str]) -> Value {
     json!({
         "site_id": site.domain,
         "date_range": days,
@@ -35,13 +30,13 @@ pub(crate) fn question(
 }
 
 /// The one number of an answer without dimensions.
-pub(crate) fn total(answer: &Value) -> anyhow::Result<u64> {
+pub fn total(answer: &Value) -> anyhow::Result<u64> {
     let rows = rows(answer, 0, 1)?.into_iter();
     Ok(rows.flat_map(|(_, numbers)| numbers).sum())
 }
 
 /// Counts of each page of a site.
-pub(crate) fn pages(
+pub fn pages(
     site: &Site,
     answer: &Value,
 ) -> anyhow::Result<BTreeMap<(String, String), PageCounts>> {
@@ -62,7 +57,7 @@ pub(crate) fn pages(
 }
 
 /// A site's numbers in total and by hour.
-pub(crate) fn numbers(total: &Value, hours: &Value) -> anyhow::Result<SiteCounts> {
+pub fn numbers(total: &Value, hours: &Value) -> anyhow::Result<SiteCounts> {
     let total = rows(total, 0, NUMBERS.len())?;
     let total = total.iter().find_map(|(_, numbers)| counts(numbers));
     let hours = rows(hours, 1, NUMBERS.len())?.into_iter();

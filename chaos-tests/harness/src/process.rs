@@ -1,22 +1,24 @@
 //! The real binary as a process: start, wait for readiness, kill, end, ask through its command line.
 
+mod binary;
+mod server;
+
 use std::{
     fmt,
     fs::{self, File, OpenOptions},
     io::{Read, Seek, SeekFrom},
     path::{Path, PathBuf},
-    process::{ExitStatus, Output, Stdio},
+    process::{Command, ExitStatus, Output, Stdio},
     time::{Duration, Instant},
 };
 
 use anyhow::{Context, bail, ensure};
-use rustix::process::{Pid, Signal, kill_process};
+use rustix::process::Signal;
 use serde_json::Value;
-use tokio::{
-    io::{AsyncBufReadExt, BufReader},
-    process::{Child, ChildStdout, Command},
-    time::timeout,
-};
+use tokio::time::timeout;
+
+pub use binary::{binary, profile_folder};
+pub use server::{ReadyLine, ServerProcess, add_serve_arguments};
 
 /// Longer than any start that is still a start.
 const READY_AFTER_MAX: Duration = Duration::from_secs(60);
@@ -24,38 +26,6 @@ const READY_AFTER_MAX: Duration = Duration::from_secs(60);
 const ENDED_AFTER_MAX: Duration = Duration::from_secs(60);
 /// How much of a node's last words an error repeats.
 const LAST_WORDS_BYTES_MAX: u64 = 4096;
-
-/// The binary under test: `RINGTAIL_BIN`, or the one beside the running test.
-///
-/// # Errors
-/// When it is not built.
-pub fn binary() -> anyhow::Result<PathBuf> {
-    let path = match std::env::var_os("RINGTAIL_BIN") {
-        Some(path) => PathBuf::from(path),
-        None => profile_folder()?.join("ringtail"),
-    };
-    ensure!(
-        path.exists(),
-        "{} is not built; run `cargo build -p ringtail`",
-        path.display()
-    );
-    Ok(path)
-}
-
-/// `target/PROFILE`, from `target/PROFILE/deps/test` or `target/PROFILE/binary`.
-fn profile_folder() -> anyhow::Result<PathBuf> {
-    let own = std::env::current_exe()?;
-    let folder = own.parent().context("a program lies in a folder")?;
-    let is_test = folder.ends_with("deps");
-    let profile = if is_test {
-        folder.parent()
-    } else {
-        Some(folder)
-    };
-    Ok(profile
-        .context("cargo builds into a folder of the profile")?
-        .to_owned())
-}
 
 /// How to start a node.
 #[derive(Clone, Debug)]
@@ -112,19 +82,10 @@ impl NodeOptions {
             }
             None => Command::new(&self.binary),
         };
-        command.arg("serve").arg("--data-dir").arg(&self.data_dir);
-        for flag in ["--http", "--grpc", "--postgres"] {
-            if !self.arguments.iter().any(|argument| argument == flag) {
-                command.args([flag, "127.0.0.1:0"]);
-            }
-        }
+        add_serve_arguments(&mut command, &self.data_dir, &self.arguments);
         command
-            .args(&self.arguments)
             .envs(self.environment.iter().map(|(name, value)| (name, value)))
-            .stdin(Stdio::null())
-            .stdout(Stdio::piped())
-            .stderr(stderr)
-            .kill_on_drop(true);
+            .stderr(stderr);
         Ok(command)
     }
 
@@ -134,7 +95,7 @@ impl NodeOptions {
     /// When it starts all the same, or neither starts nor ends.
     pub async fn start_refused(&self) -> anyhow::Result<End> {
         let said_before = fs::metadata(self.stderr_path()).map_or(0, |metadata| metadata.len());
-        let mut child = self.command()?.spawn()?;
+        let mut child = ServerProcess::spawn(&mut self.command()?)?;
         let ended = timeout(READY_AFTER_MAX, child.wait()).await;
         let message = read_from(&self.stderr_path(), said_before)?;
         match ended {
@@ -143,7 +104,7 @@ impl NodeOptions {
                 message,
             }),
             Err(_) => {
-                child.kill().await?;
+                child.kill()?;
                 bail!("the node neither refused nor ended; it said: {message}")
             }
         }
@@ -168,9 +129,7 @@ impl fmt::Display for End {
 /// A running node.
 #[derive(Debug)]
 pub struct Node {
-    child: Child,
-    // The node may write more lines; a closed pipe would be a fault of ours.
-    _stdout: BufReader<ChildStdout>,
+    child: ServerProcess,
     options: NodeOptions,
     /// Address of HTTP: `127.0.0.1:PORT`.
     pub http: String,
@@ -191,35 +150,25 @@ impl Node {
     /// When it ends instead, with its last words, or is not ready in time.
     pub async fn start(options: NodeOptions) -> anyhow::Result<Self> {
         let started = Instant::now();
-        let mut child = options
-            .command()?
-            .spawn()
-            .with_context(|| format!("cannot start {}", options.binary.display()))?;
-        let stdout = child.stdout.take().context("stdout is piped")?;
-        let mut stdout = BufReader::new(stdout);
-        let mut line = String::new();
-        timeout(READY_AFTER_MAX, stdout.read_line(&mut line))
+        let mut child = ServerProcess::spawn(&mut options.command()?)?;
+        let line = timeout(READY_AFTER_MAX, child.first_line())
             .await
-            .with_context(|| format!("not ready after {READY_AFTER_MAX:?}"))??;
+            .with_context(|| format!("not ready after {READY_AFTER_MAX:?}"))?;
         let ready_after = started.elapsed();
-        let Ok(ready) = serde_json::from_str::<Value>(&line) else {
+        if line.is_empty() {
             let status = timeout(ENDED_AFTER_MAX, child.wait()).await??;
             bail!(
                 "the node ended with {status}: {}",
                 last_words(&options.stderr_path())
             );
-        };
-        let address = |name: &str| {
-            let address = ready.get(name).and_then(Value::as_str).map(str::to_owned);
-            address.with_context(|| format!("no {name} in the line of readiness: {line}"))
-        };
+        }
+        let ready = ReadyLine::parse(line)?;
         Ok(Self {
-            http: address("http")?,
-            grpc: address("grpc")?,
-            postgres: address("postgres").ok(),
-            peer: address("peer")?,
+            http: ready.http,
+            grpc: ready.grpc,
+            postgres: ready.postgres,
+            peer: ready.peer,
             child,
-            _stdout: stdout,
             options,
             ready_after,
         })
@@ -240,7 +189,7 @@ impl Node {
     /// # Errors
     /// When the process has ended.
     pub fn pid(&self) -> anyhow::Result<u32> {
-        self.child.id().context("the node has ended")
+        self.child.id()
     }
 
     /// How this node was started.
@@ -254,7 +203,7 @@ impl Node {
     /// # Errors
     /// When it has ended.
     pub fn freeze(&self) -> anyhow::Result<()> {
-        self.signal(Signal::STOP)
+        self.child.signal(Signal::STOP)
     }
 
     /// Undoes [`Self::freeze`].
@@ -262,15 +211,7 @@ impl Node {
     /// # Errors
     /// When it has ended.
     pub fn thaw(&self) -> anyhow::Result<()> {
-        self.signal(Signal::CONT)
-    }
-
-    fn signal(&self, signal: Signal) -> anyhow::Result<()> {
-        let pid = i32::try_from(self.pid()?).ok().and_then(Pid::from_raw);
-        Ok(kill_process(
-            pid.context("a process id is positive")?,
-            signal,
-        )?)
+        self.child.signal(Signal::CONT)
     }
 
     /// How the process ended, if it did.
@@ -302,7 +243,7 @@ impl Node {
             let words = last_words(&self.options.stderr_path());
             bail!("the node ended by itself with {status}: {words}");
         }
-        self.child.start_kill()?;
+        self.child.signal(Signal::KILL)?;
         Ok(Killed(self))
     }
 
@@ -311,7 +252,7 @@ impl Node {
     /// # Errors
     /// When it takes too long or ends with another code than 0.
     pub async fn terminate(mut self) -> anyhow::Result<NodeOptions> {
-        self.signal(Signal::TERM)?;
+        self.child.signal(Signal::TERM)?;
         let status = timeout(ENDED_AFTER_MAX, self.child.wait())
             .await
             .context("the node does not drain")??;
@@ -328,7 +269,7 @@ impl Node {
     /// # Errors
     /// When it cannot be started.
     pub async fn command(&self, arguments: &[&str]) -> anyhow::Result<Output> {
-        let output = Command::new(&self.options.binary)
+        let output = tokio::process::Command::new(&self.options.binary)
             .args(arguments)
             .args(["--server", &format!("http://{}", self.http)])
             .env("RINGTAIL_TOKEN", self.admin_token()?)

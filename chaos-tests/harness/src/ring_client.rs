@@ -10,7 +10,7 @@ use tokio::time::sleep;
 use crate::process::{Node, NodeOptions};
 
 /// Longer than any forming or mending of a ring, also on a machine that is busy with other things.
-pub(crate) const SETTLED_AFTER_MAX: Duration = Duration::from_secs(180);
+pub const SETTLED_AFTER_MAX: Duration = Duration::from_secs(180);
 /// An answer of the administrator's interface that takes longer is none, also on a machine that is busy.
 const ANSWER_AFTER_MAX: Duration = Duration::from_secs(30);
 /// Between two looks at something that takes its time.
@@ -18,14 +18,14 @@ const LOOK: Duration = Duration::from_millis(50);
 
 /// A client with all rights; clones are the same.
 #[derive(Clone, Debug)]
-pub(crate) struct RingClient {
+pub struct RingClient {
     http: reqwest::Client,
     token: String,
 }
 
 impl RingClient {
     /// A client of a ring that is yet to be made.
-    pub(crate) fn new() -> anyhow::Result<Self> {
+    pub fn new() -> anyhow::Result<Self> {
         let http = reqwest::Client::builder()
             .timeout(ANSWER_AFTER_MAX)
             .no_proxy()
@@ -35,21 +35,17 @@ impl RingClient {
     }
 
     /// The connections.
-    pub(crate) const fn http(&self) -> &reqwest::Client {
+    pub const fn http(&self) -> &reqwest::Client {
         &self.http
     }
 
     /// The administrator's token.
-    pub(crate) fn token(&self) -> &str {
+    pub fn token(&self) -> &str {
         &self.token
     }
 
     /// Starts a node without data: the first one makes the ring, others join it through a node that is up.
-    pub(crate) async fn join(
-        &mut self,
-        mut options: NodeOptions,
-        up: &[&Node],
-    ) -> anyhow::Result<Node> {
+    pub async fn join(&mut self, mut options: NodeOptions, up: &[&Node]) -> anyhow::Result<Node> {
         if let Some(member) = up.first() {
             let path = "/api/v1/ring/tokens";
             let made = self.ask_any(up, Method::POST, path, json!({})).await?;
@@ -66,7 +62,7 @@ impl RingClient {
     }
 
     /// Asks one node's administration.
-    pub(crate) async fn ask(
+    pub async fn ask(
         &self,
         node: &Node,
         method: Method,
@@ -86,7 +82,7 @@ impl RingClient {
     }
 
     /// Asks one node after the other until one does what it is asked.
-    pub(crate) async fn ask_any(
+    pub async fn ask_any(
         &self,
         up: &[&Node],
         method: Method,
@@ -110,14 +106,14 @@ impl RingClient {
     }
 
     /// The ring as a node knows it.
-    pub(crate) async fn document(&self, node: &Node) -> anyhow::Result<Value> {
+    pub async fn document(&self, node: &Node) -> anyhow::Result<Value> {
         self.ask(node, Method::GET, "/api/v1/ring", Value::Null)
             .await
     }
 
     /// Waits until each of the nodes knows of a ring of so many members without work left, and of voters and a leader of
     /// every group.
-    pub(crate) async fn until_settled(&self, up: &[&Node], members: usize) -> anyhow::Result<()> {
+    pub async fn until_settled(&self, up: &[&Node], members: usize) -> anyhow::Result<()> {
         let started = Instant::now();
         for node in up {
             loop {

@@ -15,10 +15,10 @@ use jiff::{
 };
 
 /// Days that the sample covers.
-pub(crate) const SAMPLE_DAYS: i64 = 4;
+pub const SAMPLE_DAYS: i64 = 4;
 
 /// Writes the newest so many lines, oldest first.
-pub(crate) fn write_lines(path: &Path, lines: u64) -> anyhow::Result<()> {
+pub fn write_lines(path: &Path, lines: u64) -> anyhow::Result<()> {
     let sample = sample_lines()?;
     let length = sample.len() as u64;
     anyhow::ensure!(length > 0, "the sample has lines");
@@ -39,14 +39,14 @@ pub(crate) fn write_lines(path: &Path, lines: u64) -> anyhow::Result<()> {
 }
 
 /// Writes the sample so often; answers the number of lines.
-pub(crate) fn write_repeats(path: &Path, repeats: u64) -> anyhow::Result<u64> {
+pub fn write_repeats(path: &Path, repeats: u64) -> anyhow::Result<u64> {
     let lines = repeats * sample_lines()?.len() as u64;
     write_lines(path, lines)?;
     Ok(lines)
 }
 
 fn sample_lines() -> anyhow::Result<Vec<String>> {
-    let path = PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("../ops/sample/access.log.gz");
+    let path = PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("../../ops/sample/access.log.gz");
     let file = File::open(&path).with_context(|| path.display().to_string())?;
     Ok(BufReader::new(GzDecoder::new(file))
         .lines()

@@ -18,7 +18,7 @@ use super::{
     ring::{Ring, Running},
     visitors::Visitors,
 };
-use crate::{
+use ringtail_harness::{
     checkers::{check_numbers, check_pages, sessionise},
     workload::Site,
 };
@@ -230,8 +230,8 @@ impl Checks {
                 .entries()
                 .any(|entry| entry.batch.number == *batch && entry.batch.domain == site.domain)
         };
-        let others = |violation: &crate::checkers::Violation| {
-            use crate::checkers::Violation as V;
+        let others = |violation: &ringtail_harness::checkers::Violation| {
+            use ringtail_harness::checkers::Violation as V;
             match violation {
                 V::AcknowledgedLost { batch, .. }
                 | V::CountedTwice { batch, .. }

@@ -9,7 +9,7 @@ use ringtail_query::{QueryRequest, Replica, Reports, SiteInfo, Standing};
 use serde_json::Value;
 
 use super::{clock::EPOCH_MS, ring::Running};
-use crate::{
+use ringtail_harness::{
     answers,
     checkers::{PageCounts, SiteCounts},
     workload::Site,

@@ -96,10 +96,7 @@ impl fmt::Display for SimReport {
 #[must_use]
 pub fn sim_replay_command(options: &SimOptions) -> String {
     let seed = options.seed;
-    let mut command = format!(
-        "cargo run -p ringtail-chaos --bin ringtail-sim -- --seeds {seed}..{}",
-        seed + 1
-    );
+    let mut command = format!("cargo run -p ringtail-sim -- --seeds {seed}..{}", seed + 1);
     if options.bug != Bug::None {
         command += &format!(" --bug {}", options.bug);
     }

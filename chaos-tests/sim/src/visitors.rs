@@ -14,7 +14,7 @@ use tokio::{
 };
 
 use super::{clock::EPOCH_MS, plan::LATE_NODE, ring::Ring};
-use crate::{
+use ringtail_harness::{
     client::Answer,
     workload::{Batch, EventName, Generator, GeneratorOptions, Ledger, PlannedEvent, Site},
 };

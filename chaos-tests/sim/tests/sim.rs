@@ -1,8 +1,10 @@
 //! The ring under faults, in one process, from seeds.
 
+#![allow(clippy::indexing_slicing, clippy::print_stderr, clippy::unwrap_used)]
+
 use std::{collections::BTreeSet, time::Instant};
 
-use ringtail_chaos::sim::{Bug, Plan, SimOptions, SimReport, sim_replay_command, simulate};
+use ringtail_sim::{Bug, Plan, SimOptions, SimReport, sim_replay_command, simulate};
 
 fn run(options: SimOptions) -> SimReport {
     let replay = sim_replay_command(&options);

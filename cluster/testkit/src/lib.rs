@@ -1,5 +1,10 @@
 //! A machine that counts, and nodes that run it over real groups, the real log and the embedded store.
-#![allow(dead_code)]
+
+#![allow(
+    missing_docs,
+    clippy::unwrap_used,
+    reason = "a fixture that cannot be set up fails its test by panicking"
+)]
 
 use std::{
     any::Any,
@@ -32,7 +37,7 @@ use tokio::{
 use tokio_stream::wrappers::TcpListenerStream;
 use tonic::transport::{Channel, Endpoint, Server};
 
-pub(crate) const SITES: u64 = 40;
+pub const SITES: u64 = 40;
 /// Nothing takes longer, or something is wrong.
 const PATIENCE: Duration = Duration::from_secs(120);
 
@@ -40,10 +45,10 @@ const PATIENCE: Duration = Duration::from_secs(120);
 const HOUR: HourStart = HourStart(0);
 
 /// Counts events; an event without a visitor makes it panic.
-pub(crate) struct Counter;
+struct Counter;
 
 #[derive(Default)]
-pub(crate) struct Count {
+struct Count {
     index: u64,
     events: u64,
     dirty_since: Option<LogIndex>,
@@ -145,32 +150,32 @@ impl SiteState for Count {
 }
 
 /// Where nodes are.
-pub(crate) type Directory = Arc<Mutex<BTreeMap<NodeId, Channel>>>;
+pub type NodeChannels = Arc<Mutex<BTreeMap<NodeId, Channel>>>;
 
-pub(crate) struct Node {
-    pub(crate) raft: RaftNode,
-    pub(crate) store: Arc<EmbeddedStore>,
-    pub(crate) partitions: Arc<Partitions>,
+pub struct PartitionNode {
+    pub raft: RaftNode,
+    pub store: Arc<EmbeddedStore>,
+    pub partitions: Arc<Partitions>,
     server: JoinHandle<()>,
 }
 
-pub(crate) fn groups() -> BTreeSet<GroupId> {
+pub fn groups() -> BTreeSet<GroupId> {
     (1..=4).map(GroupId).collect()
 }
 
-impl Node {
+impl PartitionNode {
     /// A ring of one.
-    pub(crate) async fn start(directory: &Path) -> Self {
+    pub async fn start(directory: &Path) -> Self {
         let options = PartitionOptions::default();
-        let node = Self::start_in(&Directory::default(), 1, directory, groups(), options).await;
+        let node = Self::start_in(&NodeChannels::default(), 1, directory, groups(), options).await;
         node.partitions.initialize_single(groups()).await.unwrap();
         node.partitions.ready().await.unwrap();
         node
     }
 
     /// A node that knows others.
-    pub(crate) async fn start_in(
-        nodes: &Directory,
+    pub async fn start_in(
+        nodes: &NodeChannels,
         id: u64,
         directory: &Path,
         hosted: BTreeSet<GroupId>,
@@ -215,7 +220,7 @@ impl Node {
         }
     }
 
-    pub(crate) async fn submit(&self, site: u64, visitor: u64) -> Bytes {
+    pub async fn submit(&self, site: u64, visitor: u64) -> Bytes {
         // One that leads may not know it yet; nothing is written then.
         let patience = Instant::now() + PATIENCE;
         loop {
@@ -230,7 +235,7 @@ impl Node {
     }
 
     /// As [`Self::submit`], but it may be refused.
-    pub(crate) async fn try_submit(&self, site: u64, visitor: u64) -> Result<Bytes, RaftError> {
+    pub async fn try_submit(&self, site: u64, visitor: u64) -> Result<Bytes, RaftError> {
         let event = StoredEvent {
             visitor,
             ..StoredEvent::default()
@@ -252,7 +257,7 @@ impl Node {
         Ok(proposal.applied().await?.reply)
     }
 
-    pub(crate) async fn counts(&self) -> Vec<u64> {
+    pub async fn counts(&self) -> Vec<u64> {
         let mut counts = Vec::new();
         for site in 1..=SITES {
             counts.push(
@@ -266,7 +271,7 @@ impl Node {
         counts
     }
 
-    pub(crate) async fn stop(self) {
+    pub async fn stop(self) {
         self.partitions.shutdown().await.unwrap();
         self.raft.shutdown().await.unwrap();
         self.server.abort();

@@ -14,8 +14,8 @@ pub(crate) fn bench(workspace: &Workspace, figures: &[String]) -> anyhow::Result
     if figures.iter().any(|figure| figure == "mirror") {
         prerequisites::for_cassandra()?;
     }
-    // Two commands: what the simulator needs of the libraries must not come into the binary that is measured.
-    for package in ["ringtail", "ringtail-chaos"] {
+    // Two commands: the features that the benchmarks need must not reach the binary that is measured.
+    for package in ["ringtail", "ringtail-bench"] {
         let build = ["build", "--release", "--package", package];
         run(&mut cargo(&workspace.root, &build))?;
     }

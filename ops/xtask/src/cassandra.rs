@@ -19,7 +19,7 @@ pub(crate) fn cassandra(
     prerequisites::for_cassandra()?;
     run(&mut cargo(
         &workspace.root,
-        &["build", "--package", "ringtail-local-cassandra"],
+        &["build", "--package", "ringtail-testkit"],
     ))?;
     let program = workspace.target.join("debug/local-cassandra");
     let mut arguments = vec![OsString::from("--nodes"), nodes.to_string().into()];

@@ -9,7 +9,6 @@ mod configuration;
 mod jars;
 mod node;
 mod ring;
-pub mod trials;
 
 pub use node::Node;
 pub use ring::{LocalCassandra, Options};

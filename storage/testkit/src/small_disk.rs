@@ -1,67 +1,63 @@
 //! A disk that a test can fill.
 
 use std::{
-    fs,
-    io::{self, Write as _},
+    env,
+    fs::{self, File},
     path::Path,
     process::Command,
-    sync::{Mutex, MutexGuard, PoisonError},
-    thread,
 };
 
 use rustix::fs::{FallocateFlags, fallocate, statvfs};
 
-/// One at a time: it takes memory.
-static TURN: Mutex<()> = Mutex::new(());
+use crate::skip;
 
 /// A file system in memory, unmounted at the end.
-pub(crate) struct SmallDisk {
+///
+/// A filled disk takes its whole size in memory, so a file lock lets only one test on the machine use one at a time.
+pub struct SmallDisk {
     directory: tempfile::TempDir,
-    _turn: MutexGuard<'static, ()>,
+    _lock: File,
 }
 
 impl SmallDisk {
-    /// None where a test may not mount anything.
-    pub(crate) fn mount(megabytes: u32) -> Option<Self> {
-        let turn = TURN.lock().unwrap_or_else(PoisonError::into_inner);
-        let directory = tempfile::tempdir().unwrap();
-        let mounted = Command::new("mount")
-            .args([
-                "-t",
-                "tmpfs",
-                "-o",
-                &format!("size={megabytes}m"),
-                "ringtail-test",
-            ])
-            .arg(directory.path())
-            .output();
-        match mounted.is_ok_and(|output| output.status.success()) {
-            true => Some(Self {
-                directory,
-                _turn: turn,
-            }),
-            false => {
-                // Past the test's own output, which nobody sees when it passes.
-                let test = thread::current();
-                let test = test.name().unwrap_or_default();
-                let said = format!("{test} DID NOT RUN: only root can mount a small disk\n");
-                io::stderr().write_all(said.as_bytes()).unwrap();
-                None
-            }
-        }
+    /// Mounts a disk, and waits until no other test uses one.
+    ///
+    /// If mounting fails, this marks the test as skipped and returns `None`.
+    pub fn mount(megabytes: u32) -> Option<Self> {
+        Self::mount_kilobytes(megabytes * 1024)
     }
 
-    pub(crate) fn path(&self) -> &Path {
+    /// Like [`Self::mount`], for a disk smaller than a megabyte.
+    pub fn mount_kilobytes(kilobytes: u32) -> Option<Self> {
+        let directory = tempfile::tempdir().unwrap();
+        let mounted = Command::new("mount")
+            .args(["-t", "tmpfs", "-o", &format!("size={kilobytes}k")])
+            .arg("ringtail-test")
+            .arg(directory.path())
+            .output();
+        if !mounted.is_ok_and(|output| output.status.success()) {
+            skip("cannot mount a tmpfs, which needs root");
+            return None;
+        }
+        let lock = File::create(env::temp_dir().join("ringtail-small-disk.lock")).unwrap();
+        lock.lock().unwrap();
+        Some(Self {
+            directory,
+            _lock: lock,
+        })
+    }
+
+    pub fn path(&self) -> &Path {
         self.directory.path()
     }
 
-    pub(crate) fn free_bytes(&self) -> u64 {
+    pub fn free_bytes(&self) -> u64 {
         let stat = statvfs(self.path()).unwrap();
         stat.f_bavail * stat.f_frsize
     }
 
     /// Leaves at most so many bytes free.
-    pub(crate) fn fill(&self, free_bytes: u64) {
+    pub fn fill(&self, free_bytes: u64) {
         let ballast = fs::OpenOptions::new()
             .create(true)
             .append(true)
@@ -80,7 +76,7 @@ impl SmallDisk {
         }
     }
 
-    pub(crate) fn clear(&self) {
+    pub fn clear(&self) {
         fs::remove_file(self.path().join("ballast")).unwrap();
     }
 }

@@ -10,7 +10,7 @@ use std::{fs, process::ExitCode};
 
 use anyhow::bail;
 use clap::Parser;
-use ringtail_chaos::bench::{Figure, MEASUREMENTS, Measurement, serve_echo};
+use ringtail_bench::{Figure, MEASUREMENTS, Measurement, serve_echo};
 use serde_json::{Value, json};
 
 #[derive(Parser)]

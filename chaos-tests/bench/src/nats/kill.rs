@@ -6,7 +6,7 @@ use anyhow::{Context, bail};
 use tokio::{task::JoinSet, time::interval};
 
 use super::servers::{STREAM, Servers, Sync, can_always_sync, connect};
-use crate::bench::Figure;
+use crate::Figure;
 
 const KILLS: usize = 5;
 /// Between two messages: as exactly the gap can be told.
@@ -15,7 +15,7 @@ const PAUSE: Duration = Duration::from_millis(20);
 const SILENT_MAX: Duration = Duration::from_secs(60);
 
 /// One run.
-pub(in crate::bench) async fn measure() -> anyhow::Result<Vec<Figure>> {
+pub(crate) async fn measure() -> anyhow::Result<Vec<Figure>> {
     let sync = match can_always_sync().await? {
         true => Sync::Always,
         false => Sync::Default,

@@ -14,7 +14,7 @@ use tokio::{
 };
 
 use super::servers::{STREAM, connect};
-use crate::bench::probe::{microseconds, record};
+use crate::probe::{microseconds, record};
 
 /// Messages on their way on one connection.
 const IN_FLIGHT_MAX: usize = 512;

@@ -12,7 +12,7 @@ use super::{
     load::send,
     servers::{Servers, Sync, can_always_sync, program},
 };
-use crate::bench::{Figure, volume::Volume};
+use crate::{Figure, volume::Volume};
 
 const EVENT_BYTES: usize = 300;
 /// Messages are sent for so long, one each pause.
@@ -23,7 +23,7 @@ const FOUND_AFTER_MAX: Duration = Duration::from_secs(30);
 const LOOK: Duration = Duration::from_millis(100);
 
 /// One run with each way to sync.
-pub(in crate::bench) async fn measure() -> anyhow::Result<Vec<Figure>> {
+pub(crate) async fn measure() -> anyhow::Result<Vec<Figure>> {
     let mut figures = Vec::new();
     if can_always_sync().await? {
         figures.push(run(Sync::Always, "nats_always_power").await?);

@@ -20,7 +20,7 @@ use tokio::{
     time::sleep,
 };
 
-use crate::bench::probe;
+use crate::probe;
 
 /// The stream and its only subject.
 pub(super) const STREAM: &str = "events";

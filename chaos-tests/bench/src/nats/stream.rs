@@ -10,7 +10,7 @@ use super::{
     load::send,
     servers::{Servers, Sync, can_always_sync, program},
 };
-use crate::bench::{Figure, probe};
+use crate::{Figure, probe};
 
 /// Bytes of an event.
 const EVENT_BYTES: usize = 300;
@@ -25,7 +25,7 @@ struct Load {
 }
 
 /// One run: an event in each message, then a hundred.
-pub(in crate::bench) async fn measure() -> anyhow::Result<Vec<Figure>> {
+pub(crate) async fn measure() -> anyhow::Result<Vec<Figure>> {
     let (_, version) = program().await?;
     let mut figures = Vec::new();
     if can_always_sync().await? {

@@ -8,7 +8,7 @@ use super::{
     stand::RingStand,
     stream::{domains, load},
 };
-use crate::bench::{
+use crate::{
     Figure,
     load::{Batches, Zipf, send_open},
     probe,
@@ -24,7 +24,7 @@ const LASTING: Duration = Duration::from_secs(10);
 const PROBES: u32 = 1_000;
 
 /// One run.
-pub(in crate::bench) async fn measure() -> anyhow::Result<Vec<Figure>> {
+pub(crate) async fn measure() -> anyhow::Result<Vec<Figure>> {
     let ring = RingStand::start(3, PARTITIONS).await?;
     let domains = domains(SITES);
     ring.add_sites(&domains).await?;

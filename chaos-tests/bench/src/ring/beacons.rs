@@ -9,7 +9,8 @@ use tonic::{Request, transport::Channel};
 use uuid::Uuid;
 
 use super::paced::Door;
-use crate::{bench::load::Batches, client::USER_AGENT};
+use crate::load::Batches;
+use ringtail_harness::client::USER_AGENT;
 
 /// Far from the seeds of other loads, so that no event has the id of another.
 const SEED: u64 = 1 << 32;

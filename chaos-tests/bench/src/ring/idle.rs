@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 use tokio::time::sleep;
 
 use super::stand::RingStand;
-use crate::bench::{Figure, Goal, probe};
+use crate::{Figure, Goal, probe};
 
 const PARTITIONS: u64 = 16;
 /// The time over which nothing happens.
@@ -14,7 +14,7 @@ const LASTING: Duration = Duration::from_secs(10);
 const SETTLING: Duration = Duration::from_secs(3);
 
 /// One run.
-pub(in crate::bench) async fn measure() -> anyhow::Result<Vec<Figure>> {
+pub(crate) async fn measure() -> anyhow::Result<Vec<Figure>> {
     let (alone, _) = idle(1).await?;
     let (each, bytes) = idle(3).await?;
     let busiest = each.iter().copied().fold(0.0, f64::max);

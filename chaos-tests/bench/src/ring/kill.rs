@@ -18,10 +18,8 @@ use tokio::{
 use uuid::Uuid;
 
 use super::{beacons::BeaconDoor, paced::Paced, stand::RingStand, stream::domains};
-use crate::{
-    bench::{Figure, Goal},
-    client::USER_AGENT,
-};
+use crate::{Figure, Goal};
+use ringtail_harness::client::USER_AGENT;
 
 const PARTITIONS: u64 = 16;
 /// So many that each partition has a site.
@@ -35,7 +33,7 @@ const PROBE_PAUSE: Duration = Duration::from_millis(50);
 const SILENT_MAX: Duration = Duration::from_secs(60);
 
 /// One run.
-pub(in crate::bench) async fn measure() -> anyhow::Result<Vec<Figure>> {
+pub(crate) async fn measure() -> anyhow::Result<Vec<Figure>> {
     let mut ring = RingStand::start(3, PARTITIONS).await?;
     let domains = domains(SITES);
     let mut sites: BTreeMap<u64, String> = BTreeMap::new();

@@ -17,7 +17,7 @@ use super::{
     stand::RingStand,
     stream::{domains, load},
 };
-use crate::bench::{Figure, Goal, probe};
+use crate::{Figure, Goal, probe};
 
 const SITES: usize = 50;
 const EVENTS: usize = 1_000_000;
@@ -30,7 +30,7 @@ const LOOK: Duration = Duration::from_millis(10);
 const MOVED_AFTER_MAX: Duration = Duration::from_secs(120);
 
 /// One run: one partition on three of four nodes; one that holds it and does not lead is drained.
-pub(in crate::bench) async fn measure() -> anyhow::Result<Vec<Figure>> {
+pub(crate) async fn measure() -> anyhow::Result<Vec<Figure>> {
     let mut ring = RingStand::start(3, 1).await?;
     let domains = domains(SITES);
     ring.add_sites(&domains).await?;

@@ -16,7 +16,7 @@ use tokio::{
     time::{MissedTickBehavior, interval, sleep, timeout},
 };
 
-use crate::bench::probe::{microseconds, record};
+use crate::probe::{microseconds, record};
 
 /// A node that takes longer is left for the next one.
 const ANSWER_AFTER_MAX: Duration = Duration::from_secs(5);

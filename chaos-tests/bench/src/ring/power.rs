@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 use tokio::time::sleep;
 
 use super::stand::RingStand;
-use crate::bench::{
+use crate::{
     Figure, Goal,
     load::{Batches, send_closed},
     volume::Volume,
@@ -22,7 +22,7 @@ const FOUND_AFTER_MAX: Duration = Duration::from_secs(20);
 const LOOK: Duration = Duration::from_millis(100);
 
 /// One run.
-pub(in crate::bench) async fn measure() -> anyhow::Result<Vec<Figure>> {
+pub(crate) async fn measure() -> anyhow::Result<Vec<Figure>> {
     let folder = tempfile::tempdir_in(".")?;
     let volumes = ["node1", "node2", "node3"].map(|name| Volume::make(folder.path(), name));
     let volumes: Vec<Volume> = volumes.into_iter().collect::<anyhow::Result<_>>()?;

@@ -11,7 +11,7 @@ use super::{
     stand::RingStand,
     stream::{domains, load},
 };
-use crate::bench::{Figure, probe};
+use crate::{Figure, probe};
 
 const SITES: usize = 1_000;
 const PARTITIONS: u64 = 16;
@@ -21,7 +21,7 @@ const ROUND: usize = 1_000_000;
 const BATCH: usize = 1_000;
 
 /// One run.
-pub(in crate::bench) async fn measure() -> anyhow::Result<Vec<Figure>> {
+pub(crate) async fn measure() -> anyhow::Result<Vec<Figure>> {
     let mut ring = RingStand::start(3, PARTITIONS).await?;
     let domains = domains(SITES);
     ring.add_sites(&domains).await?;

@@ -11,7 +11,7 @@ use super::{
     stand::RingStand,
     stream::{domains, load},
 };
-use crate::bench::{Figure, Goal, probe};
+use crate::{Figure, Goal, probe};
 
 const SITES: usize = 100;
 const PARTITIONS: u64 = 16;
@@ -20,7 +20,7 @@ const BATCH: usize = 100;
 const FULL_EVENTS: usize = 200_000;
 
 /// One run.
-pub(in crate::bench) async fn measure() -> anyhow::Result<Vec<Figure>> {
+pub(crate) async fn measure() -> anyhow::Result<Vec<Figure>> {
     let mut ring = RingStand::start(3, PARTITIONS).await?;
     let domains = domains(SITES);
     ring.add_sites(&domains).await?;

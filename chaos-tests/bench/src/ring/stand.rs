@@ -15,8 +15,8 @@ use serde_json::{Value, json};
 use tempfile::TempDir;
 use tokio::time::sleep;
 
-use crate::{
-    bench::probe,
+use crate::probe;
+use ringtail_harness::{
     client::Client,
     process::{Node, NodeOptions},
     ring_client::RingClient,

@@ -7,7 +7,7 @@ use futures::future::try_join_all;
 use ringtail_proto::wire::v1::CollectRequest;
 
 use super::stand::RingStand;
-use crate::bench::{
+use crate::{
     Figure,
     load::{Batches, Zipf, send_closed},
     probe,
@@ -38,7 +38,7 @@ impl Load {
 }
 
 /// One run.
-pub(in crate::bench) async fn measure() -> anyhow::Result<Vec<Figure>> {
+pub(crate) async fn measure() -> anyhow::Result<Vec<Figure>> {
     let alone = loads(1).await?;
     let ring = loads(3).await?;
     let mut figures = Vec::new();

@@ -14,13 +14,13 @@ use std::{
 
 use clap::Parser;
 use ringtail_chaos::{
-    process::{NodeOptions, binary},
     ring::{
         self, FaultKind, Report, RingOptions, RoundOptions,
         sandbox::{self, Sandbox},
     },
     run::{RunOptions, random_seed, run_in},
 };
+use ringtail_harness::process::{NodeOptions, binary};
 use tokio::signal::unix::{SignalKind, signal};
 
 /// One run kills for so long; a long command is many runs.

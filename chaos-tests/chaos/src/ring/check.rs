@@ -9,12 +9,12 @@ use serde_json::Value;
 use tokio::time::sleep;
 
 use super::{Ring, cluster::LOOK, history::History};
-use crate::{
+use crate::run::Reader;
+use ringtail_harness::{
     checkers::Violation,
     client::Client,
     process::Node,
     ring_client::SETTLED_AFTER_MAX,
-    run::Reader,
     workload::{Ledger, Site},
 };
 

@@ -15,7 +15,7 @@ use super::{
     GRPC_PORT, HTTP_PORT, PEER_PORT, bucket::Bucket, network::Network, proxies::Proxies,
     sandbox::Sandbox, volume::Volume,
 };
-use crate::{
+use ringtail_harness::{
     process::{Node, NodeOptions},
     ring_client::RingClient,
     workload::Endpoint,

@@ -5,7 +5,7 @@ use reqwest::Method;
 use serde_json::{Value, json};
 
 use super::Ring;
-use crate::{checkers::Violation, client::Client, process::Node, sample_log};
+use ringtail_harness::{checkers::Violation, client::Client, process::Node, sample_log};
 
 const DOMAIN: &str = "history.example";
 
@@ -43,7 +43,7 @@ impl History {
         }
         let question = json!({"site_id": DOMAIN, "date_range": "all", "metrics": ["events"]});
         let answer = Client::new()?.query(&node.http, token, &question).await?;
-        let counted = crate::answers::total(&answer)?;
+        let counted = ringtail_harness::answers::total(&answer)?;
         let lost = Violation::Numbers {
             domain: DOMAIN.to_owned(),
             of: "imported events".to_owned(),

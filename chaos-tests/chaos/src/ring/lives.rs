@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 use tokio::time::{Instant, sleep};
 
 use super::cluster::{LOOK, Ring};
-use crate::{process::Node, ring_client::SETTLED_AFTER_MAX};
+use ringtail_harness::{process::Node, ring_client::SETTLED_AFTER_MAX};
 
 /// Exit code of a node that was removed from its ring.
 const LEFT: i32 = 9;

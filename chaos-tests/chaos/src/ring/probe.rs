@@ -17,7 +17,7 @@ use tokio::{
 };
 use uuid::Uuid;
 
-use crate::{client::USER_AGENT, workload::Endpoint};
+use ringtail_harness::{client::USER_AGENT, workload::Endpoint};
 
 /// Between two probes of a partition: what the gaps can be told to.
 const PROBE_INTERVAL: Duration = Duration::from_millis(100);

@@ -5,7 +5,7 @@ use std::{collections::BTreeMap, fmt, time::Duration};
 use serde_json::{Value, json};
 
 use super::FaultKind;
-use crate::checkers::Violation;
+use ringtail_harness::checkers::Violation;
 
 /// Violations that are printed; the rest is counted.
 const PRINTED_MAX: usize = 30;

@@ -22,11 +22,13 @@ use super::{
     sandbox::Sandbox,
 };
 use crate::{
+    run::{Reader, whole_minutes},
+    watch::watch_counts,
+};
+use ringtail_harness::{
     checkers::Violation,
     client::Client,
     ring_client::SETTLED_AFTER_MAX,
-    run::{Reader, whole_minutes},
-    watch::watch_counts,
     workload::{Driver, DriverOptions, GeneratorOptions, Outcome, Site},
 };
 

@@ -8,7 +8,7 @@ use std::{
 use parking_lot::Mutex;
 
 use super::Reader;
-use crate::{
+use ringtail_harness::{
     checkers::{Violation, check_numbers, check_pages, sessionise},
     workload::{Ledger, Site},
 };

@@ -10,7 +10,7 @@ use jiff::{SignedDuration, Timestamp, tz::TimeZone};
 use serde_json::Value;
 use tokio::time::sleep;
 
-use crate::{
+use ringtail_harness::{
     answers,
     checkers::{PageCounts, SiteCounts},
     client::Client,

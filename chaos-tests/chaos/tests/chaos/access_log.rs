@@ -6,7 +6,7 @@ use std::{
     process::Command,
 };
 
-use ringtail_chaos::process::{Node, NodeOptions};
+use ringtail_harness::process::{Node, NodeOptions};
 use serde_json::{Map, Value, json};
 
 const SITE: &str = "semicomplete.com";
@@ -16,10 +16,7 @@ const EXACT_VISITORS_MAX: u64 = 2_048;
 const ESTIMATE_ERROR_MAX: f64 = 0.065;
 
 fn repository() -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR"))
-        .parent()
-        .unwrap()
-        .to_owned()
+    Path::new(env!("CARGO_MANIFEST_DIR")).join("../..")
 }
 
 fn recompute() -> Value {

@@ -4,10 +4,10 @@ use std::{io::Write, time::Duration};
 
 use flate2::{Compression, write::GzEncoder};
 use jiff::{SignedDuration, Timestamp};
-use ringtail_chaos::{
+use ringtail_chaos::steady::Steady;
+use ringtail_harness::{
     client::USER_AGENT,
     process::{Node, NodeOptions},
-    steady::Steady,
 };
 use serde_json::{Value, json};
 

@@ -1,71 +1,27 @@
 //! A full disk sheds new events with a clear answer, keeps answering queries, and loses nothing.
 
-use std::{
-    fs,
-    path::{Path, PathBuf},
-    process::Command,
-    time::{Duration, Instant},
-};
+use std::time::{Duration, Instant};
 
-use ringtail_chaos::{
+use ringtail_chaos::steady::Steady;
+use ringtail_harness::{
     client::Client,
     process::{Node, NodeOptions},
-    steady::Steady,
 };
+use ringtail_testkit::SmallDisk;
 
 /// Size of the small disk.
-const DISK: &str = "size=256m";
+const DISK_MEGABYTES: u32 = 256;
 /// What the node is told to keep free.
 const RESERVE_BYTES: u64 = 64 << 20;
 /// Both changes must be noticed within this.
 const NOTICED_AFTER_MAX: Duration = Duration::from_secs(30);
 
-/// A file system in memory, unmounted at the end.
-struct SmallDisk(PathBuf);
-
-impl SmallDisk {
-    /// None where we may not mount.
-    fn mount(path: &Path) -> Option<Self> {
-        fs::create_dir_all(path).unwrap();
-        let mut mount = Command::new("mount");
-        mount
-            .args(["-t", "tmpfs", "-o", DISK, "ringtail-test"])
-            .arg(path);
-        let mounted = mount.output().is_ok_and(|output| output.status.success());
-        mounted.then(|| Self(path.to_owned()))
-    }
-
-    /// Leaves so many bytes free.
-    fn fill(&self, free_bytes: u64) {
-        let stat = rustix::fs::statvfs(&self.0).unwrap();
-        let available = stat.f_bavail * stat.f_frsize;
-        let ballast = vec![1; usize::try_from(available - free_bytes).unwrap()];
-        fs::write(self.0.join("ballast"), ballast).unwrap();
-    }
-
-    fn clear(&self) {
-        fs::remove_file(self.0.join("ballast")).unwrap();
-    }
-}
-
-impl Drop for SmallDisk {
-    fn drop(&mut self) {
-        let unmounted = Command::new("umount").arg(&self.0).status();
-        assert!(
-            unmounted.is_ok_and(|status| status.success()),
-            "cannot unmount the small disk"
-        );
-    }
-}
-
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_full_disk_sheds_events_keeps_queries_and_recovers() {
-    let folder = tempfile::tempdir().unwrap();
-    let Some(disk) = SmallDisk::mount(&folder.path().join("disk")) else {
-        eprintln!("skipped: a small disk can be mounted only by root");
+    let Some(disk) = SmallDisk::mount(DISK_MEGABYTES) else {
         return;
     };
-    let mut options = NodeOptions::new(disk.0.join("data")).unwrap();
+    let mut options = NodeOptions::new(disk.path().join("data")).unwrap();
     options.environment.push((
         "RINGTAIL_DISK_RESERVE_BYTES".to_owned(),
         RESERVE_BYTES.to_string(),
@@ -108,7 +64,5 @@ async fn a_full_disk_sheds_events_keeps_queries_and_recovers() {
     }
     steady.send(&node, 10).await.unwrap();
     steady.check(&node).await.unwrap();
-    // The disk goes before the folder that holds it, and after the node.
     node.terminate().await.unwrap();
-    drop(disk);
 }

@@ -2,7 +2,7 @@
 
 use std::{fs, path::Path};
 
-use ringtail_chaos::process::{Node, NodeOptions};
+use ringtail_harness::process::{Node, NodeOptions};
 use serde_json::{Value, json};
 
 const SITE: &str = "shop.example";

@@ -2,11 +2,8 @@
 
 use std::time::Duration;
 
-use ringtail_chaos::{
-    checkers::Violation,
-    process::NodeOptions,
-    run::{RunOptions, random_seed, run_in},
-};
+use ringtail_chaos::run::{RunOptions, random_seed, run_in};
+use ringtail_harness::{checkers::Violation, process::NodeOptions};
 
 const KILLS: u32 = 22;
 

@@ -6,10 +6,8 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use ringtail_chaos::{
-    process::{Node, NodeOptions},
-    steady::Steady,
-};
+use ringtail_chaos::steady::Steady;
+use ringtail_harness::process::{Node, NodeOptions};
 
 /// The exit code of a data directory that cannot be used.
 const DATA_DIRECTORY: Option<i32> = Some(5);

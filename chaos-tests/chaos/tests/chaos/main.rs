@@ -1,4 +1,4 @@
-//! Real nodes under faults, and the simulator. Each module is one kind of trouble.
+//! Real nodes under faults. Each module is one kind of trouble.
 
 #![allow(clippy::indexing_slicing, clippy::print_stderr, clippy::unwrap_used)]
 
@@ -9,7 +9,4 @@ mod import_input;
 mod kill_restart;
 mod log_damage;
 mod planted_bugs;
-mod planted_ring_bugs;
 mod refused_start;
-mod ring_faults;
-mod sim;

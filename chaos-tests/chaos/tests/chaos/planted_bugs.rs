@@ -2,11 +2,8 @@
 
 use std::time::Duration;
 
-use ringtail_chaos::{
-    checkers::Violation,
-    process::NodeOptions,
-    run::{Report, RunOptions, run_in},
-};
+use ringtail_chaos::run::{Report, RunOptions, run_in};
+use ringtail_harness::{checkers::Violation, process::NodeOptions};
 
 async fn run_with_bug(seed: u64, bug: &str) -> Report {
     let folder = tempfile::tempdir().unwrap();

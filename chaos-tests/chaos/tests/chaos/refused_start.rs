@@ -2,7 +2,7 @@
 
 use std::{fs, path::Path};
 
-use ringtail_chaos::process::{End, Node, NodeOptions};
+use ringtail_harness::process::{End, Node, NodeOptions};
 
 const DATA_DIRECTORY: Option<i32> = Some(5);
 const ADDRESS: Option<i32> = Some(6);

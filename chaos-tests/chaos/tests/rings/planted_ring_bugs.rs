@@ -3,7 +3,7 @@
 
 use std::process::Command;
 
-use ringtail_chaos::process::binary;
+use ringtail_harness::process::binary;
 use serde_json::Value;
 
 /// Seeds that may be needed: a cut hits what is on its way at that moment, or just does not.

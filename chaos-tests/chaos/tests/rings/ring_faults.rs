@@ -5,7 +5,8 @@ use std::{
     sync::{Mutex, PoisonError},
 };
 
-use ringtail_chaos::{process::binary, run::random_seed};
+use ringtail_chaos::run::random_seed;
+use ringtail_harness::process::binary;
 use serde_json::Value;
 
 /// Two rings at a time would fault each other.

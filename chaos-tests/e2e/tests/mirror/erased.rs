@@ -13,7 +13,7 @@ use crate::{
     load::Load,
     shared::{LOOK, PATIENCE, Shared, assert_success, start, store_init},
     support::{
-        Node,
+        TestNode,
         ring::{BROWSER, until_ring, visitor_of},
         traces::Traces,
     },
@@ -78,7 +78,7 @@ fn without_grace(shared: &Shared, session: &Session) {
 }
 
 /// A visitor with a page of her own; her number.
-pub(crate) fn jane_comes(shared: &Shared, node: &Node, token: &str) -> u64 {
+pub(crate) fn jane_comes(shared: &Shared, node: &TestNode, token: &str) -> u64 {
     let id = Uuid::from_u128(1 << 91);
     let event = json!({
         "id": id,
@@ -95,7 +95,7 @@ pub(crate) fn jane_comes(shared: &Shared, node: &Node, token: &str) -> u64 {
 }
 
 /// Runs the command line until what it asks for is done; the report.
-pub(crate) fn done(node: &Node, arguments: &[&str]) -> Value {
+pub(crate) fn done(node: &TestNode, arguments: &[&str]) -> Value {
     let output = node.cli(&[arguments, &["--json"]].concat());
     assert_success(&output);
     let report: Value = serde_json::from_slice(&output.stdout).unwrap();

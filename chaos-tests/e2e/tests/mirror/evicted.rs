@@ -13,7 +13,7 @@ use serde_json::{Value, json};
 use crate::{
     load::Load,
     shared::{LOOK, PATIENCE, Shared, plain, start},
-    support::{Node, serve},
+    support::{TestNode, serve},
 };
 
 const KEYSPACE: &str = "evicted";
@@ -54,7 +54,7 @@ pub(crate) fn taken_over(shared: &mut Shared) {
     command.envs(plain(&environment));
     command.env("RINGTAIL_MIRROR_LOCAL_DAYS", "1");
     command.stderr(log.reopen().unwrap());
-    let node = Node::run(command, data);
+    let node = TestNode::run(command, data);
     assert_eq!(until_counted(shared, &node, load.sent / 2), before);
     shared.until_mirror(&node, "renewed", |mirror| mirror["state"] == "up");
     load.until_equal(shared, std::slice::from_ref(&node), KEYSPACE);
@@ -93,7 +93,7 @@ fn give_up_pages(data: &Path) -> usize {
 }
 
 /// Page views by hour over all days of the load.
-fn hours(shared: &Shared, node: &Node) -> (StatusCode, Value) {
+fn hours(shared: &Shared, node: &TestNode) -> (StatusCode, Value) {
     let day = |hours: i64| {
         let at = jiff::Timestamp::now() - jiff::SignedDuration::from_hours(hours);
         at.strftime("%Y-%m-%d").to_string()
@@ -107,14 +107,14 @@ fn hours(shared: &Shared, node: &Node) -> (StatusCode, Value) {
     ask(shared, node, &query)
 }
 
-pub(crate) fn ask(shared: &Shared, node: &Node, query: &Value) -> (StatusCode, Value) {
+pub(crate) fn ask(shared: &Shared, node: &TestNode, query: &Value) -> (StatusCode, Value) {
     let (token, query) = (node.token(), query.to_string());
     let asked = node.send(Method::POST, "/api/v2/query", Some(&token), query);
     shared.runtime.block_on(asked)
 }
 
 /// Waits until the hours hold so many page views; gives them.
-pub(crate) fn until_counted(shared: &Shared, node: &Node, expect: u64) -> Value {
+pub(crate) fn until_counted(shared: &Shared, node: &TestNode, expect: u64) -> Value {
     let begin = Instant::now();
     loop {
         let (status, answer) = hours(shared, node);
@@ -134,7 +134,7 @@ pub(crate) fn until_counted(shared: &Shared, node: &Node, expect: u64) -> Value 
     }
 }
 
-pub(crate) fn metric(shared: &Shared, node: &Node, name: &str) -> u64 {
+pub(crate) fn metric(shared: &Shared, node: &TestNode, name: &str) -> u64 {
     let asked = node.send(Method::GET, "/metrics", None, "");
     let (_, text) = shared.runtime.block_on(asked);
     let text = text.as_str().unwrap().to_owned();

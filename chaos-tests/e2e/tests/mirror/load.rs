@@ -17,7 +17,7 @@ use serde_json::{Value, json};
 
 use crate::{
     shared::{LOOK, PATIENCE, Shared},
-    support::{Node, ring::BROWSER},
+    support::{TestNode, ring::BROWSER},
 };
 
 /// Events in one request.
@@ -38,7 +38,7 @@ pub(crate) struct Load {
 
 impl Load {
     /// Adds so many sites to the ring of a node.
-    pub(crate) fn new(shared: &Shared, node: &Node, sites: u64) -> Self {
+    pub(crate) fn new(shared: &Shared, node: &TestNode, sites: u64) -> Self {
         for site in 0..sites {
             let site = json!({"domain": domain(site)});
             let added = node.admin(Method::POST, "/api/v1/sites", site);
@@ -55,7 +55,7 @@ impl Load {
     }
 
     /// Sends events over the last 40 hours, each until it is taken.
-    pub(crate) fn send(&mut self, shared: &Shared, node: &Node, events: u64) {
+    pub(crate) fn send(&mut self, shared: &Shared, node: &TestNode, events: u64) {
         let end = self.sent + events;
         while self.sent < end {
             let numbers = self.sent..end.min(self.sent + REQUEST_EVENTS);
@@ -103,7 +103,7 @@ impl Load {
     }
 
     /// Waits until nodes and mirror hold the same state of all sites.
-    pub(crate) fn until_equal(&self, shared: &Shared, nodes: &[Node], keyspace: &str) {
+    pub(crate) fn until_equal(&self, shared: &Shared, nodes: &[TestNode], keyspace: &str) {
         let mirror = shared.mirror(&nodes[0], keyspace);
         let begin = Instant::now();
         loop {
@@ -124,7 +124,7 @@ impl Load {
     }
 
     /// What a node has of its sites.
-    pub(crate) fn held(&self, shared: &Shared, node: &Node) -> Hashes {
+    pub(crate) fn held(&self, shared: &Shared, node: &TestNode) -> Hashes {
         let path = "/api/v1/ring/hashes";
         let asked = node.send(Method::GET, path, Some(&self.token), "");
         let (status, answer) = shared.runtime.block_on(asked);

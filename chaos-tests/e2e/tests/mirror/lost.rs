@@ -13,14 +13,14 @@ use crate::{
     load::Load,
     restored::{restore, until_restored},
     shared::{LOOK, PATIENCE, Shared, assert_success, start, store_init},
-    support::{Node, PARTITIONS, ring::until_all_is_used, traces::Traces},
+    support::{PARTITIONS, TestNode, ring::until_all_is_used, traces::Traces},
 };
 
 /// All pages of the load become one.
 const RULES: &str = "[[pages]]\nreplace = '/page/\\d+'\nwith = \"/page\"\n";
 
 /// A node that mirrors in a keyspace, with some events of so many sites that the mirror has.
-fn mirrored(shared: &Shared, keyspace: &str, sites: u64) -> (Node, Load) {
+fn mirrored(shared: &Shared, keyspace: &str, sites: u64) -> (TestNode, Load) {
     let environment = shared.environment(keyspace);
     let node = start(&environment);
     assert_success(&store_init(&node, &environment));
@@ -33,7 +33,7 @@ fn mirrored(shared: &Shared, keyspace: &str, sites: u64) -> (Node, Load) {
 }
 
 /// Page views of a site by page.
-fn pages(shared: &Shared, node: &Node, site: &str) -> Value {
+fn pages(shared: &Shared, node: &TestNode, site: &str) -> Value {
     let query = json!({
         "site_id": site, "metrics": ["pageviews"], "dimensions": ["event:page"], "date_range": "all",
     });
@@ -43,7 +43,7 @@ fn pages(shared: &Shared, node: &Node, site: &str) -> Value {
 }
 
 /// Waits until the mirror knows all that was decided in the ring so far.
-fn until_decisions_are_mirrored(shared: &Shared, node: &Node, keyspace: &str) {
+fn until_decisions_are_mirrored(shared: &Shared, node: &TestNode, keyspace: &str) {
     let mirror = shared.mirror(node, keyspace);
     let known = || -> Option<LogIndex> {
         let found = shared.runtime.block_on(mirror.reader().group(GroupId(0)));
@@ -105,7 +105,7 @@ pub(crate) fn after_a_reprocessing(shared: &mut Shared) {
     });
     drop(node.kill());
 
-    let node = Node::start_in(data, &[]);
+    let node = TestNode::start_in(data, &[]);
     assert_eq!(pages(shared, &node, "site0.test"), before);
     assert_eq!(pages(shared, &node, "site1.test"), after);
     assert_eq!(pages(shared, &node, "site2.test"), json!([]));
@@ -128,7 +128,7 @@ pub(crate) fn during_and_after_an_erasure(shared: &mut Shared) {
         said.contains("site0.test still counts whom erasure 1 means"),
         "{said}"
     );
-    let other = Node::start_in(restored.data, &[]);
+    let other = TestNode::start_in(restored.data, &[]);
     let status = other.cli(&["erase", "status", "1"]);
     assert_success(&status);
     let status = String::from_utf8(status.stdout).unwrap();
@@ -151,7 +151,7 @@ pub(crate) fn during_and_after_an_erasure(shared: &mut Shared) {
     let restored = restore(shared, KEYSPACE).unwrap();
     assert!(!restored.said.contains("site0.test"), "{}", restored.said);
     assert!(jane.find(restored.data.path()).is_empty());
-    let node = Node::start_in(restored.data, &[]);
+    let node = TestNode::start_in(restored.data, &[]);
     assert_eq!(pages(shared, &node, "site0.test"), expect);
     assert!(!expect.to_string().contains(JANES_PAGE), "{expect}");
     let sites = shared

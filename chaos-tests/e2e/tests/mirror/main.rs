@@ -1,9 +1,6 @@
 //! The mirror of real nodes in a real Cassandra.
 #![allow(clippy::unwrap_used, clippy::indexing_slicing, clippy::print_stdout)]
 
-#[path = "../server/support/mod.rs"]
-mod support;
-
 mod equal;
 mod erased;
 mod evicted;
@@ -18,14 +15,16 @@ mod starts;
 
 use std::process::ExitCode;
 
-use ringtail_local_cassandra::trials::{self, Trial};
+use ringtail_e2e as support;
+use ringtail_testkit::shared_server::{self, SharedTest, TestGroup};
 use shared::Shared;
 
-const TRIALS: &[Trial<Shared>] = &[
-    (
-        "a_node_serves_before_the_keyspace_is_made_and_mirrors_afterwards",
-        starts::before_init,
-    ),
+const SMOKE_TESTS: &[SharedTest<Shared>] = &[(
+    "a_node_serves_before_the_keyspace_is_made_and_mirrors_afterwards",
+    starts::before_init,
+)];
+
+const TRIALS: &[SharedTest<Shared>] = &[
     (
         "a_keyspace_of_another_ring_is_refused_and_the_node_serves",
         starts::other_ring,
@@ -69,5 +68,10 @@ const TRIALS: &[Trial<Shared>] = &[
 ];
 
 fn main() -> ExitCode {
-    trials::run(TRIALS, Shared::start)
+    shared_server::run(&[TestGroup {
+        name: "mirror",
+        start: Shared::start,
+        smoke: SMOKE_TESTS,
+        slow: TRIALS,
+    }])
 }

@@ -10,7 +10,7 @@ use crate::{
     load::Load,
     shared::{PATIENCE, Shared, assert_success, plain, start, start_joining, store_init},
     support::{
-        Node,
+        TestNode,
         ring::{is_settled, until_ring},
     },
 };
@@ -44,7 +44,7 @@ pub(crate) fn under_load(shared: &mut Shared) {
     // Whoever leads writes nothing, whoever comes next finds the same notes.
     let killed = nodes.remove(1).kill();
     load.send(shared, &nodes[0], 500);
-    nodes.push(Node::start_with(killed, &[], &plain(&environment)));
+    nodes.push(TestNode::start_with(killed, &[], &plain(&environment)));
     settle(shared, &nodes);
     shared.cassandra.node(0).thaw().unwrap();
     load.send(shared, &nodes[2], 500);
@@ -72,7 +72,7 @@ pub(crate) fn under_load(shared: &mut Shared) {
 }
 
 /// Waits until all groups are on three nodes.
-pub(crate) fn settle(shared: &Shared, nodes: &[Node]) {
+pub(crate) fn settle(shared: &Shared, nodes: &[TestNode]) {
     let token = token(nodes);
     for node in nodes {
         let settled = until_ring(node, &token, "settled on three", |ring| is_settled(ring, 3));
@@ -81,12 +81,12 @@ pub(crate) fn settle(shared: &Shared, nodes: &[Node]) {
 }
 
 /// The ring's administrator is known where the ring began.
-fn token(nodes: &[Node]) -> String {
+fn token(nodes: &[TestNode]) -> String {
     nodes[0].token()
 }
 
 /// All nodes take events, each at the first attempt.
-fn send_without_an_error(shared: &Shared, load: &mut Load, nodes: &[Node], events: u64) {
+fn send_without_an_error(shared: &Shared, load: &mut Load, nodes: &[TestNode], events: u64) {
     let refused = load.refused;
     for part in 0..events / 100 {
         load.send(shared, &nodes[part as usize % nodes.len()], 100);
@@ -95,10 +95,10 @@ fn send_without_an_error(shared: &Shared, load: &mut Load, nodes: &[Node], event
 }
 
 /// Some leader's mirror falls behind and says so.
-fn until_lagging(shared: &Shared, nodes: &[Node]) {
+fn until_lagging(shared: &Shared, nodes: &[TestNode]) {
     let begin = Instant::now();
     let token = token(nodes);
-    let is_lagging = |node: &Node| {
+    let is_lagging = |node: &TestNode| {
         let asked = node.send(Method::GET, "/api/v1/status", Some(&token), "");
         let (_, status) = shared.runtime.block_on(asked);
         let mirror = &status["mirror"];
@@ -112,7 +112,7 @@ fn until_lagging(shared: &Shared, nodes: &[Node]) {
 }
 
 /// The distinct reports of today that the nodes give, each at the first attempt and without waiting for the servers.
-fn reports(shared: &Shared, nodes: &[Node]) -> Vec<Value> {
+fn reports(shared: &Shared, nodes: &[TestNode]) -> Vec<Value> {
     let token = token(nodes);
     let query = json!({"site_id": "site0.test", "metrics": ["pageviews"], "date_range": "day"});
     let (mut reports, mut times) = (Vec::new(), Vec::new());
@@ -138,7 +138,7 @@ fn reports(shared: &Shared, nodes: &[Node]) -> Vec<Value> {
 
 /// The servers apply what they are given, and say that they did not: they give up after 10 ms, and stand still for longer
 /// now and then.
-fn timeouts(shared: &mut Shared, load: &mut Load, nodes: &[Node]) {
+fn timeouts(shared: &mut Shared, load: &mut Load, nodes: &[TestNode]) {
     let server = shared.cassandra.node(0);
     server.set("write_request_timeout", Some("10ms"));
     server.start().unwrap();

@@ -7,7 +7,7 @@ use crate::{
     load::Load,
     outage::settle,
     shared::{Environment, Shared, assert_success, plain, start, start_joining, store_init},
-    support::Node,
+    support::TestNode,
 };
 
 const SENT: &str = "ringtail_replicate_snapshot_sent_bytes_total";
@@ -32,7 +32,7 @@ pub(crate) fn from_the_mirror(shared: &mut Shared) {
     // Who ends in order gives up the log behind its checkpoints: else a new replica would get that.
     for place in 0..2 {
         let data = shared.runtime.block_on(nodes.remove(place).terminate());
-        let node = Node::start_with(data, &[], &plain(&environment));
+        let node = TestNode::start_with(data, &[], &plain(&environment));
         nodes.insert(place, node);
         settle(shared, &nodes);
     }
@@ -64,13 +64,13 @@ pub(crate) fn from_the_mirror(shared: &mut Shared) {
 /// from the mirror.
 fn replace(
     shared: &Shared,
-    nodes: &mut Vec<Node>,
+    nodes: &mut Vec<TestNode>,
     environment: &Environment,
 ) -> (Duration, u64, u64) {
     let lost = nodes.pop().unwrap();
     let address = lost.peer.clone();
     drop(lost.kill());
-    let sent = |nodes: &[Node]| {
+    let sent = |nodes: &[TestNode]| {
         let sent = nodes.iter().map(|node| metric(shared, node, SENT));
         sent.sum::<u64>()
     };
@@ -87,7 +87,7 @@ fn replace(
     ];
     let begin = Instant::now();
     let data = tempfile::tempdir().unwrap();
-    let back = Node::start_with(data, &arguments, &plain(environment));
+    let back = TestNode::start_with(data, &arguments, &plain(environment));
     nodes.push(back);
     settle(shared, nodes);
     let took = begin.elapsed();

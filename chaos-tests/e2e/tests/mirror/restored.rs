@@ -9,7 +9,7 @@ use crate::{
     evicted::until_counted,
     load::Load,
     shared::{LOOK, PATIENCE, Shared, assert_success, start, store_init},
-    support::{Node, ringtail},
+    support::{TestNode, ringtail},
 };
 
 const KEYSPACE: &str = "restored";
@@ -27,7 +27,7 @@ pub(crate) fn from_the_mirror(shared: &mut Shared) {
     // Nothing of it is read any more.
     drop(node.kill());
 
-    let node = Node::start_with(data, &[], &[("RINGTAIL_CHECKPOINT_DIRTY_SECONDS_MAX", "1")]);
+    let node = TestNode::start_with(data, &[], &[("RINGTAIL_CHECKPOINT_DIRTY_SECONDS_MAX", "1")]);
     load.token = node.token();
     assert_eq!(until_counted(shared, &node, 800), hours);
     assert_eq!(load.held(shared, &node), held);

@@ -7,13 +7,13 @@ use std::{
 };
 
 use ringtail_cassandra::{CassandraOptions, Mirror};
-use ringtail_local_cassandra::{LocalCassandra, Options};
+use ringtail_testkit::cassandra::{LocalCassandra, Options};
 use scylla::{client::session_builder::SessionBuilder, response::query_result::QueryResult};
 use serde_json::Value;
 use tokio::runtime::Runtime;
 use uuid::Uuid;
 
-use crate::support::Node;
+use crate::support::TestNode;
 
 /// Longer than anything here takes on a slow and busy machine.
 pub(crate) const PATIENCE: Duration = Duration::from_secs(240);
@@ -49,7 +49,7 @@ impl Shared {
     }
 
     /// A ring's mirror, as a reader of its own sees it.
-    pub(crate) fn mirror(&self, node: &Node, keyspace: &str) -> Mirror {
+    pub(crate) fn mirror(&self, node: &TestNode, keyspace: &str) -> Mirror {
         let nodes = self.cassandra.addresses();
         let options = CassandraOptions {
             nodes: nodes.iter().map(ToString::to_string).collect(),
@@ -63,7 +63,7 @@ impl Shared {
     }
 
     /// The ring of a node.
-    pub(crate) fn cluster(&self, node: &Node) -> Uuid {
+    pub(crate) fn cluster(&self, node: &TestNode) -> Uuid {
         let cluster = &self.status(node)["node"]["cluster"];
         cluster.as_str().unwrap().parse().unwrap()
     }
@@ -93,13 +93,13 @@ impl Shared {
         names.map(|name| name.unwrap().0).collect()
     }
 
-    pub(crate) fn status(&self, node: &Node) -> Value {
+    pub(crate) fn status(&self, node: &TestNode) -> Value {
         let asked = node.admin(reqwest::Method::GET, "/api/v1/status", Value::Null);
         self.runtime.block_on(asked)
     }
 
     /// Waits until the mirror of a node, as its status tells, is so.
-    pub(crate) fn until_mirror(&self, node: &Node, what: &str, is_so: impl Fn(&Value) -> bool) {
+    pub(crate) fn until_mirror(&self, node: &TestNode, what: &str, is_so: impl Fn(&Value) -> bool) {
         let begin = Instant::now();
         loop {
             let mirror = &self.status(node)["mirror"];
@@ -113,12 +113,12 @@ impl Shared {
 }
 
 /// Starts a node with this environment.
-pub(crate) fn start(environment: &Environment) -> Node {
-    Node::start_with(tempfile::tempdir().unwrap(), &[], &plain(environment))
+pub(crate) fn start(environment: &Environment) -> TestNode {
+    TestNode::start_with(tempfile::tempdir().unwrap(), &[], &plain(environment))
 }
 
 /// Starts a node that joins another one's ring.
-pub(crate) fn start_joining(node: &Node, environment: &Environment) -> Node {
+pub(crate) fn start_joining(node: &TestNode, environment: &Environment) -> TestNode {
     node.start_joining_with(&plain(environment))
 }
 
@@ -128,8 +128,8 @@ pub(crate) fn plain(environment: &Environment) -> Vec<(&'static str, &str)> {
 }
 
 /// `ringtail store init` for the ring of a node.
-pub(crate) fn store_init(node: &Node, environment: &Environment) -> Output {
-    Command::new(env!("CARGO_BIN_EXE_ringtail"))
+pub(crate) fn store_init(node: &TestNode, environment: &Environment) -> Output {
+    Command::new(crate::support::binary())
         .args(["store", "init", "--replication", "1", "--data-dir"])
         .arg(node.data.path())
         .envs(plain(environment))

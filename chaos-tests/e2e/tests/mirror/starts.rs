@@ -5,7 +5,7 @@ use serde_json::json;
 use crate::{
     load::Load,
     shared::{Shared, assert_success, start, store_init},
-    support::{Node, refused_start_in},
+    support::{TestNode, refused_start_in},
 };
 
 pub(crate) fn before_init(shared: &mut Shared) {
@@ -74,7 +74,7 @@ pub(crate) fn bad_configuration(_: &mut Shared) {
     }
     // Nobody answers there, and the node serves all the same.
     let away = [("RINGTAIL_MIRROR_NODES", "[\"127.0.0.1:1\"]")];
-    let node = Node::start_with(tempfile::tempdir().unwrap(), &[], &away);
+    let node = TestNode::start_with(tempfile::tempdir().unwrap(), &[], &away);
     let shown = String::from_utf8(node.cli(&["status"]).stdout).unwrap();
     assert!(shown.contains("mirror: connecting"), "{shown}");
 }

@@ -12,18 +12,18 @@ use tonic_reflection::pb::v1alpha::{
     server_reflection_request::MessageRequest, server_reflection_response::MessageResponse,
 };
 
-use crate::support::{Node, PARTITIONS, ring::until_all_is_used};
+use crate::support::{PARTITIONS, TestNode, ring::until_all_is_used};
 
 fn day(site: &str, metrics: &[&str]) -> Value {
     json!({"site_id": site, "metrics": metrics, "date_range": "day"})
 }
 
-async fn add_site(node: &Node, domain: &str) {
+async fn add_site(node: &TestNode, domain: &str) {
     node.admin(Method::POST, "/api/v1/sites", json!({"domain": domain}))
         .await;
 }
 
-async fn add_key(node: &Node, site: &str, scope: &str) -> (String, String) {
+async fn add_key(node: &TestNode, site: &str, scope: &str) -> (String, String) {
     let body = json!({"site": site, "scope": scope});
     let key = node.admin(Method::POST, "/api/v1/keys", body).await;
     let field = |name: &str| key[name].as_str().unwrap().to_owned();
@@ -37,7 +37,7 @@ fn ids(keys: &Value) -> Vec<Value> {
 
 #[tokio::test]
 async fn keys_open_their_scope_at_their_site_and_nothing_else() {
-    let node = Node::start();
+    let node = TestNode::start();
     add_site(&node, "one.test").await;
     add_site(&node, "two.test").await;
     let (id, read) = add_key(&node, "one.test", "read").await;
@@ -95,7 +95,7 @@ async fn keys_open_their_scope_at_their_site_and_nothing_else() {
 
 #[tokio::test]
 async fn what_is_set_for_a_site_can_be_read_back() {
-    let node = Node::start();
+    let node = TestNode::start();
     until_all_is_used(&node).await;
     let settings = [
         ("visit_timeout_minutes", "45", json!(45)),
@@ -137,7 +137,7 @@ async fn what_is_set_for_a_site_can_be_read_back() {
 
 #[tokio::test]
 async fn bad_requests_get_a_reason() {
-    let node = Node::start();
+    let node = TestNode::start();
     add_site(&node, "site.test").await;
     let token = node.token();
     let large = json!({"site_id": "x".repeat(70_000)}).to_string();
@@ -284,7 +284,7 @@ async fn bad_requests_get_a_reason() {
 
 #[tokio::test]
 async fn health_metrics_and_files_need_no_key() {
-    let node = Node::start();
+    let node = TestNode::start();
     add_site(&node, "secret-name.test").await;
     for (path, expect) in [
         ("/health/live", "live"),
@@ -317,7 +317,7 @@ async fn health_metrics_and_files_need_no_key() {
 
 #[tokio::test]
 async fn an_event_can_be_followed_from_beacon_to_visit() {
-    let node = Node::start();
+    let node = TestNode::start();
     add_site(&node, "site.test").await;
     let (_, key) = add_key(&node, "site.test", "write").await;
     let goal = json!({"name": "bought", "event": "purchase"});
@@ -381,7 +381,7 @@ async fn an_event_can_be_followed_from_beacon_to_visit() {
 
 #[tokio::test]
 async fn a_renamed_site_keeps_its_numbers_and_a_paused_one_counts_nothing() {
-    let node = Node::start();
+    let node = TestNode::start();
     add_site(&node, "old.test").await;
     let (_, key) = add_key(&node, "old.test", "write").await;
     let send = async |site: &str| {
@@ -418,7 +418,7 @@ async fn a_renamed_site_keeps_its_numbers_and_a_paused_one_counts_nothing() {
 /// evans, Postman and Kreya know the older of the two reflection services alone.
 #[tokio::test]
 async fn grpc_tells_its_services_to_older_clients() {
-    let node = Node::start();
+    let node = TestNode::start();
     let address = Endpoint::new(node.grpc.clone()).unwrap();
     let mut client = ServerReflectionClient::new(address.connect().await.unwrap());
     let asked = [
@@ -448,7 +448,7 @@ async fn grpc_tells_its_services_to_older_clients() {
 
 #[tokio::test]
 async fn grpc_collects_reports_and_administers() {
-    let node = Node::start();
+    let node = TestNode::start();
     let authorization = format!("Bearer {}", node.token());
     let with_key = |mut request: Request<()>| {
         request

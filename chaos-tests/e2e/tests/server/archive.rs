@@ -6,12 +6,12 @@ use reqwest::Method;
 use serde_json::{Value, json};
 use tokio::time::{Instant, sleep};
 
-use crate::s3::{BUCKET, S3Server, SECRET};
 use crate::support::{
-    Node, WITHOUT_ARCHIVE, refused_start_in,
+    TestNode, WITHOUT_ARCHIVE, refused_start_in,
     ring::{LOOK, PATIENCE, SITE, ring_of_three_with, send, until_counted},
 };
-use crate::wire::{Proxy, Wire};
+use ringtail_testkit::s3::{BUCKET, S3Server, SECRET};
+use ringtail_testkit::wire::{Proxy, Wire};
 
 /// Each node archives into its own directory, and is soon ready to.
 const OWN: &[(&str, &str)] = &[
@@ -19,11 +19,11 @@ const OWN: &[(&str, &str)] = &[
     ("RINGTAIL_CHECKPOINT_DIRTY_SECONDS_MAX", "1"),
 ];
 
-fn start() -> Node {
-    Node::start_with(tempfile::tempdir().unwrap(), &[], OWN)
+fn start() -> TestNode {
+    TestNode::start_with(tempfile::tempdir().unwrap(), &[], OWN)
 }
 
-async fn ask(node: &Node, token: &str, method: Method, path: &str) -> Value {
+async fn ask(node: &TestNode, token: &str, method: Method, path: &str) -> Value {
     let (status, answer) = node.send(method, path, Some(token), "{}").await;
     assert!(status.is_success(), "{path}: {status} {answer}");
     answer
@@ -46,7 +46,7 @@ fn rows_of(archive: &Value, table: &str) -> u64 {
 }
 
 /// Seals until the archive, as this node knows it, holds so many events.
-async fn until_sealed(nodes: &[Node], token: &str, events: u64) -> Value {
+async fn until_sealed(nodes: &[TestNode], token: &str, events: u64) -> Value {
     let begin = Instant::now();
     loop {
         for node in nodes {
@@ -63,7 +63,7 @@ async fn until_sealed(nodes: &[Node], token: &str, events: u64) -> Value {
 }
 
 /// A ring of three whose archive holds 30 events.
-async fn sealed_ring_of_three(environment: &[(&str, &str)]) -> (Vec<Node>, String) {
+async fn sealed_ring_of_three(environment: &[(&str, &str)]) -> (Vec<TestNode>, String) {
     let (nodes, token) = ring_of_three_with(environment).await;
     for number in 0..30 {
         send(&nodes[number as usize % 3], &token, number).await;
@@ -154,7 +154,7 @@ async fn a_restart_keeps_the_archive_and_goes_on_with_it() {
     for number in 10..15 {
         send(&node, &token, number).await;
     }
-    let node = Node::start_with(node.kill(), &[], OWN);
+    let node = TestNode::start_with(node.kill(), &[], OWN);
     until_counted(&node, &token, 15).await;
     let archive = until_sealed(std::slice::from_ref(&node), &token, 15).await;
     let group = archive["groups"].as_array().unwrap().iter();
@@ -194,7 +194,7 @@ async fn every_node_of_a_ring_gets_what_a_leader_sealed() {
     what_is_damaged_is_got_from_another_node(&nodes[1], &token).await;
 }
 
-async fn what_is_damaged_is_got_from_another_node(node: &Node, token: &str) {
+async fn what_is_damaged_is_got_from_another_node(node: &TestNode, token: &str) {
     let named = files(&node.path("archive")).into_iter().next().unwrap();
     fs::write(node.path("archive").join(named), "something else").unwrap();
     let verify = "/api/v1/archive/verify";
@@ -233,7 +233,7 @@ async fn an_archive_of_another_ring_is_refused() {
 async fn the_archive_of_a_directory_that_had_none_begins_with_the_next_start() {
     let soon = ("RINGTAIL_CHECKPOINT_DIRTY_SECONDS_MAX", "1");
     let without = [WITHOUT_ARCHIVE, &[soon]].concat();
-    let node = Node::start_with(tempfile::tempdir().unwrap(), &[], &without);
+    let node = TestNode::start_with(tempfile::tempdir().unwrap(), &[], &without);
     let token = node.token();
     let site = json!({"domain": SITE});
     node.admin(Method::POST, "/api/v1/sites", site).await;
@@ -242,7 +242,7 @@ async fn the_archive_of_a_directory_that_had_none_begins_with_the_next_start() {
     }
     until_counted(&node, &token, 10).await;
     // A stop in order gives up the log of everything that is in the rows.
-    let node = Node::start_with(node.terminate().await, &[], &[soon]);
+    let node = TestNode::start_with(node.terminate().await, &[], &[soon]);
     until_counted(&node, &token, 10).await;
     for number in 10..15 {
         send(&node, &token, number).await;
@@ -253,13 +253,13 @@ async fn the_archive_of_a_directory_that_had_none_begins_with_the_next_start() {
     assert!(!refused.status.success());
     let said = String::from_utf8(refused.stderr).unwrap();
     assert!(said.contains("after the first events"), "{said}");
-    let node = Node::start_with(node.kill(), &[], &[soon]);
+    let node = TestNode::start_with(node.kill(), &[], &[soon]);
     until_counted(&node, &token, 15).await;
 }
 
 #[tokio::test]
 async fn a_node_without_an_archive_says_so() {
-    let node = Node::start_with(tempfile::tempdir().unwrap(), &[], WITHOUT_ARCHIVE);
+    let node = TestNode::start_with(tempfile::tempdir().unwrap(), &[], WITHOUT_ARCHIVE);
     let said = node.cli(&["archive", "seal"]);
     assert!(!said.status.success());
     let said = String::from_utf8(said.stderr).unwrap();
@@ -314,7 +314,7 @@ async fn an_archive_that_goes_away_after_the_start_is_told_until_it_is_back() {
     let bucket = bucket_at(wire.port);
     let environment = in_bucket(&bucket);
     let data = tempfile::tempdir().unwrap();
-    let node = tokio::task::block_in_place(|| Node::start_with(data, &[], &environment));
+    let node = tokio::task::block_in_place(|| TestNode::start_with(data, &[], &environment));
     for (fault, is_reached) in [
         (Wire::Whole, true),
         (Wire::Refused, false),
@@ -326,7 +326,7 @@ async fn an_archive_that_goes_away_after_the_start_is_told_until_it_is_back() {
 }
 
 /// Waits until status and metrics agree on whether the archive is reached.
-async fn until_archive(node: &Node, is_reached: bool) {
+async fn until_archive(node: &TestNode, is_reached: bool) {
     let begin = Instant::now();
     let metric = format!("ringtail_archive_reached {}\n", u8::from(is_reached));
     loop {

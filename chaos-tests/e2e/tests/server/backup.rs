@@ -17,15 +17,15 @@ use tokio::{
     time::{Instant, sleep},
 };
 
-use crate::s3::{BUCKET, S3Server, SECRET};
 use crate::support::{
-    Node, PARTITIONS,
+    PARTITIONS, TestNode,
     ring::{
         BROWSER, LOOK, PATIENCE, SITE, beacon, count, is_settled, send, until_all_is_used,
         until_counted, until_ring,
     },
     ringtail,
 };
+use ringtail_testkit::s3::{BUCKET, S3Server, SECRET};
 
 fn said(output: &Output) -> String {
     let (out, error) = (&output.stdout, &output.stderr);
@@ -51,7 +51,7 @@ fn restore(from: &str, more: &[&str]) -> (TempDir, Value) {
 }
 
 /// The hashes of all sites on a node, by group.
-async fn hashes(node: &Node, token: &str) -> BTreeMap<u64, Value> {
+async fn hashes(node: &TestNode, token: &str) -> BTreeMap<u64, Value> {
     let (status, found) = node
         .send(Method::GET, "/api/v1/ring/hashes", Some(token), "")
         .await;
@@ -61,7 +61,7 @@ async fn hashes(node: &Node, token: &str) -> BTreeMap<u64, Value> {
     hashes.collect()
 }
 
-async fn with_site(node: &Node) -> String {
+async fn with_site(node: &TestNode) -> String {
     let site = json!({"domain": SITE, "timezone": "Europe/Berlin"});
     node.admin(Method::POST, "/api/v1/sites", site).await;
     node.token()
@@ -69,7 +69,7 @@ async fn with_site(node: &Node) -> String {
 
 #[tokio::test]
 async fn a_node_alone_comes_back_as_it_was() {
-    let node = Node::start();
+    let node = TestNode::start();
     let token = with_site(&node).await;
     let goal = json!({"name": "Sign up", "event": "signup"});
     let path = format!("/api/v1/sites/{SITE}/goals");
@@ -91,7 +91,7 @@ async fn a_node_alone_comes_back_as_it_was() {
 
     let (data, restored) = restore(&place, &[]);
     assert_eq!(restored["groups"], made["groups"]);
-    let other = Node::start_in(data, &[]);
+    let other = TestNode::start_in(data, &[]);
     let own = other.token();
     assert_ne!(own, token);
     until_counted(&other, &own, 40).await;
@@ -116,7 +116,7 @@ async fn a_node_alone_comes_back_as_it_was() {
         send(&other, &own, number).await;
     }
     until_counted(&other, &own, 45).await;
-    let other = Node::start_in(other.kill(), &[]);
+    let other = TestNode::start_in(other.kill(), &[]);
     until_counted(&other, &own, 45).await;
     until_counted(&node, &token, 40).await;
 }
@@ -152,8 +152,8 @@ impl Bucket {
 }
 
 /// Three nodes with keys for the bucket, each with an archive of its own.
-async fn ring_of_three() -> (Vec<Node>, String) {
-    let first = Node::start_with(tempfile::tempdir().unwrap(), &[], KEYS);
+async fn ring_of_three() -> (Vec<TestNode>, String) {
+    let first = TestNode::start_with(tempfile::tempdir().unwrap(), &[], KEYS);
     let token = with_site(&first).await;
     let (second, third) = (
         first.start_joining_with(KEYS),
@@ -164,13 +164,13 @@ async fn ring_of_three() -> (Vec<Node>, String) {
     (nodes, token)
 }
 
-async fn until_settled(nodes: &[Node], token: &str) {
+async fn until_settled(nodes: &[TestNode], token: &str) {
     for node in nodes {
         until_ring(node, token, "settled on three", |ring| is_settled(ring, 3)).await;
     }
 }
 
-async fn begin(node: &Node, token: &str, to: &str) -> Value {
+async fn begin(node: &TestNode, token: &str, to: &str) -> Value {
     let wanted = json!({"to": to}).to_string();
     let (status, begun) = node
         .send(Method::POST, "/api/v1/backups", Some(token), wanted)
@@ -180,7 +180,7 @@ async fn begin(node: &Node, token: &str, to: &str) -> Value {
 }
 
 /// Waits until the backup that a node makes is over.
-async fn until_over(node: &Node, token: &str) -> Value {
+async fn until_over(node: &TestNode, token: &str) -> Value {
     let started = Instant::now();
     loop {
         let (_, found) = node
@@ -194,7 +194,7 @@ async fn until_over(node: &Node, token: &str) -> Value {
     }
 }
 
-async fn back_up(node: &Node, token: &str, to: &str) -> Value {
+async fn back_up(node: &TestNode, token: &str, to: &str) -> Value {
     begin(node, token, to).await;
     let backup = until_over(node, token).await;
     assert_eq!(backup["state"], json!("finished"), "{backup:#}");
@@ -202,7 +202,7 @@ async fn back_up(node: &Node, token: &str, to: &str) -> Value {
 }
 
 /// The entry in which an event was accepted; none when it was not.
-async fn entry_of(node: &Node, token: &str, number: u64) -> Option<u64> {
+async fn entry_of(node: &TestNode, token: &str, number: u64) -> Option<u64> {
     let id = uuid::Uuid::from_u128(u128::from(number) + (1 << 90));
     let path = format!("/api/v1/events/{id}?site={SITE}");
     let (status, event) = node.send(Method::GET, &path, Some(token), "").await;
@@ -268,7 +268,7 @@ async fn a_ring_under_traffic_comes_back_at_the_named_entries_as_a_ring_of_anoth
         "--json",
     ]);
     assert_eq!(document(&restored)["groups"], backup["groups"]);
-    let other = Node::start_with(data, &[], KEYS);
+    let other = TestNode::start_with(data, &[], KEYS);
     until_counted(&other, &token, expected).await;
     for (number, held) in (0..).zip(&held) {
         assert_eq!(
@@ -296,7 +296,7 @@ async fn a_ring_under_traffic_comes_back_at_the_named_entries_as_a_ring_of_anoth
 
 /// A directory with a backup of a node with some events, and that node's salts.
 async fn small_backup() -> (TempDir, String) {
-    let node = Node::start_with(tempfile::tempdir().unwrap(), &[], KEYS);
+    let node = TestNode::start_with(tempfile::tempdir().unwrap(), &[], KEYS);
     let token = with_site(&node).await;
     for number in 0..5 {
         send(&node, &token, number).await;
@@ -393,7 +393,7 @@ fn names(from: &str) -> Vec<String> {
 
 #[tokio::test]
 async fn the_next_backup_writes_what_changed_and_outlives_the_one_before() {
-    let node = Node::start_with(tempfile::tempdir().unwrap(), &[], KEYS);
+    let node = TestNode::start_with(tempfile::tempdir().unwrap(), &[], KEYS);
     let token = with_site(&node).await;
     for number in 0..20 {
         send(&node, &token, number).await;
@@ -420,13 +420,13 @@ async fn the_next_backup_writes_what_changed_and_outlives_the_one_before() {
     let verified = on("verify", &second);
     assert!(verified.status.success(), "{}", said(&verified));
     let (data, _) = restore(&at, &[]);
-    let other = Node::start_with(data, &[], KEYS);
+    let other = TestNode::start_with(data, &[], KEYS);
     until_counted(&other, &token, 25).await;
 }
 
 #[tokio::test]
 async fn the_past_of_a_restored_ring_can_be_reprocessed_and_grows() {
-    let node = Node::start_with(tempfile::tempdir().unwrap(), &[], KEYS);
+    let node = TestNode::start_with(tempfile::tempdir().unwrap(), &[], KEYS);
     let token = with_site(&node).await;
     for number in 0..20 {
         send(&node, &token, number).await;
@@ -444,7 +444,7 @@ async fn the_past_of_a_restored_ring_can_be_reprocessed_and_grows() {
     refused(&at, &["--archive", "none"], "no archive is configured", 2);
 
     let (data, _) = restore(&at, &[]);
-    let other = Node::start_with(data, &[], KEYS);
+    let other = TestNode::start_with(data, &[], KEYS);
     until_counted(&other, &token, 25).await;
     let verified = other.cli(&["archive", "verify"]);
     assert!(verified.status.success(), "{}", said(&verified));
@@ -460,7 +460,7 @@ async fn the_past_of_a_restored_ring_can_be_reprocessed_and_grows() {
 }
 
 /// Seals until the archive holds so many events.
-async fn until_sealed(node: &Node, token: &str, expect: u64) {
+async fn until_sealed(node: &TestNode, token: &str, expect: u64) {
     let started = Instant::now();
     loop {
         let path = "/api/v1/archive/seal";
@@ -492,7 +492,7 @@ async fn a_backup_outlives_a_leader_and_ends_with_the_node_that_makes_it() {
     let at = url(place.path());
     begin(&nodes[0], &token, &at).await;
     let data = nodes.remove(0).kill();
-    nodes.push(Node::start_with(data, &[], KEYS));
+    nodes.push(TestNode::start_with(data, &[], KEYS));
     for node in &nodes {
         until_ring(node, &token, "settled on three", |ring| is_settled(ring, 3)).await;
     }
@@ -505,14 +505,14 @@ async fn a_backup_outlives_a_leader_and_ends_with_the_node_that_makes_it() {
     drop(killed);
     drop(nodes);
     let (data, _) = restore(&at, &[]);
-    until_counted(&Node::start_with(data, &[], KEYS), &token, 50).await;
+    until_counted(&TestNode::start_with(data, &[], KEYS), &token, 50).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn what_cannot_be_backed_up_says_why() {
     let bucket = Bucket::start().await;
     let wrong = [KEYS, &[("AWS_SECRET_ACCESS_KEY", "guess")]].concat();
-    let node = Node::start_with(tempfile::tempdir().unwrap(), &[], &wrong);
+    let node = TestNode::start_with(tempfile::tempdir().unwrap(), &[], &wrong);
     let failed = |to: &str, why: &str| {
         let output = block_in_place(|| node.cli(&["backup", "--to", to]));
         assert!(!output.status.success(), "{to}");
@@ -538,7 +538,7 @@ async fn what_cannot_be_backed_up_says_why() {
 
 #[tokio::test]
 async fn with_the_old_salts_a_visitor_of_today_stays_one() {
-    let node = Node::start();
+    let node = TestNode::start();
     with_site(&node).await;
     beacon(&node, BROWSER, 1).await;
     let place = tempfile::tempdir().unwrap();
@@ -547,7 +547,7 @@ async fn with_the_old_salts_a_visitor_of_today_stays_one() {
     let salts = node.path("salts");
     let with_salts = ["--salts", salts.to_str().unwrap()];
     for (more, visitors) in [(&with_salts[..], 1), (&[][..], 2)] {
-        let other = Node::start_in(restore(&at, more).0, &[]);
+        let other = TestNode::start_in(restore(&at, more).0, &[]);
         beacon(&other, BROWSER, 2).await;
         until_counted(&other, &other.token(), 2).await;
         let query = json!({"site_id": SITE, "metrics": ["visitors"], "date_range": "all"});

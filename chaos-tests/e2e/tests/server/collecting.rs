@@ -10,19 +10,19 @@ use serde_json::{Value, json};
 use tokio::time::{Instant, sleep};
 
 use crate::support::{
-    Node,
+    TestNode,
     ring::{LOOK, PATIENCE},
 };
 
 const BROWSER: &str = "Mozilla/5.0 (X11; Linux x86_64; rv:127.0) Gecko/20100101 Firefox/127.0";
 
-async fn add_shop(node: &Node) {
+async fn add_shop(node: &TestNode) {
     let site = json!({"domain": "shop.test"});
     node.admin(Method::POST, "/api/v1/sites", site).await;
 }
 
 /// Sends a beacon with further headers; the status of its answer.
-async fn beacon(node: &Node, body: &Value, headers: &[(&str, &str)]) -> u16 {
+async fn beacon(node: &TestNode, body: &Value, headers: &[(&str, &str)]) -> u16 {
     let client = reqwest::Client::builder().no_proxy().build().unwrap();
     let mut request = client
         .post(format!("{}/api/event", node.http))
@@ -35,7 +35,7 @@ async fn beacon(node: &Node, body: &Value, headers: &[(&str, &str)]) -> u16 {
 }
 
 /// A beacon is answered when it is durable, a moment before it counts.
-async fn until_counted(node: &Node, name: &str, events: u64) {
+async fn until_counted(node: &TestNode, name: &str, events: u64) {
     let query = json!({
         "site_id": "shop.test", "metrics": ["events"], "date_range": "day", "filters": [["is", "event:name", [name]]],
     });
@@ -46,7 +46,7 @@ async fn until_counted(node: &Node, name: &str, events: u64) {
     }
 }
 
-async fn day(node: &Node, metrics: &[&str]) -> Value {
+async fn day(node: &TestNode, metrics: &[&str]) -> Value {
     let query = json!({"site_id": "shop.test", "metrics": metrics, "date_range": "day"});
     node.metrics(query).await
 }
@@ -57,7 +57,7 @@ fn view() -> Value {
 
 #[tokio::test]
 async fn administrators_learn_of_a_proxy_that_is_not_trusted() {
-    let (node, log) = Node::start_logged();
+    let (node, log) = TestNode::start_logged();
     add_shop(&node).await;
     for visitor in ["8.8.8.8", "1.1.1.1"] {
         let headers = [("x-forwarded-for", visitor)];
@@ -88,7 +88,7 @@ async fn the_proxy_protocol_tells_visitors_apart() {
         ("RINGTAIL_TRUSTED_PROXIES", "[127.0.0.0/8]"),
         ("RINGTAIL_PROXY_PROTOCOL", "true"),
     ];
-    let node = Node::start_with(tempfile::tempdir().unwrap(), &[], &environment);
+    let node = TestNode::start_with(tempfile::tempdir().unwrap(), &[], &environment);
     add_shop(&node).await;
     let version_2 =
         b"\r\n\r\n\0\r\nQUIT\n\x21\x11\x00\x0c\x01\x01\x01\x01\x7f\0\0\x01\x12\x67\0\x50";
@@ -118,7 +118,7 @@ async fn the_proxy_protocol_tells_visitors_apart() {
 
 #[tokio::test]
 async fn parts_that_are_not_understood_cost_no_event_and_are_shown() {
-    let node = Node::start();
+    let node = TestNode::start();
     add_shop(&node).await;
     for money in [
         json!({"amount": 56.99999999999999, "currency": "USD"}),
@@ -141,7 +141,7 @@ async fn parts_that_are_not_understood_cost_no_event_and_are_shown() {
 
 #[tokio::test]
 async fn an_order_counts_once_by_its_number_and_is_found_by_it() {
-    let node = Node::start();
+    let node = TestNode::start();
     add_shop(&node).await;
     for name in ["Purchase", "Purchase", "Refund"] {
         let event = json!({"n": name, "u": "https://shop.test/", "id": 1001});

@@ -11,7 +11,7 @@ use reqwest::Method;
 use serde_json::{Value, json};
 use tokio::time::Duration;
 
-use crate::support::{Node, ring::until_all_is_used};
+use crate::support::{TestNode, ring::until_all_is_used};
 
 const OWN: &[(&str, &str)] = &[
     ("RINGTAIL_ARCHIVE", "own"),
@@ -21,14 +21,14 @@ const OWN: &[(&str, &str)] = &[
 const PATIENCE: Duration = Duration::from_secs(240);
 
 /// A node whose ring uses the newest features, and its admin token.
-async fn start() -> (Node, String) {
-    let node = Node::start_with(tempfile::tempdir().unwrap(), &[], OWN);
+async fn start() -> (TestNode, String) {
+    let node = TestNode::start_with(tempfile::tempdir().unwrap(), &[], OWN);
     let token = node.token();
     until_all_is_used(&node).await;
     (node, token)
 }
 
-async fn add_site(node: &Node, domain: &str) -> Value {
+async fn add_site(node: &TestNode, domain: &str) -> Value {
     let site = json!({"domain": domain});
     node.admin(Method::POST, "/api/v1/sites", site).await
 }

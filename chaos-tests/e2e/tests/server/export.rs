@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 
 use crate::{
     subscribe::until_sealed,
-    support::{Node, ring::BROWSER},
+    support::{TestNode, ring::BROWSER},
 };
 
 const SITE: &str = "shop.test";
@@ -16,18 +16,18 @@ const EVENTS: &str = "/api/v1/sites/shop.test/events";
 /// Half an hour from UTC, where dates differ most.
 const ZONE: &str = "Asia/Kolkata";
 
-async fn node_with_site() -> Node {
+async fn node_with_site() -> TestNode {
     let archived_soon = [
         ("RINGTAIL_ARCHIVE", "own"),
         ("RINGTAIL_CHECKPOINT_DIRTY_SECONDS_MAX", "1"),
     ];
-    let node = Node::start_with(tempfile::tempdir().unwrap(), &[], &archived_soon);
+    let node = TestNode::start_with(tempfile::tempdir().unwrap(), &[], &archived_soon);
     let site = json!({"domain": SITE, "timezone": ZONE});
     node.admin(Method::POST, "/api/v1/sites", site).await;
     node
 }
 
-async fn send(node: &Node, name: &str, hours_ago: i64, more: Value) {
+async fn send(node: &TestNode, name: &str, hours_ago: i64, more: Value) {
     let time = Timestamp::now() - SignedDuration::from_hours(hours_ago);
     let mut event = json!({
         "name": name, "url": "https://shop.test/a", "visitor": "v", "user_agent": BROWSER,

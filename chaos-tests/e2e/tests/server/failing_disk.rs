@@ -6,7 +6,7 @@ use reqwest::Method;
 use serde_json::json;
 
 use crate::support::{
-    Node,
+    TestNode,
     ring::{BROWSER, SITE, send, until_counted},
     serve,
 };
@@ -25,7 +25,7 @@ async fn a_node_whose_writes_fail_ends_and_has_all_that_it_acknowledged() {
                 .get_envs()
                 .filter_map(|(name, value)| Some((name, value?))),
         );
-    let node = Node::run(deaf, data);
+    let node = TestNode::run(deaf, data);
     let token = node.token();
     let site = json!({"domain": SITE});
     node.admin(Method::POST, "/api/v1/sites", site).await;
@@ -50,5 +50,5 @@ async fn a_node_whose_writes_fail_ends_and_has_all_that_it_acknowledged() {
     let (status, data) = node.ended().await;
     assert_eq!(status.code(), Some(7));
 
-    until_counted(&Node::start_in(data, &[]), &token, 10).await;
+    until_counted(&TestNode::start_in(data, &[]), &token, 10).await;
 }

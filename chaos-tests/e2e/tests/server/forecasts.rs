@@ -12,7 +12,7 @@ use serde_json::{Value, json};
 use tokio::time::{Instant, sleep};
 
 use crate::support::{
-    Node,
+    TestNode,
     ring::{LOOK, PATIENCE},
 };
 
@@ -24,8 +24,8 @@ const EAGER: [(&str, &str); 2] = [
     ("RINGTAIL_WEBHOOK_NETWORKS", "[127.0.0.1/32]"),
 ];
 
-fn start(environment: &[(&str, &str)]) -> Node {
-    Node::start_with(tempfile::tempdir().unwrap(), &[], environment)
+fn start(environment: &[(&str, &str)]) -> TestNode {
+    TestNode::start_with(tempfile::tempdir().unwrap(), &[], environment)
 }
 
 /// A document with some fields set.
@@ -35,7 +35,7 @@ fn with(mut document: Value, fields: Value) -> Value {
     document
 }
 
-async fn forecast(node: &Node, request: Value) -> Value {
+async fn forecast(node: &TestNode, request: Value) -> Value {
     let request = with(
         json!({"site_id": shop::SITE, "metric": "visitors"}),
         request,
@@ -45,7 +45,7 @@ async fn forecast(node: &Node, request: Value) -> Value {
 
 /// Waits until the alert or report of this name is as described.
 async fn until(
-    node: &Node,
+    node: &TestNode,
     token: &str,
     path: &str,
     name: &str,
@@ -74,7 +74,7 @@ fn has_sent(record: &Value) -> bool {
 }
 
 /// What a command prints that succeeds.
-fn cli(node: &Node, words: &[&str]) -> String {
+fn cli(node: &TestNode, words: &[&str]) -> String {
     let output = node.cli(&[words, &["--site", shop::SITE]].concat());
     assert!(output.status.success(), "{output:?}");
     String::from_utf8(output.stdout).unwrap()

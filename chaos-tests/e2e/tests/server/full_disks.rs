@@ -10,17 +10,15 @@ use tokio::{
     time::{Instant, sleep},
 };
 
-use crate::{
-    small_disk::SmallDisk,
-    support::{
-        Node,
-        ring::{
-            BROWSER, LOOK, PATIENCE, SITE, count, is_settled, send, try_to_send_to, until_counted,
-            until_ring,
-        },
-        serve,
+use crate::support::{
+    TestNode,
+    ring::{
+        BROWSER, LOOK, PATIENCE, SITE, count, is_settled, send, try_to_send_to, until_counted,
+        until_ring,
     },
+    serve,
 };
+use ringtail_testkit::SmallDisk;
 
 /// Less than the default, so that a small disk has room for more.
 const RESERVE: (&str, &str) = ("RINGTAIL_DISK_RESERVE_BYTES", "50000000");
@@ -35,7 +33,7 @@ async fn a_ring_whose_disks_are_full_to_the_last_byte_loses_no_node_and_no_event
         return;
     };
     let data = || tempfile::tempdir_in(disk.path()).unwrap();
-    let first = Node::start_with(data(), &[], SETTINGS);
+    let first = TestNode::start_with(data(), &[], SETTINGS);
     let token = first.token();
     let site = json!({"domain": SITE});
     first.admin(Method::POST, "/api/v1/sites", site).await;
@@ -61,7 +59,7 @@ async fn a_ring_whose_disks_are_full_to_the_last_byte_loses_no_node_and_no_event
     // One that starts now waits for room, too; its end gave back what it had deleted.
     let data = nodes.remove(2).kill();
     disk.fill(0);
-    let back = spawn_blocking(move || Node::start_with(data, &[], SETTINGS));
+    let back = spawn_blocking(move || TestNode::start_with(data, &[], SETTINGS));
     sleep(FULL_FOR).await;
     assert!(!back.is_finished());
 
@@ -117,7 +115,7 @@ async fn a_ring_whose_disks_fill_during_a_flush_and_a_compaction_loses_no_node_a
         never = go_on_sending(&nodes[others[0]], &token, &next) => never,
     };
     disk.fill(0);
-    nodes.iter().for_each(Node::go_on);
+    nodes.iter().for_each(TestNode::go_on);
     until_logged(&logs[flushing], &["Flush error"]).await;
     let stopped = ["Compaction failed", "merging tables waits for room"];
     until_logged(&logs[merging], &stopped).await;
@@ -157,13 +155,13 @@ async fn a_ring_whose_disks_fill_during_a_flush_and_a_compaction_loses_no_node_a
     // What was half written is in nobody's way at the next start.
     for place in [merging, flushing] {
         let data = nodes.remove(place).kill();
-        nodes.insert(place, Node::start_with(data, &[], SETTINGS));
+        nodes.insert(place, TestNode::start_with(data, &[], SETTINGS));
         until_counted(&nodes[place], &token, next.get() + 1).await;
     }
 }
 
 /// Sends one event after the other, so that each round of duties writes a checkpoint. The next one may have arrived or not.
-async fn go_on_sending(node: &Node, token: &str, next: &Cell<u64>) -> ! {
+async fn go_on_sending(node: &TestNode, token: &str, next: &Cell<u64>) -> ! {
     loop {
         send(node, token, next.get()).await;
         next.set(next.get() + 1);
@@ -172,13 +170,13 @@ async fn go_on_sending(node: &Node, token: &str, next: &Cell<u64>) -> ! {
 }
 
 /// Starts a node on the disk; its log goes elsewhere.
-fn start_logged(disk: &SmallDisk, arguments: &[&str]) -> (Node, NamedTempFile) {
+fn start_logged(disk: &SmallDisk, arguments: &[&str]) -> (TestNode, NamedTempFile) {
     let data = tempfile::tempdir_in(disk.path()).unwrap();
     let log = NamedTempFile::new().unwrap();
     let mut command = serve(data.path(), arguments);
     command.envs(SETTINGS.iter().copied());
     command.stderr(log.reopen().unwrap());
-    (Node::run(command, data), log)
+    (TestNode::run(command, data), log)
 }
 
 async fn until_logged(log: &NamedTempFile, any: &[&str]) {
@@ -193,7 +191,7 @@ async fn until_logged(log: &NamedTempFile, any: &[&str]) {
     }
 }
 
-async fn send_long_views(node: &Node, token: &str) {
+async fn send_long_views(node: &TestNode, token: &str) {
     let mut state = 1_u64;
     let mut letter = || {
         state = state
@@ -238,7 +236,7 @@ impl Table {
 }
 
 /// Those of the site's group, oldest first; none before the first one is finished.
-fn tables(node: &Node) -> Vec<Table> {
+fn tables(node: &TestNode) -> Vec<Table> {
     // Files come and go meanwhile.
     let entries = |folder: PathBuf| fs::read_dir(folder).into_iter().flatten().flatten();
     let mut groups = entries(node.path("store/engine/keyspaces")).map(|keyspace| {
@@ -257,8 +255,12 @@ fn tables(node: &Node) -> Vec<Table> {
 }
 
 /// Stops the first of some nodes that has begun a table beside as many finished ones as are wanted.
-async fn freeze_in_table(nodes: &[Node], among: &[usize], is_wanted: fn(usize) -> bool) -> usize {
-    let has_begun = |node: &Node| {
+async fn freeze_in_table(
+    nodes: &[TestNode],
+    among: &[usize],
+    is_wanted: fn(usize) -> bool,
+) -> usize {
+    let has_begun = |node: &TestNode| {
         let tables = tables(node);
         let newest = tables.split_last();
         newest.is_some_and(|(newest, older)| !newest.is_finished() && is_wanted(older.len()))
@@ -280,7 +282,7 @@ async fn freeze_in_table(nodes: &[Node], among: &[usize], is_wanted: fn(usize) -
     }
 }
 
-async fn until_refused(node: &Node, token: &str, number: u64) {
+async fn until_refused(node: &TestNode, token: &str, number: u64) {
     let begin = Instant::now();
     loop {
         let (status, answer) = try_to_send_to(node, token, SITE, number).await;
@@ -299,7 +301,7 @@ async fn erasing_waits_for_room_on_the_disk_and_says_so() {
         return;
     };
     let data = tempfile::tempdir_in(disk.path()).unwrap();
-    let node = Node::start_with(data, &[], SETTINGS);
+    let node = TestNode::start_with(data, &[], SETTINGS);
     let token = node.token();
     let site = json!({"domain": SITE});
     node.admin(Method::POST, "/api/v1/sites", site).await;

@@ -5,7 +5,7 @@ use std::{io::Write as _, path::Path};
 use reqwest::{Method, StatusCode};
 use serde_json::{Value, json};
 
-use crate::support::Node;
+use crate::support::TestNode;
 
 const AGENT: &str = "Mozilla/5.0 (X11; Linux x86_64; rv:140.0) Gecko/20100101 Firefox/140.0";
 const REFUSED: Option<i32> = Some(4);
@@ -27,12 +27,12 @@ struct Said {
 
 /// A node and the site of one test.
 struct Stand<'a> {
-    node: &'a Node,
+    node: &'a TestNode,
     site: &'a str,
 }
 
 impl<'a> Stand<'a> {
-    async fn new(node: &'a Node, site: &'a str) -> Self {
+    async fn new(node: &'a TestNode, site: &'a str) -> Self {
         let body = json!({"domain": site, "timezone": "UTC"});
         node.admin(Method::POST, "/api/v1/sites", body).await;
         Self { node, site }
@@ -74,7 +74,7 @@ impl<'a> Stand<'a> {
 
 #[tokio::test]
 async fn a_log_gives_the_same_numbers_however_it_comes() {
-    let node = Node::start();
+    let node = TestNode::start();
     let reader = |day, minute| line(day, minute, "192.0.2.1", &format!("/{day}-{minute}"));
     // One visit over midnight is the hardest to keep whole: the days are cut within it.
     let night = reader(10, 14 * 60 + 50) + &reader(10, 14 * 60 + 58);
@@ -127,7 +127,7 @@ async fn a_log_gives_the_same_numbers_however_it_comes() {
 
 #[tokio::test]
 async fn a_half_written_line_waits_and_repeats_of_a_line_stay() {
-    let node = Node::start();
+    let node = TestNode::start();
     let stand = Stand::new(&node, "half.test").await;
     let whole: String = (0..5)
         .map(|minute| line(10, minute, "192.0.2.1", "/"))
@@ -153,7 +153,7 @@ async fn a_half_written_line_waits_and_repeats_of_a_line_stay() {
 
 #[tokio::test]
 async fn an_import_goes_on_only_from_where_it_stands() {
-    let node = Node::start();
+    let node = TestNode::start();
     let stand = Stand::new(&node, "log.test").await;
     let page = |path: &str| line(17, 0, "192.0.2.1", path);
     let first = page("/a") + &page("/a");
@@ -238,7 +238,7 @@ const LOG: &str = include_str!("import.log");
 
 #[tokio::test]
 async fn a_log_that_was_saved_again_says_the_same() {
-    let node = Node::start();
+    let node = TestNode::start();
     for (number, (name, bytes)) in saved_again(LOG).into_iter().enumerate() {
         let site = format!("s{number}.test");
         let stand = Stand::new(&node, &site).await;
@@ -249,7 +249,7 @@ async fn a_log_that_was_saved_again_says_the_same() {
 
 #[tokio::test]
 async fn days_whose_logs_begin_alike_are_told_apart() {
-    let node = Node::start();
+    let node = TestNode::start();
     let stand = Stand::new(&node, "iis.test").await;
     let day = |day: u32, pages: u32| -> String {
         let head = format!(
@@ -271,7 +271,7 @@ async fn days_whose_logs_begin_alike_are_told_apart() {
 
 #[tokio::test]
 async fn lines_of_other_hosts_are_left_out_and_told() {
-    let node = Node::start();
+    let node = TestNode::start();
     let (shop, blog) = (
         Stand::new(&node, "shop.test").await,
         Stand::new(&node, "blog.test").await,
@@ -315,7 +315,7 @@ async fn lines_of_other_hosts_are_left_out_and_told() {
 
 #[tokio::test]
 async fn a_log_that_is_not_understood_fails_and_can_be_told_how_to_be_read() {
-    let node = Node::start();
+    let node = TestNode::start();
     let stand = Stand::new(&node, "own.test").await;
     let log: String = (0..3)
         .map(|minute| format!("GET|/page{minute}|192.0.2.1|2026-03-10T10:0{minute}:00Z|{AGENT}\n"))
@@ -348,7 +348,7 @@ async fn a_log_that_is_not_understood_fails_and_can_be_told_how_to_be_read() {
 
 #[tokio::test]
 async fn limits_have_an_answer() {
-    let node = Node::start();
+    let node = TestNode::start();
     let stand = Stand::new(&node, "limits.test").await;
     let long = line(10, 0, "192.0.2.1", &format!("/{}", "x".repeat(40_000)));
     let log = format!(

@@ -11,7 +11,7 @@ use serde_json::{Value, json};
 use tokio::time::{Instant, sleep};
 
 use crate::support::{
-    Node,
+    TestNode,
     ring::{BROWSER, LOOK, PATIENCE, SITE, beacon, until_counted},
     serve,
 };
@@ -22,7 +22,7 @@ async fn a_log_that_cannot_be_written_costs_its_lines_and_nothing_else() {
     let closed = || Stdio::from(std::io::pipe().unwrap().1);
     let outputs: [&dyn Fn() -> Stdio; 2] = [&full, &closed];
     for output in outputs {
-        let mut node = Node::start_mute(output).await;
+        let mut node = TestNode::start_mute(output).await;
         let site = json!({"domain": SITE});
         node.admin(Method::POST, "/api/v1/sites", site).await;
         beacon(&node, BROWSER, 1).await;
@@ -34,7 +34,7 @@ async fn a_log_that_cannot_be_written_costs_its_lines_and_nothing_else() {
 
 #[tokio::test]
 async fn a_start_says_in_three_lines_where_it_serves_where_the_token_is_and_that_it_is_ready() {
-    let (node, log) = Node::start_logged_at("info");
+    let (node, log) = TestNode::start_logged_at("info");
     let said = fs::read_to_string(log.path()).unwrap();
     let lines: Vec<&str> = said.lines().collect();
     let token = node.path("admin.token");
@@ -67,7 +67,7 @@ async fn a_hangup_reads_the_levels_again_and_ends_no_node() {
     let mut command = serve(data.path(), &["--config", config.to_str().unwrap()]);
     command.env_remove("RINGTAIL_LOG");
     command.stderr(log.reopen().unwrap());
-    let mut node = Node::run(command, data);
+    let mut node = TestNode::run(command, data);
     assert_eq!(fs::read_to_string(log.path()).unwrap(), "");
 
     fs::write(&config, "log = \"loud=louder\"\n").unwrap();
@@ -100,7 +100,7 @@ async fn the_service_manager_hears_when_commands_find_the_node_and_when_it_stops
     let child = child.spawn().unwrap();
     assert_eq!(hear(), "READY=1");
     let addresses = fs::read_to_string(data.path().join("addresses.json")).unwrap();
-    let node = Node::of(child, data, &addresses);
+    let node = TestNode::of(child, data, &addresses);
     let added = node.cli(&["site", "add", SITE]);
     assert!(added.status.success(), "{added:?}");
     node.terminate().await;

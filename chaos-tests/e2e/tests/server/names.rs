@@ -3,10 +3,10 @@
 use reqwest::{Method, StatusCode};
 use serde_json::{Value, json};
 
-use crate::support::{Node, ring::BROWSER};
+use crate::support::{TestNode, ring::BROWSER};
 
 /// Sends page views, one visitor for each, and returns the answer.
-async fn views(node: &Node, site: &str, views: &[(&str, &str)]) -> Value {
+async fn views(node: &TestNode, site: &str, views: &[(&str, &str)]) -> Value {
     let event = |(number, (url, referrer)): (usize, &(&str, &str))| {
         json!({
             "name": "pageview", "url": url, "referrer": referrer, "visitor": number.to_string(), "user_agent": BROWSER,
@@ -17,7 +17,7 @@ async fn views(node: &Node, site: &str, views: &[(&str, &str)]) -> Value {
     node.admin(Method::POST, "/api/v1/events", body).await
 }
 
-async fn table(node: &Node, site: &str, dimension: &str, metric: &str) -> Value {
+async fn table(node: &TestNode, site: &str, dimension: &str, metric: &str) -> Value {
     let query = json!({
         "site_id": site, "date_range": "all", "metrics": [metric], "dimensions": [dimension],
         "order_by": [[dimension, "asc"]],
@@ -28,14 +28,14 @@ async fn table(node: &Node, site: &str, dimension: &str, metric: &str) -> Value 
         .collect()
 }
 
-async fn add_site(node: &Node, domain: &str) {
+async fn add_site(node: &TestNode, domain: &str) {
     node.admin(Method::POST, "/api/v1/sites", json!({"domain": domain}))
         .await;
 }
 
 #[tokio::test]
 async fn a_site_is_found_by_all_names_that_people_give_it() {
-    let node = Node::start();
+    let node = TestNode::start();
     for domain in ["shop.test", "www.bare.test", "other.test", "münchen.test"] {
         add_site(&node, domain).await;
     }
@@ -100,7 +100,7 @@ async fn a_site_is_found_by_all_names_that_people_give_it() {
 
 #[tokio::test]
 async fn who_deletes_a_twin_does_not_delete_the_site() {
-    let node = Node::start();
+    let node = TestNode::start();
     add_site(&node, "shop.test").await;
     let token = node.token();
     let path = "/api/v1/sites/www.shop.test";
@@ -112,7 +112,7 @@ async fn who_deletes_a_twin_does_not_delete_the_site() {
 
 #[tokio::test]
 async fn a_page_is_one_row_and_meets_its_goal_in_every_spelling() {
-    let node = Node::start();
+    let node = TestNode::start();
     add_site(&node, "shop.test").await;
     for (name, page) in [("read", "/über-uns"), ("escaped", "/%C3%9Cbersicht/*")] {
         let goal = json!({"name": name, "page": page});
@@ -150,7 +150,7 @@ async fn a_page_is_one_row_and_meets_its_goal_in_every_spelling() {
 
 #[tokio::test]
 async fn visits_come_from_where_people_say() {
-    let node = Node::start();
+    let node = TestNode::start();
     add_site(&node, "shop.test").await;
     let answer = views(
         &node,
@@ -189,7 +189,7 @@ async fn visits_come_from_where_people_say() {
 
 #[tokio::test]
 async fn the_status_tells_how_old_the_lists_are() {
-    let node = Node::start();
+    let node = TestNode::start();
     let status = node.admin(Method::GET, "/api/v1/status", json!({})).await;
     let lists = status["lists"].as_array().unwrap();
     assert_eq!(lists.len(), 5, "{lists:?}");

@@ -5,22 +5,22 @@ use serde_json::{Value, json};
 use tokio::time::{Instant, sleep};
 
 use crate::support::{
-    Node,
+    TestNode,
     ring::{LOOK, PATIENCE},
 };
 
 const FIREFOX: &str = "Mozilla/5.0 (X11; Linux x86_64; rv:140.0) Gecko/20100101 Firefox/140.0";
 
 /// A node with a site; nothing is waited for in between.
-async fn node_with_site(timezone: &str, environment: &[(&str, &str)]) -> Node {
-    let node = Node::start_with(tempfile::tempdir().unwrap(), &[], environment);
+async fn node_with_site(timezone: &str, environment: &[(&str, &str)]) -> TestNode {
+    let node = TestNode::start_with(tempfile::tempdir().unwrap(), &[], environment);
     let site = json!({"domain": "shop.test", "timezone": timezone});
     node.admin(Method::POST, "/api/v1/sites", site).await;
     node
 }
 
 /// Events of one visitor, with what is special about each.
-async fn send(node: &Node, events: &[Value]) {
+async fn send(node: &TestNode, events: &[Value]) {
     let events: Vec<Value> = events
         .iter()
         .map(|event| {
@@ -40,7 +40,7 @@ async fn send(node: &Node, events: &[Value]) {
     assert_eq!(taken.iter().sum::<u64>(), events.len() as u64, "{answer}");
 }
 
-async fn results(node: &Node, dimension: &str, metrics: &[&str]) -> Value {
+async fn results(node: &TestNode, dimension: &str, metrics: &[&str]) -> Value {
     let query = json!({
         "site_id": "shop.test", "date_range": "day", "metrics": metrics, "dimensions": [dimension],
     });

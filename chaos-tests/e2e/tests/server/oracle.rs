@@ -1,6 +1,6 @@
 //! Answers to questions of every kind, beside those that SQL finds in the events themselves.
 //!
-//! `RINGTAIL_ORACLE_SEED` repeats a run.
+//! `RINGTAIL_SEED` repeats a run.
 
 mod fields;
 mod filters;
@@ -24,7 +24,7 @@ use serde_json::{Value, json};
 use tokio::time::{Instant, sleep};
 
 use crate::support::{
-    Node,
+    TestNode,
     duckdb::duckdb,
     ring::{LOOK, PATIENCE, ring_of_three_with, until_ring},
 };
@@ -51,9 +51,9 @@ const HALF_A_CENT: f64 = 0.005 + 1e-6;
 
 #[tokio::test]
 async fn answers_are_those_that_sql_finds_in_the_events() {
-    let seed = env::var("RINGTAIL_ORACLE_SEED").map(|text| text.parse::<u64>().unwrap());
+    let seed = env::var("RINGTAIL_SEED").map(|text| text.parse::<u64>().unwrap());
     let seed = seed.unwrap_or_else(|_| rand::random_range(0..1_000_000));
-    println!("RINGTAIL_ORACLE_SEED={seed}");
+    println!("RINGTAIL_SEED={seed}");
     let mut random = ChaCha8Rng::seed_from_u64(seed);
 
     let (mut nodes, token) = ring_of_three_with(OWN).await;
@@ -87,7 +87,7 @@ async fn answers_are_those_that_sql_finds_in_the_events() {
     check("another node", &nodes[1], &token, quarters[1]).await;
 
     let back = nodes.remove(2).kill();
-    nodes.push(Node::start_with(back, &[], OWN));
+    nodes.push(TestNode::start_with(back, &[], OWN));
     until_merged(&nodes[2], &token).await;
     check("a node that was killed", &nodes[2], &token, quarters[2]).await;
 
@@ -101,7 +101,7 @@ async fn answers_are_those_that_sql_finds_in_the_events() {
 }
 
 /// A site with goals, in a zone in which it is [`LAST_HOUR`], with the events of some days.
-async fn open_shop(nodes: &[Node], random: &mut ChaCha8Rng) -> Site {
+async fn open_shop(nodes: &[TestNode], random: &mut ChaCha8Rng) -> Site {
     let now = Timestamp::now().as_millisecond();
     let end_ms = now - now % HOUR_MS;
     let east = LAST_HOUR - end_ms / HOUR_MS % 24;
@@ -151,7 +151,7 @@ async fn open_shop(nodes: &[Node], random: &mut ChaCha8Rng) -> Site {
 
 /// The sample log, in a zone whose hours are not those of others. Its times are seconds: of a visitor's requests within one
 /// nobody knows which was first, so one is left.
-async fn import_sample(node: &Node) -> Site {
+async fn import_sample(node: &TestNode) -> Site {
     add_site(node, SAMPLE, "Asia/Kolkata").await;
     let root = Path::new(env!("CARGO_MANIFEST_DIR"))
         .ancestors()
@@ -178,13 +178,13 @@ async fn import_sample(node: &Node) -> Site {
     Site::new(SAMPLE, 11 * HOUR_MS / 2, date(2015, 5, 20), events, &goals)
 }
 
-async fn add_site(node: &Node, domain: &str, timezone: &str) {
+async fn add_site(node: &TestNode, domain: &str, timezone: &str) {
     let site = json!({"domain": domain, "timezone": timezone});
     node.admin(Method::POST, "/api/v1/sites", site).await;
     add_goals(node, domain, &GOALS[..EARLY_GOALS]).await;
 }
 
-async fn add_goals(node: &Node, domain: &str, goals: &[(&str, &str, &str, &str)]) {
+async fn add_goals(node: &TestNode, domain: &str, goals: &[(&str, &str, &str, &str)]) {
     for &(name, event, page, _) in goals {
         let goal = match event {
             "" => json!({"name": name, "page": page}),
@@ -196,7 +196,7 @@ async fn add_goals(node: &Node, domain: &str, goals: &[(&str, &str, &str, &str)]
 }
 
 /// So many events of a site, as whoever follows them gets them.
-async fn counted_events(node: &Node, site: &str, count: usize) -> Vec<Value> {
+async fn counted_events(node: &TestNode, site: &str, count: usize) -> Vec<Value> {
     let client = reqwest::Client::builder().no_proxy().build().unwrap();
     let request = client.get(format!("{}/api/v1/subscribe?site={site}", node.http));
     let mut answer = request.bearer_auth(node.token()).send().await.unwrap();
@@ -213,7 +213,7 @@ async fn counted_events(node: &Node, site: &str, count: usize) -> Vec<Value> {
 }
 
 /// Waits until late events and goals count, too.
-async fn until_merged(node: &Node, token: &str) {
+async fn until_merged(node: &TestNode, token: &str) {
     for site in [SHOP, SAMPLE] {
         let begin = Instant::now();
         let query =
@@ -234,11 +234,11 @@ async fn until_merged(node: &Node, token: &str) {
 }
 
 /// Waits until all nodes have the segments of the first.
-async fn until_segments_are_known(nodes: &[Node], token: &str) {
+async fn until_segments_are_known(nodes: &[TestNode], token: &str) {
     let begin = Instant::now();
     for site in [SHOP, SAMPLE] {
         let path = format!("/api/v1/sites/{site}/segments");
-        let known = async |node: &Node| node.send(Method::GET, &path, Some(token), "").await;
+        let known = async |node: &TestNode| node.send(Method::GET, &path, Some(token), "").await;
         for node in nodes {
             while known(node).await != known(&nodes[0]).await {
                 assert!(begin.elapsed() < PATIENCE, "segments stay unknown");
@@ -300,7 +300,7 @@ fn by_values(rows: impl Iterator<Item = (Vec<Value>, Vec<Value>)>) -> Rows {
 }
 
 /// Asks a node.
-async fn check(what: &str, node: &Node, token: &str, questions: &[(&Question<'_>, &Rows)]) {
+async fn check(what: &str, node: &TestNode, token: &str, questions: &[(&Question<'_>, &Rows)]) {
     let asked = questions.iter().map(|(question, expected)| async move {
         let body = question.body();
         let (status, answer) = node

@@ -6,7 +6,7 @@ use reqwest::{Method, StatusCode};
 use serde_json::{Value, json};
 
 use crate::support::{
-    Node,
+    TestNode,
     ring::{BROWSER, until_all_is_used},
 };
 
@@ -15,8 +15,8 @@ const USAGE: Option<i32> = Some(2);
 const REFUSED: Option<i32> = Some(4);
 
 /// Three visits: one from Google that buys, one from Bing, one from a campaign whose name has a comma.
-async fn shop() -> Node {
-    let node = Node::start();
+async fn shop() -> TestNode {
+    let node = TestNode::start();
     node.admin(Method::POST, "/api/v1/sites", json!({"domain": SITE}))
         .await;
     until_all_is_used(&node).await;
@@ -37,7 +37,7 @@ async fn shop() -> Node {
     node
 }
 
-fn ask(node: &Node, arguments: &[&str]) -> Output {
+fn ask(node: &TestNode, arguments: &[&str]) -> Output {
     let query = [
         "query",
         "--site",

@@ -8,10 +8,10 @@ use ringtail_ring::SlotTable;
 use serde_json::{Value, json};
 use tokio::time::{Instant, sleep};
 
-use crate::support::{Node, PARTITIONS, ring::*};
+use crate::support::{PARTITIONS, TestNode, ring::*};
 
 /// The answer to the site's page views of today.
-async fn report(node: &Node, token: &str, session: Option<&Value>) -> (StatusCode, Value) {
+async fn report(node: &TestNode, token: &str, session: Option<&Value>) -> (StatusCode, Value) {
     let mut query =
         json!({"site_id": SITE, "metrics": ["pageviews", "visitors"], "date_range": "all"});
     if let Some(session) = session {
@@ -24,7 +24,7 @@ async fn report(node: &Node, token: &str, session: Option<&Value>) -> (StatusCod
 
 /// Waits for a report as it should be; a node that is behind may say so first.
 async fn until_report(
-    node: &Node,
+    node: &TestNode,
     token: &str,
     session: Option<&Value>,
     is_so: impl Fn(&Value) -> bool,
@@ -45,7 +45,7 @@ async fn until_report(
 }
 
 /// Four nodes, so that each group is not on one of them.
-async fn ring_of_four() -> (Vec<Node>, String) {
+async fn ring_of_four() -> (Vec<TestNode>, String) {
     let (mut nodes, token) = ring_of_three().await;
     nodes.push(nodes[0].start_joining());
     for node in &nodes {
@@ -98,13 +98,13 @@ async fn every_node_answers_for_every_site() {
     }
 }
 
-async fn current_visitors(node: &Node, token: &str) -> u64 {
+async fn current_visitors(node: &TestNode, token: &str) -> u64 {
     let count = current_count(node, token).await;
     count["visitors"].as_u64().unwrap()
 }
 
 /// The first count that a node's stream of current visitors tells.
-async fn current_count(node: &Node, token: &str) -> Value {
+async fn current_count(node: &TestNode, token: &str) -> Value {
     let client = reqwest::Client::builder().no_proxy().build().unwrap();
     let url = format!("{}/api/v1/realtime?site={SITE}", node.http);
     let mut response = client.get(url).bearer_auth(token).send().await.unwrap();
@@ -179,7 +179,7 @@ async fn a_session_never_sees_numbers_fall() {
 }
 
 /// Sends a page view of five hours before an instant, and returns once it waits to be merged on all nodes.
-async fn send_late(nodes: &[Node], token: &str, before: &str, number: u128) {
+async fn send_late(nodes: &[TestNode], token: &str, before: &str, number: u128) {
     let before: jiff::Timestamp = before.parse().unwrap();
     let event = json!({
         "site": SITE,
@@ -220,7 +220,7 @@ fn with_nothing_pending(session: &Value) -> Value {
 }
 
 /// Asks each node with a session for which nothing is pending; the nodes that have merged for it.
-async fn merged_for(nodes: &[Node], token: &str, page_views: u64) -> usize {
+async fn merged_for(nodes: &[TestNode], token: &str, page_views: u64) -> usize {
     let pending = until_report(&nodes[0], token, None, |_| true).await;
     let mut session = with_nothing_pending(&pending["meta"]["session"]);
     for node in nodes {
@@ -257,7 +257,7 @@ async fn who_has_merged_late_events_is_asked_before_anybody_else_merges() {
 }
 
 /// The node of four that has no replica of the site's partition.
-async fn node_without_replica(nodes: &[Node], token: &str) -> usize {
+async fn node_without_replica(nodes: &[TestNode], token: &str) -> usize {
     let (_, sites) = nodes[0]
         .send(Method::GET, "/api/v1/sites", Some(token), "")
         .await;
@@ -354,7 +354,7 @@ fn ahead(session: &Value) -> Value {
 
 #[tokio::test]
 async fn tokens_that_are_none_are_refused() {
-    let node = Node::start();
+    let node = TestNode::start();
     let token = node.token();
     for domain in [SITE, "other.test"] {
         node.admin(Method::POST, "/api/v1/sites", json!({"domain": domain}))

@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 use tonic::{Request, transport::Endpoint};
 
 use crate::support::{
-    Node,
+    TestNode,
     ring::{BROWSER, until_all_is_used},
 };
 
@@ -15,8 +15,8 @@ const SEGMENTS: &str = "/api/v1/sites/one.test/segments";
 const ANNOTATIONS: &str = "/api/v1/sites/one.test/annotations";
 
 /// A node with two sites that takes records; the first has the goal `Purchase`.
-async fn with_sites() -> Node {
-    let node = Node::start();
+async fn with_sites() -> TestNode {
+    let node = TestNode::start();
     for domain in ["one.test", "two.test"] {
         node.admin(Method::POST, "/api/v1/sites", json!({"domain": domain}))
             .await;
@@ -27,7 +27,7 @@ async fn with_sites() -> Node {
     node
 }
 
-async fn key(node: &Node, site: &str, scope: &str) -> String {
+async fn key(node: &TestNode, site: &str, scope: &str) -> String {
     let key = json!({"site": site, "scope": scope, "name": "team"});
     let key = node.admin(Method::POST, "/api/v1/keys", key).await;
     key["secret"].as_str().unwrap().to_owned()

@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 use tokio::time::{Instant, sleep};
 
 use crate::support::{
-    Node,
+    TestNode,
     ring::{LOOK, PATIENCE, until_all_is_used},
 };
 
@@ -56,9 +56,9 @@ impl Noon {
         self.today - days_ago.days()
     }
 
-    async fn site(&self) -> Node {
+    async fn site(&self) -> TestNode {
         let soon = [("RINGTAIL_CHECKPOINT_DIRTY_SECONDS_MAX", "1")];
-        let node = Node::start_with(tempfile::tempdir().unwrap(), &[], &soon);
+        let node = TestNode::start_with(tempfile::tempdir().unwrap(), &[], &soon);
         let site = json!({"domain": SITE, "timezone": self.name});
         node.admin(Method::POST, "/api/v1/sites", site).await;
         until_all_is_used(&node).await;
@@ -66,7 +66,7 @@ impl Noon {
     }
 
     /// One event a line: days ago, local time, visitor, name, page, and a property or an amount.
-    async fn send(&self, node: &Node, lines: &str) {
+    async fn send(&self, node: &TestNode, lines: &str) {
         let events = lines.trim().lines().map(|line| {
             let words: Vec<&str> = line.split_whitespace().collect();
             let [days_ago, time, visitor, name, page, more @ ..] = words.as_slice() else {
@@ -98,7 +98,7 @@ impl Noon {
 }
 
 /// Waits until all events count, late ones too.
-async fn until_counted(node: &Node, events: u64) {
+async fn until_counted(node: &TestNode, events: u64) {
     let begin = Instant::now();
     let total = json!({"site_id": SITE, "metrics": ["events"], "date_range": "all"});
     loop {
@@ -112,7 +112,7 @@ async fn until_counted(node: &Node, events: u64) {
 }
 
 /// Six visitors within the last seven days, two of today, three of 2024.
-async fn visited(noon: &Noon) -> Node {
+async fn visited(noon: &Noon) -> TestNode {
     let node = noon.site().await;
     for (name, condition, value) in [
         ("Signup", "event", "Signup"),
@@ -159,7 +159,7 @@ async fn visited(noon: &Noon) -> Node {
 }
 
 /// Asks, holds the shape of the answer against the reference, and gives its rows.
-async fn ask(node: &Node, body: &Value) -> Value {
+async fn ask(node: &TestNode, body: &Value) -> Value {
     let answer = node
         .admin(Method::POST, "/api/v2/query", body.clone())
         .await;

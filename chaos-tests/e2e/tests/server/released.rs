@@ -5,7 +5,7 @@
 use std::{collections::BTreeMap, fs, path::PathBuf, process::Command};
 
 use crate::support::{
-    Node, WITHOUT_ARCHIVE,
+    TestNode, WITHOUT_ARCHIVE,
     ring::{LOOK, PATIENCE},
     ringtail,
 };
@@ -42,7 +42,7 @@ fn unpacked(name: &str) -> TempDir {
 }
 
 /// Everything that the node says about what is stored.
-async fn answers(node: &Node, events: &[u32]) -> BTreeMap<String, Value> {
+async fn answers(node: &TestNode, events: &[u32]) -> BTreeMap<String, Value> {
     let mut answers = BTreeMap::new();
     for site in SITES {
         let total = until_merged(node, site).await;
@@ -92,7 +92,7 @@ async fn answers(node: &Node, events: &[u32]) -> BTreeMap<String, Value> {
     answers
 }
 
-async fn listed(node: &Node, what: &str, is_kept: impl Fn(&Value) -> bool) -> Value {
+async fn listed(node: &TestNode, what: &str, is_kept: impl Fn(&Value) -> bool) -> Value {
     let path = format!("/api/v1/{what}?limit=1000");
     let mut answer = node.admin(Method::GET, &path, json!({})).await;
     let mut lists = answer.as_object_mut().unwrap().values_mut();
@@ -101,13 +101,13 @@ async fn listed(node: &Node, what: &str, is_kept: impl Fn(&Value) -> bool) -> Va
     json!(list)
 }
 
-async fn report(node: &Node, site: &str, dimensions: &[&str]) -> Value {
+async fn report(node: &TestNode, site: &str, dimensions: &[&str]) -> Value {
     let query =
         json!({"site_id": site, "date_range": DAYS, "metrics": ["*"], "dimensions": dimensions});
     node.admin(Method::POST, "/api/v2/query", query).await
 }
 
-async fn until_merged(node: &Node, site: &str) -> Value {
+async fn until_merged(node: &TestNode, site: &str) -> Value {
     let begin = Instant::now();
     loop {
         let report = report(node, site, &[]).await;
@@ -123,14 +123,14 @@ async fn until_merged(node: &Node, site: &str) -> Value {
 }
 
 async fn check(name: &str, data: TempDir) {
-    let node = Node::start_with(data, &[], SOON);
+    let node = TestNode::start_with(data, &[], SOON);
     check_answers(name, &node, EVENTS).await;
 }
 
-async fn check_answers(name: &str, node: &Node, events: &[u32]) {
+async fn check_answers(name: &str, node: &TestNode, events: &[u32]) {
     let found = answers(node, events).await;
     let file = stored(&format!("{name}.json"));
-    if std::env::var_os("RINGTAIL_GOLDEN").is_some() && events == EVENTS {
+    if std::env::var("RINGTAIL_UPDATE").is_ok_and(|value| value == "1") && events == EVENTS {
         fs::write(&file, serde_json::to_string_pretty(&found).unwrap()).unwrap();
     }
     let expected: BTreeMap<String, Value> =
@@ -195,11 +195,11 @@ async fn a_backup_becomes_the_ring_that_it_was_made_of() {
     let restored = ringtail(&["restore", "--from", &from, "--data-dir", to], &[]);
     assert!(restored.status.success(), "{restored:?}");
     // A restored ring stamps its sites with today, and ids are known for 72 hours.
-    check_answers("stopped", &Node::start_with(data, &[], SOON), &[]).await;
+    check_answers("stopped", &TestNode::start_with(data, &[], SOON), &[]).await;
 }
 
 /// A page of the site, and its views.
-async fn first_page(node: &Node, site: &str) -> (Value, Value) {
+async fn first_page(node: &TestNode, site: &str) -> (Value, Value) {
     let query = json!({
         "site_id": site, "date_range": DAYS, "metrics": ["pageviews"], "dimensions": ["event:page"],
     });
@@ -209,7 +209,7 @@ async fn first_page(node: &Node, site: &str) -> (Value, Value) {
 }
 
 /// The same views, source by source, which only events tell; else the reason.
-async fn by_source(node: &Node, site: &str, page: &Value) -> Result<Value, String> {
+async fn by_source(node: &TestNode, site: &str, page: &Value) -> Result<Value, String> {
     let query = json!({
         "site_id": site, "date_range": DAYS, "metrics": ["pageviews"], "dimensions": ["visit:source"],
         "filters": [["is", "event:page", [page]]],
@@ -225,7 +225,7 @@ async fn by_source(node: &Node, site: &str, page: &Value) -> Result<Value, Strin
 }
 
 /// Looks at the sites that are derived anew until they are as described.
-async fn until_renewals(node: &Node, is_so: impl Fn(&Value) -> bool) -> Value {
+async fn until_renewals(node: &TestNode, is_so: impl Fn(&Value) -> bool) -> Value {
     let begin = Instant::now();
     loop {
         let status = node.admin(Method::GET, "/api/v1/status", json!({})).await;
@@ -241,7 +241,7 @@ async fn until_renewals(node: &Node, is_so: impl Fn(&Value) -> bool) -> Value {
 #[tokio::test]
 async fn filters_see_the_past_of_before_an_upgrade_without_a_command_and_despite_a_kill() {
     let older = [SOON[0], ("RINGTAIL_FEATURE_LEVEL_MAX", "4")];
-    let node = Node::start_with(unpacked("stopped"), &[], &older);
+    let node = TestNode::start_with(unpacked("stopped"), &[], &older);
     let mut pages = Vec::new();
     for site in SITES {
         let (page, views) = first_page(&node, site).await;
@@ -252,11 +252,11 @@ async fn filters_see_the_past_of_before_an_upgrade_without_a_command_and_despite
         );
         pages.push((site, page, views));
     }
-    let node = Node::start_with(node.terminate().await, &[], SOON);
+    let node = TestNode::start_with(node.terminate().await, &[], SOON);
     let building = until_renewals(&node, |renewals| renewals["building"] != json!(0)).await;
     assert!(building["sites"][0]["progress"].is_number(), "{building:#}");
     // A successor is begun and does not serve yet.
-    let node = Node::start_with(node.kill(), &[], SOON);
+    let node = TestNode::start_with(node.kill(), &[], SOON);
     for (site, page, views) in pages {
         let begin = Instant::now();
         // The first answer is a whole one.
@@ -276,7 +276,7 @@ async fn filters_see_the_past_of_before_an_upgrade_without_a_command_and_despite
 #[tokio::test]
 async fn a_past_that_is_not_archived_stays_as_it_is() {
     let alone = [SOON[0], WITHOUT_ARCHIVE[0]];
-    let node = Node::start_with(unpacked("stopped"), &[], &alone);
+    let node = TestNode::start_with(unpacked("stopped"), &[], &alone);
     let refused = until_renewals(&node, |renewals| renewals["refused"] == json!(SITES.len())).await;
     let reason = refused["sites"][0]["reason"].as_str().unwrap();
     assert!(reason.contains("archives nothing"), "{reason}");

@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 use tokio::time::{Instant, sleep};
 
 use crate::support::{
-    Node, PARTITIONS, WITHOUT_ARCHIVE,
+    PARTITIONS, TestNode, WITHOUT_ARCHIVE,
     ring::{
         BROWSER, LOOK, PATIENCE, SITE, beacon, count, is_settled, send, until_all_is_used,
         until_counted, until_ring,
@@ -24,18 +24,18 @@ const OWN: &[(&str, &str)] = &[
 const KIOSK: &str = "Mozilla/5.0 (compatible; Googlebot/2.1; KioskBrowser/2.1)";
 const KIOSKS_ARE_PEOPLE: &str = "[bots]\nare_not = \"KioskBrowser\"\n";
 
-fn start() -> Node {
-    Node::start_with(tempfile::tempdir().unwrap(), &[], OWN)
+fn start() -> TestNode {
+    TestNode::start_with(tempfile::tempdir().unwrap(), &[], OWN)
 }
 
 /// A node alone, as soon as it is sure that it uses all that it knows.
-async fn start_alone() -> Node {
+async fn start_alone() -> TestNode {
     let node = start();
     until_all_is_used(&node).await;
     node
 }
 
-async fn add_site(node: &Node, domain: &str) {
+async fn add_site(node: &TestNode, domain: &str) {
     let site = json!({"domain": domain});
     node.admin(Method::POST, "/api/v1/sites", site).await;
 }
@@ -44,7 +44,7 @@ fn path_of(domain: &str) -> String {
     format!("/api/v1/sites/{domain}/reprocess")
 }
 
-async fn state(node: &Node, token: &str, domain: &str) -> Value {
+async fn state(node: &TestNode, token: &str, domain: &str) -> Value {
     let (status, state) = node
         .send(Method::GET, &path_of(domain), Some(token), "")
         .await;
@@ -53,7 +53,7 @@ async fn state(node: &Node, token: &str, domain: &str) -> Value {
 }
 
 /// Events in the archive, as a node knows it.
-async fn sealed(node: &Node, token: &str) -> u64 {
+async fn sealed(node: &TestNode, token: &str) -> u64 {
     let path = "/api/v1/archive";
     let (status, archive) = node.send(Method::GET, path, Some(token), "").await;
     assert_eq!(status, StatusCode::OK, "{archive}");
@@ -66,7 +66,7 @@ async fn sealed(node: &Node, token: &str) -> u64 {
 }
 
 /// Seals until the archive holds so many events, stored drops among them.
-async fn until_sealed(node: &Node, token: &str, expect: u64) {
+async fn until_sealed(node: &TestNode, token: &str, expect: u64) {
     let begin = Instant::now();
     loop {
         post(node, token, "/api/v1/archive/seal").await;
@@ -80,7 +80,7 @@ async fn until_sealed(node: &Node, token: &str, expect: u64) {
 }
 
 /// Begins the next generation of a site and pauses it; its number. One that was built before that is given up.
-async fn begin_paused(node: &Node, token: &str, domain: &str) -> u64 {
+async fn begin_paused(node: &TestNode, token: &str, domain: &str) -> u64 {
     let path = path_of(domain);
     loop {
         post(node, token, &path).await;
@@ -93,7 +93,7 @@ async fn begin_paused(node: &Node, token: &str, domain: &str) -> u64 {
 }
 
 /// Waits until all replicas hold the next generation.
-async fn until_built(node: &Node, token: &str, domain: &str) -> Value {
+async fn until_built(node: &TestNode, token: &str, domain: &str) -> Value {
     let begin = Instant::now();
     loop {
         let state = state(node, token, domain).await;
@@ -111,14 +111,14 @@ fn said(output: &Output) -> String {
 }
 
 /// Runs the command line; it has to succeed.
-fn cli(node: &Node, arguments: &[&str]) -> String {
+fn cli(node: &TestNode, arguments: &[&str]) -> String {
     let output = node.cli(arguments);
     assert!(output.status.success(), "{arguments:?}: {}", said(&output));
     said(&output)
 }
 
 /// Runs the command line; it has to fail and to say why.
-fn refused(node: &Node, arguments: &[&str], why: &str) {
+fn refused(node: &TestNode, arguments: &[&str], why: &str) {
     let output = node.cli(arguments);
     let said = said(&output);
     assert!(!output.status.success(), "{arguments:?}: {said}");
@@ -179,7 +179,7 @@ async fn a_rule_that_dropped_real_visitors_is_repaired_compared_switched_and_und
     let undo = ["reprocess", "undo", "--site", SITE];
     refused(&node, &undo, "no former generation");
 
-    let node = Node::start_with(node.kill(), &[], OWN);
+    let node = TestNode::start_with(node.kill(), &[], OWN);
     until_counted(&node, &token, 10).await;
     beacon(&node, KIOSK, 7).await;
     until_counted(&node, &token, 11).await;
@@ -207,7 +207,7 @@ async fn robots_of_an_import_are_kept_whole_and_what_was_not_kept_of_others_is_t
     let node = start_alone().await;
     let token = node.token();
     add_site(&node, SITE).await;
-    let root = env!("CARGO_MANIFEST_DIR").trim_end_matches("node/server");
+    let root = concat!(env!("CARGO_MANIFEST_DIR"), "/../../");
     let log = format!("{root}ops/sample/access.log.gz");
     cli(&node, &["import", "access-log", "--site", SITE, &log]);
     let folder = tempfile::tempdir().unwrap();
@@ -240,7 +240,7 @@ async fn robots_of_an_import_are_kept_whole_and_what_was_not_kept_of_others_is_t
 
 #[tokio::test]
 async fn what_cannot_be_reprocessed_is_refused_with_its_reason() {
-    let node = Node::start_with(tempfile::tempdir().unwrap(), &[], WITHOUT_ARCHIVE);
+    let node = TestNode::start_with(tempfile::tempdir().unwrap(), &[], WITHOUT_ARCHIVE);
     add_site(&node, SITE).await;
     let begin = ["reprocess", "--site", SITE];
     refused(&node, &begin, "archives nothing");
@@ -396,7 +396,7 @@ const CHANGED: [(&str, &str, &str, &str); 5] = [
 ];
 
 /// All values of a dimension with their numbers, in the order of the values.
-async fn report(node: &Node, dimension: &str, metric: &str) -> String {
+async fn report(node: &TestNode, dimension: &str, metric: &str) -> String {
     let query = json!({
         "site_id": SITE,
         "metrics": [metric],
@@ -509,7 +509,7 @@ async fn nobody_switches_before_every_replica_has_said_that_it_is_ready() {
 }
 
 /// A request that succeeds, perhaps not at once: a busy node may be late to say that it is there.
-async fn post(node: &Node, token: &str, path: &str) -> Value {
+async fn post(node: &TestNode, token: &str, path: &str) -> Value {
     let begin = Instant::now();
     loop {
         let (status, answer) = node.send(Method::POST, path, Some(token), "{}").await;
@@ -526,7 +526,7 @@ async fn post(node: &Node, token: &str, path: &str) -> Value {
 }
 
 /// The hashes of all sites' generations on a node.
-async fn hashes(node: &Node, token: &str) -> Vec<(String, String)> {
+async fn hashes(node: &TestNode, token: &str) -> Vec<(String, String)> {
     let (status, answer) = node
         .send(Method::GET, "/api/v1/ring/hashes", Some(token), "")
         .await;
@@ -539,7 +539,7 @@ async fn hashes(node: &Node, token: &str) -> Vec<(String, String)> {
 }
 
 /// Sends an event to each of many sites in one request.
-async fn send_to_sites(node: &Node, token: &str, sites: usize, number: u64) {
+async fn send_to_sites(node: &TestNode, token: &str, sites: usize, number: u64) {
     for site in 0..sites {
         let id = uuid::Uuid::from_u128((u128::from(number) << 64) + site as u128 + 1);
         let visitor = format!("visitor {}", number % 3);
@@ -576,7 +576,7 @@ fn leader(ring: &Value, group: GroupId) -> Option<u64> {
 }
 
 /// How many replicas hold the next generation of a site.
-async fn built(node: &Node, token: &str, domain: &str) -> usize {
+async fn built(node: &TestNode, token: &str, domain: &str) -> usize {
     let state = state(node, token, domain).await;
     let replicas = state["next"]["replicas"].as_array().unwrap().iter();
     let built = replicas.filter(|replica| replica["is_complete"] == json!(true));
@@ -586,7 +586,7 @@ async fn built(node: &Node, token: &str, domain: &str) -> usize {
 /// The leader of a site's group is killed before the site's next generation is built. The others build it under their next
 /// leader.
 async fn one_dies_while_a_site_is_not_built(
-    nodes: &mut Vec<Node>,
+    nodes: &mut Vec<TestNode>,
     token: &str,
     domain: &str,
     site: SiteId,
@@ -610,7 +610,7 @@ async fn one_dies_while_a_site_is_not_built(
         assert!(begin.elapsed() < PATIENCE, "it is not built");
         sleep(LOOK).await;
     }
-    nodes.push(Node::start_with(dead, &[], OWN));
+    nodes.push(TestNode::start_with(dead, &[], OWN));
 }
 
 #[tokio::test]

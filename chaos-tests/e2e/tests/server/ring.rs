@@ -12,7 +12,7 @@ use serde_json::{Value, json};
 use tokio::time::{Instant, sleep};
 use tonic::{Code, Status};
 
-use crate::support::{Node, ring::*};
+use crate::support::{TestNode, ring::*};
 
 #[tokio::test]
 async fn events_sent_to_any_node_are_counted_once_on_every_node() {
@@ -48,7 +48,7 @@ async fn a_node_dies_and_the_others_go_on_and_it_comes_back() {
         })
         .await;
     }
-    let back = Node::start_in(data, &[]);
+    let back = TestNode::start_in(data, &[]);
     until_counted(&back, &token, 60).await;
     send(&back, &token, 60).await;
     for node in nodes.iter().chain([&back]) {
@@ -82,7 +82,7 @@ async fn changes_through_any_node_are_known_on_every_node() {
 }
 
 /// What a command prints on a node.
-fn said(node: &Node, token: &str, arguments: &[&str]) -> String {
+fn said(node: &TestNode, token: &str, arguments: &[&str]) -> String {
     let output = node.cli_as(token, arguments);
     let text = String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned();
     assert!(output.status.success(), "{arguments:?}: {text}");
@@ -126,10 +126,10 @@ async fn a_drained_node_holds_nothing_and_can_be_removed() {
 
 #[test]
 fn tokens_are_good_once_and_only_as_they_were_made() {
-    let first = Node::start();
+    let first = TestNode::start();
     let refused = |arguments: &[&str], expect: &str| {
         let data = tempfile::tempdir().unwrap();
-        let output = std::process::Command::new(env!("CARGO_BIN_EXE_ringtail"))
+        let output = std::process::Command::new(crate::support::binary())
             .args(["serve", "--http", "127.0.0.1:0", "--grpc", "127.0.0.1:0"])
             .args(["--postgres", "127.0.0.1:0"])
             .args(["--peer", "127.0.0.1:0", "--join", &first.peer])
@@ -152,13 +152,13 @@ fn tokens_are_good_once_and_only_as_they_were_made() {
     let wrong = format!("1.{}.{fingerprint}", "a".repeat(64));
     refused(&["--token", &wrong], "refuses to let this node join");
     let join = ["--join", &first.peer, "--token", token];
-    let _second = Node::start_in(tempfile::tempdir().unwrap(), &join);
+    let _second = TestNode::start_in(tempfile::tempdir().unwrap(), &join);
     refused(&["--token", token], "refuses to let this node join");
 }
 
 #[tokio::test]
 async fn callers_without_a_certificate_reach_no_service_but_the_one_that_admits() {
-    let first = Node::start();
+    let first = TestNode::start();
     let made = first.cli(&["token", "create"]);
     let token = String::from_utf8(made.stdout).unwrap();
     let (_, digits) = token.trim().rsplit_once('.').unwrap();

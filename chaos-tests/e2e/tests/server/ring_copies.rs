@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 use tokio::time::{Instant, sleep};
 
 use crate::support::{
-    Node,
+    TestNode,
     ring::{LOOK, PATIENCE, is_settled, ring_of_three, send, until_counted, until_ring},
 };
 
@@ -19,14 +19,14 @@ fn text(bytes: &[u8]) -> String {
     String::from_utf8_lossy(bytes).into_owned()
 }
 
-fn refused(node: &Node, token: &str, arguments: &[&str], expect: &str) {
+fn refused(node: &TestNode, token: &str, arguments: &[&str], expect: &str) {
     let output = node.cli_as(token, arguments);
     let said = text(&output.stderr);
     assert_eq!(output.status.code(), Some(4), "{arguments:?}: {said}");
     assert!(said.contains(expect), "{arguments:?}: {said}");
 }
 
-fn done(node: &Node, token: &str, arguments: &[&str]) {
+fn done(node: &TestNode, token: &str, arguments: &[&str]) {
     let output = node.cli_as(token, arguments);
     assert!(
         output.status.success(),
@@ -36,7 +36,7 @@ fn done(node: &Node, token: &str, arguments: &[&str]) {
 }
 
 /// Asks until `ringtail status` ends with this code, and never waits long for an answer.
-async fn until_status(node: &Node, token: &str, code: i32) -> Output {
+async fn until_status(node: &TestNode, token: &str, code: i32) -> Output {
     let begin = Instant::now();
     loop {
         let asked = Instant::now();
@@ -56,7 +56,7 @@ async fn until_status(node: &Node, token: &str, code: i32) -> Output {
     }
 }
 
-async fn until_settled(node: &Node, token: &str, voters: usize) {
+async fn until_settled(node: &TestNode, token: &str, voters: usize) {
     let what = format!("settled on {voters} replicas");
     until_ring(node, token, &what, |ring| is_settled(ring, voters)).await;
 }
@@ -158,7 +158,7 @@ async fn a_dead_node_costs_no_replica_that_is_alive_and_comes_back_to_a_ring_tha
 
     // It believes that it has its groups, and learns during its start that they have gone.
     done(&nodes[0], &token, &["drain", "3", "--force", "--no-wait"]);
-    nodes.push(Node::start_in(data, &[]));
+    nodes.push(TestNode::start_in(data, &[]));
     done(&nodes[0], &token, &["activate", "3"]);
     for node in &nodes {
         until_settled(node, &token, 3).await;
@@ -166,7 +166,7 @@ async fn a_dead_node_costs_no_replica_that_is_alive_and_comes_back_to_a_ring_tha
     until_metric(&nodes[0], "ringtail_replicate_underreplicated_groups 0").await;
 }
 
-async fn until_metric(node: &Node, line: &str) {
+async fn until_metric(node: &TestNode, line: &str) {
     let begin = Instant::now();
     loop {
         let (_, metrics) = node.send(Method::GET, "/metrics", None, "").await;
@@ -220,7 +220,7 @@ async fn without_a_majority_the_status_answers_at_once_and_numbers_are_said_to_b
 #[tokio::test]
 async fn a_full_disk_is_the_first_thing_that_the_status_says() {
     let reserve = [("RINGTAIL_DISK_RESERVE_BYTES", "1000000000000000")];
-    let node = Node::start_with(tempfile::tempdir().unwrap(), &[], &reserve);
+    let node = TestNode::start_with(tempfile::tempdir().unwrap(), &[], &reserve);
     let status = until_status(&node, &node.token(), STOPPED).await;
     let said = text(&status.stdout);
     assert!(said.starts_with("No disk has room for events"), "{said}");

@@ -22,7 +22,7 @@ use tokio::{
 use tonic::{Code, transport::Channel};
 
 use crate::support::{
-    Node,
+    TestNode,
     ring::{LOOK, PATIENCE, SITE, send, until_counted},
 };
 
@@ -59,7 +59,7 @@ struct Insider {
 }
 
 impl Insider {
-    fn of(node: &Node) -> Self {
+    fn of(node: &TestNode) -> Self {
         let identity = fs::read(node.path("node.id")).unwrap();
         let identity: serde_json::Value = serde_json::from_slice(&identity).unwrap();
         let cluster: uuid::Uuid = identity["cluster"].as_str().unwrap().parse().unwrap();
@@ -100,7 +100,7 @@ fn authority_in(tls: &Path) -> RingAuthority {
 }
 
 /// What the node has counted under this name.
-async fn counted(node: &Node, name: &str) -> u64 {
+async fn counted(node: &TestNode, name: &str) -> u64 {
     let (status, metrics) = node.send(Method::GET, "/metrics", None, "").await;
     assert_eq!(status, StatusCode::OK);
     let line = |line: &str| line.strip_prefix(name)?.trim().parse().ok();
@@ -112,7 +112,7 @@ async fn counted(node: &Node, name: &str) -> u64 {
         .unwrap_or(0)
 }
 
-async fn until_refused(node: &Node, connections: u64) {
+async fn until_refused(node: &TestNode, connections: u64) {
     let begin = Instant::now();
     loop {
         let refused = counted(node, "ringtail_replicate_connections_refused_total ").await;
@@ -124,7 +124,7 @@ async fn until_refused(node: &Node, connections: u64) {
     }
 }
 
-async fn is_well(node: &Node, events: u64) {
+async fn is_well(node: &TestNode, events: u64) {
     let token = node.token();
     let (status, _) = node.send(Method::GET, "/health/ready", None, "").await;
     assert_eq!(status, StatusCode::OK);
@@ -132,8 +132,8 @@ async fn is_well(node: &Node, events: u64) {
     until_counted(node, &token, events).await;
 }
 
-async fn started() -> Node {
-    let node = Node::start();
+async fn started() -> TestNode {
+    let node = TestNode::start();
     let site = json!({"domain": SITE});
     node.admin(Method::POST, "/api/v1/sites", site).await;
     node
@@ -253,7 +253,7 @@ async fn messages_over_their_limit_are_refused() {
 
 #[tokio::test]
 async fn certificates_that_are_no_good_are_refused_with_a_clear_line() {
-    let (node, stderr) = Node::start_logged();
+    let (node, stderr) = TestNode::start_logged();
     let insider = Insider::of(&node);
     let calls = async |credentials: &NodeCredentials| {
         let mut ring = RingClient::new(insider.channel(credentials));
@@ -292,7 +292,7 @@ async fn certificates_that_are_no_good_are_refused_with_a_clear_line() {
 
 #[tokio::test]
 async fn a_certificate_that_grows_old_is_renewed_by_a_restart() {
-    let node = Node::start();
+    let node = TestNode::start();
     let (tls, insider) = (node.path("tls"), Insider::of(&node));
     let first = PeerIdentity {
         node: NodeId(1),
@@ -303,7 +303,7 @@ async fn a_certificate_that_grows_old_is_renewed_by_a_restart() {
     let old = NodeCredentials::issue_for(first, insider.authority(), 3_600).unwrap();
     old.save(&tls).unwrap();
     let before = fs::read(tls.join("node.der")).unwrap();
-    let node = Node::start_in(data, &[]);
+    let node = TestNode::start_in(data, &[]);
     assert_ne!(fs::read(tls.join("node.der")).unwrap(), before);
     let expires = counted(&node, "ringtail_replicate_certificate_expires_seconds ").await;
     assert!(expires as i64 > old.expires_unix_seconds() + 300 * 86_400);

@@ -6,11 +6,11 @@ use serde_json::{Value, json};
 use tonic::{Code, Status};
 
 use crate::support::{
-    Node,
+    TestNode,
     ring::{is_settled, ring_of_three, send, until_counted, until_ring},
 };
 
-fn new_token(node: &Node) -> String {
+fn new_token(node: &TestNode) -> String {
     let made = node.cli(&["token", "create"]);
     assert!(made.status.success());
     String::from_utf8(made.stdout).unwrap().trim().to_owned()
@@ -40,7 +40,7 @@ async fn a_machine_without_its_disk_joins_at_its_old_address_and_takes_over_from
         "--token",
         &join_token,
     ];
-    let back = Node::start_in(tempfile::tempdir().unwrap(), &arguments);
+    let back = TestNode::start_in(tempfile::tempdir().unwrap(), &arguments);
     assert_eq!(back.peer, address);
     nodes.push(back);
     for node in &nodes {
@@ -58,7 +58,7 @@ async fn a_machine_without_its_disk_joins_at_its_old_address_and_takes_over_from
 }
 
 /// What a joiner at an address is told.
-async fn join_at(node: &Node, token: &str, address: &str) -> Result<peer::JoinReply, Status> {
+async fn join_at(node: &TestNode, token: &str, address: &str) -> Result<peer::JoinReply, Status> {
     let (secret, digits) = token.rsplit_once('.').unwrap();
     let mut fingerprint = [0; 32];
     hex::decode_to_slice(digits, &mut fingerprint).unwrap();
@@ -109,7 +109,7 @@ async fn nobody_takes_the_address_of_a_node_that_is_well_or_cannot_be_missed() {
 
 #[tokio::test]
 async fn a_node_that_alone_holds_a_group_is_not_given_up() {
-    let first = Node::start();
+    let first = TestNode::start();
     let token = new_token(&first);
     let refusal = join_at(&first, &token, &first.peer).await.unwrap_err();
     assert_eq!(refusal.code(), Code::PermissionDenied, "{refusal}");

@@ -17,12 +17,12 @@ use tokio::time::{Instant, sleep, timeout};
 use tonic::Code;
 
 use crate::support::{
-    Node, refused_start, refused_start_in,
+    TestNode, refused_start, refused_start_in,
     ring::{LOOK, PATIENCE, is_settled, ring_of_three, until_ring},
     serve,
 };
 
-fn new_token(node: &Node) -> String {
+fn new_token(node: &TestNode) -> String {
     let made = node.cli(&["token", "create"]);
     assert!(made.status.success(), "{}", text(&made.stderr));
     text(&made.stdout).trim().to_owned()
@@ -34,7 +34,7 @@ fn text(bytes: &[u8]) -> String {
 
 #[test]
 fn a_node_that_nobody_could_call_neither_joins_nor_is_joined() {
-    let first = Node::start();
+    let first = TestNode::start();
     let token = new_token(&first);
     let everywhere = ["--peer", "0.0.0.0:0"];
     let join = ["--join", &first.peer, "--token", &token];
@@ -49,10 +49,10 @@ fn a_node_that_nobody_could_call_neither_joins_nor_is_joined() {
     assert_eq!(astray.status.code(), Some(6), "{said}");
     assert!(said.contains("--join takes the peer address"), "{said}");
     // The token was not spent on them.
-    let second = Node::start_in(tempfile::tempdir().unwrap(), &join);
+    let second = TestNode::start_in(tempfile::tempdir().unwrap(), &join);
     drop(second);
 
-    let open = Node::start_in(tempfile::tempdir().unwrap(), &everywhere);
+    let open = TestNode::start_in(tempfile::tempdir().unwrap(), &everywhere);
     let made = open.cli(&["token", "create"]);
     let said = text(&made.stderr);
     assert!(!made.status.success());
@@ -64,7 +64,7 @@ fn a_node_that_nobody_could_call_neither_joins_nor_is_joined() {
 
 #[tokio::test]
 async fn nodes_may_have_the_same_addresses_for_visitors_on_machines_of_their_own() {
-    let first = Node::start();
+    let first = TestNode::start();
     let channel = admission_channel(&first.peer, fingerprint(&new_token(&first)))
         .await
         .unwrap();
@@ -103,7 +103,7 @@ fn fingerprint(token: &str) -> [u8; 32] {
 }
 
 /// The last entry of the metadata's log.
-async fn last_metadata_entry(node: &Node) -> u64 {
+async fn last_metadata_entry(node: &TestNode) -> u64 {
     let ring = node.admin(Method::GET, "/api/v1/ring", json!({})).await;
     let group = &ring["groups"][0];
     assert_eq!(group["group"], json!(0));
@@ -112,7 +112,7 @@ async fn last_metadata_entry(node: &Node) -> u64 {
 
 #[tokio::test]
 async fn bad_tokens_cost_no_entry_and_whoever_goes_on_is_shut_out() {
-    let first = Node::start();
+    let first = TestNode::start();
     let token = new_token(&first);
     let fingerprint = fingerprint(&token);
     // Housekeeping of the start is over when nothing more is written.
@@ -227,7 +227,7 @@ async fn a_node_that_left_reaches_no_service_although_it_has_its_certificate() {
 #[tokio::test]
 async fn changes_that_cannot_be_are_refused_with_the_reason() {
     let (mut nodes, token) = ring_of_three().await;
-    let refused = |node: &Node, arguments: &[&str], expect: &str| {
+    let refused = |node: &TestNode, arguments: &[&str], expect: &str| {
         let output = node.cli(arguments);
         let said = text(&output.stderr);
         assert!(!output.status.success(), "{arguments:?}");
@@ -274,14 +274,14 @@ async fn changes_that_cannot_be_are_refused_with_the_reason() {
 #[tokio::test]
 async fn what_an_older_binary_does_not_know_waits_for_it() {
     let older = [("RINGTAIL_FEATURE_LEVEL_MAX", "0")];
-    let first = Node::start_with(tempfile::tempdir().unwrap(), &[], &older);
+    let first = TestNode::start_with(tempfile::tempdir().unwrap(), &[], &older);
     let token = first.token();
     let join = new_token(&first);
     let join = ["--join", &first.peer, "--token", &join];
-    let second = Node::start_with(tempfile::tempdir().unwrap(), &join, &older);
+    let second = TestNode::start_with(tempfile::tempdir().unwrap(), &join, &older);
     // The first one is upgraded, the second is not yet.
     let data = timeout(PATIENCE, first.terminate()).await.unwrap();
-    let first = Node::start_in(data, &[]);
+    let first = TestNode::start_in(data, &[]);
     until_ring(&first, &token, "of two levels", |ring| {
         let nodes = ring["nodes"].as_array().unwrap();
         let levels = nodes
@@ -297,7 +297,7 @@ async fn what_an_older_binary_does_not_know_waits_for_it() {
     assert!(!output.status.success());
     assert!(said.contains("feature level 1 on all nodes"), "{said}");
     let data = timeout(PATIENCE, second.terminate()).await.unwrap();
-    let _second = Node::start_in(data, &[]);
+    let _second = TestNode::start_in(data, &[]);
     until_ring(&first, &token, "at the newest level", |ring| {
         ring["feature_gate"] != json!(0) && ring["feature_gate"] == ring["feature_level"]
     })
@@ -308,21 +308,21 @@ async fn what_an_older_binary_does_not_know_waits_for_it() {
 
 #[test]
 fn a_node_of_one_ring_does_not_go_on_as_if_it_had_joined_another() {
-    let first = Node::start();
+    let first = TestNode::start();
     let token = new_token(&first);
     let join = ["--join", &first.peer, "--token", &token];
-    let data = Node::start().kill();
+    let data = TestNode::start().kill();
     let said = refused_start_in(&data, &join);
     assert!(said.contains("the join token is another ring's"), "{said}");
     // It is as it was, and the token is not spent.
-    let own = Node::start_in(data, &[]);
-    let joined = Node::start_in(tempfile::tempdir().unwrap(), &join);
+    let own = TestNode::start_in(data, &[]);
+    let joined = TestNode::start_in(tempfile::tempdir().unwrap(), &join);
     drop((own, joined));
 }
 
 #[tokio::test]
 async fn a_joiner_that_crashed_before_it_learned_the_ring_is_found_elsewhere() {
-    let first = Node::start();
+    let first = TestNode::start();
     let token = first.token();
     let join = new_token(&first);
     let join = ["--join", &first.peer, "--token", &join];
@@ -331,7 +331,7 @@ async fn a_joiner_that_crashed_before_it_learned_the_ring_is_found_elsewhere() {
     let salts = |path: std::path::PathBuf| std::fs::read_to_string(path).unwrap();
     assert_eq!(salts(data.path().join("salts")), salts(first.path("salts")));
     // Without the token, and at another port.
-    let second = Node::start_in(data, &[]);
+    let second = TestNode::start_in(data, &[]);
     let ring = until_ring(&first, &token, "of two active nodes", |ring| {
         let nodes = ring["nodes"].as_array().unwrap();
         nodes.len() == 2 && nodes.iter().all(|node| node["state"] == json!("active"))
@@ -340,7 +340,7 @@ async fn a_joiner_that_crashed_before_it_learned_the_ring_is_found_elsewhere() {
     assert_eq!(ring["nodes"][1]["peer"], json!(second.peer), "{ring:#}");
     // A token that is named again is left alone, and the node stays who it is.
     let data = second.kill();
-    let second = Node::start_in(data, &join);
+    let second = TestNode::start_in(data, &join);
     let (status, answer) = second
         .send(Method::GET, "/api/v1/status", Some(&token), "")
         .await;

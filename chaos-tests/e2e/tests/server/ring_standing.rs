@@ -12,7 +12,7 @@ use tempfile::TempDir;
 use tokio::time::{Instant, sleep, timeout};
 
 use crate::support::{
-    Node,
+    TestNode,
     ring::{LOOK, PATIENCE, is_settled, ring_of_three, send, until_counted, until_ring},
     serve,
 };
@@ -55,7 +55,7 @@ async fn an_old_copy_of_a_data_directory_ends_and_nobody_else() {
     let data = nodes.remove(1).terminate().await;
     let copy = copy_of(data.path());
     let age = |data: &Path| fs::read(data.join("ages.json")).ok();
-    let second = Node::start_in(data, &[]);
+    let second = TestNode::start_in(data, &[]);
     let begin = Instant::now();
     while age(second.data.path()) == age(copy.path()) {
         assert!(begin.elapsed() < PATIENCE, "it grows no older");
@@ -66,7 +66,7 @@ async fn an_old_copy_of_a_data_directory_ends_and_nobody_else() {
     }
     until_counted(&second, &token, 40).await;
     // A crash makes no copy of it.
-    let second = Node::start_in(second.kill(), &[]);
+    let second = TestNode::start_in(second.kill(), &[]);
     until_counted(&second, &token, 40).await;
     drop(second.kill());
     // Nor does the copy come to pass for the node by trying again.
@@ -113,12 +113,12 @@ async fn events_in_the_spool_of_a_removed_node_are_brought_to_the_ring_by_hand()
     }
     let data = alone.kill();
     // Together, and where they were: either has to find the other.
-    let starting = others
-        .into_iter()
-        .map(|(address, data)| thread::spawn(move || Node::start_in(data, &["--peer", &address])));
+    let starting = others.into_iter().map(|(address, data)| {
+        thread::spawn(move || TestNode::start_in(data, &["--peer", &address]))
+    });
     let starting: Vec<_> = starting.collect();
     let started = starting.into_iter().map(|node| node.join().unwrap());
-    let mut nodes: Vec<Node> = started.collect();
+    let mut nodes: Vec<TestNode> = started.collect();
     until_ring(&nodes[0], &token, "led again", |ring| {
         let groups = ring["groups"].as_array().unwrap();
         groups.iter().all(|group| group["leader"].is_number())
@@ -149,7 +149,7 @@ async fn events_in_the_spool_of_a_removed_node_are_brought_to_the_ring_by_hand()
             .unwrap();
         }
     }
-    nodes.push(Node::start_in(keeper, &[]));
+    nodes.push(TestNode::start_in(keeper, &[]));
     // Each of the two may ask the other, which holds the site.
     for node in &nodes {
         until_counted(node, &token, 12).await;

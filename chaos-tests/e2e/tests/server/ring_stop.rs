@@ -13,7 +13,7 @@ use tokio_stream::wrappers::ReceiverStream;
 use tonic::Request;
 
 use crate::support::{
-    Node,
+    TestNode,
     ring::{BROWSER, PATIENCE, SITE, is_settled, ring_of_three, until_counted, until_ring},
 };
 
@@ -78,7 +78,7 @@ async fn a_node_that_stops_has_handed_over_what_it_led_and_ends_open_streams() {
 }
 
 /// A request whose body never comes whole: a node that stops waits for it as long as it may.
-async fn unfinished_request(node: &Node) -> TcpStream {
+async fn unfinished_request(node: &TestNode) -> TcpStream {
     let address = node.http.trim_start_matches("http://");
     let mut stream = TcpStream::connect(address).await.unwrap();
     let head = format!(
@@ -93,7 +93,7 @@ async fn a_node_that_drains_leads_nothing_even_when_leaders_are_lost() {
     let (mut nodes, token) = ring_of_three().await;
     let data = nodes.remove(0).terminate().await;
     let slow = [("RINGTAIL_DRAIN_SECONDS_MAX", "600")];
-    nodes.insert(0, Node::start_with(data, &[], &slow));
+    nodes.insert(0, TestNode::start_with(data, &[], &slow));
     for node in &nodes {
         until_ring(node, &token, "settled again", |ring| is_settled(ring, 3)).await;
     }
@@ -123,7 +123,7 @@ async fn a_node_that_drains_leads_nothing_even_when_leaders_are_lost() {
 
 #[tokio::test]
 async fn the_router_is_flushed_before_the_duties_end() {
-    let (node, log) = Node::start_logged_at("debug");
+    let (node, log) = TestNode::start_logged_at("debug");
     drop(timeout(PATIENCE, node.terminate()).await.unwrap());
     let log = std::fs::read_to_string(log.path()).unwrap();
     let position = |what: &str| log.find(what).unwrap_or_else(|| panic!("no {what}: {log}"));
@@ -186,14 +186,14 @@ async fn a_rolling_restart_refuses_no_event_and_loses_none() {
     let (mut nodes, token) = ring_of_three().await;
     let is_over = Arc::new(AtomicBool::new(false));
     let (tell, told) = mpsc::channel(16);
-    let addresses = |nodes: &[Node]| nodes.iter().map(|node| node.http.clone()).collect();
+    let addresses = |nodes: &[TestNode]| nodes.iter().map(|node| node.http.clone()).collect();
     tell.send(addresses(&nodes)).await.unwrap();
     let visitor = tokio::spawn(visit(told, token.clone(), Arc::clone(&is_over)));
     for _ in 0..3 {
         let data = timeout(PATIENCE, nodes.remove(0).terminate())
             .await
             .unwrap();
-        nodes.push(Node::start_in(data, &[]));
+        nodes.push(TestNode::start_in(data, &[]));
         tell.send(addresses(&nodes)).await.unwrap();
         for node in &nodes {
             until_ring(node, &token, "settled again", |ring| is_settled(ring, 3)).await;

@@ -6,7 +6,7 @@ use reqwest::{
 };
 use serde_json::{Value, json};
 
-use crate::support::{Node, ring::until_all_is_used};
+use crate::support::{TestNode, ring::until_all_is_used};
 
 const SIGN_IN: &str = "/api/v1/sign-in";
 const SESSION: &str = "/api/v1/session";
@@ -14,7 +14,7 @@ const SITES: &str = "/api/v1/sites";
 
 /// A request with these headers alone.
 pub(crate) async fn ask(
-    node: &Node,
+    node: &TestNode,
     method: Method,
     path: &str,
     headers: &[(&str, &str)],
@@ -35,14 +35,19 @@ pub(crate) async fn ask(
 }
 
 /// Signs a browser in and returns what it sends from then on, and the whole cookie.
-pub(crate) async fn sign_in(node: &Node, how: Value) -> (String, String) {
+pub(crate) async fn sign_in(node: &TestNode, how: Value) -> (String, String) {
     let (status, headers, answer) = ask(node, Method::POST, SIGN_IN, &[], how).await;
     assert_eq!(status, StatusCode::OK, "{answer}");
     let cookie = headers[SET_COOKIE].to_str().unwrap().to_owned();
     (cookie.split(';').next().unwrap().to_owned(), cookie)
 }
 
-async fn status(node: &Node, method: Method, path: &str, headers: &[(&str, &str)]) -> StatusCode {
+async fn status(
+    node: &TestNode,
+    method: Method,
+    path: &str,
+    headers: &[(&str, &str)],
+) -> StatusCode {
     let site = json!({"domain": "new.test"});
     let (status, _, _) = ask(node, method, path, headers, site).await;
     status
@@ -50,7 +55,7 @@ async fn status(node: &Node, method: Method, path: &str, headers: &[(&str, &str)
 
 #[tokio::test]
 async fn a_browser_stays_signed_in_until_its_key_ends() {
-    let node = Node::start();
+    let node = TestNode::start();
     let key = json!({"scope": "admin", "name": "Ada"});
     let key = node.admin(Method::POST, "/api/v1/keys", key).await;
     let secret = key["secret"].as_str().unwrap();
@@ -73,7 +78,7 @@ async fn a_browser_stays_signed_in_until_its_key_ends() {
     assert_eq!(headers[SET_COOKIE], whole, "it lasts from now on");
 
     // The node forgets nothing, for it knows nothing.
-    let node = Node::start_in(node.kill(), &[]);
+    let node = TestNode::start_in(node.kill(), &[]);
     assert_eq!(
         status(&node, Method::GET, SITES, &own).await,
         StatusCode::OK
@@ -104,7 +109,7 @@ async fn a_browser_stays_signed_in_until_its_key_ends() {
 
 #[tokio::test]
 async fn only_the_node_s_own_pages_act_for_who_is_signed_in() {
-    let node = Node::start();
+    let node = TestNode::start();
     let (cookie, _) = sign_in(&node, json!({"key": node.token()})).await;
     let cookie = ("cookie", &*cookie);
     let origin = ("origin", &*node.http);
@@ -133,7 +138,7 @@ async fn only_the_node_s_own_pages_act_for_who_is_signed_in() {
 
 #[tokio::test]
 async fn signing_out_takes_the_cookie_away_and_leaves_the_key() {
-    let node = Node::start();
+    let node = TestNode::start();
     let (cookie, _) = sign_in(&node, json!({"key": node.token()})).await;
     let own = [("cookie", &*cookie), ("origin", &*node.http)];
     let (status, headers, _) = ask(&node, Method::DELETE, SESSION, &own, json!({})).await;
@@ -157,7 +162,7 @@ async fn signing_out_takes_the_cookie_away_and_leaves_the_key() {
 
 #[tokio::test]
 async fn behind_tls_the_cookie_stays_there() {
-    let node = Node::start();
+    let node = TestNode::start();
     until_all_is_used(&node).await;
     let how = json!({"key": node.token()});
     let host = node.http.strip_prefix("http://").unwrap();

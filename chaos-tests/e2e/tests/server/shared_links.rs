@@ -5,14 +5,14 @@ use serde_json::{Value, json};
 
 use crate::{
     session::{ask, sign_in},
-    support::{Node, ring::until_all_is_used},
+    support::{TestNode, ring::until_all_is_used},
 };
 
 const LINKS: &str = "/api/v1/sites/one.test/links";
 
 /// A node with two sites and a link to the first, whose secret comes last.
-async fn with_link(link: Value) -> (Node, Value, String) {
-    let node = Node::start();
+async fn with_link(link: Value) -> (TestNode, Value, String) {
+    let node = TestNode::start();
     for domain in ["one.test", "two.test"] {
         node.admin(Method::POST, "/api/v1/sites", json!({"domain": domain}))
             .await;

@@ -3,15 +3,15 @@
 use reqwest::{Method, StatusCode};
 use serde_json::{Value, json};
 
-use crate::support::Node;
+use crate::support::TestNode;
 
-async fn link(node: &Node, token: &str, body: &str) -> (StatusCode, Value) {
+async fn link(node: &TestNode, token: &str, body: &str) -> (StatusCode, Value) {
     let path = "/api/v1/sign-in-links";
     node.send(Method::POST, path, Some(token), body.to_owned())
         .await
 }
 
-async fn exchange(node: &Node, body: Value) -> (StatusCode, Value) {
+async fn exchange(node: &TestNode, body: Value) -> (StatusCode, Value) {
     node.send(Method::POST, "/api/v1/sign-in", None, body.to_string())
         .await
 }
@@ -27,7 +27,7 @@ fn code(link: &Value) -> String {
 
 #[tokio::test]
 async fn a_link_hands_its_makers_own_right_on_once() {
-    let (node, log) = Node::start_logged_at("trace");
+    let (node, log) = TestNode::start_logged_at("trace");
     for domain in ["one.test", "two.test"] {
         node.admin(Method::POST, "/api/v1/sites", json!({"domain": domain}))
             .await;
@@ -60,7 +60,7 @@ async fn a_link_hands_its_makers_own_right_on_once() {
 
 #[tokio::test]
 async fn who_may_not_read_a_site_gets_no_link_to_it() {
-    let node = Node::start();
+    let node = TestNode::start();
     node.admin(Method::POST, "/api/v1/sites", json!({"domain": "one.test"}))
         .await;
     let admin = node.token();
@@ -95,7 +95,7 @@ async fn who_may_not_read_a_site_gets_no_link_to_it() {
 
 #[tokio::test]
 async fn the_command_prints_the_link() {
-    let node = Node::start();
+    let node = TestNode::start();
     node.admin(Method::POST, "/api/v1/sites", json!({"domain": "one.test"}))
         .await;
     let printed = node.cli(&["dashboard", "--site", "one.test"]);

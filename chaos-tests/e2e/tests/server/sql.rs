@@ -16,7 +16,7 @@ use tokio::time::sleep;
 use tokio_postgres::{Client, Error, NoTls, SimpleQueryMessage};
 
 use crate::support::{
-    Node,
+    TestNode,
     ring::{BROWSER, LOOK, PATIENCE},
 };
 
@@ -29,11 +29,11 @@ const ENDLESS_ROWS: &str =
     "SELECT value, repeat('x', 1000 + value % 2) FROM generate_series(1, 1000000000000)";
 const ENDLESS_SUM: &str = "SELECT sum(value % 7) FROM generate_series(1, 1000000000000)";
 
-fn start(environment: &[(&str, &str)]) -> Node {
-    Node::start_with(tempfile::tempdir().unwrap(), &[], environment)
+fn start(environment: &[(&str, &str)]) -> TestNode {
+    TestNode::start_with(tempfile::tempdir().unwrap(), &[], environment)
 }
 
-async fn try_to_connect(node: &Node, key: &str) -> Result<Client, Error> {
+async fn try_to_connect(node: &TestNode, key: &str) -> Result<Client, Error> {
     let address = format!(
         "postgresql://anyone:{}@{}/ringtail",
         key.trim(),
@@ -44,7 +44,7 @@ async fn try_to_connect(node: &Node, key: &str) -> Result<Client, Error> {
     Ok(client)
 }
 
-async fn connect(node: &Node, key: &str) -> Client {
+async fn connect(node: &TestNode, key: &str) -> Client {
     try_to_connect(node, key).await.unwrap()
 }
 
@@ -81,7 +81,7 @@ async fn refused(client: &Client, sql: &str, words: &str) {
 
 /// A report over all of a site's time, as [`rows`] gives them, in the order of its values.
 async fn reported(
-    node: &Node,
+    node: &TestNode,
     key: &str,
     site: &str,
     dimension: &str,
@@ -113,14 +113,14 @@ async fn reported(
 }
 
 /// The value of a metric without labels.
-async fn metric(node: &Node, name: &str) -> f64 {
+async fn metric(node: &TestNode, name: &str) -> f64 {
     let (_, text) = node.send(Method::GET, "/metrics", None, "").await;
     let mut lines = text.as_str().unwrap().lines();
     let value = lines.find_map(|line| line.strip_prefix(name)?.strip_prefix(' '));
     value.map_or(0.0, |value| value.parse().unwrap())
 }
 
-async fn until_running(node: &Node, statements: f64) {
+async fn until_running(node: &TestNode, statements: f64) {
     let begin = Instant::now();
     while metric(node, "ringtail_sql_statements_running").await != statements {
         assert!(begin.elapsed() < PATIENCE, "not {statements} statements");
@@ -128,14 +128,14 @@ async fn until_running(node: &Node, statements: f64) {
     }
 }
 
-fn command(node: &Node, arguments: &[&str]) -> String {
+fn command(node: &TestNode, arguments: &[&str]) -> String {
     let output = node.cli(arguments);
     assert!(output.status.success(), "{output:?}");
     String::from_utf8(output.stdout).unwrap()
 }
 
 /// In a zone whose days and hours are not UTC's.
-fn import_sample(node: &Node) {
+fn import_sample(node: &TestNode) {
     command(node, &["site", "add", SAMPLE, "--timezone", "Asia/Kolkata"]);
     let log = concat!(
         env!("CARGO_MANIFEST_DIR"),
@@ -158,7 +158,7 @@ fn event(site: &str, visitor: &str, minutes: i64, name: &str, page: &str) -> Val
 }
 
 /// Visits of two days, the last one under way. Each has a copy of an event, engagement and a robot; every third one a sale.
-async fn send_visits(node: &Node, key: &str, site: &str, people: &str) {
+async fn send_visits(node: &TestNode, key: &str, site: &str, people: &str) {
     let mut events = Vec::new();
     for visit in (0..24_i64).rev() {
         let (visitor, minutes) = (format!("{people} {}", visit % 9), 2 + visit * 113);
@@ -190,7 +190,7 @@ async fn send_visits(node: &Node, key: &str, site: &str, people: &str) {
 }
 
 /// A node with the sample log and the shop, and its administrator's connection.
-async fn with_data(environment: &[(&str, &str)]) -> (Node, Client) {
+async fn with_data(environment: &[(&str, &str)]) -> (TestNode, Client) {
     let node = start(environment);
     import_sample(&node);
     command(

@@ -7,7 +7,7 @@ use serde_json::json;
 use tokio::time::{Instant, sleep};
 
 use crate::support::{
-    Node, killed_once_it_is, refused_start_in,
+    TestNode, killed_once_it_is, refused_start_in,
     ring::{LOOK, PATIENCE},
     ringtail, serve,
 };
@@ -42,7 +42,7 @@ async fn until_answered(url: &str, is_so: impl Fn(StatusCode, &str) -> bool) {
 
 #[tokio::test]
 async fn a_file_without_a_token_ends_the_start_and_is_no_key() {
-    let node = Node::start();
+    let node = TestNode::start();
     let (status, _) = node.send(Method::GET, "/api/v1/keys", Some(""), "").await;
     assert_eq!(status, StatusCode::UNAUTHORIZED);
     let data = node.terminate().await;
@@ -57,7 +57,7 @@ async fn a_file_without_a_token_ends_the_start_and_is_no_key() {
     let mut command = serve(data.path(), &[]);
     let log = tempfile::NamedTempFile::new().unwrap();
     command.stderr(log.reopen().unwrap());
-    let node = Node::run(command, data);
+    let node = TestNode::run(command, data);
     node.admin(Method::GET, "/api/v1/keys", "".into()).await;
     let said = fs::read_to_string(log.path()).unwrap();
     assert!(said.contains("`ringtail key revoke 1` ends it"), "{said}");
@@ -81,14 +81,14 @@ async fn what_cannot_be_meant_makes_nothing_and_a_misspelt_guard_makes_no_ring()
         "did you mean RINGTAIL_REQUIRES_DATA?",
     );
     // Others may be somebody else's, and with data there is nothing to guard.
-    let data = Node::start().terminate().await;
+    let data = TestNode::start().terminate().await;
     let log = tempfile::NamedTempFile::new().unwrap();
     let mut command = serve(data.path(), &[]);
     command
         .env("RINGTAIL_REQUIRE_DATA", "true")
         .env("RINGTAIL_PORT", "tcp://192.0.2.7:80");
     command.stderr(log.reopen().unwrap());
-    let node = Node::run(command, data);
+    let node = TestNode::run(command, data);
     let said = fs::read_to_string(log.path()).unwrap();
     assert!(
         said.contains("RINGTAIL_PORT, RINGTAIL_REQUIRE_DATA (did you mean"),
@@ -107,7 +107,7 @@ async fn what_cannot_be_meant_makes_nothing_and_a_misspelt_guard_makes_no_ring()
 
 #[tokio::test]
 async fn commands_ask_the_node_whose_directory_the_environment_names() {
-    let node = Node::start();
+    let node = TestNode::start();
     let directory = node.data.path().to_str().unwrap();
     let named = [("RINGTAIL_DATA_DIRECTORY", directory)];
     let list = ringtail(&["site", "list"], &named);
@@ -125,7 +125,7 @@ async fn commands_ask_the_node_whose_directory_the_environment_names() {
 
 #[tokio::test]
 async fn commands_without_a_key_say_where_one_is_and_settings_say_where_they_come_from() {
-    let node = Node::start();
+    let node = TestNode::start();
     let address = node.http.replace("http://", "");
     let said = ringtail(&["status", "--server", &address], &[]);
     let said = String::from_utf8_lossy(&said.stderr).into_owned();
@@ -156,7 +156,7 @@ async fn a_node_whose_disk_is_not_mounted_takes_no_events_and_may_be_told_not_to
     let event = json!({"domain": "shop.test", "name": "pageview", "url": "https://shop.test/"});
     let events =
         json!({"site": "shop.test", "events": [{"name": "pageview", "url": "https://shop.test/"}]});
-    let answers = async |node: &Node| {
+    let answers = async |node: &TestNode| {
         let (beacon, _) = node
             .send(Method::POST, "/api/event", None, event.to_string())
             .await;
@@ -172,7 +172,7 @@ async fn a_node_whose_disk_is_not_mounted_takes_no_events_and_may_be_told_not_to
         )
     };
     // It looks like any new ring.
-    let node = Node::start();
+    let node = TestNode::start();
     assert_eq!(answers(&node).await, (503, 503, 200, json!("no_site")));
     let site = json!({"domain": "shop.test"});
     node.admin(Method::POST, "/api/v1/sites", site).await;
@@ -186,12 +186,12 @@ async fn a_node_whose_disk_is_not_mounted_takes_no_events_and_may_be_told_not_to
     let said = refused_start_in(&unmounted, &config);
     assert!(said.contains("is its disk mounted?"), "{said}");
     assert_eq!(fs::read_dir(unmounted.path()).unwrap().count(), 0);
-    Node::start_in(node.terminate().await, &config);
+    TestNode::start_in(node.terminate().await, &config);
 }
 
 #[tokio::test]
 async fn a_node_that_is_not_ready_yet_shows_that_it_lives_and_its_metrics() {
-    let first = Node::start();
+    let first = TestNode::start();
     let token = String::from_utf8(first.cli(&["token", "create"]).stdout).unwrap();
     let join = ["--join", &first.peer, "--token", token.trim()];
     // It belongs to a ring of which it has heard nothing yet, and which is gone.

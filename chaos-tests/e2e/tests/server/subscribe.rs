@@ -20,7 +20,7 @@ use tokio::time::{Instant, sleep, timeout};
 use tonic::{Code, Request, Status, Streaming};
 
 use crate::support::{
-    Node, PARTITIONS,
+    PARTITIONS, TestNode,
     ring::{BROWSER, LOOK, PATIENCE, SITE, is_settled, send, send_to, until_counted, until_ring},
 };
 
@@ -34,7 +34,7 @@ const OWN: &[(&str, &str)] = &[
 const OTHER: &str = "other.test";
 
 async fn subscribe(
-    node: &Node,
+    node: &TestNode,
     token: &str,
     request: SubscribeRequest,
 ) -> Result<Streaming<SubscribeResponse>, Status> {
@@ -55,7 +55,7 @@ fn of_site(from: Option<From>) -> SubscribeRequest {
 
 /// Takes at least so many events, then goes away; the cursor behind them.
 async fn take(
-    node: &Node,
+    node: &TestNode,
     token: &str,
     request: SubscribeRequest,
     least: usize,
@@ -90,14 +90,14 @@ fn numbers(events: &[SubscribedEvent]) -> Vec<u64> {
     events.iter().map(number).collect()
 }
 
-async fn seal(node: &Node, token: &str) {
+async fn seal(node: &TestNode, token: &str) {
     let path = "/api/v1/archive/seal";
     let (status, answer) = node.send(Method::POST, path, Some(token), "{}").await;
     assert!(status.is_success(), "{answer}");
 }
 
 /// Seals until nothing of the site is left to be sealed.
-pub(crate) async fn until_sealed(nodes: &[Node], token: &str, least: u64) {
+pub(crate) async fn until_sealed(nodes: &[TestNode], token: &str, least: u64) {
     let begin = Instant::now();
     loop {
         for node in nodes {
@@ -123,7 +123,7 @@ pub(crate) async fn until_sealed(nodes: &[Node], token: &str, least: u64) {
 
 #[tokio::test]
 async fn each_event_comes_once_out_of_archive_and_log_and_from_every_node_while_one_dies() {
-    let first = Node::start_with(tempfile::tempdir().unwrap(), &[], OWN);
+    let first = TestNode::start_with(tempfile::tempdir().unwrap(), &[], OWN);
     let token = first.token();
     let site = json!({"domain": SITE});
     first.admin(Method::POST, "/api/v1/sites", site).await;
@@ -185,7 +185,7 @@ async fn each_event_comes_once_out_of_archive_and_log_and_from_every_node_while_
 
 #[tokio::test]
 async fn who_follows_from_now_on_gets_what_comes_and_verdicts_if_wanted() {
-    let node = Node::start_with(tempfile::tempdir().unwrap(), &[], OWN);
+    let node = TestNode::start_with(tempfile::tempdir().unwrap(), &[], OWN);
     let token = node.token();
     for site in [SITE, OTHER] {
         let site = json!({"domain": site});
@@ -251,7 +251,7 @@ async fn who_follows_from_now_on_gets_what_comes_and_verdicts_if_wanted() {
 
 #[tokio::test]
 async fn keys_reach_what_they_may_and_subscriptions_are_limited() {
-    let node = Node::start_with(tempfile::tempdir().unwrap(), &[], OWN);
+    let node = TestNode::start_with(tempfile::tempdir().unwrap(), &[], OWN);
     let token = node.token();
     let site = json!({"domain": SITE});
     node.admin(Method::POST, "/api/v1/sites", site).await;
@@ -316,7 +316,7 @@ async fn keys_reach_what_they_may_and_subscriptions_are_limited() {
 }
 
 /// Waits until the node's gauge shows so many subscriptions.
-async fn until_open(node: &Node, expect: usize) {
+async fn until_open(node: &TestNode, expect: usize) {
     let begin = Instant::now();
     loop {
         let (_, metrics) = node.send(Method::GET, "/metrics", None, "").await;
@@ -333,7 +333,7 @@ async fn until_open(node: &Node, expect: usize) {
 
 #[tokio::test]
 async fn a_group_that_nobody_can_tell_of_ends_the_subscription_after_a_minute() {
-    let first = Node::start();
+    let first = TestNode::start();
     let token = first.token();
     let second = first.start_joining();
     // Each group has one replica: those of the second are gone with it.
@@ -362,7 +362,7 @@ async fn a_group_that_nobody_can_tell_of_ends_the_subscription_after_a_minute() 
 
 #[tokio::test]
 async fn events_of_much_text_come_in_responses_of_bounded_size() {
-    let node = Node::start_with(tempfile::tempdir().unwrap(), &[], OWN);
+    let node = TestNode::start_with(tempfile::tempdir().unwrap(), &[], OWN);
     let token = node.token();
     let site = json!({"domain": SITE});
     node.admin(Method::POST, "/api/v1/sites", site).await;
@@ -406,7 +406,7 @@ async fn events_of_much_text_come_in_responses_of_bounded_size() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_command_line_prints_lines_of_json_and_goes_on_from_a_cursor() {
-    let node = Node::start();
+    let node = TestNode::start();
     let token = node.token();
     let site = json!({"domain": SITE});
     node.admin(Method::POST, "/api/v1/sites", site).await;
@@ -414,7 +414,7 @@ async fn the_command_line_prints_lines_of_json_and_goes_on_from_a_cursor() {
         send(&node, &token, event).await;
     }
     let lines = |from: &str, wanted: usize| {
-        let mut child = Command::new(env!("CARGO_BIN_EXE_ringtail"))
+        let mut child = Command::new(crate::support::binary())
             .args(["subscribe", "--site", SITE, "--from", from, "--data-dir"])
             .arg(node.data.path())
             .stdout(Stdio::piped())

@@ -17,7 +17,7 @@ use tonic_health::pb::{HealthCheckRequest, health_client::HealthClient};
 use tower::service_fn;
 
 use crate::support::{
-    Node, refused_start,
+    TestNode, refused_start,
     ring::{LOOK, PATIENCE},
     ringtail,
 };
@@ -51,7 +51,7 @@ async fn http_grpc_and_commands_use_tls_and_a_renewed_certificate_ends_no_connec
     let first = issue(&certificate, &key);
     let [certificate_file, key_file] = [&certificate, &key].map(|path| path.to_str().unwrap());
     let flags = ["--tls-cert", certificate_file, "--tls-key", key_file];
-    let node = Node::start_in(tempfile::tempdir().unwrap(), &flags);
+    let node = TestNode::start_in(tempfile::tempdir().unwrap(), &flags);
     let https = node.http.replace("http:", "https:");
     let health = format!("{https}/health/ready");
     let old = client_of(&first);

@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 use tokio::time::{Instant, sleep};
 
 use crate::support::{
-    Node,
+    TestNode,
     duckdb::duckdb,
     ring::{LOOK, PATIENCE},
 };
@@ -22,7 +22,7 @@ fn root() -> &'static Path {
 }
 
 /// Rows of queries over the archive as this node knows it now.
-fn sql(node: &Node, queries: &Value) -> Value {
+fn sql(node: &TestNode, queries: &Value) -> Value {
     let folder = tempfile::tempdir().unwrap();
     let paths = node.cli(&["archive", "ls", "--paths"]).stdout;
     fs::write(folder.path().join("archive.paths"), paths).unwrap();
@@ -34,7 +34,7 @@ fn sql(node: &Node, queries: &Value) -> Value {
 }
 
 /// A report's rows by their dimension.
-async fn report(node: &Node, dimension: &str, metrics: &[&str]) -> BTreeMap<String, Vec<f64>> {
+async fn report(node: &TestNode, dimension: &str, metrics: &[&str]) -> BTreeMap<String, Vec<f64>> {
     let query = json!({
         "site_id": SITE,
         "date_range": ["2015-05-01", "2015-05-31"],
@@ -91,7 +91,7 @@ fn columns_without(table: &str) -> String {
 }
 
 /// Seals until everything is in the archive.
-async fn until_archived(node: &Node, token: &str) {
+async fn until_archived(node: &TestNode, token: &str) {
     let begin = Instant::now();
     loop {
         let (_, sealed) = node
@@ -116,7 +116,7 @@ async fn until_archived(node: &Node, token: &str) {
 #[tokio::test]
 async fn sql_over_the_archive_of_a_node_says_what_its_reports_say() {
     let soon = [("RINGTAIL_CHECKPOINT_DIRTY_SECONDS_MAX", "1")];
-    let node = Node::start_with(tempfile::tempdir().unwrap(), &[], &soon);
+    let node = TestNode::start_with(tempfile::tempdir().unwrap(), &[], &soon);
     let token = node.token();
     node.admin(Method::POST, "/api/v1/sites", json!({"domain": SITE}))
         .await;
@@ -188,7 +188,7 @@ async fn sql_over_the_archive_of_a_node_says_what_its_reports_say() {
 }
 
 /// All of the log is of 2015.
-async fn the_archive_forgets_and_reports_do_not(node: &Node, token: &str) {
+async fn the_archive_forgets_and_reports_do_not(node: &TestNode, token: &str) {
     let before = report(node, "time:day", &["visits", "pageviews"]).await;
     let set = node.cli(&["site", "set", SITE, "--archive-days", "400"]);
     assert!(set.status.success());
@@ -209,7 +209,7 @@ async fn the_archive_forgets_and_reports_do_not(node: &Node, token: &str) {
     assert!(said.contains("given up the oldest events"), "{said}");
 }
 
-async fn bytes_by_table(node: &Node, token: &str) -> BTreeMap<String, u64> {
+async fn bytes_by_table(node: &TestNode, token: &str) -> BTreeMap<String, u64> {
     let (_, archive) = node
         .send(Method::GET, "/api/v1/archive", Some(token), "")
         .await;

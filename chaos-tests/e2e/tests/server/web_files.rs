@@ -9,16 +9,16 @@ use reqwest::{
 
 use serde_json::json;
 
-use crate::support::Node;
+use crate::support::TestNode;
 
 /// Takes what the node sends as it is, and asks for no encoding by itself.
 struct Browser {
     client: reqwest::Client,
-    node: Node,
+    node: TestNode,
 }
 
 impl Browser {
-    fn new(node: Node) -> Self {
+    fn new(node: TestNode) -> Self {
         let client = reqwest::Client::builder().no_proxy().no_gzip();
         Self {
             client: client.build().unwrap(),
@@ -58,7 +58,7 @@ fn unzipped(bytes: &[u8]) -> String {
 
 #[tokio::test]
 async fn text_comes_in_the_encoding_that_the_client_takes() {
-    let browser = Browser::new(Node::start());
+    let browser = Browser::new(TestNode::start());
     for path in ["/", "/some.test", "/js/ringtail.js", "/js/script.js"] {
         let plain = browser.get(path, "identity").await;
         assert_eq!(field(&plain, header::CONTENT_ENCODING), "");
@@ -85,7 +85,7 @@ async fn text_comes_in_the_encoding_that_the_client_takes() {
 
 #[tokio::test]
 async fn a_known_variant_is_not_sent_again() {
-    let browser = Browser::new(Node::start());
+    let browser = Browser::new(TestNode::start());
     let path = "/js/ringtail.js";
     let zipped = browser.get(path, "gzip").await;
     let tag = field(&zipped, header::ETAG).to_owned();
@@ -108,7 +108,7 @@ async fn a_known_variant_is_not_sent_again() {
 
 #[tokio::test]
 async fn head_tells_what_get_would_send() {
-    let browser = Browser::new(Node::start());
+    let browser = Browser::new(TestNode::start());
     for path in ["/", "/some.test", "/js/ringtail.js"] {
         let accept = [(header::ACCEPT_ENCODING, "br")];
         let head = browser.ask(Method::HEAD, path, &accept).await;
@@ -134,7 +134,7 @@ async fn head_tells_what_get_would_send() {
 
 #[tokio::test]
 async fn the_script_has_plausibles_names_and_knows_what_they_stand_for() {
-    let browser = Browser::new(Node::start());
+    let browser = Browser::new(TestNode::start());
     for (path, option) in [
         ("/js/script.js", "JSON.parse"),
         ("/js/plausible.js", "JSON.parse"),
@@ -179,7 +179,7 @@ async fn the_script_has_plausibles_names_and_knows_what_they_stand_for() {
 #[tokio::test]
 async fn a_path_that_is_no_page_is_not_found() {
     const PERSON: &str = "text/html,application/xhtml+xml,application/xml;q=0.9,*/*;q=0.8";
-    let browser = Browser::new(Node::start());
+    let browser = Browser::new(TestNode::start());
     let check = async |path: &str, accept: &str, expect: StatusCode| {
         for method in [Method::GET, Method::HEAD] {
             let accept = [(header::ACCEPT, accept)];
@@ -213,7 +213,7 @@ async fn a_path_that_is_no_page_is_not_found() {
 
 #[tokio::test]
 async fn browsers_and_robots_find_what_they_look_for() {
-    let browser = Browser::new(Node::start());
+    let browser = Browser::new(TestNode::start());
     let robots = browser.get("/robots.txt", "identity").await;
     assert_eq!(robots.text().await.unwrap(), "User-agent: *\nDisallow: /\n");
     let icon = browser.get("/favicon.ico", "identity").await;
@@ -223,7 +223,7 @@ async fn browsers_and_robots_find_what_they_look_for() {
 
 #[tokio::test]
 async fn head_works_wherever_get_does_and_is_no_event() {
-    let browser = Browser::new(Node::start());
+    let browser = Browser::new(TestNode::start());
     let site = json!({"domain": "monitored.test", "timezone": "UTC"});
     browser
         .node
@@ -257,7 +257,7 @@ async fn head_works_wherever_get_does_and_is_no_event() {
 
 #[tokio::test]
 async fn long_answers_are_compressed_for_who_takes_it() {
-    let browser = Browser::new(Node::start());
+    let browser = Browser::new(TestNode::start());
     let plain = browser.get("/metrics", "identity").await;
     assert_eq!(field(&plain, header::CONTENT_ENCODING), "");
     assert_eq!(field(&plain, header::VARY), "accept-encoding");

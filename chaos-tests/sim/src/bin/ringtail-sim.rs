@@ -9,7 +9,7 @@
 use std::{ops::Range, path::PathBuf, process::ExitCode, time::Duration, time::Instant};
 
 use clap::Parser;
-use ringtail_chaos::sim::{Bug, SimOptions, sim_replay_command, simulate};
+use ringtail_sim::{Bug, SimOptions, sim_replay_command, simulate};
 use tracing::Level;
 use tracing_subscriber::{
     filter::Targets, fmt, layer::SubscriberExt as _, util::SubscriberInitExt as _,
@@ -62,7 +62,7 @@ fn main() -> anyhow::Result<ExitCode> {
             ..SimOptions::new(seed)
         };
         if arguments.plan {
-            print!("{}", ringtail_chaos::sim::Plan::new(seed, options.lasting));
+            print!("{}", ringtail_sim::Plan::new(seed, options.lasting));
         }
         let started = Instant::now();
         let report = match simulate(options.clone()) {

@@ -14,7 +14,7 @@ use ringtail_router::Router;
 use tokio::{task::JoinHandle, time::MissedTickBehavior};
 
 use super::settings;
-use crate::sim::{
+use crate::{
     host::Host,
     peers::{SimPeers, follow_addresses},
 };

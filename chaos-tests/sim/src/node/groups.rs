@@ -14,7 +14,7 @@ use ringtail_router::{
 use tokio::task::JoinHandle;
 
 use super::FOUNDER;
-use crate::sim::{host::Host, peers::SimPeers, ring::Ring};
+use crate::{host::Host, peers::SimPeers, ring::Ring};
 
 pub(super) async fn open_partitions(
     ring: &Ring,

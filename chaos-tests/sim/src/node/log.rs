@@ -8,7 +8,7 @@ use ringtail_proto::NodeId;
 use ringtail_raft::{Peering, RaftNode, RaftOptions, Staging};
 use tokio::{task::JoinHandle, time::sleep};
 
-use crate::sim::{host::Host, peers::SimPeers, ring::Ring};
+use crate::{host::Host, peers::SimPeers, ring::Ring};
 
 /// How often the writer of a full disk looks whether there is space.
 const SPACE_RETRY_INTERVAL: Duration = Duration::from_millis(250);

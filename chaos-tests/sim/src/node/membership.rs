@@ -13,7 +13,7 @@ use tokio::time::{sleep, timeout};
 use tonic::service::Routes;
 
 use super::{FOUNDER, GROUPS, serving::serve};
-use crate::sim::{
+use crate::{
     host::{Host, Identity},
     ring::Ring,
 };

@@ -9,7 +9,7 @@ use ringtail_router::{EventsService, Router};
 use tokio::task::JoinHandle;
 use tonic::{Status, service::Routes, transport::Server};
 
-use crate::sim::{
+use crate::{
     network::{From, listen},
     ring::Ring,
     ring_service::RingService,

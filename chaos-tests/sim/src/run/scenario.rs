@@ -18,15 +18,13 @@ use tokio::{
 
 use super::SimOptions;
 use crate::{
-    sim::{
-        checks::Checks,
-        plan::{Fault, NODES, Plan},
-        ring::Ring,
-        visitors::{Visitors, spawn_reader},
-        watch::Logs,
-    },
-    workload::Site,
+    checks::Checks,
+    plan::{Fault, NODES, Plan},
+    ring::Ring,
+    visitors::{Visitors, spawn_reader},
+    watch::Logs,
 };
+use ringtail_harness::workload::Site;
 
 /// Virtual time that the ring may take to become whole at the beginning.
 const WHOLE_WITHIN: Duration = Duration::from_secs(60);

@@ -16,7 +16,7 @@ use super::{
     LASTING_MAX, SimOptions,
     scenario::{Outcome, Scenario, Stage},
 };
-use crate::sim::{
+use crate::{
     Bug,
     clock::EPOCH_MS,
     host::Host,

@@ -25,14 +25,14 @@ type Seen = (u64, u32, u32, u64, u64);
 struct Random(u64);
 
 impl Random {
-    /// Another one in each run; a failure prints it, and `RINGTAIL_TEST_SEED` takes it back.
+    /// Another one in each run; a failure prints it, and `RINGTAIL_SEED` takes it back.
     fn new() -> Self {
         let now = SystemTime::now().duration_since(SystemTime::UNIX_EPOCH);
-        let seed = match std::env::var("RINGTAIL_TEST_SEED") {
+        let seed = match std::env::var("RINGTAIL_SEED") {
             Ok(seed) => seed.parse().unwrap(),
             Err(_) => now.unwrap().as_nanos() as u64 | 1,
         };
-        println!("to have the same again: RINGTAIL_TEST_SEED={seed}");
+        println!("to have the same again: RINGTAIL_SEED={seed}");
         Self(seed)
     }
 

@@ -1,6 +1,6 @@
 //! The stored formats of group 0: entries of its log and rows of its store, byte for byte.
 //!
-//! `RINGTAIL_GOLDEN=write cargo test -p ringtail-metadata --test metadata golden` writes the files anew; a change of a
+//! `RINGTAIL_UPDATE=1 cargo test -p ringtail-metadata --test metadata golden` writes the files anew; a change of a
 //! line that is there means that old directories can no longer be read.
 
 use std::path::PathBuf;
@@ -259,7 +259,7 @@ fn golden(name: &str, content: &str) -> String {
     let path = PathBuf::from(env!("CARGO_MANIFEST_DIR"))
         .join("tests/golden")
         .join(name);
-    if std::env::var_os("RINGTAIL_GOLDEN").is_some() {
+    if std::env::var("RINGTAIL_UPDATE").is_ok_and(|value| value == "1") {
         std::fs::write(&path, content).unwrap();
     }
     std::fs::read_to_string(&path).unwrap()

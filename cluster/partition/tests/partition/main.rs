@@ -4,4 +4,3 @@
 
 mod partitions;
 mod ring;
-mod support;

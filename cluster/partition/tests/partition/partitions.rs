@@ -6,14 +6,14 @@ use ringtail_proto::{
     ErrorKind, GroupId, RowReader as _, SiteGeneration, SiteId, SiteRow, Verdict,
 };
 
-use crate::support::{Node, SITES, groups};
+use ringtail_cluster_testkit::{PartitionNode, SITES, groups};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_node_counts_restarts_and_goes_on_counting() {
     let directory = tempfile::tempdir().unwrap();
     let mut expected = vec![0; SITES as usize];
     for round in 1..=2 {
-        let node = Node::start(directory.path()).await;
+        let node = PartitionNode::start(directory.path()).await;
         assert_eq!(node.counts().await, expected);
         for site in 1..=SITES {
             assert_eq!(node.submit(site, round).await, [0, 0][..]);
@@ -42,7 +42,7 @@ async fn a_node_counts_restarts_and_goes_on_counting() {
 #[tokio::test(flavor = "multi_thread")]
 async fn an_orderly_end_leaves_nothing_to_replay() {
     let directory = tempfile::tempdir().unwrap();
-    let node = Node::start(directory.path()).await;
+    let node = PartitionNode::start(directory.path()).await;
     for site in 1..=SITES {
         node.submit(site, 1).await;
     }
@@ -53,7 +53,7 @@ async fn an_orderly_end_leaves_nothing_to_replay() {
         .map(|group| group.applied)
         .collect();
     node.stop().await;
-    let node = Node::start(directory.path()).await;
+    let node = PartitionNode::start(directory.path()).await;
     for (partition, before) in node.partitions.status().iter().zip(applied) {
         assert_eq!(partition.floor, before);
         assert_eq!(partition.events, 0, "an entry was replayed");
@@ -66,7 +66,7 @@ async fn an_orderly_end_leaves_nothing_to_replay() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_site_of_a_group_that_is_elsewhere_is_an_error() {
     let directory = tempfile::tempdir().unwrap();
-    let node = Node::start(directory.path()).await;
+    let node = PartitionNode::start(directory.path()).await;
     let error = node.partitions.stamp(GroupId(9)).unwrap_err();
     assert_eq!(error.to_string(), "group 9 is not on this node");
     node.stop().await;
@@ -75,7 +75,7 @@ async fn a_site_of_a_group_that_is_elsewhere_is_an_error() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_shutdown_that_runs_out_of_time_lets_go_of_everything() {
     let directory = tempfile::tempdir().unwrap();
-    let node = Node::start(directory.path()).await;
+    let node = PartitionNode::start(directory.path()).await;
     for site in 1..=SITES {
         node.submit(site, 1).await;
     }
@@ -94,7 +94,7 @@ async fn a_shutdown_that_runs_out_of_time_lets_go_of_everything() {
     tokio::time::timeout(std::time::Duration::from_secs(30), released)
         .await
         .unwrap();
-    let node = Node::start(directory.path()).await;
+    let node = PartitionNode::start(directory.path()).await;
     assert_eq!(node.counts().await, vec![2; SITES as usize]);
     node.stop().await;
 }
@@ -102,7 +102,7 @@ async fn a_shutdown_that_runs_out_of_time_lets_go_of_everything() {
 #[tokio::test(flavor = "multi_thread")]
 async fn partitions_are_closed_and_opened_while_the_node_runs() {
     let directory = tempfile::tempdir().unwrap();
-    let node = Node::start(directory.path()).await;
+    let node = PartitionNode::start(directory.path()).await;
     let partitions = &node.partitions;
     for site in 1..=SITES {
         node.submit(site, 1).await;

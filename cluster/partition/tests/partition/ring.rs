@@ -6,7 +6,7 @@ use ringtail_partition::{PartitionError, PartitionOptions, SiteHashes};
 use ringtail_proto::{GroupId, LogIndex, NodeId, SiteGeneration, SiteId};
 use tokio::time::timeout;
 
-use crate::support::{Directory, Node, SITES, groups};
+use ringtail_cluster_testkit::{NodeChannels, PartitionNode, SITES, groups};
 
 /// Nothing here takes longer, or something is wrong.
 const PATIENCE: Duration = Duration::from_secs(60);
@@ -20,13 +20,18 @@ fn eager() -> PartitionOptions {
     }
 }
 
-async fn start(nodes: &Directory, id: u64, path: &Path, hosted: BTreeSet<GroupId>) -> Node {
+async fn start(
+    nodes: &NodeChannels,
+    id: u64,
+    path: &Path,
+    hosted: BTreeSet<GroupId>,
+) -> PartitionNode {
     let directory = path.join(id.to_string());
-    Node::start_in(nodes, id, &directory, hosted, eager()).await
+    PartitionNode::start_in(nodes, id, &directory, hosted, eager()).await
 }
 
 /// The founder of a ring, with events whose log is given up already.
-async fn founder(nodes: &Directory, path: &Path) -> Node {
+async fn founder(nodes: &NodeChannels, path: &Path) -> PartitionNode {
     let node = start(nodes, 1, path, groups()).await;
     node.partitions.initialize_single(groups()).await.unwrap();
     node.partitions.ready().await.unwrap();
@@ -55,7 +60,7 @@ async fn founder(nodes: &Directory, path: &Path) -> Node {
 }
 
 /// The hashes of a group here once it has applied an entry.
-async fn hashes_at(node: &Node, group: GroupId, index: LogIndex) -> SiteHashes {
+async fn hashes_at(node: &PartitionNode, group: GroupId, index: LogIndex) -> SiteHashes {
     let raft = node.partitions.group(group).unwrap();
     let mut applied = raft.watch_applied();
     let reached = applied.wait_for(|applied| applied.is_some_and(|at| at.index >= index));
@@ -66,7 +71,7 @@ async fn hashes_at(node: &Node, group: GroupId, index: LogIndex) -> SiteHashes {
     node.partitions.site_hashes(group).await.unwrap()
 }
 
-async fn assert_equal(nodes: &[&Node], group: GroupId) {
+async fn assert_equal(nodes: &[&PartitionNode], group: GroupId) {
     let leader = nodes[0].partitions.group(group).unwrap();
     let index = leader.applied().unwrap().index;
     let expected = hashes_at(nodes[0], group, index).await;
@@ -80,7 +85,7 @@ async fn assert_equal(nodes: &[&Node], group: GroupId) {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_joiner_gets_rows_and_log_and_becomes_equal() {
     let directory = tempfile::tempdir().unwrap();
-    let nodes = Directory::default();
+    let nodes = NodeChannels::default();
     let first = founder(&nodes, directory.path()).await;
     let second = start(&nodes, 2, directory.path(), BTreeSet::new()).await;
     for group in groups() {
@@ -145,7 +150,7 @@ async fn a_joiner_gets_rows_and_log_and_becomes_equal() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_replica_that_lags_behind_the_log_is_brought_back_by_a_snapshot() {
     let directory = tempfile::tempdir().unwrap();
-    let nodes = Directory::default();
+    let nodes = NodeChannels::default();
     let first = founder(&nodes, directory.path()).await;
     let second = start(&nodes, 2, directory.path(), groups()).await;
     let group = GroupId(1);

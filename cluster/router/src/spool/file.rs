@@ -135,7 +135,7 @@ mod tests {
 
     #[test]
     fn the_encoding_of_a_spool_file_never_changes() {
-        if std::env::var_os("RINGTAIL_WRITE_GOLDEN").is_some() {
+        if std::env::var("RINGTAIL_UPDATE").is_ok_and(|value| value == "1") {
             let path = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/golden/spool_v1.bin");
             std::fs::write(path, entry().encode()).expect("the folder is there");
         }

@@ -17,8 +17,10 @@ pub(crate) struct Package {
     pub(crate) name: String,
     /// Its folder, relative to the root: `cluster/raft`.
     pub(crate) folder: String,
-    /// Names of its dependencies of every kind, normal, development, build, but for those in [`FOR_TESTS`].
+    /// Names of its dependencies of every kind, normal, development, build.
     pub(crate) dependencies: Vec<String>,
+    /// The names of the dependencies that only its tests use.
+    pub(crate) dev_dependencies: Vec<String>,
 }
 
 /// Layers from the ground up; a crate may use its own layer and those before it.
@@ -43,8 +45,8 @@ const OWNERS: [(&str, &[&str]); 15] = [
     ("lettre", &["node/forecast"]),
 ];
 
-/// Heavy dependencies that a folder's tests alone may name: they look at what is stored, or ask as clients do.
-const FOR_TESTS: [(&str, &str); 2] = [("node/server", "scylla"), ("node/server", "arrow-flight")];
+/// The name of the folders whose crates only tests may import.
+const TESTKIT: &str = "/testkit";
 
 /// What the pure product core must never reach, beside every crate of ours but proto.
 const NOT_IN_THE_PURE_CORE: [&str; 6] =
@@ -62,18 +64,19 @@ fn package(root: &Path, member: &Value) -> anyhow::Result<Package> {
     let folder = folder_of(member)?.strip_prefix(root)?;
     let folder = folder.to_string_lossy().into_owned();
     let asked = member.get("dependencies").and_then(Value::as_array);
-    let mut dependencies = Vec::new();
+    let (mut dependencies, mut dev_dependencies) = (Vec::new(), Vec::new());
     for asked in asked.context("cargo tells no dependencies")? {
         let name = text(asked, "name")?;
-        let is_for_tests = asked.get("kind").is_some_and(|kind| kind == "dev");
-        if !(is_for_tests && FOR_TESTS.contains(&(&folder, name))) {
-            dependencies.push(name.to_owned());
+        dependencies.push(name.to_owned());
+        if asked.get("kind").is_some_and(|kind| kind == "dev") {
+            dev_dependencies.push(name.to_owned());
         }
     }
     Ok(Package {
         name: text(member, "name")?.to_owned(),
         folder,
         dependencies,
+        dev_dependencies,
     })
 }
 
@@ -81,7 +84,7 @@ fn package(root: &Path, member: &Value) -> anyhow::Result<Package> {
 pub(crate) fn violations(packages: &[Package]) -> Vec<String> {
     let mut found = Vec::new();
     for package in packages {
-        if package.folder == "chaos-tests" {
+        if package.folder.starts_with("chaos-tests/") {
             continue;
         }
         for dependency in &package.dependencies {
@@ -98,6 +101,10 @@ pub(crate) fn violations(packages: &[Package]) -> Vec<String> {
 
 fn ours(package: &Package, target: &Package) -> Option<String> {
     let (from, to) = (&package.folder, &target.folder);
+    let is_for_tests = from.ends_with(TESTKIT) || package.dev_dependencies.contains(&target.name);
+    if to.ends_with(TESTKIT) && !is_for_tests {
+        return Some(format!("{from} may import {to} only as a dev-dependency"));
+    }
     let only_proto = from.starts_with("ops/") || from == "node/analytics";
     if only_proto && to != "proto" {
         return Some(format!("{from} may import only proto, it asks for {to}"));
@@ -145,6 +152,7 @@ mod tests {
             name: folder.replace('/', "-"),
             folder: folder.to_owned(),
             dependencies: dependencies.iter().map(|&name| name.to_owned()).collect(),
+            dev_dependencies: Vec::new(),
         }
     }
 
@@ -155,7 +163,7 @@ mod tests {
             package("storage/log", &["proto"]),
             package("cluster/raft", &["proto", "storage-log", "openraft"]),
             package("node/server", &["cluster-raft", "proto", "actix-web"]),
-            package("chaos-tests", &["node-server", "actix-web"]),
+            package("chaos-tests/e2e", &["node-server", "actix-web"]),
             package(folder, &[dependency]),
         ];
         assert_eq!(violations(&packages), expect, "{folder} → {dependency}");
@@ -184,8 +192,8 @@ mod tests {
         );
         check(
             "node/query",
-            "chaos-tests",
-            &["node/query may not import chaos-tests"],
+            "chaos-tests-e2e",
+            &["node/query may not import chaos-tests/e2e"],
         );
         check(
             "extra/thing",
@@ -235,6 +243,20 @@ mod tests {
             "actix-web",
             &["node/query imports actix-web, which only node/gateway and node/server may"],
         );
+    }
+
+    #[test]
+    fn only_tests_import_a_testkit() {
+        let mut packages = [
+            package("storage/testkit", &[]),
+            package("storage/log", &["storage-testkit"]),
+        ];
+        assert_eq!(
+            violations(&packages),
+            ["storage/log may import storage/testkit only as a dev-dependency"]
+        );
+        packages[1].dev_dependencies = packages[1].dependencies.clone();
+        assert!(violations(&packages).is_empty());
     }
 
     #[test]

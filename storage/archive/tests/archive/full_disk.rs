@@ -1,41 +1,14 @@
 //! A local archive on a disk that is really full.
 
-use std::{fs, path::Path, process::Command};
+use std::{fs, path::Path};
 
 use bytes::Bytes;
 use futures::TryStreamExt;
 use ringtail_archive::{Archive, ArchiveError, ArchiveOptions, BuiltObject, Location};
 use ringtail_proto::stored::ArchiveObject;
+use ringtail_testkit::SmallDisk;
 
 use crate::common::{log::LogMaker, options};
-
-/// A file system of 256 KiB in memory, gone when it is dropped.
-struct SmallDisk {
-    directory: tempfile::TempDir,
-}
-
-impl SmallDisk {
-    /// None where a test may not mount anything.
-    fn mount() -> Option<Self> {
-        let directory = tempfile::tempdir().unwrap();
-        let mounted = Command::new("mount")
-            .args(["-t", "tmpfs", "-o", "size=256k", "tmpfs"])
-            .arg(directory.path())
-            .output()
-            .ok()?;
-        mounted.status.success().then_some(Self { directory })
-    }
-
-    fn path(&self) -> &Path {
-        self.directory.path()
-    }
-}
-
-impl Drop for SmallDisk {
-    fn drop(&mut self) {
-        let _ = Command::new("umount").arg(self.path()).output();
-    }
-}
 
 fn object(bytes: usize) -> BuiltObject {
     let bytes: Vec<u8> = (0..bytes).map(|n| (n % 251) as u8).collect();
@@ -69,9 +42,8 @@ fn files(directory: &Path) -> Vec<String> {
 
 #[tokio::test]
 async fn a_full_disk_keeps_what_it_has_and_goes_on_when_there_is_room() {
-    let Some(disk) = SmallDisk::mount() else {
+    let Some(disk) = SmallDisk::mount_kilobytes(256) else {
         // The same error from a store that says so is tested among the faults.
-        eprintln!("skipped: a small disk can be mounted only by root");
         return;
     };
     for part_bytes_max in [64 << 10, 1 << 20] {

@@ -78,7 +78,7 @@ fn columns_in_the_files_are_the_golden_ones() {
         }
     }
     let golden = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/golden/columns.txt");
-    if std::env::var_os("RINGTAIL_WRITE_GOLDEN").is_some() {
+    if std::env::var("RINGTAIL_UPDATE").is_ok_and(|value| value == "1") {
         std::fs::write(golden, &text).unwrap();
     }
     assert_eq!(text, std::fs::read_to_string(golden).unwrap());

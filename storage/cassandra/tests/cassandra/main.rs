@@ -1,4 +1,4 @@
-//! The mirror against a real Cassandra; with `RINGTAIL_CASSANDRA_NODES=3` in the environment against three.
+//! The mirror against a real Cassandra, with one server and with three.
 #![allow(clippy::unwrap_used, clippy::indexing_slicing, clippy::print_stdout)]
 
 mod encrypted;
@@ -11,10 +11,10 @@ mod server;
 
 use std::process::ExitCode;
 
-use ringtail_local_cassandra::trials::{self, Trial};
+use ringtail_testkit::shared_server::{self, SharedTest, TestGroup};
 use server::Server;
 
-const TRIALS: &[Trial<Server>] = &[
+const TRIALS: &[SharedTest<Server>] = &[
     ("people_read_what_there_is_in_cqlsh", rows::readable),
     (
         "the_newest_write_wins_in_whatever_order_writes_come",
@@ -63,7 +63,7 @@ const TRIALS: &[Trial<Server>] = &[
 ];
 
 /// Those for three servers: what more than one can do wrong.
-const TRIALS_OF_THREE: &[Trial<Server>] = &[
+const TRIALS_OF_THREE: &[SharedTest<Server>] = &[
     (
         "the_newest_write_wins_in_whatever_order_writes_come",
         rows::random_writes,
@@ -79,9 +79,18 @@ const TRIALS_OF_THREE: &[Trial<Server>] = &[
 ];
 
 fn main() -> ExitCode {
-    let trials = match server::nodes() {
-        1 => TRIALS,
-        _ => TRIALS_OF_THREE,
-    };
-    trials::run(trials, Server::start)
+    shared_server::run(&[
+        TestGroup {
+            name: "one_server",
+            start: || Server::start(1),
+            smoke: &[],
+            slow: TRIALS,
+        },
+        TestGroup {
+            name: "three_servers",
+            start: || Server::start(3),
+            smoke: &[],
+            slow: TRIALS_OF_THREE,
+        },
+    ])
 }

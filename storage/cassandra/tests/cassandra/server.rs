@@ -8,8 +8,8 @@ use std::{
 use bytes::Bytes;
 use futures::TryStreamExt;
 use ringtail_cassandra::{CassandraOptions, Mirror, MirrorError, MirroredRow, Replication, init};
-use ringtail_local_cassandra::{LocalCassandra, Options};
 use ringtail_proto::{HourStart, LogIndex, SiteGeneration, SiteId, SiteRow};
+use ringtail_testkit::cassandra::{LocalCassandra, Options};
 use scylla::client::{session::Session, session_builder::SessionBuilder};
 use tokio::runtime::Runtime;
 use uuid::Uuid;
@@ -19,14 +19,6 @@ pub(crate) const CLUSTER: Uuid = Uuid::from_u128(7);
 
 /// Longer than anything that a test waits for on a slow and busy machine.
 pub(crate) const PATIENCE: Duration = Duration::from_secs(240);
-
-/// How many servers there are: 1, or the 3 that the environment asks for.
-pub(crate) fn nodes() -> u8 {
-    match std::env::var("RINGTAIL_CASSANDRA_NODES") {
-        Ok(nodes) => nodes.parse().unwrap(),
-        Err(_) => 1,
-    }
-}
 
 /// Changed rows of a site, by their names.
 pub(crate) type Changes = Vec<(SiteRow, Option<Bytes>)>;
@@ -38,9 +30,9 @@ pub(crate) struct Server {
 
 impl Server {
     /// With a keyspace for the cluster.
-    pub(crate) fn start() -> anyhow::Result<Self> {
+    pub(crate) fn start(nodes: u8) -> anyhow::Result<Self> {
         let options = Options {
-            nodes: nodes().into(),
+            nodes: nodes.into(),
             ..Options::default()
         };
         let server = Self {
@@ -49,7 +41,7 @@ impl Server {
         };
         server.runtime.block_on(init(
             &server.options(),
-            &Replication::Everywhere(nodes()),
+            &Replication::Everywhere(nodes),
             CLUSTER,
         ))?;
         Ok(server)

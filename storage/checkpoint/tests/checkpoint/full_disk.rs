@@ -13,7 +13,7 @@ use ringtail_checkpoint::{
 };
 use ringtail_proto::GroupId;
 
-use crate::small_disk::SmallDisk;
+use ringtail_testkit::SmallDisk;
 
 /// Room for the store, its journals and a merge of all of it.
 const DISK_MEGABYTES: u32 = 1_200;

@@ -6,4 +6,3 @@ mod conformance;
 mod embedded;
 mod full_disk;
 mod keys;
-mod small_disk;

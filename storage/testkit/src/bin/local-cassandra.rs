@@ -10,7 +10,7 @@ use std::{net::SocketAddr, path::PathBuf, process::ExitCode, time::Duration};
 
 use anyhow::bail;
 use clap::Parser;
-use ringtail_local_cassandra::{LocalCassandra, Options, VERSION};
+use ringtail_testkit::cassandra::{LocalCassandra, Options, VERSION};
 
 /// Runs a real Apache Cassandra on loopback until ctrl-C.
 #[derive(Parser)]

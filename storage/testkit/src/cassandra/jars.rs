@@ -8,7 +8,7 @@ use std::{
 
 use anyhow::{Context, bail, ensure};
 
-use crate::VERSION;
+use super::VERSION;
 
 /// The plug-in that fetches; pinned, so that tomorrow's fetch is today's.
 const PLUGIN: &str = "org.apache.maven.plugins:maven-dependency-plugin:3.6.1:copy-dependencies";

@@ -15,7 +15,7 @@ use std::{
 use anyhow::{Context, bail};
 use rustix::process::{Pid, Signal, kill_process};
 
-use crate::configuration::{self, LOGBACK, Place};
+use super::configuration::{self, LOGBACK, Place};
 
 /// A start takes 6 s on a quiet machine, 18 s with a long log to replay.
 const READY_AFTER_MAX: Duration = Duration::from_secs(240);

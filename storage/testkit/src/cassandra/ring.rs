@@ -12,7 +12,7 @@ use anyhow::{Context, bail, ensure};
 use rand::Rng;
 use tempfile::TempDir;
 
-use crate::{configuration::Place, jars, node::Node};
+use super::{configuration::Place, jars, node::Node};
 
 /// The usual port of CQL. Each local Cassandra has addresses of its own, so the port need not differ.
 const NATIVE_PORT: u16 = 9042;

@@ -10,7 +10,8 @@ use serde_json::Value;
 use tokio::time::{Instant, sleep};
 
 use super::{Fault, Ring};
-use crate::{process::Node, ring::cluster::LOOK, ring_client::SETTLED_AFTER_MAX};
+use crate::ring::cluster::LOOK;
+use ringtail_harness::{process::Node, ring_client::SETTLED_AFTER_MAX};
 
 /// Every request is answered 503, or 403 as after a change of its keys.
 pub(super) struct Refuses(S3ErrorCode);

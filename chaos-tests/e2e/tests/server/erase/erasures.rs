@@ -7,16 +7,16 @@ use serde_json::Value;
 use tokio::time::{Instant, sleep};
 
 use super::PATIENCE;
-use crate::support::{Node, ring::LOOK};
+use crate::support::{TestNode, ring::LOOK};
 
-pub(crate) async fn erasure(node: &Node, token: &str, id: &str) -> Value {
+pub(crate) async fn erasure(node: &TestNode, token: &str, id: &str) -> Value {
     let path = format!("/api/v1/erasures/{id}");
     let (_, erasure) = node.send(Method::GET, &path, Some(token), "").await;
     erasure
 }
 
 /// Waits until an erasure is so far; its report.
-pub(crate) async fn until_state(node: &Node, token: &str, id: &str, states: &[&str]) -> Value {
+pub(crate) async fn until_state(node: &TestNode, token: &str, id: &str, states: &[&str]) -> Value {
     let begin = Instant::now();
     loop {
         let erasure = erasure(node, token, id).await;
@@ -30,13 +30,13 @@ pub(crate) async fn until_state(node: &Node, token: &str, id: &str, states: &[&s
 }
 
 /// Runs the command line; it has to succeed and to print JSON.
-pub(crate) fn cli(node: &Node, arguments: &[&str]) -> Value {
+pub(crate) fn cli(node: &TestNode, arguments: &[&str]) -> Value {
     let output = node.cli(&[arguments, &["--json"]].concat());
     assert!(output.status.success(), "{arguments:?}: {}", said(&output));
     serde_json::from_slice(&output.stdout).unwrap()
 }
 
-pub(crate) fn refused(node: &Node, arguments: &[&str], why: &str) {
+pub(crate) fn refused(node: &TestNode, arguments: &[&str], why: &str) {
     let output = node.cli(arguments);
     let said = said(&output);
     assert!(!output.status.success(), "{arguments:?}: {said}");

@@ -7,7 +7,7 @@ use uuid::Uuid;
 
 use super::PATIENCE;
 use crate::support::{
-    Node,
+    TestNode,
     ring::{BROWSER, LOOK, SITE},
 };
 
@@ -49,7 +49,7 @@ impl View {
 }
 
 /// Sends until it is taken; says whether it is counted or waits in a spool.
-pub(crate) async fn send(node: &Node, token: &str, view: &View) -> StatusCode {
+pub(crate) async fn send(node: &TestNode, token: &str, view: &View) -> StatusCode {
     let begin = Instant::now();
     let mut event = json!({
         "id": view.id(),

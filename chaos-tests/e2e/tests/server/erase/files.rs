@@ -11,10 +11,10 @@ use ringtail_proto::GroupId;
 use tokio::time::{Instant, sleep};
 
 use super::PATIENCE;
-use crate::support::{Node, ring::LOOK, traces::Traces};
+use crate::support::{TestNode, ring::LOOK, traces::Traces};
 
 /// What was found, by the folder of the node's directory.
-pub(crate) fn places(traces: &Traces, node: &Node) -> BTreeMap<String, BTreeSet<usize>> {
+pub(crate) fn places(traces: &Traces, node: &TestNode) -> BTreeMap<String, BTreeSet<usize>> {
     let root = node.data.path();
     let mut places: BTreeMap<String, BTreeSet<usize>> = BTreeMap::new();
     for (path, found) in traces.find(root) {
@@ -25,13 +25,13 @@ pub(crate) fn places(traces: &Traces, node: &Node) -> BTreeMap<String, BTreeSet<
     places
 }
 
-pub(crate) fn assert_clean(traces: &Traces, node: &Node) {
+pub(crate) fn assert_clean(traces: &Traces, node: &TestNode) {
     let found = traces.find(node.data.path());
     assert!(found.is_empty(), "{found:#?}");
 }
 
 /// Waits until archive, log and store of all nodes hold all of it: only leaders seal.
-pub(crate) async fn until_found(traces: &Traces, nodes: &[&Node], token: &str) {
+pub(crate) async fn until_found(traces: &Traces, nodes: &[&TestNode], token: &str) {
     let begin = Instant::now();
     loop {
         for node in nodes {

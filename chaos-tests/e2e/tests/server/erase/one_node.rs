@@ -15,7 +15,7 @@ use super::{
     start,
 };
 use crate::support::{
-    Node,
+    TestNode,
     ring::{BROWSER, SITE, visitor_of},
     traces::Traces,
 };
@@ -105,7 +105,7 @@ async fn people_are_gone_from_a_node_and_its_files_and_so_is_a_deleted_site() {
     until_equal(&node, &token, &expect).await;
 }
 
-async fn a_site_is_deleted(node: &Node, token: &str, id: &Value, traces: &Traces) {
+async fn a_site_is_deleted(node: &TestNode, token: &str, id: &Value, traces: &Traces) {
     let key = json!({"site": OTHER, "scope": "read", "name": "reader"});
     let key = node.admin(Method::POST, "/api/v1/keys", key).await;
     let reader = key["secret"].as_str().unwrap();
@@ -135,7 +135,7 @@ async fn a_site_is_deleted(node: &Node, token: &str, id: &Value, traces: &Traces
 }
 
 /// How a browser's event for a site is answered, whatever the site is called.
-async fn beacon(node: &Node, domain: &str) -> (StatusCode, String) {
+async fn beacon(node: &TestNode, domain: &str) -> (StatusCode, String) {
     let event = json!({"domain": domain, "name": "pageview", "url": "https://other.test/"});
     let sent = reqwest::Client::new()
         .post(format!("{}/api/event", node.http))
@@ -149,7 +149,7 @@ async fn beacon(node: &Node, domain: &str) -> (StatusCode, String) {
 #[tokio::test]
 async fn what_cannot_be_erased_is_refused_with_its_reason() {
     let none = [("RINGTAIL_ARCHIVE", "none")];
-    let node = Node::start_with(tempfile::tempdir().unwrap(), &[], &none);
+    let node = TestNode::start_with(tempfile::tempdir().unwrap(), &[], &none);
     add_site(&node, SITE).await;
     let user = ["--user", JANE];
     let of = |site| [&["erase", "--site", site][..], &user].concat();

@@ -6,7 +6,7 @@ use tokio::time::{Instant, sleep};
 
 use super::PATIENCE;
 use crate::support::{
-    Node,
+    TestNode,
     ring::{LOOK, SITE},
 };
 
@@ -20,7 +20,7 @@ pub(crate) fn query(site: &str, dimension: Option<&str>) -> Value {
 }
 
 /// All numbers of a site, in total and by page; none while the node has none to give.
-pub(crate) async fn numbers(node: &Node, token: &str, site: &str) -> Option<(Value, Value)> {
+pub(crate) async fn numbers(node: &TestNode, token: &str, site: &str) -> Option<(Value, Value)> {
     let mut reports = Vec::new();
     for dimension in [None, Some("event:page")] {
         let query = query(site, dimension).to_string();
@@ -35,7 +35,7 @@ pub(crate) async fn numbers(node: &Node, token: &str, site: &str) -> Option<(Val
     Some((reports.pop()?, by_page))
 }
 
-pub(crate) async fn until_numbers(node: &Node, token: &str) -> (Value, Value) {
+pub(crate) async fn until_numbers(node: &TestNode, token: &str) -> (Value, Value) {
     let begin = Instant::now();
     loop {
         if let Some(numbers) = numbers(node, token, SITE).await {
@@ -47,7 +47,7 @@ pub(crate) async fn until_numbers(node: &Node, token: &str) -> (Value, Value) {
 }
 
 /// Waits until two sites count so many page views, and have all numbers alike.
-pub(crate) async fn until_alike(node: &Node, token: &str, sites: [&str; 2], views: u64) {
+pub(crate) async fn until_alike(node: &TestNode, token: &str, sites: [&str; 2], views: u64) {
     let begin = Instant::now();
     loop {
         let one = numbers(node, token, sites[0]).await;
@@ -61,7 +61,7 @@ pub(crate) async fn until_alike(node: &Node, token: &str, sites: [&str; 2], view
     }
 }
 
-pub(crate) async fn until_equal(node: &Node, token: &str, expect: &(Value, Value)) {
+pub(crate) async fn until_equal(node: &TestNode, token: &str, expect: &(Value, Value)) {
     let begin = Instant::now();
     loop {
         let found = numbers(node, token, SITE).await;

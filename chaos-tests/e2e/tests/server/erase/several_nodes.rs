@@ -13,7 +13,7 @@ use super::{
     start,
 };
 use crate::support::{
-    Node,
+    TestNode,
     ring::{SITE, is_settled, until_ring, visitor_of},
     traces::Traces,
 };
@@ -26,7 +26,7 @@ const JANES_PAGES: [&str; 3] = [
     "/jane-at-work",
 ];
 
-async fn until_settled(nodes: &[&Node], token: &str) {
+async fn until_settled(nodes: &[&TestNode], token: &str) {
     for node in nodes {
         until_ring(node, token, "settled on three", |ring| is_settled(ring, 3)).await;
     }
@@ -45,7 +45,7 @@ async fn a_user_is_gone_from_every_disk_of_a_ring_while_traffic_goes_on_and_a_no
         view(902, JANES_PAGES[2], "laptop of jane", JANE),
     ];
     let mut count = 0;
-    let mut go_on = async |nodes: &[&Node], events: u64| {
+    let mut go_on = async |nodes: &[&TestNode], events: u64| {
         for _ in 0..events {
             count += 1;
             let node = nodes[count as usize % nodes.len()];
@@ -69,7 +69,7 @@ async fn a_user_is_gone_from_every_disk_of_a_ring_while_traffic_goes_on_and_a_no
     assert_eq!(taken, StatusCode::ACCEPTED, "nobody can have counted it");
     let found = places(&Traces::of(&JANES_PAGES[2..], &[]), &first);
     assert!(found.contains_key("spool"), "{found:?}");
-    let [second, mut third] = others.map(|data| Node::start_with(data, &[], OWN));
+    let [second, mut third] = others.map(|data| TestNode::start_with(data, &[], OWN));
     let laptop = visitor_of(&first, &token, SITE, janes[2].id()).await;
     until_settled(&[&first, &second, &third], &token).await;
 
@@ -84,7 +84,7 @@ async fn a_user_is_gone_from_every_disk_of_a_ring_while_traffic_goes_on_and_a_no
         sleep(Duration::from_secs(3)).await;
         let report = erasure(&first, &token, id).await;
         assert_ne!(report["state"], json!("done"), "a node is away: {report:#}");
-        third = Node::start_with(data, &[], OWN);
+        third = TestNode::start_with(data, &[], OWN);
         go_on(&[&first, &second, &third], 10).await;
     }
     let report = until_state(&second, &token, id, &["done"]).await;

@@ -10,7 +10,7 @@ use super::{
     start, until, with,
 };
 use crate::support::{
-    Node,
+    TestNode,
     ring::{PATIENCE, is_settled, send_to, until_ring},
 };
 
@@ -20,7 +20,7 @@ fn silence(name: &str, webhook: &str) -> Value {
 }
 
 /// Waits for a whole round that begins after this call: a new alert has to get through, and it is looked at last.
-async fn a_round_later(node: &Node, token: &str, name: &str) {
+async fn a_round_later(node: &TestNode, token: &str, name: &str) {
     let witness = Hook::start(200).await;
     let alert = with(
         silence(name, &witness.url()),
@@ -108,7 +108,7 @@ async fn a_drop_names_its_reason_once_and_others_stay_quiet() {
             .starts_with("too little history")
     );
 
-    let node = Node::start_with(node.kill(), &[], &EAGER);
+    let node = TestNode::start_with(node.kill(), &[], &EAGER);
     a_round_later(&node, &token, "Witness").await;
     assert_eq!(hook.inbox.rest(), Vec::<Value>::new());
 }

@@ -16,7 +16,7 @@ use super::{
     shop::{SITE, Shop},
     start,
 };
-use crate::support::{Node, ring::until_all_is_used};
+use crate::support::{TestNode, ring::until_all_is_used};
 
 /// Forecasts from `origins` moments, one `horizon` after the other.
 struct Trial {
@@ -38,7 +38,7 @@ struct Score {
 }
 
 impl Trial {
-    async fn score(&self, node: &Node, data: &str) -> Score {
+    async fn score(&self, node: &TestNode, data: &str) -> Score {
         let Self {
             metric,
             interval,

@@ -11,7 +11,7 @@ use super::{
     start, until,
 };
 use crate::{
-    support::{Node, serve},
+    support::{TestNode, serve},
     tls::issue,
 };
 
@@ -92,7 +92,7 @@ async fn a_weekly_and_a_monthly_report_come_once_with_the_numbers_of_reports() {
         last.strftime("%B %Y"),
         node.metrics(query).await[0]
     );
-    let node = Node::start_with(node.kill(), &[], &smtp.environment());
+    let node = TestNode::start_with(node.kill(), &[], &smtp.environment());
     let report =
         json!({"name": "Ducks", "every": "month", "filters": filters, "mail": ["owner@shop.test"]});
     node.admin(Method::POST, REPORTS, report).await;

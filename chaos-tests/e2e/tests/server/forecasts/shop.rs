@@ -8,7 +8,7 @@ use serde_json::json;
 
 use super::cli;
 use crate::support::{
-    Node,
+    TestNode,
     ring::{BROWSER, until_all_is_used},
 };
 
@@ -55,7 +55,7 @@ impl Shop {
         self.end - days.days()
     }
 
-    pub(super) async fn open(&self, node: &Node) {
+    pub(super) async fn open(&self, node: &TestNode) {
         let site = json!({"domain": SITE, "timezone": self.zone});
         node.admin(Method::POST, "/api/v1/sites", site).await;
         until_all_is_used(node).await;

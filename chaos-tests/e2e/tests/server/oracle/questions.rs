@@ -13,7 +13,7 @@ use super::{
     fields::{Field, Site},
     filters::{Page, any_filter, condition, quoted, tests, without_conversions},
 };
-use crate::support::Node;
+use crate::support::TestNode;
 
 const HOUR_MS: i64 = 3_600_000;
 /// The server cuts a range into no more.
@@ -83,7 +83,7 @@ impl<'a> Question<'a> {
     }
 
     /// Keeps its filters as a segment, if it has any.
-    pub(super) async fn save_filters(&mut self, node: &Node, name: String) {
+    pub(super) async fn save_filters(&mut self, node: &TestNode, name: String) {
         if !self.filters.is_empty() {
             let path = format!("/api/v1/sites/{}/segments", self.site.domain);
             let segment = json!({"name": name, "filters": self.filters});

@@ -5,7 +5,7 @@ use std::{path::Path, process::Command};
 use serde_json::{Value, json};
 
 use super::{EAGER, SAMPLE, SHOP, connect, reported, rows, start, with_data};
-use crate::{support::Node, tls::issue};
+use crate::{support::TestNode, tls::issue};
 
 const HERE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/server/sql");
 const TOOLS: &str = env!("CARGO_TARGET_TMPDIR");
@@ -13,7 +13,7 @@ const PGJDBC: &str = "42.7.7";
 const TABLES: [&str; 4] = ["events", "metrics", "sites", "visits"];
 
 /// What a client prints.
-fn run(node: &Node, client: &mut Command) -> String {
+fn run(node: &TestNode, client: &mut Command) -> String {
     let (host, port) = node.postgres.split_once(':').unwrap();
     let key = node.token();
     let environment = [
@@ -31,7 +31,7 @@ fn run(node: &Node, client: &mut Command) -> String {
     String::from_utf8(output.stdout).unwrap()
 }
 
-fn python(node: &Node, client: &str) -> Value {
+fn python(node: &TestNode, client: &str) -> Value {
     let mut python = Command::new("python3");
     python.args([
         "-B",
@@ -43,7 +43,7 @@ fn python(node: &Node, client: &str) -> Value {
 }
 
 /// A node, and what every client has to see there: a series, a count, and the first sale.
-async fn expecting() -> (Node, Value) {
+async fn expecting() -> (TestNode, Value) {
     let (node, client) = with_data(EAGER).await;
     reported(&node, &node.token(), SHOP, "time:day", &["events"]).await;
     let days = reported(&node, &node.token(), SAMPLE, "time:day", &["visitors"]).await;
@@ -130,7 +130,7 @@ fn psql_describes_tables_over_tls() {
     let [certificate, key] = ["chain.pem", "key.pem"].map(|name| folder.path().join(name));
     issue(&certificate, &key);
     let [certificate, key] = [&certificate, &key].map(|path| path.to_str().unwrap());
-    let node = Node::start_in(
+    let node = TestNode::start_in(
         tempfile::tempdir().unwrap(),
         &["--tls-cert", certificate, "--tls-key", key],
     );

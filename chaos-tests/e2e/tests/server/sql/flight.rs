@@ -5,11 +5,11 @@ use futures::TryStreamExt as _;
 use tonic::transport::{Channel, Endpoint};
 
 use super::{ENDLESS_ROWS, ENDLESS_SUM, metric, start, until_running};
-use crate::support::Node;
+use crate::support::TestNode;
 
 type Client = FlightSqlServiceClient<Channel>;
 
-async fn connect(node: &Node) -> Client {
+async fn connect(node: &TestNode) -> Client {
     let endpoint = Endpoint::from_shared(node.grpc.clone()).unwrap();
     let mut client = Client::new(endpoint.connect().await.unwrap());
     client.set_token(node.token().trim().to_owned());

@@ -15,9 +15,9 @@ use super::{
     ENDLESS_ROWS, ENDLESS_SUM, SHOP, command, connect, metric, refused, rows, send_visits, start,
     told, try_to_connect, until_running,
 };
-use crate::support::{Node, refused_start, ring::PATIENCE};
+use crate::support::{TestNode, refused_start, ring::PATIENCE};
 
-fn key(node: &Node, scope: &str, site: &str) -> String {
+fn key(node: &TestNode, scope: &str, site: &str) -> String {
     command(node, &["key", "add", "--scope", scope, "--site", site])
         .trim()
         .to_owned()
@@ -28,7 +28,7 @@ fn message(kind: &[u8], body: &[u8]) -> Vec<u8> {
 }
 
 /// A connection that has said its password, for what no driver would do.
-async fn raw(node: &Node) -> TcpStream {
+async fn raw(node: &TestNode) -> TcpStream {
     let mut socket = TcpStream::connect(&node.postgres).await.unwrap();
     let startup = message(b"", b"\0\x03\0\0user\0anyone\0\0");
     let password = message(b"p", format!("{}\0", node.token().trim()).as_bytes());
@@ -39,7 +39,7 @@ async fn raw(node: &Node) -> TcpStream {
     socket
 }
 
-async fn ask_raw(node: &Node, sql: &str) -> TcpStream {
+async fn ask_raw(node: &TestNode, sql: &str) -> TcpStream {
     let mut socket = raw(node).await;
     socket
         .write_all(&message(b"Q", format!("{sql}\0").as_bytes()))
@@ -521,7 +521,7 @@ async fn the_usual_port_may_be_another_server_s_and_a_named_one_may_not() {
         tempfile::tempdir().unwrap(),
         tempfile::NamedTempFile::new().unwrap(),
     );
-    let mut serve = Command::new(env!("CARGO_BIN_EXE_ringtail"));
+    let mut serve = Command::new(crate::support::binary());
     let any = ["--http", "--grpc", "--peer"].map(|flag| [flag, "127.0.0.1:0"]);
     serve
         .arg("serve")
@@ -529,7 +529,7 @@ async fn the_usual_port_may_be_another_server_s_and_a_named_one_may_not() {
         .arg("--data-dir")
         .arg(data.path());
     serve.stderr(log.reopen().unwrap());
-    let node = Node::run(serve, data);
+    let node = TestNode::run(serve, data);
     assert_eq!(node.postgres, "");
     let said = fs::read_to_string(log.path()).unwrap();
     assert_eq!(

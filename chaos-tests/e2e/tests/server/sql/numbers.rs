@@ -5,7 +5,7 @@ use tokio_postgres::Client;
 use super::{
     EAGER, SAMPLE, SHOP, command, connect, metric, refused, reported, rows, send_visits, with_data,
 };
-use crate::support::{Node, WITHOUT_ARCHIVE};
+use crate::support::{TestNode, WITHOUT_ARCHIVE};
 
 /// A dimension and metrics of the reports, and the same in SQL.
 const SAME: [(&str, &[&str], &str); 7] = [
@@ -46,7 +46,7 @@ const SAME: [(&str, &[&str], &str); 7] = [
 /// Holds each table that the ring has against the reports.
 pub(super) async fn agree(
     stage: &str,
-    node: &Node,
+    node: &TestNode,
     key: &str,
     client: &Client,
     site: &str,
@@ -69,7 +69,7 @@ pub(super) async fn agree(
 
 pub(super) const ALL: [&str; 3] = ["events", "visits", "metrics"];
 
-async fn both_agree(stage: &str, node: &Node) {
+async fn both_agree(stage: &str, node: &TestNode) {
     let (key, client) = (node.token(), connect(node, &node.token()).await);
     let mut all = Vec::new();
     for site in [SAMPLE, SHOP] {
@@ -84,7 +84,7 @@ async fn both_agree(stage: &str, node: &Node) {
 }
 
 /// The objects of a table in the archive.
-fn objects(node: &Node, table: &str) -> usize {
+fn objects(node: &TestNode, table: &str) -> usize {
     command(node, &["archive", "ls", "--paths"])
         .matches(&format!("table={table}"))
         .count()
@@ -108,7 +108,7 @@ async fn the_tables_agree_with_the_reports_in_log_and_archive() {
     command(&node, &["archive", "seal"]);
     both_agree("hours are archived twice", &node).await;
 
-    let node = Node::start_with(node.kill(), &[], &environment);
+    let node = TestNode::start_with(node.kill(), &[], &environment);
     both_agree("killed", &node).await;
 }
 

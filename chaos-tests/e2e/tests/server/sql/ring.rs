@@ -10,7 +10,7 @@ use super::{
     reported, rows, send_visits,
 };
 use crate::support::{
-    Node,
+    TestNode,
     ring::{is_settled, ring_of_three_with, until_ring},
 };
 
@@ -53,7 +53,7 @@ fn site(number: u32) -> String {
     format!("site-{number}.test")
 }
 
-async fn ring_with_sites() -> (Vec<Node>, String) {
+async fn ring_with_sites() -> (Vec<TestNode>, String) {
     let (nodes, key) = ring_of_three_with(EAGER).await;
     for site in (0..SITES).map(site) {
         nodes[0]
@@ -65,7 +65,7 @@ async fn ring_with_sites() -> (Vec<Node>, String) {
     (nodes, key)
 }
 
-async fn until_counted(nodes: &[Node], key: &str) {
+async fn until_counted(nodes: &[TestNode], key: &str) {
     for node in nodes {
         for site in (0..SITES).map(site) {
             let begin = std::time::Instant::now();
@@ -134,7 +134,7 @@ async fn a_node_answers_for_sites_that_it_does_not_hold() {
     panic!("the fourth node holds every site");
 }
 
-async fn peer_scans(nodes: &[Node]) -> f64 {
+async fn peer_scans(nodes: &[TestNode]) -> f64 {
     let mut scans = 0.0;
     for node in nodes {
         scans += metric(node, "ringtail_sql_peer_scans_total").await;

@@ -1,11 +1,6 @@
 //! Nodes of a counting machine with archivists: what they archive is read back and counted.
 #![allow(dead_code, unreachable_pub)]
 
-#[path = "../../../../../storage/archive/tests/archive/common/faults.rs"]
-pub(crate) mod faults;
-#[path = "../../../../partition/tests/partition/support/mod.rs"]
-mod nodes;
-
 use std::{
     collections::{BTreeMap, BTreeSet},
     io,
@@ -20,12 +15,12 @@ use std::{
 use async_trait::async_trait;
 use bytes::Bytes;
 use futures::{StreamExt as _, TryStreamExt as _, stream::BoxStream};
-use nodes::{Directory, Node};
 use parking_lot::Mutex;
 use ringtail_archive::{
     Archive, ArchiveOptions, Location, MergeOptions, Replay, ReplayItem, Selection, verify,
 };
 use ringtail_checkpoint::FreeSpace;
+use ringtail_cluster_testkit::{NodeChannels, PartitionNode, SITES};
 use ringtail_history::{
     Archivist, HistoryOptions, ObjectPeers, ObjectsService, Removal, Removals, Room,
 };
@@ -36,6 +31,7 @@ use ringtail_proto::{
     wire::peer::{FetchObjectRequest, objects_server::Objects as _},
 };
 use ringtail_raft::RaftError;
+pub(crate) use ringtail_testkit::faults;
 use tokio::time::{sleep, timeout};
 use tonic::{Request, Status};
 
@@ -143,7 +139,7 @@ impl Removals for Wanted {
 /// Nodes that know each other.
 pub(crate) struct Ring {
     directory: tempfile::TempDir,
-    addresses: Directory,
+    addresses: NodeChannels,
     pub(crate) neighbours: Neighbours,
     pub(crate) options: HistoryOptions,
     /// Free bytes of every archive's disk, and a reserve of 1,000,000.
@@ -154,7 +150,7 @@ pub(crate) struct Ring {
 pub(crate) struct RingNode {
     id: u64,
     path: PathBuf,
-    node: Node,
+    node: PartitionNode,
     pub(crate) archive: Arc<Archive>,
     pub(crate) archivist: Archivist,
 }
@@ -163,7 +159,7 @@ impl Ring {
     pub(crate) fn new(options: HistoryOptions) -> Self {
         Self {
             directory: tempfile::tempdir().unwrap(),
-            addresses: Directory::default(),
+            addresses: NodeChannels::default(),
             neighbours: Neighbours::default(),
             options,
             free: Arc::new(Disk(AtomicU64::new(u64::MAX))),
@@ -198,7 +194,7 @@ impl Ring {
             ..PartitionOptions::default()
         };
         let hosted: BTreeSet<GroupId> = hosted.iter().copied().collect();
-        let node = Node::start_in(&self.addresses, id, &path, hosted, options).await;
+        let node = PartitionNode::start_in(&self.addresses, id, &path, hosted, options).await;
         let archive = Arc::new(archive);
         self.neighbours.0.lock().insert(NodeId(id), archive.clone());
         RingNode {
@@ -295,7 +291,7 @@ impl RingNode {
     /// The sites of the group.
     pub(crate) fn sites(&self) -> Vec<u64> {
         let slots = self.partitions().slots();
-        let sites = 1..=nodes::SITES;
+        let sites = 1..=SITES;
         sites
             .filter(|site| slots.group_of(SiteId(*site)) == GROUP)
             .collect()

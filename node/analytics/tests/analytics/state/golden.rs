@@ -39,14 +39,14 @@ fn site(is_of_older_ring: bool) -> TestSite {
 
 pub fn check(name: &str, found: &[u8]) {
     let path = format!("{}/tests/golden/{name}", env!("CARGO_MANIFEST_DIR"));
-    if std::env::var_os("RINGTAIL_WRITE_GOLDEN").is_some() {
+    if std::env::var("RINGTAIL_UPDATE").is_ok_and(|value| value == "1") {
         std::fs::write(&path, found).unwrap();
     }
     let expect = std::fs::read(&path).unwrap();
     assert!(
         expect == found,
         "{name} is written differently: old rows would be read wrongly or not at all. A new format needs a new version \
-         byte and a new file (RINGTAIL_WRITE_GOLDEN=1 writes it)"
+         byte and a new file (RINGTAIL_UPDATE=1 writes it)"
     );
 }
 

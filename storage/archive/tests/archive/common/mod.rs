@@ -2,14 +2,10 @@
 
 #![allow(unreachable_pub)]
 
-#[allow(dead_code, reason = "other crates use parts of it, too")]
-pub mod faults;
 pub mod log;
-#[allow(dead_code, reason = "other crates use parts of it, too")]
-pub mod s3;
-pub mod wire;
 
 use ringtail_archive::{ArchiveOptions, Location};
+pub use ringtail_testkit::{faults, s3, wire};
 
 /// Options that fail fast where waiting is not what a test is about.
 pub fn options(location: Location) -> ArchiveOptions {

@@ -1,0 +1,6 @@
+//! Rings of real nodes under faults. The test runner runs these tests one at a time, after all others.
+
+#![allow(clippy::indexing_slicing, clippy::print_stderr, clippy::unwrap_used)]
+
+mod planted_ring_bugs;
+mod ring_faults;

@@ -1,0 +1,23 @@
+//! Test fixtures that several crates share: real servers on loopback, faulty disks and networks, and skip reports.
+//!
+//! Only tests and benchmarks depend on this crate. The `archive` feature adds the object store fixtures.
+
+#![allow(
+    missing_docs,
+    clippy::unwrap_used,
+    clippy::indexing_slicing,
+    reason = "a fixture that cannot be set up fails its test by panicking"
+)]
+
+pub mod cassandra;
+#[cfg(feature = "archive")]
+pub mod faults;
+#[cfg(feature = "archive")]
+pub mod s3;
+pub mod shared_server;
+mod skip;
+mod small_disk;
+pub mod wire;
+
+pub use skip::skip;
+pub use small_disk::SmallDisk;
