@@ -225,8 +225,14 @@ fn unknown_counted(ledger: &Ledger, present: &BTreeSet<u64>) -> usize {
         .count()
 }
 
-/// A seed nobody chose.
+/// Returns the seed in `RINGTAIL_SEED`, or a random one.
+///
+/// # Panics
+/// Panics if the variable is not a number.
 #[must_use]
 pub fn random_seed() -> u64 {
-    rand::rng().random_range(0..1_000_000)
+    match std::env::var("RINGTAIL_SEED") {
+        Ok(seed) => seed.parse().expect("RINGTAIL_SEED must be a number"),
+        Err(_) => rand::rng().random_range(0..1_000_000),
+    }
 }

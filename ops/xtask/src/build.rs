@@ -78,9 +78,3 @@ pub(crate) fn small_binary(workspace: &Workspace) -> anyhow::Result<PathBuf> {
 fn build_command(workspace: &Workspace) -> Command {
     cargo(&workspace.root, &["build", "--package", "ringtail"])
 }
-
-/// Builds every target of the workspace's tests with one set of features, so that nothing is compiled twice.
-pub(crate) fn tests(workspace: &Workspace) -> anyhow::Result<()> {
-    let mut build = cargo(&workspace.root, &["build", "--profile", "test"]);
-    run(build.args(["--workspace", "--lib", "--bins", "--tests"]))
-}

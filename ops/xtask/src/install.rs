@@ -10,6 +10,7 @@ use crate::{
     http,
     interrupts::Interrupts,
     node::{Addresses, Node},
+    package::emptied,
     run::{cargo, command, read, run},
     workspace::Workspace,
 };
@@ -21,10 +22,7 @@ const BROWSER: &str =
 /// Installs what is committed into an empty folder, and uses it there.
 pub(crate) fn installed(workspace: &Workspace) -> anyhow::Result<()> {
     let folder = workspace.target.join("installed");
-    if folder.exists() {
-        fs::remove_dir_all(&folder).with_context(|| folder.display().to_string())?;
-    }
-    fs::create_dir_all(&folder).with_context(|| folder.display().to_string())?;
+    emptied(&folder)?;
     let repository = format!("file://{}", workspace.root.display());
     // Dependencies are built once for all runs.
     let built = workspace.target.join("installation");
@@ -38,12 +36,26 @@ pub(crate) fn installed(workspace: &Workspace) -> anyhow::Result<()> {
     .args(["--features", "mirror,forecast", "--root"])
     .arg(&folder)
     .env("CARGO_TARGET_DIR", &built))?;
+    check_binary(&folder)
+}
+
+/// Copies the development binary into an empty folder and uses it there. This is the smoke test of [`installed`].
+pub(crate) fn copied(workspace: &Workspace) -> anyhow::Result<()> {
+    let folder = workspace.target.join("copied");
+    emptied(&folder)?;
+    fs::create_dir(folder.join("bin"))?;
+    fs::copy(workspace.binary("debug"), folder.join("bin/ringtail"))?;
+    check_binary(&folder)?;
+    Ok(fs::remove_dir_all(&folder)?)
+}
+
+fn check_binary(folder: &Path) -> anyhow::Result<()> {
     let binary = folder.join("bin/ringtail");
-    let mut start = command(&folder, &binary, &[]);
+    let mut start = command(folder, &binary, &[]);
     let mut node = Node::spawn(&mut start, &folder.join("data"), &Addresses::any(), &[])?;
     let used = node
         .until_ready(&Interrupts::listen()?)
-        .and_then(|()| does_its_job(&binary, &folder, &node.addresses()?.http));
+        .and_then(|()| does_its_job(&binary, folder, &node.addresses()?.http));
     used.and(node.stop())
 }
 

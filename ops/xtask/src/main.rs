@@ -15,13 +15,11 @@ mod chaos;
 mod children;
 mod cluster;
 mod demo;
-mod engines;
 mod http;
 mod install;
 mod interrupts;
 mod lists;
 mod node;
-mod ops;
 mod package;
 mod prerequisites;
 mod run;
@@ -44,12 +42,8 @@ enum Command {
     Verify,
     /// Formats and applies the fixes that the compiler is sure of.
     Fix,
-    /// Installs or names what is missing, then runs every test.
-    Test {
-        /// Only the unit tests and one end-to-end run; needs no Cassandra and no browser.
-        #[arg(long)]
-        quick: bool,
-    },
+    /// Runs the tests, after installing or naming missing tools. Only `--full` runs every test.
+    Test(test::Selection),
     /// Builds the binary.
     Build {
         /// With optimisation.
@@ -138,8 +132,7 @@ fn run(command: Command) -> anyhow::Result<()> {
     match command {
         Command::Verify => verify::verify(&workspace),
         Command::Fix => verify::fix(&workspace),
-        Command::Test { quick: true } => test::quick(&workspace),
-        Command::Test { quick: false } => test::test(&workspace),
+        Command::Test(selection) => test::test(&workspace, &selection),
         Command::Build { web: true, .. } => build::web_files(&workspace),
         Command::Build { release, .. } => {
             let binary = build::binary(&workspace, release)?;
@@ -153,8 +146,10 @@ fn run(command: Command) -> anyhow::Result<()> {
         }
         Command::Demo { once, data_dir } => demo::demo(&workspace, &data_dir, once),
         Command::Lists => lists::renew(&workspace),
-        Command::Ops { planted } => ops::ops(&workspace, planted),
-        Command::Engines { planted } => engines::engines(&workspace, planted),
+        Command::Ops { planted } => test::slow_checks(&workspace, test::Suite::Ops, planted),
+        Command::Engines { planted } => {
+            test::slow_checks(&workspace, test::Suite::Engines, planted)
+        }
         Command::Cluster {
             nodes,
             data_dir,

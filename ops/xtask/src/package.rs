@@ -17,7 +17,7 @@ use crate::{
     workspace::Workspace,
 };
 
-pub(crate) use check::{check, check_chart};
+pub(crate) use check::{check, check_chart, check_containers, check_installation, check_service};
 
 /// Files of the package beside the binary: where they come from, where they go, their mode.
 const FILES: [(&str, &str, u32); 5] = [
@@ -115,7 +115,8 @@ fn libraries(folder: &Path, binary: &Path) -> anyhow::Result<String> {
     Ok(found.context("dpkg-shlibdeps names no library")?.to_owned())
 }
 
-fn emptied(folder: &Path) -> anyhow::Result<()> {
+/// Creates an empty folder, replacing an existing one.
+pub(crate) fn emptied(folder: &Path) -> anyhow::Result<()> {
     if folder.exists() {
         fs::remove_dir_all(folder).with_context(|| folder.display().to_string())?;
     }

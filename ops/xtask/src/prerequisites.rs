@@ -11,6 +11,7 @@ use anyhow::{Context, bail};
 use crate::{
     build::npm_packages,
     run::{read, run},
+    steps::Skipped,
     workspace::Workspace,
 };
 
@@ -20,14 +21,12 @@ pub(crate) const CHROMIUM: &str = "/usr/bin/chromium";
 /// Programs that the tests start, with the Debian package that brings each.
 const PROGRAMS: [(&str, &str); 3] = [("node", "nodejs"), ("npm", "npm"), ("python3", "python3")];
 
-/// Everything that `cargo xtask test` needs.
-pub(crate) fn for_tests() -> anyhow::Result<()> {
-    programs(&PROGRAMS)?;
-    for_cassandra()?;
+/// Provides the SQL clients of the end-to-end tests.
+pub(crate) fn for_sql_clients() -> anyhow::Result<()> {
+    programs(&PROGRAMS[2..])?;
     // Clients of SQL; the one in Java is a source file.
     installed("/usr/bin/psql", "postgresql-client")?;
-    programs(&[("javac", "openjdk-17-jdk-headless")])?;
-    chromium()
+    programs(&[("javac", "openjdk-17-jdk-headless")])
 }
 
 /// What starts a real Cassandra, and what fetches it.
@@ -104,28 +103,60 @@ fn programs(programs: &[(&str, &str)]) -> anyhow::Result<()> {
     Ok(())
 }
 
-fn chromium() -> anyhow::Result<()> {
+/// Provides Node.js and Chromium.
+pub(crate) fn for_browser_tests() -> anyhow::Result<()> {
+    for_web_files()?;
     installed(CHROMIUM, "chromium")
 }
 
-/// Programs of the tests in `ops/`, where Debian's packages put them.
-const OPS: [(&str, &str); 4] = [
-    ("/usr/sbin/haproxy", "haproxy"),
-    ("/usr/sbin/keepalived", "keepalived"),
-    ("/usr/bin/promtool", "prometheus"),
-    ("/usr/sbin/ip", "iproute2"),
-];
+/// Provides HAProxy.
+pub(crate) fn for_haproxy() -> anyhow::Result<()> {
+    installed("/usr/sbin/haproxy", "haproxy")
+}
 
-/// Everything that `cargo xtask ops` needs.
-pub(crate) fn for_ops() -> anyhow::Result<()> {
-    programs(&PROGRAMS[2..])?;
-    for (program, package) in OPS {
-        installed(program, package)?;
+/// Provides the programs of the Keepalived test, or skips the test.
+pub(crate) fn for_keepalived() -> anyhow::Result<()> {
+    for_namespaces()?;
+    for_haproxy()?;
+    installed("/usr/sbin/keepalived", "keepalived")
+}
+
+/// Provides `promtool`.
+pub(crate) fn for_prometheus() -> anyhow::Result<()> {
+    installed("/usr/bin/promtool", "prometheus")
+}
+
+/// Checks for the programs that install the query engines. Skips the test without micromamba, which Debian does not package.
+pub(crate) fn for_engines() -> anyhow::Result<()> {
+    if read(Command::new("micromamba").arg("--version")).is_err() {
+        bail!(Skipped(
+            "micromamba is missing; it installs Trino and SeaweedFS"
+        ));
     }
-    if !rustix::process::geteuid().is_root() {
-        bail!("the test of keepalived makes network namespaces; run it as root");
+    for_cassandra()
+}
+
+/// Provides `ip`. Skips the test if this user cannot create mount and network namespaces.
+pub(crate) fn for_namespaces() -> anyhow::Result<()> {
+    namespaces(
+        &["--mount", "--net"],
+        "cannot create namespaces, which needs root",
+    )
+}
+
+/// Provides `ip`. Skips the test if this user cannot create a network namespace within a user namespace.
+pub(crate) fn for_user_namespaces() -> anyhow::Result<()> {
+    namespaces(
+        &["--map-root-user", "--net"],
+        "cannot create a user namespace",
+    )
+}
+
+fn namespaces(options: &[&str], skip_reason: &'static str) -> anyhow::Result<()> {
+    if read(Command::new("unshare").args(options).arg("true")).is_err() {
+        bail!(Skipped(skip_reason));
     }
-    Ok(())
+    installed("/usr/sbin/ip", "iproute2")
 }
 
 /// Programs of the chaos tests: places of their own for the nodes, disks of their own, wrong clocks.
@@ -150,10 +181,9 @@ pub(crate) fn for_packages() -> anyhow::Result<()> {
     installed("/usr/bin/dpkg-shlibdeps", "dpkg-dev")
 }
 
-/// What looks at the service in the package, and gives the containers' nodes a network.
-pub(crate) fn for_package_check() -> anyhow::Result<()> {
-    installed("/usr/bin/systemd-analyze", "systemd")?;
-    installed("/usr/sbin/ip", "iproute2")
+/// Provides `systemd-analyze`.
+pub(crate) fn for_service_check() -> anyhow::Result<()> {
+    installed("/usr/bin/systemd-analyze", "systemd")
 }
 
 /// The module of Helm.
@@ -169,7 +199,12 @@ pub(crate) fn helm_if_there(tools: &Path) -> Option<PathBuf> {
 /// Helm; Go builds it into this folder when it is missing, which takes minutes.
 pub(crate) fn helm(tools: &Path) -> anyhow::Result<PathBuf> {
     if helm_if_there(tools).is_none() {
-        go_install(HELM, tools).context("helm is missing, and needs Go to be built")?;
+        if read(Command::new("go").arg("version")).is_err() {
+            bail!(Skipped(
+                "helm is missing, and so is Go, which would build it"
+            ));
+        }
+        go_install(HELM, tools).context("cannot build helm")?;
     }
     helm_if_there(tools).context("helm is built and does not start")
 }

@@ -9,6 +9,18 @@ use anyhow::bail;
 
 use crate::children;
 
+/// The error with which a step reports that this machine cannot run it. The step counts as skipped, not as failed.
+#[derive(Debug)]
+pub(crate) struct Skipped(pub(crate) &'static str);
+
+impl fmt::Display for Skipped {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        formatter.write_str(self.0)
+    }
+}
+
+impl std::error::Error for Skipped {}
+
 /// The steps done so far.
 pub(crate) struct Steps {
     title: &'static str,
@@ -27,7 +39,7 @@ enum Outcome {
     Well,
     Failed(String),
     /// This machine lacks something; the run is no failure.
-    LeftOut(String),
+    Skipped(String),
 }
 
 impl Steps {
@@ -48,6 +60,7 @@ impl Steps {
         let is_success = result.is_ok();
         let outcome = match result {
             Ok(()) => Outcome::Well,
+            Err(error) if error.is::<Skipped>() => Outcome::Skipped(error.to_string()),
             Err(error) => {
                 eprintln!("FAILED {name}: {error:#}");
                 Outcome::Failed(format!("{error:#}"))
@@ -58,15 +71,15 @@ impl Steps {
     }
 
     /// Notes a step that cannot run because an earlier one failed.
-    pub(crate) fn skip(&mut self, name: &str, because: &str) {
+    pub(crate) fn blocked(&mut self, name: &str, because: &str) {
         let outcome = Outcome::Failed(format!("not run: {because}"));
         self.note(name, Duration::ZERO, outcome);
     }
 
-    /// Notes a step that this machine cannot run, and need not.
-    pub(crate) fn leave_out(&mut self, name: &str, because: &str) {
-        let outcome = Outcome::LeftOut(because.to_owned());
-        self.note(name, Duration::ZERO, outcome);
+    /// Returns the number of skipped steps.
+    pub(crate) fn skipped(&self) -> usize {
+        let is_skipped = |step: &&Step| matches!(step.outcome, Outcome::Skipped(_));
+        self.done.iter().filter(is_skipped).count()
     }
 
     fn note(&mut self, name: &str, took: Duration, outcome: Outcome) {
@@ -104,7 +117,7 @@ impl fmt::Display for Steps {
             let (word, reason) = match &step.outcome {
                 Outcome::Well => ("ok", None),
                 Outcome::Failed(reason) => ("FAILED", Some(reason)),
-                Outcome::LeftOut(reason) => ("not run", Some(reason)),
+                Outcome::Skipped(reason) => ("SKIPPED", Some(reason)),
             };
             let seconds = step.took.as_secs_f64();
             writeln!(formatter, "{:width$}  {word:7} {seconds:8.1} s", step.name)?;
@@ -135,11 +148,12 @@ mod tests {
         };
         assert!(!steps.run("first", || bail!("broken")));
         assert!(steps.run("second", || Ok(())));
-        steps.leave_out("third", "a tool is missing");
+        assert!(!steps.run("third", || bail!(Skipped("a tool is missing"))));
+        assert_eq!(steps.skipped(), 1);
         let table = steps.to_string();
         assert!(table.contains("first   FAILED"), "{table}");
         assert!(table.contains("second  ok"), "{table}");
-        assert!(table.contains("third   not run"), "{table}");
+        assert!(table.contains("third   SKIPPED"), "{table}");
         let error = steps.finish().expect_err("a step failed");
         assert_eq!(error.to_string(), "1 of 3 steps failed");
     }

@@ -1,26 +1,32 @@
-//! `cargo xtask test`: every test there is, then where the time went.
+//! `cargo xtask test`: runs the selected tests, then reports their times and the tests that did not run.
+//!
+//! Like cargo-nextest, this runner gives each test its own process. Compiling nextest would add minutes to every fresh
+//! machine's first run, and it would not cover skips at run time, servers that tests share, or the tests outside Rust.
 
 mod case;
+mod checks;
 mod examples;
 mod pool;
 mod programs;
+mod selection;
+mod summary;
 mod times;
 
-use std::{path::Path, process::Command, thread, time::Duration};
+use std::{thread, time::Duration};
 
 use anyhow::ensure;
 
 use crate::{
-    build, children, install,
-    interrupts::Interrupts,
-    package, prerequisites,
-    run::{command, run},
-    steps::Steps,
-    workspace::{FRONT_ENDS, Workspace},
+    build, children, interrupts::Interrupts, prerequisites, run::command, steps::Steps,
+    workspace::Workspace,
 };
 use case::Case;
+use checks::{AFTER_BUILD, BEFORE_BUILD, Check, Tier};
 use pool::{Ended, Pool};
 use programs::Program;
+use selection::Candidate;
+pub(crate) use selection::{Selection, Suite};
+use summary::Summary;
 use times::Times;
 
 /// Most tests wait most of the time: for elections, timers and disks.
@@ -28,79 +34,132 @@ const TESTS_PER_CORE: usize = 2;
 /// Several times what the slowest takes on two cores.
 const LASTING_MAX: Duration = Duration::from_secs(40 * 60);
 
-/// Runs every test; goes on after a failure, so that one run tells all.
-pub(crate) fn test(workspace: &Workspace) -> anyhow::Result<()> {
+/// Runs the selected tests. A failure does not stop the run, so that one run reports all failures.
+pub(crate) fn test(workspace: &Workspace, selection: &Selection) -> anyhow::Result<()> {
     children::adopt_orphans()?;
     let mut steps = Steps::new("test");
-    let mut ended = Vec::new();
-    steps.run("prerequisites", prerequisites::for_tests);
-    steps.run("web files", || build::front_ends(workspace));
-    for front_end in FRONT_ENDS {
-        steps.run(&format!("{front_end}: unit tests"), || {
-            run(&mut npm(workspace, front_end, "test"))
-        });
-    }
-    if steps.run("build", || build::tests(workspace)) {
-        steps.run("tests", || {
-            let programs = programs::programs(workspace, &["--lib", "--bins", "--tests"])?;
-            let mut cases = cases(workspace, &programs);
-            case::mark_alone(&mut cases, workspace.packages()?)?;
-            cases.extend(examples::cases(workspace)?);
-            // They last minutes, also where no times are noted yet.
-            cases.insert(0, browser_tests(workspace));
-            ended = run_all(workspace, cases)?;
-            all_went_well(&ended)
-        });
-        steps.run("package and containers", || package::check(workspace));
-        steps.run("installation", || install::installed(workspace));
-    } else {
-        steps.skip("tests, package and installation", "the build failed");
-    }
-    finish(steps, &ended)
-}
-
-/// One program of tests on real nodes, and the test of it that tells whether the whole chain works.
-const END_TO_END: (&str, &str) = (
-    "server",
-    "api::an_event_can_be_followed_from_beacon_to_visit",
-);
-
-/// Answers within minutes: unit tests of all crates, and a real node that is asked for what it was sent.
-pub(crate) fn quick(workspace: &Workspace) -> anyhow::Result<()> {
-    children::adopt_orphans()?;
-    let mut steps = Steps::new("test");
+    let mut summary = Summary::default();
+    steps.run("prerequisites", || install_prerequisites(selection));
+    run_checks(workspace, BEFORE_BUILD, selection, &mut steps);
     let mut programs = Vec::new();
-    let mut ended = Vec::new();
-    let (program, test) = END_TO_END;
     let is_built = steps.run("build", || {
-        programs = programs::programs(workspace, &["--lib", "--bins", "--test", program])?;
-        for program in programs.iter_mut().filter(|program| program.is_integration) {
-            program.tests.retain(|name| name == test);
-            ensure!(!program.tests.is_empty(), "there is no test {test}");
-        }
+        programs = programs::build(workspace)?;
         Ok(())
     });
     if is_built {
+        let (candidates, cases) = plan(workspace, &programs, selection)?;
+        selection.ensure_matches(&candidates)?;
+        let left_out = candidates
+            .into_iter()
+            .filter(|test| selection.leaves_out(test));
+        summary.left_out = left_out.collect();
         steps.run("tests", || {
-            ended = run_all(workspace, cases(workspace, &programs))?;
-            all_went_well(&ended)
+            summary.ended = run_all(workspace, cases)?;
+            all_went_well(&summary.ended)
         });
+        run_checks(workspace, AFTER_BUILD, selection, &mut steps);
+        println!("\n{}\n{summary}", Times(&summary.ended));
     } else {
-        steps.skip("tests", "the build failed");
+        steps.blocked("tests", "the build failed");
     }
-    finish(steps, &ended)
+    let skipped = summary.skipped().len() + steps.skipped();
+    steps.finish()?;
+    ensure!(
+        skipped == 0 || !selection.deny_skips,
+        "{skipped} tests were skipped, which --deny-skips forbids"
+    );
+    Ok(())
 }
 
-/// What is run of these programs.
-fn cases(workspace: &Workspace, programs: &[Program]) -> Vec<Case> {
+/// `cargo xtask ops` and `cargo xtask engines`: runs one suite's slow checks without building the Rust tests.
+pub(crate) fn slow_checks(
+    workspace: &Workspace,
+    suite: Suite,
+    injects_faults: bool,
+) -> anyhow::Result<()> {
+    children::adopt_orphans()?;
+    build::small_binary(workspace)?;
+    let tier = if injects_faults {
+        Tier::InjectedFaults
+    } else {
+        Tier::Slow
+    };
+    let mut steps = Steps::new("test");
+    for check in AFTER_BUILD {
+        if (check.suite, check.tier) == (suite, tier) {
+            steps.run(&check.candidate().name, || (check.run)(workspace));
+        }
+    }
+    steps.finish()
+}
+
+fn install_prerequisites(selection: &Selection) -> anyhow::Result<()> {
+    if selection.includes(Suite::Chaos) {
+        prerequisites::for_chaos();
+    }
+    if selection.includes(Suite::E2e) {
+        prerequisites::for_sql_clients()?;
+    }
+    if selection.includes(Suite::Cassandra) {
+        prerequisites::for_cassandra()?;
+    }
+    if selection.includes(Suite::Browser) {
+        prerequisites::for_browser_tests()?;
+    }
+    Ok(())
+}
+
+fn run_checks(workspace: &Workspace, checks: &[Check], selection: &Selection, steps: &mut Steps) {
+    for check in checks {
+        let candidate = check.candidate();
+        if selection.selects(&candidate) {
+            steps.run(&candidate.name, || (check.run)(workspace));
+        }
+    }
+}
+
+/// Returns every test that exists, and the processes that run the selected ones.
+fn plan(
+    workspace: &Workspace,
+    programs: &[Program],
+    selection: &Selection,
+) -> anyhow::Result<(Vec<Candidate>, Vec<Case>)> {
+    let checks = BEFORE_BUILD.iter().chain(AFTER_BUILD);
+    let mut candidates: Vec<Candidate> = checks.map(Check::candidate).collect();
+    let mut cases = Vec::new();
+    // The browser tests take minutes, so they start first even if no times are recorded yet.
+    let examples = examples::cases(workspace)?
+        .into_iter()
+        .map(|case| (Suite::Unit, case));
+    for (suite, case) in [(Suite::Browser, browser_tests(workspace))]
+        .into_iter()
+        .chain(examples)
+    {
+        let name = format!("{} {}", case.package, case.name);
+        let candidate = Candidate {
+            suite,
+            name,
+            is_slow: false,
+        };
+        if selection.selects(&candidate) {
+            if suite == Suite::Browser {
+                build::npm_packages(&workspace.root.join(&case.package))?;
+            }
+            cases.push(case);
+        }
+        candidates.push(candidate);
+    }
     // What lasts longest begins first: servers that tests share, then real nodes.
     let mut programs: Vec<&Program> = programs.iter().collect();
-    programs.sort_by_key(|program| (!program.is_shared, !program.is_integration));
-    let mut cases: Vec<Case> = programs.into_iter().flat_map(case::cases).collect();
+    programs.sort_by_key(|program| std::cmp::Reverse(program.settings.suite));
+    for program in programs {
+        candidates.extend(program.candidates().map(|(_, candidate)| candidate));
+        cases.extend(case::cases(program, selection));
+    }
     for case in &mut cases {
         case.command.env("RINGTAIL_BIN", workspace.binary("debug"));
     }
-    cases
+    Ok((candidates, cases))
 }
 
 /// Runs the cases until all have ended or somebody wants an end.
@@ -134,27 +193,20 @@ fn all_went_well(ended: &[Ended]) -> anyhow::Result<()> {
     Ok(())
 }
 
-fn finish(steps: Steps, ended: &[Ended]) -> anyhow::Result<()> {
-    println!("\n{}", Times(ended));
-    steps.finish()
-}
-
 /// The dashboard in a real browser before a real node.
 fn browser_tests(workspace: &Workspace) -> Case {
     let folder = "node/dashboard";
+    let mut npm = command(
+        &workspace.root.join(folder),
+        "npm",
+        &["run", "test:browser"],
+    );
+    npm.env("CHROMIUM", prerequisites::CHROMIUM);
     Case {
         package: folder.to_owned(),
         name: "browser tests".to_owned(),
         is_alone: false,
-        command: npm(workspace, folder, "test:browser"),
-        again: format!("cd {folder} && RINGTAIL_BIN=… npm run test:browser"),
+        command: npm,
+        again: "cargo xtask test --only browser".to_owned(),
     }
-}
-
-fn npm(workspace: &Workspace, front_end: &str, script: &str) -> Command {
-    let folder: &Path = &workspace.root.join(front_end);
-    let mut npm = command(folder, "npm", &["run", script]);
-    npm.env("RINGTAIL_BIN", workspace.binary("debug"))
-        .env("CHROMIUM", prerequisites::CHROMIUM);
-    npm
 }

@@ -4,7 +4,11 @@ mod dependencies;
 mod layout;
 mod links;
 mod lints;
+mod manual;
+mod public_types;
+mod tokens;
 mod tracked;
+mod vocabulary;
 mod web_files;
 
 use anyhow::bail;
@@ -12,7 +16,7 @@ use anyhow::bail;
 use crate::{
     package, prerequisites,
     run::{cargo, run},
-    steps::Steps,
+    steps::{Skipped, Steps},
     workspace::Workspace,
 };
 
@@ -38,15 +42,23 @@ pub(crate) fn verify(workspace: &Workspace) -> anyhow::Result<()> {
     });
     steps.run("web files", || none(web_files::violations(root)?));
     steps.run("links", || none(links::broken(root, &files)?));
+    steps.run("vocabulary", || {
+        none(vocabulary::violations(&tracked::sources(root, &files)?))
+    });
+    steps.run("public type names", || {
+        none(public_types::duplicates(&tracked::sources(root, &files)?))
+    });
+    steps.run("length of the manual", || {
+        manual::check_length(&tracked::sources(root, &files)?)
+    });
     steps.run("web lints", || lints::web(workspace, false));
     steps.run("shell lints", || lints::shell(root, &files));
     steps.run("python lints", || lints::python(workspace, &files));
-    match prerequisites::helm_if_there(&workspace.tools()) {
-        Some(helm) => {
-            steps.run("chart", || package::check_chart(workspace, &helm, false));
-        }
-        None => steps.leave_out("chart", "helm is missing; `cargo xtask ops` builds it"),
-    }
+    steps.run("chart", || {
+        let helm = prerequisites::helm_if_there(&workspace.tools());
+        let helm = helm.ok_or(Skipped("helm is missing; `cargo xtask ops` builds it"))?;
+        package::check_chart(workspace, &helm, false)
+    });
     let clippy = |of: &[&str]| {
         let mut clippy = cargo(root, &["clippy", "--quiet"]);
         run(clippy.args(of).args(["--", "--deny", "warnings"]))

@@ -4,6 +4,7 @@
 
 #![allow(
     missing_docs,
+    clippy::new_without_default,
     clippy::unwrap_used,
     clippy::indexing_slicing,
     reason = "a fixture that cannot be set up fails its test by panicking"

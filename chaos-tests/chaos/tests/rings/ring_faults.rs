@@ -62,6 +62,7 @@ fn a_ring_loses_nothing_through_kills_cuts_and_restarts() {
 }
 
 #[test]
+#[ignore = "slow: runs a ring under faults for a minute or more"]
 fn without_namespaces_proxies_cut_the_network() {
     let faults = ["cut-off", "kill-follower"];
     let report = chaos(&["--loopback"], &faults);
@@ -70,18 +71,20 @@ fn without_namespaces_proxies_cut_the_network() {
 }
 
 #[test]
+#[ignore = "slow: runs a ring under faults for a minute or more"]
 fn a_ring_outlives_its_operators_and_a_bucket_that_refuses() {
     let faults = ["bucket-refuses", "removed-runs-on", "old-copy"];
     assert_tried(&chaos(&["--loopback"], &faults), &faults);
 }
 
 #[test]
+#[ignore = "slow: runs a ring under faults for a minute or more"]
 fn disks_without_a_byte_left_end_no_node() {
     let report = chaos(&[], &["calm", "no-byte-left", "no-byte-left-anywhere"]);
     let left_out = report["left_out"].as_array().unwrap();
     if left_out.is_empty() {
         assert_tried(&report, &["no-byte-left", "no-byte-left-anywhere"]);
     } else {
-        eprintln!("skipped: only root can give each node a disk");
+        ringtail_testkit::skip("cannot mount a disk for each node, which needs root");
     }
 }

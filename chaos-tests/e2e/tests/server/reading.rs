@@ -246,14 +246,18 @@ async fn who_has_merged_late_events_is_asked_before_anybody_else_merges() {
     })
     .await;
     let begin = answer["meta"]["as_of"].as_str().unwrap();
-    // A node that loses touch for a second cannot be asked; in one of ten rounds nobody does.
-    for round in 1..=10 {
+    // A replica that briefly loses contact with its leader cannot be used, and another one then has to merge. Such rounds are
+    // rare, so the rounds with exactly one merge must clearly outnumber them.
+    let mut margin = 0;
+    for round in 1..=30 {
         send_late(&nodes, &token, begin, round).await;
-        if merged_for(&nodes, &token, 1 + round as u64).await == 1 {
+        let merged = merged_for(&nodes, &token, 1 + round as u64).await;
+        margin += if merged == 1 { 1 } else { -1 };
+        if margin == 3 {
             return;
         }
     }
-    panic!("several nodes merged each time");
+    panic!("several nodes merged in too many rounds");
 }
 
 /// The node of four that has no replica of the site's partition.

@@ -1,24 +1,43 @@
 //! Looks at the three ways to install: package, containers, chart. No container engine is needed.
 
-use std::{ffi::OsStr, fs, path::Path, process::Command};
+use std::{
+    ffi::OsStr,
+    fs,
+    path::{Path, PathBuf},
+    process::Command,
+};
 
 use anyhow::ensure;
 
-use super::{BINARY, build, emptied};
+use super::{build, emptied};
 use crate::{
     prerequisites::{self, KUBERNETES_SCHEMAS},
     run::{command, run},
+    steps::Steps,
     workspace::Workspace,
 };
 
-/// Packs the binary that the tests use, lays the package out in an empty folder, and asks systemd about the service. Then
-/// root installs the package in a scratch root, and that binary runs as the containers run it.
+/// `cargo xtask package --check`: runs the three checks of the package with the development binary.
 pub(crate) fn check(workspace: &Workspace) -> anyhow::Result<()> {
+    let mut steps = Steps::new("package");
+    steps.run("service file", || check_service(workspace));
+    steps.run("installation with dpkg", || check_installation(workspace));
+    steps.run("containers", || check_containers(workspace));
+    steps.finish()
+}
+
+/// Packs the development binary without compression and returns the package's path.
+fn development_package(workspace: &Workspace) -> anyhow::Result<PathBuf> {
     prerequisites::for_packages()?;
-    prerequisites::for_package_check()?;
     let folder = workspace.target.join("package-check");
-    let package = build(workspace, &workspace.binary("debug"), &folder, "none")?;
-    let root = folder.join("root");
+    build(workspace, &workspace.binary("debug"), &folder, "none")
+}
+
+/// Extracts the package into an empty folder and lets systemd verify its service file.
+pub(crate) fn check_service(workspace: &Workspace) -> anyhow::Result<()> {
+    prerequisites::for_service_check()?;
+    let package = development_package(workspace)?;
+    let root = package.with_file_name("root");
     emptied(&root)?;
     // The service names units of the system.
     fs::create_dir_all(root.join("usr/lib/systemd"))?;
@@ -42,16 +61,24 @@ pub(crate) fn check(workspace: &Workspace) -> anyhow::Result<()> {
         verified.status.success() && complaints.is_empty(),
         "ringtail.service: {complaints}"
     );
-    let probe = Command::new("unshare")
-        .args(["--mount", "--net", "true"])
-        .output();
-    match probe.is_ok_and(|probe| probe.status.success()) {
-        true => run(Command::new(workspace.root.join("ops/deploy/debian/test")).arg(&package))?,
-        false => eprintln!(
-            "without the right to make namespaces, which root has, the package is not installed"
-        ),
-    }
-    python(workspace, "ops/deploy/container/test", [root.join(BINARY)])
+    Ok(())
+}
+
+/// Installs, upgrades and purges the package in a scratch copy of this machine.
+pub(crate) fn check_installation(workspace: &Workspace) -> anyhow::Result<()> {
+    prerequisites::for_namespaces()?;
+    let package = development_package(workspace)?;
+    run(Command::new(workspace.root.join("ops/deploy/debian/test")).arg(package))
+}
+
+/// Runs three nodes as the Compose file would.
+pub(crate) fn check_containers(workspace: &Workspace) -> anyhow::Result<()> {
+    prerequisites::for_user_namespaces()?;
+    python(
+        workspace,
+        "ops/deploy/container/test",
+        [workspace.binary("debug")],
+    )
 }
 
 /// Renders the chart and looks at the result; with planted faults, each of which must be found, when asked for.

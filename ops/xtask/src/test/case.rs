@@ -1,12 +1,8 @@
 //! What the runner runs: one test of a program, or a command that is a test as a whole.
 
-use std::{collections::BTreeSet, process::Command};
+use std::process::Command;
 
-use anyhow::{Context, bail};
-use serde_json::Value;
-
-use super::programs::Program;
-use crate::workspace::text;
+use super::{programs::Program, selection::Selection};
 
 /// One process that ends well or not.
 pub(super) struct Case {
@@ -21,53 +17,90 @@ pub(super) struct Case {
 }
 
 /// Every test of a program as a process of its own, or all in one where they share a server.
-pub(super) fn cases(program: &Program) -> Vec<Case> {
-    let Program {
-        package, target, ..
-    } = program;
+pub(super) fn cases(program: &Program, selection: &Selection) -> Vec<Case> {
     let case = |name: &str, arguments: &[&str], again: String| {
         let mut command = Command::new(&program.path);
         command
+            .args(["--exact", "--include-ignored", "--nocapture"])
             .args(arguments)
             .current_dir(&program.folder)
             .env("CARGO_MANIFEST_DIR", &program.folder);
         Case {
-            package: package.clone(),
+            package: program.package.clone(),
             name: name.to_owned(),
-            is_alone: false,
+            is_alone: program.settings.is_alone,
             command,
             again,
         }
     };
-    let again = format!("cargo test -p {package} {target}");
-    if program.is_shared {
-        return vec![case(target, &[], again)];
+    let (selected, others): (Vec<_>, Vec<_>) = program
+        .candidates()
+        .partition(|(_, test)| selection.selects(test));
+    if program.settings.is_shared && !selected.is_empty() {
+        let skips: Vec<&str> = others
+            .iter()
+            .flat_map(|(name, _)| ["--skip", name])
+            .collect();
+        let name = format!(
+            "{} of {} tests with a shared server",
+            selected.len(),
+            program.tests.len()
+        );
+        return vec![case(
+            &name,
+            &skips,
+            "cargo xtask test NAME_OF_THE_FAILED_TEST".to_owned(),
+        )];
     }
-    let tests = program.tests.iter().map(|test| {
-        let arguments = ["--exact", test, "--nocapture"];
-        case(test, &arguments, format!("{again} -- --exact {test}"))
-    });
-    tests.collect()
+    let tests = selected.into_iter();
+    tests
+        .map(|(name, _)| case(name, &[name], format!("cargo xtask test {name}")))
+        .collect()
 }
 
-/// Marks the tests that a package's manifest names under `package.metadata.tests.alone`; a name that no test has is an
-/// error.
-pub(super) fn mark_alone(cases: &mut [Case], packages: &[Value]) -> anyhow::Result<()> {
-    for package in packages {
-        let Some(named) = package.pointer("/metadata/tests/alone") else {
-            continue;
+#[cfg(test)]
+mod tests {
+    use super::{
+        super::{Suite, programs::ProgramSettings},
+        *,
+    };
+
+    /// Returns the arguments of each process, after the three that all have.
+    fn arguments(is_shared: bool, selection: &Selection) -> Vec<String> {
+        let program = Program {
+            package: "store".to_owned(),
+            path: "tests".into(),
+            folder: ".".into(),
+            tests: [("read", false), ("write", false), ("outage", true)]
+                .map(|(name, is_slow)| (name.to_owned(), is_slow))
+                .into(),
+            settings: ProgramSettings {
+                suite: Suite::Cassandra,
+                is_shared,
+                is_alone: false,
+            },
         };
-        let package = text(package, "name")?;
-        let mut named: BTreeSet<String> = serde_json::from_value(named.clone())
-            .with_context(|| format!("metadata of {package}"))?;
-        for case in &mut *cases {
-            if case.package == package && named.remove(&case.name) {
-                case.is_alone = true;
-            }
-        }
-        if !named.is_empty() {
-            bail!("{package} has no tests named {named:?}");
-        }
+        let line = |case: &Case| {
+            let words: Vec<_> = case
+                .command
+                .get_args()
+                .skip(3)
+                .map(|word| word.to_string_lossy())
+                .collect();
+            words.join(" ")
+        };
+        cases(&program, selection).iter().map(line).collect()
     }
-    Ok(())
+
+    #[test]
+    fn tests_that_share_a_server_run_in_one_process_without_the_unselected_ones() {
+        let default = Selection::default();
+        assert_eq!(arguments(false, &default), ["read", "write"]);
+        assert_eq!(arguments(true, &default), ["--skip outage"]);
+        let other_suite = Selection {
+            only: vec![Suite::Unit],
+            ..default
+        };
+        assert!(arguments(true, &other_suite).is_empty());
+    }
 }

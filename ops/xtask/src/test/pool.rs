@@ -22,6 +22,8 @@ use crate::{children, interrupts::Interrupts};
 const LOOK: Duration = Duration::from_secs(1);
 /// Between two lines that tell what runs.
 const NEWS: Duration = Duration::from_secs(30);
+/// The text that `ringtail_testkit::skip` prints before the reason.
+const SKIP_MARKER: &str = "TEST SKIPPED: ";
 
 /// How cases are run.
 pub(super) struct Pool {
@@ -40,6 +42,8 @@ pub(super) struct Ended {
     pub(super) took: Duration,
     /// Why it failed.
     pub(super) failure: Option<String>,
+    /// The reason that the test gave for not running on this machine.
+    pub(super) skip_reason: Option<String>,
 }
 
 /// A case whose process runs.
@@ -170,11 +174,14 @@ impl Pool {
             said,
             ..
         } = case;
+        let output = String::from_utf8_lossy(&fs::read(&said)?).into_owned();
+        let skip_reason = output
+            .lines()
+            .find_map(|line| Some(line.split_once(SKIP_MARKER)?.1.to_owned()));
         if let Some(failure) = &failure {
-            let said = String::from_utf8_lossy(&fs::read(&said)?).into_owned();
             eprintln!(
                 "\n--- FAILED {package} {name}: {failure}\n{}\n--- again: {again}\n",
-                said.trim_end()
+                output.trim_end()
             );
         }
         fs::remove_file(&said)?;
@@ -183,6 +190,7 @@ impl Pool {
             name,
             took,
             failure,
+            skip_reason,
         })
     }
 }
@@ -226,6 +234,11 @@ mod tests {
 
     /// Name and failure of each case, in the order in which they ended.
     fn run(places: usize, cases: Vec<Case>) -> Vec<(String, Option<String>)> {
+        let ended = run_pool(places, cases).into_iter();
+        ended.map(|case| (case.name, case.failure)).collect()
+    }
+
+    fn run_pool(places: usize, cases: Vec<Case>) -> Vec<Ended> {
         children::adopt_orphans().unwrap();
         let folder = tempfile::tempdir().unwrap();
         let pool = Pool {
@@ -236,9 +249,6 @@ mod tests {
         let ended = pool.run(cases, &Interrupts::listen().unwrap()).unwrap();
         assert_eq!(fs::read_dir(folder.path()).unwrap().count(), 0);
         ended
-            .into_iter()
-            .map(|case| (case.name, case.failure))
-            .collect()
     }
 
     fn is_running(id: &str) -> bool {
@@ -266,6 +276,23 @@ mod tests {
             "{ended:?}"
         );
         assert_eq!(ended[2].0, "lone");
+    }
+
+    #[test]
+    fn a_skip_is_read_from_the_output() {
+        let skips = case(
+            "skips",
+            "echo 'test full_disk ... TEST SKIPPED: needs root' >&2",
+        );
+        let ended = run_pool(1, vec![skips, case("passes", "echo ok")]);
+        assert_eq!(ended[0].skip_reason.as_deref(), Some("needs root"));
+        assert_eq!(ended[1].skip_reason, None);
+    }
+
+    #[test]
+    fn the_skip_marker_is_the_one_that_the_testkit_prints() {
+        let source = include_str!("../../../../storage/testkit/src/skip.rs");
+        assert!(source.contains(&format!("\"{SKIP_MARKER}{{reason}}")));
     }
 
     #[test]

@@ -1,38 +1,75 @@
 //! The test programs that cargo has built, and the tests that each of them lists.
+//!
+//! A test is slow if it has `#[ignore]`. A manifest assigns its integration test programs to suites:
+//!
+//! ```toml
+//! [package.metadata.test-programs]
+//! mirror = { suite = "cassandra", shared = true }
+//! rings = { suite = "chaos", alone = true }
+//! ```
 
 use std::{
     path::{Path, PathBuf},
     process::{Command, Stdio},
 };
 
-use anyhow::{Context, bail, ensure};
+use anyhow::{Context, anyhow, bail, ensure};
+use clap::ValueEnum as _;
 use serde_json::Value;
 
+use super::selection::{Candidate, Suite};
 use crate::{
     run::{cargo, read},
     workspace::{Workspace, folder_of, text},
 };
 
+const SETTINGS: &str = "/metadata/test-programs";
+
 /// One test program and what is in it.
 pub(super) struct Program {
     /// The package's name.
     pub(super) package: String,
-    /// Made of the crate's `tests/`, not of its sources.
-    pub(super) is_integration: bool,
-    /// Arguments of `cargo test` that choose this program.
-    pub(super) target: String,
     pub(super) path: PathBuf,
     /// The package's folder, where its tests run.
     pub(super) folder: PathBuf,
-    pub(super) tests: Vec<String>,
-    /// Its tests share a server, so that it runs as one.
-    pub(super) is_shared: bool,
+    /// The name of each test, and whether the test is slow.
+    pub(super) tests: Vec<(String, bool)>,
+    pub(super) settings: ProgramSettings,
 }
 
-/// Builds with these options of `cargo test` and asks each program what is in it.
-pub(super) fn programs(workspace: &Workspace, options: &[&str]) -> anyhow::Result<Vec<Program>> {
-    let mut build = cargo(&workspace.root, &["test", "--no-run", "--workspace"]);
-    build.args(options);
+/// A program's entry in its manifest.
+#[derive(Debug, PartialEq, Eq)]
+pub(super) struct ProgramSettings {
+    pub(super) suite: Suite,
+    /// Its tests share a server, so that it runs as one.
+    pub(super) is_shared: bool,
+    /// No other test runs at the same time as one of this program's tests.
+    pub(super) is_alone: bool,
+}
+
+impl Program {
+    /// Returns each test's name within the program, and its description for the selection.
+    pub(super) fn candidates(&self) -> impl Iterator<Item = (&str, Candidate)> {
+        self.tests.iter().map(|(name, is_slow)| {
+            let candidate = Candidate {
+                suite: self.settings.suite,
+                name: format!("{} {name}", self.package),
+                is_slow: *is_slow,
+            };
+            (name.as_str(), candidate)
+        })
+    }
+}
+
+/// Builds the binary and all test programs, and lists their tests.
+///
+/// Every selection builds the whole workspace. A part of it would select other features and compile the dependencies again.
+pub(super) fn build(workspace: &Workspace) -> anyhow::Result<Vec<Program>> {
+    for package in workspace.packages()? {
+        ensure_settings_match(package)?;
+    }
+    let mut build = cargo(&workspace.root, &["build", "--profile", "test"]);
+    build.args(["--workspace", "--tests", "--bin", "ringtail"]);
     build.args(["--message-format", "json-render-diagnostics"]);
     build.stderr(Stdio::inherit());
     let messages = read(&mut build)?;
@@ -56,83 +93,146 @@ pub(super) fn programs(workspace: &Workspace, options: &[&str]) -> anyhow::Resul
 }
 
 fn program(package: &Value, message: &Value, path: &str) -> anyhow::Result<Program> {
-    let (package, folder) = (text(package, "name")?, folder_of(package)?);
-    let built = message.get("target").context("a program has a target")?;
-    let name = text(built, "name")?;
-    let target = match built.pointer("/kind/0").and_then(Value::as_str) {
-        Some("test") => format!("--test {name}"),
-        Some("bin") => format!("--bin {name}"),
-        _ => "--lib".to_owned(),
+    let (package_name, folder) = (text(package, "name")?, folder_of(package)?);
+    let target = message.get("target").context("a program has a target")?;
+    let name = text(target, "name")?;
+    let context = || format!("test program {name} of {package_name}");
+    let tests = list(folder, Path::new(path)).with_context(context)?;
+    let settings = if is_integration_test(target) {
+        ensure!(!tests.is_empty(), "{} lists no tests", context());
+        settings(
+            package.pointer(&format!("{SETTINGS}/{name}")),
+            Suite::Integration,
+        )
+    } else {
+        settings(None, Suite::Unit)
     };
-    let listed = list(folder, Path::new(path)).with_context(|| format!("{package} {target}"))?;
-    let is_integration = target.starts_with("--test");
-    ensure!(
-        !is_integration || !listed.tests.is_empty(),
-        "{package} {target} lists no tests"
-    );
     Ok(Program {
-        package: package.to_owned(),
-        is_integration,
-        target,
+        package: package_name.to_owned(),
         path: path.into(),
         folder: folder.to_owned(),
-        tests: listed.tests,
-        is_shared: listed.is_shared,
+        tests,
+        settings: settings.with_context(context)?,
     })
 }
 
-/// Names of tests, and whether they need one another.
-#[derive(Debug, Default, PartialEq, Eq)]
-struct Listed {
-    tests: Vec<String>,
-    is_shared: bool,
+fn is_integration_test(target: &Value) -> bool {
+    target.pointer("/kind/0").is_some_and(|kind| kind == "test")
 }
 
-fn list(folder: &Path, program: &Path) -> anyhow::Result<Listed> {
-    let ask = |more: &[&str]| {
-        read(
-            Command::new(program)
-                .current_dir(folder)
-                // In one word: programs of trials take a word without a dash for a filter.
-                .args(["--list", "--format=terse"])
-                .args(more),
-        )
+fn settings(entry: Option<&Value>, suite: Suite) -> anyhow::Result<ProgramSettings> {
+    let mut settings = ProgramSettings {
+        suite,
+        is_shared: false,
+        is_alone: false,
     };
-    let mut all = names(&ask(&[])?)?;
-    if !all.is_shared {
-        let ignored = names(&ask(&["--ignored"])?)?;
-        all.tests.retain(|test| !ignored.tests.contains(test));
-    }
-    Ok(all)
-}
-
-/// `NAME: test` is one that runs alone, `NAME: trial` one that shares a server with those around it.
-fn names(listing: &str) -> anyhow::Result<Listed> {
-    let mut listed = Listed::default();
-    for line in listing.lines() {
-        match line.rsplit_once(": ") {
-            Some((name, "test")) => listed.tests.push(name.to_owned()),
-            Some((name, "trial")) => {
-                listed.tests.push(name.to_owned());
-                listed.is_shared = true;
+    let Some(entry) = entry else {
+        return Ok(settings);
+    };
+    for (key, value) in entry.as_object().context("its settings must be a table")? {
+        match (key.as_str(), value) {
+            ("suite", Value::String(name)) => {
+                settings.suite = Suite::from_str(name, false).map_err(|error| anyhow!(error))?;
             }
-            _ => bail!("a line that names no test: {line}"),
+            ("shared", Value::Bool(is_shared)) => settings.is_shared = *is_shared,
+            ("alone", Value::Bool(is_alone)) => settings.is_alone = *is_alone,
+            _ => bail!("invalid setting {key} = {value}"),
         }
     }
-    Ok(listed)
+    Ok(settings)
+}
+
+/// Fails if the manifest has settings for a test program that does not exist, as it would after a rename.
+fn ensure_settings_match(package: &Value) -> anyhow::Result<()> {
+    let entries = package.pointer(SETTINGS).and_then(Value::as_object);
+    let targets = package.get("targets").and_then(Value::as_array);
+    for (name, _) in entries.into_iter().flatten() {
+        let mut programs = targets
+            .into_iter()
+            .flatten()
+            .filter(|target| is_integration_test(target));
+        ensure!(
+            programs.any(|target| target.get("name").is_some_and(|found| found == name)),
+            "the manifest of {} has settings for the test program {name}, which does not exist",
+            text(package, "name")?
+        );
+    }
+    Ok(())
+}
+
+fn list(folder: &Path, program: &Path) -> anyhow::Result<Vec<(String, bool)>> {
+    let names_with = |options: &[&str]| {
+        let mut command = Command::new(program);
+        command
+            .current_dir(folder)
+            .args(["--list", "--format=terse"]);
+        names(&read(command.args(options))?)
+    };
+    let ignored = names_with(&["--ignored"])?;
+    let tests = names_with(&[])?.into_iter().map(|name| {
+        let is_slow = ignored.contains(&name);
+        (name, is_slow)
+    });
+    Ok(tests.collect())
+}
+
+/// Parses lines of the form `NAME: test`.
+fn names(listing: &str) -> anyhow::Result<Vec<String>> {
+    let name = |line: &str| {
+        let name = line.strip_suffix(": test").map(str::to_owned);
+        name.with_context(|| format!("a line that names no test: {line}"))
+    };
+    listing.lines().map(name).collect()
 }
 
 #[cfg(test)]
 mod tests {
+    use serde_json::json;
+
     use super::*;
 
     #[test]
-    fn tests_are_told_from_trials() {
-        let listed = names("module::claim: test\nother: test\n").unwrap();
-        assert_eq!(listed.tests, ["module::claim", "other"]);
-        assert!(!listed.is_shared);
-        assert!(names("with_a_server: trial\n").unwrap().is_shared);
-        assert_eq!(names("").unwrap(), Listed::default());
+    fn a_listing_holds_only_test_names() {
+        assert_eq!(
+            names("module::claim: test\nother: test\n").unwrap(),
+            ["module::claim", "other"]
+        );
+        assert!(names("").unwrap().is_empty());
         names("thread 'main' panicked").unwrap_err();
+    }
+
+    #[test]
+    fn unknown_settings_and_suites_are_errors() {
+        let parse = |entry: Value| settings(Some(&entry), Suite::Integration);
+        let expected = ProgramSettings {
+            suite: Suite::E2e,
+            is_shared: false,
+            is_alone: true,
+        };
+        assert_eq!(
+            parse(json!({"suite": "e2e", "alone": true})).unwrap(),
+            expected
+        );
+        for entry in [
+            json!({"suite": "typo"}),
+            json!({"alon": true}),
+            json!({"shared": 1}),
+            json!("e2e"),
+        ] {
+            parse(entry).unwrap_err();
+        }
+    }
+
+    #[test]
+    fn settings_for_a_missing_program_are_an_error() {
+        let package = |program: &str| {
+            json!({
+                "name": "store",
+                "metadata": {"test-programs": {"rings": {}}},
+                "targets": [{"name": program, "kind": ["test"]}],
+            })
+        };
+        ensure_settings_match(&package("rings")).unwrap();
+        ensure_settings_match(&package("renamed")).unwrap_err();
     }
 }

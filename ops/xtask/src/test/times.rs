@@ -82,6 +82,7 @@ mod tests {
             name: name.to_owned(),
             took: Duration::from_secs(seconds),
             failure: failure.map(str::to_owned),
+            skip_reason: None,
         };
         note(&[ended("quick", 1, None), ended("slow", 5, None)], &file).expect("it is written");
         note(&[ended("quick", 9, Some("stuck"))], &file).expect("it is written");
@@ -103,6 +104,7 @@ mod tests {
             name: name.to_owned(),
             took: Duration::from_secs(seconds),
             failure: None,
+            skip_reason: None,
         };
         let cases = [
             ended("log", "quick", 1),

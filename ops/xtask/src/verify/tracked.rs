@@ -29,6 +29,41 @@ pub(crate) fn text(root: &Path, file: &str) -> anyhow::Result<Option<String>> {
     Ok(String::from_utf8(bytes).ok())
 }
 
+/// A hand-written text file.
+pub(crate) struct SourceFile {
+    /// The path from the repository's root.
+    pub(crate) path: String,
+    pub(crate) text: String,
+}
+
+#[cfg(test)]
+impl SourceFile {
+    pub(crate) fn new(path: &str, text: &str) -> Self {
+        Self {
+            path: path.to_owned(),
+            text: text.to_owned(),
+        }
+    }
+}
+
+/// Reads the text files that are not generated.
+pub(crate) fn sources(root: &Path, files: &[String]) -> anyhow::Result<Vec<SourceFile>> {
+    let mut sources = Vec::new();
+    for path in files.iter().filter(|path| !is_generated(path)) {
+        sources.extend(text(root, path)?.map(|text| SourceFile {
+            path: path.clone(),
+            text,
+        }));
+    }
+    Ok(sources)
+}
+
+fn is_generated(path: &str) -> bool {
+    path.contains("/generated/")
+        || path.contains("/dist/")
+        || path.starts_with("ops/docs/reference/")
+}
+
 /// Lock files hold names and hashes, no address of whichever registry answered.
 pub(crate) fn lock_file_violations(root: &Path, files: &[String]) -> anyhow::Result<Vec<String>> {
     let mut found = Vec::new();

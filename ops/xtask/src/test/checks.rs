@@ -1,0 +1,147 @@
+//! The tests that are neither Rust nor browser tests: scripts and installations. They run one after another.
+
+use std::process::Command;
+
+use super::selection::{Candidate, Suite};
+use crate::{
+    build, install, package, prerequisites,
+    run::{command, run},
+    workspace::Workspace,
+};
+
+/// The runs that include a check.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Tier {
+    /// Every run.
+    Smoke,
+    /// Full runs.
+    Slow,
+    /// Full runs. The check injects faults into a configuration, and its script must detect each one.
+    InjectedFaults,
+}
+
+/// One test.
+pub(super) struct Check {
+    pub(super) suite: Suite,
+    pub(super) tier: Tier,
+    name: &'static str,
+    pub(super) run: CheckFn,
+}
+
+type CheckFn = fn(&Workspace) -> anyhow::Result<()>;
+
+impl Check {
+    /// Describes the check for the selection.
+    pub(super) fn candidate(&self) -> Candidate {
+        let suffix = match self.tier {
+            Tier::InjectedFaults => " with injected faults",
+            Tier::Smoke | Tier::Slow => "",
+        };
+        Candidate {
+            suite: self.suite,
+            name: format!("{}: {}{suffix}", self.suite, self.name),
+            is_slow: self.tier != Tier::Smoke,
+        }
+    }
+}
+
+const fn check(suite: Suite, tier: Tier, name: &'static str, run: CheckFn) -> Check {
+    Check {
+        suite,
+        tier,
+        name,
+        run,
+    }
+}
+
+/// The checks that run before the build, because the binary embeds the web files.
+#[rustfmt::skip]
+pub(super) const BEFORE_BUILD: &[Check] = &[
+    check(Suite::Web, Tier::Smoke, "built files", build::front_ends),
+    check(Suite::Web, Tier::Smoke, "tracker", |workspace| npm_test(workspace, "node/tracker")),
+    check(Suite::Web, Tier::Smoke, "dashboard", |workspace| npm_test(workspace, "node/dashboard")),
+];
+
+/// The checks that may use the development binary.
+#[rustfmt::skip]
+pub(super) const AFTER_BUILD: &[Check] = {
+    use {Suite::{Engines, Install, Ops, Package}, Tier::{InjectedFaults, Slow, Smoke}};
+    &[
+        check(Package, Smoke, "service file", package::check_service),
+        check(Package, Slow, "installation with dpkg", package::check_installation),
+        check(Package, Slow, "containers", package::check_containers),
+        check(Install, Smoke, "copied binary", install::copied),
+        check(Install, Slow, "cargo install", install::installed),
+        check(Ops, Smoke, "metric names", metric_names),
+        check(Ops, Slow, "haproxy", |workspace| haproxy(workspace, &[])),
+        check(Ops, Slow, "keepalived", |workspace| keepalived(workspace, &[])),
+        check(Ops, Slow, "prometheus", |workspace| prometheus(workspace, &[])),
+        check(Ops, Slow, "chart", |workspace| chart(workspace, false)),
+        check(Ops, InjectedFaults, "haproxy", |workspace| haproxy(workspace, INJECT)),
+        check(Ops, InjectedFaults, "keepalived", |workspace| keepalived(workspace, INJECT)),
+        check(Ops, InjectedFaults, "prometheus", |workspace| prometheus(workspace, INJECT)),
+        check(Ops, InjectedFaults, "chart", |workspace| chart(workspace, true)),
+        check(Engines, Smoke, "generated views", generated_views),
+        check(Engines, Slow, "queries", |workspace| engines(workspace, &[])),
+        check(Engines, InjectedFaults, "queries", |workspace| engines(workspace, INJECT)),
+    ]
+};
+
+/// The option that makes a script inject its faults.
+const INJECT: &[&str] = &["--planted"];
+const PROMETHEUS_CHECK: &str = "ops/monitoring/prometheus/check";
+
+fn npm_test(workspace: &Workspace, front_end: &str) -> anyhow::Result<()> {
+    let folder = workspace.root.join(front_end);
+    build::npm_packages(&folder)?;
+    run(&mut command(&folder, "npm", &["run", "test"]))
+}
+
+fn haproxy(workspace: &Workspace, options: &[&str]) -> anyhow::Result<()> {
+    prerequisites::for_haproxy()?;
+    run(script(workspace, "ops/deploy/haproxy/test", options).arg(workspace.binary("debug")))
+}
+
+fn keepalived(workspace: &Workspace, options: &[&str]) -> anyhow::Result<()> {
+    prerequisites::for_keepalived()?;
+    run(&mut script(
+        workspace,
+        "ops/deploy/keepalived/test",
+        options,
+    ))
+}
+
+fn metric_names(workspace: &Workspace) -> anyhow::Result<()> {
+    run(&mut script(
+        workspace,
+        PROMETHEUS_CHECK,
+        &["--without-promtool"],
+    ))
+}
+
+fn prometheus(workspace: &Workspace, options: &[&str]) -> anyhow::Result<()> {
+    prerequisites::for_prometheus()?;
+    run(&mut script(workspace, PROMETHEUS_CHECK, options))
+}
+
+fn chart(workspace: &Workspace, injects_faults: bool) -> anyhow::Result<()> {
+    let helm = prerequisites::helm(&workspace.tools())?;
+    package::check_chart(workspace, &helm, injects_faults)
+}
+
+fn generated_views(workspace: &Workspace) -> anyhow::Result<()> {
+    run(&mut script(workspace, "ops/engines/test/smoke", &[]))
+}
+
+fn engines(workspace: &Workspace, options: &[&str]) -> anyhow::Result<()> {
+    prerequisites::for_engines()?;
+    let mut test = script(workspace, "ops/engines/test/run", options);
+    run(test
+        .arg("--tools")
+        .arg(workspace.tools())
+        .arg(workspace.binary("debug")))
+}
+
+fn script(workspace: &Workspace, path: &str, options: &[&str]) -> Command {
+    command(&workspace.root, workspace.root.join(path), options)
+}
