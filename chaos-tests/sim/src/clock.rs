@@ -47,19 +47,13 @@ pub(crate) fn elapsed() -> Duration {
     turmoil::sim_elapsed().unwrap_or_default()
 }
 
-impl ringtail_router::Clock for SimClock {
+impl ringtail_threads::Clock for SimClock {
     fn now(&self) -> UnixMillis {
         self.wall()
     }
 
     fn elapsed(&self) -> Duration {
         elapsed()
-    }
-}
-
-impl ringtail_partition::Clock for SimClock {
-    fn monotonic_ms(&self) -> u64 {
-        elapsed().as_millis() as u64
     }
 }
 

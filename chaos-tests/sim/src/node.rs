@@ -11,7 +11,7 @@ mod settings;
 use std::sync::Arc;
 
 use ringtail_checkpoint::CheckpointStore;
-use ringtail_hosting::{Hosting, Leftovers};
+use ringtail_membership::{Hosting, Leftovers};
 use ringtail_metadata::{Actor, METADATA_GROUP, Metadata, MetadataMachine, RingLink};
 use ringtail_proto::NodeId;
 use ringtail_raft::RaftNode;

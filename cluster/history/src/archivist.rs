@@ -12,11 +12,10 @@ use parking_lot::Mutex;
 use ringtail_archive::Archive;
 use ringtail_partition::{ArchiveState, Partitions};
 use ringtail_proto::GroupId;
-use ringtail_threads::boxed;
+use ringtail_threads::{boxed, ticker};
 use tokio::{
     sync::Semaphore,
     task::{AbortHandle, JoinSet},
-    time::{MissedTickBehavior, interval},
 };
 
 use crate::{
@@ -118,8 +117,7 @@ impl Archivist {
     /// Rounds of each group until it is aborted: one that waits for others holds up no other.
     #[boxed]
     pub async fn run(self: Arc<Self>) {
-        let mut ticks = interval(Duration::from_millis(self.options.round_interval_ms.max(1)));
-        ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
+        let mut ticks = ticker(Duration::from_millis(self.options.round_interval_ms));
         let turns = Arc::new(Semaphore::new(self.options.groups_at_once_max.max(1)));
         let mut rounds = JoinSet::new();
         let mut running: BTreeMap<GroupId, AbortHandle> = BTreeMap::new();

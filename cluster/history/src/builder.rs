@@ -6,8 +6,7 @@ use parking_lot::Mutex;
 use ringtail_archive::{Archive, Replay, ReplayItem, Selection};
 use ringtail_partition::{ApplyAt, GenerationBuild, Partitions, PastSlice, SiteChange, Unbuilt};
 use ringtail_proto::{GroupId, LogIndex, SiteGeneration, SiteId};
-use ringtail_threads::boxed;
-use tokio::time::{MissedTickBehavior, interval};
+use ringtail_threads::{boxed, ticker};
 
 use crate::{HistoryError, HistoryOptions, Removal, Wishes};
 
@@ -65,8 +64,7 @@ impl Builder {
     /// Rounds until it is aborted.
     #[boxed]
     pub async fn run(self: Arc<Self>) {
-        let mut ticks = interval(Duration::from_millis(self.options.round_interval_ms.max(1)));
-        ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
+        let mut ticks = ticker(Duration::from_millis(self.options.round_interval_ms));
         loop {
             ticks.tick().await;
             self.run_once().await;

@@ -8,8 +8,8 @@ use ringtail_proto::{
     Generation, SiteId,
     stored::{GenerationBegin, GenerationCommand, generation_command::Change},
 };
-use ringtail_threads::boxed;
-use tokio::time::{MissedTickBehavior, interval, timeout};
+use ringtail_threads::{boxed, ticker};
+use tokio::time::timeout;
 
 use crate::{HistoryError, HistoryOptions, SiteWish, WantedGeneration, Wishes};
 
@@ -43,8 +43,7 @@ impl GenerationKeeper {
     /// Rounds until it is aborted.
     #[boxed]
     pub async fn run(self: Arc<Self>) {
-        let mut ticks = interval(Duration::from_millis(self.options.round_interval_ms.max(1)));
-        ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
+        let mut ticks = ticker(Duration::from_millis(self.options.round_interval_ms));
         loop {
             ticks.tick().await;
             self.run_once().await;

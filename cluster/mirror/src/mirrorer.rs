@@ -12,11 +12,8 @@ use ringtail_cassandra::{Mirror, MirrorState};
 use ringtail_metadata::{Directory, LEVEL_5};
 use ringtail_partition::{MirrorTurn, Partitions};
 use ringtail_proto::GroupId;
-use ringtail_threads::boxed;
-use tokio::{
-    sync::Semaphore,
-    time::{MissedTickBehavior, interval, timeout},
-};
+use ringtail_threads::{boxed, ticker};
+use tokio::{sync::Semaphore, time::timeout};
 
 use crate::{
     GroupMirror, MirrorerOptions, MirroringError,
@@ -68,8 +65,7 @@ impl Mirrorer {
     }
 
     async fn mirror_groups(&self) {
-        let mut ticks = interval(Duration::from_millis(self.options.round_interval_ms.max(1)));
-        ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
+        let mut ticks = ticker(Duration::from_millis(self.options.round_interval_ms));
         let room = Semaphore::new(self.options.groups_at_once.max(1));
         let mut turns = FuturesUnordered::new();
         let mut under_way = BTreeSet::new();
@@ -233,8 +229,7 @@ impl Mirrorer {
 
     /// Without traffic nobody else would notice that the servers are gone.
     async fn look_again_and_again(&self) {
-        let mut ticks = interval(Duration::from_millis(self.options.look_interval_ms.max(1)));
-        ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
+        let mut ticks = ticker(Duration::from_millis(self.options.look_interval_ms));
         loop {
             ticks.tick().await;
             if let Err(error) = self.mirror.look().await {

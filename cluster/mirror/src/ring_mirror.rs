@@ -6,8 +6,7 @@ use ringtail_cassandra::{Mirror, MirrorError};
 use ringtail_checkpoint::RawRow;
 use ringtail_metadata::{METADATA_GROUP, Metadata, row_of_new_ring};
 use ringtail_proto::{LogIndex, UnixMillis};
-use ringtail_threads::boxed;
-use tokio::time::{MissedTickBehavior, interval};
+use ringtail_threads::{boxed, ticker};
 
 use crate::{MirroringError, group_state::GroupState};
 
@@ -30,8 +29,7 @@ impl RingMirror {
     /// Looks again and again until it is aborted; writes while `leads` says that this node leads them.
     #[boxed]
     pub async fn run(self, leads: impl Fn() -> bool + Send + Sync + 'static) {
-        let mut ticks = interval(LOOK_INTERVAL);
-        ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
+        let mut ticks = ticker(LOOK_INTERVAL);
         let mut written = None;
         loop {
             ticks.tick().await;

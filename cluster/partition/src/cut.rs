@@ -11,11 +11,14 @@ use ringtail_proto::{
     GroupId, LogIndex, SiteGeneration, SiteId, UnixMillis, stored::ArchiveObject,
 };
 use ringtail_raft::{Committed, LogPosition};
-use ringtail_threads::{boxed, spawn_blocking};
+use ringtail_threads::{Clock, boxed, spawn_blocking};
 
 use crate::{
-    Clock, LogSource, PartitionError, Partitions, complete_generations, floor_row::FloorRow,
-    generations, generations::Generations, manifest::without_beginning, node_state::NodeState,
+    LogSource, PartitionError, Partitions, complete_generations,
+    floor_row::FloorRow,
+    generations::{self, Generations},
+    manifest::without_beginning,
+    node_state::NodeState,
     partition::Partition,
 };
 

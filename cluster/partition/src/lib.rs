@@ -16,7 +16,6 @@
 mod apply;
 mod archive_objects;
 mod capped;
-mod clock;
 mod complete_generations;
 mod cut;
 mod duties;
@@ -72,7 +71,6 @@ mod verdict_counts;
 mod visits;
 
 pub use archive_objects::{ArchiveManifest, SealedEntries};
-pub use clock::{Clock, SystemClock};
 pub use cut::{GroupCut, row_of_new_ring, rows_without_past, rules_of_generations};
 pub use duties::DutyReport;
 pub use error::{PartitionError, SiteError};

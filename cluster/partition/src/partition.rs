@@ -9,11 +9,11 @@ use parking_lot::{Mutex, RwLock};
 use ringtail_checkpoint::{CheckpointStore, GroupStore, StoreError};
 use ringtail_proto::{GroupId, SiteGeneration, UnixMillis};
 use ringtail_raft::LogPosition;
-use ringtail_threads::spawn_blocking;
+use ringtail_threads::{Clock, spawn_blocking};
 use tokio::sync::{RwLock as Gate, RwLockReadGuard as Entrance};
 
 use crate::{
-    Clock, LogSource, PartitionError, PartitionOptions, SiteError, SiteMachine, Spawner,
+    LogSource, PartitionError, PartitionOptions, SiteError, SiteMachine, Spawner,
     capped::CappedSince, complete_generations::complete_generations, cut::LogHolds,
     floor_row::FloorRow, group_history::GroupHistory, mirroring::forget_noting,
     node_state::NodeState, progress::Progress, quiet::Quiet, recent_verdicts::RecentVerdicts,

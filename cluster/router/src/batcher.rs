@@ -7,10 +7,12 @@ use std::{collections::BTreeMap, sync::Arc};
 
 use actix::{Actor, ActorContext as _, AsyncContext as _, Context, Handler, SpawnHandle};
 use ringtail_proto::{GroupId, UnixMillis};
+use ringtail_threads::Clock;
 use tokio::sync::oneshot;
 
+use self::messages::Wake;
 use crate::{
-    Clock, GroupLeadership, LeaderLink, ReplicatedLog, RouteError, RouterOptions,
+    GroupLeadership, LeaderLink, ReplicatedLog, RouteError, RouterOptions,
     entry::Journey,
     lane_state::{Outage, Pipeline},
     queue::Queue,
@@ -18,7 +20,6 @@ use crate::{
     stage_metrics::ReplicateMetrics,
 };
 
-use messages::Wake;
 pub(crate) use messages::{Drain, SetLocal, Started, Stop, Submit};
 
 /// One group's batcher. While the pipeline is full, submissions gather, so entries grow with the load and a single

@@ -12,11 +12,10 @@
 //! - **Nothing is lost silently.** Whatever is not acknowledged is answered with an error and counted.
 //!
 //! It deliberately knows neither what an event means nor how a log replicates: [`ReplicatedLog`] is the seam to the
-//! latter, [`GroupLeadership`] to who leads, [`LeaderLink`] and [`SpoolLink`] to the other nodes, [`Clock`] to time.
+//! latter, [`GroupLeadership`] to who leads, [`LeaderLink`] and [`SpoolLink`] to the other nodes, [`Clock`](ringtail_threads::Clock) to time.
 
 mod batcher;
 mod budget;
-mod clock;
 mod draft;
 mod durability;
 mod entry;
@@ -39,7 +38,6 @@ mod submission;
 mod waiting;
 mod weight;
 
-pub use clock::{Clock, SystemClock};
 pub use durability::{Applied, Durability};
 pub use error::RouteError;
 pub use gate::IngestGate;

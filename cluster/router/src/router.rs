@@ -14,11 +14,12 @@ use ringtail_proto::{
     stored::{ImportMark, SiteCommand},
 };
 use ringtail_ring::SlotTable;
-use ringtail_threads::boxed;
+use ringtail_threads::{Clock, boxed};
 use tokio::sync::oneshot;
 
+use self::lane::Lane;
 use crate::{
-    Clock, CommandSubmission, GroupLeadership, IngestGate, LeaderLink, ReplicatedLog, RouteError,
+    CommandSubmission, GroupLeadership, IngestGate, LeaderLink, ReplicatedLog, RouteError,
     RouterOptions, SpoolLink, SpoolPlace, Submission,
     batcher::{Drain, SetLocal, Stop},
     budget::{Budget, Charge},
@@ -28,8 +29,6 @@ use crate::{
     submission::Ticket,
     weight::bytes_of,
 };
-
-use lane::Lane;
 
 /// A command is small; this stands for its bytes in the budget.
 const COMMAND_BYTES: usize = 16 << 10;

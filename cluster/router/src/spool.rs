@@ -18,18 +18,21 @@ use hashbrown::HashMap;
 use parking_lot::Mutex;
 use ringtail_log::Disk;
 use ringtail_proto::{NodeId, UnixMillis};
-use ringtail_threads::{Backoff, Breaker, spawn_blocking};
+use ringtail_threads::{Backoff, Breaker, Clock, spawn_blocking};
 use tokio::{
     sync::{Notify, watch},
     time::timeout,
 };
 
-use crate::{Clock, RouteError, RouterOptions, SpoolLink, spool_metrics::SpoolMetrics};
-use directory::{Directory, FileKey};
-use file::Header;
+use self::{
+    directory::{Directory, FileKey},
+    file::Header,
+    index::Index,
+};
+use crate::{RouteError, RouterOptions, SpoolLink, spool_metrics::SpoolMetrics};
+
 pub(crate) use file::SpooledEntry;
 pub(crate) use forwarder::forward_spooled;
-use index::Index;
 pub(crate) use index::Usage;
 pub(crate) use keeper::{KeepRefusal, look_after_copies};
 

@@ -20,7 +20,7 @@ use ringtail_checkpoint::{EmbeddedOptions, EmbeddedStore};
 use ringtail_log::{LocalDisk, LogOptions, SegmentLog};
 use ringtail_partition::{
     ApplyAt, ArbiterSpawner, PartitionOptions, Partitions, Seams, SharedLog, SiteChange,
-    SiteCondition, SiteMachine, SiteMachineError, SiteState, SystemClock,
+    SiteCondition, SiteMachine, SiteMachineError, SiteState,
 };
 use ringtail_proto::{
     GroupId, HourStart, LogIndex, NodeId, RowReader, RowWrite, SiteGeneration, SiteId, SiteRow,
@@ -29,6 +29,7 @@ use ringtail_proto::{
 };
 use ringtail_raft::{Channels, Peering, RaftError, RaftNode, RaftOptions, Staging};
 use ringtail_ring::SlotTable;
+use ringtail_threads::SystemClock;
 use tokio::{
     net::TcpListener,
     task::JoinHandle,

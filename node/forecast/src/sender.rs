@@ -11,11 +11,10 @@ use std::{collections::HashMap, sync::Arc, time::Duration};
 
 use ringtail_metadata::{Actor, Alert, MailedReport, Metadata, Site};
 use ringtail_proto::SiteId;
-use ringtail_threads::{boxed, spawn_blocking};
+use ringtail_threads::{boxed, spawn_blocking, ticker};
 use tokio::{
     sync::Semaphore,
     task::{Id, JoinSet},
-    time::{MissedTickBehavior, interval},
 };
 
 use self::{allowance::Allowances, turn::Turn};
@@ -53,8 +52,7 @@ impl Sender {
     /// Runs until it is dropped. A site has one task at most, so a slow receiver holds up its own site alone.
     #[boxed]
     pub async fn run(options: SenderOptions) {
-        let mut rounds = interval(options.interval);
-        rounds.set_missed_tick_behavior(MissedTickBehavior::Delay);
+        let mut rounds = ticker(options.interval);
         let sender = Arc::new(Self {
             options,
             looks: Semaphore::new(LOOKS_MAX),

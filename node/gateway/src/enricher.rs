@@ -5,10 +5,11 @@ use std::{borrow::Cow, net::IpAddr, sync::Arc};
 use ringtail_proto::{
     Acquisition, Client, DropReason, Event, EventFlags, Place, Text, UnixMillis, VisitorId,
 };
+use ringtail_threads::Clock;
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
 use crate::{
-    Clock, GatewaySettings, Hit, Salts, SiteRules, Sites,
+    GatewaySettings, Hit, Salts, SiteRules, Sites,
     agents::{Agent, Agents},
     counters::Counters,
     countries::Countries,
@@ -24,7 +25,7 @@ use crate::{
 pub(crate) struct Enricher {
     pub(crate) sites: Arc<dyn Sites>,
     pub(crate) salts: Arc<Salts>,
-    pub(crate) clock: Clock,
+    pub(crate) clock: Arc<dyn Clock>,
     pub(crate) settings: GatewaySettings,
     pub(crate) agents: Agents,
     pub(crate) countries: Countries,
@@ -42,7 +43,7 @@ impl Enricher {
     pub(crate) fn new(
         sites: Arc<dyn Sites>,
         salts: Arc<Salts>,
-        clock: Clock,
+        clock: Arc<dyn Clock>,
         settings: GatewaySettings,
     ) -> Self {
         let seed = u128::from_le_bytes(random()) as u64;

@@ -3,11 +3,12 @@
 use std::{collections::BTreeMap, net::IpAddr, sync::Arc};
 
 use ringtail_proto::{DropReason, Event, EventId, SiteId, UnixMillis, Verdict, wire};
+use ringtail_threads::Clock;
 use tokio::sync::watch;
 
 use crate::{
-    Clock, CollectError, Durable, Encoding, Envelope, EventSink, EventsAnswer, GatewaySettings,
-    Hit, KeyGrant, LeftOut, PlausibleAnswer, Receipt, Salts, SaltsError, SiteRules, Sites, body,
+    CollectError, Durable, Encoding, Envelope, EventSink, EventsAnswer, GatewaySettings, Hit,
+    KeyGrant, LeftOut, PlausibleAnswer, Receipt, Salts, SaltsError, SiteRules, Sites, body,
     dialects::{
         collector,
         events::{self, DroppedEvent, Fault, LeftOutParts, Sender},
@@ -51,7 +52,7 @@ impl Gateway {
         sites: Arc<dyn Sites>,
         sink: Arc<dyn EventSink>,
         salts: Arc<Salts>,
-        clock: Clock,
+        clock: Arc<dyn Clock>,
     ) -> Self {
         let enricher = Enricher::new(sites, salts, clock, settings);
         let addresses = AddressBuckets::new(enricher.seed);

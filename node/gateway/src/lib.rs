@@ -5,14 +5,13 @@
 //! (the router) and answers with what became of them.
 //!
 //! What this crate deliberately does not know: how events are replicated and counted, where sites and keys are kept
-//! (it asks [`Sites`]), and what time it is (it asks its [`Clock`]). Raw addresses live in requests, in bounded
+//! (it asks [`Sites`]), and what time it is (it asks its [`Clock`](ringtail_threads::Clock)). Raw addresses live in requests, in bounded
 //! in-memory caches and nowhere else: no log, metric, file or event holds one.
 
 mod address;
 mod agents;
 mod body;
 mod channel;
-mod clock;
 mod counters;
 mod countries;
 mod dialects;
@@ -47,7 +46,6 @@ pub const LISTS: &str = include_str!("../data/lists.json");
 
 pub use address::{Network, TrustedProxies};
 pub use body::Encoding;
-pub use clock::Clock;
 pub use dialects::collector::CollectorService;
 pub use dialects::events::EventsAnswer;
 pub use dialects::pixel::PIXEL;

@@ -17,8 +17,7 @@ use std::{
 use arc_swap::ArcSwap;
 use parking_lot::Mutex;
 use ringtail_proto::{ImportPeriod, UnixMillis};
-
-use crate::Clock;
+use ringtail_threads::Clock;
 
 mod format;
 
@@ -56,7 +55,7 @@ impl ImportKey {
 /// The salts and import keys of this node.
 pub struct Salts {
     path: PathBuf,
-    clock: Clock,
+    clock: Arc<dyn Clock>,
     held: ArcSwap<Held>,
     writer: Mutex<()>,
 }
@@ -113,7 +112,7 @@ impl Salts {
     ///
     /// # Errors
     /// [`SaltsError`] when the file cannot be read, or is not ours.
-    pub fn open(path: &Path, clock: Clock) -> Result<Self, SaltsError> {
+    pub fn open(path: &Path, clock: Arc<dyn Clock>) -> Result<Self, SaltsError> {
         let mut held = match fs::read_to_string(path) {
             Ok(text) => format::read(&text).map_err(|fault| fault.at(path))?,
             Err(error) if error.kind() == io::ErrorKind::NotFound => Held::default(),

@@ -9,13 +9,15 @@ use std::{net::SocketAddr, path::PathBuf, process::ExitCode};
 
 use clap::{Args, Parser, Subcommand};
 use ringtail_cli::{LocalNode, complain};
+use ringtail_membership::{
+    JoinOptions,
+    data_directory::{read_addresses, read_token},
+};
 use ringtail_metadata::FEATURE_LEVEL;
 
 use crate::{
     config::{Config, Flags, Layers, data_directory, listen_address},
-    data_directory::{read_addresses, read_token},
-    exit::{Exit, ExitError},
-    ring::JoinOptions,
+    exit::{Exit, ExitError, exit_error},
 };
 
 /// Web and product analytics: one binary, identical nodes.
@@ -138,8 +140,16 @@ fn local_node() -> Result<LocalNode, ExitError> {
     Ok(LocalNode {
         named,
         usual: Config::default().data_directory,
-        address: |directory| Ok(read_addresses(directory)?.map(|addresses| addresses.http)),
-        token: |directory| Ok(read_token(directory)?.map(|token| token.expose().to_owned())),
+        address: |directory| {
+            Ok(read_addresses(directory)
+                .map_err(exit_error)?
+                .map(|addresses| addresses.http))
+        },
+        token: |directory| {
+            Ok(read_token(directory)
+                .map_err(exit_error)?
+                .map(|token| token.expose().to_owned()))
+        },
     })
 }
 
@@ -186,7 +196,7 @@ mod tests {
     use clap::CommandFactory as _;
 
     use super::*;
-    use crate::services::SiteChange;
+    use ringtail_services::admin::SiteChange;
 
     #[test]
     fn help_names_the_defaults_that_hold() {

@@ -1,8 +1,13 @@
 //! The node's configuration: defaults, then the file, then `RINGTAIL_*`, then flags; checked before anything starts.
 
 mod address;
+pub(crate) mod archive;
 mod environment;
+#[cfg_attr(not(feature = "forecast"), path = "config/forecast_disabled.rs")]
+pub(crate) mod forecast;
 mod layers;
+#[cfg_attr(not(feature = "mirror"), path = "config/mirror_disabled.rs")]
+pub(crate) mod mirror;
 
 use std::{net::SocketAddr, path::PathBuf};
 
@@ -13,7 +18,6 @@ use serde::{Deserialize, Serialize};
 
 use crate::{
     exit::{Exit, ExitError},
-    past,
     telemetry::{LogFormat, check_levels},
 };
 
@@ -249,7 +253,7 @@ impl Config {
                 self.peer_advertised
             ));
         }
-        if !["", past::OWN, past::NONE].contains(&self.archive.as_str()) {
+        if !["", archive::OWN, archive::NONE].contains(&self.archive.as_str()) {
             Location::parse(&self.archive).map_err(|error| error.to_string())?;
         }
         let is_named = |file: &PathBuf| !file.as_os_str().is_empty();

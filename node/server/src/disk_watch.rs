@@ -4,6 +4,7 @@ use std::{sync::Arc, time::Duration};
 
 use ringtail_checkpoint::{CheckpointStore, FreeSpace};
 use ringtail_router::IngestGate;
+use ringtail_threads::{JobRunner, ticker};
 
 use crate::exit::{Exit, ExitError};
 
@@ -14,7 +15,7 @@ const START_BYTES: u64 = 16 << 20;
 /// A node that starts on a full disk waits for room: what it cannot write it would take for damage.
 pub(crate) async fn wait_to_start(free: &dyn FreeSpace, reserve_bytes: u64) {
     let wanted_bytes = wanted_to_start(reserve_bytes);
-    let mut ticks = tokio::time::interval(INTERVAL);
+    let mut ticks = ticker(INTERVAL);
     let mut is_first = true;
     // Where the system does not tell, the start will.
     while let Ok(free_bytes) = free.free_bytes()
@@ -51,17 +52,16 @@ pub(crate) fn blame(error: ExitError, free: &dyn FreeSpace, reserve_bytes: u64) 
 }
 
 /// Looks at the disk for as long as the node runs.
-pub(crate) async fn watch(
+pub(crate) fn watch(
+    jobs: &mut JobRunner,
     free: Arc<dyn FreeSpace>,
     gate: Arc<IngestGate>,
     store: Arc<dyn CheckpointStore>,
     reserve_bytes: u64,
 ) {
-    let mut ticks = tokio::time::interval(INTERVAL);
-    loop {
-        ticks.tick().await;
+    jobs.call_every("disk watch", INTERVAL, move || {
         look(&*free, &gate, reserve_bytes.max(store.wanted_bytes()));
-    }
+    });
 }
 
 /// Looks at the disk once. To open again it takes a tenth more than to stay open, so that the gate does not flap.

@@ -6,28 +6,27 @@ mod http_server;
 
 use std::{io, net::TcpListener, sync::Arc, time::Duration};
 
-use actix_web::web::{self, ServiceConfig};
 use metrics_exporter_prometheus::PrometheusHandle;
-use ringtail_proto::wire::{self, v1};
+use ringtail_api::{grpc_routes, ready_routes, replaying_routes};
+use ringtail_membership::Health;
+use ringtail_proto::wire;
 use tokio::{sync::oneshot, task::JoinHandle};
 use tokio_rustls::TlsAcceptor;
 use tonic::transport::{Server as GrpcServer, server::TcpIncoming};
 use tonic_health::{pb::health_server::HealthServer, server::HealthService};
 
+use self::{
+    door::Door,
+    http_server::{HttpOptions, HttpServer, Routes},
+};
 use crate::{
     certificate::Certificate,
     config::Config,
     exit::{Exit, ExitError},
-    grpc::{AdminService, ReportsService, SubscriberService},
-    health::Health,
-    http,
     proxy_protocol::ProxyProtocol,
-    services::SignInLinks,
+    telemetry,
     wiring::Node,
 };
-
-use door::Door;
-use http_server::{HttpOptions, HttpServer, Routes};
 
 /// Of the connections that the system has room for, the share of gRPC: few clients, many events each.
 const GRPC_SHARE: u64 = 4;
@@ -125,12 +124,7 @@ pub(crate) fn start_replaying(
             tls: tls(certificate, HTTP),
         },
     };
-    let shown = web::Data::from(Arc::clone(health));
-    let metrics = web::Data::new(metrics.clone());
-    let routes = move |config: &mut ServiceConfig| {
-        config.app_data(shown.clone()).app_data(metrics.clone());
-        http::configure_replaying(config);
-    };
+    let routes = replaying_routes(Arc::clone(health), telemetry::renderer(metrics));
     let listener = listener.try_clone().map_err(fail)?;
     HttpServer::start(listener, options, Arc::clone(health), Arc::new(routes))
 }
@@ -141,44 +135,15 @@ fn tls(certificate: Option<&Arc<Certificate>>, protocol: &str) -> Option<TlsAcce
 
 /// The routes of a node that is ready.
 fn routes(node: &Node) -> Routes {
-    let view = web::Data::new(node.health_view.clone());
-    let metrics = web::Data::new(node.metrics.clone());
-    let admin = web::Data::new(node.services.admin.clone());
-    let sign_in_links = web::Data::new(SignInLinks::new(Arc::clone(&admin.clock)));
-    let reports = web::Data::new(node.services.reports.clone());
-    let realtime = web::Data::new(node.services.realtime.clone());
-    let imports = web::Data::new(node.services.imports.clone());
-    let lookup = web::Data::new(node.services.lookup.clone());
-    let status = web::Data::new(node.services.status.clone());
-    let ring = web::Data::new(node.services.ring.clone());
-    let archive = web::Data::new(node.services.archive.clone());
-    let backups = web::Data::new(node.services.backups.clone());
-    let subscriptions = web::Data::new(node.services.subscriptions.clone());
-    let reprocess = web::Data::new(node.services.reprocess.clone());
-    let erasures = web::Data::new(node.services.erasures.clone());
-    let forecasting = web::Data::new(node.forecasting.clone());
-    let gateway = web::Data::from(node.gateway.clone());
-    Arc::new(move |config| {
-        config
-            .app_data(view.clone())
-            .app_data(metrics.clone())
-            .app_data(admin.clone())
-            .app_data(sign_in_links.clone())
-            .app_data(reports.clone())
-            .app_data(forecasting.clone())
-            .app_data(realtime.clone())
-            .app_data(imports.clone())
-            .app_data(lookup.clone())
-            .app_data(status.clone())
-            .app_data(ring.clone())
-            .app_data(archive.clone())
-            .app_data(backups.clone())
-            .app_data(subscriptions.clone())
-            .app_data(reprocess.clone())
-            .app_data(erasures.clone());
-        ringtail_gateway::configure(config, gateway.clone());
-        http::configure(config);
-    })
+    let renderer = telemetry::renderer(&node.metrics);
+    let gateway = Arc::clone(&node.gateway);
+    Arc::new(ready_routes(
+        &node.services,
+        &node.forecasting,
+        gateway,
+        node.health_view.clone(),
+        renderer,
+    ))
 }
 
 type GrpcTask = JoinHandle<Result<(), tonic::transport::Error>>;
@@ -199,31 +164,17 @@ fn start_grpc(
     let reflection_v1 = reflection().build_v1().map_err(io::Error::other)?;
     // evans and older releases of Postman and Kreya ask for no other.
     let reflection_v1alpha = reflection().build_v1alpha().map_err(io::Error::other)?;
-    let admin = AdminService {
-        admin: node.services.admin.clone(),
-        status: node.services.status.clone(),
-    };
     let (stop, stopped) = oneshot::channel::<()>();
     let server = GrpcServer::builder()
         .initial_stream_window_size(Some(STREAM_WINDOW_BYTES))
         .initial_connection_window_size(Some(CONNECTION_WINDOW_BYTES))
-        .add_routes(node.sql.add_flight_sql(tonic::service::Routes::default()))
+        .add_routes(node.sql.add_flight_sql(grpc_routes(&node.services)))
         .add_service(HealthServer::new(HealthService::from_health_reporter(
             node.grpc_health.clone(),
         )))
         .add_service(reflection_v1)
         .add_service(reflection_v1alpha)
         .add_service(node.collector())
-        .add_service(v1::reports_server::ReportsServer::new(ReportsService {
-            reports: node.services.reports.clone(),
-            realtime: node.services.realtime.clone(),
-        }))
-        .add_service(v1::admin_server::AdminServer::new(admin))
-        .add_service(v1::subscriber_server::SubscriberServer::new(
-            SubscriberService {
-                subscriptions: node.services.subscriptions.clone(),
-            },
-        ))
         .serve_with_incoming_shutdown(incoming, async {
             // An error says that the node drops the sender: that is a stop as well.
             let _ = stopped.await;

@@ -2,6 +2,7 @@
 
 use std::{sync::Arc, time::Duration};
 
+use ringtail_threads::ticker;
 use serde_json::Value;
 use tokio::signal::unix::{SignalKind, signal};
 
@@ -28,7 +29,7 @@ impl Reloading {
     /// Listens for the signal from now on, for as long as the process lives.
     pub(crate) fn start(mut self) -> Result<(), ExitError> {
         let mut hangups = signal(SignalKind::hangup()).map_err(ExitError::failure)?;
-        let mut looks = tokio::time::interval(CERTIFICATE_INTERVAL);
+        let mut looks = ticker(CERTIFICATE_INTERVAL);
         tokio::spawn(async move {
             loop {
                 let reloaded = tokio::select! {

@@ -15,17 +15,15 @@ use ringtail_checkpoint::{CheckpointStore, EmbeddedOptions, EmbeddedStore};
 use ringtail_cli::group_document;
 use ringtail_gateway::Salts;
 use ringtail_log::{LocalDisk, LogOptions, SegmentLog};
+use ringtail_membership::data_directory::{FOUNDER, Identity, Restoring};
 use ringtail_metadata::{ClusterId, FEATURE_LEVEL, METADATA_GROUP, Scope, Secret};
-use ringtail_router::{Clock as _, SystemClock};
-use ringtail_threads::spawn_blocking;
+use ringtail_threads::{Clock as _, SystemClock, spawn_blocking};
 use serde_json::Value;
 use uuid::Uuid;
 
 use crate::{
-    config::Config,
-    data_directory::{FOUNDER, Identity, Restoring},
-    exit::{Exit, ExitError},
-    past,
+    config::{self, Config},
+    exit::{Exit, ExitError, exit_error},
 };
 
 /// A ring that was made from another one.
@@ -63,7 +61,7 @@ pub(crate) async fn restore(
     let catalogue = find(&place, wanted.backup.as_deref()).await?;
     let making = Making::begin(config, wanted)?;
     let (directory, cluster) = (&making.directory, making.cluster);
-    let archive = match past::options(config, &directory.data)? {
+    let archive = match config::archive::options(config, &directory.data)? {
         Some(options) => Some(Archive::open_unclaimed(options).await?),
         None => None,
     };
@@ -87,7 +85,7 @@ pub(crate) async fn restore(
         // A place that is claimed for a ring that never comes would have to be cleared by hand.
         archive.claim(&cluster.to_string()).await?;
     }
-    directory.finish()?;
+    directory.finish().map_err(exit_error)?;
     Ok(Restored {
         cluster,
         groups: catalogue.groups.iter().map(group_document).collect(),
@@ -109,7 +107,7 @@ impl Making {
             cluster,
             node: FOUNDER,
         };
-        let directory = Restoring::begin(&config.data_directory, identity)?;
+        let directory = Restoring::begin(&config.data_directory, identity).map_err(exit_error)?;
         if let Some(salts) = salts {
             Salts::begin_with(&directory.data.salts(), &salts).map_err(unreadable)?;
         }
@@ -130,7 +128,10 @@ impl Making {
 
     /// With the key of its administrator.
     fn with_token(self) -> Result<Restoring, ExitError> {
-        self.directory.data.write_admin_token(&new_secret()?)?;
+        self.directory
+            .data
+            .write_admin_token(&new_secret()?)
+            .map_err(exit_error)?;
         Ok(self.directory)
     }
 }

@@ -10,25 +10,23 @@ use std::{
 
 use metrics_exporter_prometheus::PrometheusHandle;
 use ringtail_checkpoint::DiskFreeSpace;
+use ringtail_gateway::Salts;
+use ringtail_membership::{
+    Health, JoinOptions, NodeState, check_advertised, check_same_ring,
+    data_directory::{Addresses, DataDirectory, Unclaimed, require_data, spooled_files},
+};
 use serde_json::json;
 use tokio::signal::unix::{Signal, SignalKind, signal};
 
 use crate::{
     certificate::Certificate,
-    config::{Config, Layers, Loaded, Stranger, WITHOUT_MEANING},
-    data_directory::{
-        Addresses, DataDirectory, DataDirectoryError, Unclaimed, require_data, spooled_files,
-    },
+    config::{self, Config, Layers, Loaded, Stranger, WITHOUT_MEANING},
     disk_watch,
-    exit::{Exit, ExitError},
+    exit::{Exit, ExitError, exit_error},
     file_limit,
-    forecasting::Forecasting,
     frontend::{Frontend, Listeners, start_replaying},
-    health::{Health, NodeState},
-    mirroring,
     notify::{READY, STOPPING, notify},
     reloading::Reloading,
-    ring::{self, JoinOptions},
     sql,
     telemetry::{self, Logging},
     wiring::Node,
@@ -53,8 +51,8 @@ pub(crate) fn serve(
         }
     }
     // What they name is missed before anything is made on the disk.
-    mirroring::options(&config)?;
-    Forecasting::open(&config)?;
+    config::mirror::options(&config)?;
+    config::forecast::open(&config)?;
     let certificate = Certificate::open(&config)?;
     let metrics = telemetry::start_metrics()?;
     let threads = config.threads;
@@ -125,9 +123,9 @@ async fn run(
     let mut signals = Signals::listen()?;
     let connections_max = file_limit::raise();
     if config.requires_data {
-        require_data(&config.data_directory)?;
+        require_data(&config.data_directory).map_err(exit_error)?;
     }
-    let unclaimed = Unclaimed::open(&config.data_directory)?;
+    let unclaimed = Unclaimed::open(&config.data_directory).map_err(exit_error)?;
     let http = bind("http", config.http_address)?;
     let grpc = bind("grpc", config.grpc_address)?;
     let peer = bind_peer(&config)?;
@@ -196,19 +194,21 @@ async fn claim(
     join: Option<JoinOptions>,
     addresses: &Addresses,
 ) -> Result<DataDirectory, ExitError> {
-    let claimed = match (unclaimed.identity()?, join) {
+    let claimed = match (unclaimed.identity().map_err(exit_error)?, join) {
         (None, Some(options)) => {
-            ring::check_advertised(&addresses.peer)?;
-            ring::join(unclaimed, &options, addresses).await?
+            check_advertised(&addresses.peer).map_err(exit_error)?;
+            ringtail_membership::join(unclaimed, &options, addresses, Salts::begin_with)
+                .await
+                .map_err(exit_error)?
         }
         (Some(identity), Some(options)) => {
-            ring::check_same_ring(&unclaimed, &identity, &options)?;
+            check_same_ring(&unclaimed, &identity, &options).map_err(exit_error)?;
             tracing::info!(node = %identity.node, "a node of a ring already, the join token is left alone");
             unclaimed
         }
         (_, None) => unclaimed,
     };
-    Ok(claimed.into_claimed()?)
+    claimed.into_claimed().map_err(exit_error)
 }
 
 /// Ends when the node is ready, or cannot become so.
@@ -226,7 +226,7 @@ async fn serve_until_failed(
     addresses: &Addresses,
     postgres: Option<&str>,
 ) -> Result<(), ExitError> {
-    data.write_addresses(addresses)?;
+    data.write_addresses(addresses).map_err(exit_error)?;
     announce(addresses, postgres, data);
     notify(READY);
     Err(failed(node, node.failed().await))
@@ -337,10 +337,4 @@ fn address_of(listener: &TcpListener) -> Result<String, ExitError> {
         .local_addr()
         .map(|address| address.to_string())
         .map_err(|error| ExitError::new(Exit::Address, error))
-}
-
-impl From<DataDirectoryError> for ExitError {
-    fn from(error: DataDirectoryError) -> Self {
-        Self::damaged(error)
-    }
 }

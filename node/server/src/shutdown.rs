@@ -3,15 +3,16 @@
 use std::{fmt::Display, sync::Arc, time::Duration};
 
 use ringtail_gateway::CollectorService;
+use ringtail_membership::{Handover, NodeState};
 use ringtail_proto::wire::v1::collector_server::CollectorServer;
-use tokio::{
-    task::AbortHandle,
-    time::{sleep, timeout},
-};
+use tokio::time::{sleep, timeout};
 use tonic::server::NamedService;
 use tonic_health::ServingStatus;
 
-use crate::{health::NodeState, ring::Handover, wiring::Node};
+use crate::{
+    duties::{GROUP_RECONCILER, PLACEMENT_RECONCILER},
+    wiring::Node,
+};
 
 /// A node of several that stops goes on answering for at least this long: load balancers ask once a second.
 const NOTICE_MIN: Duration = Duration::from_secs(1);
@@ -34,7 +35,8 @@ impl Node {
     }
 
     async fn give_away(&self, longest: Duration) {
-        self.keepers.iter().for_each(AbortHandle::abort);
+        self.jobs.stop(GROUP_RECONCILER);
+        self.jobs.stop(PLACEMENT_RECONCILER);
         self.raft.withdraw_candidacy();
         self.vitals.take_leave(&self.peers).await;
         let handover = Handover {
@@ -74,9 +76,7 @@ impl Node {
         if self.health.state() != NodeState::Failed && !self.is_alone() {
             self.give_away(LAST_HANDOVER_MAX).await;
         }
-        for duty in &self.duties {
-            duty.abort();
-        }
+        self.jobs.stop_all();
         tracing::debug!("duties ended");
         // Entries that still came would find nobody to apply them; they come again at the next start.
         drop((self.peer_server, self.sql));

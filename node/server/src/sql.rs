@@ -5,22 +5,21 @@ use std::{net::TcpListener, sync::Arc, time::Duration};
 use bytes::Bytes;
 use futures::future::BoxFuture;
 use ringtail_archive::Archive;
+use ringtail_membership::Members;
 use ringtail_metadata::Scope;
 use ringtail_partition::Partitions;
 use ringtail_peers::Peers;
 use ringtail_proto::{ErrorKind, GroupId, LogIndex, SiteId};
+use ringtail_services::{
+    ApiError, access::Caller, archive::Past, read_path::LocalReplicas, reports::Reports,
+};
 use ringtail_sql::{Engine, Options, Ring, SqlError};
 use tokio_rustls::TlsAcceptor;
 use tonic::service::{Interceptor as _, Routes};
 
 use crate::{
-    api_error::ApiError,
     config::Config,
     exit::{Exit, ExitError},
-    past::Past,
-    reading::LocalReplicas,
-    ring::Members,
-    services::{Caller, Reports},
 };
 
 /// Whether this binary has SQL.
@@ -93,8 +92,10 @@ impl Sql {
 
 impl ringtail_sql::Host for Host {
     fn caller(&self, secret: &str) -> Result<Arc<dyn ringtail_sql::Caller>, SqlError> {
-        let caller = self.reports.access.caller(secret)?;
-        caller.require(Scope::Read, caller.site())?;
+        let caller = self.reports.access.caller(secret).map_err(sql_error)?;
+        caller
+            .require(Scope::Read, caller.site())
+            .map_err(sql_error)?;
         let key = match &caller {
             Caller::Key(key) => key.id.0,
             Caller::Link(_) => return Err(SqlError::new(ErrorKind::Forbidden, "a link is no key")),
@@ -137,16 +138,22 @@ impl ringtail_sql::Caller for Reader {
     }
 
     fn check(&self) -> Result<(), SqlError> {
-        Ok(self.reports.access.check_still(&self.caller)?)
+        self.reports
+            .access
+            .check_still(&self.caller)
+            .map_err(sql_error)
     }
 
     fn report(&self, query: Bytes) -> BoxFuture<'_, Result<Bytes, SqlError>> {
-        Box::pin(async { Ok(self.reports.query(&self.caller, query).await?) })
+        Box::pin(async {
+            self.reports
+                .query(&self.caller, query)
+                .await
+                .map_err(sql_error)
+        })
     }
 }
 
-impl From<ApiError> for SqlError {
-    fn from(error: ApiError) -> Self {
-        Self::new(error.kind, error.message)
-    }
+fn sql_error(error: ApiError) -> SqlError {
+    SqlError::new(error.kind, error.message)
 }

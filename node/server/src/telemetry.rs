@@ -4,11 +4,14 @@ mod descriptions;
 mod logging;
 mod process;
 
-use metrics_exporter_prometheus::{PrometheusBuilder, PrometheusHandle};
+use std::sync::Arc;
 
-pub(crate) use logging::{LogFormat, Logging, check_levels};
+use metrics_exporter_prometheus::{PrometheusBuilder, PrometheusHandle};
+use ringtail_api::MetricsRenderer;
 
 use crate::exit::ExitError;
+
+pub(crate) use logging::{LogFormat, Logging, check_levels};
 
 /// Metrics are kept in memory and rendered when they are scraped.
 pub(crate) fn start_metrics() -> Result<PrometheusHandle, ExitError> {
@@ -20,6 +23,7 @@ pub(crate) fn start_metrics() -> Result<PrometheusHandle, ExitError> {
 }
 
 /// All metrics as Prometheus reads them: the node's, and those of its process.
-pub(crate) fn scrape(metrics: &PrometheusHandle) -> String {
-    metrics.render() + &process::metrics()
+pub(crate) fn renderer(metrics: &PrometheusHandle) -> MetricsRenderer {
+    let metrics = metrics.clone();
+    MetricsRenderer(Arc::new(move || metrics.render() + &process::metrics()))
 }

@@ -3,15 +3,19 @@
 mod edge;
 mod ground;
 mod groups;
+mod peer_services;
 mod readiness;
-mod services;
 
 use std::{net::TcpListener, sync::Arc};
 
 use metrics_exporter_prometheus::PrometheusHandle;
+use ringtail_api::HealthView;
 use ringtail_checkpoint::{CheckpointStore, DiskFreeSpace, FreeSpace};
-use ringtail_gateway::{CollectorService, Gateway, Salts};
-use ringtail_hosting::Hosting;
+use ringtail_gateway::{CollectorService, Gateway};
+use ringtail_membership::{
+    Health, Hosting, PeerServer, SaltStore, SaltsFollower, Standing, Vitals,
+    data_directory::{Addresses, DataDirectory, Identity},
+};
 use ringtail_metadata::{
     Actor, Description, FEATURE_LEVEL, METADATA_GROUP, Metadata, NodeAddresses,
 };
@@ -20,27 +24,18 @@ use ringtail_peers::Peers;
 use ringtail_proto::wire::v1::collector_server::CollectorServer;
 use ringtail_raft::RaftNode;
 use ringtail_router::Router;
-use tokio::task::{AbortHandle, JoinHandle};
+use ringtail_services::{ServiceDeps, Services, admin::SettingsPusher, forecast::Forecasting};
+use ringtail_threads::JobRunner;
 use tonic_health::server::HealthReporter;
 
+use self::{ground::Ground, groups::Groups};
 use crate::{
-    config::Config,
-    data_directory::{Addresses, DataDirectory, Identity},
+    config::{self, Config},
     disk_watch, duties,
-    exit::{Exit, ExitError},
-    forecasting::Forecasting,
-    health::Health,
-    http::HealthView,
-    mirroring::Mirroring,
-    past::Past,
+    exit::{Exit, ExitError, exit_error},
     proxy_protocol::ProxyProtocol,
-    ring::{PeerServer, SaltsFollower, Standing, Vitals},
-    settings_pusher::SettingsPusher,
     sql::Sql,
 };
-use ground::Ground;
-use groups::Groups;
-use services::{Helpers, Services};
 
 /// All parts of a running node.
 pub(crate) struct Node {
@@ -56,22 +51,18 @@ pub(crate) struct Node {
     pub(crate) store: Arc<dyn CheckpointStore>,
     pub(crate) raft: Arc<RaftNode>,
     pub(crate) metadata: Metadata,
-    pub(crate) past: Past,
-    pub(crate) mirroring: Mirroring,
     pub(crate) forecasting: Forecasting,
     pub(crate) partitions: Arc<Partitions>,
     pub(crate) hosting: Arc<Hosting>,
     pub(crate) router: Router,
     pub(crate) gateway: Arc<Gateway>,
-    pub(crate) salts: Arc<Salts>,
+    pub(crate) salts: Arc<dyn SaltStore>,
     pub(crate) settings: Arc<SettingsPusher>,
     pub(crate) vitals: Arc<Vitals>,
     pub(crate) services: Services,
     pub(crate) sql: Sql,
     pub(crate) peer_server: PeerServer,
-    pub(crate) duties: Vec<JoinHandle<()>>,
-    /// Those that move groups and leaders about.
-    pub(crate) keepers: Vec<AbortHandle>,
+    pub(crate) jobs: JobRunner,
 }
 
 impl Node {
@@ -85,27 +76,39 @@ impl Node {
         metrics: PrometheusHandle,
     ) -> Result<Self, ExitError> {
         let description = description(config, addresses);
-        let past = Past::open(config, data).await?;
+        let past = config::archive::open(config, data).await?;
         let ground = Ground::open(data, past.is_archived()).await?;
         let partitions = config.partitions;
         ground.belong(data, partitions, peer, &description).await?;
-        let mirroring = Mirroring::open(config, data)?;
+        let mirroring = config::mirror::open(config, data)?;
         mirroring.fill_replicas(&ground.raft);
         let carriers = (&past, &mirroring);
         let groups = Groups::open(config, data, &ground, carriers).await?;
         let (gateway, salts) = edge::open(config, data, &ground, &groups)?;
         let gate = groups.router.gate();
         let free: Arc<dyn FreeSpace> = Arc::new(DiskFreeSpace::new(data.path().to_owned()));
-        let helpers = Helpers {
-            past: &past,
-            mirroring: &mirroring,
-            health,
-            gateway: &gateway,
-            salts: &salts,
-            settings: &settings_pusher(&ground, &groups),
-            vitals: &vitals(&ground, &groups, health, &free),
+        let deps = ServiceDeps {
+            identity: ground.identity.clone(),
+            actor: ground.actor.clone(),
+            clock: Arc::clone(&ground.clock),
+            credentials: Arc::clone(&ground.credentials),
+            peers: ground.peers.clone(),
+            standing: Arc::clone(&ground.standing),
+            store: Arc::clone(&ground.store),
+            raft: Arc::clone(&ground.raft),
+            metadata: ground.metadata.clone(),
+            log: Arc::clone(&groups.log),
+            partitions: Arc::clone(&groups.partitions),
+            hosting: Arc::clone(&groups.hosting),
+            router: groups.router.clone(),
+            past: past.clone(),
+            mirroring: mirroring.clone(),
+            health: Arc::clone(health),
+            gateway: Arc::clone(&gateway),
+            settings: settings_pusher(&ground, &groups),
+            vitals: vitals(&ground, &groups, health, &free),
         };
-        let services = Services::new(&ground, &groups, &helpers);
+        let services = Services::new(&deps);
         let sql = Sql::start(
             config,
             &services.reports,
@@ -113,7 +116,7 @@ impl Node {
             &groups.partitions,
             &ground.peers,
         )?;
-        let peer_server = services.answer_peers(peer, &ground, &groups, &helpers, &sql)?;
+        let peer_server = peer_services::serve(peer, &deps, &services, &salts, &sql)?;
         disk_watch::look(&*free, &gate, config.disk_reserve_bytes);
         let mut node = Self {
             health: Arc::clone(health),
@@ -124,8 +127,8 @@ impl Node {
             },
             metrics,
             grpc_health: HealthReporter::new(),
-            settings: Arc::clone(helpers.settings),
-            vitals: Arc::clone(helpers.vitals),
+            settings: deps.settings,
+            vitals: deps.vitals,
             identity: ground.identity,
             actor: ground.actor,
             description,
@@ -134,9 +137,7 @@ impl Node {
             store: ground.store,
             raft: ground.raft,
             metadata: ground.metadata,
-            past,
-            mirroring,
-            forecasting: Forecasting::open(config)?,
+            forecasting: config::forecast::open(config)?,
             partitions: groups.partitions,
             hosting: groups.hosting,
             router: groups.router,
@@ -145,12 +146,12 @@ impl Node {
             services,
             sql,
             peer_server,
-            duties: groups.followers,
-            keepers: Vec::new(),
+            jobs: JobRunner::default(),
         };
-        let (duties, keepers) = duties::start(&node, free, gate, config.disk_reserve_bytes);
-        node.duties.extend(duties);
-        node.keepers = keepers;
+        node.jobs = duties::start(&node, free, gate, config.disk_reserve_bytes);
+        for follower in &groups.followers {
+            node.jobs.adopt("leader tracking", follower.abort_handle());
+        }
         Ok(node)
     }
 
@@ -191,7 +192,7 @@ impl Node {
             objection = self.standing.lost() => {
                 // Nobody would take it from here.
                 self.health_view.gate.stop();
-                objection
+                exit_error(objection)
             }
             error = self.raft.failed() => ExitError::failure(error),
         }

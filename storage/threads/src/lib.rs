@@ -1,8 +1,11 @@
-//! What tasks have in common: where work that blocks or computes for long runs, a seam so that a simulator's virtual time
-//! never overtakes it; and when to try again after failures.
+//! Runtime support for all other crates: the [`Clock`], the [`JobRunner`], retry delays, and the threads for blocking work.
+//!
+//! Blocking work goes through this crate so that the simulator can run it inline, where virtual time cannot overtake it.
 
 mod backoff;
 mod breaker;
+mod clock;
+mod jobs;
 mod urgent;
 
 use std::{
@@ -27,6 +30,8 @@ use tokio::{
 pub use async_recursion::async_recursion as boxed;
 pub use backoff::Backoff;
 pub use breaker::Breaker;
+pub use clock::{Clock, FixedClock, SystemClock};
+pub use jobs::{JobRunner, ticker};
 pub use urgent::{pause_for_urgent, urgently};
 
 /// How much less than others background work counts for the system's scheduler: about a tenth.

@@ -3,7 +3,7 @@
 use std::{sync::Arc, time::Duration};
 
 use ringtail_checkpoint::CheckpointStore;
-use ringtail_hosting::Hosting;
+use ringtail_membership::Hosting;
 use ringtail_metadata::{
     Actor, Metadata,
     reconcile::{

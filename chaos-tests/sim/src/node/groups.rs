@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use ringtail_checkpoint::CheckpointStore;
-use ringtail_hosting::Hosting;
+use ringtail_membership::Hosting;
 use ringtail_metadata::Metadata;
 use ringtail_partition::{LocalSpawner, PartitionOptions, Partitions, SharedLog};
 use ringtail_proto::NodeId;

@@ -25,10 +25,11 @@ use ringtail_proto::{
 };
 use ringtail_raft::{Body, Committed, LogPosition, Machine as _, MachineError};
 use ringtail_ring::SlotTable;
+use ringtail_threads::Clock;
 
 use super::adding_machine::{ADD, AddingMachine, Sum};
 use crate::{
-    Clock, DutyReport, FloorSink, LocalSpawner, LogSource, PartitionError, PartitionOptions, Seams,
+    DutyReport, FloorSink, LocalSpawner, LogSource, PartitionError, PartitionOptions, Seams,
     ViewAt,
     apply::PartitionMachine,
     duties::Duties,
@@ -219,8 +220,12 @@ fn stored(event: &TestEvent) -> StoredEvent {
 pub(super) struct TestClock(pub(super) AtomicU64);
 
 impl Clock for TestClock {
-    fn monotonic_ms(&self) -> u64 {
-        self.0.load(Ordering::Relaxed)
+    fn now(&self) -> UnixMillis {
+        UnixMillis(self.monotonic_ms() as i64)
+    }
+
+    fn elapsed(&self) -> Duration {
+        Duration::from_millis(self.0.load(Ordering::Relaxed))
     }
 
     /// Time passes at once.

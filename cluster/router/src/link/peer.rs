@@ -16,7 +16,7 @@ use ringtail_proto::{
     GroupId, NodeId,
     wire::peer::{ForwardRequest, events_client::EventsClient},
 };
-use ringtail_threads::{Backoff, Breaker};
+use ringtail_threads::{Backoff, Breaker, Clock};
 use tokio::{
     runtime::Handle,
     sync::{OwnedSemaphorePermit, Semaphore, mpsc},
@@ -25,7 +25,7 @@ use tokio_stream::wrappers::ReceiverStream;
 use tonic::transport::Channel;
 
 use super::forward_stream::{Answers, ForwardStream};
-use crate::{Clock, Proposed, RouteError, RouterOptions};
+use crate::{Proposed, RouteError, RouterOptions};
 
 /// What an answer takes beside its verdicts.
 const REPLY_BYTES: usize = 64 << 10;

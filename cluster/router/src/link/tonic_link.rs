@@ -13,13 +13,12 @@ use ringtail_proto::{
     },
 };
 use ringtail_raft::Channels;
+use ringtail_threads::Clock;
 use tokio::{runtime::Handle, time::timeout};
 use tonic::{Status, transport::Channel};
 
 use super::peer::Peer;
-use crate::{
-    Clock, FileFates, LeaderLink, LinkError, Proposed, RouteError, RouterOptions, SpoolLink,
-};
+use crate::{FileFates, LeaderLink, LinkError, Proposed, RouteError, RouterOptions, SpoolLink};
 
 /// The other nodes of the ring.
 pub type PeerNodes = Arc<dyn Fn() -> Vec<NodeId> + Send + Sync>;

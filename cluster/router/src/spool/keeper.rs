@@ -186,7 +186,8 @@ mod tests {
     use ringtail_threads::block_inline_on_this_thread;
 
     use super::*;
-    use crate::{NoPeers, RouterOptions, SystemClock, spool::SpoolPlace};
+    use crate::{NoPeers, RouterOptions, spool::SpoolPlace};
+    use ringtail_threads::SystemClock;
 
     #[tokio::test]
     async fn a_copy_whose_owner_hangs_up_is_kept_and_counted_once() {

@@ -13,8 +13,9 @@ use ringtail_raft::{
 };
 use ringtail_ring::SlotTable;
 use ringtail_router::{
-    Durability, GroupRoute, RaftLeadership, RaftLog, Router, RouterOptions, Spawning, SystemClock,
+    Durability, GroupRoute, RaftLeadership, RaftLog, Router, RouterOptions, Spawning,
 };
+use ringtail_threads::SystemClock;
 
 use crate::support::{events, ids_of, reply_to, verdicts_of};
 

@@ -22,8 +22,9 @@ use ringtail_raft::{
 use ringtail_ring::SlotTable;
 use ringtail_router::{
     Applied, Durability, EventsService, GroupRoute, RaftLeadership, RaftLog, Router, RouterOptions,
-    RouterSeams, Spawning, SpoolPlace, Submission, SystemClock, TonicLink,
+    RouterSeams, Spawning, SpoolPlace, Submission, TonicLink,
 };
+use ringtail_threads::SystemClock;
 use tokio::{net::TcpListener, task::JoinHandle};
 use tonic::transport::{Channel, Endpoint, Server, server::TcpIncoming};
 

@@ -1,20 +1,19 @@
-use std::{
-    os::unix::fs::PermissionsExt,
-    sync::atomic::{AtomicI64, Ordering},
-};
+use std::os::unix::fs::PermissionsExt;
+
+use ringtail_threads::FixedClock;
 
 use super::*;
 
 struct Bench {
     folder: tempfile::TempDir,
-    now: Arc<AtomicI64>,
+    now: Arc<FixedClock>,
 }
 
 impl Bench {
     fn at(hours: i64) -> Self {
         Self {
             folder: tempfile::tempdir().unwrap(),
-            now: Arc::new(AtomicI64::new(hours * HOUR_MS)),
+            now: Arc::new(FixedClock::new(UnixMillis(hours * HOUR_MS))),
         }
     }
 
@@ -23,15 +22,11 @@ impl Bench {
     }
 
     fn open(&self) -> Result<Salts, SaltsError> {
-        let now = self.now.clone();
-        Salts::open(
-            &self.path(),
-            Clock::new(move || UnixMillis(now.load(Ordering::Relaxed))),
-        )
+        Salts::open(&self.path(), self.now.clone())
     }
 
     fn set(&self, hours: i64) {
-        self.now.store(hours * HOUR_MS, Ordering::Relaxed);
+        self.now.set(UnixMillis(hours * HOUR_MS));
     }
 }
 

@@ -1,17 +1,12 @@
 //! A table to try steps on: sites with known rules, a clock that the test sets.
 
-use std::{
-    borrow::Cow,
-    sync::{
-        Arc,
-        atomic::{AtomicI64, Ordering},
-    },
-};
+use std::{borrow::Cow, sync::Arc};
 
 use ringtail_proto::{DropReason, Event, SiteId, UnixMillis};
+use ringtail_threads::FixedClock;
 
 use crate::{
-    Clock, GatewaySettings, Hit, KeyGrant, Salts, SiteRules, SiteRulesInput, Sites,
+    GatewaySettings, Hit, KeyGrant, Salts, SiteRules, SiteRulesInput, Sites,
     enricher::{Draft, Enricher, Mode, Work},
     pipeline,
 };
@@ -21,16 +16,15 @@ pub(crate) const NOW: UnixMillis = UnixMillis(1_795_262_400_000);
 
 pub(crate) struct Bench {
     pub(crate) enricher: Enricher,
-    now: Arc<AtomicI64>,
+    now: Arc<FixedClock>,
     _folder: tempfile::TempDir,
 }
 
 impl Bench {
     pub(crate) fn new() -> Self {
         let folder = tempfile::tempdir().unwrap();
-        let now = Arc::new(AtomicI64::new(NOW.0));
-        let told = now.clone();
-        let clock = Clock::new(move || UnixMillis(told.load(Ordering::Relaxed)));
+        let now = Arc::new(FixedClock::new(NOW));
+        let clock = now.clone();
         let salts = Salts::open(&folder.path().join("salts"), clock.clone()).unwrap();
         let enricher = Enricher::new(
             Arc::new(KnownSites::new()),
@@ -46,7 +40,7 @@ impl Bench {
     }
 
     pub(crate) fn set_now(&self, millis: i64) {
-        self.now.store(millis, Ordering::Relaxed);
+        self.now.set(UnixMillis(millis));
     }
 
     /// A person's user agent.

@@ -5,13 +5,12 @@ use std::path::PathBuf;
 use clap::{Args, Subcommand};
 use ringtail_cassandra::{MirrorError, Replication, SCHEMA_VERSION};
 use ringtail_cli::{Output, field};
+use ringtail_membership::data_directory::read_identity;
 use serde_json::json;
 
 use crate::{
-    config::{Config, Flags},
-    data_directory::read_identity,
-    exit::{Exit, ExitError},
-    mirroring,
+    config::{self, Config, Flags},
+    exit::{Exit, ExitError, exit_error},
 };
 
 #[derive(Args)]
@@ -57,11 +56,11 @@ impl Init {
             ..Flags::default()
         };
         let config = Config::load(self.config, flags)?;
-        let Some(options) = mirroring::options(&config)? else {
+        let Some(options) = config::mirror::options(&config)? else {
             let message = "the configuration names no mirror_nodes";
             return Err(ExitError::new(Exit::Usage, message));
         };
-        let Some(identity) = read_identity(&config.data_directory)? else {
+        let Some(identity) = read_identity(&config.data_directory).map_err(exit_error)? else {
             let message = format!(
                 "{} belongs to no ring yet: start the node once, it need not reach the servers",
                 config.data_directory.display()

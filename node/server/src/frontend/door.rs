@@ -12,9 +12,8 @@ use tokio_rustls::TlsAcceptor;
 use tokio_util::either::Either;
 use tonic::transport::server::TcpConnectInfo;
 
-use crate::proxy_protocol::ProxyProtocol;
-
 use super::connection::{ClientStream, Connection};
+use crate::proxy_protocol::ProxyProtocol;
 
 /// The first byte of a connection that begins with a handshake of TLS.
 const HANDSHAKE: u8 = 0x16;

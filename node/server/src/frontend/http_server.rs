@@ -10,15 +10,12 @@ use actix_web::{
     web::ServiceConfig,
 };
 use futures::future::join;
+use ringtail_api::{Encrypted, HungUp, close_when_stopping, shape};
+use ringtail_membership::Health;
 use tokio::{net::TcpStream, task::JoinHandle, time::timeout};
 
-use crate::{
-    exit::{Exit, ExitError},
-    health::Health,
-    http::{self, Encrypted, HungUp},
-};
-
 use super::{connection::Connection, door::Door};
+use crate::exit::{Exit, ExitError};
 
 const KEEP_ALIVE: Duration = Duration::from_secs(75);
 const REQUEST_HEAD_MAX: Duration = Duration::from_secs(10);
@@ -56,10 +53,8 @@ impl HttpServer {
         let app = move || {
             let (health, routes) = (Arc::clone(&health), Arc::clone(&routes));
             App::new()
-                .wrap_fn(move |request, service| {
-                    http::close_when_stopping(&health, request, service)
-                })
-                .wrap_fn(http::shape)
+                .wrap_fn(move |request, service| close_when_stopping(&health, request, service))
+                .wrap_fn(shape)
                 .configure(|config| routes(config))
         };
         // Not `HttpServer` of actix, which leaves no room before a connection's first request.
@@ -136,7 +131,8 @@ mod tests {
     };
 
     use super::*;
-    use crate::{http::while_waited_for, proxy_protocol::ProxyProtocol};
+    use crate::proxy_protocol::ProxyProtocol;
+    use ringtail_api::while_waited_for;
 
     /// Answers once its client has closed its side; one who asks for more waits for ever.
     async fn answer(

@@ -5,19 +5,18 @@ use std::collections::BTreeMap;
 use ringtail_analytics::RuleSet;
 use ringtail_cassandra::{Mirror, MirrorError};
 use ringtail_cli::{remark, time_text};
+use ringtail_membership::data_directory::FOUNDER;
 use ringtail_metadata::{ClusterId, Erasure, hold_to_generations};
 use ringtail_mirror::{RestoreError, RestoredGroup, Restorer};
 use ringtail_proto::GroupId;
-use ringtail_router::{Clock as _, SystemClock};
+use ringtail_services::archive::withouts;
+use ringtail_threads::{Clock as _, SystemClock};
 use serde_json::{Value, json};
 
 use super::{Making, Restored, Wanted, check_features, close};
 use crate::{
-    config::Config,
-    data_directory::FOUNDER,
-    erasing::withouts,
-    exit::{Exit, ExitError},
-    mirroring,
+    config::{self, Config},
+    exit::{Exit, ExitError, exit_error},
 };
 
 /// What an address of a mirror begins with.
@@ -37,7 +36,7 @@ pub(super) async fn restore(
         return Err(ExitError::new(Exit::Usage, message));
     }
     let config = at(config, place).map_err(|message| ExitError::new(Exit::Usage, message))?;
-    let Some(options) = mirroring::options(&config)? else {
+    let Some(options) = config::mirror::options(&config)? else {
         return Err(ExitError::new(Exit::Usage, "no server is named"));
     };
     let mirror = Mirror::open_to_read(options).await.map_err(unread)?;
@@ -76,7 +75,7 @@ pub(super) async fn restore(
     let Restorer { store, log, .. } = restorer;
     close(store, log).await?;
     let cluster = making.cluster;
-    making.with_token()?.finish()?;
+    making.with_token()?.finish().map_err(exit_error)?;
     Ok(Restored {
         cluster,
         name: config.mirror_keyspace,

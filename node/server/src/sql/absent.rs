@@ -2,12 +2,14 @@
 
 use std::{net::TcpListener, sync::Arc};
 
+use ringtail_membership::Members;
 use ringtail_partition::Partitions;
 use ringtail_peers::Peers;
+use ringtail_services::{archive::Past, reports::Reports};
 use tokio_rustls::TlsAcceptor;
 use tonic::service::Routes;
 
-use crate::{config::Config, exit::ExitError, past::Past, ring::Members, services::Reports};
+use crate::{config::Config, exit::ExitError};
 
 pub(crate) const IS_BUILT: bool = false;
 

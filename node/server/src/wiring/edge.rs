@@ -3,12 +3,12 @@
 use std::sync::Arc;
 
 use ringtail_gateway::{Gateway, GatewaySettings, Rate, Salts};
+use ringtail_membership::{SaltStore, data_directory::DataDirectory};
+use ringtail_services::ingest::{DirectorySites, GatewaySalts, RouterSink};
 
 use super::{ground::Ground, groups::Groups};
 use crate::{
-    collecting::{DirectorySites, RouterSink},
     config::Config,
-    data_directory::DataDirectory,
     exit::{Exit, ExitError},
 };
 
@@ -18,9 +18,8 @@ pub(super) fn open(
     data: &DataDirectory,
     ground: &Ground,
     groups: &Groups,
-) -> Result<(Arc<Gateway>, Arc<Salts>), ExitError> {
+) -> Result<(Arc<Gateway>, Arc<dyn SaltStore>), ExitError> {
     let clock = Arc::clone(&ground.clock);
-    let clock = ringtail_gateway::Clock::new(move || clock.now());
     let salts = Salts::open(&data.salts(), clock.clone()).map_err(ExitError::damaged)?;
     let salts = Arc::new(salts);
     let gateway = Gateway::new(
@@ -33,7 +32,7 @@ pub(super) fn open(
         Arc::clone(&salts),
         clock,
     );
-    Ok((Arc::new(gateway), salts))
+    Ok((Arc::new(gateway), Arc::new(GatewaySalts(salts))))
 }
 
 fn settings(config: &Config) -> Result<GatewaySettings, ExitError> {

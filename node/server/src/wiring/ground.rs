@@ -4,19 +4,22 @@ use std::{net::TcpListener, sync::Arc};
 
 use ringtail_checkpoint::{CheckpointStore, EmbeddedOptions, EmbeddedStore};
 use ringtail_log::{LocalDisk, LogOptions, SegmentLog};
+use ringtail_membership::{
+    Standing, check_advertised, check_feature_level, credentials,
+    data_directory::{DataDirectory, FOUNDER, Identity},
+    found, learn,
+};
 use ringtail_metadata::{
     Actor, ClusterId, Description, METADATA_GROUP, Metadata, MetadataMachine, RingLink, Seams,
 };
 use ringtail_peers::{NodeCredentials, Peers};
 use ringtail_proto::UnixMillis;
 use ringtail_raft::{Channels, Peering, RaftNode, RaftOptions, Staging};
-use ringtail_router::{Clock, SystemClock};
+use ringtail_threads::{Clock, SystemClock};
 
 use crate::{
-    data_directory::{DataDirectory, FOUNDER, Identity},
-    exit::ExitError,
+    exit::{ExitError, exit_error},
     faults::Fault,
-    ring::{self, Standing},
 };
 
 /// What everything else is built upon.
@@ -40,20 +43,23 @@ impl Ground {
     pub(super) async fn open(data: &DataDirectory, is_archived: bool) -> Result<Self, ExitError> {
         let fault = Fault::injected()?;
         let clock: Arc<dyn Clock> = Arc::new(SystemClock::new());
-        let credentials = Arc::new(ring::credentials(data)?);
+        let credentials = Arc::new(credentials(data).map_err(exit_error)?);
         metrics::gauge!("ringtail_replicate_certificate_expires_seconds")
             .set(credentials.expires_unix_seconds() as f64);
         let peers = Peers::new(&credentials).map_err(ExitError::damaged)?;
         let store = open_store(data)?;
         let machine = MetadataMachine::open(Arc::clone(&store)).map_err(ExitError::damaged)?;
         let known = match machine.directory().peer_addresses() {
-            known if known.is_empty() => data.peers()?,
+            known if known.is_empty() => data.peers().map_err(exit_error)?,
             known => known,
         };
         peers.set_addresses(&known).map_err(ExitError::damaged)?;
-        let standing = Arc::new(Standing::open(data)?);
+        let standing = Arc::new(Standing::open(data).map_err(exit_error)?);
         // Before the log is opened: a refused start changes nothing.
-        standing.ask_all(&peers, &machine.directory()).await?;
+        standing
+            .ask_all(&peers, &machine.directory())
+            .await
+            .map_err(exit_error)?;
         let raft = start_raft(data, &peers, is_archived, fault)?;
         let metadata = open_metadata(&raft, machine, &peers, &clock).await?;
         Ok(Self {
@@ -82,10 +88,15 @@ impl Ground {
         let node = self.identity.node;
         if node == FOUNDER {
             let (identity, actor) = (&self.identity, &self.actor);
-            ring::found(identity, partitions, raft, metadata, description, actor).await?;
+            found(identity, partitions, raft, metadata, description, actor)
+                .await
+                .map_err(exit_error)?;
         }
-        ring::learn(node, raft, metadata, &self.credentials, peer, description).await?;
-        ring::check_feature_level(&metadata.directory(), description.feature_level)?;
+        learn(node, raft, metadata, &self.credentials, peer, description)
+            .await
+            .map_err(exit_error)?;
+        check_feature_level(&metadata.directory(), description.feature_level)
+            .map_err(exit_error)?;
         self.check_address(description)?;
         self.check_cluster(data)
     }
@@ -96,7 +107,7 @@ impl Ground {
         let is_another = |id| id != self.identity.node;
         let mut members = nodes.iter().filter(|node| node.is_member());
         match members.any(|member| is_another(member.id)) {
-            true => ring::check_advertised(&description.addresses.peer),
+            true => check_advertised(&description.addresses.peer).map_err(exit_error),
             false => Ok(()),
         }
     }

@@ -2,22 +2,20 @@
 
 use std::sync::Arc;
 
-use ringtail_hosting::{Hosting, Leftovers};
 use ringtail_log::LocalDisk;
+use ringtail_membership::{
+    Hosting, Leftovers,
+    data_directory::{DataDirectory, FOUNDER},
+};
 use ringtail_partition::{ArbiterSpawner, LogSource, PartitionOptions, Partitions, SharedLog};
 use ringtail_router::{
     PeerNodes, Router, RouterOptions, RouterSeams, Spawning, SpoolPlace, TonicLink,
 };
+use ringtail_services::{archive::Past, mirror::Mirroring};
 use tokio::task::JoinHandle;
 
 use super::ground::Ground;
-use crate::{
-    config::Config,
-    data_directory::{DataDirectory, FOUNDER},
-    exit::ExitError,
-    mirroring::Mirroring,
-    past::Past,
-};
+use crate::{config::Config, exit::ExitError};
 
 /// Partitions and router.
 pub(super) struct Groups {
@@ -78,7 +76,7 @@ async fn open_partitions(
     let seams = ringtail_partition::Seams {
         store: ground.fault.store(Arc::clone(&ground.store)),
         log: Arc::clone(log),
-        clock: Arc::new(ringtail_partition::SystemClock::new()),
+        clock: Arc::clone(&ground.clock),
         spawner: ArbiterSpawner::new(config.threads).map_err(ExitError::failure)?,
         node_log_bytes: Arc::default(),
     };

@@ -4,18 +4,17 @@ use std::{sync::Arc, time::Duration};
 
 use futures::future::{join_all, try_join_all};
 use ringtail_gateway::CollectorService;
+use ringtail_membership::{
+    NodeState, check_feature_level,
+    data_directory::{DataDirectory, FOUNDER},
+};
 use ringtail_metadata::{Actor, Key, Metadata, NewKey, Scope};
 use ringtail_proto::wire::v1::collector_server::CollectorServer;
 use ringtail_raft::Group;
 use tokio::time::timeout;
 
 use super::Node;
-use crate::{
-    data_directory::{DataDirectory, FOUNDER},
-    exit::ExitError,
-    health::NodeState,
-    ring::check_feature_level,
-};
+use crate::exit::{ExitError, exit_error};
 
 /// How long a node of several waits for its groups' leaders before it serves without.
 const LEADERS_WAIT_MAX: Duration = Duration::from_secs(10);
@@ -32,7 +31,7 @@ impl Node {
         }
         // Again: the log may have told more than the store did.
         let level = self.description.feature_level;
-        check_feature_level(&self.metadata.directory(), level)?;
+        check_feature_level(&self.metadata.directory(), level).map_err(exit_error)?;
         if let Err(error) = self.settings.push_all().await {
             tracing::warn!(%error, "settings wait for the next push");
         }
@@ -90,14 +89,14 @@ async fn ensure_admin_token(
     data: &DataDirectory,
     actor: &Actor,
 ) -> Result<(), ExitError> {
-    let secret = match data.admin_token()? {
+    let secret = match data.admin_token().map_err(exit_error)? {
         Some(secret) => secret,
         None if metadata.directory().key_count() > 0 || data.identity.node != FOUNDER => {
             return Ok(());
         }
         None => {
             let secret = metadata.new_secret(Scope::Admin);
-            data.write_admin_token(&secret)?;
+            data.write_admin_token(&secret).map_err(exit_error)?;
             secret
         }
     };

@@ -21,9 +21,10 @@ use ringtail_proto::{
 };
 use ringtail_ring::SlotTable;
 use ringtail_router::{
-    Applied, Clock, GroupRoute, Leader, NoPeers, Proposed, ReplicatedLog, RouteError, Router,
+    Applied, GroupRoute, Leader, NoPeers, Proposed, ReplicatedLog, RouteError, Router,
     RouterOptions, RouterSeams, Spawning, SpoolPlace,
 };
+use ringtail_threads::Clock;
 use tokio::sync::{oneshot, watch};
 
 pub(crate) const GROUP: GroupId = GroupId(1);

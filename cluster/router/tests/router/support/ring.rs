@@ -14,8 +14,9 @@ use ringtail_proto::{GroupId, NodeId, SiteId, wire::peer::events_client::EventsC
 use ringtail_ring::SlotTable;
 use ringtail_router::{
     Channels, EventsService, GroupRoute, HintedLeadership, PeerNodes, Router, RouterOptions,
-    RouterSeams, Spawning, SpoolPlace, SystemClock, TonicLink,
+    RouterSeams, Spawning, SpoolPlace, TonicLink,
 };
+use ringtail_threads::SystemClock;
 use tokio::{
     io::copy_bidirectional,
     net::{TcpListener, TcpStream},

@@ -8,10 +8,11 @@ use std::sync::{
 };
 
 use ringtail_gateway::{
-    Clock, Durable, EventSink, Gateway, GatewaySettings, KeyGrant, Receipt, Salts, SinkError,
-    SiteRules, SiteRulesInput, Sites,
+    Durable, EventSink, Gateway, GatewaySettings, KeyGrant, Receipt, Salts, SinkError, SiteRules,
+    SiteRulesInput, Sites,
 };
 use ringtail_proto::{ErrorKind, Event, SiteId, UnixMillis, Verdict};
+use ringtail_threads::FixedClock;
 
 /// 2026-11-21 12:00:00 UTC.
 pub const NOW: i64 = 1_795_262_400_000;
@@ -30,7 +31,7 @@ impl World {
 
     pub fn with(change: impl FnOnce(&mut GatewaySettings)) -> Self {
         let folder = tempfile::tempdir().unwrap();
-        let clock = Clock::new(|| UnixMillis(NOW));
+        let clock = Arc::new(FixedClock::new(UnixMillis(NOW)));
         let salts = Arc::new(Salts::open(&folder.path().join("salts"), clock.clone()).unwrap());
         let sink = Arc::new(Remembering::default());
         let mut settings = GatewaySettings::default();

@@ -1,0 +1,70 @@
+//! Registers the HTTP routes together with the state that their handlers extract.
+
+use std::sync::Arc;
+
+use actix_web::web::{self, ServiceConfig};
+use ringtail_gateway::Gateway;
+use ringtail_membership::Health;
+use ringtail_services::{Services, access::SignInLinks, forecast::Forecasting};
+
+use super::health::{HealthView, MetricsRenderer};
+
+/// Returns the routes of a node that is still replaying its log.
+pub fn replaying_routes(
+    health: Arc<Health>,
+    metrics: MetricsRenderer,
+) -> impl Fn(&mut ServiceConfig) + Send + Sync + use<> {
+    let (health, metrics) = (web::Data::from(health), web::Data::new(metrics));
+    move |config| {
+        config.app_data(health.clone()).app_data(metrics.clone());
+        super::configure_replaying(config);
+    }
+}
+
+/// Returns the routes of a node that is ready.
+pub fn ready_routes(
+    services: &Services,
+    forecasting: &Forecasting,
+    gateway: Arc<Gateway>,
+    health: HealthView,
+    metrics: MetricsRenderer,
+) -> impl Fn(&mut ServiceConfig) + Send + Sync + use<> {
+    let view = web::Data::new(health);
+    let metrics = web::Data::new(metrics);
+    let admin = web::Data::new(services.admin.clone());
+    let sign_in_links = web::Data::new(SignInLinks::new(Arc::clone(&admin.clock)));
+    let reports = web::Data::new(services.reports.clone());
+    let realtime = web::Data::new(services.realtime.clone());
+    let imports = web::Data::new(services.imports.clone());
+    let lookup = web::Data::new(services.lookup.clone());
+    let status = web::Data::new(services.status.clone());
+    let ring = web::Data::new(services.ring.clone());
+    let archive = web::Data::new(services.archive.clone());
+    let backups = web::Data::new(services.backups.clone());
+    let subscriptions = web::Data::new(services.subscriptions.clone());
+    let reprocess = web::Data::new(services.reprocess.clone());
+    let erasures = web::Data::new(services.erasures.clone());
+    let forecasting = web::Data::new(forecasting.clone());
+    let gateway = web::Data::from(gateway);
+    move |config| {
+        config
+            .app_data(view.clone())
+            .app_data(metrics.clone())
+            .app_data(admin.clone())
+            .app_data(sign_in_links.clone())
+            .app_data(reports.clone())
+            .app_data(forecasting.clone())
+            .app_data(realtime.clone())
+            .app_data(imports.clone())
+            .app_data(lookup.clone())
+            .app_data(status.clone())
+            .app_data(ring.clone())
+            .app_data(archive.clone())
+            .app_data(backups.clone())
+            .app_data(subscriptions.clone())
+            .app_data(reprocess.clone())
+            .app_data(erasures.clone());
+        ringtail_gateway::configure(config, gateway.clone());
+        super::configure(config);
+    }
+}

@@ -1,0 +1,40 @@
+//! Renders the error of a service as an HTTP response.
+
+use std::fmt;
+
+use actix_web::{HttpResponse, ResponseError, http::StatusCode};
+use ringtail_services::ApiError;
+use serde_json::json;
+
+/// What callers are told to wait before they try again, in seconds.
+const RETRY_AFTER_SECONDS: u32 = 1;
+
+/// The error of an HTTP handler.
+#[derive(Debug)]
+pub(crate) struct HttpError(ApiError);
+
+impl<E: Into<ApiError>> From<E> for HttpError {
+    fn from(error: E) -> Self {
+        Self(error.into())
+    }
+}
+
+impl fmt::Display for HttpError {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.0.fmt(formatter)
+    }
+}
+
+impl ResponseError for HttpError {
+    fn status_code(&self) -> StatusCode {
+        StatusCode::from_u16(self.0.kind.http_status()).unwrap_or(StatusCode::INTERNAL_SERVER_ERROR)
+    }
+
+    fn error_response(&self) -> HttpResponse {
+        let mut response = HttpResponse::build(self.status_code());
+        if self.0.kind.is_retryable() {
+            response.insert_header(("retry-after", RETRY_AFTER_SECONDS.to_string()));
+        }
+        response.json(json!({"error": self.0.message, "kind": self.0.kind.name()}))
+    }
+}

@@ -1,0 +1,185 @@
+//! `/api/v1/sites/DOMAIN/events`: the events of a range of time, as a table for spreadsheets or as lines of JSON.
+
+use std::{convert::Infallible, future::ready, iter, ops::Range};
+
+use actix_web::{HttpRequest, HttpResponse, get, web};
+use bytes::Bytes;
+use futures::{StreamExt as _, TryStreamExt as _, stream};
+use jiff::{Timestamp, tz::TimeZone};
+use ringtail_cli::date_range;
+use ringtail_proto::{UnixMillis, wire::v1};
+use ringtail_query::{csv_table, harmless_cell};
+use ringtail_services::{ApiError, access::Caller, reports::Reports, subscriptions::Subscriptions};
+use serde::Deserialize;
+use serde_json::{Value, json};
+
+use super::{
+    HttpError, caller,
+    query::{CSV, wants_csv},
+    subscribe::{LINES, document, event_lines, last_line},
+};
+
+/// Fields of an event; money has two.
+const COLUMNS: [&str; 31] = [
+    "time",
+    "name",
+    "page",
+    "hostname",
+    "props",
+    "revenue",
+    "currency",
+    "visitor",
+    "user_id",
+    "source",
+    "channel",
+    "referrer",
+    "utm_source",
+    "utm_medium",
+    "utm_campaign",
+    "utm_content",
+    "utm_term",
+    "country",
+    "region",
+    "city",
+    "browser",
+    "browser_version",
+    "os",
+    "os_version",
+    "device",
+    "screen",
+    "language",
+    "interactive",
+    "scroll_depth",
+    "engaged_ms",
+    "id",
+];
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+struct Asked {
+    /// As in reports; two dates with a comma between.
+    #[serde(default = "all")]
+    range: String,
+}
+
+fn all() -> String {
+    "all".to_owned()
+}
+
+pub(super) fn configure(config: &mut web::ServiceConfig) {
+    config.service(export);
+}
+
+#[get("/api/v1/sites/{domain}/events")]
+async fn export(
+    subscriptions: web::Data<Subscriptions>,
+    reports: web::Data<Reports>,
+    request: HttpRequest,
+    domain: web::Path<String>,
+    asked: web::Query<Asked>,
+) -> Result<HttpResponse, HttpError> {
+    let caller = caller(&subscriptions.access, &request)?;
+    let (times, zone) = meaning_of(&asked.range, &reports, &caller, &domain).await?;
+    let events = subscriptions.export(&caller, &domain, times).await?;
+    let mut answer = HttpResponse::Ok();
+    if !wants_csv(&request) {
+        let lines = events.map(|told| {
+            Ok::<Bytes, Infallible>(match told {
+                Ok(events) => event_lines(&events).into(),
+                Err(error) => last_line(&error),
+            })
+        });
+        return Ok(answer.content_type(LINES).streaming(lines));
+    }
+    let names = COLUMNS.map(str::to_owned).to_vec();
+    let head = stream::once(ready(Ok(csv_table(iter::once(names)).into())));
+    // After an error the answer breaks off, and clients see that it is not all.
+    let rows = events.map_ok(move |events| {
+        let rows = events.iter().map(|event| row(event, &zone));
+        Bytes::from(csv_table(rows))
+    });
+    Ok(answer.content_type(CSV).streaming(head.chain(rows)))
+}
+
+/// The instants that a range stands for, and the site's zone: a report tells them.
+async fn meaning_of(
+    range: &str,
+    reports: &Reports,
+    caller: &Caller,
+    domain: &str,
+) -> Result<(Range<UnixMillis>, TimeZone), ApiError> {
+    let range = date_range(range);
+    let request = json!({"site_id": domain, "metrics": ["events"], "date_range": range});
+    let report = reports.query(caller, request.to_string().into()).await?;
+    let report: Value = serde_json::from_slice(&report).map_err(ApiError::internal)?;
+    let text = |path: &str| report.pointer(path).and_then(Value::as_str);
+    let instant = |path: &str| {
+        let instant: Timestamp = text(path).unwrap_or_default().parse()?;
+        Ok::<_, jiff::Error>(UnixMillis(instant.as_millisecond()))
+    };
+    let from = instant("/meta/date_range/0").map_err(ApiError::internal)?;
+    let to = instant("/meta/date_range/1").map_err(ApiError::internal)?;
+    let zone = TimeZone::get(text("/meta/timezone").unwrap_or_default());
+    Ok((from..to, zone.map_err(ApiError::internal)?))
+}
+
+fn row(event: &v1::SubscribedEvent, zone: &TimeZone) -> Vec<String> {
+    let document = document(event);
+    let revenue = event.revenue.as_ref();
+    let cell = |name: &str| match name {
+        "time" => local_time(event.time_unix_ms, zone),
+        // A number, even with a minus before it.
+        "revenue" => revenue.map_or_else(String::new, |revenue| revenue.amount.clone()),
+        "currency" => revenue.map_or_else(String::new, |revenue| revenue.currency.clone()),
+        name => match document.get(name) {
+            None => String::new(),
+            Some(Value::String(text)) => harmless_cell(text),
+            Some(value) => harmless_cell(&value.to_string()),
+        },
+    };
+    COLUMNS.into_iter().map(cell).collect()
+}
+
+/// As spreadsheets read it and reports show it.
+fn local_time(time_ms: i64, zone: &TimeZone) -> String {
+    let instant = Timestamp::from_millisecond(time_ms).unwrap_or_default();
+    let local = zone.to_datetime(instant);
+    local.strftime("%Y-%m-%d %H:%M:%S").to_string()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_spreadsheet_runs_nothing_of_an_event() {
+        let text = || "=1+1".to_owned();
+        let event = v1::SubscribedEvent {
+            name: text(),
+            page: "/a, \"b\"".to_owned(),
+            source: "@SUM(A1)".to_owned(),
+            props: [("plan".to_owned(), text())].into(),
+            revenue: Some(v1::Revenue {
+                amount: "-5.5".to_owned(),
+                currency: "EUR".to_owned(),
+            }),
+            time_unix_ms: 1_797_781_412_086,
+            engaged_ms: 1_500,
+            ..v1::SubscribedEvent::default()
+        };
+        let zone = TimeZone::get("Asia/Kolkata").unwrap();
+        let row = row(&event, &zone);
+        let cell = |name: &str| {
+            let at = COLUMNS.iter().position(|column| *column == name).unwrap();
+            row[at].as_str()
+        };
+        assert_eq!(cell("time"), "2026-12-20 21:13:32");
+        assert_eq!(cell("name"), "'=1+1");
+        assert_eq!(cell("source"), "'@SUM(A1)");
+        assert_eq!(cell("props"), r#"{"plan":"=1+1"}"#);
+        assert_eq!((cell("revenue"), cell("currency")), ("-5.5", "EUR"));
+        assert_eq!((cell("engaged_ms"), cell("scroll_depth")), ("1500", ""));
+        let line = csv_table(iter::once(vec![cell("page").to_owned(), String::new()]));
+        assert_eq!(line, "\"/a, \"\"b\"\"\",\r\n");
+    }
+}

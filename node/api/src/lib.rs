@@ -1,0 +1,13 @@
+//! The HTTP and gRPC interfaces of a node.
+//!
+//! Handlers translate between the wire and `node/services` and contain no product rules. The routes that collect events
+//! belong to `node/gateway`, and the listeners to `node/server`.
+
+mod grpc;
+mod http;
+
+pub use grpc::grpc_routes;
+pub use http::{
+    Encrypted, HealthView, HungUp, MetricsRenderer, close_when_stopping, ready_routes,
+    replaying_routes, shape, while_waited_for,
+};

@@ -1,0 +1,44 @@
+//! Translates the `archive` setting into the options of the archive.
+
+use ringtail_archive::{ArchiveOptions, Location};
+use ringtail_history::HistoryOptions;
+use ringtail_membership::data_directory::DataDirectory;
+use ringtail_services::archive::Past;
+
+use super::Config;
+use crate::exit::{Exit, ExitError};
+
+/// In the configuration: a directory in the data directory.
+pub(crate) const OWN: &str = "own";
+/// In the configuration: nothing is archived.
+pub(crate) const NONE: &str = "none";
+
+/// Where the configuration wants the archive of the node in a directory.
+pub(crate) fn options(
+    config: &Config,
+    data: &DataDirectory,
+) -> Result<Option<ArchiveOptions>, ExitError> {
+    let location = match config.archive.as_str() {
+        NONE | "" => return Ok(None),
+        OWN => Location::Local(data.archive()),
+        url => Location::parse(url)
+            .map_err(|error| ExitError::new(Exit::Usage, format!("configuration: {error}")))?,
+    };
+    Ok(Some(ArchiveOptions::new(location)))
+}
+
+/// Opens the configured archive.
+pub(crate) async fn open(config: &Config, data: &DataDirectory) -> Result<Past, ExitError> {
+    let history = HistoryOptions {
+        seal_age_ms_max: config.archive_seal_seconds_max * 1_000,
+        ..HistoryOptions::default()
+    };
+    let opened = Past::open(
+        options(config, data)?,
+        history,
+        config.disk_reserve_bytes,
+        data,
+    )
+    .await;
+    opened.map_err(ExitError::damaged)
+}

@@ -1,0 +1,84 @@
+//! Translates the settings for mail, webhooks and alerts into the options of the forecast service.
+
+use std::{fs, path::Path, time::Duration};
+
+use ringtail_forecast::{MailOptions, Mailer, Post, Security, Targets, Webhooks};
+use ringtail_gateway::Network;
+use ringtail_services::forecast::Forecasting;
+
+use super::Config;
+use crate::exit::{Exit, ExitError};
+
+/// Reads the files that the configuration names; nothing is connected or written.
+pub(crate) fn open(config: &Config) -> Result<Forecasting, ExitError> {
+    let post = post(config)
+        .map_err(|message| ExitError::new(Exit::Usage, format!("configuration: {message}")))?;
+    Ok(Forecasting::new(
+        post,
+        Duration::from_secs(config.alert_check_seconds),
+    ))
+}
+
+fn post(config: &Config) -> Result<Post, String> {
+    let networks = config
+        .webhook_networks
+        .iter()
+        .map(|network| network.parse());
+    let networks: Result<Vec<Network>, String> = networks.collect();
+    let networks = networks.map_err(|error| format!("webhook_networks: {error}"))?;
+    let targets =
+        Targets::new(move |address| networks.iter().any(|network| network.contains(address)));
+    let public_url = Some(config.public_url.clone()).filter(|url| !url.is_empty());
+    let is_web = |url: &String| url.starts_with("https://") || url.starts_with("http://");
+    if !public_url.as_ref().is_none_or(is_web) {
+        return Err("public_url has to begin with https:// or http://".to_owned());
+    }
+    let mailer = mail_options(config)?.map(Mailer::new).transpose();
+    Ok(Post {
+        mailer: mailer.map_err(|error| error.message)?,
+        webhooks: Webhooks::new(targets),
+        public_url,
+    })
+}
+
+fn mail_options(config: &Config) -> Result<Option<MailOptions>, String> {
+    let server = &config.smtp_server;
+    if server.is_empty() {
+        return Ok(None);
+    }
+    let parts = server
+        .rsplit_once(':')
+        .filter(|(host, _)| !host.is_empty() && !host.contains('/'));
+    let (host, port) = parts
+        .and_then(|(host, port)| Some((host.trim_matches(['[', ']']), port.parse().ok()?)))
+        .ok_or_else(|| {
+            format!("smtp_server is {server:?}, and has to be HOST:PORT, as mail.example.org:587")
+        })?;
+    let security = match config.smtp_security.as_str() {
+        "starttls" => Security::StartTls,
+        "tls" => Security::Tls,
+        "none" => Security::None,
+        other => {
+            return Err(format!(
+                "smtp_security is {other:?}, and has to be starttls, tls or none"
+            ));
+        }
+    };
+    let read = |key: &str, file: &Path| {
+        fs::read_to_string(file).map_err(|error| format!("{key} {}: {error}", file.display()))
+    };
+    let password = (!config.smtp_user.is_empty())
+        .then(|| read("smtp_password_file", &config.smtp_password_file));
+    let ca_file = &config.smtp_ca_file;
+    let authorities = (!ca_file.as_os_str().is_empty()).then(|| read("smtp_ca_file", ca_file));
+    Ok(Some(MailOptions {
+        host: host.to_owned(),
+        port,
+        security,
+        login: password
+            .transpose()?
+            .map(|password| (config.smtp_user.clone(), password.trim_end().to_owned())),
+        authorities: authorities.transpose()?.map(String::into_bytes),
+        from: config.mail_from.clone(),
+    }))
+}

@@ -1,0 +1,15 @@
+//! The mail settings in a binary that was built without forecasts.
+
+use ringtail_services::forecast::{ABSENT, Forecasting};
+
+use super::Config;
+use crate::exit::{Exit, ExitError};
+
+/// Returns a service that sends nothing. Fails if the configuration names a mail server.
+pub(crate) fn open(config: &Config) -> Result<Forecasting, ExitError> {
+    if config.smtp_server.is_empty() {
+        return Ok(Forecasting);
+    }
+    let message = format!("configuration: smtp_server: {ABSENT}");
+    Err(ExitError::new(Exit::Usage, message))
+}

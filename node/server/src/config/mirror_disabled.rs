@@ -1,0 +1,21 @@
+//! The `mirror_*` settings in a binary that was built without the mirror.
+
+use ringtail_membership::data_directory::DataDirectory;
+use ringtail_services::mirror::Mirroring;
+
+use super::Config;
+use crate::exit::{Exit, ExitError};
+
+/// Returns a mirror that does nothing. Fails if the configuration names mirror servers.
+pub(crate) fn open(config: &Config, _: &DataDirectory) -> Result<Mirroring, ExitError> {
+    options(config).map(|()| Mirroring)
+}
+
+/// Refuses a configuration that wants the mirror.
+pub(crate) fn options(config: &Config) -> Result<(), ExitError> {
+    if config.mirror_nodes.is_empty() {
+        return Ok(());
+    }
+    let message = "configuration: mirror_nodes: this ringtail was built without the mirror (cargo feature `mirror`)";
+    Err(ExitError::new(Exit::Usage, message))
+}

@@ -1,0 +1,41 @@
+//! Assembles the gRPC services that other nodes call.
+
+use std::{net::TcpListener, sync::Arc};
+
+use ringtail_membership::{Admission, Members, PeerServer, RingService, SaltStore};
+use ringtail_peers::caller;
+use ringtail_router::EventsService;
+use ringtail_services::{ServiceDeps, Services};
+use tonic::service::Routes;
+
+use crate::{
+    exit::{ExitError, exit_error},
+    sql::Sql,
+};
+
+/// Starts the peer server. A caller that is not a member of the ring can only request to join.
+pub(super) fn serve(
+    listener: &TcpListener,
+    deps: &ServiceDeps,
+    services: &Services,
+    salts: &Arc<dyn SaltStore>,
+    sql: &Sql,
+) -> Result<PeerServer, ExitError> {
+    let members = Members::new(deps.metadata.directory());
+    let admission = Admission::server(
+        deps.metadata.clone(),
+        deps.peers.clone(),
+        Arc::clone(&deps.credentials),
+        Arc::clone(salts),
+        Arc::clone(&deps.clock),
+    );
+    let events = EventsService::server(deps.router.clone(), Arc::new(caller));
+    let ring = RingService::server(deps.metadata.clone(), Arc::clone(salts));
+    let routes = Routes::new(members.only(deps.raft.service()))
+        .add_service(admission)
+        .add_service(members.only(ring))
+        .add_service(members.only(events));
+    let routes = services.add_peer_services(routes, &members);
+    let routes = sql.add_peer_services(routes, members);
+    PeerServer::start(listener, &deps.credentials, routes).map_err(exit_error)
+}

@@ -1,0 +1,172 @@
+//! Who calls, and what they may do.
+
+mod sign_in_links;
+
+use std::sync::Arc;
+
+use ringtail_metadata::{Actor, Directory, Key, KeyRefusal, OpenedLink, Scope, Site};
+use ringtail_proto::{ErrorKind, SiteId};
+use ringtail_threads::Clock;
+
+use crate::error::ApiError;
+
+pub use sign_in_links::{LIFETIME, SignInLinks};
+
+/// Knows the keys.
+#[derive(Clone)]
+pub struct Access {
+    /// The metadata in which keys and sites are looked up.
+    pub directory: Arc<Directory>,
+    clock: Arc<dyn Clock>,
+}
+
+/// A caller whose key or link was accepted when it called.
+#[derive(Clone)]
+pub enum Caller {
+    /// A caller with an API key.
+    Key(Arc<Key>),
+    /// Sees the page of one site, and what only keys open stays shut.
+    Link(OpenedLink),
+}
+
+impl Access {
+    pub(crate) fn new(directory: Arc<Directory>, clock: Arc<dyn Clock>) -> Self {
+        Self { directory, clock }
+    }
+
+    /// The caller who has this secret, of a key or of a shared link.
+    pub fn caller(&self, secret: &str) -> Result<Caller, ApiError> {
+        let now = self.clock.now();
+        let caller = match OpenedLink::of(&self.directory, secret, now) {
+            Some(link) => link.map(Caller::Link),
+            None => self.directory.key_by_secret(secret, now).map(Caller::Key),
+        };
+        caller.map_err(|refusal| ApiError::new(ErrorKind::Unauthenticated, refusal))
+    }
+
+    /// The site of a domain, when the caller may do that there. To others it looks as if there were none.
+    pub fn site(
+        &self,
+        caller: &Caller,
+        needed: Scope,
+        domain: &str,
+    ) -> Result<Arc<Site>, ApiError> {
+        let site = self.reached_site(caller, domain)?;
+        caller.require(needed, Some(site.id))?;
+        Ok(site)
+    }
+
+    /// The site of a domain, when the caller may see its page: with a key that reads it, or with a link to it.
+    pub fn shown_site(&self, caller: &Caller, domain: &str) -> Result<Arc<Site>, ApiError> {
+        match caller {
+            Caller::Key(_) => self.site(caller, Scope::Read, domain),
+            Caller::Link(_) => self.reached_site(caller, domain),
+        }
+    }
+
+    fn reached_site(&self, caller: &Caller, domain: &str) -> Result<Arc<Site>, ApiError> {
+        let site = self.directory.site_by_domain(domain);
+        let is_reached = |site: &Arc<Site>| caller.site().is_none_or(|reached| reached == site.id);
+        site.filter(is_reached).ok_or_else(|| {
+            ApiError::new(ErrorKind::NotFound, format!("there is no site {domain:?}"))
+        })
+    }
+
+    /// True for a site of this ring.
+    pub(crate) fn knows(&self, site: SiteId) -> bool {
+        self.directory.site(site).is_some()
+    }
+
+    /// Refuses a caller whose key or link was revoked, or has expired or gone, since it was accepted.
+    pub fn check_still(&self, caller: &Caller) -> Result<(), ApiError> {
+        let now = self.clock.now();
+        let id = match caller {
+            Caller::Key(key) => key.id,
+            Caller::Link(link) if link.is_good(&self.directory, now) => return Ok(()),
+            Caller::Link(_) => {
+                let refusal = KeyRefusal::LinkEnded;
+                return Err(ApiError::new(ErrorKind::Unauthenticated, refusal));
+            }
+        };
+        let refusal = match self.directory.key(id) {
+            None => KeyRefusal::Unknown,
+            Some(key) if key.is_revoked => KeyRefusal::Revoked(id),
+            Some(key) if key.is_expired(now) => KeyRefusal::Expired(id),
+            Some(_) => return Ok(()),
+        };
+        Err(ApiError::new(ErrorKind::Unauthenticated, refusal))
+    }
+
+    /// All sites that the caller may read.
+    pub fn sites(&self, caller: &Caller) -> Vec<Arc<Site>> {
+        match caller.site() {
+            Some(site) => self.directory.site(site).into_iter().collect(),
+            None => self.directory.sites(),
+        }
+    }
+}
+
+/// What an `Authorization` header holds, accepted or not.
+pub fn secret_in(authorization: Option<&str>) -> Result<&str, ApiError> {
+    authorization
+        .and_then(|header| {
+            let (scheme, secret) = header.split_once(' ')?;
+            scheme.eq_ignore_ascii_case("bearer").then(|| secret.trim())
+        })
+        .ok_or_else(|| {
+            let message = "a key is needed: `Authorization: Bearer KEY`";
+            ApiError::new(ErrorKind::Unauthenticated, message)
+        })
+}
+
+impl Caller {
+    /// Refuses what the key does not permit; no site asks for all sites.
+    pub fn require(&self, needed: Scope, site: Option<SiteId>) -> Result<(), ApiError> {
+        let key = match self {
+            Self::Key(key) => key,
+            Self::Link(_) => {
+                let message = "a shared link shows the page of its site and nothing else";
+                return Err(ApiError::new(ErrorKind::Forbidden, message));
+            }
+        };
+        if key.permits(needed, site) {
+            return Ok(());
+        }
+        let reach = if site.is_some() {
+            ""
+        } else {
+            " over all sites"
+        };
+        Err(ApiError::new(
+            ErrorKind::Forbidden,
+            format!("key {} has no {needed} right{reach}", key.id),
+        ))
+    }
+
+    /// The only site that the caller reaches; none for all.
+    pub fn site(&self) -> Option<SiteId> {
+        match self {
+            Self::Key(key) => key.site,
+            Self::Link(link) => Some(link.site),
+        }
+    }
+
+    /// False for who came by a shared link.
+    pub fn has_key(&self) -> bool {
+        matches!(self, Self::Key(_))
+    }
+
+    /// What tells the caller's key from others.
+    pub fn name(&self) -> String {
+        match self {
+            Self::Key(key) if key.name.is_empty() => format!("key {}", key.id),
+            Self::Key(key) => format!("key {} ({})", key.id, key.name),
+            Self::Link(link) => format!("link {} of site {}", link.id, link.site),
+        }
+    }
+
+    /// The caller's name in the audit log.
+    pub fn actor(&self) -> Actor {
+        Actor::new(self.name())
+    }
+}

@@ -1,0 +1,73 @@
+//! What became of the lines of a chunk.
+
+use std::collections::BTreeMap;
+
+use ringtail_gateway::LineLeftOut;
+use ringtail_proto::{DropReason, Verdict};
+use serde::Serialize;
+
+/// What became of a chunk's lines.
+#[derive(Debug, Default, Serialize)]
+pub struct ImportCounts {
+    accepted: u64,
+    duplicates: u64,
+    dropped: BTreeMap<&'static str, u64>,
+    /// The form of the lines.
+    pub(super) form: Option<&'static str>,
+    /// Lines of other hosts, which are left out.
+    pub(super) other_hosts: BTreeMap<String, u64>,
+    /// The first line that has no known form.
+    pub(super) first_unread: Option<UnreadLine>,
+    #[serde(skip)]
+    pub(super) unread: u64,
+    /// Lines that say something about a request.
+    #[serde(skip)]
+    pub(super) said: u64,
+}
+
+/// A line that was not understood.
+#[derive(Debug, Serialize)]
+pub(crate) struct UnreadLine {
+    /// Its number in the log, from 1.
+    pub(super) line: u64,
+    /// Its beginning.
+    pub(super) text: String,
+    /// What it does not tell, and the names of what it tells.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) lack: Option<String>,
+}
+
+impl ImportCounts {
+    pub(super) fn drop(&mut self, reason: DropReason) {
+        self.leave_out(LineLeftOut::Dropped(reason));
+    }
+
+    pub(super) fn leave_out(&mut self, reason: LineLeftOut) {
+        *self.dropped.entry(reason.name()).or_default() += 1;
+    }
+
+    pub(super) fn count(&mut self, verdict: Verdict) {
+        match verdict {
+            Verdict::Accepted | Verdict::Late => self.accepted += 1,
+            Verdict::Duplicate => self.duplicates += 1,
+            Verdict::Dropped(reason) => self.drop(reason),
+        }
+    }
+
+    /// What is wrong with the beginning of a log of which little is understood: less than a quarter.
+    pub(super) fn complaint(&self) -> Option<String> {
+        let first = self.first_unread.as_ref()?;
+        let (read, said) = (self.said - self.unread, self.said);
+        let lack = first.lack.iter().map(|lack| format!(", which has {lack}"));
+        (read * 4 < said).then(|| {
+            format!(
+                "{read} of {said} lines are understood, the first that is not is line {}: `{}`{}; expected are common or \
+                 combined lines, JSON, W3C extended, CSV, or logs of load balancers and buckets: tell any other form with \
+                 --format",
+                first.line,
+                first.text,
+                lack.collect::<String>()
+            )
+        })
+    }
+}

@@ -1,0 +1,33 @@
+//! The features of a node, independent of any protocol. Each feature has one module.
+//!
+//! A service checks the caller's permissions, talks to the cluster and returns a result or an [`ApiError`]. The HTTP and
+//! gRPC handlers in `node/api` only translate requests and responses. [`Services`] builds all services of a node and starts
+//! their background jobs.
+
+pub mod access;
+pub mod admin;
+pub mod archive;
+mod backfill;
+pub mod backups;
+pub mod erasure;
+mod error;
+#[cfg_attr(not(feature = "forecast"), path = "forecast/disabled.rs")]
+pub mod forecast;
+pub mod imports;
+pub mod ingest;
+mod jobs;
+pub mod lookup;
+#[cfg_attr(not(feature = "mirror"), path = "mirror/disabled.rs")]
+pub mod mirror;
+mod peer_queries;
+pub mod read_path;
+pub mod realtime;
+mod registry;
+pub mod reports;
+pub mod reprocess;
+pub mod ring;
+pub mod status;
+pub mod subscriptions;
+
+pub use error::ApiError;
+pub use registry::{ServiceDeps, Services};

@@ -1,0 +1,50 @@
+//! A binary that was built without the mirror. To the rest of the node it is one that nobody configured.
+
+use std::{collections::BTreeSet, sync::Arc};
+
+use ringtail_metadata::Metadata;
+use ringtail_partition::Partitions;
+use ringtail_proto::{Generation, SiteId, UnixMillis};
+use ringtail_raft::RaftNode;
+use ringtail_threads::JobRunner;
+use serde_json::Value;
+
+/// The mirror of a binary without the `mirror` feature.
+#[derive(Clone, Default)]
+pub struct Mirroring;
+
+impl Mirroring {
+    /// Returns false.
+    pub const fn is_on(&self) -> bool {
+        false
+    }
+
+    /// Does nothing.
+    pub const fn fill_replicas(&self, _: &RaftNode) {}
+
+    pub(crate) const fn start(
+        &self,
+        _: &mut JobRunner,
+        _: &Arc<Partitions>,
+        _: &Metadata,
+        _: &Arc<RaftNode>,
+    ) {
+    }
+
+    pub(crate) async fn has_only(
+        &self,
+        _: SiteId,
+        _: &BTreeSet<Generation>,
+        _: Option<UnixMillis>,
+    ) -> bool {
+        true
+    }
+
+    pub(crate) const fn failure(&self) -> Option<String> {
+        None
+    }
+
+    pub(crate) const fn document(&self) -> Value {
+        Value::Null
+    }
+}
