@@ -16,7 +16,7 @@ use futures::future::BoxFuture;
 use parking_lot::Mutex;
 use ringtail_checkpoint::{CheckpointStore, MemoryStore};
 use ringtail_proto::{
-    GroupId, LogIndex, NodeId, SiteGeneration, SiteId, Verdict,
+    GroupId, LogIndex, NodeId, SiteGeneration, SiteId, UnixMillis, Verdict,
     stored::{
         ArchiveChange, EventBatch, GenerationCommand, Mirrored, PartitionEntry, SiteCommand,
         SiteEvents, StoredEvent, generation_command::Change as GenerationChange,
