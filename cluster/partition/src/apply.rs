@@ -1,5 +1,8 @@
 //! The partition as Raft's machine: committed entries go to their sites, verdicts come back.
 
+pub(crate) mod advance;
+pub(crate) mod verdict_counts;
+
 use std::{collections::VecDeque, ops::Range, sync::Arc, time::Duration};
 
 use actix::{MailboxError, Message};
@@ -12,14 +15,15 @@ use ringtail_threads::Backoff;
 use tracing::Instrument as _;
 
 use crate::{
-    PartitionError, SiteError,
-    entry::{Entry, Slice},
-    feeds::Feeds,
+    apply::{advance::Step, verdict_counts::count_verdicts},
+    error::{PartitionError, SiteError},
     partition::Partition,
-    progress::Step,
-    site_actor::Apply,
-    snapshot_sink::StoreSink,
-    verdict_counts::count_verdicts,
+    site::{
+        entry::{Entry, Slice},
+        site_actor::Apply,
+    },
+    snapshot::snapshot_sink::StoreSink,
+    state::feeds::Feeds,
 };
 
 /// A site that cannot read is asked again this many times before the partition stops.
@@ -85,7 +89,7 @@ impl PartitionMachine {
     /// Sends every site its slices at once, then waits for all of them.
     async fn send(&self, plan: &mut Plan) -> Result<(), PartitionError> {
         let sites = plan.sites.iter().map(|work| work.site);
-        let addresses = self.partition.addresses(sites);
+        let addresses = self.partition.sites.addresses(sites);
         let sent: Vec<_> = plan
             .sites
             .iter_mut()
@@ -117,7 +121,7 @@ impl PartitionMachine {
         let mut answer = match request.await {
             Ok(answer) => answer,
             // The actor ended before it took the message; the next one takes it.
-            Err(_) => partition.ask(site, || message.clone()).await?,
+            Err(_) => partition.sites.ask(site, || message.clone()).await?,
         };
         for failures in 1..=RETRIES_MAX {
             let delay = RETRY.after(failures);
@@ -129,7 +133,7 @@ impl PartitionMachine {
                 _ => break,
             }
             partition.seams.clock.sleep(delay).await;
-            answer = partition.ask(site, || message.clone()).await?;
+            answer = partition.sites.ask(site, || message.clone()).await?;
         }
         answer.map_err(|error| partition.site_error(site, error))
     }

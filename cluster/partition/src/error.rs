@@ -4,7 +4,7 @@ use ringtail_checkpoint::StoreError;
 use ringtail_proto::{ErrorKind, GroupId, LogIndex, SiteGeneration};
 use ringtail_raft::{MachineError, RaftError};
 
-use crate::SiteMachineError;
+use crate::machine::SiteMachineError;
 
 /// What a partition could not do.
 #[derive(Clone, Debug, thiserror::Error)]

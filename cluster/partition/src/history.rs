@@ -1,19 +1,35 @@
 //! What the partitions tell to, and take from, those who carry history elsewhere: the archive's writer and the mirror.
 
-use std::{collections::BTreeMap, ops::ControlFlow};
+pub(crate) mod archive_objects;
+pub(crate) mod cut;
+pub(crate) mod generation_build;
+pub(crate) mod logged;
+pub(crate) mod mirroring;
+pub(crate) mod past_slice;
+pub(crate) mod site_generations;
+pub(crate) mod verdicts;
+pub(crate) mod visits;
 
-use bytes::Bytes;
-use ringtail_checkpoint::{GroupBatch, GroupKey, GroupSnapshot, StoreError};
+use std::collections::BTreeMap;
+
+use ringtail_checkpoint::{GroupBatch, StoreError};
 use ringtail_proto::{
-    GroupId, LogIndex, SiteGeneration, SiteId, SiteRow, UnixMillis, Verdict,
+    GroupId, LogIndex, SiteId, Verdict,
     stored::{ArchiveChange, GenerationCommand, PartitionEntry, Seal, SiteEvents, partition_entry},
 };
 use ringtail_raft::{Body, Committed};
 use ringtail_threads::{boxed, spawn_blocking};
 
 use crate::{
-    ArchiveBegan, Note, PartitionError, Partitions, capped::CappedSince, entry::decode_body,
+    error::PartitionError,
     partition::Partition,
+    partitions::Partitions,
+    rows::{
+        capped::CappedSince,
+        manifest::ArchiveBegan,
+        notes::{Note, each_note},
+    },
+    site::entry::{UnsealedEntry, decode_body},
 };
 
 /// Notes removed in one batch.
@@ -63,19 +79,6 @@ pub struct SealLimits {
     pub bytes_max: u64,
     /// Events: their rows are all in memory at once.
     pub events_max: u64,
-}
-
-/// An entry of the log that says something to sites.
-#[derive(Clone, Debug, PartialEq)]
-pub struct UnsealedEntry {
-    /// Its index.
-    pub index: LogIndex,
-    /// The version byte: which rules apply followed.
-    pub version: u8,
-    /// The leader's stamp.
-    pub stamp: UnixMillis,
-    /// What it says.
-    pub body: partition_entry::Body,
 }
 
 impl Partitions {
@@ -179,11 +182,6 @@ impl Partitions {
 }
 
 impl Partition {
-    /// Who archives has to know which hours changed; once the archive has visits, also while this node archives nothing.
-    pub(crate) fn notes_hours(&self) -> bool {
-        self.options.archives || self.progress.lock().history.manifest.visits().is_some()
-    }
-
     pub(crate) async fn unsealed(
         &self,
         limits: SealLimits,
@@ -401,66 +399,4 @@ fn events_of(body: &partition_entry::Body) -> u64 {
         }
         _ => 0,
     }
-}
-
-/// What notes tell.
-#[derive(Debug, Default)]
-pub(crate) struct Noted {
-    /// Of the entries that were asked for.
-    pub(crate) verdicts: BTreeMap<(LogIndex, u32), Vec<u8>>,
-    /// No note tells of a later entry.
-    pub(crate) through: LogIndex,
-}
-
-/// What the notes tell of entries `first..=last`.
-pub(crate) fn noted(
-    rows: &dyn GroupSnapshot,
-    first: LogIndex,
-    last: LogIndex,
-) -> Result<Noted, StoreError> {
-    let mut noted = Noted::default();
-    each_note(rows, &mut |key, index, value| {
-        if Note::is_of_hours(&key) {
-            return Ok(());
-        }
-        noted.through = noted.through.max(index);
-        // A note tells of entries up to its index.
-        if index < first {
-            return Ok(());
-        }
-        for slice in Note::decode(&value)?.verdicts {
-            if (first..=last).contains(&slice.index) {
-                let at = (slice.index, slice.slice);
-                noted.verdicts.insert(at, slice.codes().collect());
-            }
-        }
-        Ok(())
-    })?;
-    Ok(noted)
-}
-
-/// Visits every note of the group with the index of its batch.
-pub(crate) fn each_note(
-    rows: &dyn GroupSnapshot,
-    visit: &mut dyn FnMut(GroupKey, LogIndex, Bytes) -> Result<(), StoreError>,
-) -> Result<(), StoreError> {
-    let first = GroupKey::Site(SiteGeneration::MIN, SiteRow::Notes(LogIndex(0), 0));
-    let last = GroupKey::Site(
-        SiteGeneration::MAX,
-        SiteRow::Notes(LogIndex(u64::MAX), u32::MAX),
-    );
-    let mut failed = None;
-    rows.range(&first, &last, &mut |key, value| {
-        let GroupKey::Site(_, SiteRow::Notes(index, _)) = key else {
-            return ControlFlow::Continue(());
-        };
-        match visit(key, index, value) {
-            Ok(()) => ControlFlow::Continue(()),
-            Err(error) => {
-                failed = Some(error);
-                ControlFlow::Break(())
-            }
-        }
-    })?;
-    failed.map_or(Ok(()), Err)
 }

@@ -6,6 +6,18 @@
 //! It deliberately knows nothing of what an event means ([`SiteMachine`] does), nothing of metadata, and reads no clock
 //! to apply: whatever alters apply comes in the entry.
 //!
+//! Modules, from the bottom up; each imports only from those before it:
+//!
+//! | Module | Contents |
+//! |---|---|
+//! | `rows` | the group's stored rows and their encodings |
+//! | `state` | in-memory state |
+//! | `site` | one actor for each site |
+//! | `partition` | one partition: its state, its actors and its locks |
+//! | `snapshot`, `apply`, `checkpoint` | Raft snapshots, applying entries, background maintenance |
+//! | `replica`, `partitions` | a partition with its Raft group; all partitions of the node |
+//! | `history` | the interface for the archive, the mirror, backups and reprocessing |
+//!
 //! Promises:
 //! - An entry counts as applied only after every site in it has answered; a site takes each entry once.
 //! - A floor on disk never claims an entry that the rows on disk do not hold.
@@ -14,81 +26,52 @@
 //! - An entry that one site cannot apply is skipped for that site, alike on every replica; nothing else is lost.
 
 mod apply;
-mod archive_objects;
-mod capped;
-mod complete_generations;
-mod cut;
-mod duties;
-mod duty_plan;
-mod ended_generations;
-mod entry;
+mod checkpoint;
 mod error;
-mod failure;
-mod feeds;
-mod floor_row;
-mod floors;
-mod generation_build;
-mod generations;
-mod group_history;
 mod history;
-mod index_runs;
-mod lazy_rows;
 mod log_source;
-mod logged;
 mod machine;
-mod manifest;
-mod memberships;
-mod mirroring;
-mod node_state;
-mod notes;
 mod options;
-mod pace;
 mod partition;
 mod partitions;
-mod past_slice;
 mod places;
-mod positions;
-mod progress;
-mod quiet;
-mod recent_verdicts;
 mod replica;
-mod roll_ups;
-mod site_actor;
-mod site_gauge;
-mod site_generations;
+mod rows;
+mod site;
 mod site_hashes;
-mod sites;
-mod snapshot_row;
-mod snapshot_sink;
-mod snapshot_source;
-mod snapshots;
+mod snapshot;
 mod spawner;
+mod state;
 mod status;
 #[cfg(test)]
 mod tests;
-mod verdict_book;
-mod verdict_counts;
-mod visits;
 
-pub use archive_objects::{ArchiveManifest, SealedEntries};
-pub use cut::{GroupCut, row_of_new_ring, rows_without_past, rules_of_generations};
-pub use duties::DutyReport;
+pub use checkpoint::duties::DutyReport;
 pub use error::{PartitionError, SiteError};
-pub use generation_build::GenerationBuild;
-pub use history::{ArchiveState, SealLimits, Unsealed, UnsealedEntry};
+pub use history::{
+    ArchiveState, SealLimits, Unsealed,
+    archive_objects::{ArchiveManifest, SealedEntries},
+    cut::{GroupCut, row_of_new_ring, rows_without_past, rules_of_generations},
+    generation_build::GenerationBuild,
+    logged::{Logged, LoggedEntry},
+    mirroring::MirrorTurn,
+    past_slice::PastSlice,
+    site_generations::{SiteGenerations, Unbuilt},
+    visits::{SiteHour, VisitsTurn, hours_changed_since},
+};
 pub use log_source::{FloorSink, LogSource, SharedLog};
-pub use logged::{Logged, LoggedEntry};
 pub use machine::{ApplyAt, SiteChange, SiteCondition, SiteMachine, SiteMachineError, SiteState};
-pub use manifest::{ArchiveBegan, CarriedRemovals};
-pub use mirroring::MirrorTurn;
-pub use notes::{Note, SliceVerdicts};
 pub use options::PartitionOptions;
-pub use partition::Seams;
 pub use partitions::Partitions;
-pub use past_slice::PastSlice;
-pub use site_actor::{ViewAt, Written};
-pub use site_generations::{SiteGenerations, Unbuilt};
+pub use rows::{
+    manifest::{ArchiveBegan, CarriedRemovals},
+    notes::{Note, SliceVerdicts},
+};
+pub use site::{
+    entry::UnsealedEntry,
+    site_actor::{ViewAt, Written},
+};
 pub use site_hashes::SiteHashes;
 pub use spawner::{ArbiterSpawner, LocalSpawner, Spawner, StartActor};
+pub use state::context::Seams;
 pub use status::PartitionStatus;
-pub use visits::{SiteHour, VisitsTurn, hours_changed_since};

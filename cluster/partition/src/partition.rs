@@ -1,36 +1,48 @@
 //! One partition on this node: what its actors, its machine and its duties share.
 
-use std::sync::{
-    Arc, Weak,
-    atomic::{AtomicU64, Ordering},
+use std::{
+    ops::Deref,
+    sync::{
+        Arc, Weak,
+        atomic::{AtomicU64, Ordering},
+    },
 };
 
 use parking_lot::{Mutex, RwLock};
-use ringtail_checkpoint::{CheckpointStore, GroupStore, StoreError};
-use ringtail_proto::{GroupId, SiteGeneration, UnixMillis};
-use ringtail_raft::LogPosition;
-use ringtail_threads::{Clock, spawn_blocking};
+use ringtail_checkpoint::{GroupStore, StoreError};
+use ringtail_proto::{GroupId, SiteGeneration};
+use ringtail_threads::spawn_blocking;
 use tokio::sync::{RwLock as Gate, RwLockReadGuard as Entrance};
 
 use crate::{
-    LogSource, PartitionError, PartitionOptions, SiteError, SiteMachine, Spawner,
-    capped::CappedSince, complete_generations::complete_generations, cut::LogHolds,
-    floor_row::FloorRow, group_history::GroupHistory, mirroring::forget_noting,
-    node_state::NodeState, progress::Progress, quiet::Quiet, recent_verdicts::RecentVerdicts,
-    roll_ups::RollUps, sites::Sites, verdict_book::VerdictBook,
+    error::{PartitionError, SiteError},
+    machine::SiteMachine,
+    options::PartitionOptions,
+    rows::{
+        capped::CappedSince, complete_generations::complete_generations, floor_row::FloorRow,
+        group_history::GroupHistory, noted_since::forget_noting,
+    },
+    site::sites::Sites,
+    state::{
+        context::{Counters, PartitionContext, Seams},
+        log_holds::LogHolds,
+        node_state::NodeState,
+        progress::Progress,
+        quiet::Quiet,
+        recent_verdicts::RecentVerdicts,
+        roll_ups::RollUps,
+        verdict_book::VerdictBook,
+    },
 };
 
 /// What one partition's actors, machine and duties share.
 pub(crate) struct Partition {
-    pub(crate) group: GroupId,
-    pub(crate) machine: Arc<dyn SiteMachine>,
-    pub(crate) seams: Seams,
-    pub(crate) options: PartitionOptions,
+    /// The state shared with the site actors. The partition dereferences to it.
+    pub(crate) context: Arc<PartitionContext>,
     pub(crate) node: Arc<NodeState>,
     pub(crate) sites: Sites,
     /// Sites that have background work left.
     pub(crate) roll_ups: Mutex<RollUps>,
-    pub(crate) counters: Counters,
     /// Held while entries are applied: who holds it otherwise sees all sites at one index.
     pub(crate) applying: tokio::sync::Mutex<()>,
     /// Whatever works on the rows or the sites goes in; who changes all of them at once shuts it. Only the outermost
@@ -42,9 +54,6 @@ pub(crate) struct Partition {
     pub(crate) floor_turn: tokio::sync::Mutex<()>,
     /// While somebody reads the log as a whole, the floor stays where it is.
     pub(crate) log_holds: LogHolds,
-    rows: RwLock<Arc<dyn GroupStore>>,
-    revisions: AtomicU64,
-    pub(crate) progress: Mutex<Progress>,
     pub(crate) recent_verdicts: Mutex<RecentVerdicts>,
     /// Read ahead by who seals.
     pub(crate) verdict_book: Mutex<Option<VerdictBook>>,
@@ -52,31 +61,12 @@ pub(crate) struct Partition {
     received_bytes: Mutex<Weak<AtomicU64>>,
 }
 
-/// What a partition is given by the composition root.
-#[derive(Clone)]
-pub struct Seams {
-    /// Where rows rest.
-    pub store: Arc<dyn CheckpointStore>,
-    /// The log, for rebuilding a site.
-    pub log: Arc<dyn LogSource>,
-    /// How old things are.
-    pub clock: Arc<dyn Clock>,
-    /// Where actors run.
-    pub spawner: Arc<dyn Spawner>,
-    /// Bytes of commands applied by all partitions of the node.
-    pub node_log_bytes: Arc<AtomicU64>,
-}
+impl Deref for Partition {
+    type Target = PartitionContext;
 
-/// Counts since the process started.
-#[derive(Debug, Default)]
-pub(crate) struct Counters {
-    /// Bytes of applied commands.
-    pub(crate) log_bytes: AtomicU64,
-    /// Bytes of values that checkpoints and roll-ups gave to the store.
-    pub(crate) value_bytes: AtomicU64,
-    pub(crate) events: AtomicU64,
-    pub(crate) checkpoints: AtomicU64,
-    pub(crate) poisoned: AtomicU64,
+    fn deref(&self) -> &PartitionContext {
+        &self.context
+    }
 }
 
 impl Partition {
@@ -91,32 +81,30 @@ impl Partition {
         let rows = seams.store.group(group)?;
         let progress = read_progress(group, &*rows, options.archives)?;
         forget_noting(&*rows, options.mirrors)?;
-        Ok(Arc::new(Self {
+        let context = Arc::new(PartitionContext {
             group,
             machine,
             seams,
             options,
-            node,
-            sites: Sites::default(),
-            roll_ups: Mutex::default(),
             counters: Counters::default(),
+            rows: RwLock::new(rows),
+            revisions: AtomicU64::new(0),
+            progress: Mutex::new(progress),
+        });
+        Ok(Arc::new(Self {
+            sites: Sites::new(context.clone()),
+            context,
+            node,
+            roll_ups: Mutex::default(),
             applying: tokio::sync::Mutex::default(),
             gate: Gate::default(),
             building: tokio::sync::Mutex::default(),
             floor_turn: tokio::sync::Mutex::default(),
             log_holds: LogHolds::default(),
-            rows: RwLock::new(rows),
-            revisions: AtomicU64::new(0),
-            progress: Mutex::new(progress),
             recent_verdicts: Mutex::default(),
             verdict_book: Mutex::default(),
             received_bytes: Mutex::default(),
         }))
-    }
-
-    /// The group's rows. A handle that is kept takes no batches once a snapshot has brought other rows.
-    pub(crate) fn rows(&self) -> Arc<dyn GroupStore> {
-        self.rows.read().clone()
     }
 
     /// Goes in to work on rows and sites; see the gate.
@@ -206,21 +194,6 @@ impl Partition {
         }
     }
 
-    pub(crate) fn now_ms(&self) -> u64 {
-        self.seams.clock.monotonic_ms()
-    }
-
-    /// A revision of a site's rows that no site of the partition had before, whichever of its actors asks.
-    pub(crate) fn next_revision(&self) -> u64 {
-        self.revisions.fetch_add(1, Ordering::Relaxed)
-    }
-
-    /// The last applied entry and the highest stamp so far.
-    pub(crate) fn applied(&self) -> (Option<LogPosition>, UnixMillis) {
-        let progress = self.progress.lock();
-        (progress.applied, progress.stamp)
-    }
-
     /// The floor that is on disk.
     pub(crate) fn floor(&self) -> Option<FloorRow> {
         self.progress.lock().floor.clone()
@@ -252,7 +225,7 @@ impl Partition {
         }
     }
 
-    pub(crate) const fn snapshot_error(&self, message: String) -> PartitionError {
+    pub(crate) fn snapshot_error(&self, message: String) -> PartitionError {
         PartitionError::Snapshot {
             group: self.group,
             message,

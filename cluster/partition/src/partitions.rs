@@ -1,7 +1,11 @@
 //! All partitions of one node.
 
 use std::{
-    any::Any, collections::BTreeSet, num::NonZeroUsize, sync::Arc, thread::available_parallelism,
+    any::Any,
+    collections::{BTreeMap, BTreeSet},
+    num::NonZeroUsize,
+    sync::Arc,
+    thread::available_parallelism,
 };
 
 use futures::{
@@ -17,12 +21,15 @@ use ringtail_threads::{Outcome, boxed, spawn_blocking};
 use tokio::task::JoinHandle;
 
 use crate::{
-    DutyReport, PartitionError, PartitionOptions, PartitionStatus, Seams, SiteHashes, SiteMachine,
-    ViewAt, Written,
-    node_state::NodeState,
-    places::Places,
+    checkpoint::duties::DutyReport,
+    error::PartitionError,
+    machine::SiteMachine,
+    options::PartitionOptions,
     replica::Replica,
-    site_actor::{Hash, View},
+    site::site_actor::{Hash, View, ViewAt, Written},
+    site_hashes::SiteHashes,
+    state::{context::Seams, node_state::NodeState},
+    status::PartitionStatus,
 };
 
 /// All partitions of one node: opened and closed while it runs, asked by site, stopped together.
@@ -147,7 +154,7 @@ impl Partitions {
         let _entrance = partition.enter().await?;
         partition.check_whole()?;
         partition.check_fed(site)?;
-        let view = partition.ask(site, || View).await?;
+        let view = partition.sites.ask(site, || View).await?;
         view.map_err(|error| partition.site_error(site, error))
     }
 
@@ -177,7 +184,7 @@ impl Partitions {
         let _entrance = partition.enter().await?;
         partition.check_whole()?;
         partition.check_fed(site)?;
-        let hash = partition.ask(site, || Hash).await?;
+        let hash = partition.sites.ask(site, || Hash).await?;
         let hash = hash.map_err(|error| partition.site_error(site, error))?;
         Ok(hash.hash)
     }
@@ -307,6 +314,20 @@ impl Drop for Ending<'_> {
         // Nobody waits for the threads: they end by themselves.
         drop(partitions.end_actors());
     }
+}
+
+/// Which partitions are here.
+#[derive(Default)]
+pub(crate) struct Places {
+    pub(crate) replicas: BTreeMap<GroupId, Place>,
+    /// The node stops: nothing is opened any more.
+    pub(crate) is_stopping: bool,
+}
+
+pub(crate) enum Place {
+    Open(Arc<Replica>),
+    /// It is opened or closed right now.
+    Changing,
 }
 
 #[cfg(test)]

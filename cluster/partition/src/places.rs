@@ -1,29 +1,16 @@
 //! Which partitions are on this node, and how they come and go while it runs.
 
-use std::{
-    collections::{BTreeMap, btree_map},
-    sync::Arc,
-};
+use std::{collections::btree_map, sync::Arc};
 
 use ringtail_proto::GroupId;
 use ringtail_raft::{Group, RaftError, RaftNode};
 use ringtail_threads::{boxed, spawn_blocking};
 
-use crate::{PartitionError, Partitions, replica::Replica};
-
-/// Which partitions are here.
-#[derive(Default)]
-pub(crate) struct Places {
-    pub(crate) replicas: BTreeMap<GroupId, Place>,
-    /// The node stops: nothing is opened any more.
-    pub(crate) is_stopping: bool,
-}
-
-pub(crate) enum Place {
-    Open(Arc<Replica>),
-    /// It is opened or closed right now.
-    Changing,
-}
+use crate::{
+    error::PartitionError,
+    partitions::{Partitions, Place},
+    replica::Replica,
+};
 
 impl Partitions {
     /// Opens one more partition: reads its floor, replays its log, starts its duties. One that has neither waits for its

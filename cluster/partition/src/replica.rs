@@ -15,8 +15,15 @@ use tokio::{
 };
 
 use crate::{
-    FloorSink, PartitionError, PartitionOptions, PartitionStatus, Seams, SiteMachine,
-    apply::PartitionMachine, duties::Duties, node_state::NodeState, partition::Partition,
+    apply::PartitionMachine,
+    checkpoint::duties::Duties,
+    error::PartitionError,
+    log_source::FloorSink,
+    machine::SiteMachine,
+    options::PartitionOptions,
+    partition::Partition,
+    state::{context::Seams, node_state::NodeState},
+    status::PartitionStatus,
 };
 
 /// One open partition.

@@ -1,15 +1,19 @@
 //! The canonical hashes of a partition's sites at one index.
 
-use std::{collections::BTreeMap, collections::BTreeSet, ops::ControlFlow, sync::Arc};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    ops::ControlFlow,
+    sync::Arc,
+};
 
 use ringtail_checkpoint::{GroupKey, StoreError};
 use ringtail_proto::{LogIndex, SiteGeneration, SiteRow};
 use ringtail_threads::spawn_blocking;
 
 use crate::{
-    PartitionError,
+    error::PartitionError,
     partition::Partition,
-    site_actor::{Hash, Rest},
+    site::site_actor::{Hash, Rest},
 };
 
 /// The canonical hashes of a partition's sites at one index.
@@ -56,8 +60,8 @@ impl Partition {
             },
         };
         for site in self.all_sites().await? {
-            let was_active = self.active_address(site).is_some();
-            let hash = self.ask(site, || Hash).await?;
+            let was_active = self.sites.active_address(site).is_some();
+            let hash = self.sites.ask(site, || Hash).await?;
             let hash = hash.map_err(|error| self.site_error(site, error))?;
             if hash.index > index {
                 // Its rows came with a snapshot or outlived a restart; the log has not come that far again.
@@ -101,7 +105,7 @@ impl Partition {
     }
 
     async fn let_go(&self, site: SiteGeneration) {
-        let Some(address) = self.active_address(site) else {
+        let Some(address) = self.sites.active_address(site) else {
             return;
         };
         let rest = Rest {

@@ -17,7 +17,9 @@ use ringtail_proto::{
 };
 
 use super::world::take_one;
-use crate::{ApplyAt, SiteChange, SiteCondition, SiteMachine, SiteMachineError, SiteState};
+use crate::machine::{
+    ApplyAt, SiteChange, SiteCondition, SiteMachine, SiteMachineError, SiteState,
+};
 
 /// What an event makes the machine do, besides adding; in the field `engaged_ms`.
 pub(super) const ADD: u32 = 0;

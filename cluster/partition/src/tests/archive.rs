@@ -19,7 +19,7 @@ use super::{
     snapshots::{joiner, transfer},
     world::{Process, TestEvent, World, add, run},
 };
-use crate::{GenerationBuild, SealLimits, Unsealed};
+use crate::history::{SealLimits, Unsealed, generation_build::GenerationBuild};
 
 const LIMITS: SealLimits = SealLimits {
     bytes_max: 1 << 20,

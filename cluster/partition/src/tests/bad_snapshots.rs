@@ -8,7 +8,7 @@ use super::{
     snapshots::{joiner, receive, rows_of, sent},
     world::{World, add, run},
 };
-use crate::{floor_row::FloorRow, snapshot_row::piece_key};
+use crate::{rows::floor_row::FloorRow, snapshot::snapshot_row::piece_key};
 
 #[test]
 fn what_cannot_be_a_snapshot_is_refused_and_harms_nothing() {

@@ -9,7 +9,7 @@ use super::{
     snapshots::joiner,
     world::{GROUP, Process, World, add, run},
 };
-use crate::{GroupCut, row_of_new_ring};
+use crate::history::cut::{GroupCut, row_of_new_ring};
 
 async fn entries(cut: &GroupCut) -> Vec<ringtail_raft::Committed> {
     let mut entries: Vec<ringtail_raft::Committed> = Vec::new();

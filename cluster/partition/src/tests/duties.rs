@@ -12,7 +12,7 @@ use super::{
 };
 use crate::{
     SiteMachine as _,
-    site_actor::{BeginRewrite, FinishRewrite},
+    site::site_actor::{BeginRewrite, FinishRewrite},
 };
 
 #[test]
@@ -172,6 +172,7 @@ fn a_roll_up_of_an_actor_that_was_replaced_is_not_written() {
             .await
             .unwrap();
         let begun = partition
+            .sites
             .ask(SiteGeneration::first(SiteId(1)), || BeginRewrite)
             .await
             .unwrap();
@@ -189,6 +190,7 @@ fn a_roll_up_of_an_actor_that_was_replaced_is_not_written() {
             writes: writes.clone(),
         };
         let finished = partition
+            .sites
             .ask(SiteGeneration::first(SiteId(1)), finish)
             .await
             .unwrap();

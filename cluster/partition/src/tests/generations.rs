@@ -15,7 +15,7 @@ use super::{
     snapshots::{joiner, transfer},
     world::{Process, TestEvent, World, add, run},
 };
-use crate::{GenerationBuild, PartitionError};
+use crate::{error::PartitionError, history::generation_build::GenerationBuild};
 
 const SITE: u64 = 1;
 const SECOND: SiteGeneration = SiteGeneration {

@@ -11,7 +11,7 @@ use super::{
     adding_machine::LATE,
     world::{Process, TestEvent, World, add, run},
 };
-use crate::{Logged, SealLimits, Unsealed};
+use crate::history::{SealLimits, Unsealed, logged::Logged};
 
 /// Entry and codes of each slice.
 type Told = Vec<(u64, Vec<u8>)>;

@@ -7,9 +7,12 @@ use ringtail_proto::{LogIndex, SiteGeneration, SiteId, SiteRow};
 
 use super::world::{Process, World, add, run};
 use crate::{
-    Note, PartitionOptions,
-    group_history::index_row,
-    mirroring::{NOTED_SINCE, noted_since},
+    options::PartitionOptions,
+    rows::{
+        codec::index_row,
+        noted_since::{NOTED_SINCE, noted_since},
+        notes::Note,
+    },
 };
 
 fn world(mirrors: bool) -> World {

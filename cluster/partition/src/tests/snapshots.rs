@@ -1,6 +1,6 @@
 //! Snapshots: a replica that got a peer's rows is the same as one that applied everything.
 
-use std::{sync::Arc, sync::atomic::Ordering};
+use std::sync::{Arc, atomic::Ordering};
 
 use bytes::Bytes;
 use futures::{FutureExt as _, future::join3};
@@ -12,7 +12,10 @@ use super::{
     adding_machine::{PANIC, REFUSE, stored_ids},
     world::{GROUP, Process, TestEvent, World, add, run},
 };
-use crate::{PartitionError, SiteError, site_actor::Checkpoint};
+use crate::{
+    error::{PartitionError, SiteError},
+    site::site_actor::Checkpoint,
+};
 
 /// All parts that a replica sends, and the floor that it names.
 pub(super) async fn sent(from: &Process) -> (Floor, Vec<SnapshotPart>) {
@@ -235,6 +238,7 @@ fn views_keep_their_moment_and_actors_of_old_rows_write_nothing_more() {
         let view = lagging.view(1).await;
         let old = lagging
             .partition
+            .sites
             .active_address(SiteGeneration::first(SiteId(1)))
             .unwrap();
         receive(&lagging, parts).await.unwrap();

@@ -29,13 +29,15 @@ use ringtail_threads::Clock;
 
 use super::adding_machine::{ADD, AddingMachine, Sum};
 use crate::{
-    DutyReport, FloorSink, LocalSpawner, LogSource, PartitionError, PartitionOptions, Seams,
-    ViewAt,
     apply::PartitionMachine,
-    duties::Duties,
-    node_state::NodeState,
+    checkpoint::duties::{Duties, DutyReport},
+    error::PartitionError,
+    log_source::{FloorSink, LogSource},
+    options::PartitionOptions,
     partition::Partition,
-    site_actor::{Hash, View},
+    site::site_actor::{Hash, View, ViewAt},
+    spawner::LocalSpawner,
+    state::{context::Seams, node_state::NodeState},
 };
 
 pub(super) const GROUP: GroupId = GroupId(1);
@@ -349,6 +351,7 @@ impl Process {
     pub(super) async fn view(&self, site: u64) -> ViewAt<Sum> {
         let view = self
             .partition
+            .sites
             .ask(SiteGeneration::first(SiteId(site)), || View)
             .await
             .unwrap();
@@ -364,7 +367,7 @@ impl Process {
     }
 
     pub(super) async fn hash_of(&self, site: SiteGeneration) -> [u8; 32] {
-        let hash = self.partition.ask(site, || Hash).await.unwrap();
+        let hash = self.partition.sites.ask(site, || Hash).await.unwrap();
         hash.unwrap().hash
     }
 
@@ -383,7 +386,9 @@ impl Process {
         } = self;
         drop((raft, duties, machine));
         partition.sites.clear();
-        while Arc::strong_count(&partition) > 1 {
+        let context = partition.context.clone();
+        drop(partition);
+        while Arc::strong_count(&context) > 1 {
             tokio::task::yield_now().await;
         }
     }

@@ -1,0 +1,16 @@
+//! The in-memory state of a partition. Nothing here knows the partition or its actors.
+
+pub(crate) mod context;
+pub(crate) mod failure;
+pub(crate) mod feeds;
+pub(crate) mod index_runs;
+pub(crate) mod log_holds;
+pub(crate) mod memberships;
+pub(crate) mod node_state;
+pub(crate) mod pace;
+pub(crate) mod positions;
+pub(crate) mod progress;
+pub(crate) mod quiet;
+pub(crate) mod recent_verdicts;
+pub(crate) mod roll_ups;
+pub(crate) mod verdict_book;

@@ -1,0 +1,23 @@
+//! Guards that stop the log from being truncated while a reader needs it.
+
+use std::sync::{Arc, Weak};
+
+/// While one lives, the group's floor does not rise, so that the log behind it stays.
+pub(crate) type LogHold = Arc<()>;
+
+/// Counts the holds of a partition.
+#[derive(Debug, Default)]
+pub(crate) struct LogHolds(parking_lot::Mutex<Weak<()>>);
+
+impl LogHolds {
+    pub(crate) fn take(&self) -> LogHold {
+        let mut held = self.0.lock();
+        let hold = held.upgrade().unwrap_or_default();
+        *held = Arc::downgrade(&hold);
+        hold
+    }
+
+    pub(crate) fn is_held(&self) -> bool {
+        self.0.lock().strong_count() > 0
+    }
+}
