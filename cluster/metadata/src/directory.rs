@@ -1,5 +1,8 @@
 //! What every request asks: which site, which key, which group.
 
+pub(crate) mod opened_link;
+pub(crate) mod sharded;
+
 use std::{
     collections::{BTreeMap, BTreeSet},
     sync::{
@@ -14,14 +17,30 @@ use ringtail_proto::{GroupId, NodeId, SiteGeneration, SiteId, UnixMillis};
 use ringtail_ring::SlotTable;
 
 use crate::{
-    Cluster, Domain, Erasure, ErasureId, ErasureStage, GroupPlacement, JoinToken, JoinTokenId, Key,
-    KeyId, KeyRefusal, METADATA_GROUP, MetadataError, Node, Secret, SecretHash, Site, SitePast,
-    SiteRecords, SiteRetention,
-    key_index::KeyIndex,
-    placement_map::{PlacementMap, placement_of},
-    ring_state::RingState,
-    settings::{SettingsPush, settings_of},
-    sharded::Sharded,
+    access::{
+        join_token::JoinToken,
+        key::{Key, KeyRefusal, Secret, SecretHash},
+        key_index::KeyIndex,
+    },
+    directory::sharded::Sharded,
+    domain::Domain,
+    error::MetadataError,
+    ids::{ErasureId, JoinTokenId, KeyId},
+    records::record::SiteRecords,
+    ring::{
+        cluster::Cluster,
+        group_placement::{GroupPlacement, METADATA_GROUP},
+        node::Node,
+        placement_map::{PlacementMap, placement_of},
+        ring_state::RingState,
+    },
+    site::{
+        Site,
+        erasure::{Erasure, ErasureStage},
+        settings::{SettingsPush, settings_of},
+        site_past::SitePast,
+        site_retention::SiteRetention,
+    },
 };
 
 /// A key and its last use, which is noted in memory and written once a minute.

@@ -1,10 +1,13 @@
 //! A site's domain, parsed once.
 
-use std::{borrow::Borrow, borrow::Cow, fmt, ops::Deref, sync::Arc};
+use std::{
+    borrow::{Borrow, Cow},
+    fmt,
+    ops::Deref,
+    sync::Arc,
+};
 
 use serde::{Deserialize, Serialize};
-
-use crate::MetadataError;
 
 /// The longest host name that DNS can carry.
 pub const DOMAIN_BYTES_MAX: usize = 253;
@@ -17,24 +20,9 @@ const LABEL_BYTES_MAX: usize = 63;
 /// A site may be called `www.example.com`. Plausible cuts `www.` off; here the [twin](Domain::twin) finds the site, too.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(transparent)]
-pub struct Domain(Arc<str>);
+pub struct Domain(pub(crate) Arc<str>);
 
 impl Domain {
-    /// Parses what an administrator typed.
-    ///
-    /// # Errors
-    /// [`MetadataError::InvalidDomain`] with the reason.
-    pub fn parse(text: &str) -> Result<Self, MetadataError> {
-        let name = Self::normalise(text);
-        match fault_of(&name) {
-            None => Ok(Self(Arc::from(name.as_ref()))),
-            Some(reason) => Err(MetadataError::InvalidDomain {
-                domain: text.chars().take(DOMAIN_BYTES_MAX).collect(),
-                reason: reason.to_owned(),
-            }),
-        }
-    }
-
     /// The form under which domains are kept and looked up; copies only when something has to change.
     #[must_use]
     pub fn normalise(text: &str) -> Cow<'_, str> {
@@ -65,7 +53,7 @@ impl Domain {
     }
 }
 
-fn fault_of(name: &str) -> Option<&'static str> {
+pub(crate) fn fault_of(name: &str) -> Option<&'static str> {
     if name.is_empty() {
         return Some("it is empty");
     }

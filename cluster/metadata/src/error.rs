@@ -3,7 +3,11 @@
 use ringtail_proto::{ErrorKind, GroupId, NodeId, SiteId, UnixMillis};
 use serde::{Deserialize, Serialize};
 
-use crate::{ClusterId, Domain, ErasureId, GoalId, JoinTokenId, KeyId, NodeState};
+use crate::{
+    domain::Domain,
+    ids::{ClusterId, ErasureId, GoalId, JoinTokenId, KeyId},
+    node_state::NodeState,
+};
 
 /// Why a command was not carried out. A refusal by the state travels back in the reply of the log entry and stays in the
 /// audit log: the order of the variants is stored, only append to them.

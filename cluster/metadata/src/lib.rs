@@ -10,102 +10,96 @@
 //!
 //! What people keep for a site beside its settings is a [`Record`]: the log has its rows, and a new kind needs no command.
 //!
+//! Modules, from the bottom up; each imports only from those before it:
+//!
+//! | Module | Contents |
+//! |---|---|
+//! | `ids`, `domain`, `error`, `fields` | identifiers, the error type, and validation of single fields |
+//! | `ring`, `access`, `site`, `records` | the replicated data |
+//! | `directory` | the in-memory view of that data |
+//! | `machine` | commands, the rules that decide them, stored rows and snapshots |
+//! | `handle` | [`Metadata`], which proposes commands and forwards them to the leader |
+//! | [`reconcile`] | moves groups to their nodes |
+//!
 //! It deliberately does not know partitions: what apply of events depends on is handed out as
 //! [`SettingsPush`] and enters a partition's own log through whoever calls [`Metadata::settle`] afterwards.
 
-mod alert;
-mod annotation;
-mod ask;
-mod audit;
-mod change_records;
-mod cluster;
-mod command;
-mod consensus;
-mod decide;
-mod decide_erasure;
-mod decide_places;
-mod decide_ring;
+mod access;
 mod directory;
 mod domain;
-mod erasure;
 mod error;
 mod feature_level;
-mod group_placement;
-mod held_generations;
-mod join_token;
-mod key;
-mod key_index;
-mod leader_link;
+mod fields;
+mod handle;
+mod ids;
 mod machine;
-mod mailed_report;
-mod membership;
-mod metadata;
-mod new_ring;
-mod node;
-mod outbox;
-mod placement_map;
-mod recipients;
+mod node_state;
 pub mod reconcile;
-mod record;
-mod ring_link;
-mod ring_state;
-mod rows;
-mod segment;
-mod settings;
-mod sharded;
-mod shared_link;
+mod records;
+mod ring;
 mod site;
-mod site_past;
-mod site_retention;
-mod snapshot;
-mod validate;
 mod versioned;
-pub mod zone;
 
-pub use alert::{Alert, Interval, Trigger};
-pub use annotation::Annotation;
-pub use audit::AuditRecord;
-pub use cluster::{Cluster, ClusterId, Limits};
-pub use command::{Command, Entry, Outcome};
-pub use consensus::{Consensus, Written};
-pub use decide_ring::{JOIN_TOKEN_MS_MAX, JOIN_TOKENS_MAX, LEFT_NODES_MAX};
-pub use directory::Directory;
-pub use domain::{DOMAIN_BYTES_MAX, Domain};
-pub use erasure::{
-    ERASED_VISITORS_MAX, ERASURES_MAX, Erasure, ErasureId, ErasurePlace, ErasureStage,
-    ErasureSubject,
+pub use access::{
+    audit::AuditRecord,
+    join_token::{JoinAttempt, JoinSecret, JoinToken, JoinTokenUse},
+    key::{Key, KeyRefusal, Scope, Secret, SecretHash},
 };
+pub use directory::{Directory, opened_link::OpenedLink};
+pub use domain::{DOMAIN_BYTES_MAX, Domain};
 pub use error::MetadataError;
 pub use feature_level::{FEATURE_LEVEL, LEVEL_5, LEVEL_6};
-pub use group_placement::GroupPlacement;
-pub use held_generations::hold_to_generations;
-pub use join_token::{JoinAttempt, JoinSecret, JoinToken, JoinTokenId, JoinTokenUse};
-pub use key::{Key, KeyId, KeyRefusal, Scope, Secret, SecretHash};
-pub use leader_link::{LeaderLink, LinkError};
-pub use machine::MetadataMachine;
-pub use mailed_report::{MailedReport, Period};
-pub use membership::{Description, NewNode};
-pub use metadata::{Actor, DEADLINE, ENTRY_BYTES_MAX, Metadata, NewKey, Seams};
-pub use new_ring::{MetadataCut, NewRing, begin_new_ring, row_of_new_ring};
-pub use node::{Node, NodeAddresses, NodeState, PeerReach};
-pub use outbox::{Delivery, DeliveryState, Notice, Outbox};
-pub use placement_map::{METADATA_GROUP, PlacementMap};
-pub use recipients::{Muted, Sending};
-pub use record::{RECORD_BYTES_MAX, Record, RecordRow, Recorded, SiteRecords};
-pub use ring_link::RingLink;
-pub use ringtail_raft::Channels;
-pub use segment::{SEGMENT_FILTERS_BYTES_MAX, SEGMENT_FILTERS_DEPTH_MAX, Segment};
-pub use settings::{SettingsPush, settings_of};
-pub use shared_link::{OpenedLink, SharedLink};
-pub use site::{Goal, GoalCondition, GoalId, OptionsChange, Site, SiteOptions};
-pub use site_past::{
-    Cleansed, GenerationRecord, NextGeneration, REPROCESS_LABEL_BYTES_MAX, RULES_BYTES_MAX,
-    SitePast,
+pub use fields::NAME_BYTES_MAX;
+pub use handle::{
+    consensus::{Consensus, Written},
+    held_generations::hold_to_generations,
+    leader_link::{LeaderLink, LinkError},
+    membership::NewNode,
+    metadata::{Actor, DEADLINE, ENTRY_BYTES_MAX, Metadata, NewKey, Seams},
+    new_ring::{MetadataCut, NewRing, begin_new_ring, row_of_new_ring},
+    ring_link::RingLink,
 };
-pub use site_retention::{ARCHIVE_DAYS_MAX, SiteRetention};
-pub use validate::{
-    ADDRESS_BYTES_MAX, ALLOWED_ORIGINS_MAX, ALLOWED_QUERY_PARAMETERS_MAX, BACKUP_PLACE_BYTES_MAX,
-    CONDITION_BYTES_MAX, GROUPS_MAX, HOUSEKEEPING_ROWS_MAX, NAME_BYTES_MAX, PROPERTY_KEYS_MAX,
-    REASON_BYTES_MAX, REPLICAS_MAX, VISIT_TIMEOUT_MINUTES_MAX, ZONE_BYTES_MAX,
+pub use ids::{ClusterId, ErasureId, GoalId, JoinTokenId, KeyId};
+pub use machine::{
+    MetadataMachine,
+    command::{Command, Entry, Outcome},
+    decide_ring::{JOIN_TOKEN_MS_MAX, JOIN_TOKENS_MAX, LEFT_NODES_MAX},
+    validate::{
+        ADDRESS_BYTES_MAX, ALLOWED_ORIGINS_MAX, ALLOWED_QUERY_PARAMETERS_MAX,
+        BACKUP_PLACE_BYTES_MAX, CONDITION_BYTES_MAX, GROUPS_MAX, HOUSEKEEPING_ROWS_MAX,
+        PROPERTY_KEYS_MAX, REASON_BYTES_MAX, REPLICAS_MAX, VISIT_TIMEOUT_MINUTES_MAX,
+        ZONE_BYTES_MAX,
+    },
+};
+pub use node_state::NodeState;
+pub use records::{
+    alert::{Alert, Interval, Trigger},
+    annotation::Annotation,
+    mailed_report::{MailedReport, Period},
+    outbox::{Delivery, DeliveryState, Notice, Outbox},
+    recipients::{Muted, Sending},
+    record::{RECORD_BYTES_MAX, Record, RecordRow, Recorded, SiteRecords},
+    segment::{SEGMENT_FILTERS_BYTES_MAX, SEGMENT_FILTERS_DEPTH_MAX, Segment},
+    shared_link::SharedLink,
+};
+pub use ring::{
+    cluster::{Cluster, Limits},
+    group_placement::{GroupPlacement, METADATA_GROUP},
+    node::{Description, Node, NodeAddresses, PeerReach},
+    placement_map::PlacementMap,
+};
+pub use ringtail_raft::Channels;
+pub use site::{
+    Goal, GoalCondition, OptionsChange, Site, SiteOptions,
+    erasure::{
+        ERASED_VISITORS_MAX, ERASURES_MAX, Erasure, ErasurePlace, ErasureStage, ErasureSubject,
+    },
+    settings::{SettingsPush, settings_of},
+    site_past::{
+        Cleansed, GenerationRecord, NextGeneration, REPROCESS_LABEL_BYTES_MAX, RULES_BYTES_MAX,
+        SitePast,
+    },
+    site_retention::{ARCHIVE_DAYS_MAX, SiteRetention},
+    zone,
 };
 pub use versioned::FORMAT_VERSION;

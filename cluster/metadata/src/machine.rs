@@ -1,5 +1,16 @@
 //! Group 0's state machine: commands in, rows and directory out.
 
+pub(crate) mod command;
+pub(crate) mod decide;
+pub(crate) mod decide_erasure;
+pub(crate) mod decide_places;
+pub(crate) mod decide_ring;
+pub(crate) mod decision;
+pub(crate) mod rows;
+pub(crate) mod snapshot;
+pub(crate) mod validate;
+pub(crate) mod validate_records;
+
 use std::{ops::ControlFlow, sync::Arc};
 
 use async_trait::async_trait;
@@ -13,11 +24,22 @@ use ringtail_raft::{
 use tokio::sync::watch;
 
 use crate::{
-    AuditRecord, Cluster, Directory, Entry, Erasure, GroupPlacement, JoinToken, Key,
-    METADATA_GROUP, MetadataError, Outcome, RecordRow, SiteRetention,
-    decide::{Change, decide},
-    ring_state::RingState,
-    rows::{self, Family, Head},
+    access::{audit::AuditRecord, join_token::JoinToken, key::Key},
+    directory::Directory,
+    error::MetadataError,
+    machine::{
+        command::{Entry, Outcome},
+        decide::decide,
+        decision::Change,
+        rows::{Family, Head},
+    },
+    records::record::RecordRow,
+    ring::{
+        cluster::Cluster,
+        group_placement::{GroupPlacement, METADATA_GROUP},
+        ring_state::RingState,
+    },
+    site::{erasure::Erasure, site_retention::SiteRetention},
     versioned::encode,
 };
 

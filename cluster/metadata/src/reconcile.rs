@@ -23,7 +23,6 @@ pub use drain::{DrainProgress, drain_progress};
 pub use keeper::{Keeper, KeeperOptions};
 pub use lost::next_of_lost;
 pub use observed::Observed;
-pub(crate) use plan::METADATA_VOTERS_MAX;
 pub use plan::{PlanOptions, ReconcilePlan, plan};
 pub use reconciler::{Reconciler, ReconcilerOptions};
 pub use step::{Step, StepOptions, next_step};

@@ -1,11 +1,17 @@
 //! Sites, their options and goals.
 
+pub(crate) mod erasure;
+pub(crate) mod settings;
+pub(crate) mod site_past;
+pub(crate) mod site_retention;
+pub mod zone;
+
 use std::{collections::BTreeMap, sync::Arc};
 
 use ringtail_proto::{SiteId, UnixMillis};
 use serde::{Deserialize, Serialize};
 
-use crate::Domain;
+use crate::{domain::Domain, ids::GoalId};
 
 /// One site: an immutable id under changing names.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -141,17 +147,6 @@ impl OptionsChange {
         set(&mut options.check_origin, self.check_origin);
         set(&mut options.require_consent, self.require_consent);
         set(&mut options.obey_do_not_track, self.obey_do_not_track);
-    }
-}
-
-/// Id of a goal; never used again.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
-#[serde(transparent)]
-pub struct GoalId(pub u64);
-
-impl std::fmt::Display for GoalId {
-    fn fmt(&self, formatter: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        self.0.fmt(formatter)
     }
 }
 

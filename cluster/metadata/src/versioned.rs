@@ -3,7 +3,7 @@
 use bytes::{BufMut, Bytes, BytesMut};
 use serde::{Serialize, de::DeserializeOwned};
 
-use crate::MetadataError;
+use crate::error::MetadataError;
 
 /// The version that this binary writes in front of each entry and row.
 pub const FORMAT_VERSION: u8 = 1;

@@ -3,7 +3,7 @@
 use ringtail_proto::{LogIndex, UnixMillis};
 use serde::{Deserialize, Serialize};
 
-use crate::MetadataError;
+use crate::error::MetadataError;
 
 /// One command in the audit log, carried out or refused.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

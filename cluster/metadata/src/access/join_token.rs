@@ -5,18 +5,11 @@ use std::{fmt, str::FromStr};
 use ringtail_proto::{NodeId, UnixMillis};
 use serde::{Deserialize, Serialize};
 
-use crate::{MetadataError, SecretHash, key::hex_of};
-
-/// Id of a join token; never used again, safe to show.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
-#[serde(transparent)]
-pub struct JoinTokenId(pub u64);
-
-impl fmt::Display for JoinTokenId {
-    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.0.fmt(formatter)
-    }
-}
+use crate::{
+    access::key::{SecretHash, hex_of},
+    error::MetadataError,
+    ids::JoinTokenId,
+};
 
 /// Chosen by a node for one join: asking again with the same gives the same node, if the answer was lost.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]

@@ -5,16 +5,7 @@ use std::fmt;
 use ringtail_proto::{SiteId, UnixMillis};
 use serde::{Deserialize, Serialize};
 
-/// Id of a key; never used again, safe to show.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
-#[serde(transparent)]
-pub struct KeyId(pub u64);
-
-impl fmt::Display for KeyId {
-    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.0.fmt(formatter)
-    }
-}
+use crate::ids::KeyId;
 
 /// How far a key reaches.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use ringtail_proto::SiteId;
 
-use crate::{Key, KeyId};
+use crate::{access::key::Key, ids::KeyId};
 
 /// Ids of keys, also by their site, and of those that are revoked.
 #[derive(Default)]

@@ -7,7 +7,15 @@ use ringtail_proto::{ErrorKind, LogIndex, NodeId};
 use ringtail_raft::RaftError;
 use tokio::time::{Instant, timeout, timeout_at};
 
-use crate::{LinkError, METADATA_GROUP, Metadata, MetadataError, Written};
+use crate::{
+    error::MetadataError,
+    handle::{
+        consensus::{Written, from_raft},
+        leader_link::{Ask, LinkError},
+        metadata::Metadata,
+    },
+    ring::group_placement::METADATA_GROUP,
+};
 
 /// Pauses between tries: the first, and the most.
 const PAUSE_MIN: Duration = Duration::from_millis(20);
@@ -18,14 +26,6 @@ const CONTACT_AGE_MAX: Duration = Duration::from_secs(3);
 const CUT_OFF_WAIT_MAX: Duration = Duration::from_secs(2);
 const NO_MAJORITY: &str =
     "most nodes of the ring do not answer: start them, `ringtail status` says which";
-
-/// What is wanted of the leader.
-pub(crate) enum Ask {
-    /// An entry in the log.
-    Write { entry: Bytes, is_repeatable: bool },
-    /// Everything that was acknowledged before.
-    Read,
-}
 
 /// Why one try came to nothing.
 enum Failure {
@@ -217,17 +217,5 @@ fn last_word(error: MetadataError, is_in_doubt: bool, is_cut_off: bool) -> Metad
     match is_in_doubt {
         true => MetadataError::InDoubt { message },
         false => MetadataError::Unavailable { message },
-    }
-}
-
-pub(crate) fn from_raft(error: RaftError) -> MetadataError {
-    let message = error.to_string();
-    if error.may_commit() {
-        return MetadataError::InDoubt { message };
-    }
-    match error.kind() {
-        ErrorKind::StorageFull => MetadataError::StorageFull { message },
-        ErrorKind::Unavailable => MetadataError::Unavailable { message },
-        _ => MetadataError::Storage { message },
     }
 }

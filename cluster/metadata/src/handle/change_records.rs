@@ -4,8 +4,14 @@ use ringtail_proto::SiteId;
 use tokio::time::Instant;
 
 use crate::{
-    Actor, Command, Metadata, MetadataError, Outbox, Record, RecordRow, Recorded, Sending,
-    SiteRecords,
+    error::MetadataError,
+    handle::metadata::{Actor, Metadata},
+    machine::command::Command,
+    records::{
+        outbox::Outbox,
+        recipients::Sending,
+        record::{Record, RecordRow, Recorded, SiteRecords},
+    },
 };
 
 /// What a decision over a site's records comes to.

@@ -4,8 +4,10 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use bytes::Bytes;
-use ringtail_proto::{LogIndex, NodeId};
+use ringtail_proto::{ErrorKind, LogIndex, NodeId};
 use ringtail_raft::{Group, LogPosition, RaftError};
+
+use crate::error::MetadataError;
 
 /// What the metadata need of their group. A seam: tests stand in for a group of several nodes.
 #[async_trait]
@@ -81,5 +83,17 @@ impl Consensus for Group {
 
     async fn raise_floor(&self, floor: LogPosition) -> Result<(), RaftError> {
         Self::raise_floor(self, floor).await
+    }
+}
+
+pub(crate) fn from_raft(error: RaftError) -> MetadataError {
+    let message = error.to_string();
+    if error.may_commit() {
+        return MetadataError::InDoubt { message };
+    }
+    match error.kind() {
+        ErrorKind::StorageFull => MetadataError::StorageFull { message },
+        ErrorKind::Unavailable => MetadataError::Unavailable { message },
+        _ => MetadataError::Storage { message },
     }
 }

@@ -7,8 +7,18 @@ use ringtail_checkpoint::{CheckpointStore, GroupBatch};
 use ringtail_proto::{Generation, SiteGeneration};
 
 use crate::{
-    Directory, Erasure, ErasureStage, METADATA_GROUP, MetadataError, Site, SitePast, machine,
-    rows::{self, past_to_row},
+    directory::Directory,
+    error::MetadataError,
+    machine::{
+        self,
+        rows::{self, past_to_row},
+    },
+    ring::group_placement::METADATA_GROUP,
+    site::{
+        Site,
+        erasure::{Erasure, ErasureStage},
+        site_past::SitePast,
+    },
     versioned::encode,
 };
 
@@ -121,8 +131,14 @@ mod tests {
 
     use super::*;
     use crate::{
-        Domain, ErasureId, ErasureSubject, GenerationRecord, NextGeneration, SiteOptions,
-        rows::site_to_row,
+        domain::Domain,
+        ids::ErasureId,
+        machine::rows::site_to_row,
+        site::{
+            SiteOptions,
+            erasure::ErasureSubject,
+            site_past::{GenerationRecord, NextGeneration},
+        },
     };
 
     const ID: SiteId = SiteId(7);

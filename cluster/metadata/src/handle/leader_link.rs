@@ -4,7 +4,7 @@ use async_trait::async_trait;
 use bytes::Bytes;
 use ringtail_proto::{LogIndex, NodeId};
 
-use crate::{MetadataError, Written};
+use crate::{error::MetadataError, handle::consensus::Written};
 
 /// The way to the leader of group 0 when it is another node. One hop: the other side never passes a request on.
 #[async_trait]
@@ -46,4 +46,12 @@ impl LeaderLink for NoLink {
 
 pub(crate) fn no_way_to(leader: NodeId) -> LinkError {
     LinkError::NotWritten(format!("no connection to node {leader}, which leads"))
+}
+
+/// What is wanted of the leader.
+pub(crate) enum Ask {
+    /// An entry in the log.
+    Write { entry: Bytes, is_repeatable: bool },
+    /// Everything that was acknowledged before.
+    Read,
 }

@@ -6,20 +6,19 @@ use ringtail_proto::{NodeId, UnixMillis};
 use ringtail_threads::boxed;
 
 use crate::{
-    Actor, Command, JoinAttempt, JoinSecret, JoinToken, Metadata, MetadataError, Node,
-    NodeAddresses, Outcome, SecretHash, decide::Rules, decide_ring::Joiner, metadata::unexpected,
+    access::{
+        join_token::{JoinAttempt, JoinSecret, JoinToken},
+        key::SecretHash,
+    },
+    error::MetadataError,
+    handle::metadata::{Actor, Metadata, unexpected},
+    machine::{
+        command::{Command, Outcome},
+        decide_ring::Joiner,
+        decision::Rules,
+    },
+    ring::node::{Description, Node},
 };
-
-/// What a node says of itself.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Description {
-    /// Where it answers.
-    pub addresses: NodeAddresses,
-    /// Where it stands.
-    pub zone: String,
-    /// The newest feature that its binary knows.
-    pub feature_level: u32,
-}
 
 /// A node that wants to join.
 #[derive(Clone, Debug, PartialEq, Eq)]

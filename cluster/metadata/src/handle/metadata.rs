@@ -9,14 +9,25 @@ use ringtail_threads::{boxed, spawn_blocking};
 use tokio::sync::watch;
 
 use crate::{
-    AuditRecord, Command, Consensus, Directory, Domain, Entry, Key, LeaderLink, MetadataError,
-    MetadataMachine, Outcome, Scope, Secret, Site, Written,
-    ask::{Ask, from_raft},
-    decide::Rules,
-    leader_link::NoLink,
-    record,
-    validate::{HOUSEKEEPING_ROWS_MAX, validate, validate_reason},
-    zone,
+    access::{
+        audit::AuditRecord,
+        key::{Key, Scope, Secret},
+    },
+    directory::Directory,
+    domain::Domain,
+    error::MetadataError,
+    handle::{
+        consensus::{Consensus, Written, from_raft},
+        leader_link::{Ask, LeaderLink, NoLink},
+    },
+    machine::{
+        MetadataMachine,
+        command::{Command, Entry, Outcome},
+        decision::Rules,
+        validate::{HOUSEKEEPING_ROWS_MAX, validate, validate_reason},
+        validate_records,
+    },
+    site::{Site, zone},
 };
 
 /// The largest entry that a peer may send: many times the largest command.
@@ -165,7 +176,7 @@ impl Metadata {
             at,
         };
         rules.is_known_everywhere(command)?;
-        record::check(&directory, command)
+        validate_records::check(&directory, command)
     }
 
     /// Waits until this node knows everything that was acknowledged anywhere before the call.

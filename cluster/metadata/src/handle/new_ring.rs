@@ -9,10 +9,16 @@ use ringtail_proto::UnixMillis;
 use ringtail_raft::{LogPosition, SnapshotSource};
 
 use crate::{
-    AuditRecord, Cluster, ClusterId, Erasure, ErasureStage, METADATA_GROUP, Metadata,
-    MetadataError, Site,
-    ring_state::RingState,
-    rows::{self, Family, Head, site_from_row, site_to_row},
+    access::audit::AuditRecord,
+    error::MetadataError,
+    handle::metadata::Metadata,
+    ids::ClusterId,
+    machine::rows::{self, Family, Head, site_from_row, site_to_row},
+    ring::{cluster::Cluster, group_placement::METADATA_GROUP, ring_state::RingState},
+    site::{
+        Site,
+        erasure::{Erasure, ErasureStage},
+    },
     versioned::{decode, encode},
 };
 
@@ -147,7 +153,11 @@ mod tests {
     use ringtail_proto::{NodeId, SiteId};
 
     use super::*;
-    use crate::{Domain, ErasureId, ErasurePlace, ErasureSubject};
+    use crate::{
+        domain::Domain,
+        ids::ErasureId,
+        site::erasure::{ErasurePlace, ErasureSubject},
+    };
 
     #[test]
     fn nodes_of_a_new_ring_have_cleared_nothing_of_whom_the_old_ones_erased() {

@@ -22,8 +22,12 @@ use ringtail_threads::boxed;
 use tonic::{Code, Request, Status, transport::Channel};
 
 use crate::{
-    LeaderLink, LinkError, Metadata, MetadataError, Written, leader_link::no_way_to,
-    metadata::ENTRY_BYTES_MAX,
+    error::MetadataError,
+    handle::{
+        consensus::Written,
+        leader_link::{LeaderLink, LinkError, no_way_to},
+        metadata::{ENTRY_BYTES_MAX, Metadata},
+    },
 };
 
 /// How long the leader may take; the metadata's own deadline is longer, so that there is time for another try.

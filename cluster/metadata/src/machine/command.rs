@@ -7,9 +7,25 @@ use ringtail_proto::{GroupId, NodeId, SiteId, UnixMillis};
 use serde::{Deserialize, Serialize};
 
 use crate::{
-    Cleansed, ClusterId, Domain, ErasureId, ErasurePlace, ErasureSubject, GoalCondition, GoalId,
-    JoinAttempt, JoinTokenId, KeyId, LEVEL_5, Limits, MetadataError, NodeAddresses, NodeState,
-    OptionsChange, RecordRow, Scope, SecretHash, node,
+    access::{
+        join_token::JoinAttempt,
+        key::{Scope, SecretHash},
+    },
+    domain::Domain,
+    error::MetadataError,
+    feature_level::LEVEL_5,
+    ids::{ClusterId, ErasureId, GoalId, JoinTokenId, KeyId},
+    node_state::NodeState,
+    records::record::RecordRow,
+    ring::{
+        cluster::Limits,
+        node::{self, NodeAddresses},
+    },
+    site::{
+        GoalCondition, OptionsChange,
+        erasure::{ErasurePlace, ErasureSubject},
+        site_past::Cleansed,
+    },
     versioned::{decode, encode},
 };
 

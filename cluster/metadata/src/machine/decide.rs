@@ -2,77 +2,31 @@
 
 use std::{collections::BTreeMap, sync::Arc};
 
-use ringtail_proto::{GroupId, NodeId, SiteId, UnixMillis};
-
-use crate::{
-    Cluster, ClusterId, Command, Description, Directory, Domain, Erasure, ErasureId, Goal,
-    GoalCondition, GoalId, GroupPlacement, JoinToken, JoinTokenId, Key, KeyId, LEVEL_5, Limits,
-    MetadataError, Node, Outcome, RecordRow, Site, SiteOptions, SitePast, SiteRetention,
-    decide_ring::Joiner, ring_state::RingState, rows::Head,
-};
+use ringtail_proto::{SiteId, UnixMillis};
 use ringtail_ring::SlotTable;
 
-/// One change of the state, and of the row that keeps it.
-#[derive(Clone, Debug)]
-pub(crate) enum Change {
-    Cluster(Arc<Cluster>),
-    Node(Arc<Node>),
-    Site(Arc<Site>),
-    Key(Arc<Key>),
-    ForgetKey(KeyId),
-    Ring(RingState),
-    ForgetNode(NodeId),
-    Token(Arc<JoinToken>),
-    ForgetToken(JoinTokenId),
-    Placement(GroupId, Arc<GroupPlacement>),
-    Past(Arc<SitePast>),
-    /// No days are for ever.
-    Retention(SiteRetention),
-    Records(SiteId, Vec<RecordRow>),
-    /// With its generations and records.
-    ForgetSite(SiteId),
-    Erasure(Arc<Erasure>),
-    ForgetErasure(ErasureId),
-}
-
-/// What a command brings about.
-pub(crate) struct Decision {
-    pub(crate) outcome: Outcome,
-    pub(crate) changes: Vec<Change>,
-}
-
-impl Decision {
-    pub(crate) fn unchanged(outcome: Outcome) -> Result<Self, MetadataError> {
-        Ok(Self {
-            outcome,
-            changes: Vec::new(),
-        })
-    }
-
-    pub(crate) fn change(outcome: Outcome, change: Change) -> Result<Self, MetadataError> {
-        Ok(Self {
-            outcome,
-            changes: vec![change],
-        })
-    }
-
-    fn site(site: Site) -> Result<Self, MetadataError> {
-        Self::change(Outcome::Site(site.id), Change::Site(Arc::new(site)))
-    }
-
-    pub(crate) fn node(node: Node) -> Result<Self, MetadataError> {
-        Self::change(Outcome::Done, Change::Node(Arc::new(node)))
-    }
-
-    pub(crate) fn erasure(erasure: Erasure) -> Result<Self, MetadataError> {
-        let outcome = Outcome::Erasure(erasure.id);
-        Self::change(outcome, Change::Erasure(Arc::new(erasure)))
-    }
-
-    pub(crate) fn placement(group: GroupId, place: GroupPlacement) -> Result<Self, MetadataError> {
-        Self::change(Outcome::Done, Change::Placement(group, Arc::new(place)))
-    }
-}
+use crate::{
+    access::key::Key,
+    directory::Directory,
+    domain::Domain,
+    error::MetadataError,
+    feature_level::LEVEL_5,
+    ids::{ClusterId, GoalId, KeyId},
+    machine::{
+        command::{Command, Outcome},
+        decide_ring::Joiner,
+        decision::{Change, Decision, Rules, reaches},
+        rows::Head,
+    },
+    records::record::RecordRow,
+    ring::{
+        cluster::{Cluster, Limits},
+        node::Description,
+    },
+    site::{
+        Goal, GoalCondition, Site, SiteOptions, site_past::SitePast, site_retention::SiteRetention,
+    },
+};
 
 /// Decides over one command. `head` gives new ids and keeps them only when the command is carried out.
 pub(crate) fn decide(
@@ -248,11 +202,6 @@ pub(crate) fn decide(
             place,
         } => rules.note_cleared(erasure, node, place),
     }
-}
-
-pub(crate) struct Rules<'a> {
-    pub(crate) directory: &'a Directory,
-    pub(crate) at: UnixMillis,
 }
 
 impl Rules<'_> {
@@ -566,8 +515,4 @@ fn newest_of<K: Ord + Copy, V: Ord + Copy>(values: &[(K, V)]) -> BTreeMap<K, V> 
         *kept = (*kept).max(*value);
     }
     newest
-}
-
-pub(crate) fn reaches(count: usize, max: u32) -> bool {
-    count >= max as usize
 }

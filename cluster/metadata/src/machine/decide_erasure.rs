@@ -5,9 +5,16 @@ use std::{collections::BTreeMap, sync::Arc};
 use ringtail_proto::{NodeId, SiteId, UnixMillis};
 
 use crate::{
-    Cleansed, ERASURES_MAX, Erasure, ErasureId, ErasurePlace, ErasureStage, ErasureSubject,
-    MetadataError, Outcome,
-    decide::{Change, Decision, Rules},
+    error::MetadataError,
+    ids::ErasureId,
+    machine::{
+        command::Outcome,
+        decision::{Change, Decision, Rules},
+    },
+    site::{
+        erasure::{ERASURES_MAX, Erasure, ErasurePlace, ErasureStage, ErasureSubject},
+        site_past::Cleansed,
+    },
 };
 
 impl Rules<'_> {

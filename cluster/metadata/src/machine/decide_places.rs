@@ -3,11 +3,15 @@
 use ringtail_proto::{GroupId, NodeId};
 
 use crate::{
-    GroupPlacement, METADATA_GROUP, MetadataError, Outcome,
-    decide::{Change, Decision, Rules},
-    group_placement::set_of,
-    reconcile::METADATA_VOTERS_MAX,
-    ring_state::RingState,
+    error::MetadataError,
+    machine::{
+        command::Outcome,
+        decision::{Change, Decision, Rules},
+    },
+    ring::{
+        group_placement::{GroupPlacement, METADATA_GROUP, METADATA_VOTERS_MAX, set_of},
+        ring_state::RingState,
+    },
 };
 
 impl Rules<'_> {

@@ -5,10 +5,21 @@ use std::sync::Arc;
 use ringtail_proto::{NodeId, UnixMillis};
 
 use crate::{
-    Description, JoinAttempt, JoinToken, JoinTokenId, JoinTokenUse, MetadataError, Node,
-    NodeAddresses, NodeState, Outcome, PeerReach, SecretHash,
-    decide::{Change, Decision, Rules, reaches},
-    ring_state::RingState,
+    access::{
+        join_token::{JoinAttempt, JoinToken, JoinTokenUse},
+        key::SecretHash,
+    },
+    error::MetadataError,
+    ids::JoinTokenId,
+    machine::{
+        command::Outcome,
+        decision::{Change, Decision, Rules, reaches},
+    },
+    node_state::NodeState,
+    ring::{
+        node::{Description, Node, NodeAddresses, PeerReach},
+        ring_state::RingState,
+    },
 };
 
 /// Tokens of a ring; used and expired ones give way to new ones. It decides over commands: all binaries of a ring have

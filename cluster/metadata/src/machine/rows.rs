@@ -30,7 +30,12 @@ use ringtail_raft::LogPosition;
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
 
 use crate::{
-    ErasureId, JoinTokenId, KeyId, MetadataError, Node, Site, SitePast, SiteRecords, versioned,
+    error::MetadataError,
+    ids::{ErasureId, JoinTokenId, KeyId},
+    records::record::SiteRecords,
+    ring::node::Node,
+    site::{Site, site_past::SitePast},
+    versioned,
 };
 
 pub(crate) const HEAD: GroupKey = GroupKey::named("head");

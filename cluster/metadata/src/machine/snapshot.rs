@@ -12,8 +12,9 @@ use ringtail_raft::{
 use ringtail_threads::spawn_blocking;
 
 use crate::{
-    METADATA_GROUP, MetadataError, MetadataMachine,
-    machine::{Applying, Shared},
+    error::MetadataError,
+    machine::{Applying, MetadataMachine, Shared},
+    ring::group_placement::METADATA_GROUP,
 };
 
 /// The rows as they were at one position.

@@ -7,8 +7,18 @@ use std::collections::BTreeSet;
 use ringtail_proto::NodeId;
 
 use crate::{
-    ARCHIVE_DAYS_MAX, Command, Domain, ERASED_VISITORS_MAX, ErasureSubject, GoalCondition, Limits,
-    MetadataError, NodeAddresses, OptionsChange, REPROCESS_LABEL_BYTES_MAX, RULES_BYTES_MAX, zone,
+    domain::Domain,
+    error::MetadataError,
+    fields::{NAME_BYTES_MAX, list_fits, name_is_given, text_fits},
+    machine::command::Command,
+    ring::{cluster::Limits, node::NodeAddresses},
+    site::{
+        GoalCondition, OptionsChange,
+        erasure::{ERASED_VISITORS_MAX, ErasureSubject},
+        site_past::{REPROCESS_LABEL_BYTES_MAX, RULES_BYTES_MAX},
+        site_retention::ARCHIVE_DAYS_MAX,
+        zone,
+    },
 };
 
 /// Property keys of a site that have cells.
@@ -17,8 +27,6 @@ pub const PROPERTY_KEYS_MAX: usize = 16;
 pub const ALLOWED_QUERY_PARAMETERS_MAX: usize = 64;
 /// Hosts beside its domains from which a site takes events.
 pub const ALLOWED_ORIGINS_MAX: usize = 64;
-/// Bytes of the names of goals, keys, property keys and parameters.
-pub const NAME_BYTES_MAX: usize = 120;
 /// Bytes of an event name or a page pattern.
 pub const CONDITION_BYTES_MAX: usize = 2_000;
 /// Bytes of the reason given for a command, and of who gives it.
@@ -247,35 +255,6 @@ fn names(field: &str, names: &[String], max: usize) -> Result<(), MetadataError>
         name_is_given(field, name)?;
     }
     all_differ(field, names.iter())
-}
-
-pub(crate) fn name_is_given(field: &str, name: &str) -> Result<(), MetadataError> {
-    if name.trim().is_empty() {
-        return Err(MetadataError::invalid(field, "it is empty"));
-    }
-    text_fits(field, name, NAME_BYTES_MAX)
-}
-
-pub(crate) fn text_fits(field: &str, text: &str, bytes_max: usize) -> Result<(), MetadataError> {
-    if text.len() > bytes_max {
-        let reason = format!("it has {} bytes, {bytes_max} are allowed", text.len());
-        return Err(MetadataError::invalid(field, reason));
-    }
-    if text.chars().any(char::is_control) {
-        return Err(MetadataError::invalid(
-            field,
-            "it contains control characters",
-        ));
-    }
-    Ok(())
-}
-
-pub(crate) fn list_fits(field: &str, length: usize, max: usize) -> Result<(), MetadataError> {
-    if length > max {
-        let reason = format!("there are {length}, {max} are allowed");
-        return Err(MetadataError::invalid(field, reason));
-    }
-    Ok(())
 }
 
 fn housekeeping_fits(field: &str, length: usize) -> Result<(), MetadataError> {

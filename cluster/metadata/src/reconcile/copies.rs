@@ -5,8 +5,14 @@ use std::{collections::BTreeSet, sync::Arc};
 use ringtail_proto::{GroupId, NodeId};
 use ringtail_ring::replication_factor;
 
-use super::METADATA_VOTERS_MAX;
-use crate::{METADATA_GROUP, Node, NodeState, PlacementMap};
+use crate::{
+    node_state::NodeState,
+    ring::{
+        group_placement::{METADATA_GROUP, METADATA_VOTERS_MAX},
+        node::Node,
+        placement_map::PlacementMap,
+    },
+};
 
 /// Replicas of a group that has `held` of them, when there are so many nodes. Two stay two where two nodes are left: one
 /// alone would be lost with its node.

@@ -4,7 +4,7 @@ use std::{collections::BTreeMap, fmt};
 
 use ringtail_proto::{GroupId, NodeId};
 
-use crate::{METADATA_GROUP, PlacementMap};
+use crate::ring::{group_placement::METADATA_GROUP, placement_map::PlacementMap};
 
 /// What is still on a node that should hold nothing.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]

@@ -14,7 +14,12 @@ use tokio::{
 };
 
 use super::{GroupControl, NodeHealth, Observed, OpenGroups, Step, StepOptions, next_step};
-use crate::{Actor, Command, GroupPlacement, Metadata, NodeState};
+use crate::{
+    handle::metadata::{Actor, Metadata},
+    machine::command::Command,
+    node_state::NodeState,
+    ring::group_placement::GroupPlacement,
+};
 
 /// Bounds of the loop.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

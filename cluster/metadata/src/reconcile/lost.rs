@@ -10,7 +10,10 @@ use ringtail_proto::NodeId;
 use ringtail_ring::replication_factor;
 
 use super::drain_progress;
-use crate::{Node, NodeState, PlacementMap};
+use crate::{
+    node_state::NodeState,
+    ring::{node::Node, placement_map::PlacementMap},
+};
 
 /// The next lost node that can go on, and what it becomes. A function of its arguments alone.
 #[must_use]
@@ -46,7 +49,7 @@ mod tests {
     use ringtail_proto::{GroupId, UnixMillis};
 
     use super::*;
-    use crate::{GroupPlacement, NodeAddresses};
+    use crate::ring::{group_placement::GroupPlacement, node::NodeAddresses};
 
     /// Nodes from 1 on: whether each is lost, and its state.
     fn check(nodes: &[(bool, NodeState)], hosts: &[u64], expect: Option<(u64, NodeState)>) {

@@ -8,7 +8,7 @@ use std::{
 use ringtail_proto::{GroupId, LogIndex, NodeId};
 
 use super::LogBounds;
-use crate::METADATA_GROUP;
+use crate::ring::group_placement::METADATA_GROUP;
 
 /// Everything that decides over the next step with a group.
 #[derive(Clone, Debug, PartialEq, Eq)]

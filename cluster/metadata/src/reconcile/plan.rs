@@ -11,10 +11,11 @@ use super::{
     copies::{replicas_max_of, replicas_on},
     reach::Reach,
 };
-use crate::{GroupPlacement, METADATA_GROUP, Node, PlacementMap};
-
-/// Voters of the metadata; all other nodes receive them without a vote.
-pub(crate) const METADATA_VOTERS_MAX: usize = 3;
+use crate::ring::{
+    group_placement::{GroupPlacement, METADATA_GROUP, METADATA_VOTERS_MAX},
+    node::Node,
+    placement_map::PlacementMap,
+};
 
 /// Bounds of a plan.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

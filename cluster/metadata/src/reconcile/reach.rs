@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use ringtail_proto::NodeId;
 
-use crate::GroupPlacement;
+use crate::ring::group_placement::GroupPlacement;
 
 /// The nodes as they are now.
 pub(super) struct Reach<'a> {

@@ -7,7 +7,13 @@ use ringtail_threads::boxed;
 use tokio::time::{Instant, sleep, timeout};
 
 use super::{NodeHealth, PlanOptions, ReconcilePlan, next_of_lost, plan};
-use crate::{Actor, Command, Limits, Metadata, MetadataError, NodeState};
+use crate::{
+    error::MetadataError,
+    handle::metadata::{Actor, Metadata},
+    machine::command::Command,
+    node_state::NodeState,
+    ring::cluster::Limits,
+};
 
 /// Bounds of the loop.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -5,7 +5,7 @@ use std::{collections::BTreeSet, fmt, time::Duration};
 use ringtail_proto::NodeId;
 
 use super::Observed;
-use crate::METADATA_GROUP;
+use crate::ring::group_placement::METADATA_GROUP;
 
 /// One step. Each leaves the group able to work, and the next one is decided by looking again.
 #[derive(Clone, Debug, PartialEq, Eq)]

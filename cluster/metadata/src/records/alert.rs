@@ -6,11 +6,14 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use crate::{
-    LEVEL_6, MetadataError, Muted, NAME_BYTES_MAX, Record, Recorded, Sending,
-    recipients::recipients_fit,
-    record::name_is_free,
-    segment::filters_fit,
-    validate::{name_is_given, text_fits},
+    error::MetadataError,
+    feature_level::LEVEL_6,
+    fields::{NAME_BYTES_MAX, name_is_given, text_fits},
+    records::{
+        recipients::{Muted, Sending, recipients_fit},
+        record::{Record, Recorded, name_is_free},
+        segment::filters_fit,
+    },
 };
 
 /// Two days at most: minutes are kept for three.

@@ -3,7 +3,11 @@
 use jiff::{Timestamp, civil::Date};
 use serde::{Deserialize, Deserializer, Serialize, de::Error as _};
 
-use crate::{MetadataError, Record, Recorded, validate::text_fits};
+use crate::{
+    error::MetadataError,
+    fields::text_fits,
+    records::record::{Record, Recorded},
+};
 
 /// Bytes of what an annotation says.
 const TEXT_BYTES_MAX: usize = 300;

@@ -4,8 +4,14 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use crate::{
-    LEVEL_6, MetadataError, Muted, Record, Recorded, Sending, recipients::recipients_fit,
-    record::name_is_free, segment::filters_fit, validate::name_is_given,
+    error::MetadataError,
+    feature_level::LEVEL_6,
+    fields::name_is_given,
+    records::{
+        recipients::{Muted, Sending, recipients_fit},
+        record::{Record, Recorded, name_is_free},
+        segment::filters_fit,
+    },
 };
 
 /// Who reads about a site, and how often.

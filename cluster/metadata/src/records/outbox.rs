@@ -4,7 +4,15 @@ use jiff::{Timestamp, civil::DateTime};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use crate::{Alert, LEVEL_6, MailedReport, MetadataError, Record, Recorded, SiteRecords};
+use crate::{
+    error::MetadataError,
+    feature_level::LEVEL_6,
+    records::{
+        alert::Alert,
+        mailed_report::MailedReport,
+        record::{Record, Recorded, SiteRecords},
+    },
+};
 
 /// The state of the record that has the same id. Nodes write it, people read it.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]

@@ -5,8 +5,9 @@ use ringtail_proto::UnixMillis;
 use serde::{Deserialize, Serialize};
 
 use crate::{
-    MetadataError, Record,
-    validate::{list_fits, text_fits},
+    error::MetadataError,
+    fields::{list_fits, text_fits},
+    records::record::Record,
 };
 
 /// Mail addresses of one record.

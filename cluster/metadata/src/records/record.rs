@@ -1,7 +1,7 @@
 //! What people keep for a site beside its settings: segments, annotations, shared links, alerts, mailed reports.
 //!
 //! Who changes a record [decides over the newest ones](crate::Metadata::put_record); the leader holds what comes of it
-//! against the [rules of its kind](check), and the log carries rows. Replicas write them as they are, without knowing the
+//! against the [rules of its kind](Record::check), and the log carries rows. Replicas write them as they are, without knowing the
 //! kind. If the site's records have changed since the decision, they refuse them, and it is made anew.
 
 use std::collections::BTreeMap;
@@ -10,37 +10,10 @@ use bytes::Bytes;
 use ringtail_proto::UnixMillis;
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
 
-use crate::{
-    Alert, Annotation, Command, Directory, LEVEL_5, MailedReport, MetadataError, Outbox, Segment,
-    SharedLink,
-    validate::{list_fits, text_fits},
-    versioned::FORMAT_VERSION,
-};
+use crate::{error::MetadataError, feature_level::LEVEL_5, versioned::FORMAT_VERSION};
 
 /// Bytes of a record as it is stored.
 pub const RECORD_BYTES_MAX: usize = 32 << 10;
-/// Rows that one change writes.
-const ROWS_MAX: usize = 64;
-/// Bytes of the name of a kind, which is part of a row's name.
-const KIND_BYTES_MAX: usize = 32;
-/// Bytes of what the audit log says about a change.
-const WHAT_BYTES_MAX: usize = 2_000;
-
-/// The kinds of records: a new one is a file with its type and its rules, and a line here.
-const KINDS: [(&str, u32, Check); 6] = [
-    kind::<Segment>(),
-    kind::<Annotation>(),
-    kind::<SharedLink>(),
-    kind::<Alert>(),
-    kind::<MailedReport>(),
-    kind::<Outbox>(),
-];
-
-const fn kind<T: Record>() -> (&'static str, u32, Check) {
-    (T::KIND, T::LEVEL, check_kind::<T>)
-}
-
-type Check = fn(&SiteRecords, u64) -> Result<(), MetadataError>;
 
 /// A kind of record. It is stored as JSON, so that a field with a default may be added later.
 pub trait Record: Clone + Serialize + DeserializeOwned {
@@ -168,57 +141,6 @@ impl<T: Record> Recorded<T> {
             .map_err(|error| MetadataError::unreadable(what(), error))?;
         Ok(Self { id, ..found })
     }
-}
-
-/// Checks what is to be written, on the node that was asked and on the leader. Of rows that were decided over an older state
-/// only the size is checked: they will be refused, and decided anew.
-pub(crate) fn check(directory: &Directory, command: &Command) -> Result<(), MetadataError> {
-    let Command::WriteRecords {
-        site,
-        revision,
-        rows,
-        what,
-    } = command
-    else {
-        return Ok(());
-    };
-    text_fits("what", what, WHAT_BYTES_MAX)?;
-    list_fits("rows", rows.len(), ROWS_MAX)?;
-    let records = directory.records(*site);
-    let after = records.with(rows);
-    for row in rows {
-        text_fits("kind", &row.kind, KIND_BYTES_MAX)?;
-        let bytes = row.value.as_ref().map_or(0, Vec::len);
-        if bytes > RECORD_BYTES_MAX {
-            let reason = format!("it has {bytes} bytes, {RECORD_BYTES_MAX} are allowed");
-            return Err(MetadataError::invalid(&row.kind, reason));
-        }
-        if records.revision > *revision {
-            continue;
-        }
-        let known = KINDS.iter().find(|(kind, ..)| *kind == row.kind);
-        let (_, level, check) = known
-            .ok_or_else(|| MetadataError::invalid("kind", format!("{:?} is none", row.kind)))?;
-        directory.check_known_everywhere(*level)?;
-        check(&after, row.id)?;
-    }
-    Ok(())
-}
-
-/// A record that was removed breaks no rule.
-fn check_kind<T: Record>(after: &SiteRecords, id: u64) -> Result<(), MetadataError> {
-    let mut others = after.all::<T>()?;
-    let Some(place) = others.iter().position(|other| other.id == id) else {
-        return Ok(());
-    };
-    let written = others.remove(place);
-    if others.len() >= T::COUNT_MAX {
-        return Err(MetadataError::TooManyRecords {
-            kind: T::KIND.to_owned(),
-            max: T::COUNT_MAX as u32,
-        });
-    }
-    written.record.check(&others)
 }
 
 /// Refuses a name that another record of the kind has.

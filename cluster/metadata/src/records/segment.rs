@@ -4,9 +4,9 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use crate::{
-    MetadataError, Record, Recorded,
-    record::name_is_free,
-    validate::{list_fits, name_is_given},
+    error::MetadataError,
+    fields::{list_fits, name_is_given},
+    records::record::{Record, Recorded, name_is_free},
 };
 
 /// Bytes of a segment's filters, as JSON.

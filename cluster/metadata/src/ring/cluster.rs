@@ -1,21 +1,10 @@
 //! What the ring knows about itself.
 
-use std::fmt;
-
 use ringtail_proto::UnixMillis;
 use ringtail_ring::SlotTable;
 use serde::{Deserialize, Serialize};
 
-/// Random id of a ring, made when it is born: a data directory of another ring is told by it.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
-#[serde(transparent)]
-pub struct ClusterId(pub u128);
-
-impl fmt::Display for ClusterId {
-    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(formatter, "{:032x}", self.0)
-    }
-}
+use crate::ids::ClusterId;
 
 /// The ring: made once, at the first start of its first node.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -5,8 +5,6 @@ use std::collections::BTreeSet;
 use ringtail_proto::{GroupId, NodeId};
 use serde::{Deserialize, Serialize};
 
-use crate::METADATA_GROUP;
-
 /// Where the replicas of one group are, and where they should be.
 ///
 /// A node hosts the group exactly while it is in `hosts`. That is more than it seems to need during a move, never less:
@@ -84,3 +82,9 @@ impl GroupPlacement {
 pub(crate) fn set_of(nodes: &[NodeId]) -> BTreeSet<NodeId> {
     nodes.iter().copied().collect()
 }
+
+/// The group of the metadata, which every node of the ring hosts.
+pub const METADATA_GROUP: GroupId = GroupId(0);
+
+/// Voters of the metadata; all other nodes receive them without a vote.
+pub(crate) const METADATA_VOTERS_MAX: usize = 3;

@@ -1,9 +1,11 @@
 //! Nodes of the ring.
 
-use std::{fmt, net::SocketAddr};
+use std::net::SocketAddr;
 
 use ringtail_proto::{NodeId, UnixMillis};
 use serde::{Deserialize, Serialize};
+
+use crate::node_state::NodeState;
 
 /// A node of the ring.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -33,38 +35,6 @@ impl Node {
     #[must_use]
     pub fn is_active(&self) -> bool {
         self.state == NodeState::Active
-    }
-}
-
-/// What a node may do in the ring. The order of the variants is stored.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
-pub enum NodeState {
-    /// It has an id, and was not heard from since; it holds nothing but a copy of the metadata.
-    Joining,
-    /// It holds groups.
-    Active,
-    /// Its groups move to others.
-    Draining,
-    /// It is gone for good; its id stays taken.
-    Left,
-}
-
-impl NodeState {
-    /// The name in commands and answers.
-    #[must_use]
-    pub const fn name(self) -> &'static str {
-        match self {
-            Self::Joining => "joining",
-            Self::Active => "active",
-            Self::Draining => "draining",
-            Self::Left => "left",
-        }
-    }
-}
-
-impl fmt::Display for NodeState {
-    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        formatter.write_str(self.name())
     }
 }
 
@@ -167,4 +137,15 @@ pub(crate) mod without_peer {
             peer: String::new(),
         })
     }
+}
+
+/// What a node says of itself.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Description {
+    /// Where it answers.
+    pub addresses: NodeAddresses,
+    /// Where it stands.
+    pub zone: String,
+    /// The newest feature that its binary knows.
+    pub feature_level: u32,
 }

@@ -4,13 +4,13 @@ use std::{collections::BTreeMap, sync::Arc};
 
 use ringtail_proto::{GroupId, NodeId};
 
-use crate::{GroupPlacement, Node};
+use crate::ring::{
+    group_placement::{GroupPlacement, METADATA_GROUP},
+    node::Node,
+};
 
 /// Where each group is, by group.
 pub type PlacementMap = BTreeMap<GroupId, GroupPlacement>;
-
-/// The group of the metadata, which every node of the ring hosts.
-pub const METADATA_GROUP: GroupId = GroupId(0);
 
 /// A group without a row is where the ring began: on its first node alone. The metadata are on every node.
 pub(crate) fn placement_of<'a>(

@@ -1,28 +1,17 @@
 //! Who is being erased from a site, or which site as a whole, and how far that is.
 
-use std::{collections::BTreeMap, fmt};
+use std::collections::BTreeMap;
 
 use ringtail_proto::{NodeId, SiteId, UnixMillis};
 use serde::{Deserialize, Serialize};
 
-use crate::{Domain, Node};
+use crate::{domain::Domain, ids::ErasureId, ring::node::Node};
 
 /// Erasures that are remembered: finished ones give way to new ones, the oldest first. It decides over commands: all
 /// binaries of a ring have the same.
 pub const ERASURES_MAX: usize = 1_000;
 /// Visitors that one erasure may cover.
 pub const ERASED_VISITORS_MAX: usize = 10_000;
-
-/// Id of an erasure; never used again.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
-#[serde(transparent)]
-pub struct ErasureId(pub u64);
-
-impl fmt::Display for ErasureId {
-    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.0.fmt(formatter)
-    }
-}
 
 /// Who or what goes. Only hashes: the order to forget somebody must not be what remembers them.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -3,7 +3,10 @@
 use bytes::Bytes;
 use ringtail_proto::{SiteId, stored};
 
-use crate::{Goal, GoalCondition, MetadataError, Site, zone};
+use crate::{
+    error::MetadataError,
+    site::{Goal, GoalCondition, Site, zone},
+};
 
 /// Settings that wait to enter a partition's log.
 #[derive(Clone, Debug, PartialEq)]

@@ -6,7 +6,7 @@ use bytes::Bytes;
 use ringtail_proto::{Generation, SiteGeneration, SiteId, UnixMillis};
 use serde::{Deserialize, Serialize};
 
-use crate::MetadataError;
+use crate::error::MetadataError;
 
 /// Most bytes of a generation's rules.
 pub const RULES_BYTES_MAX: usize = 256 << 10;

@@ -3,7 +3,7 @@
 use jiff::{Timestamp, civil::date, tz::TimeZone};
 use ringtail_proto::stored::ZoneTransition;
 
-use crate::MetadataError;
+use crate::error::MetadataError;
 
 /// The years whose transitions a partition gets: `FIRST_YEAR..YEAR_END`. Later instants keep the last offset.
 const FIRST_YEAR: i16 = 1970;

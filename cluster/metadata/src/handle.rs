@@ -1,0 +1,11 @@
+//! The [`Metadata`](crate::Metadata) handle, its operations, and the forwarding of commands to the leader.
+
+pub(crate) mod ask;
+pub(crate) mod change_records;
+pub(crate) mod consensus;
+pub(crate) mod held_generations;
+pub(crate) mod leader_link;
+pub(crate) mod membership;
+pub(crate) mod metadata;
+pub(crate) mod new_ring;
+pub(crate) mod ring_link;

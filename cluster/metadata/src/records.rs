@@ -1,0 +1,11 @@
+//! Records: JSON rows that need no command of their own.
+
+pub(crate) mod alert;
+pub(crate) mod annotation;
+pub(crate) mod kinds;
+pub(crate) mod mailed_report;
+pub(crate) mod outbox;
+pub(crate) mod recipients;
+pub(crate) mod record;
+pub(crate) mod segment;
+pub(crate) mod shared_link;
