@@ -1,6 +1,7 @@
 //! An encoded entry on its way, which may take several attempts.
 
 use bytes::{BufMut as _, Bytes, BytesMut};
+use prost::encoding::encode_varint;
 use ringtail_proto::{
     GroupId, UnixMillis,
     stored::{BatchWriter, PartitionEntry, partition_entry::Body},
@@ -98,19 +99,11 @@ impl Unstamped {
             copy
         });
         bytes.put_u8(STAMP_KEY);
-        put_varint(stamp.0 as u64, &mut bytes);
+        encode_varint(stamp.0 as u64, &mut bytes);
         let stamped = bytes.freeze();
         self.0 = stamped.slice(..len);
         stamped
     }
-}
-
-fn put_varint(mut number: u64, bytes: &mut BytesMut) {
-    while number >= 0x80 {
-        bytes.put_u8(number as u8 | 0x80);
-        number >>= 7;
-    }
-    bytes.put_u8(number as u8);
 }
 
 impl Draft {
