@@ -23,11 +23,13 @@ pub(crate) struct Counters {
 
 /// Events understood, by the interface that they came through.
 pub(crate) struct DialectCounters {
-    pub(crate) plausible: Counter,
-    pub(crate) events: Counter,
-    pub(crate) pixel: Counter,
     pub(crate) grpc: Counter,
     pub(crate) access_log: Counter,
+}
+
+/// Registers the counter of the events that arrive through an interface. Each HTTP dialect holds its own.
+pub(crate) fn events_counter(interface: &'static str) -> Counter {
+    counter!("ringtail_collect_events_total", "interface" => interface)
 }
 
 const REFUSALS: [&str; 12] = [
@@ -47,7 +49,6 @@ const REFUSALS: [&str; 12] = [
 
 impl Counters {
     pub(crate) fn new() -> Self {
-        let hits = |dialect: &'static str| counter!("ringtail_collect_events_total", "interface" => dialect);
         Self {
             dropped: DropReason::ALL
                 .iter()
@@ -69,11 +70,8 @@ impl Counters {
                 (AtomicU64::new(0), counter)
             }),
             hits: DialectCounters {
-                plausible: hits("plausible"),
-                events: hits("events"),
-                pixel: hits("pixel"),
-                grpc: hits("grpc"),
-                access_log: hits("access_log"),
+                grpc: events_counter("grpc"),
+                access_log: events_counter("access_log"),
             },
         }
     }

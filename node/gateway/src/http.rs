@@ -1,4 +1,4 @@
-//! The HTTP handlers: headers and body in, status and headers out. Everything else is the [`Gateway`]'s.
+//! The parts of HTTP that all dialects share: reading headers and bodies, CORS, and error responses.
 
 use std::{convert::Infallible, net::IpAddr, time::Duration};
 
@@ -13,12 +13,15 @@ use actix_web::{
 };
 use bytes::{Bytes, BytesMut};
 use futures::StreamExt;
-use serde_json::{Value, json};
+use serde_json::Value;
 
 use crate::{
-    CollectError, Encoding, Envelope, Gateway, PIXEL, PlausibleAnswer, Signals,
-    dialects::plausible,
-    envelope::{forwarded_for, header_text, joined},
+    answers::PlausibleAnswer,
+    body::Encoding,
+    envelope::{Envelope, forwarded_for, header_text, joined},
+    error::CollectError,
+    gateway::Gateway,
+    hit::Signals,
 };
 
 /// How long a browser may remember that it may send: a day.
@@ -26,110 +29,7 @@ const PREFLIGHT_SECONDS: &str = "86400";
 const ALLOWED_HEADERS: &str = "content-type, content-encoding, authorization, x-debug-request";
 const EXPOSED_HEADERS: &str = "x-plausible-dropped, x-ringtail-dropped, x-ringtail-left-out";
 
-/// Mounts `POST /api/event`, `POST /api/v1/events` and `GET /pixel.gif`, with their preflights.
-pub fn configure(config: &mut web::ServiceConfig, gateway: web::Data<Gateway>) {
-    config
-        .app_data(gateway)
-        .service(
-            web::resource("/api/event")
-                .route(web::post().to(event))
-                .route(web::method(actix_web::http::Method::OPTIONS).to(preflight)),
-        )
-        .service(
-            web::resource("/api/v1/events")
-                .route(web::post().to(events))
-                .route(web::method(actix_web::http::Method::OPTIONS).to(preflight)),
-        )
-        .service(
-            web::resource("/pixel.gif")
-                .route(web::get().to(pixel))
-                .route(web::head().to(pixel_head)),
-        );
-}
-
-/// Whoever asks for the head alone has seen no image: that is no event.
-async fn pixel_head() -> HttpResponse {
-    HttpResponse::Ok()
-        .content_type("image/gif")
-        .body(PIXEL.as_slice())
-}
-
-async fn event(
-    request: HttpRequest,
-    mut payload: web::Payload,
-    gateway: web::Data<Gateway>,
-) -> HttpResponse {
-    let asks_for_address = request.headers().get("x-debug-request");
-    if asks_for_address.is_some_and(|value| value.as_bytes().eq_ignore_ascii_case(b"true")) {
-        let address = gateway.visitor_address(&envelope(&request));
-        return open_to(&request, StatusCode::OK)
-            .content_type(ContentType::plaintext())
-            .body(address.to_string());
-    }
-    let bytes_max = gateway.settings().event_body_bytes_max;
-    let result = match read(&request, &mut payload, &gateway, bytes_max).await {
-        Ok((encoding, body)) => {
-            gateway
-                .collect_plausible(&envelope(&request), encoding, &body)
-                .await
-        }
-        Err(error) => {
-            gateway.count_refused(&error);
-            Err(error)
-        }
-    };
-    match result {
-        Ok(answer) => {
-            let mut response = open_to(&request, StatusCode::ACCEPTED);
-            tell(&answer, &mut response);
-            response.content_type(ContentType::plaintext()).body("ok")
-        }
-        Err(error) => refusal(&request, &error, &plausible::error_body(&error), payload),
-    }
-}
-
-async fn events(
-    request: HttpRequest,
-    mut payload: web::Payload,
-    gateway: web::Data<Gateway>,
-) -> HttpResponse {
-    let bytes_max = gateway.settings().batch_body_bytes_max;
-    let result = match read(&request, &mut payload, &gateway, bytes_max).await {
-        Ok((encoding, body)) => {
-            gateway
-                .collect_events(&envelope(&request), encoding, &body)
-                .await
-        }
-        Err(error) => {
-            gateway.count_refused(&error);
-            Err(error)
-        }
-    };
-    match result {
-        Ok(answer) if answer.is_waiting => open_to(&request, StatusCode::ACCEPTED).json(answer),
-        Ok(answer) => open_to(&request, StatusCode::OK).json(answer),
-        Err(error) => {
-            let body = json!({"error": error.to_string(), "kind": error.kind().name()});
-            refusal(&request, &error, &body, payload)
-        }
-    }
-}
-
-/// Mail programs and pages without script show what they get, so they always get the image.
-async fn pixel(request: HttpRequest, gateway: web::Data<Gateway>) -> HttpResponse {
-    let query = request.query_string();
-    let mut response = open_to(&request, StatusCode::OK);
-    match gateway.collect_pixel(&envelope(&request), query).await {
-        Ok(answer) => tell(&answer, &mut response),
-        Err(error) => tracing::debug!(%error, "pixel not counted"),
-    }
-    response
-        .insert_header((header::CACHE_CONTROL, "no-store, private"))
-        .content_type("image/gif")
-        .body(PIXEL.as_slice())
-}
-
-async fn preflight(request: HttpRequest) -> HttpResponse {
+pub(crate) async fn preflight(request: HttpRequest) -> HttpResponse {
     open_to(&request, StatusCode::NO_CONTENT)
         .insert_header((header::ACCESS_CONTROL_ALLOW_METHODS, "POST, OPTIONS"))
         .insert_header((header::ACCESS_CONTROL_ALLOW_HEADERS, ALLOWED_HEADERS))
@@ -139,7 +39,7 @@ async fn preflight(request: HttpRequest) -> HttpResponse {
 
 /// Any page may send. The browser wants its origin by name where it would send cookies along, as `sendBeacon` does;
 /// there are none that would mean anything here.
-fn open_to(request: &HttpRequest, status: StatusCode) -> HttpResponseBuilder {
+pub(crate) fn open_to(request: &HttpRequest, status: StatusCode) -> HttpResponseBuilder {
     let mut response = HttpResponse::build(status);
     match request.headers().get(header::ORIGIN) {
         Some(origin) => response
@@ -152,7 +52,7 @@ fn open_to(request: &HttpRequest, status: StatusCode) -> HttpResponseBuilder {
 
 /// Tells whoever looks into the browser's network log what was not counted, and why. Plausible's clients take the
 /// header of drops for a loss whatever it says, so it is there only when there was one.
-fn tell(answer: &PlausibleAnswer, response: &mut HttpResponseBuilder) {
+pub(crate) fn tell(answer: &PlausibleAnswer, response: &mut HttpResponseBuilder) {
     if answer.dropped.is_empty() && answer.left_out.is_empty() {
         return;
     }
@@ -167,7 +67,7 @@ fn tell(answer: &PlausibleAnswer, response: &mut HttpResponseBuilder) {
     }
 }
 
-fn refusal(
+pub(crate) fn refusal(
     request: &HttpRequest,
     error: &CollectError,
     body: &Value,
@@ -206,7 +106,7 @@ fn refusal(
 }
 
 /// Reads the body, which must not be larger than its cap, nor take longer than it may.
-async fn read(
+pub(crate) async fn read(
     request: &HttpRequest,
     payload: &mut web::Payload,
     gateway: &Gateway,
@@ -248,7 +148,7 @@ async fn read_chunks(payload: &mut web::Payload, bytes_max: usize) -> Result<Byt
     })
 }
 
-fn envelope(request: &HttpRequest) -> Envelope<'_> {
+pub(crate) fn envelope(request: &HttpRequest) -> Envelope<'_> {
     let headers = request.headers();
     let any_text = |name| {
         let value = headers.get(name).map(HeaderValue::as_bytes);

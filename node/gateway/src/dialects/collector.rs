@@ -14,16 +14,16 @@ use tokio::sync::{mpsc, watch};
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::{Request, Response, Status, Streaming, metadata::MetadataMap};
 
-use super::{
-    events::{Claims, DroppedEvent, Fault, LeftOutParts, Sender},
-    fields::NotUnderstood,
-    money::parse_revenue,
-};
+use super::{fields::NotUnderstood, money::parse_revenue};
 use crate::{
     CollectError, Collected, Envelope, Gateway, Hit, Signals,
+    answers::{DroppedEvent, Fault, LeftOutParts},
+    batch::InFlight,
     envelope::{forwarded_for, header_text, joined},
     event_ids::sent_id,
+    intake::Intake,
     left_out::Part,
+    sender::{Claims, Sender},
 };
 
 /// The service over a [`Gateway`].
@@ -90,6 +90,25 @@ impl Collector for CollectorService {
             acks,
         ));
         Ok(Response::new(ReceiverStream::new(answers)))
+    }
+}
+
+impl Gateway {
+    /// A batch over gRPC, on its way: wait for it to be durable or counted as the caller needs.
+    async fn begin_collect(
+        &self,
+        envelope: &Envelope<'_>,
+        request: &CollectRequest,
+    ) -> Result<InFlight, CollectError> {
+        let domain = request.site.as_str();
+        let mut intake = Intake::new(self, envelope, &self.enricher.counters.hits.grpc);
+        let in_flight = match intake.batch(domain, request.events.iter(), |event, sender| {
+            hit(event, domain, sender)
+        }) {
+            Ok(batch) => batch.send(&*self.sink).await,
+            Err(error) => Err(error),
+        };
+        in_flight.inspect_err(|error| self.count_refused(error))
     }
 }
 

@@ -1,107 +1,57 @@
 //! `POST /api/v1/events`: our own shape, a batch of events of one site.
 
-use std::{borrow::Cow, fmt, net::IpAddr};
+use std::borrow::Cow;
 
+use actix_web::{HttpRequest, HttpResponse, http::StatusCode};
 use jiff::Timestamp;
-use ringtail_proto::{DropReason, UnixMillis, Verdict};
-use serde::{Deserialize, Serialize};
+use ringtail_proto::UnixMillis;
+use serde::Deserialize;
 use serde_json::value::RawValue;
 
 use super::fields::{JsonValue, NotUnderstood};
 use crate::{
-    CollectError, Envelope, Hit, LeftOut, Signals, address::parse_hop, event_ids::sent_as,
-    left_out::Part,
+    answers::{EventsAnswer, Fault},
+    batch::Batch,
+    body,
+    dialect::Dialect,
+    error::CollectError,
+    event_ids::sent_as,
+    hit::{Hit, Signals},
+    http::open_to,
+    intake::Intake,
+    left_out::{LeftOut, Part},
+    sender::Claims,
+    sender::Sender,
+    settings::GatewaySettings,
 };
 
-/// What became of a batch: each event is in exactly one of the four counts.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
-pub struct EventsAnswer {
-    /// Counted, visible in the next query.
-    pub accepted: u32,
-    /// Counted before under the same id.
-    pub duplicate: u32,
-    /// Counted, and waiting to be merged into hours already folded; or durable, and waiting to be counted.
-    pub pending: u32,
-    /// True when the partition has no quorum, so that nobody knows each event's verdict yet.
-    #[serde(skip)]
-    pub is_waiting: bool,
-    /// Not counted, by position in the request.
-    pub dropped: Vec<DroppedEvent>,
-    /// Not counted, by reason.
-    pub dropped_by_reason: std::collections::BTreeMap<&'static str, u32>,
-    /// Taken without some of their parts, by position in the request.
-    #[serde(skip_serializing_if = "Vec::is_empty")]
-    pub left_out: Vec<LeftOutParts>,
-}
+/// Ringtail's own batch API.
+pub(crate) struct EventsDialect;
 
-/// One event that was not counted.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-pub struct DroppedEvent {
-    /// Position in the request, from 0.
-    pub position: u32,
-    /// The name of the reason.
-    pub reason: &'static str,
-    /// The field at fault and what is wrong with it, where it is one field.
-    #[serde(skip_serializing_if = "String::is_empty")]
-    pub error: String,
-}
+impl Dialect for EventsDialect {
+    const NAME: &'static str = "events";
+    const PATHS: &'static [&'static str] = &["/api/v1/events"];
 
-/// Parts of one event that were not understood; it was taken without them.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-pub struct LeftOutParts {
-    /// Position in the request, from 0.
-    pub position: u32,
-    /// Names of the parts.
-    pub parts: Vec<&'static str>,
-}
+    type Events = Batch;
 
-/// Why an event of a batch is not counted.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Fault {
-    pub(crate) reason: DropReason,
-    /// The field at fault and what is wrong with it; empty where no field is.
-    pub(crate) error: String,
-}
-
-impl Fault {
-    pub(crate) fn malformed(field: &str, message: impl fmt::Display) -> Self {
-        Self {
-            reason: DropReason::Malformed,
-            error: format!("{field}: {message}"),
-        }
+    fn body_bytes_max(settings: &GatewaySettings) -> usize {
+        settings.batch_body_bytes_max
     }
 
-    pub(crate) fn at(self, position: u32) -> DroppedEvent {
-        DroppedEvent {
-            position,
-            reason: self.reason.name(),
-            error: self.error,
-        }
-    }
-}
-
-impl EventsAnswer {
-    pub(crate) fn add_drop(&mut self, dropped: DroppedEvent) {
-        *self.dropped_by_reason.entry(dropped.reason).or_default() += 1;
-        self.dropped.push(dropped);
+    fn parse(_: &HttpRequest, body: &[u8], intake: &mut Intake<'_>) -> Result<Batch, CollectError> {
+        let parsed = Body::parse(body::text(body)?)?;
+        let domain = parsed.site.as_ref();
+        intake.batch(domain, parsed.events.iter(), |event, sender| {
+            BodyEvent::parse(event)?.into_hit(domain, sender)
+        })
     }
 
-    pub(crate) fn add(&mut self, position: u32, verdict: Verdict) {
-        match verdict {
-            Verdict::Accepted => self.accepted += 1,
-            Verdict::Late => self.pending += 1,
-            Verdict::Duplicate => self.duplicate += 1,
-            Verdict::Dropped(reason) => self.add_drop(Fault::from(reason).at(position)),
-        }
-    }
-}
-
-impl From<DropReason> for Fault {
-    fn from(reason: DropReason) -> Self {
-        Self {
-            reason,
-            error: String::new(),
-        }
+    fn respond(request: &HttpRequest, outcome: EventsAnswer) -> HttpResponse {
+        let status = match outcome.is_waiting {
+            true => StatusCode::ACCEPTED,
+            false => StatusCode::OK,
+        };
+        open_to(request, status).json(outcome)
     }
 }
 
@@ -221,53 +171,11 @@ fn parse_time(text: &str) -> Result<UnixMillis, Fault> {
     Ok(UnixMillis(millis.round() as i64))
 }
 
-/// Who sends a batch: a browser, or a server that we trust because it has a write key.
-#[derive(Clone, Copy)]
-pub(crate) struct Sender<'a> {
-    pub(crate) envelope: &'a Envelope<'a>,
-    pub(crate) address: IpAddr,
-    /// The visitor's address, where a trusted sender has named it in a header.
-    pub(crate) named_address: Option<IpAddr>,
-    pub(crate) is_trusted: bool,
-}
-
-/// What an event says about its visitor; honoured from trusted senders only.
-pub(crate) struct Claims<'a, 'i> {
-    pub(crate) visitor: Option<Cow<'a, str>>,
-    pub(crate) user_agent: Cow<'a, str>,
-    pub(crate) ip: &'i str,
-}
-
-impl<'a> Sender<'a> {
-    /// Says whose event it is.
-    ///
-    /// Where a server names the visitor, its own address and user agent are nobody's.
-    pub(crate) fn attribute(&self, hit: &mut Hit<'a>, claims: Claims<'a, '_>) -> Result<(), Fault> {
-        if !self.is_trusted {
-            hit.address = Some(self.address);
-            hit.user_agent = self.envelope.user_agent.clone();
-            hit.origin = self.envelope.origin;
-            return Ok(());
-        }
-        hit.is_trusted = true;
-        let names_visitor = claims.visitor.is_some();
-        hit.address = match claims.ip {
-            "" if names_visitor => self.named_address,
-            "" => Some(self.named_address.unwrap_or(self.address)),
-            ip => Some(parse_hop(ip).ok_or_else(|| Fault::malformed("ip", "is not an address"))?),
-        };
-        hit.user_agent = match claims.user_agent.is_empty() && !names_visitor {
-            true => self.envelope.user_agent.clone(),
-            false => claims.user_agent,
-        };
-        hit.visitor = claims.visitor;
-        Ok(())
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::envelope::Envelope;
+    use ringtail_proto::{DropReason, Verdict};
 
     const FULL: &str = r#"{"id":"123e4567-e89b-12d3-a456-426614174000","name":"pageview","url":"https://example.com/","time":"2026-11-21T12:00:00+01:00",
         "visitor":"v","referrer":null,"user_agent":"UA","ip":"8.8.8.8","props":{"a":1},"revenue":{"amount":"12.50","currency":"EUR"}}"#;

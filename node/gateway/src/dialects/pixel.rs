@@ -2,10 +2,25 @@
 
 use std::borrow::Cow;
 
+use actix_web::{
+    HttpRequest, HttpResponse,
+    http::{Method, StatusCode, header},
+    web,
+};
 use url::Url;
 
 use super::fields::{consent_of, number_of};
-use crate::{Envelope, Hit, LeftOut, Signals, left_out::Part};
+use crate::{
+    answers::PlausibleAnswer,
+    dialect::Dialect,
+    envelope::Envelope,
+    error::CollectError,
+    gateway::Gateway,
+    hit::{Hit, Signals},
+    http::{open_to, tell},
+    intake::{Beacon, Intake},
+    left_out::{LeftOut, Part},
+};
 
 /// A transparent image of one pixel, 43 bytes.
 pub const PIXEL: &[u8; 43] = b"GIF89a\x01\x00\x01\x00\x80\x00\x00\x00\x00\x00\xff\xff\xff!\xf9\x04\x01\x00\x00\x00\x00,\x00\x00\x00\x00\x01\x00\x01\x00\x00\x02\x02D\x01\x00;";
@@ -22,6 +37,55 @@ const MAIL_PROXIES: [&str; 4] = [
 ];
 /// What Apple's mail programs say when they load images, from an address in the reader's country.
 const APPLE_MAIL: &str = "Mozilla/5.0";
+
+/// An image whose query string is the event.
+pub(crate) struct PixelDialect;
+
+impl Dialect for PixelDialect {
+    const NAME: &'static str = "pixel";
+    const PATHS: &'static [&'static str] = &["/pixel.gif"];
+    const METHODS: &'static [Method] = &[Method::GET, Method::HEAD];
+
+    type Events = Beacon;
+
+    /// A `HEAD` request displays no image, so it is not an event.
+    fn intercept(request: &HttpRequest, _: &Gateway) -> Option<HttpResponse> {
+        (request.method() == Method::HEAD).then(|| {
+            HttpResponse::Ok()
+                .content_type("image/gif")
+                .body(PIXEL.as_slice())
+        })
+    }
+
+    fn parse(
+        request: &HttpRequest,
+        _: &[u8],
+        intake: &mut Intake<'_>,
+    ) -> Result<Beacon, CollectError> {
+        let envelope = intake.envelope;
+        let query = Query::parse(request.query_string(), envelope);
+        intake.lenient_beacon(query.hit(envelope))
+    }
+
+    fn respond(request: &HttpRequest, outcome: PlausibleAnswer) -> HttpResponse {
+        let mut response = open_to(request, StatusCode::OK);
+        tell(&outcome, &mut response);
+        response
+            .insert_header((header::CACHE_CONTROL, "no-store, private"))
+            .content_type("image/gif")
+            .body(PIXEL.as_slice())
+    }
+
+    /// Mail programs and pages without script show what they get, so they always get the image.
+    fn respond_to_error(
+        request: &HttpRequest,
+        error: &CollectError,
+        _: web::Payload,
+    ) -> HttpResponse {
+        tracing::debug!(%error, "pixel not counted");
+        Self::respond(request, PlausibleAnswer::default())
+    }
+}
 
 /// What the query says.
 pub(crate) struct Query<'a> {

@@ -2,26 +2,80 @@
 
 use std::borrow::Cow;
 
-use ringtail_proto::DropReason;
+use actix_web::{
+    HttpRequest, HttpResponse,
+    http::{StatusCode, header::ContentType},
+    web,
+};
 use serde::Deserialize;
 use serde_json::{Value, json};
 use url::Url;
 
 use super::fields::{JsonValue, Properties};
 use crate::{
-    CollectError, Envelope, Hit, LeftOut, Signals,
+    answers::PlausibleAnswer,
+    body,
+    dialect::Dialect,
+    envelope::Envelope,
+    error::CollectError,
     event_ids::sent_as,
-    left_out::Part,
+    gateway::Gateway,
+    hit::{Hit, Signals},
+    http::{self, open_to, tell},
+    intake::{Beacon, Intake},
+    left_out::{LeftOut, Part},
     steps::limits::{NAME_CHARS_MAX, PROPERTY_KEY_CHARS_MAX, PROPERTY_VALUE_CHARS_MAX, is_longer},
 };
 
-/// What became of the event.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct PlausibleAnswer {
-    /// The reason of each site that dropped the event.
-    pub dropped: Vec<DropReason>,
-    /// Parts of the event that were not understood.
-    pub left_out: LeftOut,
+/// The event API of Plausible, which our own tracker also uses.
+pub(crate) struct PlausibleDialect;
+
+impl Dialect for PlausibleDialect {
+    const NAME: &'static str = "plausible";
+    const PATHS: &'static [&'static str] = &["/api/event"];
+
+    type Events = Beacon;
+
+    /// Returns the visitor's address if the request asks for it, so that a proxy setup can be checked.
+    fn intercept(request: &HttpRequest, gateway: &Gateway) -> Option<HttpResponse> {
+        let asks_for_address = request.headers().get("x-debug-request")?;
+        asks_for_address
+            .as_bytes()
+            .eq_ignore_ascii_case(b"true")
+            .then(|| {
+                let address = gateway.visitor_address(&http::envelope(request));
+                open_to(request, StatusCode::OK)
+                    .content_type(ContentType::plaintext())
+                    .body(address.to_string())
+            })
+    }
+
+    fn parse(
+        _: &HttpRequest,
+        body: &[u8],
+        intake: &mut Intake<'_>,
+    ) -> Result<Beacon, CollectError> {
+        let parsed = Body::parse(body::text(body)?)?;
+        let mut hit = parsed.hit(intake.envelope)?;
+        let domains = parsed.domains(&mut hit)?;
+        let domains = domains.split(',').map(str::trim);
+        let domains: Vec<&str> = domains.filter(|domain| !domain.is_empty()).collect();
+        intake.beacon(hit, &domains)
+    }
+
+    fn respond(request: &HttpRequest, outcome: PlausibleAnswer) -> HttpResponse {
+        let mut response = open_to(request, StatusCode::ACCEPTED);
+        tell(&outcome, &mut response);
+        response.content_type(ContentType::plaintext()).body("ok")
+    }
+
+    fn respond_to_error(
+        request: &HttpRequest,
+        error: &CollectError,
+        unread: web::Payload,
+    ) -> HttpResponse {
+        http::refusal(request, error, &error_body(error), unread)
+    }
 }
 
 /// The body, under its long and its short names. Of two names for one field the first one here counts.

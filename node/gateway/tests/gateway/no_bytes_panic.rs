@@ -1,8 +1,14 @@
 //! Whatever bytes arrive are answered, and what is dropped is counted.
 
+use actix_web::{
+    App,
+    http::{Method, header::HeaderValue},
+    test::{TestRequest, call_service, init_service},
+    web,
+};
 use metrics_exporter_prometheus::PrometheusBuilder;
 use proptest::prelude::*;
-use ringtail_gateway::{Encoding, Envelope, ImportOptions};
+use ringtail_gateway::{ImportOptions, collect_paths, configure};
 
 use crate::support::{BROWSER, World};
 
@@ -32,6 +38,36 @@ fn bytes() -> impl Strategy<Value = Vec<u8>> {
     prop_oneof![noise, changed]
 }
 
+/// Returns a request with `bytes` as its body, and in its query and headers as far as HTTP can carry them.
+fn request_of(path: &str, bytes: &[u8], is_trusted: bool) -> TestRequest {
+    let escape = |byte: &u8| match byte.is_ascii_graphic() && !b"\"#<>".contains(byte) {
+        true => char::from(*byte).to_string(),
+        false => format!("%{byte:02X}"),
+    };
+    let query: String = bytes.iter().map(escape).collect();
+    let mut request = TestRequest::with_uri(&format!("{path}?{query}")).set_payload(bytes.to_vec());
+    let text: Vec<u8> = bytes
+        .iter()
+        .copied()
+        .filter(|byte| !byte.is_ascii_control())
+        .collect();
+    for name in [
+        "user-agent",
+        "x-forwarded-for",
+        "origin",
+        "referer",
+        "accept-language",
+    ] {
+        request = request.insert_header((name, HeaderValue::from_bytes(&text).unwrap()));
+    }
+    match is_trusted {
+        true => request
+            .insert_header(("user-agent", BROWSER))
+            .insert_header(("authorization", "Bearer writer")),
+        false => request,
+    }
+}
+
 #[test]
 fn no_bytes_panic_any_dialect() {
     let world = World::new();
@@ -39,25 +75,20 @@ fn no_bytes_panic_any_dialect() {
         .enable_all()
         .build()
         .unwrap();
+    let gateway = web::Data::from(world.gateway.clone());
+    let app = runtime.block_on(init_service(
+        App::new().configure(|config| configure(config, gateway)),
+    ));
     let site = world.gateway.site("example.com").unwrap();
     proptest!(ProptestConfig::with_cases(2_000), |(bytes in bytes(), is_trusted in any::<bool>())| {
-        let text = String::from_utf8_lossy(&bytes).into_owned();
-        let envelope = Envelope {
-            user_agent: if is_trusted { BROWSER } else { &text }.into(),
-            forwarded_for: Some(text.as_str().into()),
-            authorization: is_trusted.then_some("Bearer writer"),
-            origin: &text,
-            referer: text.as_str().into(),
-            accept_language: &text,
-            ..Envelope::default()
-        };
-        runtime.block_on(async {
-            for encoding in [Encoding::Identity, Encoding::Gzip] {
-                drop(world.gateway.collect_plausible(&envelope, encoding, &bytes).await);
-                drop(world.gateway.collect_events(&envelope, encoding, &bytes).await);
+        for path in collect_paths() {
+            for (method, encoding) in [(Method::POST, "identity"), (Method::POST, "gzip"), (Method::GET, "")] {
+                let request = request_of(path, &bytes, is_trusted).method(method);
+                let request = request.insert_header(("content-encoding", encoding));
+                let status = runtime.block_on(call_service(&app, request.to_request())).status();
+                prop_assert!(!status.is_server_error(), "{path}: {status}");
             }
-            drop(world.gateway.collect_pixel(&envelope, &text).await);
-        });
+        }
         let mut importer = world.gateway.trial_importer(site.clone(), ImportOptions::default());
         let lines = importer.enrich(&bytes, 1);
         prop_assert_eq!(lines.lines as usize, lines.events.len() + lines.left_out.len());
@@ -73,18 +104,19 @@ fn each_drop_is_counted_once_under_its_reason() {
         .enable_all()
         .build()
         .unwrap();
+    let gateway = web::Data::from(world.gateway.clone());
+    let app = runtime.block_on(init_service(
+        App::new().configure(|config| configure(config, gateway)),
+    ));
     let beacon = |user_agent: &'static str, body: &'static str| {
-        let envelope = Envelope {
-            user_agent: user_agent.into(),
-            ..Envelope::default()
-        };
+        let request = TestRequest::post()
+            .uri("/api/event")
+            .insert_header(("user-agent", user_agent))
+            .set_payload(body);
         runtime
-            .block_on(world.gateway.collect_plausible(
-                &envelope,
-                Encoding::Identity,
-                body.as_bytes(),
-            ))
-            .is_ok()
+            .block_on(call_service(&app, request.to_request()))
+            .status()
+            .is_success()
     };
     assert!(beacon(
         "curl/8.5.0",

@@ -1,0 +1,138 @@
+//! The interface of a collect protocol over HTTP, and the one handler that serves all of them.
+
+use actix_web::{HttpRequest, HttpResponse, http::Method, web};
+use metrics::Counter;
+use ringtail_proto::DropReason;
+use serde_json::json;
+
+use crate::{
+    CollectError, Gateway, GatewaySettings, body,
+    counters::events_counter,
+    http::{envelope, preflight, read, refusal},
+    intake::{Deliverable, Intake},
+};
+
+/// A format in which events arrive over HTTP.
+///
+/// The shared handler reads and inflates the body within its limits, answers CORS preflights and counts errors.
+pub(crate) trait Dialect: 'static {
+    /// The `interface` label of `ringtail_collect_events_total`.
+    const NAME: &'static str;
+    /// The paths at which the dialect is served.
+    const PATHS: &'static [&'static str];
+    /// The methods of those paths. Only a `POST` has a body and a preflight.
+    const METHODS: &'static [Method] = &[Method::POST];
+
+    /// The result of [`Intake::beacon`] or of [`Intake::batch`].
+    type Events: Deliverable;
+
+    /// Returns the limit of the body in bytes, before and after it is inflated.
+    fn body_bytes_max(settings: &GatewaySettings) -> usize {
+        settings.event_body_bytes_max
+    }
+
+    /// Returns the response to a request that carries no events. The body has not been read yet.
+    fn intercept(_request: &HttpRequest, _gateway: &Gateway) -> Option<HttpResponse> {
+        None
+    }
+
+    /// Parses the request into hits and hands them to `intake`.
+    fn parse(
+        request: &HttpRequest,
+        body: &[u8],
+        intake: &mut Intake<'_>,
+    ) -> Result<Self::Events, CollectError>;
+
+    /// Builds the response after the events have been written or dropped.
+    fn respond(
+        request: &HttpRequest,
+        outcome: <Self::Events as Deliverable>::Outcome,
+    ) -> HttpResponse;
+
+    /// Builds the response to a request that failed as a whole. `unread` is the rest of its body.
+    fn respond_to_error(
+        request: &HttpRequest,
+        error: &CollectError,
+        unread: web::Payload,
+    ) -> HttpResponse {
+        let body = json!({"error": error.to_string(), "kind": error.kind().name()});
+        refusal(request, error, &body, unread)
+    }
+}
+
+/// A [`Dialect`] without its type, for the list of all dialects. Requests are still dispatched statically.
+pub(crate) struct DialectRoutes {
+    pub(crate) paths: &'static [&'static str],
+    pub(crate) mount: fn(&mut web::ServiceConfig),
+}
+
+impl DialectRoutes {
+    pub(crate) const fn of<D: Dialect>() -> Self {
+        Self {
+            paths: D::PATHS,
+            mount: mount::<D>,
+        }
+    }
+}
+
+fn mount<D: Dialect>(config: &mut web::ServiceConfig) {
+    for path in D::PATHS {
+        let mut resource = web::resource(*path);
+        for method in D::METHODS {
+            let events = events_counter(D::NAME);
+            let handler = move |request, payload, gateway| {
+                serve::<D>(request, payload, gateway, events.clone())
+            };
+            resource = resource.route(web::method(method.clone()).to(handler));
+        }
+        if D::METHODS.contains(&Method::POST) {
+            resource = resource.route(web::method(Method::OPTIONS).to(preflight));
+        }
+        config.service(resource);
+    }
+}
+
+async fn serve<D: Dialect>(
+    request: HttpRequest,
+    mut payload: web::Payload,
+    gateway: web::Data<Gateway>,
+    events: Counter,
+) -> HttpResponse {
+    if let Some(response) = D::intercept(&request, &gateway) {
+        return response;
+    }
+    let outcome = match receive::<D>(&request, &mut payload, &gateway, &events).await {
+        Ok(events) => events.deliver(&*gateway.sink).await,
+        Err(error) => Err(error),
+    };
+    match outcome {
+        Ok(outcome) => D::respond(&request, outcome),
+        Err(error) => {
+            gateway.count_refused(&error);
+            D::respond_to_error(&request, &error, payload)
+        }
+    }
+}
+
+/// Reads, parses and enriches the events of a request. Its body is freed before they are written.
+async fn receive<D: Dialect>(
+    request: &HttpRequest,
+    payload: &mut web::Payload,
+    gateway: &Gateway,
+    events: &Counter,
+) -> Result<D::Events, CollectError> {
+    let settings = gateway.settings();
+    let bytes_max = D::body_bytes_max(settings);
+    let (encoding, body) = match request.method() == Method::POST {
+        true => read(request, payload, gateway, bytes_max).await?,
+        false => (body::Encoding::Identity, web::Bytes::new()),
+    };
+    let envelope = envelope(request);
+    let mut intake = Intake::new(gateway, &envelope, events);
+    let parsed = body::inflate(&body, encoding, bytes_max, settings.inflate_ratio_max)
+        .and_then(|body| D::parse(request, &body, &mut intake));
+    if parsed.is_err() && !intake.has_hits {
+        gateway.count_dropped(DropReason::Malformed, 1);
+    }
+    parsed
+}

@@ -1,0 +1,162 @@
+//! Admits and enriches the hits of a request. A request is either one beacon or a batch for one site.
+
+use metrics::Counter;
+
+use crate::{
+    CollectError, Envelope, EventSink, Gateway, Hit,
+    answers::{EventsAnswer, Fault, PlausibleAnswer},
+    batch::Batch,
+    sender::Sender,
+    steps::limits::explain,
+};
+
+/// Receives the hits that a dialect has parsed from one request.
+pub(crate) struct Intake<'a> {
+    pub(crate) envelope: &'a Envelope<'a>,
+    gateway: &'a Gateway,
+    /// Counts the events that arrive through this dialect.
+    events: &'a Counter,
+    /// Whether the dialect has handed over its hits. An error before that means that the request is malformed.
+    pub(crate) has_hits: bool,
+}
+
+/// Enriched events that are ready to be written.
+pub(crate) trait Deliverable {
+    /// The outcome that is reported to the client.
+    type Outcome;
+
+    /// Writes the events and waits for their outcome.
+    async fn deliver(self, sink: &dyn EventSink) -> Result<Self::Outcome, CollectError>;
+}
+
+/// One enriched event for each site that a beacon names.
+pub(crate) struct Beacon {
+    batches: Vec<Batch>,
+    answer: PlausibleAnswer,
+}
+
+impl<'a> Intake<'a> {
+    pub(crate) fn new(
+        gateway: &'a Gateway,
+        envelope: &'a Envelope<'a>,
+        events: &'a Counter,
+    ) -> Self {
+        Self {
+            envelope,
+            gateway,
+            events,
+            has_hits: false,
+        }
+    }
+
+    /// Takes a batch for one site, which is acknowledged once it is counted. `parse` runs only if the batch is admitted,
+    /// and its error drops only that event.
+    pub(crate) fn batch<'h, E>(
+        &mut self,
+        domain: &str,
+        events: impl ExactSizeIterator<Item = E>,
+        parse: impl Fn(E, &Sender<'h>) -> Result<Hit<'h>, Fault>,
+    ) -> Result<Batch, CollectError>
+    where
+        'a: 'h,
+    {
+        self.has_hits = true;
+        let (site, sender) = self.gateway.admit(self.envelope, domain, events.len())?;
+        self.events.increment(events.len() as u64);
+        let hits = events.map(|event| parse(event, &sender));
+        Ok(self.gateway.enrich_batch(&site, domain, hits))
+    }
+
+    /// Takes one event for one or more sites, which is acknowledged once it is durable.
+    ///
+    /// An unknown site is a drop. A mistake that the client can correct is an error.
+    pub(crate) fn beacon<'h>(
+        &mut self,
+        hit: Hit<'h>,
+        domains: &[&'h str],
+    ) -> Result<Beacon, CollectError> {
+        self.has_hits = true;
+        self.gateway.check_size(domains.len())?;
+        self.gateway.require_sites()?;
+        self.enrich_beacon(hit, domains, true)
+    }
+
+    /// Like [`Self::beacon`], for a client that cannot react to errors. A mistake in the event is only a drop.
+    pub(crate) fn lenient_beacon(&mut self, hit: Hit<'_>) -> Result<Beacon, CollectError> {
+        self.has_hits = true;
+        let domains = [hit.domain];
+        self.enrich_beacon(hit, &domains, false)
+    }
+
+    fn enrich_beacon<'h>(
+        &self,
+        mut hit: Hit<'h>,
+        domains: &[&'h str],
+        is_strict: bool,
+    ) -> Result<Beacon, CollectError> {
+        let gateway = self.gateway;
+        gateway.locate(&mut hit, self.envelope, domains)?;
+        self.events.increment(domains.len() as u64);
+        let receipt = gateway.enricher.clock.now();
+        let mut batches: Vec<Batch> = Vec::with_capacity(domains.len());
+        let mut answer = PlausibleAnswer {
+            dropped: Vec::new(),
+            left_out: hit.left_out,
+        };
+        for domain in domains {
+            hit.domain = domain;
+            let (batch, reason) = gateway.enrich_one(&hit, receipt)?;
+            if let Some(reason) = reason {
+                // What the client can put right it is told.
+                if is_strict && let Some((field, message)) = explain(&hit, reason) {
+                    return Err(CollectError::malformed(field, message));
+                }
+                answer.dropped.push(reason);
+            }
+            // Two names of one site are one event.
+            let is_new = |batch: &Batch| {
+                let mut known = batches.iter();
+                known.all(|known| known.site.id() != batch.site.id())
+            };
+            let batch = batch.filter(is_new);
+            batches.extend(batch);
+        }
+        if !batches.is_empty() {
+            gateway.enricher.counters.left_out(hit.left_out);
+        }
+        Ok(Beacon { batches, answer })
+    }
+}
+
+impl Deliverable for Batch {
+    type Outcome = EventsAnswer;
+
+    async fn deliver(self, sink: &dyn EventSink) -> Result<EventsAnswer, CollectError> {
+        self.send(sink).await?.applied().await
+    }
+}
+
+impl Deliverable for Beacon {
+    type Outcome = PlausibleAnswer;
+
+    /// Sends an event to its sites and waits until it is durable. Where a site's own rules count what was dropped here, the
+    /// answer has that drop no more.
+    async fn deliver(self, sink: &dyn EventSink) -> Result<PlausibleAnswer, CollectError> {
+        let Self {
+            batches,
+            mut answer,
+        } = self;
+        let mut in_flight = Vec::with_capacity(batches.len());
+        for batch in batches {
+            in_flight.push(batch.send(sink).await?);
+        }
+        for batch in in_flight {
+            if let Some(reason) = batch.counted_against().await? {
+                let mut dropped = answer.dropped.iter();
+                let position = dropped.position(|dropped| *dropped == reason);
+                position.map(|position| answer.dropped.remove(position));
+            }
+        }
+        Ok(answer)
+    }
+}
