@@ -6,23 +6,25 @@ use std::{
     str::FromStr,
 };
 
+use ipnet::{IpNet, Ipv6Net};
 use ringtail_access_log::{is_public, without_port};
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
 
 /// A network in CIDR notation; a lone address is a network of one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Network {
+pub struct Network(
     /// In IPv6 form; IPv4 as mapped addresses, so that both forms of an address are equal.
-    bits: u128,
-    prefix: u32,
-}
+    Ipv6Net,
+);
+
+/// The length of `::ffff:0:0/96`, the prefix of IPv4-mapped addresses.
+const MAPPED_PREFIX_BITS: u8 = 96;
 
 impl Network {
     /// True for an address of this network.
     #[must_use]
     pub fn contains(self, address: IpAddr) -> bool {
-        let difference = self.bits ^ mapped_bits(address);
-        self.prefix == 0 || difference >> (128 - self.prefix) == 0
+        self.0.contains(&mapped(address))
     }
 }
 
@@ -30,38 +32,30 @@ impl FromStr for Network {
     type Err = String;
 
     fn from_str(text: &str) -> Result<Self, String> {
-        let (address, prefix) = match text.split_once('/') {
-            Some((address, prefix)) => (address, Some(prefix)),
-            None => (text, None),
+        // The parser of `ipnet` rejects blanks and lone addresses, and accepts octets with leading zeros.
+        let parse = || match text.split_once('/') {
+            Some((address, prefix)) => {
+                IpNet::new(address.trim().parse().ok()?, prefix.trim().parse().ok()?).ok()
+            }
+            None => text.trim().parse::<IpAddr>().ok().map(IpNet::from),
         };
         let fault = || format!("{text:?} is not a network like 10.0.0.0/8 or fd00::/8");
-        let address: IpAddr = address.trim().parse().map_err(|_| fault())?;
-        let (own_bits, offset) = if address.is_ipv4() {
-            (32, 96)
-        } else {
-            (128, 0)
-        };
-        let prefix = match prefix {
-            Some(prefix) => prefix.trim().parse().map_err(|_| fault())?,
-            None => own_bits,
-        };
-        if prefix > own_bits {
-            return Err(fault());
-        }
-        Ok(Self {
-            bits: mapped_bits(address),
-            prefix: prefix + offset,
-        })
+        Ok(Self(match parse().ok_or_else(fault)? {
+            IpNet::V4(network) => Ipv6Net::new_assert(
+                network.addr().to_ipv6_mapped(),
+                network.prefix_len() + MAPPED_PREFIX_BITS,
+            ),
+            IpNet::V6(network) => network,
+        }))
     }
 }
 
 impl fmt::Display for Network {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match Ipv6Addr::from(self.bits).to_ipv4_mapped() {
-            Some(address) if self.prefix >= 96 => {
-                write!(formatter, "{address}/{}", self.prefix - 96)
-            }
-            _ => write!(formatter, "{}/{}", Ipv6Addr::from(self.bits), self.prefix),
+        let prefix = self.0.prefix_len().checked_sub(MAPPED_PREFIX_BITS);
+        match self.0.addr().to_ipv4_mapped().zip(prefix) {
+            Some((address, prefix)) => write!(formatter, "{address}/{prefix}"),
+            None => self.0.fmt(formatter),
         }
     }
 }
@@ -79,10 +73,10 @@ impl<'de> Deserialize<'de> for Network {
     }
 }
 
-fn mapped_bits(address: IpAddr) -> u128 {
+fn mapped(address: IpAddr) -> Ipv6Addr {
     match address {
-        IpAddr::V4(address) => address.to_ipv6_mapped().into(),
-        IpAddr::V6(address) => address.into(),
+        IpAddr::V4(address) => address.to_ipv6_mapped(),
+        IpAddr::V6(address) => address,
     }
 }
 
@@ -336,5 +330,26 @@ mod tests {
         ] {
             assert!(text.parse::<Network>().is_err(), "{text:?}");
         }
+    }
+
+    #[test]
+    fn networks_accept_blanks_lone_addresses_and_mapped_addresses() {
+        for (text, shown, inside, outside) in [
+            (
+                " 10.1.2.3 / 8 ",
+                "10.1.2.3/8",
+                "::ffff:10.9.9.9",
+                "11.0.0.0",
+            ),
+            ("10.0.0.1", "10.0.0.1/32", "10.0.0.1", "10.0.0.2"),
+            ("::ffff:10.0.0.0/104", "10.0.0.0/8", "10.9.9.9", "::a00:1"),
+            ("0.0.0.0/0", "0.0.0.0/0", "192.0.2.1", "2001:db8::1"),
+        ] {
+            let network: Network = text.parse().unwrap();
+            assert_eq!(network.to_string(), shown);
+            assert!(network.contains(inside.parse().unwrap()), "{text}");
+            assert!(!network.contains(outside.parse().unwrap()), "{text}");
+        }
+        assert!("010.0.0.0/8".parse::<Network>().is_err());
     }
 }
