@@ -12,6 +12,7 @@ mod growth;
 mod interner;
 mod money;
 mod rows;
+mod rule_file;
 mod rules;
 mod scan;
 mod settings;
@@ -33,6 +34,7 @@ pub use ringtail_proto::VisitTotals;
 pub use rows::{
     HourRows, Minute, RowError, Touches, archived_visits, decode_minutes, fold_row, lacks_events,
 };
+pub use rule_file::{RuleFile, RuleFileError};
 pub use rules::{
     BotRules, ChannelRule, GoalRule, LeftOut, PageRewrite, Pattern, RuleSet, RuleSetError,
     RuledEvents, RuledState, Rules, SettingsRules, Subject, Unlisted, Without, ZoneRule,

@@ -4,4 +4,5 @@
 #![allow(clippy::unwrap_used, clippy::indexing_slicing)]
 
 mod cells;
+mod rule_file;
 mod state;

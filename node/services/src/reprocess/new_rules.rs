@@ -1,10 +1,9 @@
 //! A rule file as the rules of a site's next generation.
 
 use jiff::{Timestamp, civil::Date, tz::TimeZone};
-use ringtail_analytics::{PageRewrite, RuleSet, RuleSetError};
+use ringtail_analytics::{PageRewrite, RuleFile, RuleSet, RuleSetError};
 use ringtail_metadata::{Directory, LEVEL_5, Site, zone};
 use ringtail_proto::{ErrorKind, UnixMillis};
-use ringtail_rule_file::RuleFile;
 
 use super::NewReprocess;
 use crate::error::ApiError;

@@ -2,7 +2,7 @@
 
 use serde::Deserialize;
 
-use crate::texts::Texts;
+use super::texts::Texts;
 
 #[derive(Clone, Debug, Default, PartialEq, Deserialize)]
 #[serde(deny_unknown_fields)]

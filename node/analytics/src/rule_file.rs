@@ -1,16 +1,20 @@
 //! A rule file, read.
+//!
+//! The caller looks up time zones and goal ids once, so that the resulting [`RuleSet`] needs no further lookup.
 
-use ringtail_analytics::{
-    BotRules, ChannelRule, Condition, GoalRule, PageRewrite, Pattern, RuleSet, SettingsRules,
-    Unlisted, ZoneRule,
-};
+mod document;
+mod error;
+mod texts;
+
 use ringtail_proto::stored::ZoneTransition;
 
 use crate::{
-    RuleFileError,
-    document::{Channel, Document, Goal, Others, Page},
-    texts::Texts,
+    BotRules, ChannelRule, Condition, GoalRule, PageRewrite, Pattern, RuleSet, SettingsRules,
+    Unlisted, ZoneRule,
 };
+use document::{Channel, Document, Goal, Others, Page};
+pub use error::RuleFileError;
+use texts::Texts;
 
 /// Rules as a file says them.
 ///

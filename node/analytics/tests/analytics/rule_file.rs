@@ -1,14 +1,10 @@
 //! Rule files: what they mean, and what is said of those that are wrong.
 
-#![allow(missing_docs)]
-#![allow(clippy::unwrap_used, clippy::indexing_slicing)]
-
 use ringtail_analytics::{
-    BotRules, ChannelRule, Condition, GoalRule, PageRewrite, Pattern, RuleSet, SettingsRules,
-    Unlisted, ZoneRule,
+    BotRules, ChannelRule, Condition, GoalRule, PageRewrite, Pattern, RuleFile, RuleFileError,
+    RuleSet, SettingsRules, Unlisted, ZoneRule,
 };
 use ringtail_proto::stored::ZoneTransition;
-use ringtail_rule_file::{RuleFile, RuleFileError};
 
 const FULL: &str = r#"
 [bots]

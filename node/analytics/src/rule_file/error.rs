@@ -1,6 +1,6 @@
 //! What can be wrong with a rule file.
 
-use ringtail_analytics::RuleSetError;
+use crate::RuleSetError;
 
 /// What can be wrong with a rule file.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
