@@ -9,6 +9,7 @@ mod ids;
 mod import_period;
 mod page_name;
 mod row;
+mod site_config;
 pub mod stored;
 mod text;
 mod verdict;
@@ -25,6 +26,7 @@ pub use ids::{
 pub use import_period::ImportPeriod;
 pub use page_name::page_name;
 pub use row::{RowReadError, RowReader, RowWrite, SiteRow};
+pub use site_config::{InvalidSetting, SettingsSchema, SiteConfig};
 pub use text::Text;
 pub use verdict::Verdict;
 pub use visit::{VisitAttributes, VisitPart, VisitTotals};

@@ -1,5 +1,6 @@
 //! What every request asks: which site, which key, which group.
 
+pub(crate) mod cluster_records;
 pub(crate) mod opened_link;
 pub(crate) mod sharded;
 
@@ -13,7 +14,7 @@ use std::{
 
 use arc_swap::{ArcSwap, ArcSwapOption, Guard};
 use parking_lot::Mutex;
-use ringtail_proto::{GroupId, NodeId, SiteGeneration, SiteId, UnixMillis};
+use ringtail_proto::{GroupId, NodeId, SiteConfig, SiteGeneration, SiteId, UnixMillis};
 use ringtail_ring::SlotTable;
 
 use crate::{
@@ -22,11 +23,11 @@ use crate::{
         key::{Key, KeyRefusal, Secret, SecretHash},
         key_index::KeyIndex,
     },
-    directory::sharded::Sharded,
+    directory::{cluster_records::ClusterRecords, sharded::Sharded},
     domain::Domain,
     error::MetadataError,
     ids::{ErasureId, JoinTokenId, KeyId},
-    records::record::SiteRecords,
+    records::{record::SiteRecords, stored_config::StoredConfig},
     ring::{
         cluster::Cluster,
         group_placement::{GroupPlacement, METADATA_GROUP},
@@ -76,6 +77,7 @@ struct Tables {
     pasts: Sharded<SiteId, Arc<SitePast>>,
     retentions: Sharded<SiteId, SiteRetention>,
     records: Sharded<SiteId, Arc<SiteRecords>>,
+    cluster_records: Arc<ClusterRecords>,
     /// By id.
     erasures: ArcSwap<Vec<Arc<Erasure>>>,
     /// Kept beside the maps: counting locks every shard.
@@ -112,6 +114,7 @@ impl Tables {
             pasts: Sharded::new(),
             retentions: Sharded::new(),
             records: Sharded::new(),
+            cluster_records: Arc::default(),
             erasures: ArcSwap::default(),
             site_count: AtomicUsize::new(0),
             key_count: AtomicUsize::new(0),
@@ -497,7 +500,31 @@ impl Directory {
     }
 
     pub(crate) fn put_records(&self, site: SiteId, records: SiteRecords) {
+        self.refresh_config(site, &records);
         self.tables().records.insert(site, Arc::new(records));
+    }
+
+    /// Replaces the site if its settings record has changed, so that readers need no second lookup.
+    fn refresh_config(&self, id: SiteId, records: &SiteRecords) {
+        // The record was validated before it entered the log, and applying the log must not fail.
+        let config = StoredConfig::of(records).and_then(|stored| stored.parse::<SiteConfig>());
+        let config = config.unwrap_or_else(|error| {
+            tracing::error!(site = %id, %error, "metadata: using the default settings for the site");
+            SiteConfig::default()
+        });
+        if let Some(site) = self.site(id).filter(|site| *site.config != config) {
+            let config = Arc::new(config);
+            self.put_site(Arc::new(Site {
+                config,
+                ..Site::clone(&site)
+            }));
+        }
+    }
+
+    /// The records that belong to the whole ring.
+    #[must_use]
+    pub fn cluster_records(&self) -> Arc<ClusterRecords> {
+        Arc::clone(&self.tables().cluster_records)
     }
 
     /// Erasures by id, finished ones included.

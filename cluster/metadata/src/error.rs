@@ -407,6 +407,22 @@ pub enum MetadataError {
         /// The site.
         site: SiteId,
     },
+    /// A cluster record was updated between the read and the write.
+    #[error("{kind} {id} was changed concurrently; try again")]
+    ClusterRecordChanged {
+        /// The kind of the record.
+        kind: String,
+        /// The id of the record.
+        id: u64,
+    },
+    /// A kind of cluster record has reached its limit.
+    #[error("the ring has reached its limit of {max} {kind} records; remove one first")]
+    TooManyClusterRecords {
+        /// The kind of the records.
+        kind: String,
+        /// The most records of the kind.
+        max: u32,
+    },
 }
 
 impl MetadataError {
@@ -436,6 +452,7 @@ impl MetadataError {
             | Self::GenerationsChanged { .. }
             | Self::RecordExists { .. }
             | Self::RecordsChanged { .. }
+            | Self::ClusterRecordChanged { .. }
             | Self::AlreadyReprocessed { .. }
             | Self::NotReprocessed { .. }
             | Self::UnknownGeneration { .. }
@@ -461,6 +478,7 @@ impl MetadataError {
             | Self::TooManyJoinTokens { .. }
             | Self::TooManyErasures { .. }
             | Self::TooManyRecords { .. }
+            | Self::TooManyClusterRecords { .. }
             | Self::TooManyNodes { .. } => ErrorKind::TooLarge,
             Self::NotInitialised | Self::Unavailable { .. } => ErrorKind::Unavailable,
             Self::StorageFull { .. } => ErrorKind::StorageFull,

@@ -8,6 +8,7 @@
 //! | 4 | groups that leave a node and are forgotten there |
 //! | 5 | pages in one readable spelling, for goals and rules, too; lines of logs that are known in whichever file they come; money with the number of its events; properties that nobody declared; engagement from when it began; sales that keep the source of the visit before; records of sites, and who made a goal |
 //! | 6 | alerts and mailed reports, with their outboxes |
+//! | 7 | the settings record of a site; cluster-wide records |
 //!
 //! The parts of a level are not told apart: [`Directory::is_known_everywhere`](crate::Directory::is_known_everywhere) is
 //! asked for the level.
@@ -16,6 +17,8 @@
 pub const LEVEL_5: u32 = 5;
 /// See there.
 pub const LEVEL_6: u32 = 6;
+/// The level of settings records and cluster-wide records.
+pub const LEVEL_7: u32 = 7;
 
 /// What this binary knows.
-pub const FEATURE_LEVEL: u32 = LEVEL_6;
+pub const FEATURE_LEVEL: u32 = LEVEL_7;

@@ -1,6 +1,7 @@
 //! The [`Metadata`](crate::Metadata) handle, its operations, and the forwarding of commands to the leader.
 
 pub(crate) mod ask;
+pub(crate) mod change_cluster_records;
 pub(crate) mod change_records;
 pub(crate) mod consensus;
 pub(crate) mod held_generations;

@@ -9,6 +9,8 @@
 //! [`JoinToken`]; where groups are and should be is a [`GroupPlacement`] each, and [`reconcile`] takes them there.
 //!
 //! What people keep for a site beside its settings is a [`Record`]: the log has its rows, and a new kind needs no command.
+//! The same holds for a new site setting ([`Metadata::patch_site_config`]) and for a [`ClusterRecord`], which belongs to
+//! the whole ring and has a unique name.
 //!
 //! Modules, from the bottom up; each imports only from those before it:
 //!
@@ -45,10 +47,10 @@ pub use access::{
     join_token::{JoinAttempt, JoinSecret, JoinToken, JoinTokenUse},
     key::{Key, KeyRefusal, Scope, Secret, SecretHash},
 };
-pub use directory::{Directory, opened_link::OpenedLink};
+pub use directory::{Directory, cluster_records::ClusterRecords, opened_link::OpenedLink};
 pub use domain::{DOMAIN_BYTES_MAX, Domain};
 pub use error::MetadataError;
-pub use feature_level::{FEATURE_LEVEL, LEVEL_5, LEVEL_6};
+pub use feature_level::{FEATURE_LEVEL, LEVEL_5, LEVEL_6, LEVEL_7};
 pub use fields::NAME_BYTES_MAX;
 pub use handle::{
     consensus::{Consensus, Written},
@@ -75,6 +77,9 @@ pub use node_state::NodeState;
 pub use records::{
     alert::{Alert, Interval, Trigger},
     annotation::Annotation,
+    cluster_record::{
+        CLUSTER_RECORD_NAME_BYTES_MAX, ClusterRecord, ClusterRecordKey, ClusterRecordWrite,
+    },
     mailed_report::{MailedReport, Period},
     outbox::{Delivery, DeliveryState, Notice, Outbox},
     recipients::{Muted, Sending},

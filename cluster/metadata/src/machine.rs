@@ -2,6 +2,7 @@
 
 pub(crate) mod command;
 pub(crate) mod decide;
+pub(crate) mod decide_cluster_records;
 pub(crate) mod decide_erasure;
 pub(crate) mod decide_places;
 pub(crate) mod decide_ring;
@@ -238,7 +239,10 @@ impl MetadataMachine {
         };
         let decision = decide(&self.shared.directory, head, &entry.who, entry.command);
         // Another decision follows at once, and is the one that counts.
-        let is_outdated = matches!(decision, Err(MetadataError::RecordsChanged { .. }));
+        let is_outdated = matches!(
+            decision,
+            Err(MetadataError::RecordsChanged { .. } | MetadataError::ClusterRecordChanged { .. })
+        );
         if is_audited && !is_outdated {
             let record = AuditRecord {
                 index,
@@ -310,6 +314,18 @@ impl MetadataMachine {
                     }
                 }
                 self.shared.directory.put_records(site, records);
+            }
+            Change::ClusterRecord(row) => {
+                batch.put(&rows::cluster_record_row(row.id), encode(&row));
+                self.shared.directory.cluster_records().put(row);
+            }
+            Change::RemoveClusterRecord(id) => {
+                batch.remove(&rows::cluster_record_row(id));
+                self.shared.directory.cluster_records().remove(id);
+            }
+            Change::LastClusterRecord(id) => {
+                batch.put(&rows::LAST_CLUSTER_RECORD, encode(&id));
+                self.shared.directory.cluster_records().set_last_id(id);
             }
             Change::ForgetSite(site) => {
                 for (kind, id) in self.shared.directory.records(site).rows.keys() {
@@ -412,6 +428,7 @@ pub(crate) fn load(
     rows::read_records(snapshot, |site, records| {
         directory.put_records(site, records)
     })?;
+    load_cluster_records(snapshot, directory)?;
     let family = Family::Retentions;
     rows::read_family::<SiteRetention>(snapshot, "retention row", family, 0, |_, retention| {
         directory.put_retention(retention);
@@ -430,4 +447,27 @@ pub(crate) fn load(
     })?;
     directory.put_placements(placements);
     Ok(())
+}
+
+fn load_cluster_records(
+    snapshot: &dyn GroupSnapshot,
+    directory: &Directory,
+) -> Result<(), MetadataError> {
+    let records = directory.cluster_records();
+    let last_id = rows::read(
+        snapshot,
+        "last cluster record row",
+        &rows::LAST_CLUSTER_RECORD,
+    )?;
+    records.set_last_id(last_id.unwrap_or(0));
+    rows::read_family(
+        snapshot,
+        "cluster record row",
+        Family::ClusterRecords,
+        0,
+        |_, row| {
+            records.put(row);
+            ControlFlow::Continue(())
+        },
+    )
 }

@@ -2,6 +2,7 @@
 
 pub(crate) mod alert;
 pub(crate) mod annotation;
+pub(crate) mod cluster_record;
 pub(crate) mod kinds;
 pub(crate) mod mailed_report;
 pub(crate) mod outbox;
@@ -9,3 +10,4 @@ pub(crate) mod recipients;
 pub(crate) mod record;
 pub(crate) mod segment;
 pub(crate) mod shared_link;
+pub(crate) mod stored_config;

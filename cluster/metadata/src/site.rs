@@ -8,7 +8,7 @@ pub mod zone;
 
 use std::{collections::BTreeMap, sync::Arc};
 
-use ringtail_proto::{SiteId, UnixMillis};
+use ringtail_proto::{SiteConfig, SiteId, UnixMillis};
 use serde::{Deserialize, Serialize};
 
 use crate::{domain::Domain, ids::GoalId};
@@ -36,6 +36,9 @@ pub struct Site {
     pub keeps_source: bool,
     /// Who made which goal, as the audit log shows it; older goals have none.
     pub goal_makers: BTreeMap<GoalId, String>,
+    /// The parsed settings record of the site. It is stored in a row of its own, and is the place for all new settings.
+    #[serde(skip)]
+    pub config: Arc<SiteConfig>,
 }
 
 impl Site {

@@ -1,10 +1,13 @@
 //! What enrichment has to know about one site, prepared once for each revision of its settings.
 
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{
+    Arc,
+    atomic::{AtomicU64, Ordering},
+};
 
 use jiff::{Timestamp, tz::TimeZone};
 use parking_lot::Mutex;
-use ringtail_proto::{SiteId, UnixMillis};
+use ringtail_proto::{SiteConfig, SiteId, UnixMillis};
 
 use crate::rate::Bucket;
 
@@ -33,6 +36,8 @@ pub struct SiteRulesInput {
     pub escapes_pages: bool,
     /// The site's secret of visitor hashes that must last.
     pub sketch_key: u64,
+    /// The settings record of the site.
+    pub config: Arc<SiteConfig>,
 }
 
 /// One site as enrichment sees it.
@@ -47,6 +52,7 @@ pub struct SiteRules {
     pub(crate) allowed_query_parameters: Vec<String>,
     pub(crate) escapes_pages: bool,
     pub(crate) sketch_key: u64,
+    config: Arc<SiteConfig>,
     /// Tells these rules from all others of this process, so that caches need not know why rules differ.
     pub(crate) stamp: u64,
     pub(crate) rate: Bucket,
@@ -82,6 +88,7 @@ impl SiteRules {
             allowed_query_parameters: input.allowed_query_parameters,
             escapes_pages: input.escapes_pages,
             sketch_key: input.sketch_key,
+            config: input.config,
             stamp: STAMPS.fetch_add(1, Ordering::Relaxed),
             rate: Bucket::default(),
             stored_drops: Bucket::default(),
@@ -105,6 +112,12 @@ impl SiteRules {
     #[must_use]
     pub fn domain(&self) -> &str {
         &self.domain
+    }
+
+    /// The settings record of the site. The rules are prepared again whenever it changes.
+    #[must_use]
+    pub fn config(&self) -> &SiteConfig {
+        &self.config
     }
 
     /// True for the site's own hosts alone. The host is in lower case.

@@ -104,6 +104,7 @@ fn rules_input(site: &Site, escapes_pages: bool) -> SiteRulesInput {
         allowed_query_parameters: settings.allowed_query_parameters.clone(),
         escapes_pages,
         sketch_key: settings.sketch_key,
+        config: Arc::clone(&site.config),
     }
 }
 

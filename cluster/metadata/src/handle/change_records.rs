@@ -1,6 +1,7 @@
 //! Changes of records, from any node.
 
-use ringtail_proto::SiteId;
+use ringtail_proto::{SettingsSchema, SiteId};
+use serde_json::{Map, Value};
 use tokio::time::Instant;
 
 use crate::{
@@ -11,6 +12,7 @@ use crate::{
         outbox::Outbox,
         recipients::Sending,
         record::{Record, RecordRow, Recorded, SiteRecords},
+        stored_config::StoredConfig,
     },
 };
 
@@ -112,6 +114,56 @@ impl Metadata {
             })
         };
         self.change_records(site, by, "", decide).await
+    }
+
+    /// Changes the settings of a site that are named in `patch`, and returns all its settings. A null value restores
+    /// the default. `S` is [`SiteConfig`](ringtail_proto::SiteConfig) outside of tests.
+    ///
+    /// Concurrent changes of different settings are all kept. An empty patch writes nothing.
+    ///
+    /// # Errors
+    /// [`MetadataError::InvalidField`] for an unknown name or an invalid value, and [`MetadataError::FeatureNotReady`]
+    /// while a node is too old for a setting. See also [`Self::execute`].
+    pub async fn patch_site_config<S: SettingsSchema>(
+        &self,
+        site: SiteId,
+        patch: &Map<String, Value>,
+        by: &Actor,
+        why: &str,
+    ) -> Result<S, MetadataError> {
+        if patch.is_empty() {
+            let directory = self.directory();
+            directory
+                .site(site)
+                .ok_or(MetadataError::UnknownSite { site })?;
+            return StoredConfig::of(&directory.records(site))?.parse();
+        }
+        let made_at = self.seams.now();
+        let decide = |records: &SiteRecords| -> Result<_, MetadataError> {
+            let mut record = StoredConfig::of(records)?;
+            record.patch::<S>(patch)?;
+            let result = record.validate()?;
+            for (_, level) in S::LEVELS
+                .iter()
+                .filter(|(name, _)| patch.contains_key(*name))
+            {
+                self.directory().check_known_everywhere(*level)?;
+            }
+            let stored = Recorded {
+                id: StoredConfig::ID,
+                made_by: by.who.clone(),
+                made_at,
+                record,
+            };
+            // The audit log omits the values, which may be long or secret.
+            let names: Vec<&str> = patch.keys().map(String::as_str).collect();
+            Ok(Decided {
+                rows: vec![stored.to_row()],
+                what: format!("set {} of site {site}", names.join(", ")),
+                result,
+            })
+        };
+        self.change_records(site, by, why, decide).await
     }
 
     /// Decides over the newest records, and again whenever another change comes first.

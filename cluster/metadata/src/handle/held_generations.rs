@@ -155,6 +155,7 @@ mod tests {
             settled_revision: 0,
             keeps_source: false,
             goal_makers: BTreeMap::new(),
+            config: std::sync::Arc::default(),
         }
     }
 

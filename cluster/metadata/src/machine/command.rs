@@ -13,10 +13,10 @@ use crate::{
     },
     domain::Domain,
     error::MetadataError,
-    feature_level::LEVEL_5,
+    feature_level::{LEVEL_5, LEVEL_7},
     ids::{ClusterId, ErasureId, GoalId, JoinTokenId, KeyId},
     node_state::NodeState,
-    records::record::RecordRow,
+    records::{cluster_record::ClusterRecordWrite, record::RecordRow},
     ring::{
         cluster::Limits,
         node::{self, NodeAddresses},
@@ -362,6 +362,15 @@ pub enum Command {
         /// The change in words; none for a node's own housekeeping.
         what: String,
     },
+    /// Writes a [`ClusterRecord`](crate::ClusterRecord) of any kind.
+    WriteClusterRecord {
+        /// The name of the kind.
+        kind: String,
+        /// The insert, update or removal.
+        write: ClusterRecordWrite,
+        /// Whether the write appears in the audit log.
+        is_audited: bool,
+    },
 }
 
 impl Command {
@@ -374,6 +383,10 @@ impl Command {
         matches!(
             self,
             Self::TouchKeys { .. }
+                | Self::WriteClusterRecord {
+                    is_audited: false,
+                    ..
+                }
                 | Self::SettleSites { .. }
                 | Self::SettleGroup { .. }
                 | Self::ResolveErasure { .. }
@@ -404,6 +417,7 @@ impl Command {
             | Self::EnterErasure { .. }
             | Self::NoteCleared { .. } => 3,
             Self::SetKeepsSource { .. } | Self::WriteRecords { .. } => LEVEL_5,
+            Self::WriteClusterRecord { .. } => LEVEL_7,
             _ => 0,
         }
     }
@@ -443,6 +457,7 @@ impl Command {
             | Self::SetSiteOptions { .. }
             | Self::SetKeepsSource { .. }
             | Self::WriteRecords { .. }
+            | Self::WriteClusterRecord { .. }
             | Self::AddGoal { .. }
             | Self::RemoveGoal { .. }
             | Self::AddKey { .. }
@@ -614,6 +629,7 @@ impl fmt::Display for Command {
                 )
             }
             Self::WriteRecords { what, .. } => formatter.write_str(what),
+            Self::WriteClusterRecord { kind, write, .. } => write.describe(kind, formatter),
             Self::NoteBackup { name, to } => {
                 write!(formatter, "back up the ring to {to} as {name}")
             }
@@ -677,6 +693,8 @@ pub enum Outcome {
     Generation(u32),
     /// An erasure was begun, or goes on already.
     Erasure(ErasureId),
+    /// The cluster record with this id was written.
+    ClusterRecord(u64),
 }
 
 impl Outcome {

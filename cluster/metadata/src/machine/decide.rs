@@ -181,6 +181,7 @@ pub(crate) fn decide(
             rows,
             ..
         } => rules.write_records(site, revision, rows),
+        Command::WriteClusterRecord { kind, write, .. } => rules.write_cluster_record(&kind, write),
         Command::NoteBackup { .. } => Decision::unchanged(Outcome::Done),
         Command::Erase { site, subject } => rules.erase(site, subject),
         Command::DeleteSite { site } => rules.delete_site(site),
@@ -269,6 +270,7 @@ impl Rules<'_> {
             settled_revision: 0,
             keeps_source: false,
             goal_makers: BTreeMap::new(),
+            config: Arc::default(),
         })
     }
 

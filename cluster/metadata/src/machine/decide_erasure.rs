@@ -5,6 +5,7 @@ use std::{collections::BTreeMap, sync::Arc};
 use ringtail_proto::{NodeId, SiteId, UnixMillis};
 
 use crate::{
+    directory::cluster_records::Owner,
     error::MetadataError,
     ids::ErasureId,
     machine::{
@@ -60,6 +61,7 @@ impl Rules<'_> {
         }
         let keys = self.directory.keys_of(id).into_iter();
         changes.extend(keys.map(|key| Change::ForgetKey(key.id)));
+        changes.extend(self.remove_descendants(Owner::Site(id)));
         changes.push(Change::ForgetSite(id));
         Ok(Decision { outcome, changes })
     }

@@ -10,7 +10,7 @@ use crate::{
     error::MetadataError,
     ids::{ErasureId, JoinTokenId, KeyId},
     machine::command::Outcome,
-    records::record::RecordRow,
+    records::{cluster_record::ClusterRow, record::RecordRow},
     ring::{cluster::Cluster, group_placement::GroupPlacement, node::Node, ring_state::RingState},
     site::{Site, erasure::Erasure, site_past::SitePast, site_retention::SiteRetention},
 };
@@ -32,6 +32,10 @@ pub(crate) enum Change {
     /// No days are for ever.
     Retention(SiteRetention),
     Records(SiteId, Vec<RecordRow>),
+    ClusterRecord(ClusterRow),
+    RemoveClusterRecord(u64),
+    /// The last id given to a cluster record.
+    LastClusterRecord(u64),
     /// With its generations and records.
     ForgetSite(SiteId),
     Erasure(Arc<Erasure>),

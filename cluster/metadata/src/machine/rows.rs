@@ -16,6 +16,8 @@
 //! | `erasure/` id | who is or was erased, and how far that is |
 //! | `record/` site | how often the site's records have changed |
 //! | `record/` site, kind, `/`, id | a record of a site: version byte, then JSON |
+//! | `cluster-record/` id | a cluster record: kind, version, indexed values, then its JSON |
+//! | `last-cluster-record` | the last id given to a cluster record; absent before the first |
 //! | `audit/` number | a record of the audit log |
 //!
 //! Ids are eight bytes, big-endian. Each value is a version byte, then postcard; `membership` is a version byte, then
@@ -42,6 +44,7 @@ pub(crate) const HEAD: GroupKey = GroupKey::named("head");
 pub(crate) const MEMBERSHIP: GroupKey = GroupKey::named("membership");
 pub(crate) const CLUSTER: GroupKey = GroupKey::named("cluster");
 pub(crate) const RING: GroupKey = GroupKey::named("ring");
+pub(crate) const LAST_CLUSTER_RECORD: GroupKey = GroupKey::named("last-cluster-record");
 
 const SITE: &[u8] = b"site/";
 const KEY: &[u8] = b"key/";
@@ -52,6 +55,7 @@ const PAST: &[u8] = b"past/";
 const RETENTION: &[u8] = b"retention/";
 const ERASURE: &[u8] = b"erasure/";
 const RECORD: &[u8] = b"record/";
+const CLUSTER_RECORD: &[u8] = b"cluster-record/";
 const AUDIT: &[u8] = b"audit/";
 
 /// The version of a node's row.
@@ -135,6 +139,10 @@ pub(crate) fn erasure_row(erasure: ErasureId) -> GroupKey {
     numbered(ERASURE, erasure.0)
 }
 
+pub(crate) fn cluster_record_row(id: u64) -> GroupKey {
+    numbered(CLUSTER_RECORD, id)
+}
+
 pub(crate) fn audit_row(number: u64) -> GroupKey {
     numbered(AUDIT, number)
 }
@@ -160,6 +168,7 @@ pub(crate) enum Family {
     Pasts,
     Retentions,
     Erasures,
+    ClusterRecords,
     Audit,
 }
 
@@ -174,6 +183,7 @@ impl Family {
             Self::Pasts => PAST,
             Self::Retentions => RETENTION,
             Self::Erasures => ERASURE,
+            Self::ClusterRecords => CLUSTER_RECORD,
             Self::Audit => AUDIT,
         }
     }

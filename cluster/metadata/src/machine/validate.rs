@@ -10,7 +10,7 @@ use crate::{
     domain::Domain,
     error::MetadataError,
     fields::{NAME_BYTES_MAX, list_fits, name_is_given, text_fits},
-    machine::command::Command,
+    machine::{command::Command, validate_records::validate_cluster_write},
     ring::{cluster::Limits, node::NodeAddresses},
     site::{
         GoalCondition, OptionsChange,
@@ -114,6 +114,7 @@ pub(crate) fn validate(command: &Command) -> Result<(), MetadataError> {
                 Err(MetadataError::invalid("archive days", reason))
             }
         },
+        Command::WriteClusterRecord { kind, write, .. } => validate_cluster_write(kind, write),
         Command::NoteBackup { name, to } => {
             text_fits("backup name", name, NAME_BYTES_MAX)?;
             text_fits("place", to, BACKUP_PLACE_BYTES_MAX)

@@ -5,7 +5,11 @@ use crate::{
     error::MetadataError,
     fields::{list_fits, text_fits},
     machine::command::Command,
-    records::{kinds::KINDS, record::RECORD_BYTES_MAX},
+    records::{
+        cluster_record::{CLUSTER_RECORD_NAME_BYTES_MAX, ClusterRecordWrite},
+        kinds::KINDS,
+        record::RECORD_BYTES_MAX,
+    },
 };
 
 /// Rows that one change writes.
@@ -36,10 +40,7 @@ pub(crate) fn check(directory: &Directory, command: &Command) -> Result<(), Meta
     for row in rows {
         text_fits("kind", &row.kind, KIND_BYTES_MAX)?;
         let bytes = row.value.as_ref().map_or(0, Vec::len);
-        if bytes > RECORD_BYTES_MAX {
-            let reason = format!("it has {bytes} bytes, {RECORD_BYTES_MAX} are allowed");
-            return Err(MetadataError::invalid(&row.kind, reason));
-        }
+        check_record_size(&row.kind, bytes)?;
         if records.revision > *revision {
             continue;
         }
@@ -48,6 +49,33 @@ pub(crate) fn check(directory: &Directory, command: &Command) -> Result<(), Meta
             .ok_or_else(|| MetadataError::invalid("kind", format!("{:?} is none", row.kind)))?;
         directory.check_known_everywhere(*level)?;
         check(&after, row.id)?;
+    }
+    Ok(())
+}
+
+/// Checks the limits that all kinds of cluster records share.
+pub(crate) fn validate_cluster_write(
+    kind: &str,
+    write: &ClusterRecordWrite,
+) -> Result<(), MetadataError> {
+    text_fits("kind", kind, KIND_BYTES_MAX)?;
+    let (ClusterRecordWrite::Insert { key, value, .. }
+    | ClusterRecordWrite::Update { key, value, .. }) = write
+    else {
+        return Ok(());
+    };
+    let field = format!("{kind} name");
+    if key.name.trim().is_empty() {
+        return Err(MetadataError::invalid(&field, "it is empty"));
+    }
+    text_fits(&field, &key.name, CLUSTER_RECORD_NAME_BYTES_MAX)?;
+    check_record_size(kind, value.len())
+}
+
+fn check_record_size(kind: &str, bytes: usize) -> Result<(), MetadataError> {
+    if bytes > RECORD_BYTES_MAX {
+        let reason = format!("it has {bytes} bytes, {RECORD_BYTES_MAX} are allowed");
+        return Err(MetadataError::invalid(kind, reason));
     }
     Ok(())
 }

@@ -10,17 +10,19 @@ use crate::{
         record::{Record, SiteRecords},
         segment::Segment,
         shared_link::SharedLink,
+        stored_config::StoredConfig,
     },
 };
 
 /// The kinds of records: a new one is a file with its type and its rules, and a line here.
-pub(crate) const KINDS: [(&str, u32, Check); 6] = [
+pub(crate) const KINDS: [(&str, u32, Check); 7] = [
     kind::<Segment>(),
     kind::<Annotation>(),
     kind::<SharedLink>(),
     kind::<Alert>(),
     kind::<MailedReport>(),
     kind::<Outbox>(),
+    kind::<StoredConfig>(),
 ];
 
 const fn kind<T: Record>() -> (&'static str, u32, Check) {

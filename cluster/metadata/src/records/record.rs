@@ -38,6 +38,7 @@ pub trait Record: Clone + Serialize + DeserializeOwned {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Recorded<T> {
     /// Unique among all records of a site, and never used again.
+    /// The id of a [`ClusterRecord`](crate::ClusterRecord) is unique in the ring.
     #[serde(skip)]
     pub id: u64,
     /// As the audit log shows it, e.g. `key 3 (deploy)`.
@@ -76,7 +77,7 @@ impl SiteRecords {
     pub fn all<T: Record>(&self) -> Result<Vec<Recorded<T>>, MetadataError> {
         let (first, last) = ((T::KIND.to_owned(), 0), (T::KIND.to_owned(), u64::MAX));
         let rows = self.rows.range(first..=last);
-        rows.map(|((_, id), row)| Recorded::from_row(*id, row))
+        rows.map(|((_, id), row)| Recorded::from_row(T::KIND, *id, row))
             .collect()
     }
 
@@ -96,7 +97,7 @@ impl SiteRecords {
             kind: T::KIND.to_owned(),
             id,
         })?;
-        Recorded::from_row(id, row)
+        Recorded::from_row(T::KIND, id, row)
     }
 
     /// The id that the next new record gets.
@@ -122,17 +123,24 @@ impl SiteRecords {
 impl<T: Record> Recorded<T> {
     /// A version byte, then JSON.
     pub(crate) fn to_row(&self) -> RecordRow {
-        let mut value = vec![FORMAT_VERSION];
-        serde_json::to_writer(&mut value, self).expect("memory takes it, and its keys are texts");
         RecordRow {
             kind: T::KIND.to_owned(),
             id: self.id,
-            value: Some(value),
+            value: Some(self.encode()),
         }
     }
+}
 
-    fn from_row(id: u64, row: &[u8]) -> Result<Self, MetadataError> {
-        let what = || format!("{} {id}", T::KIND);
+impl<T: Serialize + DeserializeOwned> Recorded<T> {
+    /// Returns the stored form: a version byte, then JSON.
+    pub(crate) fn encode(&self) -> Vec<u8> {
+        let mut value = vec![FORMAT_VERSION];
+        serde_json::to_writer(&mut value, self).expect("memory takes it, and its keys are texts");
+        value
+    }
+
+    pub(crate) fn from_row(kind: &str, id: u64, row: &[u8]) -> Result<Self, MetadataError> {
+        let what = || format!("{kind} {id}");
         let Some((&FORMAT_VERSION, json)) = row.split_first() else {
             let message = format!("its version is {:?}", row.first());
             return Err(MetadataError::unreadable(what(), message));

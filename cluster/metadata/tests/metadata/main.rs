@@ -2,6 +2,7 @@
 
 #![allow(clippy::indexing_slicing, clippy::unwrap_used)]
 
+mod cluster_records;
 mod erasures;
 mod forward;
 mod golden;
@@ -15,6 +16,7 @@ mod records;
 mod replay;
 mod ring;
 mod ring_life;
+mod site_config;
 mod snapshot;
 mod steps;
 mod support;

@@ -41,7 +41,7 @@ fn describe(feature_level: u32) -> Command {
 }
 
 /// What makes a ring of one node that knows all, with one site.
-fn beginning() -> [Command; 4] {
+pub(crate) fn beginning() -> [Command; 4] {
     let register = Command::RegisterNode {
         node: NodeId(1),
         addresses: NodeAddresses::default(),
@@ -469,4 +469,44 @@ fn annotations_have_a_time_a_text_and_a_page_of_the_web() {
         read.at, "2026-12-21T09:30:00Z",
         "an instant has one spelling"
     );
+}
+
+/// Returns three nodes of a ring with one site, whose feature gate is at `level`.
+pub(crate) async fn ring_at_level(level: u32) -> [Metadata; 3] {
+    let (_ring, _link, nodes) = three().await;
+    let [register, describe, _, site] = beginning();
+    for command in [
+        register,
+        describe,
+        Command::RaiseFeatureGate { level },
+        site,
+    ] {
+        nodes[0].execute(command, &admin(), "").await.unwrap();
+    }
+    for node in &nodes {
+        node.read_barrier().await.unwrap();
+    }
+    nodes
+}
+
+/// Returns two copies of a node's metadata: one received as a Raft snapshot, and one restored from the rows that backups
+/// and the mirror keep.
+pub(crate) async fn copies_of(node: &Metadata) -> [Replica; 2] {
+    let mut copies = [Replica::new(), Replica::new()];
+    for (copy, is_backup) in copies.iter_mut().zip([false, true]) {
+        let (_, mut source) = node.cut().await.unwrap();
+        let mut sink = copy.machine.receive_snapshot().await.unwrap();
+        while let Some(mut part) = source.next().await.unwrap() {
+            if is_backup {
+                let rows = part.rows.into_iter();
+                part.rows = rows
+                    .filter_map(|row| ringtail_metadata::row_of_new_ring(row).unwrap())
+                    .collect();
+            }
+            sink.put(part).await.unwrap();
+        }
+        sink.finish().await.unwrap();
+        copy.reopen();
+    }
+    copies
 }

@@ -1,0 +1,117 @@
+//! The rules for writes of cluster records.
+
+use crate::{
+    directory::cluster_records::Owner,
+    error::MetadataError,
+    machine::{
+        command::Outcome,
+        decision::{Change, Decision, Rules, reaches},
+    },
+    records::cluster_record::{ClusterRecordWrite, ClusterRow},
+};
+
+impl Rules<'_> {
+    pub(crate) fn write_cluster_record(
+        &self,
+        kind: &str,
+        write: ClusterRecordWrite,
+    ) -> Result<Decision, MetadataError> {
+        self.cluster()?;
+        let records = self.directory.cluster_records();
+        let (id, changes) = match write {
+            ClusterRecordWrite::Insert {
+                key,
+                count_max,
+                value,
+            } => {
+                let id = records.last_id() + 1;
+                let row = ClusterRow {
+                    id,
+                    kind: kind.into(),
+                    version: 1,
+                    key,
+                    value,
+                };
+                self.check_new_row(&row, count_max)?;
+                (
+                    id,
+                    vec![Change::LastClusterRecord(id), Change::ClusterRecord(row)],
+                )
+            }
+            ClusterRecordWrite::Update {
+                id,
+                version,
+                key,
+                value,
+            } => {
+                let stored = records.row(kind, id)?;
+                if stored.version != version {
+                    let kind = kind.to_owned();
+                    return Err(MetadataError::ClusterRecordChanged { kind, id });
+                }
+                if (key.site, key.parent) != (stored.key.site, stored.key.parent) {
+                    return Err(MetadataError::invalid(
+                        kind,
+                        "its site and its parent cannot change",
+                    ));
+                }
+                let row = ClusterRow {
+                    id,
+                    kind: kind.into(),
+                    version: version + 1,
+                    key,
+                    value,
+                };
+                self.check_unique_name(&row)?;
+                (id, vec![Change::ClusterRecord(row)])
+            }
+            ClusterRecordWrite::Remove { id } => {
+                records.row(kind, id)?;
+                let mut changes = self.remove_descendants(Owner::Record(id));
+                changes.push(Change::RemoveClusterRecord(id));
+                (id, changes)
+            }
+        };
+        Ok(Decision {
+            outcome: Outcome::ClusterRecord(id),
+            changes,
+        })
+    }
+
+    /// Returns the changes that remove all cluster records of a site or of another record.
+    pub(crate) fn remove_descendants(&self, owner: Owner) -> Vec<Change> {
+        let ids = self.directory.cluster_records().descendants(owner);
+        ids.into_iter().map(Change::RemoveClusterRecord).collect()
+    }
+
+    fn check_new_row(&self, row: &ClusterRow, max: u32) -> Result<(), MetadataError> {
+        let records = self.directory.cluster_records();
+        self.check_unique_name(row)?;
+        if let Some(site) = row.key.site {
+            self.site(site)?;
+        }
+        if let Some(id) = row.key.parent.filter(|id| !records.contains(*id)) {
+            let kind = "parent record".to_owned();
+            return Err(MetadataError::UnknownRecord { kind, id });
+        }
+        if reaches(records.count(&row.kind), max) {
+            let kind = row.kind.to_string();
+            return Err(MetadataError::TooManyClusterRecords { kind, max });
+        }
+        Ok(())
+    }
+
+    fn check_unique_name(&self, row: &ClusterRow) -> Result<(), MetadataError> {
+        match self
+            .directory
+            .cluster_records()
+            .row_by_name(&row.kind, &row.key.name)
+        {
+            Some(other) if other.id != row.id => Err(MetadataError::RecordExists {
+                kind: row.kind.to_string(),
+                id: other.id,
+            }),
+            _ => Ok(()),
+        }
+    }
+}
