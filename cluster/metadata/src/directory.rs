@@ -506,13 +506,16 @@ impl Directory {
 
     /// Replaces the site if its settings record has changed, so that readers need no second lookup.
     fn refresh_config(&self, id: SiteId, records: &SiteRecords) {
+        if StoredConfig::row(records) == StoredConfig::row(&self.records(id)) {
+            return;
+        }
         // The record was validated before it entered the log, and applying the log must not fail.
         let config = StoredConfig::of(records).and_then(|stored| stored.parse::<SiteConfig>());
         let config = config.unwrap_or_else(|error| {
             tracing::error!(site = %id, %error, "metadata: using the default settings for the site");
             SiteConfig::default()
         });
-        if let Some(site) = self.site(id).filter(|site| *site.config != config) {
+        if let Some(site) = self.site(id) {
             let config = Arc::new(config);
             self.put_site(Arc::new(Site {
                 config,

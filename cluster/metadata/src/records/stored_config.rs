@@ -1,5 +1,6 @@
 //! The settings record of a site.
 
+use bytes::Bytes;
 use ringtail_proto::{SettingsSchema, SiteConfig};
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
@@ -28,6 +29,11 @@ impl StoredConfig {
             Err(MetadataError::UnknownRecord { .. }) => Ok(Self::default()),
             found => found.map(|found| found.record),
         }
+    }
+
+    /// Returns the stored bytes of a site's record, if it has one.
+    pub(crate) fn row(records: &SiteRecords) -> Option<&Bytes> {
+        records.rows.get(&(Self::KIND.to_owned(), Self::ID))
     }
 
     /// Returns the typed settings. Missing fields get their defaults and unknown fields are ignored.

@@ -163,7 +163,8 @@ async fn concurrent_updates_of_one_record_are_all_kept() {
     let nodes = ring_at_level(FEATURE_LEVEL).await;
     let id = insert(&nodes[0], user("ada")).await.unwrap();
     let mut updates = JoinSet::new();
-    for node in nodes.iter().cycle().take(30).cloned() {
+    for number in 0..30 {
+        let node = nodes[number % 3].clone();
         updates.spawn(async move { update(&node, id, |user: &mut User| user.logins += 1).await });
     }
     assert_eq!(updates.join_all().await, vec![Ok(()); 30]);

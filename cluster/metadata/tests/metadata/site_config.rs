@@ -1,7 +1,9 @@
 //! The settings record of a site. The test schemas stand for the `SiteConfig` of two later versions.
 
+use std::sync::Arc;
+
 use ringtail_metadata::{
-    Command, FEATURE_LEVEL, LEVEL_6, LEVEL_7, Metadata, MetadataError, RECORD_BYTES_MAX,
+    Command, FEATURE_LEVEL, LEVEL_6, LEVEL_7, Metadata, MetadataError, RECORD_BYTES_MAX, Segment,
 };
 use ringtail_proto::{InvalidSetting, SettingsSchema, SiteConfig, SiteId};
 use serde::{Deserialize, Serialize};
@@ -175,4 +177,30 @@ async fn settings_are_in_snapshots_and_backups_and_are_deleted_with_their_site()
             Err(MetadataError::UnknownSite { site: SITE })
         );
     }
+}
+
+/// The gateway prepares the rules of a site again when the directory returns another `Site`.
+#[tokio::test(start_paused = true)]
+async fn only_a_change_of_its_settings_record_replaces_the_site() {
+    let [node, ..] = ring_at_level(FEATURE_LEVEL).await;
+    let site = || node.directory().site_by_domain("a.example").unwrap();
+    let before = site();
+    patch::<Newer>(&node, json!({"percent": 5})).await.unwrap();
+    let after = site();
+    assert!(!Arc::ptr_eq(&before.config, &after.config));
+
+    let segment = Segment {
+        name: "Buyers".into(),
+        filters: vec![json!([])],
+    };
+    node.put_record(SITE, None, segment, &admin(), "")
+        .await
+        .unwrap();
+    assert!(Arc::ptr_eq(&after, &site()));
+    let pause = Command::PauseSite {
+        site: SITE,
+        is_paused: true,
+    };
+    node.execute(pause, &admin(), "").await.unwrap();
+    assert!(Arc::ptr_eq(&after.config, &site().config));
 }
