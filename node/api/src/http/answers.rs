@@ -32,7 +32,7 @@ where
 {
     let is_head = request.method() == Method::HEAD;
     // The gateway tells them apart itself: a look at the pixel is an event.
-    if is_head && request.path() != "/pixel.gif" {
+    if is_head && !ringtail_gateway::collect_paths().any(|path| path == request.path()) {
         request.head_mut().method = Method::GET;
     }
     let answering = service.call(request);
