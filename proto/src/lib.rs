@@ -3,6 +3,7 @@
 //! Every other crate speaks in these words. Nothing here does I/O, reads a clock, or knows how a value is processed.
 
 mod drop_reason;
+mod durability;
 mod error_kind;
 mod event;
 mod ids;
@@ -17,6 +18,7 @@ mod visit;
 pub mod wire;
 
 pub use drop_reason::DropReason;
+pub use durability::Durability;
 pub use error_kind::ErrorKind;
 pub use event::{Acquisition, Client, CurrencyCode, Event, EventFlags, Place, Revenue};
 pub use ids::{

@@ -38,7 +38,7 @@ mod submission;
 mod waiting;
 mod weight;
 
-pub use durability::{Applied, Durability};
+pub use durability::Applied;
 pub use error::RouteError;
 pub use gate::IngestGate;
 pub use leadership::{GroupLeadership, HintedLeadership, Leader, RaftLeadership};
@@ -47,6 +47,7 @@ pub use link::{
 };
 pub use options::RouterOptions;
 pub use replicated_log::{Proposed, RaftLog, ReplicatedLog};
+pub use ringtail_proto::Durability;
 pub use router::{GroupRoute, Router, RouterSeams, Spawning};
 pub use service::{Callers, EventsService};
 pub use spool::SpoolPlace;

@@ -2,13 +2,13 @@
 
 use std::sync::Arc;
 
-use ringtail_proto::{DropReason, Event, Verdict};
+use ringtail_proto::{DropReason, Durability, Event, Verdict};
 
 use crate::{
     answers::{DroppedEvent, EventsAnswer, Fault, LeftOutParts},
     error::CollectError,
     left_out::LeftOut,
-    sink::{Durable, EventSink, Receipt},
+    sink::{EventSink, Receipt},
     site_rules::SiteRules,
 };
 
@@ -97,11 +97,11 @@ impl InFlight {
     pub(crate) async fn committed(mut self) -> Result<Collected, CollectError> {
         let durable = match &mut self.receipt {
             Some(receipt) => receipt.committed().await?,
-            None => Durable::Replicated,
+            None => Durability::Quorum,
         };
         let mut collected = Collected {
             durable: 0,
-            is_pending: durable == Durable::Spooled,
+            is_pending: durable == Durability::Spooled,
             dropped: self.dropped,
             left_out: self.left_out,
         };

@@ -68,7 +68,7 @@ pub use rate::Rate;
 pub use ringtail_access_log::Pattern;
 pub use salts::{ImportKey, Salts, SaltsError};
 pub use settings::GatewaySettings;
-pub use sink::{Durable, EventSink, Receipt, SinkError};
+pub use sink::{EventSink, Receipt, SinkError};
 pub use site_rules::{SiteRules, SiteRulesInput};
 pub use sites::{KeyGrant, Sites};
 pub use steps::visitor::of_client_id as visitor_of_client_id;

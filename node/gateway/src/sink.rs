@@ -1,7 +1,7 @@
 //! Where events go: the router, or whatever a test puts in its place.
 
 use async_trait::async_trait;
-use ringtail_proto::{ErrorKind, Event, SiteId, Verdict};
+use ringtail_proto::{Durability, ErrorKind, Event, SiteId, Verdict};
 
 /// Takes enriched events of one site. Implemented over the router.
 #[async_trait]
@@ -14,15 +14,6 @@ pub trait EventSink: Send + Sync + 'static {
     -> Result<Box<dyn Receipt>, SinkError>;
 }
 
-/// What keeps events from being lost.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Durable {
-    /// A quorum of their partition has them: they are counted in a moment.
-    Replicated,
-    /// Their partition has no quorum: they wait on disk and are counted later.
-    Spooled,
-}
-
 /// Events on their way.
 #[async_trait]
 pub trait Receipt: Send {
@@ -30,7 +21,7 @@ pub trait Receipt: Send {
     ///
     /// # Errors
     /// [`SinkError`] when that failed, or its outcome is unknown.
-    async fn committed(&mut self) -> Result<Durable, SinkError>;
+    async fn committed(&mut self) -> Result<Durability, SinkError>;
 
     /// Waits until the events are counted: one verdict for each, in order; none when they are durable, but their
     /// verdicts will come later or were lost on the way.

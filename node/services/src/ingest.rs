@@ -7,7 +7,7 @@ use std::sync::{
 
 use quick_cache::sync::Cache;
 use ringtail_gateway::{
-    Durable, EventSink, KeyGrant, Receipt, Salts, SinkError, SiteRules, SiteRulesInput, Sites,
+    EventSink, KeyGrant, Receipt, Salts, SinkError, SiteRules, SiteRulesInput, Sites,
 };
 use ringtail_membership::SaltStore;
 use ringtail_metadata::{Directory, LEVEL_5, Scope, Site};
@@ -142,11 +142,8 @@ struct RouterReceipt(Submission);
 
 #[async_trait::async_trait]
 impl Receipt for RouterReceipt {
-    async fn committed(&mut self) -> Result<Durable, SinkError> {
-        match self.0.committed().await.map_err(sink_error)? {
-            Durability::Quorum => Ok(Durable::Replicated),
-            Durability::Spooled => Ok(Durable::Spooled),
-        }
+    async fn committed(&mut self) -> Result<Durability, SinkError> {
+        self.0.committed().await.map_err(sink_error)
     }
 
     async fn applied(self: Box<Self>) -> Result<Option<Vec<Verdict>>, SinkError> {

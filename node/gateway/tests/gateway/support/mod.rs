@@ -8,10 +8,10 @@ use std::sync::{
 };
 
 use ringtail_gateway::{
-    Durable, EventSink, Gateway, GatewaySettings, KeyGrant, Receipt, Salts, SinkError, SiteRules,
+    EventSink, Gateway, GatewaySettings, KeyGrant, Receipt, Salts, SinkError, SiteRules,
     SiteRulesInput, Sites,
 };
-use ringtail_proto::{ErrorKind, Event, SiteId, UnixMillis, Verdict};
+use ringtail_proto::{Durability, ErrorKind, Event, SiteId, UnixMillis, Verdict};
 use ringtail_threads::FixedClock;
 
 /// 2026-11-21 12:00:00 UTC.
@@ -179,11 +179,11 @@ struct Remembered {
 
 #[async_trait::async_trait]
 impl Receipt for Remembered {
-    async fn committed(&mut self) -> Result<Durable, SinkError> {
+    async fn committed(&mut self) -> Result<Durability, SinkError> {
         self.waits.lock().unwrap().push("committed");
         Ok(match self.is_spooling {
-            true => Durable::Spooled,
-            false => Durable::Replicated,
+            true => Durability::Spooled,
+            false => Durability::Quorum,
         })
     }
 
