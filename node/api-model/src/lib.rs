@@ -1,0 +1,38 @@
+//! The contract of the HTTP and gRPC APIs: the routes with their access policies, and the types of requests and responses.
+//!
+//! The server and the command line share these types, and `openapi.json`, the HTTP reference and the dashboard's
+//! TypeScript types are generated from them. Doc comments in this crate are therefore user documentation. To rewrite the
+//! generated files, run `RINGTAIL_UPDATE=1 cargo test -p ringtail-api-model --features openapi`.
+//!
+//! This crate depends on no other part of Ringtail, so that the generator builds in seconds.
+
+mod alerts;
+mod archive;
+mod collect;
+mod common;
+mod erasures;
+mod events;
+mod forecast;
+#[cfg(test)]
+#[cfg(feature = "openapi")]
+mod generate;
+pub mod generated_file;
+mod imports;
+mod keys;
+mod policy;
+mod records;
+mod reports;
+mod reprocess;
+mod ring;
+mod routes;
+mod sites;
+mod status;
+
+pub use self::{
+    alerts::*, archive::*, collect::*, common::*, erasures::*, events::*, forecast::*, imports::*,
+    keys::*, policy::*, records::*, reports::*, reprocess::*, ring::*, routes::*, sites::*,
+    status::*,
+};
+
+/// The OpenAPI document of the HTTP API.
+pub const OPENAPI_JSON: &str = include_str!("../openapi.json");

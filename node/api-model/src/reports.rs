@@ -1,0 +1,347 @@
+//! Report queries, in the format of Plausible's Stats API.
+//!
+//! `ringtail-query` parses and produces this JSON with its own types. The types here describe it for clients.
+
+use serde::{Deserialize, Serialize};
+use serde_json::{Number, Value};
+
+use crate::ApiTime;
+
+/// A period in the site's time zone: a name, or the first and last date or time.
+///
+/// The names are `day`, `24h`, `month`, `year`, `all`, `realtime` (5 minutes), `realtime_30m`, a number of days
+/// before today such as `7d`, and a number of months before this one such as `12mo`.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[serde(untagged)]
+pub enum DateRangeSpec {
+    /// A named period.
+    Named(String),
+    /// The first and last date or time.
+    #[cfg_attr(feature = "openapi", schema(value_type = (String, String)))]
+    Between([String; 2]),
+}
+
+impl DateRangeSpec {
+    /// Parses a name, or two dates separated by a comma.
+    #[must_use]
+    pub fn parse(text: &str) -> Self {
+        match text.split_once(',') {
+            Some((from, to)) => Self::Between([from, to].map(|date| date.trim().to_owned())),
+            None => Self::Named(text.to_owned()),
+        }
+    }
+}
+
+/// A report query.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[serde(deny_unknown_fields)]
+pub struct StatsRequest {
+    /// The domain of the site.
+    pub site_id: String,
+    /// The metrics, or `["*"]` for all that fit the dimensions. Plausible's `exit_rate` is not supported.
+    pub metrics: Vec<String>,
+    /// The period.
+    pub date_range: DateRangeSpec,
+    /// The date to treat as today, for example `2026-01-31`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub date: Option<String>,
+    /// Up to 8 dimensions, of which one may be a time dimension.
+    #[serde(default)]
+    pub dimensions: Vec<String>,
+    /// Filters, all of which must match.
+    #[serde(default)]
+    pub filters: Vec<Value>,
+    /// Pairs of a metric or dimension and `asc` or `desc`. By default rows are ordered by time, or else by the
+    /// first metric.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(feature = "openapi", schema(value_type = Option<Vec<(String, String)>>))]
+    pub order_by: Option<Vec<[String; 2]>>,
+    /// Optional parts of the response.
+    #[serde(default)]
+    pub include: StatsOptions,
+    /// The rows to return.
+    #[serde(default)]
+    pub pagination: StatsPagination,
+    /// The consistency token from `meta.session` of an earlier response. No node then returns older data. The
+    /// status is 400 for a token of another site, and 503 if no reachable node can satisfy it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub session: Option<String>,
+    /// A generation other than the serving one, while the site has two. Requires an admin key.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub generation: Option<u32>,
+}
+
+/// Optional parts of a report.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[serde(deny_unknown_fields, default)]
+pub struct StatsOptions {
+    /// Accepted for compatibility. Imported events are always included.
+    pub imports: bool,
+    /// Adds `meta.time_labels`.
+    pub time_labels: bool,
+    /// Adds `meta.total_rows`.
+    pub total_rows: bool,
+    /// Counts visitors exactly, even in ranges where they are otherwise estimated.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub exact: bool,
+    /// `previous_period`, `year_over_year`, or two dates. A period in progress is compared with the same part of
+    /// the earlier period.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub compare: Option<DateRangeSpec>,
+}
+
+/// The rows of a report to return.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[serde(deny_unknown_fields, default)]
+pub struct StatsPagination {
+    /// The number of rows, 1 to 10,000.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(feature = "openapi", schema(nullable = false))]
+    pub limit: Option<u64>,
+    /// The number of rows to skip.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(feature = "openapi", schema(nullable = false))]
+    pub offset: Option<u64>,
+}
+
+/// A report.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+pub struct StatsResponse {
+    /// The rows. Empty time buckets are omitted.
+    pub results: Vec<StatsRow>,
+    /// The freshness and accuracy of the numbers.
+    pub meta: StatsMetadata,
+    /// The query as the server understood it.
+    pub query: StatsQueryEcho,
+}
+
+/// One row of a report.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+pub struct StatsRow {
+    /// The values in the order of the query's metrics. A value is null if it is undefined.
+    pub metrics: Vec<Option<MetricCell>>,
+    /// The values in the order of the query's dimensions.
+    pub dimensions: Vec<String>,
+    /// The same row in the comparison period.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(feature = "openapi", schema(nullable = false))]
+    pub comparison: Option<StatsComparison>,
+}
+
+/// A row in the comparison period.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+pub struct StatsComparison {
+    /// The values in the order of the query's metrics.
+    pub metrics: Vec<Option<MetricCell>>,
+    /// The values in the order of the query's dimensions.
+    pub dimensions: Vec<String>,
+    /// The change of each metric: in points for percentages, otherwise in percent of the earlier value.
+    pub change: Vec<Option<f64>>,
+}
+
+/// The value of a metric. Amounts in different currencies are listed separately and never added.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[serde(untagged)]
+pub enum MetricCell {
+    /// A count, rate or duration.
+    #[cfg_attr(feature = "openapi", schema(value_type = f64))]
+    Number(Number),
+    /// An amount in one currency.
+    Money(MoneyCell),
+    /// Amounts in several currencies.
+    Currencies(Vec<MoneyCell>),
+}
+
+/// An amount of money.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+pub struct MoneyCell {
+    /// The amount in units of the currency.
+    pub value: f64,
+    /// The ISO 4217 code.
+    pub currency: String,
+    /// The amount in a short form, such as `$1.2K`.
+    pub short: String,
+    /// The amount in full, such as `$1,234.50`.
+    pub long: String,
+}
+
+/// The freshness and accuracy of a report.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+pub struct StatsMetadata {
+    /// The index in the partition's log that the numbers reflect.
+    pub index: u64,
+    /// The time of that log entry (RFC 3339).
+    pub as_of: String,
+    /// The same time in Unix milliseconds.
+    pub as_of_unix_ms: i64,
+    /// The generation of the site's history that was read.
+    pub generation: u32,
+    /// Whether the replica was in contact with its partition within the last second. If not, the numbers are those
+    /// at `as_of`.
+    pub is_fresh: bool,
+    /// A consistency token to send as `session` in later queries.
+    pub session: String,
+    /// Late events that are accepted but not yet included.
+    pub pending_late: u64,
+    /// False if a number is an estimate or `unlisted_events` is present.
+    pub is_exact: bool,
+    /// Events that filters and combined dimensions did not see, because only the first 1,000 events of a visit in
+    /// one hour are listed.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(feature = "openapi", schema(nullable = false))]
+    pub unlisted_events: Option<u64>,
+    /// The metrics that are estimates.
+    pub approximate: Vec<MetricEstimate>,
+    /// The start of the period and its exclusive end.
+    #[cfg_attr(feature = "openapi", schema(value_type = (String, String)))]
+    pub date_range: [String; 2],
+    /// The time zone of the site.
+    pub timezone: String,
+    /// The start and exclusive end of the comparison period.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(feature = "openapi", schema(nullable = false, value_type = Option<(String, String)>))]
+    pub comparison_date_range: Option<[String; 2]>,
+    /// The bucket size that was chosen for the dimension `time`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(feature = "openapi", schema(nullable = false))]
+    pub interval: Option<String>,
+    /// The labels of all time buckets, including empty ones.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(feature = "openapi", schema(nullable = false))]
+    pub time_labels: Option<Vec<String>>,
+    /// The number of rows before pagination.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(feature = "openapi", schema(nullable = false))]
+    pub total_rows: Option<usize>,
+    /// Present if values beyond the 1,000 stored for a dimension were summed into one row.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(feature = "openapi", schema(nullable = false))]
+    pub remainder: Option<StatsRemainder>,
+    /// The goals of the site.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(feature = "openapi", schema(nullable = false))]
+    pub goals: Option<Vec<StatsGoal>>,
+    /// Whether imported events are included.
+    pub imports_included: bool,
+    /// Hints for interpreting the numbers.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub notes: Vec<String>,
+}
+
+/// A metric that is estimated.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+pub struct MetricEstimate {
+    /// The name of the metric.
+    pub metric: String,
+    /// The largest standard error, as a share of the value.
+    pub relative_standard_error: f64,
+}
+
+/// Dimension values that were summed into one row.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+pub struct StatsRemainder {
+    /// The dimension.
+    pub dimension: String,
+    /// The label of the row: `(other)`.
+    pub label: String,
+    /// An upper bound for the number of summed values.
+    pub values_max: u64,
+}
+
+/// A goal that a report refers to.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+pub struct StatsGoal {
+    /// The name of the goal.
+    pub name: String,
+    /// When the goal was added (RFC 3339).
+    pub since: String,
+}
+
+/// A query after defaults and names were resolved.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+pub struct StatsQueryEcho {
+    /// The domain of the site.
+    pub site_id: String,
+    /// The metrics, with `*` expanded.
+    pub metrics: Vec<String>,
+    /// The period as two times.
+    #[cfg_attr(feature = "openapi", schema(value_type = (String, String)))]
+    pub date_range: [String; 2],
+    /// The dimensions.
+    pub dimensions: Vec<String>,
+    /// The filters.
+    pub filters: Vec<Value>,
+    /// The sort order.
+    #[cfg_attr(feature = "openapi", schema(value_type = Vec<(String, String)>))]
+    pub order_by: Vec<[String; 2]>,
+    /// The optional parts of the response.
+    pub include: StatsOptions,
+    /// The returned rows.
+    pub pagination: StatsPagination,
+}
+
+/// The parameters of Plausible's Stats API v1. Other parameters are ignored.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[serde(deny_unknown_fields, default)]
+pub struct StatsV1Parameters {
+    /// The domain of the site. Required.
+    pub site_id: Option<String>,
+    /// A named period as in `date_range`, or `custom`. The default is `30d`.
+    pub period: Option<String>,
+    /// The date to treat as today, or `FIRST,LAST` with `period=custom`.
+    pub date: Option<String>,
+    /// The first date with `period=custom`.
+    pub from: Option<String>,
+    /// The last date with `period=custom`.
+    pub to: Option<String>,
+    /// Comma-separated metrics. The default is `visitors`.
+    pub metrics: Option<String>,
+    /// `previous_period`.
+    pub compare: Option<String>,
+    /// `day` or `month`.
+    pub interval: Option<String>,
+    /// The dimension of a breakdown.
+    pub property: Option<String>,
+    /// The number of rows. The default is 100.
+    pub limit: Option<u32>,
+    /// The page of rows, starting at 1.
+    pub page: Option<u32>,
+    /// Filters such as `visit:source==Google|Bing;event:page!=/blog*`, where `*` matches any text.
+    pub filters: Option<String>,
+}
+
+/// Selects the site to watch.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[serde(deny_unknown_fields)]
+pub struct RealtimeParameters {
+    /// The domain of the site.
+    pub site: String,
+}
+
+/// The number of current visitors.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+pub struct RealtimeUpdate {
+    /// The time that the number reflects.
+    pub as_of: ApiTime,
+    /// Whether the replica is in contact with its partition.
+    pub is_fresh: bool,
+    /// The visitors of the last five minutes.
+    pub visitors: u64,
+}

@@ -1,0 +1,354 @@
+//! The table of HTTP routes. The server registers its handlers from this table and enforces the listed policies.
+
+use crate::AccessPolicy;
+
+/// Declares [`ApiRoute`]. A row has the form `Name: METHOD "path", Policy { documentation of parameters and bodies }`.
+macro_rules! routes {
+    ($($section:literal {$(
+        $(#[doc = $doc:literal])+
+        $name:ident: $method:ident $path:literal, $policy:ident {
+            $($part:ident $(::<$schema:ty>)? ($($argument:expr),*)),+
+        }
+    )+})+) => {
+        /// An HTTP route.
+        #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+        pub enum ApiRoute {
+            $($($(#[doc = $doc])+ $name,)+)+
+        }
+
+        impl ApiRoute {
+            /// All routes. If several match a request, the first one handles it.
+            pub const ALL: &[Self] = &[$($(Self::$name,)+)+];
+
+            /// Returns the HTTP method, such as `GET`.
+            #[must_use]
+            pub const fn method(self) -> &'static str {
+                match self { $($(Self::$name => stringify!($method),)+)+ }
+            }
+
+            /// Returns the path, with parameters in braces.
+            #[must_use]
+            pub const fn path(self) -> &'static str {
+                match self { $($(Self::$name => $path,)+)+ }
+            }
+
+            /// Returns the credentials that the route requires.
+            #[must_use]
+            pub const fn policy(self) -> AccessPolicy {
+                match self { $($(Self::$name => AccessPolicy::$policy,)+)+ }
+            }
+        }
+
+        /// Adds every route to the OpenAPI document.
+        #[cfg(all(test, feature = "openapi"))]
+        pub(crate) fn describe_routes(api: &mut crate::generate::ApiDescription) {
+            use serde_json::Value;
+
+            use crate::{generate::media_types::*, *};
+
+            $($(
+                api.route(ApiRoute::$name, $section, &[$($doc),+])
+                    $(.$part $(::<$schema>)? ($($argument),*))+;
+            )+)+
+        }
+    };
+}
+
+routes! {
+    "Send events" {
+        /// Sends one event in Plausible's format.
+        ///
+        /// The body is `application/json` or `text/plain` and may be compressed with gzip. The response is the text
+        /// `ok` once the event is committed, or once it is spooled on the node's disk if its partition has no quorum.
+        ///
+        /// A dropped event is not an error, even for an unknown site. The header `x-plausible-dropped` counts the sites
+        /// that dropped it, `x-ringtail-dropped` lists their reasons, and `x-ringtail-left-out` lists invalid fields
+        /// that were ignored. The status is 400 if the body contains no usable event or exceeds a limit, and 503 if the
+        /// ring never had a site. With `X-Debug-Request: true`, nothing is counted and the response is the visitor's IP
+        /// address.
+        SendEvent: POST "/api/event", OptionalWriteKey {
+            body::<PlausibleEventBody>(), content(202, TEXT), json::<PlausibleErrorBody>(400)
+        }
+        /// Allows pages of any origin to send events.
+        SendEventPreflight: OPTIONS "/api/event", Public { empty(204) }
+        /// Sends up to 1,000 events of one site.
+        ///
+        /// The response is sent after the events are applied. The status is 202 if the partition has no quorum: the
+        /// events are then spooled on this node, and on another if one is reachable, for up to 72 hours.
+        SendEvents: POST "/api/v1/events", OptionalWriteKey {
+            body::<EventBatchBody>(), json::<EventBatchReceipt>(200), json::<EventBatchReceipt>(202)
+        }
+        /// Allows pages of any origin to send batches.
+        SendEventsPreflight: OPTIONS "/api/v1/events", Public { empty(204) }
+        /// Sends one event from an email or a page without JavaScript.
+        ///
+        /// The response is always an image. Gmail and other mail services load images through a proxy, so an opened
+        /// email counts once and has no country.
+        Pixel: GET "/pixel.gif", OptionalWriteKey { query::<PixelParameters>(), content(200, GIF) }
+        /// Returns the tracker script.
+        ///
+        /// The name is `ringtail.js`. Plausible's names, such as `script.js`, `script.hash.revenue.js` and `pa-….js`,
+        /// return a script that behaves like Plausible's.
+        TrackerScript: GET "/js/{name}", Public { content(200, JAVASCRIPT) }
+    }
+
+    "Reports" {
+        /// Runs a report query in the format of Plausible's Stats API v2.
+        ///
+        /// Pages of any origin may call this route with a key. With `Accept: text/csv` the rows are returned as CSV,
+        /// with one column for each currency; text that a spreadsheet would run as a formula is prefixed with `'`, and
+        /// stale numbers are reported in the `Warning` header.
+        ///
+        /// A node without a replica forwards the query. The status is 503 if no replica can respond, or if the node is
+        /// already forwarding 256 queries.
+        Query: POST "/api/v2/query", ViewSite { body::<StatsRequest>(), json::<StatsResponse>(200), content(200, CSV) }
+        /// Allows pages of any origin to run queries.
+        QueryPreflight: OPTIONS "/api/v2/query", Public { empty(204) }
+        /// Runs a report query in the format of Plausible's Stats API v1.
+        ///
+        /// The endpoint is `realtime/visitors`, `aggregate`, `timeseries` or `breakdown`. The response has Plausible's
+        /// format, for example `{"results": [{"source": "Google", "visitors": 1}]}`.
+        StatsV1: GET "/api/v1/stats/{endpoint}", ViewSite { query::<StatsV1Parameters>(), json::<Value>(200) }
+        /// Allows pages of any origin to run v1 queries.
+        StatsV1Preflight: OPTIONS "/api/v1/stats/{endpoint}", Public { empty(204) }
+        /// Streams the number of current visitors.
+        ///
+        /// A server-sent event named `realtime` is sent on every change and every ten seconds.
+        Realtime: GET "/api/v1/realtime", ViewSite {
+            query::<RealtimeParameters>(), stream::<RealtimeUpdate>(EVENT_STREAM)
+        }
+        /// Forecasts a metric and lists its anomalies.
+        ///
+        /// A node accepts 8 concurrent forecasts for one site (429 beyond that) and 128 in total (503), and stops one
+        /// after 30 seconds.
+        Forecast: POST "/api/v1/forecast", ViewSite { body::<ForecastRequestBody>(), json::<ForecastDocument>(200) }
+    }
+
+    "Stored events" {
+        /// Returns the outcome of one event from the last 72 hours.
+        FindEvent: GET "/api/v1/events/{id}", ReadSite { query::<EventLookupParameters>(), json::<EventDocument>(200) }
+        /// Streams past and then new events, without an end.
+        ///
+        /// A cursor follows each group of events, and is sent every ten seconds when there are none. A node serves 32
+        /// subscriptions, and 8 for one key.
+        Subscribe: GET "/api/v1/subscribe", ReadSite {
+            query::<SubscribeParameters>(), stream::<SubscriptionLine>(JSON_LINES)
+        }
+        /// Exports the events of a period.
+        ///
+        /// With `Accept: text/csv` the events are returned as CSV. An export counts as a subscription.
+        ExportEvents: GET "/api/v1/sites/{domain}/events", ReadSite {
+            query::<ExportParameters>(), stream::<SubscriptionLine>(JSON_LINES), content(200, CSV)
+        }
+    }
+
+    "Sites and goals" {
+        /// Lists the sites that the caller may see.
+        ListSites: GET "/api/v1/sites", AnyCaller { json::<SiteList>(200) }
+        /// Adds a site. A ring holds up to 1,000,000 sites.
+        AddSite: POST "/api/v1/sites", AdminGlobal { body::<NewSite>(), json::<SiteDocument>(201) }
+        /// Returns the settings of a site.
+        GetSite: GET "/api/v1/sites/{domain}", ViewSite { json::<SiteDocument>(200) }
+        /// Renames, pauses or configures a site.
+        ChangeSite: PATCH "/api/v1/sites/{domain}", AdminSite { body::<SitePatch>(), json::<SiteDocument>(200) }
+        /// Deletes a site and starts purging its data.
+        DeleteSite: DELETE "/api/v1/sites/{domain}", AdminGlobal { json::<ErasureDocument>(202) }
+        /// Lists the goals of a site.
+        ListGoals: GET "/api/v1/sites/{domain}/goals", ViewSite { json::<GoalList>(200) }
+        /// Adds a goal, which also counts past events. A site holds up to 100 goals.
+        AddGoal: POST "/api/v1/sites/{domain}/goals", AdminSite { body::<NewGoal>(), json::<GoalDocument>(201) }
+        /// Removes a goal. Its events are kept.
+        RemoveGoal: DELETE "/api/v1/sites/{domain}/goals/{id}", AdminSite { json::<RemovedGoal>(200) }
+    }
+
+    "Segments and annotations" {
+        /// Lists the segments of a site.
+        ListSegments: GET "/api/v1/sites/{domain}/segments", ViewSite { json::<SegmentList>(200) }
+        /// Adds a segment.
+        ///
+        /// The status is 400 for an invalid filter, 409 if the name is taken or some node is too old to store segments,
+        /// and 413 if the site already has 100 segments.
+        AddSegment: POST "/api/v1/sites/{domain}/segments", AdminSite {
+            body::<NewSegment>(), json::<SegmentDocument>(201)
+        }
+        /// Replaces a segment and keeps its author. Of two concurrent changes, the later one wins.
+        ReplaceSegment: PUT "/api/v1/sites/{domain}/segments/{id}", AdminSite {
+            body::<NewSegment>(), json::<SegmentDocument>(200)
+        }
+        /// Removes a segment.
+        RemoveSegment: DELETE "/api/v1/sites/{domain}/segments/{id}", AdminSite { json::<RemovedRecord>(200) }
+        /// Lists the annotations of a site.
+        ListAnnotations: GET "/api/v1/sites/{domain}/annotations", ViewSite { json::<AnnotationList>(200) }
+        /// Adds an annotation. The status is 413 if the site already has 1,000 annotations.
+        AddAnnotation: POST "/api/v1/sites/{domain}/annotations", AdminSite {
+            body::<NewAnnotation>(), json::<AnnotationDocument>(201)
+        }
+        /// Replaces an annotation and keeps its author.
+        ReplaceAnnotation: PUT "/api/v1/sites/{domain}/annotations/{id}", AdminSite {
+            body::<NewAnnotation>(), json::<AnnotationDocument>(200)
+        }
+        /// Removes an annotation.
+        RemoveAnnotation: DELETE "/api/v1/sites/{domain}/annotations/{id}", AdminSite { json::<RemovedRecord>(200) }
+    }
+
+    "Alerts and email reports" {
+        /// Lists the alerts of a site.
+        ListAlerts: GET "/api/v1/sites/{domain}/alerts", AdminSite { json::<AlertList>(200) }
+        /// Adds an alert.
+        ///
+        /// A site holds up to 20 alerts. The status is 409 while some node is below feature level 6.
+        AddAlert: POST "/api/v1/sites/{domain}/alerts", AdminSite { body::<NewAlert>(), json::<AlertDocument>(201) }
+        /// Replaces an alert.
+        ReplaceAlert: PUT "/api/v1/sites/{domain}/alerts/{id}", AdminSite {
+            body::<NewAlert>(), json::<AlertDocument>(200)
+        }
+        /// Mutes or unmutes an alert.
+        MuteAlert: PATCH "/api/v1/sites/{domain}/alerts/{id}", AdminSite {
+            body::<MuteChange>(), json::<AlertDocument>(200)
+        }
+        /// Removes an alert.
+        RemoveAlert: DELETE "/api/v1/sites/{domain}/alerts/{id}", AdminSite { json::<RemovedRecord>(200) }
+        /// Lists the email reports of a site.
+        ListEmailReports: GET "/api/v1/sites/{domain}/reports", AdminSite { json::<EmailReportList>(200) }
+        /// Adds an email report and sends the latest period at once.
+        ///
+        /// A site holds up to 10 email reports. The status is 409 while some node is below feature level 6.
+        AddEmailReport: POST "/api/v1/sites/{domain}/reports", AdminSite {
+            body::<NewEmailReport>(), json::<EmailReportDocument>(201)
+        }
+        /// Replaces an email report.
+        ReplaceEmailReport: PUT "/api/v1/sites/{domain}/reports/{id}", AdminSite {
+            body::<NewEmailReport>(), json::<EmailReportDocument>(200)
+        }
+        /// Mutes or unmutes an email report.
+        MuteEmailReport: PATCH "/api/v1/sites/{domain}/reports/{id}", AdminSite {
+            body::<MuteChange>(), json::<EmailReportDocument>(200)
+        }
+        /// Removes an email report.
+        RemoveEmailReport: DELETE "/api/v1/sites/{domain}/reports/{id}", AdminSite { json::<RemovedRecord>(200) }
+    }
+
+    "Keys and sign-in" {
+        /// Lists keys.
+        ListKeys: GET "/api/v1/keys", AdminSite { query::<KeyListParameters>(), json::<KeyPage>(200) }
+        /// Adds a key. A ring holds up to 2,500,000 keys that are not revoked.
+        AddKey: POST "/api/v1/keys", AdminSite { body::<NewApiKey>(), json::<CreatedKey>(201) }
+        /// Revokes a key.
+        RevokeKey: DELETE "/api/v1/keys/{id}", AdminGlobal { json::<KeyDocument>(200) }
+        /// Lists the shared links of a site.
+        ListLinks: GET "/api/v1/sites/{domain}/links", AdminSite { json::<LinkList>(200) }
+        /// Creates a shared link. A site holds up to 100 links.
+        AddLink: POST "/api/v1/sites/{domain}/links", AdminSite { body::<NewLink>(), json::<LinkDocument>(201) }
+        /// Revokes a shared link.
+        RemoveLink: DELETE "/api/v1/sites/{domain}/links/{id}", AdminSite { json::<RemovedRecord>(200) }
+        /// Creates a link that signs a browser in once with the caller's key.
+        ///
+        /// The body may be empty. The status is 429 while 1,000 links are unused.
+        AddSignInLink: POST "/api/v1/sign-in-links", AnyKey { body::<NewSignInLink>(), json::<SignInLinkDocument>(201) }
+        /// Signs a browser in by setting a cookie.
+        ///
+        /// This route requires `Content-Type: application/json`. The status is 401 if the code or secret is unknown,
+        /// used or expired, and 409 if a shared link would replace a key.
+        SignIn: POST "/api/v1/sign-in", Public { body::<SignInRequest>(), json::<SignInResponse>(200) }
+        /// Returns the identity of the caller, and extends the cookie to 90 days.
+        GetSession: GET "/api/v1/session", AnyCaller { json::<SessionDocument>(200) }
+        /// Signs the browser out. The key stays valid.
+        SignOut: DELETE "/api/v1/session", Public { empty(204) }
+    }
+
+    "Imports" {
+        /// Returns the position from which an import continues. `ringtail import` uses these routes.
+        StartImport: POST "/api/v1/imports", WriteSite {
+            body::<ImportReference>(), json::<ImportPositionDocument>(200)
+        }
+        /// Imports up to 4 MiB of complete log lines.
+        ImportLines: POST "/api/v1/imports/lines", WriteSite {
+            query::<ImportChunkParameters>(), binary_body(), json::<ImportChunkReceipt>(200)
+        }
+        /// Finishes an import.
+        FinishImport: POST "/api/v1/imports/finish", WriteSite {
+            body::<ImportReference>(), json::<FinishedImport>(200)
+        }
+    }
+
+    "Reprocessing and erasure" {
+        /// Returns the generations of a site and the progress of the next one.
+        GetGenerations: GET "/api/v1/sites/{domain}/reprocess", AdminSite { json::<GenerationsDocument>(200) }
+        /// Starts building a new generation. The body may be up to 1 MiB.
+        StartReprocess: POST "/api/v1/sites/{domain}/reprocess", AdminSite {
+            body::<NewReprocess>(), json::<GenerationsDocument>(201)
+        }
+        /// Compares all metrics of two generations.
+        DiffGenerations: GET "/api/v1/sites/{domain}/reprocess/diff", AdminSite {
+            query::<DiffParameters>(), json::<DiffDocument>(200)
+        }
+        /// Controls reprocessing.
+        ///
+        /// The step is `pause`, `resume`, `cancel`, `switch`, `undo` or `accept`. The status is 409 if the step is not
+        /// possible in the current state.
+        StepReprocess: POST "/api/v1/sites/{domain}/reprocess/{step}", AdminSite { json::<GenerationsDocument>(200) }
+        /// Starts erasing a visitor or user. The status is 409 if the site cannot be rebuilt from the archive.
+        Erase: POST "/api/v1/sites/{domain}/erasures", AdminSite { body::<NewErasure>(), json::<ErasureDocument>(202) }
+        /// Lists the erasures of the sites that the caller administers.
+        ListErasures: GET "/api/v1/erasures", AnyCaller { json::<ErasureList>(200) }
+        /// Returns an erasure of a site that the caller administers.
+        GetErasure: GET "/api/v1/erasures/{id}", AnyCaller { json::<ErasureDocument>(200) }
+    }
+
+    "Ring" {
+        /// Returns the health of the ring and the state of this node.
+        GetStatus: GET "/api/v1/status", AdminGlobal { json::<StatusDocument>(200) }
+        /// Returns all nodes and groups.
+        GetRing: GET "/api/v1/ring", AdminGlobal { json::<RingDocument>(200) }
+        /// Sets the number of replicas.
+        ChangeRing: PATCH "/api/v1/ring", AdminGlobal { body::<RingChange>(), json::<RingSettingsDocument>(200) }
+        /// Returns a hash of every site's state on this node. This reads all sites, so use it only for checks.
+        GetStateHashes: GET "/api/v1/ring/hashes", AdminGlobal { json::<StateHashesDocument>(200) }
+        /// Creates a token with which one node can join.
+        AddJoinToken: POST "/api/v1/ring/tokens", AdminGlobal { body::<NewJoinToken>(), json::<JoinTokenDocument>(201) }
+        /// Moves all groups off a node. The status is 409 if groups would lose replicas.
+        DrainNode: POST "/api/v1/ring/nodes/{id}/drain", AdminGlobal {
+            query::<ForceParameters>(), json::<ChangedNodeDocument>(200)
+        }
+        /// Lets a drained node host groups again.
+        ActivateNode: POST "/api/v1/ring/nodes/{id}/activate", AdminGlobal { json::<ChangedNodeDocument>(200) }
+        /// Removes a node permanently. The status is 409 if replicas or spooled events would be lost.
+        RemoveNode: POST "/api/v1/ring/nodes/{id}/remove", AdminGlobal {
+            query::<ForceParameters>(), json::<ChangedNodeDocument>(200)
+        }
+        /// Lists changes to the ring, sites and keys, including rejected ones.
+        GetAuditLog: GET "/api/v1/audit", AdminGlobal { query::<AuditParameters>(), json::<AuditLogDocument>(200) }
+    }
+
+    "Archive and backups" {
+        /// Lists the archive files of the groups on this node.
+        GetArchive: GET "/api/v1/archive", AdminGlobal { json::<ArchiveDocument>(200) }
+        /// Archives all checkpointed events of the groups that this node leads.
+        ArchiveNow: POST "/api/v1/archive/seal", AdminGlobal { json::<ArchiveRunDocument>(200) }
+        /// Reads and verifies all archive files. This can take a long time.
+        VerifyArchive: POST "/api/v1/archive/verify", AdminGlobal { json::<ArchiveCheckDocument>(200) }
+        /// Starts a backup of the whole ring. The status is 409 while this node is running another one.
+        StartBackup: POST "/api/v1/backups", AdminGlobal { body::<NewBackup>(), json::<LatestBackup>(202) }
+        /// Returns the progress of this node's latest backup.
+        GetBackup: GET "/api/v1/backups", AdminGlobal { json::<LatestBackup>(200) }
+    }
+
+    "Monitoring and static files" {
+        /// Succeeds while the process is running.
+        Live: GET "/health/live", Public { json::<HealthDocument>(200) }
+        /// Succeeds while the node can run queries. A full disk stops ingest but leaves the node ready.
+        Ready: GET "/health/ready", Public { json::<HealthDocument>(200), json::<HealthDocument>(503) }
+        /// Returns the state of the node at the path that Plausible's clients check.
+        PlausibleHealth: GET "/api/health", Public { json::<HealthDocument>(200) }
+        /// Returns metrics in the Prometheus text format. No metric names a site.
+        Metrics: GET "/metrics", Public { content(200, TEXT) }
+        /// Returns the OpenAPI document of this API.
+        OpenApi: GET "/api/openapi.json", Public { json::<Value>(200) }
+        /// Tells crawlers not to index the node.
+        Robots: GET "/robots.txt", Public { content(200, TEXT) }
+        /// Returns the icon of the dashboard.
+        Favicon: GET "/favicon.ico", Public { content(200, ICON) }
+        /// Returns the dashboard or one of its files. `/DOMAIN` opens the dashboard of a site.
+        Dashboard: GET "/{path}", Public { content(200, HTML) }
+    }
+}

@@ -1,0 +1,161 @@
+//! Sites and their goals.
+
+use serde::{Deserialize, Serialize};
+
+use crate::{ApiTime, TextId};
+
+/// A site and its settings.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+pub struct SiteDocument {
+    /// The id of the site, which never changes.
+    pub id: TextId,
+    /// The domain that names the site.
+    pub domain: String,
+    /// Other domains under which the site receives events and can be found.
+    pub aliases: Vec<String>,
+    /// The IANA time zone in which days begin and end.
+    pub timezone: String,
+    /// Whether new events are dropped.
+    pub paused: bool,
+    /// When the site was added.
+    pub created: ApiTime,
+    /// Minutes without events after which a visit ends.
+    pub visit_timeout_minutes: u16,
+    /// Properties for which sums are precomputed.
+    pub property_keys: Vec<String>,
+    /// Query parameters that are kept in page paths, in addition to the default ones.
+    pub allowed_query_parameters: Vec<String>,
+    /// Whether events from pages of other hosts are dropped.
+    pub check_origin: bool,
+    /// Other hosts whose pages may send events when `check_origin` is set.
+    pub allowed_origins: Vec<String>,
+    /// Whether events without `consent: true` are dropped.
+    pub require_consent: bool,
+    /// Whether events from browsers that send Do Not Track are dropped.
+    pub obey_do_not_track: bool,
+    /// Whether a late sale keeps the source of the visitor's previous visit.
+    pub keep_source: bool,
+    /// Days for which the archive keeps events; 0 keeps them forever.
+    pub archive_days: u32,
+}
+
+/// The sites that the caller may see.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+pub struct SiteList {
+    /// The sites.
+    pub sites: Vec<SiteDocument>,
+    /// Proxies that send `X-Forwarded-For` but are not in `trusted_proxies`. Present only for a global admin key,
+    /// and only if there are any.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub overlooked_proxies: Vec<String>,
+}
+
+/// A site to add.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[serde(deny_unknown_fields)]
+pub struct NewSite {
+    /// The domain that names the site, for example `example.org`.
+    pub domain: String,
+    /// The IANA time zone in which days begin and end. The default is `UTC`.
+    #[serde(default = "utc")]
+    pub timezone: String,
+}
+
+fn utc() -> String {
+    "UTC".to_owned()
+}
+
+/// A change to a site. Settings that are absent or null keep their values.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[serde(deny_unknown_fields, default)]
+pub struct SitePatch {
+    /// A new domain. The history of the site is kept.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub domain: Option<String>,
+    /// Replaces all aliases. The status is 409 if one belongs to another site.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub aliases: Option<Vec<String>>,
+    /// Stops or resumes counting.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub paused: Option<bool>,
+    /// Minutes without events after which a visit ends, 1 to 240.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub visit_timeout_minutes: Option<u16>,
+    /// Up to 16 properties for which sums are precomputed, in addition to the first 16 that events carry. Reports
+    /// accept any property.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub property_keys: Option<Vec<String>>,
+    /// Query parameters that are kept in page paths, in addition to the default ones.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub allowed_query_parameters: Option<Vec<String>>,
+    /// Other hosts whose pages may send events when `check_origin` is set.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub allowed_origins: Option<Vec<String>>,
+    /// Drops events from pages of other hosts.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub check_origin: Option<bool>,
+    /// Drops events without `consent: true`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub require_consent: Option<bool>,
+    /// Drops events from browsers that send Do Not Track.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub obey_do_not_track: Option<bool>,
+    /// Lets a sale or goal that starts a visit without a source keep the source of the visitor's previous visit,
+    /// for up to 7 days.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub keep_source: Option<bool>,
+    /// Days for which the archive keeps events; 0 keeps them forever. Reports are not affected.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub archive_days: Option<u32>,
+}
+
+/// A conversion goal.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+pub struct GoalDocument {
+    /// The id of the goal.
+    pub id: TextId,
+    /// The name that reports show.
+    pub name: String,
+    /// The event name that converts, or null for a page goal.
+    pub event: Option<String>,
+    /// The page pattern that converts, or null for an event goal.
+    pub page: Option<String>,
+    /// When the goal was added.
+    pub since: ApiTime,
+    /// The key that added the goal. Null if it is unknown or the caller uses a shared link.
+    pub made_by: Option<String>,
+}
+
+/// The goals of a site.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+pub struct GoalList {
+    /// The goals.
+    pub goals: Vec<GoalDocument>,
+}
+
+/// A goal to add. Exactly one of `event` and `page` is required.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[serde(deny_unknown_fields)]
+pub struct NewGoal {
+    /// The name that reports show.
+    pub name: String,
+    /// Events with this name convert.
+    pub event: Option<String>,
+    /// Views of pages that match this pattern convert. `*` matches any text without `/`, and `**` matches any text.
+    pub page: Option<String>,
+}
+
+/// Confirms that a goal was removed.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+pub struct RemovedGoal {
+    /// The id of the goal.
+    pub id: TextId,
+}
