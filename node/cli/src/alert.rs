@@ -2,13 +2,18 @@
 
 use clap::{Args, Subcommand};
 use jiff::{SignedDuration, Timestamp};
+use ringtail_api_model::{
+    AlertDocument, AlertList, AlertTrigger, BucketInterval, EmailPeriod, EmailReportDocument,
+    EmailReportList, MuteChange, MuteSetting, NewAlert, NewEmailReport, NotifierActivity,
+};
 use serde::Serialize;
-use serde_json::{Value, json};
+use serde_json::Value;
 
 use super::{
-    client::Client,
+    choice::choice,
+    client::{Client, Reply},
     filter::Filters,
-    output::{Output, field, table},
+    output::{Output, cell, field_table},
     record::{self, Record, path_of},
 };
 use crate::exit::{Exit, ExitError};
@@ -46,21 +51,20 @@ struct One {
     id: u64,
 }
 
-#[derive(Args, Serialize)]
+#[derive(Args)]
 pub struct Alert {
     /// A name to know it by.
     name: String,
     /// What sets it off.
-    #[arg(long, value_parser = ["drop", "spike", "silence"])]
-    on: String,
+    #[arg(long, value_parser = choice::<AlertTrigger>(&["drop", "spike", "silence"]))]
+    on: AlertTrigger,
     /// The metric that drops or spikes.
     #[arg(long, default_value = "visitors")]
     metric: String,
     /// The buckets that are judged.
-    #[arg(long, default_value = "day", value_parser = ["day", "hour"])]
-    interval: String,
+    #[arg(long, default_value = "day", value_parser = choice::<BucketInterval>(&["day", "hour"]))]
+    interval: BucketInterval,
     #[command(flatten)]
-    #[serde(flatten)]
     filters: Filters,
     /// Of a metric of money; without it, the one with the largest sum.
     #[arg(long, value_name = "CODE")]
@@ -79,15 +83,14 @@ pub struct Alert {
     mail: Vec<String>,
 }
 
-#[derive(Args, Serialize)]
+#[derive(Args)]
 pub struct Report {
     /// A name to know it by.
     name: String,
     /// What one mail is about. The latest is sent at once.
-    #[arg(long, value_parser = ["week", "month"])]
-    every: String,
+    #[arg(long, value_parser = choice::<EmailPeriod>(&["week", "month"]))]
+    every: EmailPeriod,
     #[command(flatten)]
-    #[serde(flatten)]
     filters: Filters,
     /// To whom it is mailed; may be given several times.
     #[arg(long, value_name = "ADDRESS", required = true)]
@@ -96,12 +99,64 @@ pub struct Report {
 
 impl Record for Alert {
     const KIND: &'static str = "alert";
-    const COLUMNS: &'static [&'static str] = &["id", "name", "on", "state", "mail", "problem"];
+    type Document = AlertDocument;
+    type List = AlertList;
+
+    fn filters_mut(&mut self) -> &mut [Value] {
+        &mut self.filters.filters
+    }
+
+    fn into_request(self) -> impl Serialize {
+        NewAlert {
+            name: self.name,
+            on: self.on,
+            metric: Some(self.metric),
+            filters: self.filters.filters,
+            currency: self.currency,
+            interval: Some(self.interval),
+            change_percent_min: Some(self.change_percent_min),
+            silence_minutes: Some(self.silence_minutes),
+            webhook: self.webhook,
+            mail: self.mail,
+            muted: None,
+        }
+    }
+
+    fn render_added(document: &AlertDocument) -> String {
+        format!("added {} {}", Self::KIND, document.origin.id)
+    }
+
+    fn render_list(list: &AlertList) -> String {
+        field_table!(list.alerts; origin.id, name, on, activity.state, mail, activity.problem)
+    }
 }
 
 impl Record for Report {
     const KIND: &'static str = "report";
-    const COLUMNS: &'static [&'static str] = &["id", "name", "every", "state", "mail"];
+    type Document = EmailReportDocument;
+    type List = EmailReportList;
+
+    fn filters_mut(&mut self) -> &mut [Value] {
+        &mut self.filters.filters
+    }
+
+    fn into_request(self) -> impl Serialize {
+        NewEmailReport {
+            name: self.name,
+            every: self.every,
+            filters: self.filters.filters,
+            mail: self.mail,
+            muted: None,
+        }
+    }
+
+    fn render_added(document: &EmailReportDocument) -> String {
+        format!("added {} {}", Self::KIND, document.origin.id)
+    }
+
+    fn render_list(list: &EmailReportList) -> String {
+        field_table!(list.reports; origin.id, name, every, activity.state, mail)
+    }
 }
 
 pub(super) async fn run<R: Record>(
@@ -115,54 +170,46 @@ pub(super) async fn run<R: Record>(
             return record::run(record::Arguments { command }, client, output).await;
         }
         Command::Log(one) => {
-            let all = client.get(&path_of::<R>(&one.site)).await?;
-            let found = list(&all, &format!("{kind}s"))
-                .find(|record| record.get("id") == Some(&json!(one.id)));
+            let all = client.get::<R::List>(&path_of::<R>(&one.site)).await?.json;
+            let records = all.get(format!("{kind}s")).and_then(Value::as_array);
+            let found = records
+                .into_iter()
+                .flatten()
+                .find(|record| record["id"] == one.id);
             let found = found.ok_or_else(|| {
                 ExitError::new(
                     Exit::Usage,
                     format!("{} has no {kind} {}", one.site, one.id),
                 )
             })?;
-            return output.print(found, log);
+            return output.show(&Reply::parse(found.clone())?, log);
         }
-        Command::Mute { one, hours: None } => (one, json!(true)),
+        Command::Mute { one, hours: None } => (one, MuteSetting::Fixed(true)),
         Command::Mute {
             one,
             hours: Some(hours),
         } => (
             one,
-            json!(Timestamp::now() + SignedDuration::from_hours(hours.into())),
+            MuteSetting::Until(
+                (Timestamp::now() + SignedDuration::from_hours(hours.into())).to_string(),
+            ),
         ),
-        Command::Unmute(one) => (one, json!(false)),
+        Command::Unmute(one) => (one, MuteSetting::Fixed(false)),
     };
     let path = format!("{}/{}", path_of::<R>(&one.site), one.id);
-    let record = client.patch(&path, &json!({"muted": muted})).await?;
-    output.print(&record, |record| {
-        format!("{kind} {} is {}", one.id, field(record, "state"))
+    let record = client
+        .patch::<NotifierActivity>(&path, &MuteChange { muted })
+        .await?;
+    output.show(&record, |record| {
+        format!("{kind} {} is {}", one.id, cell(&record.state))
     })
 }
 
-fn list<'a>(document: &'a Value, name: &str) -> impl Iterator<Item = &'a Value> + use<'a> {
-    document
-        .get(name)
-        .and_then(Value::as_array)
-        .into_iter()
-        .flatten()
-}
-
 /// Each notice with its deliveries, the newest first.
-fn log(record: &Value) -> String {
-    let columns = ["to", "state", "attempts", "due", "error"];
-    let notices = list(record, "notices").map(|notice| {
-        let row = |delivery| columns.map(|name| field(delivery, name)).to_vec();
-        let rows: Vec<Vec<String>> = list(notice, "deliveries").map(row).collect();
-        format!(
-            "{}  {}\n{}",
-            field(notice, "at"),
-            field(notice, "reason"),
-            table(&columns, &rows)
-        )
+fn log(activity: &NotifierActivity) -> String {
+    let notices = activity.notices.iter().map(|notice| {
+        let deliveries = field_table!(notice.deliveries; to, state, attempts, due, error);
+        format!("{}  {}\n{deliveries}", notice.at, notice.reason)
     });
     let notices: Vec<String> = notices.collect();
     match notices.is_empty() {

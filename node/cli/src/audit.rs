@@ -1,10 +1,11 @@
 //! `ringtail audit`: who changed what.
 
 use clap::Args;
+use ringtail_api_model::AuditLogDocument;
 
 use super::{
     client::Client,
-    output::{Output, listing},
+    output::{Output, field_table},
 };
 use crate::exit::ExitError;
 
@@ -21,7 +22,9 @@ pub(super) async fn run(
     output: Output,
 ) -> Result<(), ExitError> {
     let path = format!("/api/v1/audit?limit={}", arguments.limit);
-    let audit = client.get(&path).await?;
-    let columns = ["at", "who", "what", "why", "refused"];
-    output.print(&audit, |audit| listing(audit, "records", &columns))
+    let audit = client.get::<AuditLogDocument>(&path).await?;
+    output.show(
+        &audit,
+        |audit| field_table!(audit.records; at, who, what, why, refused),
+    )
 }

@@ -2,6 +2,7 @@
 
 use clap::{Args, Subcommand};
 use indicatif::ProgressBar;
+use ringtail_api_model::{BackupDocument, BackupPhase, LatestBackup, NewBackup};
 use ringtail_archive::{ArchiveError, BackupPlace, Catalogue, Location};
 use ringtail_proto::{ErrorKind, UnixMillis};
 use serde_json::{Value, json};
@@ -9,7 +10,7 @@ use serde_json::{Value, json};
 use super::{
     client::Client,
     documents::{group_document, groups_table, time_text},
-    output::{Output, field, listing, remark},
+    output::{Output, cell, field, listing, remark},
     progress,
 };
 use crate::exit::{Exit, ExitError};
@@ -73,7 +74,7 @@ pub(super) async fn run(
     match (arguments.command, arguments.begin) {
         (Some(Command::Status), _) => {
             let document = client.get("/api/v1/backups").await?;
-            output.print(&document, |document| render(&backup_of(document)))
+            output.show(&document, render)
         }
         (Some(Command::Ls(place)), _) => list(&open(&place).await?, output).await,
         (
@@ -106,61 +107,62 @@ async fn open(place: &Place) -> Result<BackupPlace, ExitError> {
 }
 
 async fn make(wanted: Begin, client: &Client, output: Output) -> Result<(), ExitError> {
-    let body = json!({"to": wanted.to});
-    let begun = client.post("/api/v1/backups", &body).await?;
+    let body = NewBackup { to: wanted.to };
+    let begun = client
+        .post::<LatestBackup>("/api/v1/backups", &body)
+        .await?;
+    let name = cell(&begun.body.backup.as_ref().map(|backup| &backup.name));
     if wanted.detach {
-        return output.print(&begun, |begun| field(&backup_of(begun), "name"));
+        return output.show(&begun, |_| name);
     }
-    let name = field(&backup_of(&begun), "name");
     let finished = progress::until_over(&name, async |bar| {
-        let document = client.get_patiently("/api/v1/backups").await?;
-        let backup = backup_of(&document);
-        if field(&backup, "name") != name {
+        let document = client
+            .get_patiently::<LatestBackup>("/api/v1/backups")
+            .await?;
+        let Some(backup) = document
+            .body
+            .backup
+            .as_ref()
+            .filter(|backup| backup.name == name)
+        else {
             let message = format!("{name} is not known to the node any more: it was restarted");
             return Err(ExitError::failure(message));
-        }
-        show(bar, &backup);
-        match field(&backup, "state").as_str() {
-            "running" => Ok(None),
-            "finished" => Ok(Some(document)),
-            _ => Err(ExitError::failure(field(&backup, "error"))),
+        };
+        show(bar, backup);
+        match backup.state {
+            BackupPhase::Running => Ok(None),
+            BackupPhase::Finished => Ok(Some(document)),
+            BackupPhase::Failed => Err(ExitError::failure(cell(&backup.error))),
         }
     });
-    output.print(&finished.await?, |document| render(&backup_of(document)))
+    output.show(&finished.await?, render)
 }
 
-fn backup_of(document: &Value) -> Value {
-    document.get("backup").cloned().unwrap_or_default()
-}
-
-fn show(bar: &ProgressBar, backup: &Value) {
-    let groups = backup.get("groups").and_then(Value::as_array);
-    let groups = groups.map_or(0, Vec::len) as u64;
-    let wanted = backup.get("groups_wanted").and_then(Value::as_u64);
-    let wanted = wanted.unwrap_or(1).max(1);
+fn show(bar: &ProgressBar, backup: &BackupDocument) {
+    let groups = backup.groups.len() as u64;
+    let wanted = backup.groups_wanted.max(1) as u64;
     bar.set_length(wanted);
     bar.set_position(groups);
-    let (bytes, new) = (field(backup, "bytes"), field(backup, "new_bytes"));
+    let (bytes, new) = (backup.bytes, backup.new_bytes);
     bar.set_message(format!(
         "{groups}/{wanted} groups, {bytes} bytes, {new} new"
     ));
 }
 
-fn render(backup: &Value) -> String {
-    if backup.is_null() {
+fn render(latest: &LatestBackup) -> String {
+    let Some(backup) = &latest.backup else {
         return "no backup was asked for here since the node was started".to_owned();
-    }
-    let groups = groups_table(backup);
-    let of = |name| field(backup, name);
+    };
+    let groups = groups_table(&json!(backup));
     format!(
         "{groups}\n{} {} at {}: {} bytes in {} parts, {} bytes in {} of them were new",
-        of("name"),
-        of("state"),
-        of("to"),
-        of("bytes"),
-        of("parts"),
-        of("new_bytes"),
-        of("new_parts")
+        backup.name,
+        cell(&backup.state),
+        backup.to,
+        backup.bytes,
+        backup.parts,
+        backup.new_bytes,
+        backup.new_parts
     )
 }
 

@@ -12,6 +12,8 @@ use reqwest::{
     Certificate, Method, RequestBuilder, StatusCode,
     header::{CONTENT_TYPE, WARNING},
 };
+use ringtail_api_model::ErrorBody;
+use serde::{Serialize, de::DeserializeOwned};
 use serde_json::Value;
 use tokio::time::{Instant, sleep};
 
@@ -35,6 +37,29 @@ pub struct LocalNode {
     pub address: fn(&Path) -> Result<Option<String>, ExitError>,
     /// Its admin token; none before the node wrote one.
     pub token: fn(&Path) -> Result<Option<String>, ExitError>,
+}
+
+/// A successful response.
+pub(super) struct Reply<T> {
+    /// The response as it arrived. `--json` prints this, so that fields of newer servers are not lost.
+    pub(super) json: Value,
+    pub(super) body: T,
+}
+
+impl<T: DeserializeOwned> Reply<T> {
+    pub(super) fn parse(json: Value) -> Result<Self, ExitError> {
+        let body = T::deserialize(&json).map_err(|error| {
+            ExitError::failure(format!(
+                "cannot read the server's response: {error}; use a ringtail binary of the server's version"
+            ))
+        })?;
+        Ok(Self { json, body })
+    }
+
+    /// Returns one field as it arrived.
+    pub(super) fn raw(&self, field: &str) -> &Value {
+        self.json.get(field).unwrap_or(&Value::Null)
+    }
 }
 
 /// Talks to one server.
@@ -75,12 +100,15 @@ impl Client {
     }
 
     /// Asks for a document.
-    pub(super) async fn get(&self, path: &str) -> Result<Value, ExitError> {
+    pub(super) async fn get<T: DeserializeOwned>(&self, path: &str) -> Result<Reply<T>, ExitError> {
         self.send(Method::GET, path, None).await
     }
 
     /// Asks for a document, again and again while the server is away.
-    pub(super) async fn get_patiently(&self, path: &str) -> Result<Value, ExitError> {
+    pub(super) async fn get_patiently<T: DeserializeOwned>(
+        &self,
+        path: &str,
+    ) -> Result<Reply<T>, ExitError> {
         let begun = Instant::now();
         loop {
             let answer = self.exchange(Method::GET, path, None).await;
@@ -89,31 +117,54 @@ impl Client {
                 Err(_) => true,
             };
             if !is_away || begun.elapsed() >= PATIENCE {
-                return self.document(answer?);
+                return Reply::parse(self.document(answer?)?);
             }
             sleep(RETRY_INTERVAL).await;
         }
     }
 
     /// Sends a document, and reads the answer.
-    pub(super) async fn post(&self, path: &str, body: &Value) -> Result<Value, ExitError> {
-        let body = (body.to_string().into_bytes(), "application/json");
+    pub(super) async fn post<T: DeserializeOwned>(
+        &self,
+        path: &str,
+        body: &impl Serialize,
+    ) -> Result<Reply<T>, ExitError> {
+        let body = json_body(body)?;
         self.send(Method::POST, path, Some(body)).await
     }
 
+    /// Calls a route that takes no body.
+    pub(super) async fn post_empty<T: DeserializeOwned>(
+        &self,
+        path: &str,
+    ) -> Result<Reply<T>, ExitError> {
+        self.send(Method::POST, path, None).await
+    }
+
     /// Changes a document.
-    pub(super) async fn patch(&self, path: &str, body: &Value) -> Result<Value, ExitError> {
-        let body = (body.to_string().into_bytes(), "application/json");
+    pub(super) async fn patch<T: DeserializeOwned>(
+        &self,
+        path: &str,
+        body: &impl Serialize,
+    ) -> Result<Reply<T>, ExitError> {
+        let body = json_body(body)?;
         self.send(Method::PATCH, path, Some(body)).await
     }
 
     /// Removes a document.
-    pub(super) async fn delete(&self, path: &str) -> Result<Value, ExitError> {
+    pub(super) async fn delete<T: DeserializeOwned>(
+        &self,
+        path: &str,
+    ) -> Result<Reply<T>, ExitError> {
         self.send(Method::DELETE, path, None).await
     }
 
     /// Sends bytes, and reads the answer.
-    pub(super) async fn post_bytes(&self, path: &str, body: Vec<u8>) -> Result<Value, ExitError> {
+    pub(super) async fn post_bytes<T: DeserializeOwned>(
+        &self,
+        path: &str,
+        body: Vec<u8>,
+    ) -> Result<Reply<T>, ExitError> {
         let body = (body, "application/octet-stream");
         self.send(Method::POST, path, Some(body)).await
     }
@@ -172,13 +223,13 @@ impl Client {
             .map_or(Ok(()), |message| Err(ExitError::failure(message)))
     }
 
-    async fn send(
+    async fn send<T: DeserializeOwned>(
         &self,
         method: Method,
         path: &str,
         body: Option<(Vec<u8>, &str)>,
-    ) -> Result<Value, ExitError> {
-        self.document(self.exchange(method, path, body).await?)
+    ) -> Result<Reply<T>, ExitError> {
+        Reply::parse(self.document(self.exchange(method, path, body).await?)?)
     }
 
     async fn exchange(
@@ -235,6 +286,11 @@ impl Client {
             format!("no answer from {}: {reason}", self.base),
         )
     }
+}
+
+fn json_body(body: &impl Serialize) -> Result<(Vec<u8>, &'static str), ExitError> {
+    let bytes = serde_json::to_vec(body).map_err(ExitError::failure)?;
+    Ok((bytes, "application/json"))
 }
 
 /// Reads where a server is; one that is named without a scheme does without TLS, as nodes do by default.
@@ -303,8 +359,8 @@ impl LastLine {
 
     /// What it says has gone wrong.
     fn error(&self) -> Option<String> {
-        let line: Value = serde_json::from_slice(&self.ended).ok()?;
-        Some(line.get("error")?.as_str()?.to_owned())
+        let line: ErrorBody = serde_json::from_slice(&self.ended).ok()?;
+        Some(line.error)
     }
 }
 
@@ -330,10 +386,9 @@ fn address_of(directory: &Path, local: &LocalNode) -> Result<String, ExitError> 
 }
 
 fn refusal(status: StatusCode, body: &[u8]) -> ExitError {
-    let message = serde_json::from_slice::<Value>(body)
-        .ok()
-        .and_then(|value| Some(value.get("error")?.as_str()?.to_owned()))
-        .unwrap_or_else(|| String::from_utf8_lossy(body).chars().take(300).collect());
+    let message = serde_json::from_slice::<ErrorBody>(body)
+        .map(|body| body.error)
+        .unwrap_or_else(|_| String::from_utf8_lossy(body).chars().take(300).collect());
     let exit = if status.is_client_error() {
         Exit::Refused
     } else {
@@ -345,6 +400,19 @@ fn refusal(status: StatusCode, body: &[u8]) -> ExitError {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_reply_keeps_unknown_fields_and_reports_missing_ones() {
+        use ringtail_api_model::RemovedRecord;
+
+        let json = serde_json::json!({"id": 7, "added_later": true});
+        let reply = Reply::<RemovedRecord>::parse(json.clone()).unwrap();
+        assert_eq!((reply.body.id, reply.json), (7, json));
+        let error = Reply::<RemovedRecord>::parse(serde_json::json!({}))
+            .err()
+            .unwrap();
+        assert!(error.message.contains("missing field `id`"), "{error}");
+    }
 
     #[test]
     fn everything_but_plain_letters_is_encoded() {

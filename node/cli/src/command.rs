@@ -17,7 +17,7 @@ use crate::exit::ExitError;
 /// A command that talks to a server.
 #[derive(Subcommand)]
 pub enum Command {
-    /// Add, list, rename and pause sites.
+    /// Add, list, show, configure, rename, pause and delete sites.
     Site(Remote<site::Arguments>),
     /// Add, list and remove goals.
     Goal(Remote<goal::Arguments>),
@@ -30,6 +30,7 @@ pub enum Command {
     /// Add, list, mute and remove alerts for drops, spikes and silence.
     Alert(Remote<alert::Arguments<alert::Alert>>),
     /// Add, list, mute and remove reports that are mailed each week or month.
+    #[command(name = "email-report", alias = "report")]
     Report(Remote<alert::Arguments<alert::Report>>),
     /// Add, list and revoke keys.
     Key(Remote<key::Arguments>),
@@ -45,7 +46,7 @@ pub enum Command {
     Forecast(Remote<forecast::Arguments>),
     /// Tell what became of one event.
     Event(Remote<event::Arguments>),
-    /// Tell how the node is.
+    /// Show the health of the ring and the state of one node.
     Status(Remote<status::Arguments>),
     /// Make tokens for new nodes.
     Token(Remote<token::Arguments>),
@@ -94,7 +95,14 @@ pub(super) struct ServerArguments {
     #[arg(long, global = true, value_name = "FILE")]
     pub(super) ca: Option<PathBuf>,
     /// Key, or the admin token.
-    #[arg(long, global = true, env = "RINGTAIL_TOKEN", hide_env_values = true)]
+    #[arg(
+        long = "key",
+        alias = "token",
+        value_name = "KEY",
+        global = true,
+        env = "RINGTAIL_TOKEN",
+        hide_env_values = true
+    )]
     pub(super) token: Option<String>,
     /// Data directory of a node on this machine: finds its address and its admin token [env: RINGTAIL_DATA_DIRECTORY].
     #[arg(long, global = true, value_name = "DIR")]
@@ -159,5 +167,57 @@ impl<A: Args> Remote<A> {
         // Boxed, so that the runtime is compiled once and not for each command.
         let running: LocalBoxFuture<'_, _> = Box::pin(command(self.arguments, &client, output));
         runtime.block_on(running)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use clap::{CommandFactory as _, Parser};
+
+    use super::*;
+
+    #[derive(Parser)]
+    struct TestCommandLine {
+        #[command(subcommand)]
+        command: Command,
+    }
+
+    fn parse(line: &str) -> Command {
+        TestCommandLine::try_parse_from(line.split(' '))
+            .unwrap()
+            .command
+    }
+
+    #[test]
+    fn help_shows_key_and_token_still_works() {
+        for flag in ["--key", "--token"] {
+            let Command::Site(site) = parse(&format!("ringtail site list {flag} secret")) else {
+                panic!("{flag} changed the command");
+            };
+            assert_eq!(site.server.token.as_deref(), Some("secret"));
+        }
+        let mut command = TestCommandLine::command();
+        let help = command
+            .find_subcommand_mut("site")
+            .unwrap()
+            .render_help()
+            .to_string();
+        assert!(
+            help.contains("--key <KEY>") && !help.contains("--token"),
+            "{help}"
+        );
+    }
+
+    #[test]
+    fn help_shows_email_report_and_report_still_works() {
+        for name in ["email-report", "report"] {
+            let command = parse(&format!("ringtail {name} list --site example.org"));
+            assert!(matches!(command, Command::Report(_)), "{name}");
+        }
+        let help = TestCommandLine::command().render_help().to_string();
+        assert!(
+            help.contains("\n  email-report ") && !help.contains("\n  report "),
+            "{help}"
+        );
     }
 }

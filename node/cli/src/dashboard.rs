@@ -1,11 +1,11 @@
 //! `ringtail dashboard`
 
 use clap::Args;
-use serde_json::json;
+use ringtail_api_model::{NewSignInLink, SignInLinkDocument};
 
 use super::{
     client::Client,
-    output::{Output, field, remark},
+    output::{Output, remark},
 };
 use crate::exit::ExitError;
 
@@ -21,9 +21,13 @@ pub(super) async fn run(
     client: &Client,
     output: Output,
 ) -> Result<(), ExitError> {
-    let body = json!({"site": arguments.site});
-    let link = client.post("/api/v1/sign-in-links", &body).await?;
-    output.print(&link, |link| field(link, "url"))?;
+    let body = NewSignInLink {
+        site: arguments.site,
+    };
+    let link = client
+        .post::<SignInLinkDocument>("/api/v1/sign-in-links", &body)
+        .await?;
+    output.show(&link, |link| link.url.clone())?;
     if !output.is_json {
         remark("It works once, within five minutes.");
     }

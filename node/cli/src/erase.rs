@@ -1,11 +1,13 @@
 //! `ringtail erase`: somebody is forgotten.
 
 use clap::{Args, Subcommand};
-use serde_json::{Value, json};
+use ringtail_api_model::{
+    ApiTime, ErasureDocument, ErasureKind, ErasureList, ErasurePhase, NewErasure, NodePurgeDocument,
+};
 
 use super::{
-    client::{Client, encoded},
-    output::{Output, field, remark, table},
+    client::{Client, Reply, encoded},
+    output::{Output, cell, cells, remark, table},
     progress,
 };
 use crate::exit::{Exit, ExitError};
@@ -54,15 +56,18 @@ pub(super) async fn run(
     match (arguments.command, arguments.begin) {
         (Some(Command::Status { id: None }), _) => {
             let erasures = client.get("/api/v1/erasures").await?;
-            output.print(&erasures, render_all)
+            output.show(&erasures, render_all)
         }
         (Some(Command::Status { id: Some(id) }), _) => {
             let erasure = client.get(&path_of(&id)).await?;
-            output.print(&erasure, render)
+            output.show(&erasure, render)
         }
         (None, Some(wanted)) => {
             let path = format!("/api/v1/sites/{}/erasures", encoded(&wanted.site));
-            let body = json!({"visitor": wanted.visitor, "user": wanted.user});
+            let body = NewErasure {
+                visitor: wanted.visitor,
+                user: wanted.user,
+            };
             let begun = client.post(&path, &body).await?;
             follow(begun, wanted.detach, client, output).await
         }
@@ -75,26 +80,28 @@ pub(super) async fn run(
 
 /// Shows what happens on stderr until an erasure is done, then its report.
 pub(super) async fn follow(
-    begun: Value,
+    begun: Reply<ErasureDocument>,
     is_detached: bool,
     client: &Client,
     output: Output,
 ) -> Result<(), ExitError> {
-    let id = field(&begun, "id");
+    let id = begun.body.id.clone();
     let mut erasure = begun;
     if !is_detached {
         let over = progress::until_over(&id, async |bar| {
-            let erasure = client.get_patiently(&path_of(&id)).await?;
-            let (done, all) = cleared(&erasure);
+            let erasure = client
+                .get_patiently::<ErasureDocument>(&path_of(&id))
+                .await?;
+            let (done, all) = cleared(&erasure.body);
             bar.set_length(all);
             bar.set_position(done);
-            bar.set_message(said(&erasure));
-            Ok(is_over(&erasure).then_some(erasure))
+            bar.set_message(said(&erasure.body));
+            Ok(is_over(&erasure.body).then_some(erasure))
         });
         erasure = over.await?;
     }
-    output.print(&erasure, render)?;
-    if let Some(reason) = erasure.get("reason").and_then(Value::as_str) {
+    output.show(&erasure, render)?;
+    if let Some(reason) = erasure.body.reason {
         return Err(ExitError::new(Exit::Refused, reason));
     }
     if is_detached && !output.is_json {
@@ -107,38 +114,41 @@ fn path_of(id: &str) -> String {
     format!("/api/v1/erasures/{}", encoded(id))
 }
 
-fn is_over(erasure: &Value) -> bool {
-    matches!(&*field(erasure, "state"), "done" | "refused")
+fn is_over(erasure: &ErasureDocument) -> bool {
+    matches!(erasure.state, ErasurePhase::Done | ErasurePhase::Refused)
 }
 
-fn said(erasure: &Value) -> String {
-    match &*field(erasure, "state") {
-        "looking" => "looking who is meant".to_owned(),
-        "building" => {
-            let built = erasure.get("built").and_then(Value::as_f64);
-            let percent = built.unwrap_or_default() * 100.0;
+fn said(erasure: &ErasureDocument) -> String {
+    match erasure.state {
+        ErasurePhase::Looking => "looking who is meant".to_owned(),
+        ErasurePhase::Building => {
+            let percent = erasure.built.unwrap_or_default() * 100.0;
             format!("deriving the site without them, {percent:.0} %")
         }
-        "clearing" => waiting(erasure)
+        ErasurePhase::Clearing => waiting(erasure)
             .next()
             .unwrap_or("clearing disks".to_owned()),
-        other => other.to_owned(),
+        other => cell(&other),
     }
 }
 
-fn nodes(erasure: &Value) -> impl Iterator<Item = &Value> {
-    let nodes = erasure.get("nodes").and_then(Value::as_array);
-    nodes.into_iter().flatten()
+/// Returns the purge times in the order of [`PLACES`].
+const fn purge_times(node: &NodePurgeDocument) -> [Option<ApiTime>; PLACES.len()] {
+    [
+        node.spool,
+        node.state,
+        node.archive,
+        node.mirror,
+        node.log,
+        node.store,
+    ]
 }
 
 /// Nodes whose disks have no room for what clearing their store writes.
-fn waiting(erasure: &Value) -> impl Iterator<Item = String> {
-    nodes(erasure).filter_map(|node| {
-        let wanted = node
-            .get("waits_for_free_bytes")?
-            .as_u64()?
-            .div_ceil(1 << 20);
-        let node = field(node, "node");
+fn waiting(erasure: &ErasureDocument) -> impl Iterator<Item = String> {
+    erasure.nodes.iter().filter_map(|node| {
+        let wanted = node.waits_for_free_bytes?.div_ceil(1 << 20);
+        let node = node.node;
         Some(format!(
             "node {node} waits until {wanted} MiB are free on its disk"
         ))
@@ -146,63 +156,68 @@ fn waiting(erasure: &Value) -> impl Iterator<Item = String> {
 }
 
 /// Places of nodes that are cleared, and all of them.
-fn cleared(erasure: &Value) -> (u64, u64) {
-    let places = nodes(erasure).flat_map(|node| PLACES.map(|place| node.get(place)));
+fn cleared(erasure: &ErasureDocument) -> (u64, u64) {
+    let places = erasure.nodes.iter().flat_map(purge_times);
     places.fold((0, 0), |(done, all), place| {
-        let is_done = place.is_some_and(|place| !place.is_null());
-        (done + u64::from(is_done), all + 1)
+        (done + u64::from(place.is_some()), all + 1)
     })
 }
 
-fn render_all(erasures: &Value) -> String {
+fn render_all(list: &ErasureList) -> String {
     let columns = ["id", "site", "what", "asked", "state", "places"];
-    let erasures = erasures.get("erasures").and_then(Value::as_array);
-    let rows = erasures.into_iter().flatten().map(|erasure| {
+    let rows = list.erasures.iter().map(|erasure| {
         let (done, all) = cleared(erasure);
-        let own = ["id", "site", "what", "asked", "state"].map(|name| field(erasure, name));
-        let mut row = own.to_vec();
-        row.push(format!("{done}/{all}"));
-        row
+        cells![
+            erasure.id,
+            erasure.site,
+            erasure.what,
+            erasure.asked,
+            erasure.state,
+            format!("{done}/{all}")
+        ]
     });
     table(&columns, &rows.collect::<Vec<_>>())
 }
 
 /// The report: what was asked, what each node cleared and when, and what is left to people.
-fn render(erasure: &Value) -> String {
-    let own = |name: &str| field(erasure, name);
+fn render(erasure: &ErasureDocument) -> String {
     let mut text = format!(
         "erasure {} of a {} of {}: {}\n",
-        own("id"),
-        own("what"),
-        own("site"),
-        own("state")
+        erasure.id,
+        cell(&erasure.what),
+        erasure.site,
+        cell(&erasure.state)
     );
-    if own("what") == "site" {
+    if erasure.what == ErasureKind::Site {
         text = format!(
             "deletion {} of {}: {}\n",
-            own("id"),
-            own("site"),
-            own("state")
+            erasure.id,
+            erasure.site,
+            cell(&erasure.state)
         );
     }
-    if own("reason") != "-" {
-        text.push_str(&format!("{}\n", own("reason")));
-    } else if own("until") != "-" {
-        let visitors = own("linked_visitors");
-        text.push_str(&format!("events up to {} are gone", own("until")));
-        text.push_str(&match &*own("what") {
-            "user" => format!(", those without user id of {visitors} visitors with them\n"),
+    if let Some(reason) = &erasure.reason {
+        text.push_str(&format!("{reason}\n"));
+    } else if let Some(until) = erasure.until {
+        let visitors = erasure.linked_visitors;
+        text.push_str(&format!("events up to {} are gone", until));
+        text.push_str(&match erasure.what {
+            ErasureKind::User => {
+                format!(", those without user id of {visitors} visitors with them\n")
+            }
             _ => "\n".to_owned(),
         });
     }
     let header: Vec<&str> = std::iter::once("node").chain(PLACES).collect();
-    let rows = nodes(erasure).map(|node| header.iter().map(|name| field(node, name)).collect());
+    let rows = erasure.nodes.iter().map(|node| {
+        let times = purge_times(node).map(|time| cell(&time));
+        std::iter::once(cell(&node.node)).chain(times).collect()
+    });
     text.push_str(&table(&header, &rows.collect::<Vec<_>>()));
     for waiting in waiting(erasure) {
         text.push_str(&format!("{waiting}\n"));
     }
-    let left = erasure.get("left_to_you").and_then(Value::as_array);
-    for left in left.into_iter().flatten().filter_map(Value::as_str) {
+    for left in &erasure.left_to_you {
         text.push_str(&format!("left to you: {left}\n"));
     }
     text

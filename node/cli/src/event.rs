@@ -1,10 +1,11 @@
 //! `ringtail event ID`
 
 use clap::Args;
+use ringtail_api_model::EventDocument;
 
 use super::{
     client::{Client, encoded},
-    output::{Output, field, table},
+    output::{Output, field_rows, table},
 };
 use crate::exit::ExitError;
 
@@ -33,14 +34,8 @@ pub(super) async fn run(
     if let Some(name) = &arguments.name {
         path += &format!("&name={}", encoded(name));
     }
-    let event = client.get(&path).await?;
-    output.print(&event, |event| {
-        let rows: Vec<Vec<String>> = event
-            .as_object()
-            .into_iter()
-            .flatten()
-            .map(|(name, _)| vec![name.clone(), field(event, name)])
-            .collect();
-        table(&["field", "value"], &rows)
+    let event = client.get::<EventDocument>(&path).await?;
+    output.print(&event.json, |event| {
+        table(&["field", "value"], &field_rows(event))
     })
 }

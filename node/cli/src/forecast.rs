@@ -1,13 +1,17 @@
 //! `ringtail forecast`
 
 use clap::Args;
-use serde_json::{Value, json};
+use ringtail_api_model::{
+    BucketInterval, DateRangeSpec, ExplainSelection, ForecastBucket, ForecastDocument,
+    ForecastObstacle, ForecastRequestBody,
+};
 
 use super::{
+    choice::choice,
     client::Client,
     filter::Filters,
-    output::{Output, field, table},
-    query::{date_range, name_segments},
+    output::{Output, cells, table},
+    query::name_segments,
 };
 use crate::exit::ExitError;
 
@@ -23,8 +27,8 @@ pub struct Arguments {
     #[arg(long, value_name = "RANGE", default_value = "14d")]
     range: String,
     /// The width of buckets.
-    #[arg(long, default_value = "day", value_parser = ["day", "hour"])]
-    interval: String,
+    #[arg(long, default_value = "day", value_parser = choice::<BucketInterval>(&["day", "hour"]))]
+    interval: BucketInterval,
     /// Buckets to forecast; without it, 7 days or 24 hours.
     #[arg(long, value_name = "N")]
     horizon: Option<u32>,
@@ -41,54 +45,55 @@ pub(super) async fn run(
     output: Output,
 ) -> Result<(), ExitError> {
     name_segments(&mut arguments.filters.filters, &arguments.site, client).await?;
-    let request = json!({
-        "site_id": arguments.site,
-        "metric": arguments.metric,
-        "date_range": date_range(&arguments.range),
-        "interval": arguments.interval,
-        "horizon": arguments.horizon,
-        "currency": arguments.currency,
-        "filters": arguments.filters.filters,
-        "explain": true,
-    });
-    output.print(&client.post("/api/v1/forecast", &request).await?, render)
+    let request = ForecastRequestBody {
+        site_id: arguments.site,
+        metric: arguments.metric,
+        date_range: DateRangeSpec::parse(&arguments.range),
+        interval: Some(arguments.interval),
+        horizon: arguments.horizon,
+        currency: arguments.currency,
+        filters: arguments.filters.filters,
+        explain: Some(ExplainSelection::Latest(true)),
+    };
+    output.show(&client.post("/api/v1/forecast", &request).await?, render)
 }
 
 /// A line for each bucket, then the odd ones in words.
-fn render(answer: &Value) -> String {
-    if let Some(message) = answer
-        .pointer("/unavailable/message")
-        .and_then(Value::as_str)
+fn render(answer: &ForecastDocument) -> String {
+    if let Some(
+        ForecastObstacle::TooLittleHistory { message, .. }
+        | ForecastObstacle::TooSparse { message },
+    ) = &answer.unavailable
     {
-        return message.to_owned();
+        return message.clone();
     }
-    let list = |name: &str| {
-        answer
-            .get(name)
-            .and_then(Value::as_array)
-            .into_iter()
-            .flatten()
-    };
     let columns = ["time", "value", "expected", "lower", "upper"];
-    let row = |bucket: &Value| {
-        columns
-            .map(|name| field(bucket, name).trim_end_matches(".0").to_owned())
-            .to_vec()
+    let row = |bucket: &ForecastBucket| {
+        let cells = cells![
+            bucket.time,
+            bucket.value,
+            bucket.expected,
+            bucket.lower,
+            bucket.upper
+        ];
+        cells
+            .iter()
+            .map(|cell| cell.trim_end_matches(".0").to_owned())
+            .collect()
     };
-    let rows: Vec<Vec<String>> = list("past").chain(list("forecast")).map(row).collect();
-    let percent = |pointer: &str| {
-        answer
-            .pointer(pointer)
-            .and_then(Value::as_f64)
-            .unwrap_or_default()
-            * 100.0
-    };
+    let rows: Vec<Vec<String>> = answer
+        .past
+        .iter()
+        .chain(&answer.forecast)
+        .map(row)
+        .collect();
+    let error = answer.error.as_ref();
     let mut lines = vec![table(&columns, &rows)];
-    lines.extend(list("odd").map(|odd| field(odd, "reason")));
+    lines.extend(answer.odd.iter().map(|odd| odd.reason.clone()));
     lines.push(format!(
         "Expected values were off by {:.1}%; the value one season earlier by {:.1}%.",
-        percent("/error/relative"),
-        percent("/error/naive_relative")
+        error.map_or(0.0, |error| error.relative * 100.0),
+        error.map_or(0.0, |error| error.naive_relative * 100.0)
     ));
     lines.join("\n")
 }

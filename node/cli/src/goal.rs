@@ -1,11 +1,11 @@
 //! `ringtail goal …`
 
 use clap::{Args, Subcommand};
-use serde_json::json;
+use ringtail_api_model::{GoalDocument, GoalList, NewGoal, RemovedGoal};
 
 use super::{
     client::{Client, encoded},
-    output::{Output, field, listing},
+    output::{Output, field_table},
 };
 use crate::exit::ExitError;
 
@@ -65,23 +65,25 @@ pub(super) async fn run(
             page,
         } => {
             let path = format!("/api/v1/sites/{}/goals", encoded(&site));
-            let body = json!({"name": name, "event": event, "page": page});
-            let goal = client.post(&path, &body).await?;
-            output.print(&goal, |goal| {
-                format!("added goal {} ({})", field(goal, "name"), field(goal, "id"))
+            let goal = client
+                .post::<GoalDocument>(&path, &NewGoal { name, event, page })
+                .await?;
+            output.show(&goal, |goal| {
+                format!("added goal {} ({})", goal.name, goal.id)
             })
         }
         Command::List { site } => {
             let path = format!("/api/v1/sites/{}/goals", encoded(&site));
-            let goals = client.get(&path).await?;
-            output.print(&goals, |goals| {
-                listing(goals, "goals", &["id", "name", "event", "page", "since"])
-            })
+            let goals = client.get::<GoalList>(&path).await?;
+            output.show(
+                &goals,
+                |list| field_table!(list.goals; id, name, event, page, since),
+            )
         }
         Command::Remove { site, id } => {
             let path = format!("/api/v1/sites/{}/goals/{id}", encoded(&site));
-            let removed = client.delete(&path).await?;
-            output.print(&removed, |_| format!("removed goal {id}"))
+            let removed = client.delete::<RemovedGoal>(&path).await?;
+            output.show(&removed, |_| format!("removed goal {id}"))
         }
     }
 }

@@ -1,11 +1,12 @@
 //! `ringtail key …`
 
 use clap::{Args, Subcommand, ValueEnum};
+use ringtail_api_model::{CreatedKey, KeyDocument, KeyPage, NewApiKey};
 use serde_json::{Value, json};
 
 use super::{
-    client::{Client, encoded},
-    output::{Output, field, listing},
+    client::{Client, Reply, encoded},
+    output::{Output, field_table},
 };
 use crate::exit::ExitError;
 
@@ -75,35 +76,33 @@ pub(super) async fn run(
                 Scope::Write => "write",
                 Scope::Admin => "admin",
             };
-            let body = json!({
-                "site": site, "scope": scope, "name": name, "expires_days": expires_days,
-            });
-            let key = client.post("/api/v1/keys", &body).await?;
-            output.print(&key, |key| field(key, "secret"))
+            let body = NewApiKey {
+                site,
+                scope: scope.to_owned(),
+                name,
+                expires_days,
+                expires_unix_ms: None,
+            };
+            let key = client.post::<CreatedKey>("/api/v1/keys", &body).await?;
+            output.show(&key, |key| key.secret.clone())
         }
         Command::List { site } => {
             let keys = all(client, site.as_deref()).await?;
-            let columns = [
-                "id",
-                "name",
-                "scope",
-                "site",
-                "last_used",
-                "expires",
-                "revoked",
-            ];
-            output.print(&keys, |keys| listing(keys, "keys", &columns))
+            output.show(
+                &keys,
+                |page| field_table!(page.keys; id, name, scope, site, last_used, expires, revoked),
+            )
         }
         Command::Revoke { id } => {
             let path = format!("/api/v1/keys/{}", encoded(&id));
-            let key = client.delete(&path).await?;
-            output.print(&key, |key| format!("revoked {}", field(key, "id")))
+            let key = client.delete::<KeyDocument>(&path).await?;
+            output.show(&key, |key| format!("revoked {}", key.id))
         }
     }
 }
 
 /// One page after the other.
-async fn all(client: &Client, site: Option<&str>) -> Result<Value, ExitError> {
+async fn all(client: &Client, site: Option<&str>) -> Result<Reply<KeyPage>, ExitError> {
     let of_site = site.map(|site| format!("&site={}", encoded(site)));
     let mut path = format!(
         "/api/v1/keys?limit={PAGE_KEYS}{}",
@@ -112,12 +111,12 @@ async fn all(client: &Client, site: Option<&str>) -> Result<Value, ExitError> {
     let first = path.len();
     let mut keys = Vec::new();
     loop {
-        let mut page = client.get(&path).await?;
-        if let Some(Value::Array(more)) = page.get_mut("keys").map(Value::take) {
+        let mut page = client.get::<KeyPage>(&path).await?;
+        if let Some(Value::Array(more)) = page.json.get_mut("keys").map(Value::take) {
             keys.extend(more);
         }
-        let Some(next) = page.get("next").and_then(Value::as_str) else {
-            return Ok(json!({"keys": keys}));
+        let Some(next) = &page.body.next else {
+            return Reply::parse(json!({"keys": keys}));
         };
         path.truncate(first);
         path.push_str(&format!("&after={}", encoded(next)));

@@ -8,6 +8,7 @@ mod alert;
 mod archive;
 mod audit;
 mod backup;
+mod choice;
 mod client;
 mod command;
 mod dashboard;

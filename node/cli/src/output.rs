@@ -6,9 +6,10 @@ use std::{
     io::{self, Write as _},
 };
 
+use serde::Serialize;
 use serde_json::Value;
 
-use crate::exit::ExitError;
+use crate::{client::Reply, exit::ExitError};
 
 /// How to print.
 #[derive(Clone, Copy)]
@@ -18,6 +19,15 @@ pub struct Output {
 }
 
 impl Output {
+    /// Prints a response: as JSON, or as the text that `render` returns.
+    pub(super) fn show<T>(
+        self,
+        reply: &Reply<T>,
+        render: impl FnOnce(&T) -> String,
+    ) -> Result<(), ExitError> {
+        self.print(&reply.json, |_| render(&reply.body))
+    }
+
     /// Prints a document: as JSON, or as the text that `render` makes of it.
     pub fn print(
         self,
@@ -149,6 +159,37 @@ pub(super) fn text_of(value: &Value) -> String {
         Value::Array(items) => items.iter().map(text_of).collect::<Vec<_>>().join(","),
         other => other.to_string(),
     }
+}
+
+/// Formats a field of a response as [`text_of`] formats its JSON.
+pub(super) fn cell(value: &impl Serialize) -> String {
+    text_of(&serde_json::to_value(value).unwrap_or_default())
+}
+
+/// Formats each argument with [`cell`].
+macro_rules! cells {
+    ($($value:expr),+ $(,)?) => {
+        vec![$($crate::output::cell(&$value)),+]
+    };
+}
+
+/// Formats a table with a row for each item and a column for each listed field. A column is named after its field.
+macro_rules! field_table {
+    ($items:expr; $($($field:ident).+),+) => {{
+        let header = [$({ let [.., name] = [$(stringify!($field)),+]; name }),+];
+        let rows = $items.iter().map(|item| $crate::output::cells![$(item.$($field).+),+]);
+        $crate::output::table(&header, &rows.collect::<Vec<_>>())
+    }};
+}
+
+pub(super) use {cells, field_table};
+
+/// Returns a row with the name and value of each field of a JSON object, including fields of newer servers.
+pub(super) fn field_rows(object: &Value) -> Vec<Vec<String>> {
+    let fields = object.as_object().into_iter().flatten();
+    fields
+        .map(|(name, value)| vec![name.clone(), text_of(value)])
+        .collect()
 }
 
 /// A table of the documents in a list field.

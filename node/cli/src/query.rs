@@ -2,12 +2,16 @@
 
 use clap::Args;
 use reqwest::{Method, header::ACCEPT};
-use serde_json::{Map, Value, json};
+use ringtail_api_model::{
+    DateRangeSpec, MetricCell, SegmentDocument, SegmentList, StatsMetadata, StatsOptions,
+    StatsPagination, StatsRequest, StatsResponse, StatsRow,
+};
+use serde_json::{Value, json};
 
 use super::{
     client::{Client, encoded},
     filter::Filters,
-    output::{Output, field, remark, table},
+    output::{Output, remark, table},
 };
 use crate::exit::{Exit, ExitError};
 
@@ -68,15 +72,16 @@ pub(super) async fn run(
         let request = client.request(Method::POST, path).json(&request);
         return client.print(request.header(ACCEPT, "text/csv")).await;
     }
-    let report = client.post(path, &request).await?;
-    warn_of_age(&report);
-    output.print(&report, render)
+    let report = client.post::<StatsResponse>(path, &request).await?;
+    warn_of_age(&report.body.meta);
+    output.show(&report, |StatsResponse { query, results, .. }| {
+        render(&query.dimensions, &query.metrics, results)
+    })
 }
 
-fn warn_of_age(report: &Value) {
-    let meta = &report["meta"];
-    if meta["is_fresh"] == json!(false) {
-        let as_of = field(meta, "as_of");
+fn warn_of_age(meta: &StatsMetadata) {
+    if !meta.is_fresh {
+        let as_of = &meta.as_of;
         remark(&format!("warning: old numbers, they stand at {as_of}"));
     }
 }
@@ -92,48 +97,43 @@ async fn request_of(arguments: Arguments, client: &Client) -> Result<Value, Exit
     filters.extend(segments.map(|segment| json!(["is", "segment", [segment]])));
     name_segments(&mut filters, &site, client).await?;
     let order_by = arguments.order_by.iter().map(|text| order_key(text));
-    let order_by: Vec<Value> = order_by.collect();
-    let mut pagination = Map::new();
-    for (name, rows) in [("limit", arguments.limit), ("offset", arguments.offset)] {
-        pagination.extend(rows.map(|rows| (name.to_owned(), json!(rows))));
-    }
-    let mut request = json!({
-        "site_id": site,
-        "metrics": arguments.metrics,
-        "date_range": date_range(&arguments.range),
-        "dimensions": arguments.by,
-        "filters": filters,
-        "pagination": pagination,
-    });
-    if let Some(fields) = request.as_object_mut() {
-        if !order_by.is_empty() {
-            fields.insert("order_by".to_owned(), json!(order_by));
-        }
-        if let Some(compare) = &arguments.compare {
-            let include = json!({"compare": date_range(compare)});
-            fields.insert("include".to_owned(), include);
-        }
-    }
-    Ok(request)
+    let order_by: Vec<_> = order_by.collect();
+    Ok(json!(StatsRequest {
+        site_id: site,
+        metrics: arguments.metrics,
+        date_range: DateRangeSpec::parse(&arguments.range),
+        date: None,
+        dimensions: arguments.by,
+        filters,
+        order_by: (!order_by.is_empty()).then_some(order_by),
+        include: StatsOptions {
+            compare: arguments.compare.as_deref().map(DateRangeSpec::parse),
+            ..StatsOptions::default()
+        },
+        pagination: StatsPagination {
+            limit: arguments.limit.map(u64::from),
+            offset: arguments.offset.map(u64::from),
+        },
+        session: None,
+        generation: None,
+    }))
 }
 
 /// A range as reports take it: a name, or two dates with a comma between.
 #[must_use]
 pub fn date_range(text: &str) -> Value {
-    match text.split_once(',') {
-        Some((from, to)) => json!([from.trim(), to.trim()]),
-        None => json!(text),
-    }
+    json!(DateRangeSpec::parse(text))
 }
 
 /// Most first, but times and names from the first on, unless it is said.
-fn order_key(text: &str) -> Value {
+fn order_key(text: &str) -> [String; 2] {
     let text = text.trim();
-    match text.rsplit_once(' ') {
-        Some((name, direction @ ("asc" | "desc"))) => json!([name.trim_end(), direction]),
-        _ if text == "time" || text.contains(':') => json!([text, "asc"]),
-        _ => json!([text, "desc"]),
-    }
+    let key = match text.rsplit_once(' ') {
+        Some((name, direction @ ("asc" | "desc"))) => [name.trim_end(), direction],
+        _ if text == "time" || text.contains(':') => [text, "asc"],
+        _ => [text, "desc"],
+    };
+    key.map(str::to_owned)
 }
 
 /// Puts ids in place of the names of segments.
@@ -151,9 +151,9 @@ pub(super) async fn name_segments(
         return Ok(());
     }
     let path = format!("/api/v1/sites/{}/segments", encoded(site));
-    let segments = client.get(&path).await?;
+    let segments = client.get::<SegmentList>(&path).await?.body.segments;
     for segment in named {
-        *segment = segment_id(list(&segments, "/segments"), segment).ok_or_else(|| {
+        *segment = segment_id(&segments, segment).ok_or_else(|| {
             let message = format!("{site} has no segment {segment}: `ringtail segment list`");
             ExitError::new(Exit::Usage, message)
         })?;
@@ -162,22 +162,24 @@ pub(super) async fn name_segments(
 }
 
 /// A name goes before an id: it may be a number.
-fn segment_id(segments: &[Value], wanted: &Value) -> Option<Value> {
-    let by = |name: &str| {
-        let mut segments = segments.iter();
-        segments.find(|segment| Some(field(segment, name).as_str()) == wanted.as_str())
+fn segment_id(segments: &[SegmentDocument], wanted: &Value) -> Option<Value> {
+    let by_name = segments.iter().find(|segment| *wanted == segment.name);
+    let by_id = || {
+        segments
+            .iter()
+            .find(|segment| wanted.as_str() == Some(&segment.origin.id.to_string()))
     };
-    by("name").or_else(|| by("id"))?.get("id").cloned()
+    by_name
+        .or_else(by_id)
+        .map(|segment| segment.origin.id.into())
 }
 
 /// A column for each dimension and metric; beside a metric that is compared, what it was and by how much it changed.
-fn render(report: &Value) -> String {
-    let rows = list(report, "/results");
-    let is_compared = rows.iter().any(|row| row.get("comparison").is_some());
-    let dimensions = list(report, "/query/dimensions");
-    let mut header: Vec<String> = dimensions.iter().map(text).collect();
-    for metric in list(report, "/query/metrics") {
-        header.push(text(metric));
+fn render(dimensions: &[String], metrics: &[String], rows: &[StatsRow]) -> String {
+    let is_compared = rows.iter().any(|row| row.comparison.is_some());
+    let mut header = dimensions.to_vec();
+    for metric in metrics {
+        header.push(metric.clone());
         if is_compared {
             header.extend(["before", "change"].map(str::to_owned));
         }
@@ -185,13 +187,15 @@ fn render(report: &Value) -> String {
     let rows: Vec<Vec<String>> = rows
         .iter()
         .map(|row| {
-            let mut cells: Vec<String> = list(row, "/dimensions").iter().map(text).collect();
-            for (at, metric) in list(row, "/metrics").iter().enumerate() {
-                cells.push(text(metric));
+            let mut cells = row.dimensions.clone();
+            for (at, metric) in row.metrics.iter().enumerate() {
+                cells.push(text(metric.as_ref()));
                 if is_compared {
-                    let of = |name: &str| row.pointer(&format!("/comparison/{name}/{at}"));
-                    cells.push(of("metrics").map_or_else(|| "-".to_owned(), text));
-                    cells.push(of("change").map_or_else(|| "-".to_owned(), change));
+                    let before = row.comparison.as_ref();
+                    cells.push(text(
+                        before.and_then(|before| before.metrics.get(at)?.as_ref()),
+                    ));
+                    cells.push(change(before.and_then(|before| *before.change.get(at)?)));
                 }
             }
             cells
@@ -201,43 +205,41 @@ fn render(report: &Value) -> String {
     table(&header, &rows)
 }
 
-fn list<'a>(document: &'a Value, path: &str) -> &'a [Value] {
-    let list = document.pointer(path).and_then(Value::as_array);
-    list.map(Vec::as_slice).unwrap_or_default()
-}
-
 /// With its sign; percent, or points of what is a percentage itself.
-fn change(value: &Value) -> String {
-    match value.as_f64() {
-        Some(value) => format!("{value:+}"),
-        None => text(value),
-    }
+fn change(value: Option<f64>) -> String {
+    value.map_or_else(|| "-".to_owned(), |value| format!("{value:+}"))
 }
 
-/// A name or a metric; money in several currencies as `€116.27 + $9.80`.
-pub(super) fn text(value: &Value) -> String {
+/// Formats a metric. Money in several currencies is written as `€116.27 + $9.80`.
+pub(super) fn text(value: Option<&MetricCell>) -> String {
     match value {
-        Value::String(text) => text.clone(),
-        Value::Null => "-".to_owned(),
-        Value::Array(amounts) => amounts.iter().map(text).collect::<Vec<_>>().join(" + "),
-        Value::Object(money) => match money.get("long") {
-            Some(long) => text(long),
-            None => value.to_string(),
-        },
-        other => other.to_string(),
+        None => "-".to_owned(),
+        Some(MetricCell::Number(number)) => number.to_string(),
+        Some(MetricCell::Money(money)) => money.long.clone(),
+        Some(MetricCell::Currencies(amounts)) => {
+            let amounts: Vec<&str> = amounts.iter().map(|money| money.long.as_str()).collect();
+            amounts.join(" + ")
+        }
     }
 }
 
 #[cfg(test)]
 mod tests {
+    use serde_json::from_value;
+
     use super::*;
+
+    fn render_json(report: &Value) -> String {
+        let names = |name: &str| from_value::<Vec<String>>(report["query"][name].clone()).unwrap();
+        let rows: Vec<StatsRow> = from_value(report["results"].clone()).unwrap();
+        render(&names("dimensions"), &names("metrics"), &rows)
+    }
 
     #[test]
     fn segments_are_known_by_name_and_by_id() {
-        let segments = [
-            json!({"id": 1, "name": "Buyers"}),
-            json!({"id": 2, "name": "1"}),
-        ];
+        let segments = [(1, "Buyers"), (2, "1")].map(|(id, name)| {
+            from_value(json!({"id": id, "name": name, "filters": [], "made_at": "0"})).unwrap()
+        });
         for (wanted, expect) in [
             ("Buyers", Some(json!(1))),
             ("2", Some(json!(2))),
@@ -261,7 +263,7 @@ event:goal  total_revenue
 Purchase    €116.27 + $9.80
 Gift        €5.00
 ";
-        assert_eq!(render(&report), expect);
+        assert_eq!(render_json(&report), expect);
     }
 
     #[test]
@@ -276,7 +278,7 @@ Gift        €5.00
             ),
             ("visit:source  desc", json!(["visit:source", "desc"])),
         ] {
-            assert_eq!(order_key(text), expect, "{text}");
+            assert_eq!(json!(order_key(text)), expect, "{text}");
         }
     }
 
@@ -293,6 +295,6 @@ visit:source  visitors  before  change  bounce_rate  before  change
 Google        7         14      -50     50           45      +5
 Bing          1         -       -       -            -       -
 ";
-        assert_eq!(render(&report), expect);
+        assert_eq!(render_json(&report), expect);
     }
 }

@@ -1,23 +1,43 @@
 //! `ringtail segment …`, `annotation …` and `link …`: what people keep for a site.
 
 use clap::{Args, Subcommand};
-use serde::Serialize;
-use serde_json::{Value, json};
+use ringtail_api_model::{
+    AnnotationDocument, AnnotationList, LinkDocument, LinkList, NewAnnotation, NewLink, NewSegment,
+    RemovedRecord, SegmentDocument, SegmentList,
+};
+use serde::{Serialize, de::DeserializeOwned};
+use serde_json::Value;
 
 use super::{
     client::{Client, encoded},
     filter::Filters,
-    output::{Output, field, listing},
+    output::{Output, field_table},
     query::name_segments,
 };
 use crate::exit::ExitError;
 
 /// A kind of record; its fields are those of the API.
-pub(super) trait Record: Args + Serialize {
+pub(super) trait Record: Args {
     /// In addresses, with an `s`.
     const KIND: &'static str;
-    /// What a list shows.
-    const COLUMNS: &'static [&'static str];
+    /// The response to adding a record.
+    type Document: DeserializeOwned;
+    /// The response to listing the records.
+    type List: DeserializeOwned;
+
+    /// Returns the filters, whose segment names must be replaced by ids.
+    fn filters_mut(&mut self) -> &mut [Value] {
+        &mut []
+    }
+
+    /// Returns the body of the request that adds the record.
+    fn into_request(self) -> impl Serialize;
+
+    /// Formats the confirmation that a record was added.
+    fn render_added(document: &Self::Document) -> String;
+
+    /// Formats the list as a table.
+    fn render_list(list: &Self::List) -> String;
 }
 
 #[derive(Args)]
@@ -52,16 +72,15 @@ pub(super) enum Command<R: Args> {
     },
 }
 
-#[derive(Args, Serialize)]
+#[derive(Args)]
 pub struct Segment {
     /// The name by which `ringtail query --segment` and the dashboard know it.
     name: String,
     #[command(flatten)]
-    #[serde(flatten)]
     filters: Filters,
 }
 
-#[derive(Args, Serialize)]
+#[derive(Args)]
 pub struct Annotation {
     /// What happened.
     text: String,
@@ -73,7 +92,7 @@ pub struct Annotation {
     link: Option<String>,
 }
 
-#[derive(Args, Serialize)]
+#[derive(Args)]
 pub struct Link {
     /// A name to know it by.
     name: String,
@@ -84,17 +103,66 @@ pub struct Link {
 
 impl Record for Segment {
     const KIND: &'static str = "segment";
-    const COLUMNS: &'static [&'static str] = &["id", "name", "filters", "made_by"];
+    type Document = SegmentDocument;
+    type List = SegmentList;
+
+    fn filters_mut(&mut self) -> &mut [Value] {
+        &mut self.filters.filters
+    }
+
+    fn into_request(self) -> impl Serialize {
+        NewSegment {
+            name: self.name,
+            filters: self.filters.filters,
+        }
+    }
+
+    fn render_added(document: &SegmentDocument) -> String {
+        format!("added {} {}", Self::KIND, document.origin.id)
+    }
+
+    fn render_list(list: &SegmentList) -> String {
+        field_table!(list.segments; origin.id, name, filters, origin.made_by)
+    }
 }
 
 impl Record for Annotation {
     const KIND: &'static str = "annotation";
-    const COLUMNS: &'static [&'static str] = &["id", "at", "text", "link", "made_by"];
+    type Document = AnnotationDocument;
+    type List = AnnotationList;
+
+    fn into_request(self) -> impl Serialize {
+        let Self { at, text, link } = self;
+        NewAnnotation { at, text, link }
+    }
+
+    fn render_added(document: &AnnotationDocument) -> String {
+        format!("added {} {}", Self::KIND, document.origin.id)
+    }
+
+    fn render_list(list: &AnnotationList) -> String {
+        field_table!(list.annotations; origin.id, at, text, link, origin.made_by)
+    }
 }
 
 impl Record for Link {
     const KIND: &'static str = "link";
-    const COLUMNS: &'static [&'static str] = &["id", "name", "expires", "made_by"];
+    type Document = LinkDocument;
+    type List = LinkList;
+
+    fn into_request(self) -> impl Serialize {
+        let Self { name, expires_days } = self;
+        NewLink { name, expires_days }
+    }
+
+    fn render_added(document: &LinkDocument) -> String {
+        // A link's address is shown this once.
+        document.url.clone().unwrap_or_default()
+    }
+
+    fn render_list(list: &LinkList) -> String {
+        field_table!(list.links; origin.id, name, expires, origin.made_by)
+    }
 }
 
 /// Where a site's records of a kind are.
@@ -109,28 +177,21 @@ pub(super) async fn run<R: Record>(
 ) -> Result<(), ExitError> {
     let kind = R::KIND;
     match arguments.command {
-        Command::Add { site, record } => {
-            let mut record = json!(record);
-            if let Some(Value::Array(filters)) = record.get_mut("filters") {
-                name_segments(filters, &site, client).await?;
-            }
-            let added = client.post(&path_of::<R>(&site), &record).await?;
-            output.print(&added, |added| match added.get("url") {
-                // A link's address is shown this once.
-                Some(_) => field(added, "url"),
-                None => format!("added {kind} {}", field(added, "id")),
-            })
+        Command::Add { site, mut record } => {
+            name_segments(record.filters_mut(), &site, client).await?;
+            let added = client
+                .post(&path_of::<R>(&site), &record.into_request())
+                .await?;
+            output.show(&added, R::render_added)
         }
         Command::List { site } => {
             let records = client.get(&path_of::<R>(&site)).await?;
-            output.print(&records, |records| {
-                listing(records, &format!("{kind}s"), R::COLUMNS)
-            })
+            output.show(&records, R::render_list)
         }
         Command::Remove { site, id } => {
             let path = format!("{}/{id}", path_of::<R>(&site));
-            let removed = client.delete(&path).await?;
-            output.print(&removed, |_| format!("removed {kind} {id}"))
+            let removed = client.delete::<RemovedRecord>(&path).await?;
+            output.show(&removed, |_| format!("removed {kind} {id}"))
         }
     }
 }

@@ -3,11 +3,13 @@
 use std::path::PathBuf;
 
 use clap::{Args, Subcommand};
-use serde_json::{Value, json};
+use ringtail_api_model::{
+    DiffDocument, GenerationsDocument, MetricCell, NewReprocess, NextGenerationDocument,
+};
 
 use super::{
     client::{Client, encoded},
-    output::{Output, field, remark, table},
+    output::{Output, cells, remark, table},
     progress,
     query::text,
     status::drops_not_kept,
@@ -123,8 +125,8 @@ pub(super) async fn run(
     };
     for site in &sites.sites {
         let path = format!("{}/{step}", path_of(site));
-        let document = client.post(&path, &json!({})).await?;
-        output.print(&document, render)?;
+        let document = client.post_empty(&path).await?;
+        output.show(&document, render)?;
     }
     Ok(())
 }
@@ -138,11 +140,15 @@ async fn begin(wanted: Begin, client: &Client, output: Output) -> Result<(), Exi
     let name = wanted.rules.as_ref().and_then(|path| path.file_name());
     let name = name.map(|name| name.to_string_lossy().into_owned());
     let label = wanted.label.or(name).unwrap_or_default();
-    let body = json!({"rules": rules, "from": wanted.from, "label": label});
+    let body = NewReprocess {
+        rules,
+        from: wanted.from,
+        label,
+    };
     for site in &wanted.sites {
         let begun = client.post(&path_of(site), &body).await?;
         if wanted.detach {
-            output.print(&begun, render)?;
+            output.show(&begun, render)?;
         }
     }
     match wanted.detach {
@@ -155,25 +161,25 @@ async fn begin(wanted: Begin, client: &Client, output: Output) -> Result<(), Exi
 async fn wait(sites: &[String], client: &Client, output: Output) -> Result<(), ExitError> {
     for site in sites {
         let built = progress::until_over(site, async |bar| {
-            let document = client.get_patiently(&path_of(site)).await?;
-            let next = document.get("next").filter(|next| !next.is_null());
-            let Some(next) = next else {
+            let document = client
+                .get_patiently::<GenerationsDocument>(&path_of(site))
+                .await?;
+            let Some(next) = &document.body.next else {
                 let message = format!("{site} is not being reprocessed");
                 return Err(ExitError::failure(message));
             };
-            let share = next.get("progress").and_then(Value::as_f64).unwrap_or(0.0);
+            let share = next.build.progress;
             bar.set_length(BAR_STEPS);
             bar.set_position((share * BAR_STEPS as f64) as u64);
-            let is_paused = next.get("is_paused") == Some(&Value::Bool(true));
-            let events = field(next, "events");
-            bar.set_message(match is_paused {
+            let events = next.build.events;
+            bar.set_message(match next.is_paused {
                 true => format!("{events} events, paused"),
                 false => format!("{events} events"),
             });
-            let is_complete = next.get("is_complete") == Some(&Value::Bool(true));
+            let is_complete = next.build.is_complete;
             Ok(is_complete.then_some(document))
         });
-        output.print(&built.await?, render)?;
+        output.show(&built.await?, render)?;
     }
     if !output.is_json {
         remark("built; `ringtail reprocess diff` compares, `ringtail reprocess switch` serves it");
@@ -184,7 +190,7 @@ async fn wait(sites: &[String], client: &Client, output: Output) -> Result<(), E
 async fn status(sites: &Sites, client: &Client, output: Output) -> Result<(), ExitError> {
     for site in &sites.sites {
         let document = client.get(&path_of(site)).await?;
-        output.print(&document, render)?;
+        output.show(&document, render)?;
     }
     Ok(())
 }
@@ -193,7 +199,7 @@ async fn diff(wanted: &Diff, client: &Client, output: Output) -> Result<(), Exit
     let (range, by) = (encoded(&wanted.range), encoded(&wanted.by));
     let path = format!("{}/diff?range={range}&by={by}", path_of(&wanted.site));
     let difference = client.get(&path).await?;
-    output.print(&difference, |difference| {
+    output.show(&difference, |difference| {
         render_diff(difference, wanted.all)
     })
 }
@@ -202,32 +208,32 @@ fn path_of(site: &str) -> String {
     format!("/api/v1/sites/{}/reprocess", encoded(site))
 }
 
-fn render(document: &Value) -> String {
+fn render(document: &GenerationsDocument) -> String {
     let columns = ["site", "role", "generation", "state", "label", "created"];
-    let rows = ["serving", "former", "next"]
-        .into_iter()
-        .filter_map(|role| {
-            let record = document.get(role).filter(|record| !record.is_null())?;
-            let state = match role {
-                "next" => state_of(record),
-                _ => "fed".to_owned(),
-            };
-            Some(vec![
-                field(document, "site"),
-                role.to_owned(),
-                field(record, "generation"),
-                state,
-                field(record, "label"),
-                field(record, "created"),
-            ])
-        });
+    let fed = |record| (record, "fed".to_owned());
+    let next = document.next.as_ref();
+    let generations = [
+        ("serving", Some(fed(&document.serving))),
+        ("former", document.former.as_ref().map(fed)),
+        ("next", next.map(|next| (&next.generation, state_of(next)))),
+    ];
+    let rows = generations.into_iter().filter_map(|(role, generation)| {
+        let (record, state) = generation?;
+        Some(cells![
+            document.site,
+            role,
+            record.generation,
+            state,
+            record.label,
+            record.created
+        ])
+    });
     table(&columns, &rows.collect::<Vec<_>>())
 }
 
-fn state_of(next: &Value) -> String {
-    let share = next.get("progress").and_then(Value::as_f64).unwrap_or(0.0);
-    let is = |name: &str| next.get(name) == Some(&Value::Bool(true));
-    match (is("is_complete"), is("is_paused")) {
+fn state_of(next: &NextGenerationDocument) -> String {
+    let share = next.build.progress;
+    match (next.build.is_complete, next.is_paused) {
         (true, _) => "built".to_owned(),
         (false, true) => format!("paused at {:.0} %", share * 100.0),
         (false, false) => format!("built to {:.0} %", share * 100.0),
@@ -235,28 +241,21 @@ fn state_of(next: &Value) -> String {
 }
 
 /// A line for each metric of each row.
-fn render_diff(difference: &Value, shows_all: bool) -> String {
-    let list = |value: &Value, name: &str| -> Vec<Value> {
-        let list = value.get(name).and_then(Value::as_array);
-        list.cloned().unwrap_or_default()
-    };
-    let metrics = list(difference, "metrics");
+fn render_diff(difference: &DiffDocument, shows_all: bool) -> String {
     let mut lines = Vec::new();
-    for row in list(difference, "rows") {
-        let labels: Vec<String> = list(&row, "dimensions").iter().map(text).collect();
-        let (before, after) = (list(&row, "before"), list(&row, "after"));
-        for (position, metric) in metrics.iter().enumerate() {
-            let of = |values: &[Value]| values.get(position).cloned().unwrap_or_default();
-            let (before, after) = (of(&before), of(&after));
+    for row in &difference.rows {
+        for (position, metric) in difference.metrics.iter().enumerate() {
+            let [before, after] =
+                [&row.before, &row.after].map(|values| values.as_ref()?.get(position)?.as_ref());
             if before == after && !shows_all {
                 continue;
             }
             lines.push(vec![
-                labels.join(", "),
-                text(metric),
-                text(&before),
-                text(&after),
-                change(&before, &after),
+                row.dimensions.join(", "),
+                metric.clone(),
+                text(before),
+                text(after),
+                change(before, after),
             ]);
         }
     }
@@ -264,11 +263,15 @@ fn render_diff(difference: &Value, shows_all: bool) -> String {
         true => "nothing differs\n".to_owned(),
         false => table(&["of", "metric", "before", "after", "change"], &lines),
     };
-    lines + &drops_not_kept(difference, "the nodes were started")
+    lines + &drops_not_kept(difference.drops_not_kept, "the nodes were started")
 }
 
-fn change(before: &Value, after: &Value) -> String {
-    match (before.as_f64(), after.as_f64()) {
+fn change(before: Option<&MetricCell>, after: Option<&MetricCell>) -> String {
+    let number = |value: Option<&MetricCell>| match value {
+        Some(MetricCell::Number(number)) => number.as_f64(),
+        _ => None,
+    };
+    match (number(before), number(after)) {
         (Some(before), Some(after)) if before != 0.0 => {
             format!("{:+.1} %", (after - before) / before * 100.0)
         }

@@ -4,11 +4,14 @@ use std::time::Duration;
 
 use clap::Args;
 use indicatif::{ProgressBar, ProgressStyle};
-use serde_json::{Value, json};
+use ringtail_api_model::{
+    ChangedNodeDocument, MembershipState, RebalanceDocument, RingChange, RingDocument,
+    RingNodeDocument, RingSettingsDocument,
+};
 
 use super::{
-    client::Client,
-    output::{Output, field, remark},
+    client::{Client, Reply},
+    output::{Output, cell, remark},
 };
 use crate::exit::{Exit, ExitError};
 
@@ -62,10 +65,14 @@ pub(super) async fn replicas(
     client: &Client,
     output: Output,
 ) -> Result<(), ExitError> {
-    let change = json!({"replicas_max": arguments.count});
-    let ring = client.patch("/api/v1/ring", &change).await?;
-    output.print(&ring, |ring| {
-        format!("replicas of a group: up to {}", field(ring, "replicas_max"))
+    let change = RingChange {
+        replicas_max: arguments.count,
+    };
+    let ring = client
+        .patch::<RingSettingsDocument>("/api/v1/ring", &change)
+        .await?;
+    output.show(&ring, |ring| {
+        format!("replicas of a group: up to {}", ring.replicas_max)
     })
 }
 
@@ -77,17 +84,16 @@ pub(super) async fn drain(
 ) -> Result<(), ExitError> {
     let (node, force) = (arguments.node, arguments.force);
     let path = format!("/api/v1/ring/nodes/{node}/drain?force={force}");
-    let mut node = client.post(&path, &json!({})).await?;
-    warn(&node);
+    let mut node = change_membership(client, &path).await?;
     if !arguments.no_wait {
         node = until_empty(client, arguments.node, node).await?;
     }
-    output.print(&node, |node| {
-        let (id, replicas) = (field(node, "id"), field(node, "replicas"));
-        let files = field(node, "spool_files");
+    output.show(&node, |node| {
+        let (id, replicas) = (node.id, node.replicas);
+        let files = cell(&node.spool_files);
         format!(
             "node {id}: {}, replicas left: {replicas}, files of waiting events: {files}",
-            field(node, "state")
+            cell(&node.state)
         )
     })
 }
@@ -99,24 +105,27 @@ pub(super) async fn activate(
     output: Output,
 ) -> Result<(), ExitError> {
     let path = format!("/api/v1/ring/nodes/{}/activate", arguments.node);
-    let node = client.post(&path, &json!({})).await?;
+    let node = change_membership(client, &path).await?;
     print_state(&node, output)
 }
 
-fn print_state(node: &Value, output: Output) -> Result<(), ExitError> {
-    output.print(node, |node| {
-        format!("node {}: {}", field(node, "id"), field(node, "state"))
+fn print_state(node: &Reply<RingNodeDocument>, output: Output) -> Result<(), ExitError> {
+    output.show(node, |node| {
+        format!("node {}: {}", node.id, cell(&node.state))
     })
 }
 
 /// Looks until nothing is left on the node, for as long as it is being drained. A look that fails is made again: the node
 /// that is asked may be the one that restarts.
-async fn until_empty(client: &Client, id: u64, mut node: Value) -> Result<Value, ExitError> {
-    let left = |node: &Value| {
-        let names = ["replicas", "leads", "spool_files"];
-        names.iter().map(|name| number(node, name)).sum::<u64>()
+async fn until_empty(
+    client: &Client,
+    id: u64,
+    mut node: Reply<RingNodeDocument>,
+) -> Result<Reply<RingNodeDocument>, ExitError> {
+    let left = |Reply { body: node, .. }: &Reply<RingNodeDocument>| {
+        (node.replicas + node.leads) as u64 + node.spool_files.unwrap_or(0)
     };
-    let is_silent = |node: &Value| node.get("heard") == Some(&json!(false));
+    let is_silent = |node: &Reply<RingNodeDocument>| !node.body.heard;
     let style = ProgressStyle::with_template("{bar:40} {pos}/{len} moved {elapsed} {msg}")
         .map_err(ExitError::failure)?;
     let bar = ProgressBar::new(left(&node)).with_style(style);
@@ -143,7 +152,7 @@ async fn until_empty(client: &Client, id: u64, mut node: Value) -> Result<Value,
             bar.set_length(length.max(left(&node)));
             bar.set_position(length.saturating_sub(left(&node)));
         }
-        bar.set_message(waits_for(&ring));
+        bar.set_message(waits_for(&ring.body.plan));
     }
     bar.finish_and_clear();
     if is_silent(&node) {
@@ -155,13 +164,18 @@ async fn until_empty(client: &Client, id: u64, mut node: Value) -> Result<Value,
 }
 
 /// The node in the ring's document, while it is on its way out.
-fn find(ring: &Value, id: u64) -> Result<Value, ExitError> {
-    let nodes = ring.get("nodes").and_then(Value::as_array);
-    let mut nodes = nodes.into_iter().flatten();
-    let found = nodes.find(|node| number(node, "id") == id);
-    match found.map(|node| (node, field(node, "state"))) {
-        Some((node, state)) if state == "draining" => Ok(node.clone()),
-        Some((_, state)) => {
+fn find(ring: &Reply<RingDocument>, id: u64) -> Result<Reply<RingNodeDocument>, ExitError> {
+    let as_json = ring.raw("nodes").as_array().into_iter().flatten();
+    match ring
+        .body
+        .nodes
+        .iter()
+        .zip(as_json)
+        .find(|(node, _)| node.id == id)
+    {
+        Some((node, json)) if node.state == MembershipState::Draining => Reply::parse(json.clone()),
+        Some((node, _)) => {
+            let state = cell(&node.state);
             let message = format!("node {id} is {state} now: somebody took the drain back");
             Err(ExitError::new(Exit::Refused, message))
         }
@@ -173,10 +187,8 @@ fn find(ring: &Value, id: u64) -> Result<Value, ExitError> {
 }
 
 /// The plan's first line: what the ring does, or why it does nothing.
-fn waits_for(ring: &Value) -> String {
-    let text = ring.pointer("/plan/text").and_then(Value::as_str);
-    let first = text.and_then(|text| text.lines().next());
-    first.unwrap_or_default().to_owned()
+fn waits_for(plan: &RebalanceDocument) -> String {
+    plan.text.lines().next().unwrap_or_default().to_owned()
 }
 
 pub(super) async fn remove(
@@ -186,8 +198,7 @@ pub(super) async fn remove(
 ) -> Result<(), ExitError> {
     let (node, force) = (arguments.node, arguments.force);
     let path = format!("/api/v1/ring/nodes/{node}/remove?force={force}");
-    let node = client.post(&path, &json!({})).await?;
-    warn(&node);
+    let node = change_membership(client, &path).await?;
     print_state(&node, output)
 }
 
@@ -196,21 +207,21 @@ pub(super) async fn rebalance(
     client: &Client,
     output: Output,
 ) -> Result<(), ExitError> {
-    let ring = client.get("/api/v1/ring").await?;
-    let plan = ring.get("plan").cloned().unwrap_or_default();
-    output.print(&plan, |plan| field(plan, "text"))
+    let ring = client.get::<RingDocument>("/api/v1/ring").await?;
+    output.print(ring.raw("plan"), |_| ring.body.plan.text.clone())
 }
 
-/// What the ring has to say about it goes beside the answer.
-fn warn(node: &Value) {
-    let warnings = node.get("warnings").and_then(Value::as_array);
-    for warning in warnings.into_iter().flatten().filter_map(Value::as_str) {
+/// Calls a route that changes the membership of a node, and prints its warnings on stderr.
+async fn change_membership(
+    client: &Client,
+    path: &str,
+) -> Result<Reply<RingNodeDocument>, ExitError> {
+    let Reply { json, body } = client.post_empty::<ChangedNodeDocument>(path).await?;
+    for warning in body.warnings {
         remark(&format!("warning: {warning}"));
     }
-}
-
-fn number(document: &Value, name: &str) -> u64 {
-    let value = document.get(name);
-    let number = value.and_then(|value| value.as_u64().or_else(|| value.as_str()?.parse().ok()));
-    number.unwrap_or_default()
+    Ok(Reply {
+        json,
+        body: body.node,
+    })
 }

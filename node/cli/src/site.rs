@@ -1,12 +1,12 @@
 //! `ringtail site …`
 
 use clap::{Args, Subcommand};
-use serde_json::json;
+use ringtail_api_model::{NewSite, SiteDocument, SiteList, SitePatch};
 
 use super::{
     client::{Client, encoded},
     erase,
-    output::{Output, field, listing},
+    output::{Output, field_table},
     site_settings::{SiteSettings, described},
 };
 use crate::exit::{Exit, ExitError};
@@ -83,40 +83,44 @@ pub(super) async fn run(
             timezone,
             settings,
         } => {
-            let body = json!({"domain": domain, "timezone": timezone});
-            let mut site = client.post("/api/v1/sites", &body).await?;
+            let body = NewSite {
+                domain: domain.clone(),
+                timezone,
+            };
+            let mut site = client.post::<SiteDocument>("/api/v1/sites", &body).await?;
             if !settings.is_empty() {
-                let set = client.patch(&path_of(&domain), &json!(settings)).await;
+                let set = client
+                    .patch(&path_of(&domain), &SitePatch::from(settings))
+                    .await;
                 site = set.map_err(|error| {
                     let message = format!("{domain} is added, but nothing is set for it: {error}");
                     ExitError::new(error.exit, message)
                 })?;
             }
-            output.print(&site, |site| {
-                format!(
-                    "added {} ({})",
-                    field(site, "domain"),
-                    field(site, "timezone")
-                )
+            output.show(&site, |site| {
+                format!("added {} ({})", site.domain, site.timezone)
             })
         }
         Command::List => {
-            let sites = client.get("/api/v1/sites").await?;
-            output.print(&sites, |sites| {
-                let columns = ["domain", "timezone", "paused", "id", "aliases"];
-                listing(sites, "sites", &columns)
-            })
+            let sites = client.get::<SiteList>("/api/v1/sites").await?;
+            output.show(
+                &sites,
+                |list| field_table!(list.sites; domain, timezone, paused, id, aliases),
+            )
         }
         Command::Show { domain } => {
-            let site = client.get(&path_of(&domain)).await?;
-            output.print(&site, described)
+            let site = client.get::<SiteDocument>(&path_of(&domain)).await?;
+            output.show(&site, |body| described(&body.domain, &site.json))
         }
         Command::Rename { domain, to } => {
-            let change = json!({"domain": to});
-            let site = client.patch(&path_of(&domain), &change).await?;
-            output.print(&site, |site| {
-                format!("{domain} is now {}", field(site, "domain"))
-            })
+            let change = SitePatch {
+                domain: Some(to),
+                ..SitePatch::default()
+            };
+            let site = client
+                .patch::<SiteDocument>(&path_of(&domain), &change)
+                .await?;
+            output.show(&site, |site| format!("{domain} is now {}", site.domain))
         }
         Command::Delete { yes: false, .. } => {
             let message = "a deleted site cannot be brought back: say `--yes`";
@@ -127,11 +131,16 @@ pub(super) async fn run(
             erase::follow(begun, detach, client, output).await
         }
         Command::Pause { domain, resume } => {
-            let change = json!({"paused": !resume});
-            let site = client.patch(&path_of(&domain), &change).await?;
-            output.print(&site, |site| {
+            let change = SitePatch {
+                paused: Some(!resume),
+                ..SitePatch::default()
+            };
+            let site = client
+                .patch::<SiteDocument>(&path_of(&domain), &change)
+                .await?;
+            output.show(&site, |site| {
                 let state = if resume { "counts again" } else { "is paused" };
-                format!("{} {state}", field(site, "domain"))
+                format!("{} {state}", site.domain)
             })
         }
         Command::Set { settings, .. } if settings.is_empty() => {
@@ -139,8 +148,10 @@ pub(super) async fn run(
             Err(ExitError::new(Exit::Usage, message))
         }
         Command::Set { domain, settings } => {
-            let site = client.patch(&path_of(&domain), &json!(settings)).await?;
-            output.print(&site, described)
+            let site = client
+                .patch::<SiteDocument>(&path_of(&domain), &SitePatch::from(settings))
+                .await?;
+            output.show(&site, |body| described(&body.domain, &site.json))
         }
     }
 }

@@ -1,11 +1,15 @@
 //! `ringtail status`: the node that is asked, then the ring as all nodes see it.
 
 use clap::Args;
-use serde_json::{Value, json};
+use ringtail_api_model::{
+    ArchiveHealthDocument, BackfillsDocument, HealthSummaryDocument, IngestProblemsDocument,
+    LocalGroupDocument, MirrorDocument, MoveTargetDocument, RebalanceDocument, RingDocument,
+    RingGroupDocument, SiteBackfillDocument, StatusDocument,
+};
 
 use super::{
-    client::Client,
-    output::{Output, field, listing, table},
+    client::{Client, Reply},
+    output::{Output, cell, cells, field_rows, field_table, table},
 };
 use crate::exit::{Exit, ExitError};
 
@@ -17,43 +21,38 @@ pub(super) async fn run(
     client: &Client,
     output: Output,
 ) -> Result<(), ExitError> {
-    let mut status = client.get("/api/v1/status").await?;
-    let ring = client.get("/api/v1/ring").await?;
-    if let Some(fields) = status.as_object_mut() {
-        fields.insert("ring".to_owned(), ring);
+    let status = client.get::<StatusDocument>("/api/v1/status").await?;
+    let ring = client.get::<RingDocument>("/api/v1/ring").await?;
+    let mut both = status.json.clone();
+    if let Some(fields) = both.as_object_mut() {
+        fields.insert("ring".to_owned(), ring.json);
     }
-    output.print(&status, render)?;
-    exit(&status).map_or(Ok(()), |exit| Err(ExitError::silent(exit)))
+    output.print(&both, |_| render(&status, &ring.body))?;
+    exit(&status.body.summary).map_or(Ok(()), |exit| Err(ExitError::silent(exit)))
 }
 
 /// What scripts are told; nothing when all is well.
-fn exit(status: &Value) -> Option<Exit> {
-    let code = status.pointer("/summary/exit_code")?;
+fn exit(summary: &HealthSummaryDocument) -> Option<Exit> {
     let mut exits = [Exit::Settling, Exit::AtRisk, Exit::Stopped].into_iter();
-    exits.find(|exit| *code == json!(*exit as u8))
+    exits.find(|exit| summary.exit_code == *exit as u8)
 }
 
-fn render(status: &Value) -> String {
-    let nothing = json!({});
-    let ring = status.get("ring").unwrap_or(&nothing);
+fn render(reply: &Reply<StatusDocument>, ring: &RingDocument) -> String {
+    let status = &reply.body;
     let sections = [
-        summary(&status["summary"]),
-        this_node(status),
-        overlooked_proxies(&status["collecting"]),
-        left_out(&status["collecting"]),
-        drops_not_kept(&status["collecting"], "this node was started"),
-        archive(status),
-        renewals(&status["renewals"]),
-        listing(
-            status,
-            "lists",
-            &["list", "published", "package", "version"],
-        ),
+        summary(&status.summary),
+        this_node(reply),
+        overlooked_proxies(&status.collecting),
+        left_out(&status.collecting),
+        drops_not_kept(status.collecting.drops_not_kept, "this node was started"),
+        archive(&status.archive),
+        renewals(&status.renewals),
+        field_table!(status.lists; list, published, package, version),
         nodes(ring),
         groups(ring),
         groups_here(status),
-        mirror(status),
-        plan(ring),
+        mirror(status.mirror.as_ref()),
+        plan(&ring.plan),
     ];
     let shown: Vec<&str> = sections
         .iter()
@@ -63,35 +62,24 @@ fn render(status: &Value) -> String {
     shown.join("\n")
 }
 
-/// What a node shows of its own replicas.
-const LOCAL_COLUMNS: [&str; 5] = ["group", "applied", "floor", "sites_active", "sites_dirty"];
-
-/// What a node shows of the mirror of groups that it leads.
-const MIRROR_COLUMNS: [&str; 5] = ["group", "through", "lag", "sites_left", "failure"];
-
 /// How the ring is and what to do, the worst first.
-fn summary(summary: &Value) -> String {
-    let text = |line: &Value| line.as_str().unwrap_or_default().to_owned();
-    let mut lines: Vec<String> = summary.get("text").map(text).into_iter().collect();
-    lines.extend(rows(summary, "also", text));
-    lines.iter().map(|line| format!("{line}\n")).collect()
+fn summary(summary: &HealthSummaryDocument) -> String {
+    let lines = std::iter::once(&summary.text).chain(&summary.also);
+    lines
+        .filter(|line| !line.is_empty())
+        .map(|line| format!("{line}\n"))
+        .collect()
 }
 
-fn this_node(status: &Value) -> String {
-    let fields = status.get("node").and_then(Value::as_object);
-    let rows: Vec<Vec<String>> = fields
-        .into_iter()
-        .flatten()
-        .map(|(name, _)| vec![name.clone(), field(&status["node"], name)])
-        .collect();
-    let (state, version) = (field(status, "state"), field(status, "version"));
+fn this_node(status: &Reply<StatusDocument>) -> String {
+    let rows = field_rows(status.raw("node"));
+    let StatusDocument { state, version, .. } = &status.body;
     table(&["this node", &format!("{state} ({version})")], &rows)
 }
 
 /// Proxies that hide their visitors; nothing when there are none.
-fn overlooked_proxies(collecting: &Value) -> String {
-    let address = |proxy: &Value| proxy.as_str().unwrap_or_default().to_owned();
-    let proxies = rows(collecting, "overlooked_proxies", address).join(", ");
+fn overlooked_proxies(collecting: &IngestProblemsDocument) -> String {
+    let proxies = collecting.overlooked_proxies.join(", ");
     match proxies.is_empty() {
         true => String::new(),
         false => format!(
@@ -101,8 +89,8 @@ fn overlooked_proxies(collecting: &Value) -> String {
 }
 
 /// Parts of events that were not understood since the start; nothing when there are none.
-fn left_out(collecting: &Value) -> String {
-    let parts = collecting["left_out"].as_object().into_iter().flatten();
+fn left_out(collecting: &IngestProblemsDocument) -> String {
+    let parts = collecting.left_out.iter();
     let parts: Vec<Vec<String>> = parts
         .map(|(part, events)| vec![part.clone(), events.to_string()])
         .collect();
@@ -113,66 +101,71 @@ fn left_out(collecting: &Value) -> String {
 }
 
 /// Drops that no rule brings back; nothing when there are none.
-pub(super) fn drops_not_kept(document: &Value, since: &str) -> String {
-    match document["drops_not_kept"].as_u64() {
-        None | Some(0) => String::new(),
-        Some(events) => format!(
+pub(super) fn drops_not_kept(events: u64, since: &str) -> String {
+    match events {
+        0 => String::new(),
+        events => format!(
             "{events} dropped events came too fast to be kept since {since}: reprocessing cannot count them\n"
         ),
     }
 }
 
-fn archive(status: &Value) -> String {
-    let archive = &status["archive"];
-    let rows: Vec<Vec<String>> = ["location", "is_reached", "failure"]
-        .iter()
-        .map(|name| vec![(*name).to_owned(), field(archive, name)])
-        .collect();
+fn archive(archive: &ArchiveHealthDocument) -> String {
+    let rows = [
+        cells!["location", archive.location],
+        cells!["is_reached", archive.is_reached],
+        cells!["failure", archive.failure],
+    ];
     table(&["archive", ""], &rows)
 }
 
-fn groups_here(status: &Value) -> String {
-    let row = |group: &Value| LOCAL_COLUMNS.map(|column| field(group, column)).to_vec();
+fn groups_here(status: &StatusDocument) -> String {
+    let row = |group: &LocalGroupDocument| {
+        cells![
+            group.group,
+            group.applied,
+            group.floor,
+            group.sites_active,
+            group.sites_dirty
+        ]
+    };
     let header = ["group here", "applied", "floor", "active", "dirty"];
-    table(&header, &rows(status, "groups", row))
+    table(&header, &rows(&status.groups, row))
 }
 
 /// Sites that are derived anew so that filters see all of their past; nothing when there are none.
-fn renewals(renewals: &Value) -> String {
-    let row = |site: &Value| {
-        let built = site["progress"].as_f64();
-        let built = built.map(|built| format!("{:.0} %", built * 100.0));
-        let state = [field(site, "state"), built.unwrap_or_default()].join(" ");
-        vec![
-            field(site, "site"),
-            state.trim_end().to_owned(),
-            reason(site, "reason"),
-        ]
+fn renewals(renewals: &BackfillsDocument) -> String {
+    let row = |site: &SiteBackfillDocument| {
+        let built = site
+            .progress
+            .map(|built| format!(" {:.0} %", built * 100.0));
+        let state = site.state.clone() + &built.unwrap_or_default();
+        cells![site.site, state, reason(&site.reason)]
     };
-    let sites = rows(renewals, "sites", row);
+    let sites = rows(&renewals.sites, row);
     if sites.is_empty() {
         return String::new();
     }
-    let counts = ["building", "waiting", "refused"].map(|state| renewals[state].as_u64());
-    let all: u64 = counts.iter().flatten().sum();
+    let all = renewals.building + renewals.waiting + renewals.refused;
     let table = table(&["derived anew", "", ""], &sites);
-    match all.saturating_sub(sites.len() as u64) {
+    match all.saturating_sub(sites.len()) {
         0 => table,
         more => format!("{table}and {more} more\n"),
     }
 }
 
 /// How the mirror is, and how far it is with the groups that the node leads.
-fn mirror(status: &Value) -> String {
-    let mirror = &status["mirror"];
-    if mirror.is_null() {
+fn mirror(mirror: Option<&MirrorDocument>) -> String {
+    let Some(mirror) = mirror else {
         return "mirror: none\n".to_owned();
-    }
-    let (state, keyspace) = (field(mirror, "state"), field(mirror, "keyspace"));
-    let said = reason(mirror, "error");
-    let groups = listing(mirror, "groups", &MIRROR_COLUMNS);
-    let waiting = rows(mirror, "groups", |group| group["sites_waiting"].as_u64());
-    let waiting = match waiting.into_iter().flatten().sum::<u64>() {
+    };
+    let MirrorDocument {
+        state, keyspace, ..
+    } = mirror;
+    let said = reason(&mirror.error);
+    let groups = field_table!(mirror.groups; group, through, lag, sites_left, failure);
+    let waiting = mirror.groups.iter().map(|group| group.sites_waiting);
+    let waiting = match waiting.sum::<usize>() {
         0 => String::new(),
         sites => format!(
             "the lag waits for the next checkpoint of {sites} of the sites, ten minutes at most\n"
@@ -181,36 +174,32 @@ fn mirror(status: &Value) -> String {
     format!("mirror: {state}, keyspace {keyspace} {said}\n{groups}{waiting}")
 }
 
-fn nodes(ring: &Value) -> String {
+fn nodes(ring: &RingDocument) -> String {
     let header = [
         "node", "state", "health", "zone", "http", "grpc", "peer", "level", "leads", "replicas",
         "spooled", "clock ms", "",
     ];
-    let row = |node: &Value| {
-        let mut row: Vec<String> = [
-            "id",
-            "state",
-            "health",
-            "zone",
-            "http",
-            "grpc",
-            "peer",
-            "feature_level",
-            "leads",
-            "replicas",
-            "spool_files",
-            "clock_offset_ms",
+    let rows = rows(&ring.nodes, |node| {
+        cells![
+            node.id,
+            node.state,
+            node.health,
+            node.zone,
+            node.http,
+            node.grpc,
+            node.peer,
+            node.feature_level,
+            node.leads,
+            node.replicas,
+            node.spool_files,
+            node.clock_offset_ms,
+            reason(&node.silent_because)
         ]
-        .iter()
-        .map(|name| field(node, name))
-        .collect();
-        row.push(reason(node, "silent_because"));
-        row
-    };
-    table(&header, &rows(ring, "nodes", row))
+    });
+    table(&header, &rows)
 }
 
-fn groups(ring: &Value) -> String {
+fn groups(ring: &RingDocument) -> String {
     let header = [
         "group",
         "leader",
@@ -223,109 +212,115 @@ fn groups(ring: &Value) -> String {
         "target",
         "",
     ];
-    let row = |group: &Value| {
-        vec![
-            field(group, "group"),
-            field(group, "leader"),
-            field(group, "term"),
-            field(group, "committed"),
-            field(group, "applied"),
-            numbers(group, "voters"),
-            numbers(group, "learners"),
+    let rows = rows(&ring.groups, |group| {
+        cells![
+            group.group,
+            group.leader,
+            group.term,
+            group.committed,
+            group.applied,
+            group.voters,
+            group.learners,
             lags(group),
-            numbers(group, "target"),
-            reason(group, "unknown"),
+            group.target,
+            reason(&group.unknown)
         ]
-    };
-    table(&header, &rows(ring, "groups", row))
+    });
+    table(&header, &rows)
 }
 
 /// What is on its way, and how far it has come.
-fn plan(ring: &Value) -> String {
-    let nothing = json!({});
-    let plan = ring.get("plan").unwrap_or(&nothing);
-    if plan.get("done") == Some(&json!(true)) {
+fn plan(plan: &RebalanceDocument) -> String {
+    if plan.done {
         return "plan: every group is where it should be\n".to_owned();
     }
-    let progress = |node: &Value| {
-        let (id, voter) = (field(node, "node"), node.get("voter") == Some(&json!(true)));
-        match voter {
+    let progress = |node: &MoveTargetDocument| {
+        let id = node.node;
+        match node.voter {
             true => format!("{id} votes"),
-            false => format!("{id} has {} %", field(node, "percent")),
+            false => format!("{id} has {} %", cell(&node.percent)),
         }
     };
-    let row = |step: &Value| {
-        vec![
-            field(step, "group"),
-            numbers(step, "from"),
-            numbers(step, "to"),
-            rows(step, "nodes", progress).join(", "),
+    let moves = rows(&plan.moves, |step| {
+        cells![
+            step.group,
+            step.from,
+            step.to,
+            rows(&step.nodes, progress).join(", ")
         ]
-    };
-    let moves = table(&["moving", "from", "to", "log"], &rows(plan, "moves", row));
-    format!("{moves}\n{}\n", field(plan, "text"))
+    });
+    let moves = table(&["moving", "from", "to", "log"], &moves);
+    format!("{moves}\n{}\n", plan.text)
 }
 
-fn lags(group: &Value) -> String {
-    let replica = |replica: &Value| format!("{}:{}", field(replica, "node"), field(replica, "lag"));
-    rows(group, "replicas", replica).join(" ")
-}
-
-fn numbers(document: &Value, list: &str) -> String {
-    let numbers = rows(document, list, ToString::to_string);
-    match numbers.is_empty() {
-        true => "-".to_owned(),
-        false => numbers.join(","),
-    }
+fn lags(group: &RingGroupDocument) -> String {
+    rows(&group.replicas, |replica| {
+        format!("{}:{}", replica.node, cell(&replica.lag))
+    })
+    .join(" ")
 }
 
 /// Nothing to say is said with nothing.
-fn reason(document: &Value, name: &str) -> String {
-    let text = document.get(name).and_then(Value::as_str);
-    text.unwrap_or_default().to_owned()
+fn reason(text: &Option<String>) -> &str {
+    text.as_deref().unwrap_or_default()
 }
 
-fn rows<T>(document: &Value, list: &str, row: impl FnMut(&Value) -> T) -> Vec<T> {
-    let items = document.get(list).and_then(Value::as_array);
-    items.into_iter().flatten().map(row).collect()
+fn rows<T, R>(items: &[T], row: impl FnMut(&T) -> R) -> Vec<R> {
+    items.iter().map(row).collect()
 }
 
 #[cfg(test)]
 mod tests {
+    use serde_json::json;
+
     use super::*;
 
     #[test]
     fn a_ring_is_shown_with_what_is_unknown_and_why() {
         let status = json!({
-            "summary": {"exit_code": 11, "text": "1 of 3 nodes does not answer", "also": ["full"]},
-            "state": "ready", "version": "1", "node": {"id": 1}, "groups": [],
-            "collecting": {
-                "overlooked_proxies": ["10.0.0.7"], "left_out": {"revenue": 12}, "drops_not_kept": 1016,
-            },
-            "mirror": {"state": "up", "groups": [{"sites_waiting": 2}, {"sites_waiting": 1}]},
-            "renewals": {"building": 1, "waiting": 5, "refused": 1, "sites": [
-                {"site": "a.example", "state": "building", "progress": 0.416, "reason": null},
-                {"site": "b.example", "state": "refused", "progress": null, "reason": "no archive"},
-            ]},
-            "ring": {
-                "nodes": [{"id": 2, "state": "active", "silent_because": "no answer within 1s"}],
-                "groups": [
-                    {"group": 4, "leader": 1, "term": 7, "voters": [1, 2, 3], "target": [1, 2, 3],
-                     "replicas": [{"node": 1, "lag": 0}, {"node": 2, "lag": null}]},
-                    {"group": 5, "leader": null, "unknown": "it has no leader now", "voters": [2]},
-                ],
-                "plan": {"done": false, "text": "on their way: 4", "moves": [
-                    {"group": 4, "from": [1], "to": [1, 2],
-                     "nodes": [{"node": 1, "voter": true}, {"node": 2, "percent": 40}]},
-                ]},
-            },
+        "summary": {"condition": "at_risk", "exit_code": 11, "text": "1 of 3 nodes does not answer", "also": ["full"]},
+        "state": "ready", "version": "1", "ingest": "open", "groups": [], "archive": {"is_reached": true},
+        "node": {
+            "id": 1, "cluster": "c", "sites": 0, "keys": 0,
+            "bytes_in_flight": 0, "log_bytes": 0, "kept_log_bytes": 0, "store_bytes": 0,
+        },
+        "collecting": {
+            "overlooked_proxies": ["10.0.0.7"], "left_out": {"revenue": 12}, "drops_not_kept": 1016,
+        },
+        "mirror": {"state": "up", "nodes": [], "keyspace": "k", "groups": [
+            {"group": 1, "through": 5, "lag": 1, "sites_left": 0, "sites_waiting": 2},
+                {"group": 2, "through": 5, "lag": 1, "sites_left": 0, "sites_waiting": 1},
+        ]},
+        "renewals": {"building": 1, "waiting": 5, "refused": 1, "sites": [
+            {"site": "a.example", "state": "building", "progress": 0.416, "reason": null},
+            {"site": "b.example", "state": "refused", "progress": null, "reason": "no archive"},
+        ]},
         });
-        let text = render(&status);
+        let ring = json!({
+            "replicas_max": 3, "feature_level": 6, "feature_gate": 6,
+            "nodes": [{
+                "id": 2, "state": "active", "zone": "", "http": "", "grpc": "", "peer": "", "joined": "0",
+                "feature_level": 6, "leads": 0, "leads_metadata": false, "replicas": 2,
+                "heard": false, "silent_because": "no answer within 1s",
+            }],
+            "groups": [
+                {"group": 4, "leader": 1, "term": 7, "voters": [1, 2, 3], "target": [1, 2, 3], "learners": [],
+                 "hosts": [], "settled": false, "replicas": [{"node": 1, "lag": 0}, {"node": 2, "lag": null}]},
+                {"group": 5, "leader": null, "unknown": "it has no leader now", "voters": [2], "target": [2],
+                 "learners": [], "hosts": [], "settled": true, "replicas": []},
+            ],
+            "plan": {"done": false, "text": "on their way: 4", "waiting": 0, "moves": [
+                {"group": 4, "from": [1], "to": [1, 2],
+                 "nodes": [{"node": 1, "voter": true}, {"node": 2, "voter": false, "percent": 40}]},
+            ]},
+        });
+        let status = Reply::parse(status).unwrap();
+        let text = render(&status, &serde_json::from_value(ring).unwrap());
         let first = "1 of 3 nodes does not answer\nfull\n\nthis node  ready (1)\n";
         assert!(text.starts_with(first), "{text}");
-        assert_eq!(exit(&status), Some(Exit::AtRisk));
+        assert_eq!(exit(&status.body.summary), Some(Exit::AtRisk));
         // An earlier version says nothing of it.
-        assert_eq!(exit(&Value::Null), None);
+        assert_eq!(exit(&HealthSummaryDocument::default()), None);
         for expect in [
             "not in trusted_proxies: 10.0.0.7",
             "revenue",

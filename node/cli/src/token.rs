@@ -1,12 +1,9 @@
 //! `ringtail token …`
 
 use clap::{Args, Subcommand};
-use serde_json::json;
+use ringtail_api_model::{JoinTokenDocument, NewJoinToken};
 
-use super::{
-    client::Client,
-    output::{Output, field},
-};
+use super::{client::Client, output::Output};
 use crate::exit::ExitError;
 
 #[derive(Args)]
@@ -37,7 +34,12 @@ pub(super) async fn run(
         name,
         expires_hours,
     } = arguments.command;
-    let body = json!({"name": name, "expires_hours": expires_hours});
-    let token = client.post("/api/v1/ring/tokens", &body).await?;
-    output.print(&token, |token| field(token, "token"))
+    let body = NewJoinToken {
+        name,
+        expires_hours: Some(expires_hours),
+    };
+    let token = client
+        .post::<JoinTokenDocument>("/api/v1/ring/tokens", &body)
+        .await?;
+    output.show(&token, |token| token.token.clone())
 }

@@ -2,8 +2,9 @@
 
 use std::{cmp::Reverse, collections::BTreeMap};
 
-use serde::{Deserialize, Serialize};
-use serde_json::{Value, json};
+use ringtail_api_model::ImportChunkReceipt;
+use serde::Serialize;
+use serde_json::json;
 
 use super::super::output::{Output, remark, table};
 use crate::exit::ExitError;
@@ -24,21 +25,20 @@ const OTHER_HOST: &str = "other_host";
 const HOSTS_SHOWN_MAX: usize = 10;
 
 /// What became of the lines of a log.
-#[derive(Default, Deserialize, Serialize)]
+#[derive(Default, Serialize)]
 pub(super) struct Counts {
-    #[serde(default)]
     lines: u64,
     accepted: u64,
     duplicates: u64,
     dropped: BTreeMap<String, u64>,
     /// A last line that is still being written waits for the next import.
-    #[serde(default, skip_serializing_if = "is_zero")]
+    #[serde(skip_serializing_if = "is_zero")]
     unfinished: u64,
-    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[serde(skip_serializing_if = "Option::is_none")]
     form: Option<String>,
-    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     other_hosts: BTreeMap<String, u64>,
-    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[serde(skip_serializing_if = "Option::is_none")]
     first_unread: Option<Unread>,
 }
 
@@ -48,18 +48,27 @@ const fn is_zero(count: &u64) -> bool {
 }
 
 /// The first line that was not understood.
-#[derive(Deserialize, Serialize)]
+#[derive(Serialize)]
 struct Unread {
     line: u64,
     text: String,
 }
 
 /// What the server says of so many lines.
-pub(super) fn counts_of(answer: Value, lines: u64) -> Result<Counts, ExitError> {
-    let counts: Result<Counts, _> = serde_json::from_value(answer);
-    counts
-        .map(|counts| Counts { lines, ..counts })
-        .map_err(|error| ExitError::failure(format!("the server's answer: {error}")))
+pub(super) fn counts_of(answer: ImportChunkReceipt, lines: u64) -> Counts {
+    Counts {
+        lines,
+        accepted: answer.accepted,
+        duplicates: answer.duplicates,
+        dropped: answer.dropped,
+        unfinished: 0,
+        form: answer.form,
+        other_hosts: answer.other_hosts,
+        first_unread: answer.first_unread.map(|first| Unread {
+            line: first.line,
+            text: first.text,
+        }),
+    }
 }
 
 impl Counts {

@@ -4,7 +4,7 @@ use std::borrow::Cow;
 
 use indicatif::ProgressBar;
 use ringtail_access_log::{ImportPosition, default_source};
-use serde_json::{Value, json};
+use ringtail_api_model::{FinishedImport, ImportPositionDocument, ImportReference};
 
 use super::super::{
     client::{Client, encoded},
@@ -81,7 +81,7 @@ impl Reading<'_> {
                 path.push_str("&dry_run=true");
             }
             let answer = self.client.post_bytes(&path, chunk.bytes).await?;
-            counts.add(counts_of(answer, chunk.lines)?);
+            counts.add(counts_of(answer.body, chunk.lines));
             server = log.chunks.position();
             is_changed = true;
         }
@@ -89,8 +89,13 @@ impl Reading<'_> {
             counts.leave_unfinished();
         }
         if is_changed && !self.is_trial {
-            let body = json!({"site": site, "source": source});
-            self.client.post("/api/v1/imports/finish", &body).await?;
+            let body = ImportReference {
+                site: site.to_owned(),
+                source,
+            };
+            self.client
+                .post::<FinishedImport>("/api/v1/imports/finish", &body)
+                .await?;
         }
         Ok(counts)
     }
@@ -127,16 +132,18 @@ impl Reading<'_> {
 
     /// Where an import stands.
     async fn start(&self, site: &str, source: &str) -> Result<ImportPosition, ExitError> {
-        let body = json!({"site": site, "source": source});
-        let mark = self.client.post("/api/v1/imports", &body).await?;
-        let lines = mark.get("line").and_then(Value::as_u64);
-        let hash = mark
-            .get("hash")
-            .and_then(Value::as_str)
-            .and_then(|text| hex::decode(text).ok())
-            .and_then(|bytes| <[u8; 32]>::try_from(bytes).ok());
-        match (lines, hash) {
-            (Some(lines), Some(hash)) => Ok(ImportPosition { lines, hash }),
+        let body = ImportReference {
+            site: site.to_owned(),
+            source: source.to_owned(),
+        };
+        let reply = self
+            .client
+            .post::<ImportPositionDocument>("/api/v1/imports", &body)
+            .await?;
+        let (mark, lines) = (reply.json, reply.body.line);
+        let hash = hex::decode(reply.body.hash).ok();
+        match hash.and_then(|bytes| <[u8; 32]>::try_from(bytes).ok()) {
+            Some(hash) => Ok(ImportPosition { lines, hash }),
             _ => Err(ExitError::failure(format!(
                 "the server's import position is not understood: {mark}"
             ))),
