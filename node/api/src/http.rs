@@ -4,6 +4,7 @@ mod answers;
 mod app;
 mod archive;
 mod assets;
+mod authorization;
 mod backups;
 mod encoding;
 mod erasures;
@@ -20,6 +21,7 @@ mod query;
 mod records;
 mod reprocess;
 mod ring;
+mod routes;
 mod session;
 mod sign_in;
 mod sites;
@@ -40,7 +42,7 @@ use ringtail_membership::{Health, NodeState};
 use ringtail_proto::ErrorKind;
 use ringtail_services::{
     ApiError,
-    access::{Access, Caller, secret_in},
+    access::{Access, secret_in},
 };
 
 use self::error::HttpError;
@@ -58,35 +60,22 @@ const JSON_BYTES_MAX: usize = 64 << 10;
 
 /// Adds every route but the beacons'.
 pub(crate) fn configure(config: &mut web::ServiceConfig) {
-    let json = web::JsonConfig::default()
-        .limit(JSON_BYTES_MAX)
-        .error_handler(|error, _| HttpError::from(json_error(&error)).into());
     let query = web::QueryConfig::default().error_handler(|error, _| {
         HttpError::from(ApiError::invalid(format!("query string: {error}"))).into()
     });
     let body = web::PayloadConfig::new(JSON_BYTES_MAX);
-    config.app_data(json).app_data(query).app_data(body);
-    health::configure(config);
-    sites::configure(config);
-    erasures::configure(config);
-    keys::configure(config);
-    records::configure(config);
-    links::configure(config);
-    forecasts::configure(config);
-    sign_in::configure(config);
-    session::configure(config);
-    imports::configure(config);
-    query::configure(config);
-    events::configure(config);
-    export::configure(config);
-    status::configure(config);
-    ring::configure(config);
-    archive::configure(config);
-    backups::configure(config);
-    subscribe::configure(config);
-    reprocess::configure(config);
-    assets::configure(config);
+    config
+        .app_data(json_config(JSON_BYTES_MAX))
+        .app_data(query)
+        .app_data(body);
+    routes::register(config);
     config.default_service(web::to(nothing));
+}
+
+fn json_config(bytes_max: usize) -> web::JsonConfig {
+    web::JsonConfig::default()
+        .limit(bytes_max)
+        .error_handler(|error, _| HttpError::from(json_error(&error)).into())
 }
 
 /// GET of what is nowhere is answered among the dashboard's files.
@@ -97,7 +86,7 @@ async fn nothing(request: HttpRequest) -> Result<HttpResponse, HttpError> {
 
 /// The routes of a node that replays its log: health, metrics, and a refusal for everything else.
 pub(crate) fn configure_replaying(config: &mut web::ServiceConfig) {
-    health::configure_replaying(config);
+    routes::register_replaying(config);
     config.default_service(web::to(async || -> Result<HttpResponse, HttpError> {
         let message = "the node replays its log";
         Err(ApiError::new(ErrorKind::Unavailable, message).into())
@@ -123,11 +112,6 @@ where
         }
         Ok(answer)
     }
-}
-
-/// The caller of a request.
-pub(crate) fn caller(access: &Access, request: &HttpRequest) -> Result<Caller, ApiError> {
-    access.caller(&secret(access, request)?)
 }
 
 /// What a request shows to be let in, accepted or not: a header, else the cookie of a browser that is signed in.

@@ -4,11 +4,12 @@ mod sign_in_links;
 
 use std::sync::Arc;
 
+use ringtail_api_model::{AccessPolicy, CallerScope};
 use ringtail_metadata::{Actor, Directory, Key, KeyRefusal, OpenedLink, Scope, Site};
 use ringtail_proto::{ErrorKind, SiteId};
 use ringtail_threads::Clock;
 
-use crate::error::ApiError;
+use crate::{error::ApiError, wire::api_scope};
 
 pub use sign_in_links::{LIFETIME, SignInLinks};
 
@@ -30,6 +31,47 @@ pub enum Caller {
 }
 
 impl Access {
+    /// Checks the part of an access policy that does not depend on the request body.
+    ///
+    /// `domain` is the site that the request path names, if any. Without it, only the caller's permission is checked, and
+    /// the service checks the site later.
+    pub fn authorize(
+        &self,
+        caller: &Caller,
+        policy: AccessPolicy,
+        domain: Option<&str>,
+    ) -> Result<(), ApiError> {
+        let needed = match policy {
+            AccessPolicy::Public | AccessPolicy::OptionalWriteKey | AccessPolicy::AnyCaller => {
+                return Ok(());
+            }
+            AccessPolicy::AnyKey if caller.has_key() => return Ok(()),
+            AccessPolicy::ViewSite if !caller.has_key() => {
+                return domain.map_or(Ok(()), |domain| self.shown_site(caller, domain).map(drop));
+            }
+            AccessPolicy::AnyKey
+            | AccessPolicy::ViewSite
+            | AccessPolicy::ReadSite
+            | AccessPolicy::SqlSession => Scope::Read,
+            AccessPolicy::WriteSite => Scope::Write,
+            AccessPolicy::AdminSite => Scope::Admin,
+            AccessPolicy::AdminGlobal => return caller.require(Scope::Admin, None),
+            AccessPolicy::Peer => {
+                return Err(ApiError::new(
+                    ErrorKind::Forbidden,
+                    "only nodes of the ring may make this call",
+                ));
+            }
+        };
+        match domain {
+            // A key for all sites may name a site that this node has not heard of yet; the service waits for it.
+            Some(domain) if caller.require(needed, None).is_err() => {
+                self.site(caller, needed, domain).map(drop)
+            }
+            _ => caller.require(needed, caller.site()),
+        }
+    }
+
     pub(crate) fn new(directory: Arc<Directory>, clock: Arc<dyn Clock>) -> Self {
         Self { directory, clock }
     }
@@ -120,6 +162,14 @@ pub fn secret_in(authorization: Option<&str>) -> Result<&str, ApiError> {
 }
 
 impl Caller {
+    /// Returns the caller's permission.
+    pub fn scope(&self) -> CallerScope {
+        match self {
+            Self::Key(key) => api_scope(key.scope),
+            Self::Link(_) => CallerScope::Link,
+        }
+    }
+
     /// Refuses what the key does not permit; no site asks for all sites.
     pub fn require(&self, needed: Scope, site: Option<SiteId>) -> Result<(), ApiError> {
         let key = match self {

@@ -6,23 +6,25 @@ mod settings_pusher;
 
 use std::sync::Arc;
 
+use ringtail_api_model::{
+    GoalDocument, KeyDocument, KeyListParameters, KeyPage, NewApiKey, NewGoal, SiteDocument,
+    SitePatch,
+};
 use ringtail_metadata::{
     Command, Directory, Domain, GoalCondition, GoalId, KeyId, Metadata, MetadataError,
     OptionsChange, Outcome, Scope, Secret, Site,
 };
 use ringtail_proto::{ErrorKind, SiteId, UnixMillis};
 use ringtail_threads::Clock;
-use serde::{Deserialize, Serialize};
 
 use crate::{
     access::{Access, Caller},
     error::ApiError,
 };
 
-pub(crate) use documents::Time;
-pub use documents::{GoalDocument, KeyDocument, SiteDocument};
+use documents::{describe_goal, describe_key, describe_site};
 pub(crate) use records::filters_of;
-pub use records::{NewLink, RecordDocument, Written};
+pub use records::{RecordDocument, Written};
 pub use settings_pusher::SettingsPusher;
 
 pub(crate) const DAY_MS: i64 = 86_400_000;
@@ -44,91 +46,6 @@ pub struct Admin {
     pub(crate) settings: Arc<SettingsPusher>,
     /// The source of the current time.
     pub clock: Arc<dyn Clock>,
-}
-
-/// A change of a site; what is none stays.
-#[derive(Clone, Debug, Default, Serialize, Deserialize)]
-#[serde(deny_unknown_fields, default)]
-pub struct SiteChange {
-    /// The new domain.
-    pub domain: Option<String>,
-    /// All other names from now on.
-    pub aliases: Option<Vec<String>>,
-    /// Whether the site stops collecting events.
-    pub paused: Option<bool>,
-    /// The inactivity after which a visit ends.
-    pub visit_timeout_minutes: Option<u16>,
-    /// The custom properties that reports can group by.
-    pub property_keys: Option<Vec<String>>,
-    /// The query parameters that are kept in page paths.
-    pub allowed_query_parameters: Option<Vec<String>>,
-    /// Further origins that may send events.
-    pub allowed_origins: Option<Vec<String>>,
-    /// Whether events from other origins are dropped.
-    pub check_origin: Option<bool>,
-    /// Whether events without consent are dropped.
-    pub require_consent: Option<bool>,
-    /// Whether events with the Do Not Track header are dropped.
-    pub obey_do_not_track: Option<bool>,
-    /// A sale that is confirmed late has the source of the buyer's last visit.
-    pub keep_source: Option<bool>,
-    /// 0 keeps events for ever.
-    pub archive_days: Option<u32>,
-}
-
-/// A goal to be added: exactly one of event and page.
-#[derive(Clone, Debug, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub struct NewGoal {
-    /// The name shown in reports.
-    pub name: String,
-    /// The event name that completes the goal.
-    #[serde(default)]
-    pub event: Option<String>,
-    /// The path pattern that completes the goal.
-    #[serde(default)]
-    pub page: Option<String>,
-}
-
-/// A key to be added.
-#[derive(Clone, Debug, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub struct NewKey {
-    /// Domain; none for all sites.
-    #[serde(default)]
-    pub site: Option<String>,
-    /// The permissions of the key.
-    pub scope: String,
-    /// A label for the key.
-    #[serde(default)]
-    pub name: String,
-    /// The lifetime in days. Without it the key does not expire.
-    #[serde(default)]
-    pub expires_days: Option<u32>,
-    /// Milliseconds since the Unix epoch; not together with `expires_days`.
-    #[serde(default)]
-    pub expires_unix_ms: Option<i64>,
-}
-
-/// Which keys are asked for; a ring may have millions.
-#[derive(Clone, Debug, Default, Deserialize)]
-#[serde(deny_unknown_fields, default)]
-pub struct WantedKeys {
-    /// Domain; none for all keys.
-    pub site: Option<String>,
-    /// Those after the key of this id.
-    pub after: Option<String>,
-    /// The maximum number of keys.
-    pub limit: Option<usize>,
-}
-
-/// Some keys, in the order of their making.
-#[derive(Clone, Debug, Serialize)]
-pub struct KeyPage {
-    /// The keys of this page.
-    pub keys: Vec<KeyDocument>,
-    /// What to ask `after` for those that follow; none when there are no more.
-    pub next: Option<String>,
 }
 
 impl Admin {
@@ -164,7 +81,7 @@ impl Admin {
         &self,
         caller: &Caller,
         domain: &str,
-        change: SiteChange,
+        change: SitePatch,
     ) -> Result<SiteDocument, ApiError> {
         let site = self.access.site(caller, Scope::Admin, domain)?.id;
         if let Some(domain) = &change.domain {
@@ -189,7 +106,7 @@ impl Admin {
             self.execute(caller, Command::SetKeepsSource { site, keeps_source })
                 .await?;
         }
-        let options = change.options()?;
+        let options = options_change(change)?;
         if options != OptionsChange::default() {
             let change = options;
             self.execute(caller, Command::SetSiteOptions { site, change })
@@ -245,7 +162,12 @@ impl Admin {
         let site = self.access.shown_site(caller, domain)?;
         let goals = site.settings.goals.iter();
         Ok(goals
-            .map(|goal| GoalDocument::new(goal, &site).shown_to(caller))
+            .map(|goal| describe_goal(goal, &site))
+            // A shared link does not reveal the names of keys.
+            .map(|goal| GoalDocument {
+                made_by: goal.made_by.filter(|_| caller.has_key()),
+                ..goal
+            })
             .collect())
     }
 
@@ -253,7 +175,7 @@ impl Admin {
     pub async fn add_key(
         &self,
         caller: &Caller,
-        key: NewKey,
+        key: NewApiKey,
     ) -> Result<(KeyDocument, Secret), ApiError> {
         let site = match &key.site {
             Some(domain) => Some(self.access.site(caller, Scope::Admin, domain)?.id),
@@ -269,7 +191,7 @@ impl Admin {
             ))
         })?;
         let key = ringtail_metadata::NewKey {
-            expires: key.expires(self.clock.now()),
+            expires: key_expiry(&key, self.clock.now()),
             name: key.name,
             scope,
             site,
@@ -279,7 +201,7 @@ impl Admin {
     }
 
     /// Lists one page of keys.
-    pub fn keys(&self, caller: &Caller, wanted: &WantedKeys) -> Result<KeyPage, ApiError> {
+    pub fn keys(&self, caller: &Caller, wanted: &KeyListParameters) -> Result<KeyPage, ApiError> {
         let site = match &wanted.site {
             Some(domain) => Some(self.access.site(caller, Scope::Admin, domain)?.id),
             None => {
@@ -324,7 +246,7 @@ impl Admin {
     }
 
     fn document(&self, site: &Site) -> SiteDocument {
-        SiteDocument::new(site, self.directory.archive_days(site.id))
+        describe_site(site, self.directory.archive_days(site.id))
     }
 
     pub(crate) fn site(&self, site: SiteId) -> Result<Arc<Site>, ApiError> {
@@ -335,7 +257,7 @@ impl Admin {
     fn goal(&self, site: SiteId, goal: GoalId) -> Result<GoalDocument, ApiError> {
         let gone = || ApiError::new(ErrorKind::NotFound, format!("goal {goal} is gone"));
         let site = self.site(site)?;
-        let found = site.goal(goal).map(|goal| GoalDocument::new(goal, &site));
+        let found = site.goal(goal).map(|goal| describe_goal(goal, &site));
         found.ok_or_else(gone)
     }
 
@@ -347,7 +269,7 @@ impl Admin {
 
     fn key_document(&self, key: &ringtail_metadata::Key) -> KeyDocument {
         let site = key.site.and_then(|site| self.directory.site(site));
-        KeyDocument::new(key, site.as_deref())
+        describe_key(key, site.as_deref())
     }
 }
 
@@ -360,28 +282,24 @@ fn domains(names: &[String]) -> Result<Vec<Domain>, MetadataError> {
     names.iter().map(|name| Domain::parse(name)).collect()
 }
 
-impl SiteChange {
-    fn options(self) -> Result<OptionsChange, ApiError> {
-        let allowed_origins = self.allowed_origins.as_deref().map(domains).transpose()?;
-        Ok(OptionsChange {
-            visit_timeout_minutes: self.visit_timeout_minutes,
-            property_keys: self.property_keys,
-            allowed_query_parameters: self.allowed_query_parameters,
-            allowed_origins,
-            check_origin: self.check_origin,
-            require_consent: self.require_consent,
-            obey_do_not_track: self.obey_do_not_track,
-        })
-    }
+fn options_change(change: SitePatch) -> Result<OptionsChange, ApiError> {
+    let allowed_origins = change.allowed_origins.as_deref().map(domains).transpose()?;
+    Ok(OptionsChange {
+        visit_timeout_minutes: change.visit_timeout_minutes,
+        property_keys: change.property_keys,
+        allowed_query_parameters: change.allowed_query_parameters,
+        allowed_origins,
+        check_origin: change.check_origin,
+        require_consent: change.require_consent,
+        obey_do_not_track: change.obey_do_not_track,
+    })
 }
 
-impl NewKey {
-    fn expires(&self, now: UnixMillis) -> Option<UnixMillis> {
-        let days = self
-            .expires_days
-            .map(|days| now.0 + i64::from(days) * DAY_MS);
-        self.expires_unix_ms.or(days).map(UnixMillis)
-    }
+fn key_expiry(key: &NewApiKey, now: UnixMillis) -> Option<UnixMillis> {
+    let days = key
+        .expires_days
+        .map(|days| now.0 + i64::from(days) * DAY_MS);
+    key.expires_unix_ms.or(days).map(UnixMillis)
 }
 
 impl From<MetadataError> for ApiError {

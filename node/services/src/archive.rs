@@ -8,17 +8,20 @@ mod wishes;
 use std::{future::ready, sync::Arc};
 
 use futures::{StreamExt as _, stream};
+use ringtail_api_model::{
+    ArchiveCheckDocument, ArchiveDocument, ArchiveObjectDocument, ArchiveRunDocument,
+    GroupArchiveDocument, ObjectCheckDocument,
+};
 use ringtail_archive::{Archive as Store, ArchiveError, Table, Verified, verify};
 use ringtail_history::Archivist;
 use ringtail_metadata::Scope;
 use ringtail_partition::Partitions;
 use ringtail_proto::{ErrorKind, GroupId, UnixMillis, stored::ArchiveObject};
-use serde_json::{Value, json};
 
 use crate::{
     access::{Access, Caller},
-    admin::Time,
     error::ApiError,
+    wire::api_time,
 };
 
 pub use erased_rows::withouts;
@@ -38,7 +41,7 @@ pub struct Archive {
 
 impl Archive {
     /// How far each group is archived, and the objects.
-    pub fn document(&self, caller: &Caller) -> Result<Value, ApiError> {
+    pub fn document(&self, caller: &Caller) -> Result<ArchiveDocument, ApiError> {
         caller.require(Scope::Admin, None)?;
         let mut groups = Vec::new();
         for group in self.partitions.hosted() {
@@ -47,38 +50,38 @@ impl Archive {
                 continue;
             };
             let objects = self.partitions.archive_objects(group).unwrap_or_default();
-            groups.push(json!({
-                "group": group,
-                "sealed": state.sealed,
-                "settled": state.settled,
-                "unsealed": state.unsealed,
-                "objects": objects.iter().map(object_document).collect::<Vec<_>>(),
-            }));
+            groups.push(GroupArchiveDocument {
+                group: group.0,
+                sealed: state.sealed.map(|index| index.0),
+                settled: state.settled.map(|index| index.0),
+                unsealed: state.unsealed.map(|index| index.0),
+                objects: objects.iter().map(object_document).collect(),
+            });
         }
-        Ok(json!({
-            "location": self.past.location(),
-            "is_reached": self.past.is_reached(),
-            "groups": groups,
-        }))
+        Ok(ArchiveDocument {
+            location: self.past.location(),
+            is_reached: self.past.is_reached(),
+            groups,
+        })
     }
 
     /// Seals what is settled of the groups that this node leads.
-    pub async fn seal(&self, caller: &Caller) -> Result<Value, ApiError> {
+    pub async fn seal(&self, caller: &Caller) -> Result<ArchiveRunDocument, ApiError> {
         caller.require(Scope::Admin, None)?;
         self.reached()?;
         let archivist = self.past.archivist().ok_or_else(not_reached)?;
         let round = archivist.run_once(true).await;
-        Ok(json!({
-            "seals": round.seals,
-            "visits": round.visits,
-            "copies": round.copies,
-            "merges": round.merges,
-            "failures": round.failures,
-        }))
+        Ok(ArchiveRunDocument {
+            seals: round.seals,
+            visits: round.visits,
+            copies: round.copies,
+            merges: round.merges,
+            failures: round.failures,
+        })
     }
 
     /// Reads all objects and says what is wrong with them.
-    pub async fn verify(&self, caller: &Caller) -> Result<Value, ApiError> {
+    pub async fn verify(&self, caller: &Caller) -> Result<ArchiveCheckDocument, ApiError> {
         caller.require(Scope::Admin, None)?;
         let archive = self.reached()?;
         let verified = stream::iter(self.all_objects()).map(|object| {
@@ -91,12 +94,14 @@ impl Archive {
             }
         });
         let verified = verified.buffer_unordered(VERIFIED_AT_ONCE);
-        let objects: Vec<Value> = verified.filter_map(ready).collect().await;
-        let is_wrong = |object: &&Value| object.get("error").is_some_and(|error| !error.is_null());
-        Ok(json!({
-            "wrong": objects.iter().filter(is_wrong).count(),
-            "objects": objects,
-        }))
+        let objects: Vec<ObjectCheckDocument> = verified.filter_map(ready).collect().await;
+        Ok(ArchiveCheckDocument {
+            wrong: objects
+                .iter()
+                .filter(|object| object.error.is_some())
+                .count(),
+            objects,
+        })
     }
 
     fn all_objects(&self) -> Vec<ArchiveObject> {
@@ -135,31 +140,29 @@ fn verdict(
     verified: Result<Verified, ArchiveError>,
     archivist: Option<&Archivist>,
     object: &ArchiveObject,
-) -> Value {
+) -> ObjectCheckDocument {
     let is_replaced = match (&verified, archivist) {
         (Err(ArchiveError::Damaged { .. } | ArchiveError::Missing { .. }), Some(archivist)) => {
             archivist.note_damaged(object).unwrap_or_default()
         }
         _ => false,
     };
-    let mut document = object_document(object);
-    if let Some(fields) = document.as_object_mut() {
-        let error = verified.err().map(|error| error.to_string());
-        fields.insert("error".to_owned(), json!(error));
-        fields.insert("is_replaced".to_owned(), json!(is_replaced));
+    ObjectCheckDocument {
+        object: object_document(object),
+        error: verified.err().map(|error| error.to_string()),
+        is_replaced,
     }
-    document
 }
 
-fn object_document(object: &ArchiveObject) -> Value {
-    json!({
-        "path": String::from_utf8_lossy(&object.path),
-        "table": Table::from_stored(object.table).map(Table::name),
-        "rows": object.rows,
-        "bytes": object.bytes,
-        "first_index": object.first_index,
-        "last_index": object.last_index,
-        "from": Time(UnixMillis(object.first_ms)),
-        "to": Time(UnixMillis(object.last_ms)),
-    })
+fn object_document(object: &ArchiveObject) -> ArchiveObjectDocument {
+    ArchiveObjectDocument {
+        path: String::from_utf8_lossy(&object.path).into_owned(),
+        table: Table::from_stored(object.table).map(|table| table.name().to_owned()),
+        rows: object.rows,
+        bytes: object.bytes,
+        first_index: object.first_index,
+        last_index: object.last_index,
+        from: api_time(UnixMillis(object.first_ms)),
+        to: api_time(UnixMillis(object.last_ms)),
+    }
 }

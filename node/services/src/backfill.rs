@@ -18,7 +18,6 @@ use ringtail_proto::{
     ErrorKind, HourStart, RowReadError, RowReader as _, SiteGeneration, SiteId, SiteRow,
 };
 use ringtail_threads::spawn_background;
-use serde_json::{Value, json};
 use tokio::time::{Instant, sleep};
 
 use self::renewals::Renewal;
@@ -211,13 +210,12 @@ impl Renewer {
     /// Has the successor read once all replicas hold it.
     async fn carry_on(&self, site: &Site, generation: u32) -> Result<Renewal, ApiError> {
         let built = self.reprocess.progress(site, generation).await?;
-        if built.get("is_complete") != Some(&json!(true)) {
-            let progress = built.get("progress").and_then(Value::as_f64);
+        if !built.is_complete {
             return match self.reprocess.check_past(site).await {
                 Err(error) if error.kind == ErrorKind::Conflict => {
                     self.give_up(site, generation, error.message).await
                 }
-                _ => Ok(Renewal::Building(progress.unwrap_or_default())),
+                _ => Ok(Renewal::Building(built.progress)),
             };
         }
         if let Some(loss) = self.loss(site, generation).await? {

@@ -12,13 +12,12 @@ mod upload;
 use std::sync::Arc;
 
 use parking_lot::Mutex;
+use ringtail_api_model::{LatestBackup, NewBackup};
 use ringtail_archive::Location;
 use ringtail_metadata::{BACKUP_PLACE_BYTES_MAX, Metadata, Scope};
 use ringtail_peers::Peers;
 use ringtail_proto::ErrorKind;
 use ringtail_threads::Clock;
-use serde::Deserialize;
-use serde_json::{Value, json};
 
 use self::{job::Job, running::Running};
 use crate::{
@@ -45,17 +44,9 @@ pub struct Backups {
     pub(crate) last: Arc<Mutex<Option<Arc<Running>>>>,
 }
 
-/// A backup to be made.
-#[derive(Clone, Debug, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub struct NewBackup {
-    /// Where it goes: `s3://…` or `file:///…`.
-    pub to: String,
-}
-
 impl Backups {
     /// Begins a backup, which then goes on by itself.
-    pub fn begin(&self, caller: &Caller, wanted: &NewBackup) -> Result<Value, ApiError> {
+    pub fn begin(&self, caller: &Caller, wanted: &NewBackup) -> Result<LatestBackup, ApiError> {
         caller.require(Scope::Admin, None)?;
         if wanted.to.len() > BACKUP_PLACE_BYTES_MAX {
             let message =
@@ -81,13 +72,17 @@ impl Backups {
             running: Arc::clone(&running),
         };
         tokio::spawn(job.run());
-        Ok(json!({"backup": running.document()}))
+        Ok(LatestBackup {
+            backup: Some(running.document()),
+        })
     }
 
     /// How far the last backup is that this node was asked for; null when it was asked for none.
-    pub fn document(&self, caller: &Caller) -> Result<Value, ApiError> {
+    pub fn document(&self, caller: &Caller) -> Result<LatestBackup, ApiError> {
         caller.require(Scope::Admin, None)?;
         let last = self.last.lock().clone();
-        Ok(json!({"backup": last.map(|last| last.document())}))
+        Ok(LatestBackup {
+            backup: last.map(|last| last.document()),
+        })
     }
 }

@@ -5,6 +5,9 @@ mod job;
 use std::sync::Arc;
 
 use ringtail_analytics::Subject;
+use ringtail_api_model::{
+    ErasureDocument, ErasureKind, ErasureList, ErasurePhase, NewErasure, NodePurgeDocument, TextId,
+};
 use ringtail_gateway::visitor_of_client_id;
 use ringtail_membership::Vitals;
 use ringtail_metadata::{
@@ -12,15 +15,13 @@ use ringtail_metadata::{
     MetadataError, Outcome, Scope, Site,
 };
 use ringtail_proto::ErrorKind;
-use serde::Deserialize;
-use serde_json::{Map, Value, json};
 
 use crate::{
     access::{Access, Caller},
-    admin::Time,
     error::ApiError,
     mirror::Mirroring,
     reprocess::Reprocess,
+    wire::api_time,
 };
 
 pub(crate) use job::{Eraser, SEARCHES_MAX, Traces, cleansed};
@@ -39,18 +40,6 @@ pub struct Erasures {
     pub(crate) vitals: Arc<Vitals>,
 }
 
-/// Who is to be erased: exactly one of both.
-#[derive(Clone, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub struct NewErasure {
-    /// The id that the client sent for the visitor, or the visitor's number as subscriptions and the archive show it.
-    #[serde(default)]
-    pub visitor: Option<String>,
-    /// The user id that the client sent.
-    #[serde(default)]
-    pub user: Option<String>,
-}
-
 impl Erasures {
     /// Begins to erase somebody; who asks again while that goes on is told how far it is.
     pub async fn erase(
@@ -58,17 +47,21 @@ impl Erasures {
         caller: &Caller,
         domain: &str,
         wanted: NewErasure,
-    ) -> Result<Value, ApiError> {
+    ) -> Result<ErasureDocument, ApiError> {
         self.metadata.read_barrier().await?;
         let site = self.access.site(caller, Scope::Admin, domain)?;
-        let subject = wanted.subject(&site)?;
+        let subject = subject_of(&wanted, &site)?;
         self.reprocess.check_past(&site).await?;
         let site = site.id;
         self.begin(caller, Command::Erase { site, subject }).await
     }
 
     /// Deletes a site with all that it has. Its name is free at once.
-    pub async fn delete_site(&self, caller: &Caller, domain: &str) -> Result<Value, ApiError> {
+    pub async fn delete_site(
+        &self,
+        caller: &Caller,
+        domain: &str,
+    ) -> Result<ErasureDocument, ApiError> {
         caller.require(Scope::Admin, None)?;
         self.metadata.read_barrier().await?;
         let site = self.access.site(caller, Scope::Admin, domain)?;
@@ -83,7 +76,7 @@ impl Erasures {
     }
 
     /// How far an erasure is.
-    pub async fn document(&self, caller: &Caller, id: &str) -> Result<Value, ApiError> {
+    pub async fn document(&self, caller: &Caller, id: &str) -> Result<ErasureDocument, ApiError> {
         let unknown = || ApiError::new(ErrorKind::NotFound, format!("there is no erasure {id:?}"));
         let id = id.parse().map(ErasureId).map_err(|_| unknown())?;
         let erasure = self.metadata.directory().erasure(id);
@@ -92,7 +85,7 @@ impl Erasures {
     }
 
     /// All erasures that are remembered, the newest first.
-    pub async fn documents(&self, caller: &Caller) -> Result<Value, ApiError> {
+    pub async fn documents(&self, caller: &Caller) -> Result<ErasureList, ApiError> {
         let erasures = self.metadata.directory().erasures();
         let mut documents = Vec::new();
         for erasure in erasures
@@ -102,10 +95,12 @@ impl Erasures {
         {
             documents.push(self.document_of(erasure).await?);
         }
-        Ok(json!({"erasures": documents}))
+        Ok(ErasureList {
+            erasures: documents,
+        })
     }
 
-    async fn begin(&self, caller: &Caller, command: Command) -> Result<Value, ApiError> {
+    async fn begin(&self, caller: &Caller, command: Command) -> Result<ErasureDocument, ApiError> {
         let begun = self.metadata.execute(command, &caller.actor(), WHY).await?;
         let Outcome::Erasure(id) = begun else {
             return Err(ApiError::internal(format!("an erasure made {begun:?}")));
@@ -115,59 +110,55 @@ impl Erasures {
         self.document_of(&erasure).await
     }
 
-    async fn document_of(&self, erasure: &Erasure) -> Result<Value, ApiError> {
+    async fn document_of(&self, erasure: &Erasure) -> Result<ErasureDocument, ApiError> {
         let (state, progress) = match &erasure.stage {
-            ErasureStage::Asked => ("looking", json!(0.0)),
-            ErasureStage::Known => ("waiting", json!(0.0)),
-            ErasureStage::Building => {
-                let built = self.progress(erasure).await?;
-                (
-                    "building",
-                    built.get("progress").cloned().unwrap_or_default(),
-                )
-            }
-            ErasureStage::Clearing => ("clearing", json!(1.0)),
-            ErasureStage::Done(_) => ("done", json!(1.0)),
-            ErasureStage::Refused(_) => ("refused", Value::Null),
+            ErasureStage::Asked => (ErasurePhase::Looking, Some(0.0)),
+            ErasureStage::Known => (ErasurePhase::Waiting, Some(0.0)),
+            ErasureStage::Building => (ErasurePhase::Building, self.progress(erasure).await?),
+            ErasureStage::Clearing => (ErasurePhase::Clearing, Some(1.0)),
+            ErasureStage::Done(_) => (ErasurePhase::Done, Some(1.0)),
+            ErasureStage::Refused(_) => (ErasurePhase::Refused, None),
         };
         let is_site = erasure.subject == ErasureSubject::Site;
-        Ok(json!({
-            "id": erasure.id.to_string(),
-            "site": erasure.domain.to_string(),
-            "what": match erasure.subject {
-                ErasureSubject::Visitor(_) => "visitor",
-                ErasureSubject::User(_) => "user",
-                ErasureSubject::Site => "site",
+        Ok(ErasureDocument {
+            id: erasure.id.to_string(),
+            site: erasure.domain.to_string(),
+            what: match erasure.subject {
+                ErasureSubject::Visitor(_) => ErasureKind::Visitor,
+                ErasureSubject::User(_) => ErasureKind::User,
+                ErasureSubject::Site => ErasureKind::Site,
             },
-            "asked": Time(erasure.asked),
-            "until": (!is_site && erasure.stage != ErasureStage::Asked).then_some(Time(erasure.until)),
-            "linked_visitors": erasure.visitors.len(),
-            "state": state,
-            "reason": match &erasure.stage {
-                ErasureStage::Refused(reason) => Some(reason),
+            asked: api_time(erasure.asked),
+            until: (!is_site && erasure.stage != ErasureStage::Asked)
+                .then_some(api_time(erasure.until)),
+            linked_visitors: erasure.visitors.len(),
+            state,
+            reason: match &erasure.stage {
+                ErasureStage::Refused(reason) => Some(reason.clone()),
                 _ => None,
             },
-            "built": progress,
-            "done": match erasure.stage {
-                ErasureStage::Done(at) => Some(Time(at)),
+            built: progress,
+            done: match erasure.stage {
+                ErasureStage::Done(at) => Some(api_time(at)),
                 _ => None,
             },
-            "nodes": self.nodes(erasure),
-            "left_to_you": self.left(),
-        }))
+            nodes: self.nodes(erasure),
+            left_to_you: self.left().into_iter().map(str::to_owned).collect(),
+        })
     }
 
-    async fn progress(&self, erasure: &Erasure) -> Result<Map<String, Value>, ApiError> {
+    async fn progress(&self, erasure: &Erasure) -> Result<Option<f64>, ApiError> {
         let site = self.metadata.directory().site(erasure.site);
-        match site {
-            Some(site) => self.reprocess.progress(&site, erasure.generation).await,
-            None => Ok(Map::new()),
-        }
+        let Some(site) = site else {
+            return Ok(None);
+        };
+        let build = self.reprocess.progress(&site, erasure.generation).await?;
+        Ok(Some(build.progress))
     }
 
     /// When each node had cleared which place; null where it has not. A node whose disk has no room to clear its store says
     /// how much has to be free.
-    fn nodes(&self, erasure: &Erasure) -> Vec<Value> {
+    fn nodes(&self, erasure: &Erasure) -> Vec<NodePurgeDocument> {
         let nodes = self.metadata.directory().nodes();
         let nodes = nodes.iter().filter(|node| {
             let has_cleared = erasure.cleared.contains_key(&node.id);
@@ -175,17 +166,21 @@ impl Erasures {
         });
         let nodes = nodes.map(|node| {
             let cleared = erasure.cleared.get(&node.id);
-            let at = |place| cleared.and_then(|places| places.get(&place)).copied();
-            let places = ErasurePlace::ALL.into_iter();
-            let places = places.map(|place| (place.name().to_owned(), json!(at(place).map(Time))));
-            let mut document: Map<String, Value> = places.collect();
-            document.insert("node".to_owned(), json!(node.id.to_string()));
+            let at = |place| cleared?.get(&place).copied().map(api_time);
             let wanted = self.vitals.erasing_wants_bytes(node.id);
-            if wanted > 0 && erasure.is_open() && !erasure.is_cleared(node.id, ErasurePlace::Store)
-            {
-                document.insert("waits_for_free_bytes".to_owned(), json!(wanted));
+            let is_waiting = wanted > 0
+                && erasure.is_open()
+                && !erasure.is_cleared(node.id, ErasurePlace::Store);
+            NodePurgeDocument {
+                node: TextId(node.id.0),
+                spool: at(ErasurePlace::Spool),
+                state: at(ErasurePlace::State),
+                archive: at(ErasurePlace::Archive),
+                mirror: at(ErasurePlace::Mirror),
+                log: at(ErasurePlace::Log),
+                store: at(ErasurePlace::Store),
+                waits_for_free_bytes: is_waiting.then_some(wanted),
             }
-            Value::Object(document)
         });
         nodes.collect()
     }
@@ -206,23 +201,21 @@ impl Erasures {
     }
 }
 
-impl NewErasure {
-    fn subject(&self, site: &Site) -> Result<ErasureSubject, ApiError> {
-        let is_given = |text: &&String| !text.is_empty();
-        let visitor = self.visitor.as_ref().filter(is_given);
-        match (visitor, self.user.as_ref().filter(is_given)) {
-            (Some(visitor), None) => {
-                let named = visitor_of_client_id(site.id, site.settings.sketch_key, visitor);
-                // A client may have named somebody by a number, too: then all are meant, and all but one are nobody.
-                let visitors = std::iter::once(named.0).chain(numbers(visitor));
-                let hashes = visitors.map(Subject::visitor_hash);
-                Ok(ErasureSubject::Visitor(hashes.collect()))
-            }
-            (None, Some(user)) => Ok(ErasureSubject::User(Subject::user_hash(user.as_bytes()))),
-            _ => Err(ApiError::invalid(
-                "an erasure has either `visitor` or `user`",
-            )),
+fn subject_of(request: &NewErasure, site: &Site) -> Result<ErasureSubject, ApiError> {
+    let is_given = |text: &&String| !text.is_empty();
+    let visitor = request.visitor.as_ref().filter(is_given);
+    match (visitor, request.user.as_ref().filter(is_given)) {
+        (Some(visitor), None) => {
+            let named = visitor_of_client_id(site.id, site.settings.sketch_key, visitor);
+            // A client may have named somebody by a number, too: then all are meant, and all but one are nobody.
+            let visitors = std::iter::once(named.0).chain(numbers(visitor));
+            let hashes = visitors.map(Subject::visitor_hash);
+            Ok(ErasureSubject::Visitor(hashes.collect()))
         }
+        (None, Some(user)) => Ok(ErasureSubject::User(Subject::user_hash(user.as_bytes()))),
+        _ => Err(ApiError::invalid(
+            "an erasure has either `visitor` or `user`",
+        )),
     }
 }
 

@@ -3,6 +3,7 @@
 use std::{sync::Arc, time::Duration};
 
 use async_trait::async_trait;
+use ringtail_api_model::NodeFeature;
 use ringtail_forecast::{ForecastError, Forecaster, Post, Sender, SenderOptions, Source};
 use ringtail_metadata::Site;
 use ringtail_proto::{ErrorKind, UnixMillis};
@@ -37,9 +38,9 @@ impl Forecasting {
     }
 
     /// What the page may offer.
-    pub fn features(&self) -> Vec<&'static str> {
-        let mail = self.post.mailer.as_ref().map(|_| "mail");
-        ["forecast"].into_iter().chain(mail).collect()
+    pub fn features(&self) -> Vec<NodeFeature> {
+        let mail = self.post.mailer.as_ref().map(|_| NodeFeature::Mail);
+        [NodeFeature::Forecast].into_iter().chain(mail).collect()
     }
 
     /// Starts to look after alerts and mailed reports.

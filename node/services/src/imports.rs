@@ -9,6 +9,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use ringtail_access_log::ImportPosition;
+use ringtail_api_model::ImportChunkReceipt;
 use ringtail_gateway::{Gateway, ImportOptions, Importer, Pattern};
 use ringtail_membership::Health;
 use ringtail_metadata::{LEVEL_5, Scope, Site};
@@ -109,7 +110,7 @@ impl Imports {
         domain: &str,
         source: &str,
         chunk: ImportChunk,
-    ) -> Result<ImportCounts, ApiError> {
+    ) -> Result<ImportChunkReceipt, ApiError> {
         let site = self.site(caller, domain, source)?;
         let _permit = self.chunks.acquire().await.map_err(ApiError::internal)?;
         let position = match chunk.is_trial {
@@ -141,7 +142,7 @@ impl Imports {
         for event in batches.iter().flat_map(|batch| &batch.events) {
             counts.count(event.dropped.map_or(Verdict::Accepted, Verdict::Dropped));
         }
-        Ok(counts)
+        Ok(counts.into())
     }
 
     /// Ends an import for now: everything is merged into the hours it belongs to.
@@ -214,7 +215,7 @@ impl Imports {
         site: SiteId,
         mut batches: Vec<Batch>,
         mut counts: ImportCounts,
-    ) -> Result<ImportCounts, ApiError> {
+    ) -> Result<ImportChunkReceipt, ApiError> {
         for batch in &mut batches {
             mark_rules(&mut batch.events, &self.access.directory);
         }
@@ -231,7 +232,7 @@ impl Imports {
                 counts.count(verdict);
             }
         }
-        Ok(counts)
+        Ok(counts.into())
     }
 }
 

@@ -28,6 +28,7 @@ pub mod reprocess;
 pub mod ring;
 pub mod status;
 pub mod subscriptions;
+mod wire;
 
 pub use error::ApiError;
 pub use registry::{ServiceDeps, Services};

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
+use ringtail_api_model::{EventDocument, EventVisitDocument, LoggedEventDocument};
 use ringtail_gateway::{Gateway, event_id_of};
 use ringtail_membership::Health;
 use ringtail_metadata::Scope;
@@ -13,15 +14,14 @@ use ringtail_proto::{
     wire::peer,
 };
 use ringtail_raft::Body as RaftBody;
-use serde::Serialize;
 use tokio::{task::spawn_blocking, time::Instant};
 use uuid::Uuid;
 
 use crate::{
     access::{Access, Caller},
-    admin::Time,
     error::ApiError,
     read_path::{Freshness, GLANCE_WAIT_MAX, LocalReplicas, PeerReplicas, ViewAt},
+    wire::api_time,
 };
 
 /// Finds events by id.
@@ -34,39 +34,6 @@ pub struct Lookup {
     pub(crate) peers: PeerReplicas,
     pub(crate) log: Arc<dyn LogSource>,
     pub(crate) gateway: Arc<Gateway>,
-}
-
-/// What became of one event.
-#[derive(Debug, Serialize)]
-struct EventDocument {
-    id: String,
-    verdict: &'static str,
-    /// Why it was dropped.
-    reason: Option<&'static str>,
-    /// The log entry in which it was accepted first.
-    index: Option<u64>,
-    /// What the entry says about it; none once the log was purged up to there.
-    event: Option<EventFields>,
-    /// The visit it belongs to, as far as it is still known.
-    visit: Option<VisitFields>,
-}
-
-#[derive(Debug, Serialize)]
-struct EventFields {
-    name: String,
-    page: String,
-    hostname: String,
-    time: Time,
-    received: Time,
-    #[serde(skip)]
-    visitor: VisitorId,
-}
-
-#[derive(Debug, Serialize)]
-struct VisitFields {
-    visitor: String,
-    first: Time,
-    last: Time,
 }
 
 impl Lookup {
@@ -104,15 +71,15 @@ impl Lookup {
         };
         let event = self.read(site, index, id).await?;
         let visit = match &event {
-            Some(event) => self.visit(view, event.visitor, event.time.0).await?,
+            Some((event, visitor)) => self.visit(view, *visitor, UnixMillis(event.time.0)).await?,
             None => None,
         };
         json(&EventDocument {
             id: id.to_string(),
-            verdict: "accepted",
+            verdict: "accepted".to_owned(),
             reason: None,
             index: Some(index.0),
-            event,
+            event: event.map(|(event, _)| event),
             visit,
         })
     }
@@ -154,8 +121,8 @@ impl Lookup {
         };
         json(&EventDocument {
             id: id.to_string(),
-            verdict: "dropped",
-            reason: Some(reason.name()),
+            verdict: "dropped".to_owned(),
+            reason: Some(reason.name().to_owned()),
             index: None,
             event: None,
             visit: None,
@@ -168,7 +135,7 @@ impl Lookup {
         site: SiteId,
         index: LogIndex,
         id: EventId,
-    ) -> Result<Option<EventFields>, ApiError> {
+    ) -> Result<Option<(LoggedEventDocument, VisitorId)>, ApiError> {
         let group = self.local.group_of(site);
         let Ok(entries) = self.log.read(group, index, index, u64::MAX).await else {
             // Purged: the id outlives the log.
@@ -192,16 +159,16 @@ impl Lookup {
         view: ViewAt,
         visitor: VisitorId,
         time: UnixMillis,
-    ) -> Result<Option<VisitFields>, ApiError> {
+    ) -> Result<Option<EventVisitDocument>, ApiError> {
         let found = spawn_blocking(move || view.view.visit_at(visitor, time, &view.reader));
         let visit = found
             .await
             .map_err(ApiError::internal)?
             .map_err(ApiError::internal)?;
-        Ok(visit.map(|visit| VisitFields {
+        Ok(visit.map(|visit| EventVisitDocument {
             visitor: format!("{:016x}", visit.visitor.0),
-            first: Time(visit.first),
-            last: Time(visit.last),
+            first: api_time(visit.first),
+            last: api_time(visit.last),
         }))
     }
 }
@@ -216,7 +183,7 @@ fn fields_in(
     site: SiteId,
     id: EventId,
     received: UnixMillis,
-) -> Option<EventFields> {
+) -> Option<(LoggedEventDocument, VisitorId)> {
     let slices = batch.sites.iter().filter(|slice| slice.site == site.0);
     let event = slices
         .flat_map(|slice| &slice.events)
@@ -231,14 +198,14 @@ fn fields_in(
         0 => received,
         time => UnixMillis(time),
     };
-    Some(EventFields {
+    let document = LoggedEventDocument {
         name: text(event.name),
         page: text(event.page),
         hostname: text(event.hostname),
-        time: Time(time),
-        received: Time(received),
-        visitor: VisitorId(event.visitor),
-    })
+        time: api_time(time),
+        received: api_time(received),
+    };
+    Some((document, VisitorId(event.visitor)))
 }
 
 fn id_of(event: &StoredEvent) -> EventId {

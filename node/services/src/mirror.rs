@@ -9,6 +9,7 @@ use std::{
     time::Duration,
 };
 
+use ringtail_api_model::{GroupMirrorDocument, MirrorDocument};
 use ringtail_cassandra::{CassandraOptions, Mirror, MirrorState};
 use ringtail_metadata::{Directory, LEVEL_5, METADATA_GROUP, Metadata};
 use ringtail_mirror::{MirroredRows, Mirrorer, MirrorerOptions, RingMirror};
@@ -16,7 +17,6 @@ use ringtail_partition::Partitions;
 use ringtail_proto::{Generation, SiteId, UnixMillis};
 use ringtail_raft::RaftNode;
 use ringtail_threads::JobRunner;
-use serde_json::{Value, json};
 use tokio::{runtime::Handle, time::sleep};
 use uuid::Uuid;
 
@@ -136,32 +136,31 @@ impl Mirroring {
     }
 
     /// How it is, for operators; null when nothing is mirrored.
-    pub fn document(&self) -> Value {
-        let Some(place) = &self.place else {
-            return Value::Null;
-        };
+    pub fn document(&self) -> Option<MirrorDocument> {
+        let place = self.place.as_ref()?;
         let state = match place.mirror.state() {
             MirrorState::Connecting { .. } => "connecting",
             MirrorState::Up => "up",
             MirrorState::Paused { .. } => "paused",
         };
         let progress = place.mirrorer.get().map(|mirrorer| mirrorer.progress());
-        let groups = progress.into_iter().flatten().map(|(group, progress)| {
-            json!({
-                "group": group,
-                "through": progress.through,
-                "lag": progress.lag_entries(),
-                "sites_left": progress.sites_left,
-                "sites_waiting": progress.sites_waiting,
-                "failure": progress.failure,
-            })
-        });
-        json!({
-            "nodes": place.options.nodes,
-            "keyspace": place.options.keyspace,
-            "state": state,
-            "error": self.failure(),
-            "groups": groups.collect::<Vec<_>>(),
+        let groups = progress
+            .into_iter()
+            .flatten()
+            .map(|(group, progress)| GroupMirrorDocument {
+                group: group.0,
+                through: progress.through.0,
+                lag: progress.lag_entries(),
+                sites_left: progress.sites_left,
+                sites_waiting: progress.sites_waiting,
+                failure: progress.failure,
+            });
+        Some(MirrorDocument {
+            nodes: place.options.nodes.clone(),
+            keyspace: place.options.keyspace.clone(),
+            state: state.to_owned(),
+            error: self.failure(),
+            groups: groups.collect(),
         })
     }
 }

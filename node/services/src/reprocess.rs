@@ -5,25 +5,25 @@ mod difference;
 mod new_rules;
 mod replicas;
 
+use ringtail_api_model::{
+    BuildDocument, DiffDocument, DiffParameters, GenerationDocument, GenerationsDocument,
+    NewReprocess, NextGenerationDocument, ReprocessStep,
+};
 use ringtail_metadata::{
     Command, GenerationRecord, Metadata, MetadataError, Scope, Site, SitePast,
 };
 use ringtail_proto::{ErrorKind, SiteId};
-use serde::Deserialize;
-use serde_json::{Map, Value, json};
 
 use self::replicas::Replicas;
 use crate::{
     access::{Access, Caller},
-    admin::Time,
     error::ApiError,
     reports::Reports,
     ring::Surveyor,
+    wire::api_time,
 };
 
 pub(crate) use self::building::Building;
-
-pub use difference::Difference;
 
 /// The reason that the audit log shows.
 const WHY: &str = "asked through the API";
@@ -40,36 +40,6 @@ pub struct Reprocess {
     pub(crate) reports: Reports,
 }
 
-/// What is to be done about a site's history.
-#[derive(Clone, Debug, Default, Deserialize)]
-#[serde(deny_unknown_fields, default)]
-pub struct NewReprocess {
-    /// A rule file; none keeps the rules of the generation that is served.
-    pub rules: Option<String>,
-    /// Rules about events hold for those of this time and later: a date in the site's zone, or an instant.
-    pub from: Option<String>,
-    /// What the rules are called.
-    pub(crate) label: String,
-}
-
-/// A step of a site that is being reprocessed, or was.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
-#[serde(rename_all = "snake_case")]
-pub enum Step {
-    /// Build no further for now.
-    Pause,
-    /// Build on.
-    Resume,
-    /// Give the next generation up.
-    Cancel,
-    /// Serve the next generation, once all replicas hold it.
-    Switch,
-    /// Serve the former generation again.
-    Undo,
-    /// Give the former generation up.
-    Accept,
-}
-
 impl Reprocess {
     /// Begins another generation of a site.
     pub async fn begin(
@@ -77,7 +47,7 @@ impl Reprocess {
         caller: &Caller,
         domain: &str,
         wanted: NewReprocess,
-    ) -> Result<Value, ApiError> {
+    ) -> Result<GenerationsDocument, ApiError> {
         self.metadata.read_barrier().await?;
         // Read behind the barrier: the rules hold for settings up to those that are known now.
         let site = self.access.site(caller, Scope::Admin, domain)?;
@@ -93,13 +63,22 @@ impl Reprocess {
     }
 
     /// The generations of a site, and how far the next one is.
-    pub async fn document(&self, caller: &Caller, domain: &str) -> Result<Value, ApiError> {
+    pub async fn document(
+        &self,
+        caller: &Caller,
+        domain: &str,
+    ) -> Result<GenerationsDocument, ApiError> {
         let site = self.access.site(caller, Scope::Admin, domain)?;
         self.document_of(&site).await
     }
 
     /// Takes a step.
-    pub async fn take(&self, caller: &Caller, domain: &str, step: Step) -> Result<Value, ApiError> {
+    pub async fn take(
+        &self,
+        caller: &Caller,
+        domain: &str,
+        step: ReprocessStep,
+    ) -> Result<GenerationsDocument, ApiError> {
         self.metadata.read_barrier().await?;
         let site = self.access.site(caller, Scope::Admin, domain)?;
         let id = site.id;
@@ -115,15 +94,15 @@ impl Reprocess {
         let undone = former.filter(|former| Some(*former) > serving);
         let former = former.ok_or(MetadataError::NoFormerGeneration { site: id });
         let command = match step {
-            Step::Pause | Step::Resume => Command::PauseReprocess {
+            ReprocessStep::Pause | ReprocessStep::Resume => Command::PauseReprocess {
                 site: id,
-                is_paused: step == Step::Pause,
+                is_paused: step == ReprocessStep::Pause,
             },
-            Step::Cancel => Command::CancelReprocess {
+            ReprocessStep::Cancel => Command::CancelReprocess {
                 site: id,
                 generation: next?,
             },
-            Step::Switch => {
+            ReprocessStep::Switch => {
                 let generation = match (next, undone) {
                     (Err(_), Some(undone)) => undone,
                     (next, _) => next?,
@@ -137,11 +116,11 @@ impl Reprocess {
                     generation,
                 }
             }
-            Step::Undo => Command::SwitchGeneration {
+            ReprocessStep::Undo => Command::SwitchGeneration {
                 site: id,
                 generation: former?,
             },
-            Step::Accept => Command::AcceptGeneration {
+            ReprocessStep::Accept => Command::AcceptGeneration {
                 site: id,
                 former: former?,
             },
@@ -155,8 +134,8 @@ impl Reprocess {
         &self,
         caller: &Caller,
         domain: &str,
-        wanted: &Difference,
-    ) -> Result<Value, ApiError> {
+        wanted: &DiffParameters,
+    ) -> Result<DiffDocument, ApiError> {
         let site = self.access.site(caller, Scope::Admin, domain)?;
         let past = self.past(site.id)?;
         let (before, after) = match (&past.next, &past.former) {
@@ -166,14 +145,14 @@ impl Reprocess {
         };
         let generations = [before.generation, after.generation];
         let survey = self.surveyor.ask_about(&[site.id]).await;
-        let difference = wanted.ask(&self.reports, caller, domain, generations);
-        let mut difference = difference.await?;
+        let difference =
+            difference::compare(wanted, &self.reports, caller, domain, generations).await?;
         let nodes = survey.nodes.values().flatten();
-        let not_kept: u64 = nodes.map(|node| node.drops_not_kept).sum();
-        if let Some(fields) = difference.as_object_mut() {
-            fields.insert("drops_not_kept".to_owned(), not_kept.into());
-        }
-        Ok(difference)
+        let drops_not_kept = nodes.map(|node| node.drops_not_kept).sum();
+        Ok(DiffDocument {
+            drops_not_kept,
+            ..difference
+        })
     }
 
     /// Refuses a site of which not all events can be had any more.
@@ -195,7 +174,7 @@ impl Reprocess {
         &self,
         site: &Site,
         generation: u32,
-    ) -> Result<Map<String, Value>, ApiError> {
+    ) -> Result<BuildDocument, ApiError> {
         Ok(self.replicas(site).await?.document(generation))
     }
 
@@ -215,38 +194,34 @@ impl Reprocess {
         Ok(Replicas::new(site.id, &self.metadata.directory(), &survey))
     }
 
-    async fn document_of(&self, site: &Site) -> Result<Value, ApiError> {
+    async fn document_of(&self, site: &Site) -> Result<GenerationsDocument, ApiError> {
         let past = self.metadata.directory().past(site.id);
         let next = match past.as_ref().and_then(|past| past.next.as_ref()) {
-            Some(next) => {
-                let progress = self.progress(site, next.record.generation).await?;
-                let mut document = record_document(&next.record);
-                if let Some(fields) = document.as_object_mut() {
-                    fields.insert("is_paused".to_owned(), json!(next.is_paused));
-                    fields.extend(progress);
-                }
-                Some(document)
-            }
+            Some(next) => Some(NextGenerationDocument {
+                generation: record_document(&next.record),
+                is_paused: next.is_paused,
+                build: self.progress(site, next.record.generation).await?,
+            }),
             None => None,
         };
         let former = past.as_ref().and_then(|past| past.former.as_ref());
         let serving = past.as_ref().map(|past| record_document(&past.serving));
-        Ok(json!({
-            "site": site.domain.to_string(),
-            "serving": serving.unwrap_or_else(|| json!({"generation": 0, "label": ""})),
-            "former": former.map(record_document),
-            "next": next,
-        }))
+        Ok(GenerationsDocument {
+            site: site.domain.to_string(),
+            serving: serving.unwrap_or_default(),
+            former: former.map(record_document),
+            next,
+        })
     }
 }
 
-fn record_document(record: &GenerationRecord) -> Value {
-    json!({
-        "generation": record.generation,
-        "label": record.label,
-        "rules_bytes": record.rules.len(),
-        "created": Time(record.created),
-    })
+fn record_document(record: &GenerationRecord) -> GenerationDocument {
+    GenerationDocument {
+        generation: record.generation,
+        label: record.label.clone(),
+        rules_bytes: Some(record.rules.len()),
+        created: Some(api_time(record.created)),
+    }
 }
 
 fn nothing_to_compare(site: SiteId) -> ApiError {

@@ -9,6 +9,11 @@ mod survey;
 
 use std::{collections::BTreeMap, sync::Arc};
 
+use ringtail_api_model::{
+    AuditEntryDocument, AuditLogDocument, ChangedNodeDocument, GroupHashesDocument,
+    JoinTokenDocument, NewJoinToken, RingChange, RingDocument, RingSettingsDocument,
+    StateHashesDocument, TextId,
+};
 use ringtail_membership::Vitals;
 use ringtail_metadata::{
     Command, Metadata, NodeState, PeerReach, Scope, reconcile::drain_progress,
@@ -16,15 +21,13 @@ use ringtail_metadata::{
 use ringtail_partition::Partitions;
 use ringtail_peers::PeerState;
 use ringtail_proto::{ErrorKind, NodeId, SiteId, wire::peer::NodeLookReply};
-use serde::Deserialize;
-use serde_json::{Value, json};
 
 use self::{document::Seen, leaving::Leaving};
 use super::reprocess::Building;
 use crate::{
     access::{Access, Caller},
-    admin::Time,
     error::ApiError,
+    wire::api_time,
 };
 
 pub(crate) use gauges::measure_ring;
@@ -53,28 +56,13 @@ pub struct Ring {
     pub(crate) fingerprint: Arc<str>,
 }
 
-/// A join token to be made.
-#[derive(Clone, Debug, Default, Deserialize)]
-#[serde(deny_unknown_fields, default)]
-pub struct NewJoinToken {
-    pub(crate) name: String,
-    pub(crate) expires_hours: Option<u32>,
-}
-
-/// A change of the ring's settings.
-#[derive(Clone, Debug, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub struct RingChange {
-    pub(crate) replicas_max: u8,
-}
-
 impl Ring {
     /// Makes a token for one node; its text is shown this once.
     pub async fn create_token(
         &self,
         caller: &Caller,
         token: &NewJoinToken,
-    ) -> Result<Value, ApiError> {
+    ) -> Result<JoinTokenDocument, ApiError> {
         caller.require(Scope::Admin, None)?;
         self.can_be_joined()?;
         let lifetime_ms = u64::from(token.expires_hours.unwrap_or(TOKEN_HOURS)) * HOUR_MS;
@@ -83,12 +71,12 @@ impl Ring {
             .create_join_token(&token.name, lifetime_ms, &caller.actor(), WHY)
             .await?;
         let (token, secret) = made;
-        Ok(json!({
-            "id": token.id.0.to_string(),
-            "name": token.name,
-            "expires": Time(token.expires),
-            "token": format!("{}.{}", secret.expose(), self.fingerprint),
-        }))
+        Ok(JoinTokenDocument {
+            id: TextId(token.id.0),
+            name: token.name.clone(),
+            expires: api_time(token.expires),
+            token: format!("{}.{}", secret.expose(), self.fingerprint),
+        })
     }
 
     /// A token is of no use while nobody finds the nodes that are there.
@@ -108,7 +96,7 @@ impl Ring {
     }
 
     /// Nodes, groups, the plan, and sites that are derived anew; what only leaders know is asked from them.
-    pub async fn document(&self, caller: &Caller) -> Result<Value, ApiError> {
+    pub async fn document(&self, caller: &Caller) -> Result<RingDocument, ApiError> {
         caller.require(Scope::Admin, None)?;
         let building = Building::of(&self.metadata.directory());
         Ok(self.look(&building.sites()).await.ring(&building))
@@ -121,7 +109,7 @@ impl Ring {
         node: u64,
         state: NodeState,
         is_forced: bool,
-    ) -> Result<Value, ApiError> {
+    ) -> Result<ChangedNodeDocument, ApiError> {
         caller.require(Scope::Admin, None)?;
         let node = NodeId(node);
         let command = Command::SetNodeState {
@@ -142,11 +130,8 @@ impl Ring {
         let found = self.metadata.directory().node(node).ok_or_else(|| {
             ApiError::new(ErrorKind::NotFound, format!("there is no node {node}"))
         })?;
-        let mut document = self.look(&[]).await.node(&found);
-        if let Some(fields) = document.as_object_mut() {
-            fields.insert("warnings".to_owned(), json!(warnings));
-        }
-        Ok(document)
+        let node = self.look(&[]).await.node(&found);
+        Ok(ChangedNodeDocument { node, warnings })
     }
 
     /// What groups are left with when a node goes, if that is less; refused unless it is forced.
@@ -177,25 +162,25 @@ impl Ring {
     }
 
     /// Who changed what of the ring, of sites and of keys, when and why, newest first.
-    pub fn audit(&self, caller: &Caller, limit: usize) -> Result<Value, ApiError> {
+    pub fn audit(&self, caller: &Caller, limit: usize) -> Result<AuditLogDocument, ApiError> {
         caller.require(Scope::Admin, None)?;
         let records = self.metadata.audit(limit.min(AUDIT_RECORDS_MAX))?;
-        let records = records.into_iter().map(|record| {
-            json!({
-                "index": record.index,
-                "at": Time(record.at),
-                "who": record.who,
-                "what": record.what,
-                "why": record.why,
-                "refused": record.refused.map(|error| error.to_string()),
-            })
+        let records = records.into_iter().map(|record| AuditEntryDocument {
+            index: record.index.0,
+            at: api_time(record.at),
+            who: record.who,
+            what: record.what,
+            why: record.why,
+            refused: record.refused.map(|error| error.to_string()),
         });
-        Ok(json!({"records": records.collect::<Vec<_>>()}))
+        Ok(AuditLogDocument {
+            records: records.collect(),
+        })
     }
 
     /// The canonical state hash of every site of every replica here that is whole, each with the index that it belongs
     /// to: at equal indexes replicas have equal hashes. Reads all sites, so it is for checks and not for dashboards.
-    pub async fn hashes(&self, caller: &Caller) -> Result<Value, ApiError> {
+    pub async fn hashes(&self, caller: &Caller) -> Result<StateHashesDocument, ApiError> {
         caller.require(Scope::Admin, None)?;
         let mut groups = Vec::new();
         for group in self.partitions.hosted() {
@@ -203,24 +188,30 @@ impl Ring {
             if let Ok(hashes) = self.partitions.site_hashes(group).await {
                 let sites = hashes.sites.iter();
                 let sites = sites.map(|(site, hash)| (site.to_string(), hex::encode(hash)));
-                groups.push(json!({
-                    "group": group,
-                    "index": hashes.index,
-                    "sites": sites.collect::<BTreeMap<_, _>>(),
-                    "building": hashes.building.iter().map(ToString::to_string).collect::<Vec<_>>(),
-                }));
+                groups.push(GroupHashesDocument {
+                    group: group.0,
+                    index: hashes.index.0,
+                    sites: sites.collect(),
+                    building: hashes.building.iter().map(ToString::to_string).collect(),
+                });
             }
         }
-        Ok(json!({"groups": groups}))
+        Ok(StateHashesDocument { groups })
     }
 
     /// Sets the most replicas of a group.
-    pub async fn change(&self, caller: &Caller, change: &RingChange) -> Result<Value, ApiError> {
+    pub async fn change(
+        &self,
+        caller: &Caller,
+        change: &RingChange,
+    ) -> Result<RingSettingsDocument, ApiError> {
         caller.require(Scope::Admin, None)?;
         let replicas_max = change.replicas_max;
         let command = Command::SetReplicationFactor { replicas_max };
         self.metadata.execute(command, &caller.actor(), WHY).await?;
-        Ok(json!({"replicas_max": self.metadata.directory().replicas_max()}))
+        Ok(RingSettingsDocument {
+            replicas_max: self.metadata.directory().replicas_max(),
+        })
     }
 
     async fn look(&self, sites: &[SiteId]) -> Seen<'_> {

@@ -2,6 +2,10 @@
 
 use std::sync::Arc;
 
+use ringtail_api_model::{
+    BundledListDocument, IngestProblemsDocument, LocalGroupDocument, MetadataReplicaDocument,
+    NodeUsageDocument, StatusDocument,
+};
 use ringtail_checkpoint::CheckpointStore;
 use ringtail_gateway::Gateway;
 use ringtail_membership::{Health, Summary, data_directory::Identity, ingest};
@@ -10,16 +14,15 @@ use ringtail_partition::{PartitionStatus, Partitions};
 use ringtail_proto::GroupId;
 use ringtail_raft::{GroupMetrics, RaftNode};
 use ringtail_router::Router;
-use serde_json::{Value, json};
 
 use crate::{
     access::{Access, Caller},
-    admin::Time,
     archive::Past,
     backfill::Renewals,
     error::ApiError,
     mirror::Mirroring,
     ring::Overview,
+    wire::{api_time, node_ids},
 };
 
 /// Tells how the node is.
@@ -43,7 +46,7 @@ pub struct Status {
 
 impl Status {
     /// Returns the status of this node and its ring.
-    pub async fn document(&self, caller: &Caller) -> Result<Value, ApiError> {
+    pub async fn document(&self, caller: &Caller) -> Result<StatusDocument, ApiError> {
         caller.require(Scope::Admin, None)?;
         let store = Arc::clone(&self.store);
         let store_bytes = tokio::task::spawn_blocking(move || store.disk_bytes())
@@ -59,75 +62,96 @@ impl Status {
                     written + partition.value_bytes,
                 )
             });
-        Ok(json!({
-            "summary": Summary::of(&self.ring.known()).document(),
-            "state": self.health.state().name(),
-            "version": env!("CARGO_PKG_VERSION"),
-            "ingest": ingest(&self.router.gate(), &self.directory),
-            "node": {
-                "id": self.identity.node,
-                "cluster": self.identity.cluster,
-                "sites": self.directory.site_count(),
-                "keys": self.directory.key_count(),
-                "bytes_in_flight": self.router.bytes_in_flight(),
-                "log_bytes": log.log_bytes(),
-                "kept_log_bytes": log.kept_bytes(),
-                "store_bytes": store_bytes,
-                "write_amplification": (logged > 0).then(|| written as f64 / logged as f64),
+        let summary = Summary::of(&self.ring.known()).document();
+        let left_out = self.gateway.events_left_out().into_iter();
+        Ok(StatusDocument {
+            summary: serde_json::from_value(summary).map_err(ApiError::internal)?,
+            state: self.health.state().name().to_owned(),
+            version: env!("CARGO_PKG_VERSION").to_owned(),
+            ingest: ingest(&self.router.gate(), &self.directory).to_owned(),
+            node: NodeUsageDocument {
+                id: self.identity.node.0,
+                cluster: self.identity.cluster.to_string(),
+                sites: self.directory.site_count(),
+                keys: self.directory.key_count(),
+                bytes_in_flight: self.router.bytes_in_flight(),
+                log_bytes: log.log_bytes(),
+                kept_log_bytes: log.kept_bytes(),
+                store_bytes,
+                write_amplification: (logged > 0).then(|| written as f64 / logged as f64),
             },
-            "collecting": {
-                "overlooked_proxies": self.gateway.overlooked_proxies(),
-                "left_out": self.gateway.events_left_out(),
-                "drops_not_kept": self.gateway.drops_not_kept().values().sum::<u64>(),
+            collecting: IngestProblemsDocument {
+                overlooked_proxies: self
+                    .gateway
+                    .overlooked_proxies()
+                    .iter()
+                    .map(ToString::to_string)
+                    .collect(),
+                left_out: left_out
+                    .map(|(field, events)| (field.to_owned(), events))
+                    .collect(),
+                drops_not_kept: self.gateway.drops_not_kept().values().sum(),
             },
-            "archive": self.past.document(),
-            "renewals": self.renewals.document(&self.directory),
-            "lists": lists(),
-            "metadata": self.raft.group(GroupId(0)).map(|group| raft_document(&group.metrics())),
-            "mirror": self.mirroring.document(),
-            "groups": partitions.iter().map(|partition| self.group(partition)).collect::<Vec<_>>(),
-        }))
+            archive: self.past.document(),
+            renewals: self.renewals.document(&self.directory),
+            lists: lists(),
+            metadata: self
+                .raft
+                .group(GroupId(0))
+                .map(|group| raft_document(&group.metrics())),
+            mirror: self.mirroring.document(),
+            groups: partitions
+                .iter()
+                .map(|partition| self.group(partition))
+                .collect(),
+        })
     }
 
-    fn group(&self, partition: &PartitionStatus) -> Value {
+    fn group(&self, partition: &PartitionStatus) -> LocalGroupDocument {
         let raft = self
             .raft
             .group(partition.group)
             .map(|group| group.metrics());
-        json!({
-            "group": partition.group,
-            "leader": raft.as_ref().and_then(|raft| raft.leader),
-            "is_leader": partition.is_leader,
-            "applied": partition.applied,
-            "floor": partition.floor,
-            "purged": raft.as_ref().and_then(|raft| raft.purged).map(|position| position.index),
-            "stamp": Time(partition.stamp),
-            "sites_active": partition.active_sites,
-            "sites_dirty": partition.dirty_sites,
-            "sites_failing": partition.failing_sites,
-            "dirty_age_ms": partition.dirty_age_ms,
-            "late_age_ms": partition.late_age_ms,
-            "events": partition.events,
-            "checkpoints": partition.checkpoints,
-            "poisoned_entries": partition.poisoned_entries,
-            "write_amplification": partition.write_amplification(),
-            "failure": partition.failure,
-        })
+        LocalGroupDocument {
+            group: partition.group.0,
+            leader: raft
+                .as_ref()
+                .and_then(|raft| raft.leader)
+                .map(|node| node.0),
+            is_leader: partition.is_leader,
+            applied: partition.applied.map(|index| index.0),
+            floor: partition.floor.map(|index| index.0),
+            purged: raft
+                .as_ref()
+                .and_then(|raft| raft.purged)
+                .map(|position| position.index.0),
+            stamp: api_time(partition.stamp),
+            sites_active: partition.active_sites,
+            sites_dirty: partition.dirty_sites,
+            sites_failing: partition.failing_sites,
+            dirty_age_ms: partition.dirty_age_ms,
+            late_age_ms: partition.late_age_ms,
+            events: partition.events,
+            checkpoints: partition.checkpoints,
+            poisoned_entries: partition.poisoned_entries,
+            write_amplification: partition.write_amplification(),
+            failure: partition.failure.clone(),
+        }
     }
 }
 
 /// Which lists of browsers, robots and the like the binary carries, and of when.
-fn lists() -> Value {
+fn lists() -> Vec<BundledListDocument> {
     serde_json::from_str(ringtail_gateway::LISTS).unwrap_or_default()
 }
 
-fn raft_document(raft: &GroupMetrics) -> Value {
-    json!({
-        "term": raft.term,
-        "leader": raft.leader,
-        "applied": raft.applied.map(|position| position.index),
-        "floor": raft.floor.map(|position| position.index),
-        "purged": raft.purged.map(|position| position.index),
-        "voters": raft.voters,
-    })
+fn raft_document(raft: &GroupMetrics) -> MetadataReplicaDocument {
+    MetadataReplicaDocument {
+        term: raft.term,
+        leader: raft.leader.map(|node| node.0),
+        applied: raft.applied.map(|position| position.index.0),
+        floor: raft.floor.map(|position| position.index.0),
+        purged: raft.purged.map(|position| position.index.0),
+        voters: node_ids(&raft.voters),
+    }
 }

@@ -1,13 +1,13 @@
 //! `ringtail.v1.Admin`.
 
+use ringtail_api_model::{
+    GoalDocument, KeyDocument, KeyListParameters, NewApiKey, NewGoal, SiteDocument, SitePatch,
+};
 use ringtail_metadata::{Annotation, GoalId, Segment};
 use ringtail_proto::wire::v1::{self, admin_server::Admin as Service};
 use ringtail_services::{
     ApiError,
-    admin::{
-        Admin, GoalDocument, KeyDocument, NewGoal, NewKey, RecordDocument, SiteChange,
-        SiteDocument, WantedKeys,
-    },
+    admin::{Admin, RecordDocument},
     status::Status as StatusReport,
 };
 use serde_json::Value;
@@ -27,7 +27,7 @@ impl Service for AdminService {
         &self,
         request: Request<v1::AddSiteRequest>,
     ) -> Result<Response<v1::Site>, Status> {
-        let caller = caller(&self.admin.access, &request)?;
+        let caller = caller(&request)?;
         let v1::AddSiteRequest { domain, timezone } = request.into_inner();
         let timezone = if timezone.is_empty() {
             "UTC"
@@ -42,7 +42,7 @@ impl Service for AdminService {
         &self,
         request: Request<v1::ListSitesRequest>,
     ) -> Result<Response<v1::ListSitesResponse>, Status> {
-        let caller = caller(&self.admin.access, &request)?;
+        let caller = caller(&request)?;
         let sites = self
             .admin
             .sites(&caller)
@@ -56,11 +56,11 @@ impl Service for AdminService {
         &self,
         request: Request<v1::RenameSiteRequest>,
     ) -> Result<Response<v1::Site>, Status> {
-        let caller = caller(&self.admin.access, &request)?;
+        let caller = caller(&request)?;
         let v1::RenameSiteRequest { domain, to } = request.into_inner();
-        let change = SiteChange {
+        let change = SitePatch {
             domain: Some(to),
-            ..SiteChange::default()
+            ..SitePatch::default()
         };
         let site = self.admin.change_site(&caller, &domain, change).await?;
         Ok(Response::new(site_message(site)))
@@ -70,11 +70,11 @@ impl Service for AdminService {
         &self,
         request: Request<v1::PauseSiteRequest>,
     ) -> Result<Response<v1::Site>, Status> {
-        let caller = caller(&self.admin.access, &request)?;
+        let caller = caller(&request)?;
         let v1::PauseSiteRequest { domain, is_paused } = request.into_inner();
-        let change = SiteChange {
+        let change = SitePatch {
             paused: Some(is_paused),
-            ..SiteChange::default()
+            ..SitePatch::default()
         };
         let site = self.admin.change_site(&caller, &domain, change).await?;
         Ok(Response::new(site_message(site)))
@@ -84,7 +84,7 @@ impl Service for AdminService {
         &self,
         request: Request<v1::AddGoalRequest>,
     ) -> Result<Response<v1::SiteGoal>, Status> {
-        let caller = caller(&self.admin.access, &request)?;
+        let caller = caller(&request)?;
         let request = request.into_inner();
         let goal = NewGoal {
             name: request.name,
@@ -99,7 +99,7 @@ impl Service for AdminService {
         &self,
         request: Request<v1::ListGoalsRequest>,
     ) -> Result<Response<v1::ListGoalsResponse>, Status> {
-        let caller = caller(&self.admin.access, &request)?;
+        let caller = caller(&request)?;
         let goals = self.admin.goals(&caller, &request.into_inner().domain)?;
         let goals = goals.into_iter().map(goal_message).collect();
         Ok(Response::new(v1::ListGoalsResponse { goals }))
@@ -109,7 +109,7 @@ impl Service for AdminService {
         &self,
         request: Request<v1::RemoveGoalRequest>,
     ) -> Result<Response<v1::RemoveGoalResponse>, Status> {
-        let caller = caller(&self.admin.access, &request)?;
+        let caller = caller(&request)?;
         let v1::RemoveGoalRequest { domain, id } = request.into_inner();
         self.admin.remove_goal(&caller, &domain, GoalId(id)).await?;
         Ok(Response::new(v1::RemoveGoalResponse {}))
@@ -119,7 +119,7 @@ impl Service for AdminService {
         &self,
         request: Request<v1::AddSegmentRequest>,
     ) -> Result<Response<v1::SiteSegment>, Status> {
-        let caller = caller(&self.admin.access, &request)?;
+        let caller = caller(&request)?;
         let request = request.into_inner();
         let filters = serde_json::from_str(&request.filters_json);
         let segment = Segment {
@@ -135,7 +135,7 @@ impl Service for AdminService {
         &self,
         request: Request<v1::ListSegmentsRequest>,
     ) -> Result<Response<v1::ListSegmentsResponse>, Status> {
-        let caller = caller(&self.admin.access, &request)?;
+        let caller = caller(&request)?;
         let segments = self
             .admin
             .records::<Segment>(&caller, &request.into_inner().domain)?;
@@ -147,7 +147,7 @@ impl Service for AdminService {
         &self,
         request: Request<v1::AddAnnotationRequest>,
     ) -> Result<Response<v1::SiteAnnotation>, Status> {
-        let caller = caller(&self.admin.access, &request)?;
+        let caller = caller(&request)?;
         let request = request.into_inner();
         let annotation = Annotation::new(&request.at, request.text, non_empty(request.link));
         let annotation = annotation.map_err(ApiError::from)?;
@@ -160,7 +160,7 @@ impl Service for AdminService {
         &self,
         request: Request<v1::ListAnnotationsRequest>,
     ) -> Result<Response<v1::ListAnnotationsResponse>, Status> {
-        let caller = caller(&self.admin.access, &request)?;
+        let caller = caller(&request)?;
         let annotations = self
             .admin
             .records::<Annotation>(&caller, &request.into_inner().domain)?;
@@ -172,9 +172,9 @@ impl Service for AdminService {
         &self,
         request: Request<v1::AddKeyRequest>,
     ) -> Result<Response<v1::AddKeyResponse>, Status> {
-        let caller = caller(&self.admin.access, &request)?;
+        let caller = caller(&request)?;
         let request = request.into_inner();
-        let key = NewKey {
+        let key = NewApiKey {
             site: non_empty(request.domain),
             scope: request.scope,
             name: request.name,
@@ -192,10 +192,10 @@ impl Service for AdminService {
         &self,
         request: Request<v1::ListKeysRequest>,
     ) -> Result<Response<v1::ListKeysResponse>, Status> {
-        let caller = caller(&self.admin.access, &request)?;
+        let caller = caller(&request)?;
         let request = request.into_inner();
         let given = |text: String| Some(text).filter(|text| !text.is_empty());
-        let wanted = WantedKeys {
+        let wanted = KeyListParameters {
             site: given(request.domain),
             after: given(request.after),
             limit: (request.limit != 0).then_some(request.limit as usize),
@@ -211,7 +211,7 @@ impl Service for AdminService {
         &self,
         request: Request<v1::RevokeKeyRequest>,
     ) -> Result<Response<v1::Key>, Status> {
-        let caller = caller(&self.admin.access, &request)?;
+        let caller = caller(&request)?;
         let key = self
             .admin
             .revoke_key(&caller, &request.into_inner().id)
@@ -223,8 +223,8 @@ impl Service for AdminService {
         &self,
         request: Request<v1::StatusRequest>,
     ) -> Result<Response<v1::StatusResponse>, Status> {
-        let caller = caller(&self.status.access, &request)?;
-        let json = self.status.document(&caller).await?.to_string();
+        let caller = caller(&request)?;
+        let json = serde_json::json!(self.status.document(&caller).await?).to_string();
         Ok(Response::new(v1::StatusResponse { json }))
     }
 }
@@ -239,7 +239,7 @@ fn site_message(site: SiteDocument) -> v1::Site {
         domain: site.domain,
         timezone: site.timezone,
         is_paused: site.paused,
-        created_unix_ms: site.created.0.0,
+        created_unix_ms: site.created.0,
         aliases: site.aliases,
     }
 }
@@ -250,7 +250,7 @@ fn goal_message(goal: GoalDocument) -> v1::SiteGoal {
         name: goal.name,
         event_name: goal.event.unwrap_or_default(),
         page_pattern: goal.page.unwrap_or_default(),
-        since_unix_ms: goal.since.0.0,
+        since_unix_ms: goal.since.0,
         made_by: goal.made_by.unwrap_or_default(),
     }
 }
@@ -261,7 +261,7 @@ fn segment_message(segment: RecordDocument<Segment>) -> v1::SiteSegment {
         name: segment.record.name,
         filters_json: Value::Array(segment.record.filters).to_string(),
         made_by: segment.made_by.unwrap_or_default(),
-        made_unix_ms: segment.made_at.0.0,
+        made_unix_ms: segment.made_at.0,
     }
 }
 
@@ -272,7 +272,7 @@ fn annotation_message(annotation: RecordDocument<Annotation>) -> v1::SiteAnnotat
         text: annotation.record.text,
         link: annotation.record.link.unwrap_or_default(),
         made_by: annotation.made_by.unwrap_or_default(),
-        made_unix_ms: annotation.made_at.0.0,
+        made_unix_ms: annotation.made_at.0,
     }
 }
 
@@ -280,11 +280,11 @@ fn key_message(key: KeyDocument) -> v1::Key {
     v1::Key {
         id: key.id.0.to_string(),
         name: key.name,
-        scope: key.scope.to_owned(),
+        scope: key.scope.name().to_owned(),
         domain: key.site.unwrap_or_default(),
-        created_unix_ms: key.created.0.0,
-        expires_unix_ms: key.expires.map_or(0, |time| time.0.0),
-        last_used_unix_ms: key.last_used.map_or(0, |time| time.0.0),
+        created_unix_ms: key.created.0,
+        expires_unix_ms: key.expires.map_or(0, |time| time.0),
+        last_used_unix_ms: key.last_used.map_or(0, |time| time.0),
         is_revoked: key.revoked,
     }
 }

@@ -22,7 +22,7 @@ impl Service for ReportsService {
         &self,
         request: Request<QueryRequest>,
     ) -> Result<Response<QueryResponse>, Status> {
-        let caller = caller(&self.reports.access, &request)?;
+        let caller = caller(&request)?;
         let body = request.into_inner().json.into();
         let report = self.reports.query(&caller, body).await?;
         let json = String::from_utf8(report.into()).map_err(ApiError::internal)?;
@@ -35,7 +35,7 @@ impl Service for ReportsService {
         &self,
         request: Request<RealtimeRequest>,
     ) -> Result<Response<Self::RealtimeStream>, Status> {
-        let caller = caller(&self.realtime.access, &request)?;
+        let caller = caller(&request)?;
         let counts = self.realtime.follow(&caller, &request.into_inner().site)?;
         let responses = counts.map(|count| {
             Ok(RealtimeResponse {

@@ -22,7 +22,7 @@ impl Subscriber for SubscriberService {
         &self,
         request: Request<SubscribeRequest>,
     ) -> Result<Response<Self::SubscribeStream>, Status> {
-        let caller = caller(&self.subscriptions.access, &request)?;
+        let caller = caller(&request)?;
         let asked = request.into_inner();
         let subscription = Subscription {
             site: (!asked.site.is_empty()).then_some(asked.site),

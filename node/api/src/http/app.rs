@@ -31,6 +31,7 @@ pub fn ready_routes(
 ) -> impl Fn(&mut ServiceConfig) + Send + Sync + use<> {
     let view = web::Data::new(health);
     let metrics = web::Data::new(metrics);
+    let access = web::Data::new(services.admin.access.clone());
     let admin = web::Data::new(services.admin.clone());
     let sign_in_links = web::Data::new(SignInLinks::new(Arc::clone(&admin.clock)));
     let reports = web::Data::new(services.reports.clone());
@@ -50,6 +51,7 @@ pub fn ready_routes(
         config
             .app_data(view.clone())
             .app_data(metrics.clone())
+            .app_data(access.clone())
             .app_data(admin.clone())
             .app_data(sign_in_links.clone())
             .app_data(reports.clone())

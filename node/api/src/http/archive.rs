@@ -1,37 +1,27 @@
 //! `/api/v1/archive`.
 
-use actix_web::{HttpRequest, HttpResponse, get, post, web};
-use ringtail_services::archive::Archive;
+use actix_web::{HttpResponse, web};
+use ringtail_services::{access::Caller, archive::Archive};
 
-use super::{HttpError, caller};
+use super::HttpError;
 
-pub(super) fn configure(config: &mut web::ServiceConfig) {
-    config.service(show).service(seal).service(verify);
-}
-
-#[get("/api/v1/archive")]
-async fn show(
+pub(super) async fn show(
     archive: web::Data<Archive>,
-    request: HttpRequest,
+    caller: web::ReqData<Caller>,
 ) -> Result<HttpResponse, HttpError> {
-    let caller = caller(&archive.access, &request)?;
     Ok(HttpResponse::Ok().json(archive.document(&caller)?))
 }
 
-#[post("/api/v1/archive/seal")]
-async fn seal(
+pub(super) async fn seal(
     archive: web::Data<Archive>,
-    request: HttpRequest,
+    caller: web::ReqData<Caller>,
 ) -> Result<HttpResponse, HttpError> {
-    let caller = caller(&archive.access, &request)?;
     Ok(HttpResponse::Ok().json(archive.seal(&caller).await?))
 }
 
-#[post("/api/v1/archive/verify")]
-async fn verify(
+pub(super) async fn verify(
     archive: web::Data<Archive>,
-    request: HttpRequest,
+    caller: web::ReqData<Caller>,
 ) -> Result<HttpResponse, HttpError> {
-    let caller = caller(&archive.access, &request)?;
     Ok(HttpResponse::Ok().json(archive.verify(&caller).await?))
 }

@@ -5,8 +5,9 @@ mod plausible;
 mod variant;
 
 use actix_web::{
-    HttpRequest, HttpResponse, HttpResponseBuilder, ResponseError as _, get, http::header, web,
+    HttpRequest, HttpResponse, HttpResponseBuilder, ResponseError as _, http::header, web,
 };
+use ringtail_api_model::OPENAPI_JSON;
 use ringtail_dashboard::Dashboard;
 use ringtail_proto::ErrorKind;
 use ringtail_services::ApiError;
@@ -24,17 +25,8 @@ const ROBOTS: &str = "User-agent: *\nDisallow: /\n";
 /// The dashboard's mark, for whoever does not read the page's own link to it.
 const ICON: &[u8] = include_bytes!("assets/favicon.ico");
 
-pub(super) fn configure(config: &mut web::ServiceConfig) {
-    config
-        .service(script)
-        .service(robots)
-        .service(icon)
-        .service(file);
-}
-
 /// The tracker, or the one that goes by Plausible's names.
-#[get("/js/{name}")]
-async fn script(request: HttpRequest, name: web::Path<String>) -> HttpResponse {
+pub(super) async fn script(request: HttpRequest, name: web::Path<String>) -> HttpResponse {
     let variants = match name.as_str() {
         ringtail_tracker::SCRIPT => Variant::embedded::<Tracker>(ringtail_tracker::SCRIPT),
         name => plausible::script(name),
@@ -50,15 +42,17 @@ async fn script(request: HttpRequest, name: web::Path<String>) -> HttpResponse {
     answer.unwrap_or_else(not_found)
 }
 
-#[get("/robots.txt")]
-async fn robots() -> HttpResponse {
+pub(super) async fn openapi() -> HttpResponse {
+    super::json_response(web::Bytes::from_static(OPENAPI_JSON.as_bytes()))
+}
+
+pub(super) async fn robots() -> HttpResponse {
     HttpResponse::Ok()
         .content_type("text/plain; charset=utf-8")
         .body(ROBOTS)
 }
 
-#[get("/favicon.ico")]
-async fn icon() -> HttpResponse {
+pub(super) async fn icon() -> HttpResponse {
     let cache = format!("public, max-age={ICON_AGE_SECONDS_MAX}");
     HttpResponse::Ok()
         .content_type("image/x-icon")
@@ -67,8 +61,7 @@ async fn icon() -> HttpResponse {
 }
 
 /// A file of the dashboard, or the page itself: `/{domain}` is its address for one site.
-#[get("/{path:.*}")]
-async fn file(request: HttpRequest, path: web::Path<String>) -> HttpResponse {
+pub(super) async fn file(request: HttpRequest, path: web::Path<String>) -> HttpResponse {
     let answer = respond(&request, &path).or_else(|| {
         let is_page = page::is_asked_for(&request, &path);
         is_page.then(|| respond(&request, ringtail_dashboard::INDEX))?

@@ -1,29 +1,22 @@
 //! `/api/v1/backups`.
 
-use actix_web::{HttpRequest, HttpResponse, get, post, web};
-use ringtail_services::backups::{Backups, NewBackup};
+use actix_web::{HttpResponse, web};
+use ringtail_api_model::NewBackup;
+use ringtail_services::{access::Caller, backups::Backups};
 
-use super::{HttpError, caller};
+use super::HttpError;
 
-pub(super) fn configure(config: &mut web::ServiceConfig) {
-    config.service(begin).service(show);
-}
-
-#[post("/api/v1/backups")]
-async fn begin(
+pub(super) async fn begin(
     backups: web::Data<Backups>,
-    request: HttpRequest,
+    caller: web::ReqData<Caller>,
     wanted: web::Json<NewBackup>,
 ) -> Result<HttpResponse, HttpError> {
-    let caller = caller(&backups.access, &request)?;
     Ok(HttpResponse::Accepted().json(backups.begin(&caller, &wanted)?))
 }
 
-#[get("/api/v1/backups")]
-async fn show(
+pub(super) async fn show(
     backups: web::Data<Backups>,
-    request: HttpRequest,
+    caller: web::ReqData<Caller>,
 ) -> Result<HttpResponse, HttpError> {
-    let caller = caller(&backups.access, &request)?;
     Ok(HttpResponse::Ok().json(backups.document(&caller)?))
 }

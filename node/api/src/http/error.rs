@@ -3,8 +3,8 @@
 use std::fmt;
 
 use actix_web::{HttpResponse, ResponseError, http::StatusCode};
+use ringtail_api_model::ErrorBody;
 use ringtail_services::ApiError;
-use serde_json::json;
 
 /// What callers are told to wait before they try again, in seconds.
 const RETRY_AFTER_SECONDS: u32 = 1;
@@ -35,6 +35,13 @@ impl ResponseError for HttpError {
         if self.0.kind.is_retryable() {
             response.insert_header(("retry-after", RETRY_AFTER_SECONDS.to_string()));
         }
-        response.json(json!({"error": self.0.message, "kind": self.0.kind.name()}))
+        response.json(error_body(&self.0))
+    }
+}
+
+pub(super) fn error_body(error: &ApiError) -> ErrorBody {
+    ErrorBody {
+        error: error.message.clone(),
+        kind: error.kind.name().to_owned(),
     }
 }

@@ -2,19 +2,18 @@
 
 use std::{convert::Infallible, future::ready, iter, ops::Range};
 
-use actix_web::{HttpRequest, HttpResponse, get, web};
+use actix_web::{HttpRequest, HttpResponse, web};
 use bytes::Bytes;
 use futures::{StreamExt as _, TryStreamExt as _, stream};
 use jiff::{Timestamp, tz::TimeZone};
-use ringtail_cli::date_range;
+use ringtail_api_model::{DateRangeSpec, ExportParameters, StatsResponse};
 use ringtail_proto::{UnixMillis, wire::v1};
 use ringtail_query::{csv_table, harmless_cell};
 use ringtail_services::{ApiError, access::Caller, reports::Reports, subscriptions::Subscriptions};
-use serde::Deserialize;
 use serde_json::{Value, json};
 
 use super::{
-    HttpError, caller,
+    HttpError,
     query::{CSV, wants_csv},
     subscribe::{LINES, document, event_lines, last_line},
 };
@@ -54,31 +53,14 @@ const COLUMNS: [&str; 31] = [
     "id",
 ];
 
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
-struct Asked {
-    /// As in reports; two dates with a comma between.
-    #[serde(default = "all")]
-    range: String,
-}
-
-fn all() -> String {
-    "all".to_owned()
-}
-
-pub(super) fn configure(config: &mut web::ServiceConfig) {
-    config.service(export);
-}
-
-#[get("/api/v1/sites/{domain}/events")]
-async fn export(
+pub(super) async fn export(
     subscriptions: web::Data<Subscriptions>,
     reports: web::Data<Reports>,
+    caller: web::ReqData<Caller>,
     request: HttpRequest,
     domain: web::Path<String>,
-    asked: web::Query<Asked>,
+    asked: web::Query<ExportParameters>,
 ) -> Result<HttpResponse, HttpError> {
-    let caller = caller(&subscriptions.access, &request)?;
     let (times, zone) = meaning_of(&asked.range, &reports, &caller, &domain).await?;
     let events = subscriptions.export(&caller, &domain, times).await?;
     let mut answer = HttpResponse::Ok();
@@ -108,23 +90,20 @@ async fn meaning_of(
     caller: &Caller,
     domain: &str,
 ) -> Result<(Range<UnixMillis>, TimeZone), ApiError> {
-    let range = date_range(range);
+    let range = DateRangeSpec::parse(range);
     let request = json!({"site_id": domain, "metrics": ["events"], "date_range": range});
     let report = reports.query(caller, request.to_string().into()).await?;
-    let report: Value = serde_json::from_slice(&report).map_err(ApiError::internal)?;
-    let text = |path: &str| report.pointer(path).and_then(Value::as_str);
-    let instant = |path: &str| {
-        let instant: Timestamp = text(path).unwrap_or_default().parse()?;
-        Ok::<_, jiff::Error>(UnixMillis(instant.as_millisecond()))
-    };
-    let from = instant("/meta/date_range/0").map_err(ApiError::internal)?;
-    let to = instant("/meta/date_range/1").map_err(ApiError::internal)?;
-    let zone = TimeZone::get(text("/meta/timezone").unwrap_or_default());
+    let StatsResponse { meta, .. } = serde_json::from_slice(&report).map_err(ApiError::internal)?;
+    let [from, to] = meta.date_range.map(|text| {
+        let instant: Timestamp = text.parse().map_err(ApiError::internal)?;
+        Ok::<_, ApiError>(UnixMillis(instant.as_millisecond()))
+    });
+    let (from, to, zone) = (from?, to?, TimeZone::get(&meta.timezone));
     Ok((from..to, zone.map_err(ApiError::internal)?))
 }
 
 fn row(event: &v1::SubscribedEvent, zone: &TimeZone) -> Vec<String> {
-    let document = document(event);
+    let document = json!(document(event));
     let revenue = event.revenue.as_ref();
     let cell = |name: &str| match name {
         "time" => local_time(event.time_unix_ms, zone),

@@ -3,7 +3,11 @@
 
 use std::sync::Arc;
 
-use actix_web::{HttpRequest, HttpResponse, post, web};
+use actix_web::{HttpRequest, HttpResponse, Route, web};
+use ringtail_api_model::{
+    ApiRoute, DeliveryDocument, DeliveryOutcome, NotificationDocument, NotifierActivity,
+    NotifierState,
+};
 use ringtail_forecast::{Outgoing, Request};
 use ringtail_metadata::{Alert, DeliveryState, MailedReport, Muted, Recorded, Scope, Site};
 use ringtail_services::{
@@ -17,7 +21,7 @@ use serde::Deserialize;
 use serde_json::{Map, Value, json};
 
 use super::{
-    HttpError, caller,
+    HttpError,
     records::{record_id, remove as remove_record},
     while_waited_for,
 };
@@ -28,6 +32,15 @@ struct Muting {
     muted: Muted,
 }
 
+/// Serializes as an `AlertDocument` or an `EmailReportDocument`.
+#[derive(serde::Serialize)]
+struct RecordWithActivity<T> {
+    #[serde(flatten)]
+    record: RecordDocument<T>,
+    #[serde(flatten)]
+    activity: NotifierActivity,
+}
+
 /// The site, and for one record its id.
 #[derive(Deserialize)]
 struct Place {
@@ -35,33 +48,30 @@ struct Place {
     id: Option<String>,
 }
 
-pub(super) fn configure(config: &mut web::ServiceConfig) {
-    config.service(forecast);
-    add_routes::<Alert>(config);
-    add_routes::<MailedReport>(config);
+/// Returns the handler of a forecast, alert or email report route.
+pub(super) fn handler(route: ApiRoute) -> Option<Route> {
+    Some(match route {
+        ApiRoute::Forecast => web::to(forecast),
+        ApiRoute::ListAlerts => web::to(list::<Alert>),
+        ApiRoute::AddAlert | ApiRoute::ReplaceAlert => web::to(put::<Alert>),
+        ApiRoute::MuteAlert => web::to(mute::<Alert>),
+        ApiRoute::RemoveAlert => web::to(remove_record::<Alert>),
+        ApiRoute::ListEmailReports => web::to(list::<MailedReport>),
+        ApiRoute::AddEmailReport | ApiRoute::ReplaceEmailReport => web::to(put::<MailedReport>),
+        ApiRoute::MuteEmailReport => web::to(mute::<MailedReport>),
+        ApiRoute::RemoveEmailReport => web::to(remove_record::<MailedReport>),
+        _ => return None,
+    })
 }
 
-fn add_routes<T: Outgoing>(config: &mut web::ServiceConfig) {
-    let all = format!("/api/v1/sites/{{domain}}/{}s", T::KIND);
-    let one = web::resource(format!("{all}/{{id}}"))
-        .route(web::put().to(put::<T>))
-        .route(web::patch().to(mute::<T>))
-        .route(web::delete().to(remove_record::<T>));
-    let all = web::resource(all)
-        .route(web::get().to(list::<T>))
-        .route(web::post().to(put::<T>));
-    config.service(all).service(one);
-}
-
-#[post("/api/v1/forecast")]
 async fn forecast(
     forecasting: web::Data<Forecasting>,
     reports: web::Data<Reports>,
     admin: web::Data<Admin>,
+    caller: web::ReqData<Caller>,
     request: HttpRequest,
     asked: web::Json<Request>,
 ) -> Result<HttpResponse, HttpError> {
-    let caller = caller(&admin.access, &request)?;
     let source = source(
         &reports,
         &admin,
@@ -78,10 +88,10 @@ async fn forecast(
 
 async fn list<T: Outgoing>(
     admin: web::Data<Admin>,
-    request: HttpRequest,
+    caller: web::ReqData<Caller>,
     place: web::Path<Place>,
 ) -> Result<HttpResponse, HttpError> {
-    let (_, site) = administered(&admin, &request, &place)?;
+    let site = admin.access.site(&caller, Scope::Admin, &place.domain)?;
     let records = admin.directory.records(site.id).all::<T>()?.into_iter();
     let documents: Result<Vec<Value>, ApiError> = records
         .map(|record| document(&admin, &site, record))
@@ -97,11 +107,11 @@ async fn put<T: Outgoing>(
     forecasting: web::Data<Forecasting>,
     reports: web::Data<Reports>,
     admin: web::Data<Admin>,
-    request: HttpRequest,
+    caller: web::ReqData<Caller>,
     place: web::Path<Place>,
     record: web::Json<T>,
 ) -> Result<HttpResponse, HttpError> {
-    let (caller, site) = administered(&admin, &request, &place)?;
+    let site = admin.access.site(&caller, Scope::Admin, &place.domain)?;
     let (id, record) = (
         place.id.as_deref().map(record_id).transpose()?,
         record.into_inner(),
@@ -126,11 +136,11 @@ async fn put<T: Outgoing>(
 /// Nothing else is checked: one that has gone wrong can be muted, too.
 async fn mute<T: Outgoing>(
     admin: web::Data<Admin>,
-    request: HttpRequest,
+    caller: web::ReqData<Caller>,
     place: web::Path<Place>,
     muting: web::Json<Muting>,
 ) -> Result<HttpResponse, HttpError> {
-    let (caller, site) = administered(&admin, &request, &place)?;
+    let site = admin.access.site(&caller, Scope::Admin, &place.domain)?;
     let id = record_id(place.id.as_deref().unwrap_or_default())?;
     admin.metadata.read_barrier().await?;
     let record = admin
@@ -146,16 +156,6 @@ async fn mute<T: Outgoing>(
     Ok(HttpResponse::Ok().json(document(&admin, &site, put)?))
 }
 
-fn administered(
-    admin: &Admin,
-    request: &HttpRequest,
-    place: &Place,
-) -> Result<(Caller, Arc<Site>), ApiError> {
-    let caller = caller(&admin.access, request)?;
-    let site = admin.access.site(&caller, Scope::Admin, &place.domain)?;
-    Ok((caller, site))
-}
-
 /// A record with what has come of it.
 fn document<T: Outgoing>(
     admin: &Admin,
@@ -164,29 +164,39 @@ fn document<T: Outgoing>(
 ) -> Result<Value, ApiError> {
     let outbox = admin.directory.records(site.id).outbox(record.id)?;
     let state = match record.record.muted().holds_at(admin.clock.now()) {
-        true => "muted",
-        false if site.is_paused => "paused",
-        false if outbox.is_firing => "firing",
-        false => "ok",
+        true => NotifierState::Muted,
+        false if site.is_paused => NotifierState::Paused,
+        false if outbox.is_firing => NotifierState::Firing,
+        false => NotifierState::Ok,
     };
     let notices = outbox.notices.iter().map(|notice| {
-        let deliveries = notice.deliveries.iter().map(|delivery| {
-            json!({
-                "to": delivery.to,
-                "state": delivery.state,
-                "attempts": delivery.attempts,
-                "due": (delivery.state == DeliveryState::Waiting).then_some(delivery.due),
-                "error": delivery.error,
-            })
+        let deliveries = notice.deliveries.iter().map(|delivery| DeliveryDocument {
+            to: delivery.to.clone(),
+            state: match delivery.state {
+                DeliveryState::Waiting => DeliveryOutcome::Waiting,
+                DeliveryState::Sent => DeliveryOutcome::Sent,
+                DeliveryState::Failed => DeliveryOutcome::Failed,
+                DeliveryState::Cancelled => DeliveryOutcome::Cancelled,
+            },
+            attempts: delivery.attempts,
+            due: (delivery.state == DeliveryState::Waiting).then(|| delivery.due.to_string()),
+            error: delivery.error.clone(),
         });
-        json!({"id": notice.id, "at": notice.at, "reason": notice.reason, "deliveries": Value::from_iter(deliveries)})
+        NotificationDocument {
+            id: notice.id.clone(),
+            at: notice.at.to_string(),
+            reason: notice.reason.clone(),
+            deliveries: deliveries.collect(),
+        }
     });
-    let mut document = json!(RecordDocument::from(record));
-    if let Some(fields) = document.as_object_mut() {
-        fields.insert("state".to_owned(), json!(state));
-        fields.insert("covered_until".to_owned(), json!(outbox.covered_until));
-        fields.insert("problem".to_owned(), json!(outbox.problem));
-        fields.insert("notices".to_owned(), notices.collect());
-    }
-    Ok(document)
+    let activity = NotifierActivity {
+        state,
+        covered_until: outbox.covered_until.map(|time| time.to_string()),
+        problem: outbox.problem.clone(),
+        notices: notices.collect(),
+    };
+    Ok(json!(RecordWithActivity {
+        record: record.into(),
+        activity
+    }))
 }

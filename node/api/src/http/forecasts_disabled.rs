@@ -1,21 +1,15 @@
 //! The forecast and alert routes in a binary that was built without forecasts.
 
-use actix_web::{HttpResponse, web};
+use actix_web::{HttpResponse, Route, web};
+use ringtail_api_model::ApiRoute;
 use ringtail_proto::ErrorKind;
 use ringtail_services::{ApiError, forecast::ABSENT};
 
 use super::HttpError;
 
-/// Who asks is told why there is nothing.
-pub(super) fn configure(config: &mut web::ServiceConfig) {
-    let paths = [
-        "/api/v1/forecast",
-        "/api/v1/sites/{domain}/alerts",
-        "/api/v1/sites/{domain}/alerts/{id}",
-        "/api/v1/sites/{domain}/reports",
-        "/api/v1/sites/{domain}/reports/{id}",
-    ];
-    config.service(web::resource(paths).to(absent));
+/// Returns a handler that explains why the route is unavailable.
+pub(super) fn handler(_route: ApiRoute) -> Option<Route> {
+    Some(web::to(absent))
 }
 
 async fn absent() -> Result<HttpResponse, HttpError> {

@@ -2,11 +2,11 @@
 
 use std::sync::Arc;
 
-use actix_web::{HttpResponse, get, web};
+use actix_web::{HttpResponse, web};
+use ringtail_api_model::HealthDocument;
 use ringtail_membership::{Health, ingest};
 use ringtail_metadata::Directory;
 use ringtail_router::IngestGate;
-use serde_json::json;
 
 /// What the health pages show.
 #[derive(Clone)]
@@ -23,36 +23,20 @@ pub struct HealthView {
 #[derive(Clone)]
 pub struct MetricsRenderer(pub Arc<dyn Fn() -> String + Send + Sync>);
 
-pub(super) fn configure(config: &mut web::ServiceConfig) {
-    config
-        .service(live)
-        .service(ready)
-        .service(plausible)
-        .service(metrics);
-}
-
-/// The pages of a node that replays its log.
-pub(super) fn configure_replaying(config: &mut web::ServiceConfig) {
-    config.service(live).service(replaying).service(metrics);
-}
-
 /// Not caught up.
-#[get("/health/ready")]
-async fn replaying(health: web::Data<Health>) -> HttpResponse {
-    HttpResponse::ServiceUnavailable().json(json!({"status": health.state().name()}))
+pub(super) async fn replaying(health: web::Data<Health>) -> HttpResponse {
+    HttpResponse::ServiceUnavailable().json(document(health.state().name(), None))
 }
 
 /// Alive: the process answers.
-#[get("/health/live")]
-async fn live() -> HttpResponse {
-    HttpResponse::Ok().json(json!({"status": "live"}))
+pub(super) async fn live() -> HttpResponse {
+    HttpResponse::Ok().json(document("live", None))
 }
 
 /// Caught up: queries are answered. A full disk closes ingest and leaves queries ready.
-#[get("/health/ready")]
-async fn ready(view: web::Data<HealthView>) -> HttpResponse {
+pub(super) async fn ready(view: web::Data<HealthView>) -> HttpResponse {
     let ingest = ingest(&view.gate, &view.directory);
-    let document = json!({"status": view.health.state().name(), "ingest": ingest});
+    let document = document(view.health.state().name(), Some(ingest));
     if view.health.is_ready() {
         HttpResponse::Ok().json(document)
     } else {
@@ -61,16 +45,21 @@ async fn ready(view: web::Data<HealthView>) -> HttpResponse {
 }
 
 /// Where Plausible's clients look.
-#[get("/api/health")]
-async fn plausible(view: web::Data<HealthView>) -> HttpResponse {
+pub(super) async fn plausible(view: web::Data<HealthView>) -> HttpResponse {
     let state = view.health.state().name();
-    HttpResponse::Ok().json(json!({"status": state}))
+    HttpResponse::Ok().json(document(state, None))
 }
 
 /// Prometheus text format; no series carries a site.
-#[get("/metrics")]
-async fn metrics(metrics: web::Data<MetricsRenderer>) -> HttpResponse {
+pub(super) async fn metrics(metrics: web::Data<MetricsRenderer>) -> HttpResponse {
     HttpResponse::Ok()
         .content_type("text/plain; version=0.0.4; charset=utf-8")
         .body(metrics.0())
+}
+
+fn document(status: &str, ingest: Option<&str>) -> HealthDocument {
+    HealthDocument {
+        ingest: ingest.map(str::to_owned),
+        status: status.to_owned(),
+    }
 }

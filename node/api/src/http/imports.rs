@@ -1,72 +1,39 @@
 //! `/api/v1/imports`: where an import stands, lines for it, and its end.
 
-use actix_web::{Error, HttpRequest, HttpResponse, post, web};
+use actix_web::{Error, HttpResponse, web};
 use ringtail_access_log::ImportPosition;
+use ringtail_api_model::{
+    FinishedImport, ImportChunkParameters, ImportPositionDocument, ImportReference,
+};
 use ringtail_services::{
     ApiError,
+    access::Caller,
     imports::{ImportChunk, Imports},
 };
-use serde::Deserialize;
-use serde_json::json;
 
-use super::{HttpError, caller, whole};
+use super::{HttpError, whole};
 
 /// Largest chunk of lines.
-const CHUNK_BYTES_MAX: usize = 4 << 20;
+pub(super) const CHUNK_BYTES_MAX: usize = 4 << 20;
 
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
-struct Import {
-    site: String,
-    source: String,
-}
-
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
-struct Lines {
-    site: String,
-    source: String,
-    after_line: u64,
-    after_hash: String,
-    /// So many lines at the beginning are known already, and say how to read the others.
-    #[serde(default)]
-    recalled_lines: usize,
-    /// The form of the lines in the words of Apache or nginx.
-    format: Option<String>,
-    #[serde(default)]
-    all_hosts: bool,
-    #[serde(default)]
-    dry_run: bool,
-}
-
-pub(super) fn configure(config: &mut web::ServiceConfig) {
-    let lines = web::resource("/api/v1/imports/lines")
-        .app_data(web::PayloadConfig::new(CHUNK_BYTES_MAX))
-        .route(web::post().to(lines));
-    config.service(start).service(lines).service(finish);
-}
-
-#[post("/api/v1/imports")]
-async fn start(
+pub(super) async fn start(
     imports: web::Data<Imports>,
-    request: HttpRequest,
-    import: web::Json<Import>,
+    caller: web::ReqData<Caller>,
+    import: web::Json<ImportReference>,
 ) -> Result<HttpResponse, HttpError> {
-    let caller = caller(&imports.access, &request)?;
     let position = imports.start(&caller, &import.site, &import.source).await?;
-    Ok(HttpResponse::Ok().json(json!({
-        "line": position.lines,
-        "hash": position.hash_text(),
-    })))
+    Ok(HttpResponse::Ok().json(ImportPositionDocument {
+        line: position.lines,
+        hash: position.hash_text(),
+    }))
 }
 
-async fn lines(
+pub(super) async fn lines(
     imports: web::Data<Imports>,
-    request: HttpRequest,
-    lines: web::Query<Lines>,
+    caller: web::ReqData<Caller>,
+    lines: web::Query<ImportChunkParameters>,
     bytes: Result<web::Bytes, Error>,
 ) -> Result<HttpResponse, HttpError> {
-    let caller = caller(&imports.access, &request)?;
     let bytes = whole(bytes, CHUNK_BYTES_MAX)?;
     let hash = hex::decode(&lines.after_hash)
         .ok()
@@ -90,15 +57,15 @@ async fn lines(
     Ok(HttpResponse::Ok().json(counts))
 }
 
-#[post("/api/v1/imports/finish")]
-async fn finish(
+pub(super) async fn finish(
     imports: web::Data<Imports>,
-    request: HttpRequest,
-    import: web::Json<Import>,
+    caller: web::ReqData<Caller>,
+    import: web::Json<ImportReference>,
 ) -> Result<HttpResponse, HttpError> {
-    let caller = caller(&imports.access, &request)?;
     let position = imports
         .finish(&caller, &import.site, &import.source)
         .await?;
-    Ok(HttpResponse::Ok().json(json!({"line": position.lines})))
+    Ok(HttpResponse::Ok().json(FinishedImport {
+        line: position.lines,
+    }))
 }

@@ -1,49 +1,33 @@
 //! `/api/v1/keys`.
 
-use actix_web::{HttpRequest, HttpResponse, delete, get, post, web};
-use ringtail_services::{
-    ApiError,
-    admin::{Admin, NewKey, WantedKeys},
-};
-use serde_json::json;
+use actix_web::{HttpResponse, web};
+use ringtail_api_model::{CreatedKey, KeyListParameters, NewApiKey};
+use ringtail_services::{access::Caller, admin::Admin};
 
-use super::{HttpError, caller};
+use super::HttpError;
 
-pub(super) fn configure(config: &mut web::ServiceConfig) {
-    config.service(list).service(add).service(revoke);
-}
-
-#[get("/api/v1/keys")]
-async fn list(
+pub(super) async fn list(
     admin: web::Data<Admin>,
-    request: HttpRequest,
-    wanted: web::Query<WantedKeys>,
+    caller: web::ReqData<Caller>,
+    wanted: web::Query<KeyListParameters>,
 ) -> Result<HttpResponse, HttpError> {
-    let caller = caller(&admin.access, &request)?;
     Ok(HttpResponse::Ok().json(admin.keys(&caller, &wanted)?))
 }
 
-#[post("/api/v1/keys")]
-async fn add(
+pub(super) async fn add(
     admin: web::Data<Admin>,
-    request: HttpRequest,
-    key: web::Json<NewKey>,
+    caller: web::ReqData<Caller>,
+    key: web::Json<NewApiKey>,
 ) -> Result<HttpResponse, HttpError> {
-    let caller = caller(&admin.access, &request)?;
     let (key, secret) = admin.add_key(&caller, key.into_inner()).await?;
-    let mut document = serde_json::to_value(&key).map_err(ApiError::internal)?;
-    if let Some(fields) = document.as_object_mut() {
-        fields.insert("secret".to_owned(), json!(secret.expose()));
-    }
-    Ok(HttpResponse::Created().json(document))
+    let secret = secret.expose().to_owned();
+    Ok(HttpResponse::Created().json(CreatedKey { key, secret }))
 }
 
-#[delete("/api/v1/keys/{id}")]
-async fn revoke(
+pub(super) async fn revoke(
     admin: web::Data<Admin>,
-    request: HttpRequest,
+    caller: web::ReqData<Caller>,
     id: web::Path<String>,
 ) -> Result<HttpResponse, HttpError> {
-    let caller = caller(&admin.access, &request)?;
     Ok(HttpResponse::Ok().json(admin.revoke_key(&caller, &id).await?))
 }

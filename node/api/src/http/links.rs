@@ -1,50 +1,34 @@
 //! `/api/v1/sites/DOMAIN/links`: links that show a site's page to others.
 
-use actix_web::{HttpRequest, HttpResponse, get, http::header, post, web};
-use ringtail_metadata::SharedLink;
-use ringtail_services::{
-    ApiError,
-    admin::{Admin, NewLink},
-};
-use serde_json::json;
+use actix_web::{HttpRequest, HttpResponse, http::header, web};
+use ringtail_api_model::{LinkList, NewLink};
+use ringtail_services::{access::Caller, admin::Admin};
 
-use super::{HttpError, caller, records, session::address};
+use super::{HttpError, session::address};
 
-pub(super) fn configure(config: &mut web::ServiceConfig) {
-    let one = web::resource("/api/v1/sites/{domain}/links/{id}");
-    config
-        .service(list)
-        .service(add)
-        .service(one.route(web::delete().to(records::remove::<SharedLink>)));
-}
-
-#[get("/api/v1/sites/{domain}/links")]
-async fn list(
+pub(super) async fn list(
     admin: web::Data<Admin>,
-    request: HttpRequest,
+    caller: web::ReqData<Caller>,
     domain: web::Path<String>,
 ) -> Result<HttpResponse, HttpError> {
-    let caller = caller(&admin.access, &request)?;
-    Ok(HttpResponse::Ok().json(json!({"links": admin.links(&caller, &domain)?})))
+    Ok(HttpResponse::Ok().json(LinkList {
+        links: admin.links(&caller, &domain)?,
+    }))
 }
 
 /// The page takes the secret out of its address, where servers and logs do not see it.
-#[post("/api/v1/sites/{domain}/links")]
-async fn add(
+pub(super) async fn add(
     admin: web::Data<Admin>,
+    caller: web::ReqData<Caller>,
     request: HttpRequest,
     domain: web::Path<String>,
     link: web::Json<NewLink>,
 ) -> Result<HttpResponse, HttpError> {
-    let caller = caller(&admin.access, &request)?;
-    let (link, secret) = admin.add_link(&caller, &domain, link.into_inner()).await?;
+    let (mut link, secret) = admin.add_link(&caller, &domain, link.into_inner()).await?;
     let site = admin.site_document(&caller, &domain)?;
     let url = format!("{}/{}#token={secret}", address(&request), site.domain);
-    let mut document = serde_json::to_value(&link).map_err(ApiError::internal)?;
-    if let Some(fields) = document.as_object_mut() {
-        fields.insert("url".to_owned(), json!(url));
-    }
+    link.url = Some(url);
     Ok(HttpResponse::Created()
         .insert_header((header::CACHE_CONTROL, "no-store"))
-        .json(document))
+        .json(link))
 }

@@ -2,49 +2,23 @@
 
 use std::{collections::BTreeMap, convert::Infallible};
 
-use actix_web::{
-    Error, HttpRequest, HttpResponse, get,
-    http::{Method, header},
-    middleware::DefaultHeaders,
-    web,
-};
+use actix_web::{Error, HttpRequest, HttpResponse, http::header, web};
 use bytes::Bytes;
 use futures::StreamExt as _;
-use ringtail_cli::time_text;
+use ringtail_api_model::{ApiTime, RealtimeParameters, RealtimeUpdate};
 use ringtail_proto::ErrorKind;
 use ringtail_query::{StatsV1, StatsV1Endpoint, to_csv};
-use ringtail_services::{ApiError, realtime::Realtime, reports::Reports};
-use serde::Deserialize;
+use ringtail_services::{ApiError, access::Caller, realtime::Realtime, reports::Reports};
 use serde_json::{Value, json};
 
-use super::{HttpError, JSON_BYTES_MAX, caller, json_response, while_waited_for, whole};
+use super::{HttpError, JSON_BYTES_MAX, json_response, while_waited_for, whole};
 
 /// A table for spreadsheets.
 pub(super) const CSV: &str = "text/csv; charset=utf-8; header=present";
 /// How long a browser may remember that it may ask: a day.
 const PREFLIGHT_SECONDS: &str = "86400";
 
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
-struct Followed {
-    site: String,
-}
-
-pub(super) fn configure(config: &mut web::ServiceConfig) {
-    // Widgets ask from pages of any host, with a key and without cookies.
-    let open_to_all = |path: &str| {
-        let allowed = DefaultHeaders::new().add((header::ACCESS_CONTROL_ALLOW_ORIGIN, "*"));
-        let asked_before = web::method(Method::OPTIONS).to(preflight);
-        web::resource(path).wrap(allowed).route(asked_before)
-    };
-    let (v1, v2) = ("/api/v1/stats/{endpoint:.+}", "/api/v2/query");
-    config
-        .service(open_to_all(v2).route(web::post().to(report)))
-        .service(open_to_all(v1).route(web::get().to(report_v1)))
-        .service(current_visitors);
-}
-
-async fn preflight() -> HttpResponse {
+pub(super) async fn preflight() -> HttpResponse {
     HttpResponse::NoContent()
         .insert_header((header::ACCESS_CONTROL_ALLOW_METHODS, "GET, POST, OPTIONS"))
         .insert_header((
@@ -56,13 +30,13 @@ async fn preflight() -> HttpResponse {
 }
 
 /// The same reports for readers of Plausible's first Stats API.
-async fn report_v1(
+pub(super) async fn report_v1(
     reports: web::Data<Reports>,
+    caller: web::ReqData<Caller>,
     request: HttpRequest,
     endpoint: web::Path<String>,
     parameters: web::Query<BTreeMap<String, String>>,
 ) -> Result<HttpResponse, HttpError> {
-    let caller = caller(&reports.access, &request)?;
     let endpoint = match endpoint.as_str() {
         "realtime/visitors" => StatsV1Endpoint::RealtimeVisitors,
         "aggregate" => StatsV1Endpoint::Aggregate,
@@ -80,12 +54,12 @@ async fn report_v1(
     Ok(HttpResponse::Ok().json(asked.answer(&report)))
 }
 
-async fn report(
+pub(super) async fn report(
     reports: web::Data<Reports>,
+    caller: web::ReqData<Caller>,
     request: HttpRequest,
     body: Result<web::Bytes, Error>,
 ) -> Result<HttpResponse, HttpError> {
-    let caller = caller(&reports.access, &request)?;
     let body = whole(body, JSON_BYTES_MAX)?;
     let report = while_waited_for(&request, reports.query(&caller, body)).await?;
     if !wants_csv(&request) {
@@ -113,19 +87,17 @@ pub(super) fn wants_csv(request: &HttpRequest) -> bool {
 }
 
 /// Server-sent events, one at each change and one every ten seconds.
-#[get("/api/v1/realtime")]
-async fn current_visitors(
+pub(super) async fn current_visitors(
     realtime: web::Data<Realtime>,
-    request: HttpRequest,
-    query: web::Query<Followed>,
+    caller: web::ReqData<Caller>,
+    query: web::Query<RealtimeParameters>,
 ) -> Result<HttpResponse, HttpError> {
-    let caller = caller(&realtime.access, &request)?;
     let counts = realtime.follow(&caller, &query.site)?;
     let events = counts.map(|count| {
-        let data = json!({
-            "visitors": count.visitors,
-            "as_of": time_text(count.as_of),
-            "is_fresh": count.is_fresh,
+        let data = json!(RealtimeUpdate {
+            visitors: count.visitors,
+            as_of: ApiTime(count.as_of.0),
+            is_fresh: count.is_fresh
         });
         // JSON of one line, as the format asks for.
         let event = format!("event: realtime\ndata: {data}\n\n");

@@ -3,7 +3,8 @@
 //! A cookie holds the key or the link itself, out of reach of scripts. Nodes keep nothing of it: so it works at all of them
 //! and after a restart, and ends with the key.
 
-use actix_web::{HttpRequest, HttpResponse, delete, get, http::header, web};
+use actix_web::{HttpRequest, HttpResponse, http::header, web};
+use ringtail_api_model::SessionDocument;
 use ringtail_proto::ErrorKind;
 use ringtail_services::{
     ApiError,
@@ -11,30 +12,21 @@ use ringtail_services::{
     admin::Admin,
     forecast::Forecasting,
 };
-use serde_json::json;
 
-use super::{Encrypted, HttpError, caller};
+use super::{Encrypted, HttpError};
 
 /// A browser stays signed in for so long after the page was opened: 90 days.
 const AGE_SECONDS_MAX: u32 = 90 * 86_400;
 
-pub(super) fn configure(config: &mut web::ServiceConfig) {
-    config.service(show).service(end);
-}
-
 /// Who is signed in; the cookie lasts from now on.
-#[get("/api/v1/session")]
-async fn show(
+pub(super) async fn show(
     admin: web::Data<Admin>,
     forecasting: web::Data<Forecasting>,
+    caller: web::ReqData<Caller>,
     request: HttpRequest,
 ) -> Result<HttpResponse, HttpError> {
     let access = &admin.access;
-    let caller = caller(access, &request)?;
-    let scope = match &caller {
-        Caller::Key(key) => key.scope.name(),
-        Caller::Link(_) => "link",
-    };
+
     let site = caller.site().and_then(|site| access.directory.site(site));
     let site = site.map(|site| site.domain.to_string());
     let mut answer = HttpResponse::Ok();
@@ -46,12 +38,19 @@ async fn show(
     let features = forecasting.features();
     Ok(answer
         .insert_header((header::CACHE_CONTROL, "no-store"))
-        .json(json!({"name": caller.name(), "scope": scope, "site": site, "features": features})))
+        .json(SessionDocument {
+            name: caller.name(),
+            scope: caller.scope(),
+            site,
+            features,
+        }))
 }
 
 /// Signs the browser out; the key stays good.
-#[delete("/api/v1/session")]
-async fn end(admin: web::Data<Admin>, request: HttpRequest) -> Result<HttpResponse, HttpError> {
+pub(super) async fn end(
+    admin: web::Data<Admin>,
+    request: HttpRequest,
+) -> Result<HttpResponse, HttpError> {
     // Other pages may not do it.
     secret(&admin.access, &request)?;
     let name = cookie_name(&admin.access);

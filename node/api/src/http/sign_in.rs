@@ -1,15 +1,14 @@
 //! `/api/v1/sign-in-links` and `/api/v1/sign-in`: how browsers are signed in.
 
-use actix_web::{Error, HttpRequest, HttpResponse, http::header, post, web};
+use actix_web::{Error, HttpRequest, HttpResponse, http::header, web};
+use ringtail_api_model::{NewSignInLink, SignInLinkDocument, SignInRequest, SignInResponse};
 use ringtail_metadata::{Scope, Secret};
 use ringtail_proto::ErrorKind;
 use ringtail_services::{
     ApiError,
-    access::{Access, LIFETIME as SIGN_IN_LIFETIME, SignInLinks},
+    access::{Access, Caller, LIFETIME as SIGN_IN_LIFETIME, SignInLinks},
     admin::Admin,
 };
-use serde::Deserialize;
-use serde_json::json;
 
 use super::{
     HttpError, JSON_BYTES_MAX, secret,
@@ -17,47 +16,19 @@ use super::{
     whole,
 };
 
-/// What a link shows.
-#[derive(Default, Deserialize)]
-#[serde(deny_unknown_fields, default)]
-struct NewLink {
-    /// Domain; none for the site that the page picks.
-    site: Option<String>,
-}
-
-/// Exactly one of both.
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
-struct SignIn {
-    /// Of a link that was made here.
-    #[serde(default)]
-    code: Option<String>,
-    /// The secret of a key or of a shared link.
-    #[serde(default)]
-    key: Option<String>,
-}
-
-pub(super) fn configure(config: &mut web::ServiceConfig) {
-    config.service(make).service(exchange);
-}
-
 /// Whoever has a key may make a link for itself; the body may be left out.
-#[post("/api/v1/sign-in-links")]
-async fn make(
+pub(super) async fn make(
     admin: web::Data<Admin>,
     links: web::Data<SignInLinks>,
+    caller: web::ReqData<Caller>,
     request: HttpRequest,
     body: Result<web::Bytes, Error>,
 ) -> Result<HttpResponse, HttpError> {
     let secret = secret(&admin.access, &request)?;
-    let caller = admin.access.caller(&secret)?;
-    if !caller.has_key() {
-        let message = "a shared link makes no other links";
-        return Err(ApiError::new(ErrorKind::Forbidden, message).into());
-    }
+
     let body = whole(body, JSON_BYTES_MAX)?;
     let link = match &body[..] {
-        [] => NewLink::default(),
+        [] => NewSignInLink::default(),
         text => serde_json::from_slice(text).map_err(|error| ApiError::not_json(&error))?,
     };
     let mut path = String::new();
@@ -69,26 +40,28 @@ async fn make(
     let token = token.ok_or_else(|| ApiError::internal("a key that was accepted is none"))?;
     let code = links.make(token)?;
     let url = format!("{}/{path}#sign-in={code}", address(&request));
-    let document = json!({"url": url, "expires_seconds": SIGN_IN_LIFETIME.as_secs()});
+    let document = SignInLinkDocument {
+        url,
+        expires_seconds: SIGN_IN_LIFETIME.as_secs(),
+    };
     Ok(HttpResponse::Created()
         .insert_header((header::CACHE_CONTROL, "no-store"))
         .json(document))
 }
 
 /// Needs no key in its head: the code or the key in the body is the right.
-#[post("/api/v1/sign-in")]
-async fn exchange(
+pub(super) async fn exchange(
     admin: web::Data<Admin>,
     links: web::Data<SignInLinks>,
     request: HttpRequest,
-    sign_in: web::Json<SignIn>,
+    sign_in: web::Json<SignInRequest>,
 ) -> Result<HttpResponse, HttpError> {
     let token = match sign_in.into_inner() {
-        SignIn {
+        SignInRequest {
             code: Some(code),
             key: None,
         } => links.exchange(&code)?.expose().to_owned(),
-        SignIn {
+        SignInRequest {
             code: None,
             key: Some(key),
         } => key.trim().to_owned(),
@@ -102,7 +75,7 @@ async fn exchange(
     Ok(HttpResponse::Ok()
         .insert_header((header::CACHE_CONTROL, "no-store"))
         .insert_header((header::SET_COOKIE, cookie(access, &request, &token)))
-        .json(json!({"token": token})))
+        .json(SignInResponse { token }))
 }
 
 /// Who looks at a page that somebody shared stays signed in to their own.

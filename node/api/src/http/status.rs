@@ -1,19 +1,13 @@
 //! `/api/v1/status`.
 
-use actix_web::{HttpRequest, HttpResponse, get, web};
-use ringtail_services::status::Status;
+use actix_web::{HttpResponse, web};
+use ringtail_services::{access::Caller, status::Status};
 
-use super::{HttpError, caller};
+use super::HttpError;
 
-pub(super) fn configure(config: &mut web::ServiceConfig) {
-    config.service(status);
-}
-
-#[get("/api/v1/status")]
-async fn status(
+pub(super) async fn status(
     status: web::Data<Status>,
-    request: HttpRequest,
+    caller: web::ReqData<Caller>,
 ) -> Result<HttpResponse, HttpError> {
-    let caller = caller(&status.access, &request)?;
     Ok(HttpResponse::Ok().json(status.document(&caller).await?))
 }

@@ -1,16 +1,17 @@
 //! What people keep for a site: segments, annotations, and links that show its page to others.
 
+use ringtail_api_model::{ApiTime, LinkDocument, NewLink, RecordOrigin};
 use ringtail_metadata::{
     Annotation, GoalCondition, OpenedLink, Record, Recorded, Scope, Segment, SharedLink, Site,
     SiteRecords,
 };
 use ringtail_proto::{ErrorKind, UnixMillis};
 use ringtail_query::{GoalInfo, QueryError, check_segment};
-use serde::{Deserialize, Serialize};
+use serde::Serialize;
 use serde_json::Value;
 
-use super::{Admin, DAY_MS, WHY, documents::Time};
-use crate::{access::Caller, error::ApiError};
+use super::{Admin, DAY_MS, WHY};
+use crate::{access::Caller, error::ApiError, wire::api_time};
 
 /// Most days that a link may last: ten years. One without an end lasts until it is withdrawn.
 const LINK_DAYS_MAX: u32 = 3_653;
@@ -26,7 +27,7 @@ pub struct RecordDocument<T> {
     /// None for who has no key.
     pub made_by: Option<String>,
     /// The creation time.
-    pub made_at: Time,
+    pub made_at: ApiTime,
 }
 
 /// A record that people write as it is kept.
@@ -72,22 +73,6 @@ impl Written for Segment {
 pub(crate) fn filters_of(records: &SiteRecords, segment: u64) -> Option<Vec<Value>> {
     let segment = records.get::<Segment>(segment).ok()?;
     Some(segment.record.filters)
-}
-
-/// A link to be made.
-#[derive(Clone, Debug, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub struct NewLink {
-    pub(crate) name: String,
-    #[serde(default)]
-    pub(crate) expires_days: Option<u32>,
-}
-
-/// A link without its secret, which is stored nowhere.
-#[derive(Clone, Debug, Serialize)]
-pub struct LinkDocument {
-    pub(crate) name: String,
-    pub(crate) expires: Option<Time>,
 }
 
 impl Admin {
@@ -138,11 +123,7 @@ impl Admin {
     }
 
     /// The links to a site's page, for those who may make them.
-    pub fn links(
-        &self,
-        caller: &Caller,
-        domain: &str,
-    ) -> Result<Vec<RecordDocument<LinkDocument>>, ApiError> {
+    pub fn links(&self, caller: &Caller, domain: &str) -> Result<Vec<LinkDocument>, ApiError> {
         let site = self.access.site(caller, Scope::Admin, domain)?.id;
         let links = self.directory.records(site).all::<SharedLink>()?;
         Ok(links.into_iter().map(link_document).collect())
@@ -154,9 +135,9 @@ impl Admin {
         caller: &Caller,
         domain: &str,
         link: NewLink,
-    ) -> Result<(RecordDocument<LinkDocument>, String), ApiError> {
+    ) -> Result<(LinkDocument, String), ApiError> {
         let site = self.access.site(caller, Scope::Admin, domain)?.id;
-        let expires = link.expires(self.clock.now())?;
+        let expires = expiry(&link, self.clock.now())?;
         let (link, random) = SharedLink::new(link.name, expires, self.metadata.random());
         let by = caller.actor();
         let link = self.metadata.put_record(site, None, link, &by, WHY).await?;
@@ -165,17 +146,13 @@ impl Admin {
     }
 }
 
-impl NewLink {
-    fn expires(&self, now: UnixMillis) -> Result<Option<UnixMillis>, ApiError> {
-        match self.expires_days {
-            None => Ok(None),
-            Some(days @ 1..=LINK_DAYS_MAX) => {
-                Ok(Some(UnixMillis(now.0 + i64::from(days) * DAY_MS)))
-            }
-            Some(days) => {
-                let message = format!("a link lasts 1 to {LINK_DAYS_MAX} days, not {days}");
-                Err(ApiError::new(ErrorKind::InvalidRequest, message))
-            }
+fn expiry(link: &NewLink, now: UnixMillis) -> Result<Option<UnixMillis>, ApiError> {
+    match link.expires_days {
+        None => Ok(None),
+        Some(days @ 1..=LINK_DAYS_MAX) => Ok(Some(UnixMillis(now.0 + i64::from(days) * DAY_MS))),
+        Some(days) => {
+            let message = format!("a link lasts 1 to {LINK_DAYS_MAX} days, not {days}");
+            Err(ApiError::new(ErrorKind::InvalidRequest, message))
         }
     }
 }
@@ -186,25 +163,20 @@ impl<T> From<Recorded<T>> for RecordDocument<T> {
             id: recorded.id,
             record: recorded.record,
             made_by: Some(recorded.made_by),
-            made_at: Time(recorded.made_at),
+            made_at: api_time(recorded.made_at),
         }
     }
 }
 
-fn link_document(link: Recorded<SharedLink>) -> RecordDocument<LinkDocument> {
-    let RecordDocument {
-        id,
-        record,
-        made_by,
-        made_at,
-    } = RecordDocument::<SharedLink>::from(link);
-    RecordDocument {
-        id,
-        record: LinkDocument {
-            name: record.name,
-            expires: record.expires.map(Time),
+fn link_document(link: Recorded<SharedLink>) -> LinkDocument {
+    LinkDocument {
+        origin: RecordOrigin {
+            id: link.id,
+            made_by: Some(link.made_by),
+            made_at: api_time(link.made_at),
         },
-        made_by,
-        made_at,
+        name: link.record.name,
+        expires: link.record.expires.map(api_time),
+        url: None,
     }
 }

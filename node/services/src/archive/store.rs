@@ -6,6 +6,7 @@ use std::{
     time::Duration,
 };
 
+use ringtail_api_model::ArchiveHealthDocument;
 use ringtail_archive::{Archive, ArchiveError, ArchiveOptions};
 use ringtail_checkpoint::DiskFreeSpace;
 use ringtail_history::{
@@ -18,7 +19,6 @@ use ringtail_partition::Partitions;
 use ringtail_peers::Peers;
 use ringtail_proto::{ErrorKind, SiteGeneration};
 use ringtail_threads::JobRunner;
-use serde_json::{Value, json};
 use tokio::sync::watch;
 
 use super::{removals::DecidedRemovals, wishes::DecidedGenerations};
@@ -113,12 +113,12 @@ impl Past {
     }
 
     /// How the archive is, for operators.
-    pub fn document(&self) -> Value {
-        json!({
-            "location": self.location(),
-            "is_reached": self.is_reached(),
-            "failure": self.failure(),
-        })
+    pub fn document(&self) -> ArchiveHealthDocument {
+        ArchiveHealthDocument {
+            location: self.location(),
+            is_reached: self.is_reached(),
+            failure: self.failure(),
+        }
     }
 
     /// Why nothing is archived now.

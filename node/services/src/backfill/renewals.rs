@@ -3,9 +3,9 @@
 use std::{collections::BTreeMap, sync::Arc};
 
 use parking_lot::Mutex;
+use ringtail_api_model::{BackfillsDocument, SiteBackfillDocument};
 use ringtail_metadata::Directory;
 use ringtail_proto::SiteId;
-use serde_json::{Map, Value, json};
 
 /// Sites that are named to operators; all are counted.
 const SITES_SHOWN_MAX: usize = 100;
@@ -37,13 +37,18 @@ impl Renewal {
         }
     }
 
-    fn document(&self, site: &str) -> Value {
+    fn document(&self, site: &str) -> SiteBackfillDocument {
         let (progress, reason) = match self {
             Self::Building(progress) => (Some(progress), None),
             Self::Refused(reason) => (None, Some(reason)),
             Self::Waiting(reason) => (None, reason.as_ref()),
         };
-        json!({"site": site, "state": self.state(), "progress": progress, "reason": reason})
+        SiteBackfillDocument {
+            site: site.to_owned(),
+            state: self.state().to_owned(),
+            progress: progress.copied(),
+            reason: reason.cloned(),
+        }
     }
 }
 
@@ -73,10 +78,9 @@ impl Renewals {
     }
 
     /// How many sites are in each state, and the first of them.
-    pub(crate) fn document(&self, directory: &Directory) -> Value {
+    pub(crate) fn document(&self, directory: &Directory) -> BackfillsDocument {
         let sites = self.all();
-        let counts = counts(&sites).map(|(state, sites)| (state.to_owned(), json!(sites)));
-        let mut document: Map<String, Value> = counts.into_iter().collect();
+        let [building, refused, waiting] = counts(&sites).map(|(_, sites)| sites);
         let mut sites: Vec<(&SiteId, &Renewal)> = sites.iter().collect();
         sites.sort_by_key(|(_, renewal)| renewal.state());
         let shown = sites.into_iter().take(SITES_SHOWN_MAX);
@@ -84,8 +88,12 @@ impl Renewals {
             let site = directory.site(*site)?;
             Some(renewal.document(site.domain.as_str()))
         });
-        document.insert("sites".to_owned(), shown.collect());
-        document.into()
+        BackfillsDocument {
+            building,
+            refused,
+            waiting,
+            sites: shown.collect(),
+        }
     }
 }
 

@@ -3,13 +3,12 @@
 use std::collections::BTreeMap;
 
 use parking_lot::Mutex;
+use ringtail_api_model::{BackupDocument, BackupPhase, GroupBackupDocument};
 use ringtail_archive::{Catalogue, GroupBackup};
 use ringtail_backup::Written;
-use ringtail_cli::{group_document, time_text};
 use ringtail_proto::{GroupId, UnixMillis};
-use serde_json::{Value, json};
 
-use crate::{admin::Time, error::ApiError};
+use crate::{error::ApiError, wire::api_time};
 
 /// A backup that is being made, or is over.
 pub(crate) struct Running {
@@ -42,7 +41,7 @@ impl Running {
         // Two that begin within a second have two names; of one that has no randomness the time is enough.
         let _ = getrandom::fill(&mut random);
         let milliseconds = began.0.rem_euclid(1_000);
-        let time = time_text(UnixMillis(began.0 - milliseconds));
+        let time = api_time(UnixMillis(began.0 - milliseconds)).to_string();
         let time = time.replace([':', 'Z'], "").replace('T', "-");
         Self {
             name: format!("{time}-{milliseconds:03}-{}", hex::encode(random)),
@@ -77,7 +76,7 @@ impl Running {
     }
 
     /// For operators.
-    pub(super) fn document(&self) -> Value {
+    pub(super) fn document(&self) -> BackupDocument {
         let state = self.state.lock();
         let sum = |of: fn(&Written) -> u64| -> u64 {
             state.groups.values().map(|group| of(&group.written)).sum()
@@ -87,28 +86,38 @@ impl Running {
             .values()
             .filter_map(|group| group.backup.as_ref());
         let (name, error) = match &state.outcome {
-            None => ("running", None),
-            Some(Ok(_)) => ("finished", None),
-            Some(Err(error)) => ("failed", Some(error.message.clone())),
+            None => (BackupPhase::Running, None),
+            Some(Ok(_)) => (BackupPhase::Finished, None),
+            Some(Err(error)) => (BackupPhase::Failed, Some(error.message.clone())),
         };
         let finished = state
             .outcome
             .as_ref()
             .and_then(|outcome| outcome.as_ref().ok());
-        json!({
-            "name": self.name,
-            "to": self.to,
-            "state": name,
-            "error": error,
-            "began": Time(self.began),
-            "finished": finished.copied().map(Time),
-            "groups_wanted": state.wanted,
-            "parts": sum(|written| written.parts),
-            "bytes": sum(|written| written.bytes),
-            "new_parts": sum(|written| written.new_parts),
-            "new_bytes": sum(|written| written.new_bytes),
-            "groups": done.map(group_document).collect::<Vec<_>>(),
-        })
+        BackupDocument {
+            name: self.name.clone(),
+            to: self.to.clone(),
+            state: name,
+            error,
+            began: api_time(self.began),
+            finished: finished.copied().map(api_time),
+            groups_wanted: state.wanted,
+            parts: sum(|written| written.parts),
+            bytes: sum(|written| written.bytes),
+            new_parts: sum(|written| written.new_parts),
+            new_bytes: sum(|written| written.new_bytes),
+            groups: done.map(group_document).collect(),
+        }
+    }
+}
+
+fn group_document(group: &GroupBackup) -> GroupBackupDocument {
+    GroupBackupDocument {
+        group: group.group,
+        index: group.through.index,
+        as_of: api_time(UnixMillis(group.stamp_ms)),
+        parts: group.parts,
+        bytes: group.bytes,
     }
 }
 

@@ -1,5 +1,6 @@
 //! A binary that was built without forecasts. It keeps the records of alerts as any replica does, and sends nothing.
 
+use ringtail_api_model::NodeFeature;
 use ringtail_threads::JobRunner;
 
 use crate::registry::Services;
@@ -14,7 +15,7 @@ pub struct Forecasting;
 
 impl Forecasting {
     /// Returns no features.
-    pub const fn features(&self) -> Vec<&'static str> {
+    pub const fn features(&self) -> Vec<NodeFeature> {
         Vec::new()
     }
 

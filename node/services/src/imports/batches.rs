@@ -2,10 +2,11 @@
 
 use bytes::Bytes;
 use ringtail_access_log::without_line_end;
+use ringtail_api_model::UnparsedLineDocument;
 use ringtail_gateway::{Importer, LineLeftOut};
 use ringtail_proto::{Event, stored::ImportMark};
 
-use super::{ImportChunk, ImportCounts, counts::UnreadLine};
+use super::{ImportChunk, ImportCounts};
 
 /// Lines, and so events, of one marked batch.
 const BATCH_LINES_MAX: usize = 2_000;
@@ -43,7 +44,7 @@ pub(super) fn batches_of(
                 if reason.is_unread() && counts.first_unread.is_none() {
                     let line = lines.split(|byte| *byte == b'\n').nth(*offset as usize);
                     let line = line.unwrap_or_default();
-                    counts.first_unread = Some(UnreadLine {
+                    counts.first_unread = Some(UnparsedLineDocument {
                         line: first_line + u64::from(*offset),
                         text: shown(&String::from_utf8_lossy(line), SHOWN_LETTERS_MAX),
                         lack: importer

@@ -2,12 +2,12 @@
 
 use std::collections::BTreeMap;
 
+use ringtail_api_model::{ImportChunkReceipt, UnparsedLineDocument};
 use ringtail_gateway::LineLeftOut;
 use ringtail_proto::{DropReason, Verdict};
-use serde::Serialize;
 
 /// What became of a chunk's lines.
-#[derive(Debug, Default, Serialize)]
+#[derive(Debug, Default)]
 pub struct ImportCounts {
     accepted: u64,
     duplicates: u64,
@@ -17,24 +17,11 @@ pub struct ImportCounts {
     /// Lines of other hosts, which are left out.
     pub(super) other_hosts: BTreeMap<String, u64>,
     /// The first line that has no known form.
-    pub(super) first_unread: Option<UnreadLine>,
-    #[serde(skip)]
+    pub(super) first_unread: Option<UnparsedLineDocument>,
+
     pub(super) unread: u64,
     /// Lines that say something about a request.
-    #[serde(skip)]
     pub(super) said: u64,
-}
-
-/// A line that was not understood.
-#[derive(Debug, Serialize)]
-pub(crate) struct UnreadLine {
-    /// Its number in the log, from 1.
-    pub(super) line: u64,
-    /// Its beginning.
-    pub(super) text: String,
-    /// What it does not tell, and the names of what it tells.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub(super) lack: Option<String>,
 }
 
 impl ImportCounts {
@@ -69,5 +56,21 @@ impl ImportCounts {
                 lack.collect::<String>()
             )
         })
+    }
+}
+
+impl From<ImportCounts> for ImportChunkReceipt {
+    fn from(counts: ImportCounts) -> Self {
+        let dropped = counts.dropped.into_iter();
+        Self {
+            accepted: counts.accepted,
+            duplicates: counts.duplicates,
+            dropped: dropped
+                .map(|(reason, lines)| (reason.to_owned(), lines))
+                .collect(),
+            form: counts.form.map(str::to_owned),
+            other_hosts: counts.other_hosts,
+            first_unread: counts.first_unread,
+        }
     }
 }

@@ -2,12 +2,12 @@
 
 use std::{collections::BTreeSet, sync::Arc};
 
+use ringtail_api_model::MirrorDocument;
 use ringtail_metadata::Metadata;
 use ringtail_partition::Partitions;
 use ringtail_proto::{Generation, SiteId, UnixMillis};
 use ringtail_raft::RaftNode;
 use ringtail_threads::JobRunner;
-use serde_json::Value;
 
 /// The mirror of a binary without the `mirror` feature.
 #[derive(Clone, Default)]
@@ -44,7 +44,7 @@ impl Mirroring {
         None
     }
 
-    pub(crate) const fn document(&self) -> Value {
-        Value::Null
+    pub(crate) const fn document(&self) -> Option<MirrorDocument> {
+        None
     }
 }

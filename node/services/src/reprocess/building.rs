@@ -2,9 +2,9 @@
 
 use std::sync::Arc;
 
+use ringtail_api_model::{ActiveBuildDocument, BuildReason};
 use ringtail_metadata::{Directory, GenerationRecord, SitePast};
 use ringtail_proto::SiteId;
-use serde_json::{Value, json};
 
 use super::Replicas;
 use crate::ring::Survey;
@@ -27,36 +27,40 @@ impl Building {
     }
 
     /// How far each generation is, by what the nodes say of these sites.
-    pub(crate) fn documents(&self, directory: &Directory, survey: &Survey) -> Vec<Value> {
+    pub(crate) fn documents(
+        &self,
+        directory: &Directory,
+        survey: &Survey,
+    ) -> Vec<ActiveBuildDocument> {
         let pasts = self.0.iter();
         let documents = pasts.flat_map(|past| documents_of(past, directory, survey));
         documents.collect()
     }
 }
 
-fn documents_of(past: &SitePast, directory: &Directory, survey: &Survey) -> Vec<Value> {
+fn documents_of(
+    past: &SitePast,
+    directory: &Directory,
+    survey: &Survey,
+) -> Vec<ActiveBuildDocument> {
     let Some(site) = directory.site(past.site) else {
         return Vec::new();
     };
     let replicas = Replicas::new(site.id, directory, survey);
-    let document = |record: &GenerationRecord, why: &str, is_paused: bool| {
-        let mut document = replicas.document(record.generation);
-        let fields = [
-            ("site", json!(site.domain.to_string())),
-            ("generation", json!(record.generation)),
-            ("label", json!(record.label)),
-            ("why", json!(why)),
-            ("is_paused", json!(is_paused)),
-        ];
-        document.extend(fields.map(|(name, value)| (name.to_owned(), value)));
-        Value::Object(document)
+    let document = |record: &GenerationRecord, why, is_paused| ActiveBuildDocument {
+        site: site.domain.to_string(),
+        generation: record.generation,
+        label: record.label.clone(),
+        why,
+        is_paused,
+        build: replicas.document(record.generation),
     };
     let next = past.next.as_ref();
-    let next = next.map(|next| document(&next.record, "rules", next.is_paused));
+    let next = next.map(|next| document(&next.record, BuildReason::Rules, next.is_paused));
     let successor = past.successor.as_ref().map(|record| {
         let why = match directory.is_erasing(site.id) {
-            true => "erasure",
-            false => "upgrade",
+            true => BuildReason::Erasure,
+            false => BuildReason::Upgrade,
         };
         document(record, why, false)
     });

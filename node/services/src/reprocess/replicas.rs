@@ -2,16 +2,15 @@
 
 use std::collections::BTreeMap;
 
-use ringtail_cli::time_text;
+use ringtail_api_model::{BuildDocument, ReplicaBuildDocument, TextId};
 use ringtail_metadata::{Directory, Site};
 use ringtail_proto::{
     ErrorKind, GroupId, NodeId, SiteId, UnixMillis,
     wire::peer::{GenerationLook, GroupLook},
 };
-use serde_json::{Map, Value, json};
 
 use super::CLOCKS_DIFFER_MS_MAX;
-use crate::{error::ApiError, ring::Survey};
+use crate::{error::ApiError, ring::Survey, wire::api_time};
 
 /// What every node that hosts a site's group says of it.
 pub(super) struct Replicas {
@@ -77,7 +76,7 @@ impl Replicas {
                 return Err(conflict(format!(
                     "the archive of partition {} begins at {}, after the first events of site {}",
                     self.group,
-                    time_text(UnixMillis(archive.began_ms)),
+                    api_time(UnixMillis(archive.began_ms)),
                     self.site
                 )));
             }
@@ -103,11 +102,11 @@ impl Replicas {
     }
 
     /// How far the replicas are with a generation.
-    pub(super) fn document(&self, generation: u32) -> Map<String, Value> {
+    pub(super) fn document(&self, generation: u32) -> BuildDocument {
         let mut progress = 1.0_f64;
         let mut is_complete = !self.looks.is_empty();
         let mut events = 0;
-        let replicas: Vec<Value> = self
+        let replicas = self
             .looks
             .iter()
             .map(|(node, look)| {
@@ -117,25 +116,21 @@ impl Replicas {
                 progress = progress.min(share);
                 is_complete &= found.is_some_and(|look| look.is_complete);
                 events = events.max(found.map_or(0, |look| look.events));
-                json!({
-                    "node": node.to_string(),
-                    "is_complete": found.is_some_and(|look| look.is_complete),
-                    "progress": share,
-                    "events": found.map(|look| look.events),
-                    "error": look.as_ref().err(),
-                })
+                ReplicaBuildDocument {
+                    node: TextId(node.0),
+                    is_complete: found.is_some_and(|look| look.is_complete),
+                    progress: share,
+                    events: found.map(|look| look.events),
+                    error: look.as_ref().err().cloned(),
+                }
             })
             .collect();
-        let fields = [
-            ("is_complete", json!(is_complete)),
-            ("progress", json!(progress)),
-            ("events", json!(events)),
-            ("replicas", json!(replicas)),
-        ];
-        fields
-            .into_iter()
-            .map(|(name, value)| (name.to_owned(), value))
-            .collect()
+        BuildDocument {
+            is_complete,
+            progress,
+            events,
+            replicas,
+        }
     }
 
     fn check_hosted(&self) -> Result<(), ApiError> {

@@ -2,15 +2,20 @@
 
 use std::collections::BTreeMap;
 
+use ringtail_api_model::{
+    GroupMoveDocument, MembershipState, MoveTargetDocument, RebalanceDocument, ReplicaDocument,
+    RingDocument, RingGroupDocument, RingNodeDocument,
+};
 use ringtail_membership::Vitals;
 use ringtail_metadata::{
-    GroupPlacement, METADATA_GROUP, Metadata, Node,
+    GroupPlacement, METADATA_GROUP, Metadata, Node, NodeState,
     reconcile::{PlanOptions, Reconciler, drain_progress, under_replicated},
 };
 use ringtail_proto::{GroupId, NodeId, wire::peer::GroupLook};
-use serde_json::{Value, json};
 
-use super::{Building, Time, survey::Survey};
+use super::{Building, survey::Survey};
+
+use crate::wire::{api_time, node_ids};
 
 /// The ring at one moment: what the metadata say, and what the nodes do.
 pub(super) struct Seen<'a> {
@@ -20,7 +25,7 @@ pub(super) struct Seen<'a> {
 }
 
 impl Seen<'_> {
-    pub(super) fn ring(&self, building: &Building) -> Value {
+    pub(super) fn ring(&self, building: &Building) -> RingDocument {
         let directory = self.metadata.directory();
         let placement = directory.placement();
         let answering = self.survey.answering();
@@ -32,53 +37,63 @@ impl Seen<'_> {
         let groups = groups.map(|(group, place)| self.group(*group, place, few.contains(group)));
         let moves = plan.unsettled.iter();
         let moves = moves.filter_map(|group| Some(self.moving(*group, placement.get(group)?)));
-        json!({
-            "replicas_max": directory.replicas_max(),
-            "feature_level": directory.feature_level(),
-            "feature_gate": directory.feature_gate(),
-            "nodes": nodes.collect::<Vec<_>>(),
-            "groups": groups.collect::<Vec<_>>(),
-            "plan": {
-                "done": plan.is_done(),
-                "text": plan.to_string(),
-                "waiting": plan.all.moves.len(),
-                "moves": moves.collect::<Vec<_>>(),
+        RingDocument {
+            replicas_max: directory.replicas_max(),
+            feature_level: directory.feature_level(),
+            feature_gate: directory.feature_gate(),
+            nodes: nodes.collect(),
+            groups: groups.collect(),
+            plan: RebalanceDocument {
+                done: plan.is_done(),
+                text: plan.to_string(),
+                waiting: plan.all.moves.len(),
+                moves: moves.collect(),
             },
-            "reprocessing": building.documents(&directory, &self.survey),
-        })
+            reprocessing: building.documents(&directory, &self.survey),
+        }
     }
 
-    pub(super) fn node(&self, node: &Node) -> Value {
+    pub(super) fn node(&self, node: &Node) -> RingNodeDocument {
         let placement = self.metadata.directory().placement();
         let leaders = self.survey.leaders();
         let left = drain_progress(node.id, &placement, &leaders);
         let answer = self.survey.nodes.get(&node.id);
         let reply = answer.and_then(|answer| answer.as_ref().ok());
-        json!({
-            "id": node.id,
-            "state": node.state.name(),
-            "zone": node.zone,
-            "http": node.addresses.http,
-            "grpc": node.addresses.grpc,
-            "peer": node.addresses.peer,
-            "joined": Time(node.joined),
-            "feature_level": node.feature_level,
-            "heard": reply.is_some(),
-            "silent_because": answer.and_then(|answer| answer.as_ref().err()),
-            "answered": self.vitals.answered(node.id).map(Time),
-            "health": reply.map(|reply| &reply.state),
-            "version": reply.map(|reply| &reply.version),
-            "clock_offset_ms": self.vitals.offset_ms(node.id),
-            "disk_free_bytes": self.vitals.disk_free_bytes(node.id),
-            "disk_full": self.vitals.is_full(node.id),
-            "leads": left.leads.len(),
-            "leads_metadata": leaders.get(&METADATA_GROUP) == Some(&node.id),
-            "replicas": left.replicas.len(),
-            "spool_files": reply.map(|reply| reply.spool_files),
-        })
+        RingNodeDocument {
+            id: node.id.0,
+            state: match node.state {
+                NodeState::Joining => MembershipState::Joining,
+                NodeState::Active => MembershipState::Active,
+                NodeState::Draining => MembershipState::Draining,
+                NodeState::Left => MembershipState::Left,
+            },
+            zone: node.zone.clone(),
+            http: node.addresses.http.clone(),
+            grpc: node.addresses.grpc.clone(),
+            peer: node.addresses.peer.clone(),
+            joined: api_time(node.joined),
+            feature_level: node.feature_level,
+            heard: reply.is_some(),
+            silent_because: answer.and_then(|answer| answer.as_ref().err()).cloned(),
+            answered: self.vitals.answered(node.id).map(api_time),
+            health: reply.map(|reply| &reply.state).cloned(),
+            version: reply.map(|reply| &reply.version).cloned(),
+            clock_offset_ms: self.vitals.offset_ms(node.id),
+            disk_free_bytes: self.vitals.disk_free_bytes(node.id),
+            disk_full: self.vitals.is_full(node.id),
+            leads: left.leads.len(),
+            leads_metadata: leaders.get(&METADATA_GROUP) == Some(&node.id),
+            replicas: left.replicas.len(),
+            spool_files: reply.map(|reply| reply.spool_files),
+        }
     }
 
-    fn group(&self, group: GroupId, place: &GroupPlacement, lacks_replicas: bool) -> Value {
+    fn group(
+        &self,
+        group: GroupId,
+        place: &GroupPlacement,
+        lacks_replicas: bool,
+    ) -> RingGroupDocument {
         let led = self.survey.leader_of(group);
         let (leader, look) = (led.map(|(node, _)| node), led.map(|(_, look)| look));
         let unknown = led
@@ -95,26 +110,26 @@ impl Seen<'_> {
             Some(_) => members(true),
             None => place.voters.clone(),
         };
-        json!({
-            "group": group,
-            "leader": leader,
-            "unknown": unknown,
-            "term": look.map(|look| look.term),
-            "last": look.map(|look| look.last),
-            "committed": look.map(|look| look.committed),
-            "applied": look.map(|look| look.applied),
-            "voters": voters,
-            "learners": members(false),
-            "replicas": self.replicas(group, look),
-            "target": place.target,
-            "hosts": place.hosts,
-            "settled": place.is_settled(group),
-            "lacks_replicas": lacks_replicas,
-        })
+        RingGroupDocument {
+            group: group.0,
+            leader: leader.map(|node| node.0),
+            unknown,
+            term: look.map(|look| look.term),
+            last: look.map(|look| look.last),
+            committed: look.map(|look| look.committed),
+            applied: look.map(|look| look.applied),
+            voters: node_ids(&voters),
+            learners: node_ids(&members(false)),
+            replicas: self.replicas(group, look),
+            target: node_ids(&place.target),
+            hosts: node_ids(&place.hosts),
+            settled: place.is_settled(group),
+            lacks_replicas,
+        }
     }
 
     /// Of each replica what it says itself and what the leader knows of it.
-    fn replicas(&self, group: GroupId, leader: Option<&GroupLook>) -> Vec<Value> {
+    fn replicas(&self, group: GroupId, leader: Option<&GroupLook>) -> Vec<ReplicaDocument> {
         let own = self.survey.of(group);
         let known = leader.into_iter().flat_map(|look| &look.replicas);
         let known: BTreeMap<NodeId, _> = known
@@ -128,19 +143,21 @@ impl Seen<'_> {
             let known = known.get(&node);
             let matched = known.and_then(|replica| replica.matched);
             let last = leader.map(|look| look.last);
-            json!({
-                "node": node,
-                "voter": known.map(|replica| replica.is_voter),
-                "applied": applied,
-                "matched": matched,
-                "lag": last.zip(matched).map(|(last, matched)| last.saturating_sub(matched)),
-            })
+            ReplicaDocument {
+                node: node.0,
+                voter: known.map(|replica| replica.is_voter),
+                applied,
+                matched,
+                lag: last
+                    .zip(matched)
+                    .map(|(last, matched)| last.saturating_sub(matched)),
+            }
         };
         nodes.into_iter().map(replica).collect()
     }
 
     /// How far a group on its way has come: how much of the leader's log each node that is to hold it has.
-    fn moving(&self, group: GroupId, place: &GroupPlacement) -> Value {
+    fn moving(&self, group: GroupId, place: &GroupPlacement) -> GroupMoveDocument {
         let look = self.survey.leader_of(group).map(|(_, look)| look);
         let arrival = |node: &NodeId| {
             let replicas = look.into_iter().flat_map(|look| &look.replicas);
@@ -155,15 +172,20 @@ impl Seen<'_> {
                     false => 100 * (matched.min(end)) / end,
                 }
             });
-            json!({"node": node, "voter": is_voter, "matched": matched, "percent": percent})
+            MoveTargetDocument {
+                node: node.0,
+                voter: is_voter,
+                matched,
+                percent,
+            }
         };
         let target = place.target.iter().map(arrival);
-        json!({
-            "group": group,
-            "from": place.voters,
-            "to": place.target,
-            "last": look.map(|look| look.last),
-            "nodes": target.collect::<Vec<_>>(),
-        })
+        GroupMoveDocument {
+            group: group.0,
+            from: node_ids(&place.voters),
+            to: node_ids(&place.target),
+            last: look.map(|look| look.last),
+            nodes: target.collect(),
+        }
     }
 }

@@ -1,0 +1,104 @@
+//! Enforces the access policy of a route before its handler reads the request body.
+
+use actix_web::{
+    Error, HttpMessage as _, HttpRequest,
+    body::BoxBody,
+    dev::{ServiceRequest, ServiceResponse},
+    http::header::{self, HeaderMap, HeaderValue},
+    middleware::Next,
+    web,
+};
+use ringtail_api_model::AccessPolicy;
+use ringtail_services::{
+    ApiError,
+    access::{Access, Caller},
+};
+use serde::Deserialize;
+
+use super::{HttpError, secret};
+
+/// The content type that `curl -d` sends.
+const FORM: &str = "application/x-www-form-urlencoded";
+
+#[derive(Deserialize)]
+struct SiteInPath {
+    domain: Option<String>,
+}
+
+/// Rejects a request that does not satisfy the policy. Otherwise passes the caller to the handler as `ReqData<Caller>`.
+pub(super) async fn authorize(
+    policy: AccessPolicy,
+    mut request: ServiceRequest,
+    next: Next<BoxBody>,
+) -> Result<ServiceResponse, Error> {
+    match authorized_caller(policy, request.request()) {
+        Ok(caller) => {
+            request.extensions_mut().insert(caller);
+            default_to_json(request.headers_mut());
+            next.call(request).await
+        }
+        Err(error) => Ok(request.error_response(HttpError::from(error))),
+    }
+}
+
+fn authorized_caller(policy: AccessPolicy, request: &HttpRequest) -> Result<Caller, ApiError> {
+    let access = request.app_data::<web::Data<Access>>();
+    let access =
+        access.ok_or_else(|| ApiError::internal("the application has no access service"))?;
+    let caller = access.caller(&secret(access, request)?)?;
+    let path: SiteInPath = request.match_info().load().map_err(ApiError::invalid)?;
+    access.authorize(&caller, policy, path.domain.as_deref())?;
+    Ok(caller)
+}
+
+/// Treats the body as JSON if the client sent a key and either no content type or the form type.
+///
+/// Requests with a cookie must still declare JSON. An HTML form on another site cannot do that, and it cannot set
+/// `Authorization` either.
+fn default_to_json(headers: &mut HeaderMap) {
+    // `secret` falls back to the cookie if the header is not text.
+    let has_key = headers
+        .get(header::AUTHORIZATION)
+        .is_some_and(|value| value.to_str().is_ok());
+    let content_type = headers.get(header::CONTENT_TYPE);
+    if has_key && content_type.is_none_or(|value| value.as_bytes().starts_with(FORM.as_bytes())) {
+        headers.insert(
+            header::CONTENT_TYPE,
+            HeaderValue::from_static("application/json"),
+        );
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_request_with_a_key_defaults_to_json() {
+        let (key, json) = (Some(&b"Bearer key"[..]), Some("application/json"));
+        for (authorization, content_type, expected) in [
+            (key, None, json),
+            (key, Some(FORM), json),
+            (key, Some("text/plain"), Some("text/plain")),
+            (None, None, None),
+            (None, Some(FORM), Some(FORM)),
+            (Some(&b"\xff"[..]), Some(FORM), Some(FORM)),
+        ] {
+            let mut headers = HeaderMap::new();
+            if let Some(value) = authorization {
+                headers.insert(
+                    header::AUTHORIZATION,
+                    HeaderValue::from_bytes(value).unwrap(),
+                );
+            }
+            if let Some(value) = content_type {
+                headers.insert(header::CONTENT_TYPE, HeaderValue::from_static(value));
+            }
+            default_to_json(&mut headers);
+            let actual = headers
+                .get(header::CONTENT_TYPE)
+                .map(|value| value.to_str().unwrap());
+            assert_eq!(actual, expected, "{authorization:?} {content_type:?}");
+        }
+    }
+}

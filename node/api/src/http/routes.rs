@@ -1,0 +1,176 @@
+//! Registers a handler for each row of the route table, behind the access policy of that row.
+
+use actix_web::{
+    Route, guard,
+    http::{Method, header},
+    middleware::{DefaultHeaders, from_fn},
+    web,
+};
+use ringtail_api_model::{AccessPolicy, ApiRoute};
+use ringtail_metadata::{Annotation, Segment, SharedLink};
+
+use super::{
+    archive, assets, authorization::authorize, backups, erasures, events, export, forecasts,
+    health, imports, json_config, keys, links, query, records, reprocess, ring, session, sign_in,
+    sites, status, subscribe,
+};
+
+/// The size limit of a request that contains a rule file.
+const RULES_JSON_BYTES_MAX: usize = 1 << 20;
+
+/// Registers all routes except those of the gateway.
+pub(super) fn register(config: &mut web::ServiceConfig) {
+    for &route in ApiRoute::ALL {
+        if let Some(handler) = handler(route) {
+            register_route(config, route, handler);
+        }
+    }
+}
+
+/// Registers the routes that a node serves while it replays its log.
+pub(super) fn register_replaying(config: &mut web::ServiceConfig) {
+    register_route(config, ApiRoute::Live, web::to(health::live));
+    register_route(config, ApiRoute::Ready, web::to(health::replaying));
+    register_route(config, ApiRoute::Metrics, web::to(health::metrics));
+}
+
+fn register_route(config: &mut web::ServiceConfig, route: ApiRoute, mut handler: Route) {
+    let policy = route.policy();
+    if policy != AccessPolicy::Public {
+        handler = handler.wrap(from_fn(move |request, next| {
+            authorize(policy, request, next)
+        }));
+    }
+    // Widgets on other origins send a key and no cookie. They must be able to read errors too.
+    if matches!(
+        route,
+        ApiRoute::Query | ApiRoute::QueryPreflight | ApiRoute::StatsV1 | ApiRoute::StatsV1Preflight
+    ) {
+        handler =
+            handler.wrap(DefaultHeaders::new().add((header::ACCESS_CONTROL_ALLOW_ORIGIN, "*")));
+    }
+    // These two parameters may contain slashes.
+    let pattern = route
+        .path()
+        .replace("{endpoint}", "{endpoint:.+}")
+        .replace("{path}", "{path:.*}");
+    let method =
+        Method::from_bytes(route.method().as_bytes()).expect("an identifier is a valid method");
+    let resource = web::resource(pattern)
+        .guard(guard::Method(method))
+        .route(handler);
+    config.service(match route {
+        ApiRoute::StartReprocess => resource.app_data(json_config(RULES_JSON_BYTES_MAX)),
+        ApiRoute::ImportLines => {
+            resource.app_data(web::PayloadConfig::new(imports::CHUNK_BYTES_MAX))
+        }
+        _ => resource,
+    });
+}
+
+/// Returns the handler of a route, or `None` if the gateway registers the route.
+fn handler(route: ApiRoute) -> Option<Route> {
+    Some(match route {
+        ApiRoute::SendEvent
+        | ApiRoute::SendEventPreflight
+        | ApiRoute::SendEvents
+        | ApiRoute::SendEventsPreflight
+        | ApiRoute::Pixel => return None,
+        ApiRoute::Forecast
+        | ApiRoute::ListAlerts
+        | ApiRoute::AddAlert
+        | ApiRoute::ReplaceAlert
+        | ApiRoute::MuteAlert
+        | ApiRoute::RemoveAlert
+        | ApiRoute::ListEmailReports
+        | ApiRoute::AddEmailReport
+        | ApiRoute::ReplaceEmailReport
+        | ApiRoute::MuteEmailReport
+        | ApiRoute::RemoveEmailReport => return forecasts::handler(route),
+        ApiRoute::TrackerScript => web::to(assets::script),
+        ApiRoute::Query => web::to(query::report),
+        ApiRoute::QueryPreflight | ApiRoute::StatsV1Preflight => web::to(query::preflight),
+        ApiRoute::StatsV1 => web::to(query::report_v1),
+        ApiRoute::Realtime => web::to(query::current_visitors),
+        ApiRoute::FindEvent => web::to(events::event),
+        ApiRoute::Subscribe => web::to(subscribe::subscribe),
+        ApiRoute::ExportEvents => web::to(export::export),
+        ApiRoute::ListSites => web::to(sites::list),
+        ApiRoute::AddSite => web::to(sites::add),
+        ApiRoute::GetSite => web::to(sites::show),
+        ApiRoute::ChangeSite => web::to(sites::change),
+        ApiRoute::DeleteSite => web::to(erasures::delete_site),
+        ApiRoute::ListGoals => web::to(sites::goals),
+        ApiRoute::AddGoal => web::to(sites::add_goal),
+        ApiRoute::RemoveGoal => web::to(sites::remove_goal),
+        ApiRoute::ListSegments => web::to(records::list::<Segment>),
+        ApiRoute::AddSegment => web::to(records::add::<Segment>),
+        ApiRoute::ReplaceSegment => web::to(records::replace::<Segment>),
+        ApiRoute::RemoveSegment => web::to(records::remove::<Segment>),
+        ApiRoute::ListAnnotations => web::to(records::list::<Annotation>),
+        ApiRoute::AddAnnotation => web::to(records::add::<Annotation>),
+        ApiRoute::ReplaceAnnotation => web::to(records::replace::<Annotation>),
+        ApiRoute::RemoveAnnotation => web::to(records::remove::<Annotation>),
+        ApiRoute::ListKeys => web::to(keys::list),
+        ApiRoute::AddKey => web::to(keys::add),
+        ApiRoute::RevokeKey => web::to(keys::revoke),
+        ApiRoute::ListLinks => web::to(links::list),
+        ApiRoute::AddLink => web::to(links::add),
+        ApiRoute::RemoveLink => web::to(records::remove::<SharedLink>),
+        ApiRoute::AddSignInLink => web::to(sign_in::make),
+        ApiRoute::SignIn => web::to(sign_in::exchange),
+        ApiRoute::GetSession => web::to(session::show),
+        ApiRoute::SignOut => web::to(session::end),
+        ApiRoute::StartImport => web::to(imports::start),
+        ApiRoute::ImportLines => web::to(imports::lines),
+        ApiRoute::FinishImport => web::to(imports::finish),
+        ApiRoute::GetGenerations => web::to(reprocess::show),
+        ApiRoute::StartReprocess => web::to(reprocess::begin),
+        ApiRoute::DiffGenerations => web::to(reprocess::difference),
+        ApiRoute::StepReprocess => web::to(reprocess::step),
+        ApiRoute::Erase => web::to(erasures::erase),
+        ApiRoute::ListErasures => web::to(erasures::list),
+        ApiRoute::GetErasure => web::to(erasures::show),
+        ApiRoute::GetStatus => web::to(status::status),
+        ApiRoute::GetRing => web::to(ring::show),
+        ApiRoute::ChangeRing => web::to(ring::change),
+        ApiRoute::GetStateHashes => web::to(ring::hashes),
+        ApiRoute::AddJoinToken => web::to(ring::create_token),
+        ApiRoute::DrainNode => web::to(ring::drain),
+        ApiRoute::ActivateNode => web::to(ring::activate),
+        ApiRoute::RemoveNode => web::to(ring::remove),
+        ApiRoute::GetAuditLog => web::to(ring::audit),
+        ApiRoute::GetArchive => web::to(archive::show),
+        ApiRoute::ArchiveNow => web::to(archive::seal),
+        ApiRoute::VerifyArchive => web::to(archive::verify),
+        ApiRoute::StartBackup => web::to(backups::begin),
+        ApiRoute::GetBackup => web::to(backups::show),
+        ApiRoute::Live => web::to(health::live),
+        ApiRoute::Ready => web::to(health::ready),
+        ApiRoute::PlausibleHealth => web::to(health::plausible),
+        ApiRoute::Metrics => web::to(health::metrics),
+        ApiRoute::OpenApi => web::to(assets::openapi),
+        ApiRoute::Robots => web::to(assets::robots),
+        ApiRoute::Favicon => web::to(assets::icon),
+        ApiRoute::Dashboard => web::to(assets::file),
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeSet;
+
+    use super::*;
+
+    #[test]
+    fn every_route_of_the_gateway_has_a_policy() {
+        let collects = |route: &&ApiRoute| route.policy() == AccessPolicy::OptionalWriteKey;
+        let declared = ApiRoute::ALL.iter().filter(collects);
+        let declared: BTreeSet<_> = declared.map(|route| route.path()).collect();
+        assert_eq!(declared, ringtail_gateway::collect_paths().collect());
+        for &route in ApiRoute::ALL {
+            let is_served_here = handler(route).is_some();
+            assert_ne!(is_served_here, declared.contains(route.path()), "{route:?}");
+        }
+    }
+}
