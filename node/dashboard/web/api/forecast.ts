@@ -1,73 +1,26 @@
-// API types for forecasts, alerts and email reports.
+// The parts of the API for forecasts, alerts and email reports that the dashboard uses, selected from the generated types.
 
 import type { ApiFilter } from "../model/filters";
-import type { Query } from "./types";
+import type * as api from "./generated";
+import type { View } from "./types";
 
-export interface ForecastQuery {
-  site_id: string;
-  metric: string;
-  date_range: Query["date_range"];
-  interval: "hour" | "day";
-  filters: ApiFilter[];
-  currency: string | null;
-  /** The number of buckets to forecast after the last complete bucket of the range. */
-  horizon: number;
-  /** The time of the anomaly to explain. */
-  explain?: string;
-}
+export type ForecastQuery = View<
+  Required<api.ForecastRequestBody>,
+  "site_id" | "metric" | "date_range" | "interval" | "currency",
+  { filters: ApiFilter[]; horizon: number; explain?: string }
+>;
 
-export interface Band {
-  time: string;
-  expected: number;
-  lower: number;
-  upper: number;
-}
+export type Band = Pick<api.ForecastBucket, "time" | "expected" | "lower" | "upper">;
+export type Anomaly = Omit<api.AnomalyDocument, "reason">;
+export type Forecast = View<
+  api.ForecastDocument,
+  "unavailable",
+  { error: Pick<api.ForecastAccuracy, "relative"> | null; past: Band[]; forecast: Band[]; odd: Anomaly[] }
+>;
 
-export interface Anomaly extends Band {
-  direction: "drop" | "spike";
-  value: number;
-  /** Possible causes, most likely first. Empty if the difference is spread evenly. */
-  rows?: { dimension: string; name: string; value: number; usual: number | null; share: number }[];
-}
-
-export interface Forecast {
-  unavailable: { reason: "too_little_history"; buckets: number; buckets_min: number } | { reason: "too_sparse" } | null;
-  error: { relative: number } | null;
-  past: Band[];
-  forecast: Band[];
-  odd: Anomaly[];
-}
+export type Alert = api.AlertDocument;
+export type MailedReport = api.EmailReportDocument;
+export type Delivery = api.DeliveryDocument;
 
 /** The fields that alerts and email reports share. */
-export interface Notifier {
-  id: number;
-  name: string;
-  filters: unknown[];
-  mail: string[];
-  /** A string is the time at which muting ends. */
-  muted: boolean | string;
-  state: "ok" | "firing" | "muted" | "paused";
-  /** The reason why the condition cannot be checked. */
-  problem: string | null;
-  /** Notifications, newest first. */
-  notices: { at: string; reason: string; deliveries: Delivery[] }[];
-}
-
-export interface Delivery {
-  /** An email address, or "webhook". */
-  to: string;
-  state: "waiting" | "sent" | "failed" | "cancelled";
-  error: string | null;
-}
-
-export interface Alert extends Notifier {
-  on: "drop" | "spike" | "silence";
-  metric: string;
-  interval: "hour" | "day";
-  silence_minutes: number;
-  webhook: string | null;
-}
-
-export interface MailedReport extends Notifier {
-  every: "week" | "month";
-}
+export type Notifier = Pick<Alert, keyof Alert & keyof MailedReport>;

@@ -1,37 +1,25 @@
-// What the node's HTTP API sends, as far as the page reads it.
+// The parts of the HTTP API that the dashboard uses, selected from the generated types.
 
 import type { ApiFilter } from "../model/filters";
 import type { Value } from "../model/values";
 import type { Alert, MailedReport } from "./forecast";
+import type * as api from "./generated";
 
-export interface Site {
-  id: string;
-  domain: string;
-  timezone: string;
-  paused: boolean;
-}
+/** The fields `Keys` of `T`, and some fields of `T` with narrower types. */
+export type View<T, Keys extends keyof T, Narrowed extends { [Key in keyof Narrowed]: Key extends keyof T ? unknown : never }> = Pick<
+  T,
+  Keys
+> &
+  Narrowed;
 
-export interface Sites {
-  sites: Site[];
-  /** Proxies behind which all visitors count as one; only administrators are told. */
-  overlooked_proxies?: string[];
-}
+export type Site = Pick<api.SiteDocument, "id" | "domain" | "timezone" | "paused">;
+export type Sites = View<api.SiteList, "overlooked_proxies", { sites: Site[] }>;
 
-/** What signs a browser in: the code of a sign-in link, or a key or shared link itself. */
-export type Secret = { code: string } | { key: string };
+/** The code of a sign-in link, or the secret of a key or shared link. */
+export type Secret = Required<Pick<api.SignInRequest, "code">> | Required<Pick<api.SignInRequest, "key">>;
+export type Account = View<api.SessionDocument, "name" | "scope" | "site", { features?: api.NodeFeature[] }>;
 
-/** Who is signed in. */
-export interface Account {
-  /** "key 3 (Ada)" */
-  name: string;
-  scope: "read" | "write" | "admin" | "link";
-  /** The only site that is reached; `null` for all. */
-  site: string | null;
-  /** What this node was built and set up for. */
-  features?: ("forecast" | "mail")[];
-}
-
-/** What is kept for a site, by its name in the API. */
+/** The records of a site, by their names in the API. */
 export interface Kept {
   goals: Goal;
   segments: Segment;
@@ -41,84 +29,19 @@ export interface Kept {
   reports: MailedReport;
 }
 
-export interface Goal {
-  id: string;
-  name: string;
-  /** `null`: it is reached on a page. */
-  event: string | null;
-}
+export type Goal = Pick<api.GoalDocument, "id" | "name" | "event">;
+export type Segment = Pick<api.SegmentDocument, "id" | "name" | "filters">;
+export type Annotation = Pick<api.AnnotationDocument, "id" | "at" | "text" | "link">;
+export type SharedLink = Pick<api.LinkDocument, "id" | "name" | "expires" | "url">;
 
-/** Filters under a name. */
-export interface Segment {
-  id: number;
-  name: string;
-  filters: unknown[];
-}
+export type Query = View<
+  api.StatsRequest,
+  "site_id" | "date_range" | "dimensions" | "include" | "pagination" | "session",
+  { metrics: readonly string[]; filters?: ApiFilter[]; order_by?: [string, "asc" | "desc"][] }
+>;
 
-/** A note on the line of time. */
-export interface Annotation {
-  id: number;
-  /** A date of the site's zone, or an instant. */
-  at: string;
-  text: string;
-  /** Where there is more about it. */
-  link: string | null;
-}
+type Comparison = View<api.StatsComparison, "dimensions" | "change", { metrics: Value[] }>;
+export type Row = View<api.StatsRow, "dimensions", { metrics: Value[]; comparison?: Comparison }>;
+export type Answer = View<api.StatsResponse, never, { results: Row[]; meta: Partial<api.StatsMetadata> }>;
 
-/** Shows the site's page to whoever has it. */
-export interface SharedLink {
-  id: number;
-  name: string;
-  /** `null`: it has no end. */
-  expires: string | null;
-  /** Told once, when it is made. */
-  url?: string;
-}
-
-export interface Query {
-  site_id: string;
-  metrics: readonly string[];
-  /** "all", or [first day, last day] in the site's zone. */
-  date_range: string | [string, string];
-  dimensions?: string[];
-  /** All must hold. */
-  filters?: ApiFilter[];
-  order_by?: [string, "asc" | "desc"][];
-  include?: { compare?: "year_over_year" | [string, string]; time_labels?: boolean; total_rows?: boolean };
-  pagination?: { limit: number; offset?: number };
-  /** `meta.session` of an earlier answer about the site. */
-  session?: string;
-}
-
-export interface Row {
-  dimensions: string[];
-  metrics: Value[];
-  comparison?: { dimensions: string[]; metrics: Value[]; change: (number | null)[] };
-}
-
-export interface Answer {
-  results: Row[];
-  meta: {
-    /** Opaque: what the reader has seen with this answer. */
-    session?: string;
-    /** False when no node was reached that knows the latest events. */
-    is_fresh?: boolean;
-    /** RFC 3339: the time of the last event or change that the answer holds. */
-    as_of?: string;
-    /** Late events that wait for their merge into history. */
-    pending_late?: number;
-    /** First instant, and the first one after, in the site's zone. */
-    date_range?: [string, string];
-    /** Metrics that are estimates, and how good they are. */
-    approximate?: { metric: string; relative_standard_error: number }[];
-    /** Events of huge visits that the question could not look at. */
-    unlisted_events?: number;
-    time_labels?: string[];
-    total_rows?: number;
-  };
-}
-
-/** One push of the node about the present. */
-export interface Realtime {
-  visitors: number;
-}
+export type Realtime = Pick<api.RealtimeUpdate, "visitors">;

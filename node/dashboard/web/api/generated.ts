@@ -1,0 +1,1095 @@
+// Generated from node/api-model/openapi.json, which documents these types. Do not edit.
+
+export type ActiveBuildDocument = BuildDocument & {
+  generation: number;
+  is_paused: boolean;
+  label: string;
+  site: string;
+  why: BuildReason;
+};
+
+export type AlertDocument = RecordOrigin & NotifierActivity & {
+  change_percent_min: number;
+  currency: string | null;
+  filters: unknown[];
+  interval: BucketInterval;
+  mail: string[];
+  metric: string;
+  muted: MuteSetting;
+  name: string;
+  on: AlertTrigger;
+  silence_minutes: number;
+  webhook: string | null;
+};
+
+export type AlertList = {
+  alerts: AlertDocument[];
+};
+
+export type AlertTrigger = "drop" | "spike" | "silence";
+
+export type AnnotationDocument = RecordOrigin & {
+  at: string;
+  link: string | null;
+  text: string;
+};
+
+export type AnnotationList = {
+  annotations: AnnotationDocument[];
+};
+
+export type AnomalyCauseDocument = {
+  dimension: string;
+  name: string;
+  share: number;
+  usual: number | null;
+  value: number;
+};
+
+export type AnomalyDirection = "drop" | "spike";
+
+export type AnomalyDocument = {
+  direction: AnomalyDirection;
+  expected: number;
+  lower: number;
+  reason: string;
+  rows?: AnomalyCauseDocument[];
+  time: string;
+  upper: number;
+  value: number;
+};
+
+export type ApiTime = string;
+
+export type ArchiveCheckDocument = {
+  objects: ObjectCheckDocument[];
+  wrong: number;
+};
+
+export type ArchiveDocument = {
+  groups: GroupArchiveDocument[];
+  is_reached: boolean;
+  location: string | null;
+};
+
+export type ArchiveHealthDocument = {
+  failure: string | null;
+  is_reached: boolean;
+  location: string | null;
+};
+
+export type ArchiveObjectDocument = {
+  bytes: number;
+  first_index: number;
+  from: ApiTime;
+  last_index: number;
+  path: string;
+  rows: number;
+  table: string | null;
+  to: ApiTime;
+};
+
+export type ArchiveRunDocument = {
+  copies: number;
+  failures: number;
+  merges: number;
+  seals: number;
+  visits: number;
+};
+
+export type AuditEntryDocument = {
+  at: ApiTime;
+  index: number;
+  refused: string | null;
+  what: string;
+  who: string;
+  why: string;
+};
+
+export type AuditLogDocument = {
+  records: AuditEntryDocument[];
+};
+
+export type BackfillsDocument = {
+  building: number;
+  refused: number;
+  sites: SiteBackfillDocument[];
+  waiting: number;
+};
+
+export type BackupDocument = {
+  began: ApiTime;
+  bytes: number;
+  error: string | null;
+  finished: ApiTime | null;
+  groups: GroupBackupDocument[];
+  groups_wanted: number;
+  name: string;
+  new_bytes: number;
+  new_parts: number;
+  parts: number;
+  state: BackupPhase;
+  to: string;
+};
+
+export type BackupPhase = "running" | "finished" | "failed";
+
+export type BucketInterval = "hour" | "day";
+
+export type BuildDocument = {
+  events: number;
+  is_complete: boolean;
+  progress: number;
+  replicas: ReplicaBuildDocument[];
+};
+
+export type BuildReason = "rules" | "erasure" | "upgrade";
+
+export type BundledListDocument = {
+  list: string;
+  package: string;
+  published: string;
+  version: string;
+};
+
+export type CallerScope = "read" | "write" | "admin" | "link";
+
+export type ChangedNodeDocument = RingNodeDocument & {
+  warnings?: string[];
+};
+
+export type CreatedKey = KeyDocument & {
+  secret: string;
+};
+
+export type CursorLine = {
+  cursor: string;
+};
+
+export type DateRangeSpec = string | [string, string];
+
+export type DeliveryDocument = {
+  attempts: number;
+  due: string | null;
+  error: string | null;
+  state: DeliveryOutcome;
+  to: string;
+};
+
+export type DeliveryOutcome = "waiting" | "sent" | "failed" | "cancelled";
+
+export type DiffDocument = {
+  after: number;
+  before: number;
+  dimensions: string[];
+  drops_not_kept?: number;
+  metrics: string[];
+  rows: DiffRow[];
+};
+
+export type DiffRow = {
+  after: (MetricCell | null)[] | null;
+  before: (MetricCell | null)[] | null;
+  dimensions: string[];
+  is_changed: boolean;
+};
+
+export type DroppedEventDocument = {
+  error?: string;
+  position: number;
+  reason: string;
+};
+
+export type EmailPeriod = "week" | "month";
+
+export type EmailReportDocument = RecordOrigin & NotifierActivity & {
+  every: EmailPeriod;
+  filters: unknown[];
+  mail: string[];
+  muted: MuteSetting;
+  name: string;
+};
+
+export type EmailReportList = {
+  reports: EmailReportDocument[];
+};
+
+export type ErasureDocument = {
+  asked: ApiTime;
+  built: number | null;
+  done: ApiTime | null;
+  id: string;
+  left_to_you: string[];
+  linked_visitors: number;
+  nodes: NodePurgeDocument[];
+  reason: string | null;
+  site: string;
+  state: ErasurePhase;
+  until: ApiTime | null;
+  what: ErasureKind;
+};
+
+export type ErasureKind = "visitor" | "user" | "site";
+
+export type ErasureList = {
+  erasures: ErasureDocument[];
+};
+
+export type ErasurePhase = "looking" | "waiting" | "building" | "clearing" | "done" | "refused";
+
+export type ErrorBody = {
+  error: string;
+  kind: string;
+};
+
+export type EventBatchBody = {
+  events: EventInput[];
+  site: string;
+};
+
+export type EventBatchReceipt = {
+  accepted: number;
+  dropped: DroppedEventDocument[];
+  dropped_by_reason: Record<string, number>;
+  duplicate: number;
+  left_out?: IgnoredFieldsDocument[];
+  pending: number;
+};
+
+export type EventDocument = {
+  event: LoggedEventDocument | null;
+  id: string;
+  index: number | null;
+  reason: string | null;
+  verdict: string;
+  visit: EventVisitDocument | null;
+};
+
+export type EventInput = {
+  consent?: boolean | null;
+  engaged_ms?: number | null;
+  id?: string | null;
+  interactive?: boolean | null;
+  ip?: string | null;
+  language?: string | null;
+  name: string;
+  props?: Record<string, unknown> | null;
+  referrer?: string | null;
+  revenue?: RevenueInput | null;
+  screen_width?: number | null;
+  scroll_depth?: number | null;
+  time?: unknown;
+  url: string;
+  user_agent?: string | null;
+  user_id?: string | null;
+  visitor?: string | null;
+};
+
+export type EventLine = {
+  browser?: string;
+  browser_version?: string;
+  channel?: string;
+  city?: string;
+  country?: string;
+  device?: string;
+  drop_reason?: string;
+  engaged_ms?: number;
+  hostname: string;
+  id: string;
+  interactive: boolean;
+  language?: string;
+  name: string;
+  os?: string;
+  os_version?: string;
+  page: string;
+  props?: Record<string, string>;
+  received: ApiTime;
+  referrer?: string;
+  region?: string;
+  revenue?: RevenueDocument;
+  screen?: string;
+  scroll_depth?: number;
+  site: string;
+  source?: string;
+  time: ApiTime;
+  user_id?: string;
+  utm_campaign?: string;
+  utm_content?: string;
+  utm_medium?: string;
+  utm_source?: string;
+  utm_term?: string;
+  verdict: string;
+  visitor: string;
+};
+
+export type EventVisitDocument = {
+  first: ApiTime;
+  last: ApiTime;
+  visitor: string;
+};
+
+export type ExplainSelection = boolean | string;
+
+export type FinishedImport = {
+  line: number;
+};
+
+export type ForecastAccuracy = {
+  naive_relative: number;
+  relative: number;
+};
+
+export type ForecastBucket = {
+  expected: number;
+  lower: number;
+  time: string;
+  upper: number;
+  value?: number;
+};
+
+export type ForecastDocument = {
+  currency: string | null;
+  error: ForecastAccuracy | null;
+  forecast: ForecastBucket[];
+  interval: BucketInterval;
+  is_fresh: boolean;
+  level: number;
+  metric: string;
+  odd: AnomalyDocument[];
+  past: ForecastBucket[];
+  season: number | null;
+  unavailable: ForecastObstacle | null;
+};
+
+export type ForecastObstacle = {
+  buckets: number;
+  buckets_min: number;
+  message: string;
+  reason: "too_little_history";
+} | {
+  message: string;
+  reason: "too_sparse";
+};
+
+export type ForecastRequestBody = {
+  currency?: string | null;
+  date_range: DateRangeSpec;
+  explain?: ExplainSelection;
+  filters?: unknown[];
+  horizon?: number | null;
+  interval?: BucketInterval;
+  metric: string;
+  site_id: string;
+};
+
+export type GenerationDocument = {
+  created?: ApiTime;
+  generation: number;
+  label: string;
+  rules_bytes?: number;
+};
+
+export type GenerationsDocument = {
+  former: GenerationDocument | null;
+  next: NextGenerationDocument | null;
+  serving: GenerationDocument;
+  site: string;
+};
+
+export type GoalDocument = {
+  event: string | null;
+  id: TextId;
+  made_by: string | null;
+  name: string;
+  page: string | null;
+  since: ApiTime;
+};
+
+export type GoalList = {
+  goals: GoalDocument[];
+};
+
+export type GroupArchiveDocument = {
+  group: number;
+  objects: ArchiveObjectDocument[];
+  sealed: number | null;
+  settled: number | null;
+  unsealed: number | null;
+};
+
+export type GroupBackupDocument = {
+  as_of: ApiTime;
+  bytes: number;
+  group: number;
+  index: number;
+  parts: number;
+};
+
+export type GroupHashesDocument = {
+  building: string[];
+  group: number;
+  index: number;
+  sites: Record<string, string>;
+};
+
+export type GroupMirrorDocument = {
+  failure: string | null;
+  group: number;
+  lag: number;
+  sites_left: number;
+  sites_waiting?: number;
+  through: number;
+};
+
+export type GroupMoveDocument = {
+  from: number[];
+  group: number;
+  last: number | null;
+  nodes: MoveTargetDocument[];
+  to: number[];
+};
+
+export type HealthDocument = {
+  ingest?: string;
+  status: string;
+};
+
+export type HealthFindingDocument = {
+  kind: "well";
+  nodes: number;
+  replicas: number;
+} | {
+  can_spare_one: boolean;
+  groups_all: number;
+  groups_stopped: number;
+  kind: "silent";
+  nodes: number[];
+  nodes_all: number;
+} | {
+  is_refused: boolean;
+  kind: "disk_full";
+  nodes: number[];
+} | {
+  groups: number;
+  groups_all: number;
+  kind: "few_replicas";
+} | {
+  groups: number;
+  kind: "unsettled";
+} | {
+  kind: "mirror_fails";
+  nodes: number[];
+  nodes_all: number;
+  reason: string;
+} | {
+  kind: "archive_fails";
+  nodes: number[];
+  nodes_all: number;
+  reason: string;
+};
+
+export type HealthSummaryDocument = {
+  also: string[];
+  condition: string;
+  exit_code: number;
+  findings?: HealthFindingDocument[];
+  text: string;
+};
+
+export type IgnoredFieldsDocument = {
+  parts: string[];
+  position: number;
+};
+
+export type ImportChunkReceipt = {
+  accepted: number;
+  dropped: Record<string, number>;
+  duplicates: number;
+  first_unread: UnparsedLineDocument | null;
+  form: string | null;
+  other_hosts: Record<string, number>;
+};
+
+export type ImportPositionDocument = {
+  hash: string;
+  line: number;
+};
+
+export type ImportReference = {
+  site: string;
+  source: string;
+};
+
+export type IngestProblemsDocument = {
+  drops_not_kept: number;
+  left_out: Record<string, number>;
+  overlooked_proxies: string[];
+};
+
+export type JoinTokenDocument = {
+  expires: ApiTime;
+  id: TextId;
+  name: string;
+  token: string;
+};
+
+export type KeyDocument = {
+  created: ApiTime;
+  expires: ApiTime | null;
+  id: TextId;
+  last_used: ApiTime | null;
+  name: string;
+  revoked: boolean;
+  scope: CallerScope;
+  site: string | null;
+};
+
+export type KeyPage = {
+  keys: KeyDocument[];
+  next: string | null;
+};
+
+export type LatestBackup = {
+  backup: BackupDocument | null;
+};
+
+export type LinkDocument = RecordOrigin & {
+  expires: ApiTime | null;
+  name: string;
+  url?: string;
+};
+
+export type LinkList = {
+  links: LinkDocument[];
+};
+
+export type LocalGroupDocument = {
+  applied: number | null;
+  checkpoints: number;
+  dirty_age_ms: number;
+  events: number;
+  failure: string | null;
+  floor: number | null;
+  group: number;
+  is_leader: boolean;
+  late_age_ms: number;
+  leader: number | null;
+  poisoned_entries: number;
+  purged: number | null;
+  sites_active: number;
+  sites_dirty: number;
+  sites_failing: number;
+  stamp: ApiTime;
+  write_amplification: number | null;
+};
+
+export type LoggedEventDocument = {
+  hostname: string;
+  name: string;
+  page: string;
+  received: ApiTime;
+  time: ApiTime;
+};
+
+export type MembershipState = "joining" | "active" | "draining" | "left";
+
+export type MetadataReplicaDocument = {
+  applied: number | null;
+  floor: number | null;
+  leader: number | null;
+  purged: number | null;
+  term: number;
+  voters: number[];
+};
+
+export type MetricCell = number | MoneyCell | MoneyCell[];
+
+export type MetricEstimate = {
+  metric: string;
+  relative_standard_error: number;
+};
+
+export type MirrorDocument = {
+  error: string | null;
+  groups: GroupMirrorDocument[];
+  keyspace: string;
+  nodes: string[];
+  state: string;
+};
+
+export type MoneyCell = {
+  currency: string;
+  long: string;
+  short: string;
+  value: number;
+};
+
+export type MoveTargetDocument = {
+  matched: number | null;
+  node: number;
+  percent: number | null;
+  voter: boolean;
+};
+
+export type MuteChange = {
+  muted: MuteSetting;
+};
+
+export type MuteSetting = boolean | string;
+
+export type NewAlert = {
+  change_percent_min?: number;
+  currency?: string | null;
+  filters?: unknown[];
+  interval?: BucketInterval;
+  mail?: string[];
+  metric?: string;
+  muted?: MuteSetting;
+  name: string;
+  on: AlertTrigger;
+  silence_minutes?: number;
+  webhook?: string | null;
+};
+
+export type NewAnnotation = {
+  at: string;
+  link?: string | null;
+  text: string;
+};
+
+export type NewApiKey = {
+  expires_days?: number | null;
+  expires_unix_ms?: number | null;
+  name?: string;
+  scope: string;
+  site?: string | null;
+};
+
+export type NewBackup = {
+  to: string;
+};
+
+export type NewEmailReport = {
+  every: EmailPeriod;
+  filters?: unknown[];
+  mail: string[];
+  muted?: MuteSetting;
+  name: string;
+};
+
+export type NewErasure = {
+  user?: string | null;
+  visitor?: string | null;
+};
+
+export type NewGoal = {
+  event?: string | null;
+  name: string;
+  page?: string | null;
+};
+
+export type NewJoinToken = {
+  expires_hours?: number | null;
+  name?: string;
+};
+
+export type NewLink = {
+  expires_days?: number | null;
+  name: string;
+};
+
+export type NewReprocess = {
+  from?: string | null;
+  label?: string;
+  rules?: string | null;
+};
+
+export type NewSegment = {
+  filters: unknown[];
+  name: string;
+};
+
+export type NewSignInLink = {
+  site?: string | null;
+};
+
+export type NewSite = {
+  domain: string;
+  timezone?: string;
+};
+
+export type NextGenerationDocument = GenerationDocument & BuildDocument & {
+  is_paused: boolean;
+};
+
+export type NodeFeature = "forecast" | "mail";
+
+export type NodePurgeDocument = {
+  archive: ApiTime | null;
+  log: ApiTime | null;
+  mirror: ApiTime | null;
+  node: TextId;
+  spool: ApiTime | null;
+  state: ApiTime | null;
+  store: ApiTime | null;
+  waits_for_free_bytes?: number;
+};
+
+export type NodeUsageDocument = {
+  bytes_in_flight: number;
+  cluster: string;
+  id: number;
+  kept_log_bytes: number;
+  keys: number;
+  log_bytes: number;
+  sites: number;
+  store_bytes: number;
+  write_amplification: number | null;
+};
+
+export type NotificationDocument = {
+  at: string;
+  deliveries: DeliveryDocument[];
+  id: string;
+  reason: string;
+};
+
+export type NotifierActivity = {
+  covered_until: string | null;
+  notices: NotificationDocument[];
+  problem: string | null;
+  state: NotifierState;
+};
+
+export type NotifierState = "ok" | "firing" | "muted" | "paused";
+
+export type ObjectCheckDocument = ArchiveObjectDocument & {
+  error: string | null;
+  is_replaced: boolean;
+};
+
+export type PlausibleErrorBody = {
+  errors: Record<string, string[]>;
+};
+
+export type PlausibleEventBody = {
+  consent?: boolean | null;
+  domain?: string | null;
+  e?: number | null;
+  hashMode?: boolean | null;
+  id?: string | null;
+  interactive?: boolean | null;
+  l?: string | null;
+  name: string;
+  props?: Record<string, unknown> | null;
+  referrer?: string | null;
+  revenue?: RevenueInput | null;
+  sd?: number | null;
+  url: string;
+  w?: number | null;
+};
+
+export type RealtimeUpdate = {
+  as_of: ApiTime;
+  is_fresh: boolean;
+  visitors: number;
+};
+
+export type RebalanceDocument = {
+  done: boolean;
+  moves: GroupMoveDocument[];
+  text: string;
+  waiting: number;
+};
+
+export type RecordOrigin = {
+  id: number;
+  made_at: ApiTime;
+  made_by: string | null;
+};
+
+export type RemovedGoal = {
+  id: TextId;
+};
+
+export type RemovedRecord = {
+  id: number;
+};
+
+export type ReplicaBuildDocument = {
+  error: string | null;
+  events: number | null;
+  is_complete: boolean;
+  node: TextId;
+  progress: number;
+};
+
+export type ReplicaDocument = {
+  applied: number | null;
+  lag: number | null;
+  matched: number | null;
+  node: number;
+  voter: boolean | null;
+};
+
+export type RevenueDocument = {
+  amount: string;
+  currency: string;
+};
+
+export type RevenueInput = {
+  amount: unknown;
+  currency: string;
+};
+
+export type RingChange = {
+  replicas_max: number;
+};
+
+export type RingDocument = {
+  feature_gate: number;
+  feature_level: number;
+  groups: RingGroupDocument[];
+  nodes: RingNodeDocument[];
+  plan: RebalanceDocument;
+  replicas_max: number;
+  reprocessing?: ActiveBuildDocument[];
+};
+
+export type RingGroupDocument = {
+  applied: number | null;
+  committed: number | null;
+  group: number;
+  hosts: number[];
+  lacks_replicas?: boolean;
+  last: number | null;
+  leader: number | null;
+  learners: number[];
+  replicas: ReplicaDocument[];
+  settled: boolean;
+  target: number[];
+  term: number | null;
+  unknown: string | null;
+  voters: number[];
+};
+
+export type RingNodeDocument = {
+  answered: ApiTime | null;
+  clock_offset_ms: number | null;
+  disk_free_bytes: number | null;
+  disk_full?: boolean;
+  feature_level: number;
+  grpc: string;
+  health: string | null;
+  heard: boolean;
+  http: string;
+  id: number;
+  joined: ApiTime;
+  leads: number;
+  leads_metadata: boolean;
+  peer: string;
+  replicas: number;
+  silent_because: string | null;
+  spool_files: number | null;
+  state: MembershipState;
+  version: string | null;
+  zone: string;
+};
+
+export type RingSettingsDocument = {
+  replicas_max: number;
+};
+
+export type SegmentDocument = RecordOrigin & {
+  filters: unknown[];
+  name: string;
+};
+
+export type SegmentList = {
+  segments: SegmentDocument[];
+};
+
+export type SessionDocument = {
+  features: NodeFeature[];
+  name: string;
+  scope: CallerScope;
+  site: string | null;
+};
+
+export type SignInLinkDocument = {
+  expires_seconds: number;
+  url: string;
+};
+
+export type SignInRequest = {
+  code?: string | null;
+  key?: string | null;
+};
+
+export type SignInResponse = {
+  token: string;
+};
+
+export type SiteBackfillDocument = {
+  progress: number | null;
+  reason: string | null;
+  site: string;
+  state: string;
+};
+
+export type SiteDocument = {
+  aliases: string[];
+  allowed_origins: string[];
+  allowed_query_parameters: string[];
+  archive_days: number;
+  check_origin: boolean;
+  created: ApiTime;
+  domain: string;
+  id: TextId;
+  keep_source: boolean;
+  obey_do_not_track: boolean;
+  paused: boolean;
+  property_keys: string[];
+  require_consent: boolean;
+  timezone: string;
+  visit_timeout_minutes: number;
+};
+
+export type SiteList = {
+  overlooked_proxies?: string[];
+  sites: SiteDocument[];
+};
+
+export type SitePatch = {
+  aliases?: string[] | null;
+  allowed_origins?: string[] | null;
+  allowed_query_parameters?: string[] | null;
+  archive_days?: number | null;
+  check_origin?: boolean | null;
+  domain?: string | null;
+  keep_source?: boolean | null;
+  obey_do_not_track?: boolean | null;
+  paused?: boolean | null;
+  property_keys?: string[] | null;
+  require_consent?: boolean | null;
+  visit_timeout_minutes?: number | null;
+};
+
+export type StateHashesDocument = {
+  groups: GroupHashesDocument[];
+};
+
+export type StatsComparison = {
+  change: (number | null)[];
+  dimensions: string[];
+  metrics: (MetricCell | null)[];
+};
+
+export type StatsGoal = {
+  name: string;
+  since: string;
+};
+
+export type StatsMetadata = {
+  approximate: MetricEstimate[];
+  as_of: string;
+  as_of_unix_ms: number;
+  comparison_date_range?: [string, string];
+  date_range: [string, string];
+  generation: number;
+  goals?: StatsGoal[];
+  imports_included: boolean;
+  index: number;
+  interval?: string;
+  is_exact: boolean;
+  is_fresh: boolean;
+  notes?: string[];
+  pending_late: number;
+  remainder?: StatsRemainder;
+  session: string;
+  time_labels?: string[];
+  timezone: string;
+  total_rows?: number;
+  unlisted_events?: number;
+};
+
+export type StatsOptions = {
+  compare?: DateRangeSpec | null;
+  exact?: boolean;
+  imports?: boolean;
+  time_labels?: boolean;
+  total_rows?: boolean;
+};
+
+export type StatsPagination = {
+  limit?: number;
+  offset?: number;
+};
+
+export type StatsQueryEcho = {
+  date_range: [string, string];
+  dimensions: string[];
+  filters: unknown[];
+  include: StatsOptions;
+  metrics: string[];
+  order_by: [string, string][];
+  pagination: StatsPagination;
+  site_id: string;
+};
+
+export type StatsRemainder = {
+  dimension: string;
+  label: string;
+  values_max: number;
+};
+
+export type StatsRequest = {
+  date?: string | null;
+  date_range: DateRangeSpec;
+  dimensions?: string[];
+  filters?: unknown[];
+  generation?: number | null;
+  include?: StatsOptions;
+  metrics: string[];
+  order_by?: [string, string][] | null;
+  pagination?: StatsPagination;
+  session?: string | null;
+  site_id: string;
+};
+
+export type StatsResponse = {
+  meta: StatsMetadata;
+  query: StatsQueryEcho;
+  results: StatsRow[];
+};
+
+export type StatsRow = {
+  comparison?: StatsComparison;
+  dimensions: string[];
+  metrics: (MetricCell | null)[];
+};
+
+export type StatusDocument = {
+  archive: ArchiveHealthDocument;
+  collecting: IngestProblemsDocument;
+  groups: LocalGroupDocument[];
+  ingest: string;
+  lists: BundledListDocument[];
+  metadata: MetadataReplicaDocument | null;
+  mirror: MirrorDocument | null;
+  node: NodeUsageDocument;
+  renewals: BackfillsDocument;
+  state: string;
+  summary: HealthSummaryDocument;
+  version: string;
+};
+
+export type SubscriptionLine = EventLine | CursorLine | ErrorBody;
+
+export type TextId = string;
+
+export type UnparsedLineDocument = {
+  lack?: string;
+  line: number;
+  text: string;
+};
