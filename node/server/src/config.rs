@@ -2,12 +2,15 @@
 
 mod address;
 pub(crate) mod archive;
+mod documented;
 mod environment;
 #[cfg_attr(not(feature = "forecast"), path = "config/forecast_disabled.rs")]
 pub(crate) mod forecast;
 mod layers;
 #[cfg_attr(not(feature = "mirror"), path = "config/mirror_disabled.rs")]
 pub(crate) mod mirror;
+#[cfg(test)]
+mod reference;
 
 use std::{net::SocketAddr, path::PathBuf};
 
@@ -22,116 +25,127 @@ use crate::{
 };
 
 pub(crate) use address::listen_address;
+use documented::documented_settings;
 pub(crate) use environment::{Stranger, data_directory};
 pub(crate) use layers::{Flags, Layers, Loaded};
 
 /// Keys that older versions had a use for: they are accepted, and set nothing.
 pub(crate) const WITHOUT_MEANING: [&str; 2] = ["mirror_local_days", "mirror_cache_bytes"];
 
-/// All settings of a node. Unknown keys are refused.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[serde(default, deny_unknown_fields)]
-pub(crate) struct Config {
-    /// Where everything that the node stores lives.
-    pub data_directory: PathBuf,
-    /// True when the directory has to hold a node's data already: an empty one means that its disk is not mounted.
-    pub requires_data: bool,
-    /// Address of HTTP: beacons, API and dashboard. Port 0 picks one.
-    #[serde(deserialize_with = "address::deserialize")]
-    pub http_address: SocketAddr,
-    /// Address of gRPC. Port 0 picks one.
-    #[serde(deserialize_with = "address::deserialize")]
-    pub grpc_address: SocketAddr,
-    /// Address of the Postgres protocol. Port 0 picks one. When the default is taken, the node serves without.
-    #[serde(deserialize_with = "address::deserialize")]
-    pub postgres_address: SocketAddr,
-    /// Address for the other nodes of the ring. Port 0 picks one. Another one is picked when the default is taken.
-    #[serde(deserialize_with = "address::deserialize")]
-    pub peer_address: SocketAddr,
-    /// Where the other nodes reach this one, `host:port`; default: the peer address.
-    pub peer_advertised: String,
-    /// The newest feature level that this node admits to know; below the binary's own it holds the ring back, so that an
-    /// older binary may still return. Default: whatever the binary knows.
-    pub feature_level_max: u32,
-    /// Certificates (PEM) with which HTTP and gRPC are served over TLS, the node's own first; empty: without TLS.
-    pub tls_certificate_file: PathBuf,
-    /// The key (PEM) of the first of them.
-    pub tls_key_file: PathBuf,
-    /// Where the node stands; replicas of a group avoid sharing a zone.
-    pub zone: String,
-    /// Networks (CIDR) whose word about visitors' addresses is believed.
-    pub trusted_proxies: Vec<String>,
-    /// True when connections of these networks may begin with the PROXY protocol.
-    pub proxy_protocol: bool,
-    /// Partition groups; fixed when the data directory is made. 1 to 256.
-    pub partitions: u32,
-    /// Threads of the HTTP server and of the site actors, each. 1 to 256; default: one for each core.
-    pub threads: usize,
-    /// Events a second that one site may send.
-    pub site_events_per_second_max: u32,
-    /// Events a second that one address may send without a write key.
-    pub address_events_per_second_max: u32,
-    /// Ingest stops with 503 while less than this is free on the disk, in bytes.
-    pub disk_reserve_bytes: u64,
-    /// Bytes a second that this node sends of snapshots, over all partitions: what a move may take from ingest.
-    pub snapshot_bytes_per_second_max: u64,
-    /// A changed site is checkpointed after at most this long, in seconds. 1 to 600.
-    pub checkpoint_dirty_seconds_max: u64,
-    /// A site without traffic leaves memory after this long, in seconds.
-    pub site_idle_seconds_max: u64,
-    /// Where the log is archived: `own` for a directory in the data directory, or an address that begins with `file:` or
-    /// `s3:`. `none`: nowhere, and the log is kept for ever.
-    pub archive: String,
-    /// Servers of ScyllaDB or Cassandra, `host:port`, in which checkpoints are mirrored. None: they are not.
-    pub mirror_nodes: Vec<String>,
-    /// The keyspace that `ringtail store init` made there.
-    pub mirror_keyspace: String,
-    /// The user there; empty where none is asked for.
-    pub mirror_user: String,
-    /// A file with that user's password.
-    pub mirror_password_file: PathBuf,
-    /// Certificates (PEM) of the authorities by which the servers are known; empty: connections are not encrypted.
-    pub mirror_ca_file: PathBuf,
-    /// The data centre whose servers are asked; empty: any.
-    pub mirror_datacenter: String,
-    /// One of [`WITHOUT_MEANING`].
-    pub mirror_local_days: u32,
-    /// One of [`WITHOUT_MEANING`].
-    pub mirror_cache_bytes: u64,
-    /// True when a new replica reads there what the mirror has of it, so that peers send the rest only.
-    pub mirror_fills_replicas: bool,
-    /// What waits for the archive is sealed after at most this long, in seconds. 1 to 86400.
-    pub archive_seal_seconds_max: u64,
-    /// What all SQL statements may keep in memory, in bytes; those of one key, half of it.
-    pub sql_memory_bytes_max: u64,
-    /// An SQL statement ends when it is not answered and read within this many seconds.
-    pub sql_seconds_max: u64,
-    /// Rows of the answer to one SQL statement.
-    pub sql_rows_max: u64,
-    /// The server that takes mail, `host:port`; empty: none is sent.
-    pub smtp_server: String,
-    /// `starttls`, `tls` or `none`.
-    pub smtp_security: String,
-    /// The user there; empty where none is asked for.
-    pub smtp_user: String,
-    /// A file with that user's password.
-    pub smtp_password_file: PathBuf,
-    /// Certificates (PEM) by which that server is known; empty: the system's.
-    pub smtp_ca_file: PathBuf,
-    /// The sender of mail.
-    pub mail_from: String,
-    /// Where people reach the dashboard, for links in mail and webhooks; empty: they have none.
-    pub public_url: String,
-    /// Networks (CIDR) beside the public internet to which webhooks may go.
-    pub webhook_networks: Vec<String>,
-    /// Between two looks at alerts and mailed reports, in seconds. 1 to 600.
-    pub alert_check_seconds: u64,
-    /// On a stop, requests under way get this long, in seconds.
-    pub drain_seconds_max: u64,
-    /// Which log lines are written: `info`, `warn`, `ringtail_partition=debug,warn`.
-    pub log: String,
-    /// In which form.
-    pub log_format: LogFormat,
+documented_settings! {
+    /// All settings of a node. Unknown keys are refused.
+    #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+    #[serde(default, deny_unknown_fields)]
+    pub(crate) struct Config {
+        /// The directory that holds all data of the node.
+        pub data_directory: PathBuf,
+        /// Refuses to start if the data directory holds no node's data, which usually means that its disk is not
+        /// mounted.
+        pub requires_data: bool,
+        /// The HTTP address for events, the API and the dashboard. Port 0 picks a free port.
+        #[serde(deserialize_with = "address::deserialize")]
+        pub http_address: SocketAddr,
+        /// The gRPC address. Port 0 picks a free port.
+        #[serde(deserialize_with = "address::deserialize")]
+        pub grpc_address: SocketAddr,
+        /// The address for SQL over the Postgres protocol. Port 0 picks a free port. If the default address is in use,
+        /// the node logs this and runs without the protocol.
+        #[serde(deserialize_with = "address::deserialize")]
+        pub postgres_address: SocketAddr,
+        /// The address for other nodes, with mutual TLS. A free port is picked if the port is 0 or the default address
+        /// is in use.
+        #[serde(deserialize_with = "address::deserialize")]
+        pub peer_address: SocketAddr,
+        /// The `host:port` at which other nodes reach this one; empty for the peer address. Required in a ring if the
+        /// peer address is `0.0.0.0`.
+        pub peer_advertised: String,
+        /// The highest feature level that this node announces. A lower value holds the ring back during an upgrade, so
+        /// that an older binary can return. The node does not start if the value is below the ring's level.
+        pub feature_level_max: u32,
+        /// The certificate chain (PEM) for HTTP, gRPC and SQL, with the node's certificate first; empty for no TLS.
+        pub tls_certificate_file: PathBuf,
+        /// The private key (PEM) for `tls_certificate_file`.
+        pub tls_key_file: PathBuf,
+        /// The failure zone of the node, such as a rack. Replicas of a group avoid sharing a zone.
+        pub zone: String,
+        /// Networks (CIDR) whose forwarding headers are trusted to name the visitor's address.
+        pub trusted_proxies: Vec<String>,
+        /// Lets connections from `trusted_proxies` start with the PROXY protocol.
+        pub proxy_protocol: bool,
+        /// The number of partition groups, 1 to 256. It is fixed when the data directory is created.
+        pub partitions: u32,
+        /// The number of threads each for HTTP, site actors and SQL, 1 to 256.
+        pub threads: usize,
+        /// The events per second that this node accepts for one site, with bursts of twice as many; 0 for no limit.
+        pub site_events_per_second_max: u32,
+        /// The events per second that this node accepts from one IP address without a write key, with bursts of twice
+        /// as many; 0 for no limit.
+        pub address_events_per_second_max: u32,
+        /// Events are refused with status 503 while the disk has fewer free bytes than this.
+        pub disk_reserve_bytes: u64,
+        /// The bytes per second that this node sends for snapshots and backups, 65536 to 4294967296.
+        pub snapshot_bytes_per_second_max: u64,
+        /// A changed site is checkpointed after at most this many seconds, 1 to 600.
+        pub checkpoint_dirty_seconds_max: u64,
+        /// A site without traffic is removed from memory after this many seconds.
+        pub site_idle_seconds_max: u64,
+        /// The location of the archive: `own` for a folder in the data directory, or a `file:` or `s3:` URL.
+        /// Credentials for a bucket come from the environment. With `none`, nothing is archived and the log is kept
+        /// forever.
+        pub archive: String,
+        /// The ScyllaDB or Cassandra servers (`host:port`) to which checkpoints are mirrored; empty for no mirror.
+        pub mirror_nodes: Vec<String>,
+        /// The keyspace that `ringtail store init` created.
+        pub mirror_keyspace: String,
+        /// The user name for the mirror; empty for no login.
+        pub mirror_user: String,
+        /// A file that contains the password of `mirror_user`.
+        pub mirror_password_file: PathBuf,
+        /// The CA certificates (PEM) of the mirror's servers; empty for unencrypted connections.
+        pub mirror_ca_file: PathBuf,
+        /// The data center whose servers are used; empty for any. Use the same value on all nodes.
+        pub mirror_datacenter: String,
+        /// Ignored. Accepted for compatibility with older configuration files.
+        pub mirror_local_days: u32,
+        /// Ignored. Accepted for compatibility with older configuration files.
+        pub mirror_cache_bytes: u64,
+        /// Lets a new replica read from the mirror first, so that other nodes send only the rest.
+        pub mirror_fills_replicas: bool,
+        /// Checkpointed events are archived after at most this many seconds, 1 to 86400.
+        pub archive_seal_seconds_max: u64,
+        /// The memory in bytes for all SQL statements on this node, at least 16777216. The statements of one key may
+        /// use half of it.
+        pub sql_memory_bytes_max: u64,
+        /// An SQL statement is cancelled unless it has run and its result was read within this many seconds, 1 to
+        /// 86400.
+        pub sql_seconds_max: u64,
+        /// The largest number of rows in the result of one SQL statement.
+        pub sql_rows_max: u64,
+        /// The SMTP server (`host:port`) for alerts and email reports; empty to send no email.
+        pub smtp_server: String,
+        /// `starttls` (required, never skipped), `tls`, or `none` for a relay without a login.
+        pub smtp_security: String,
+        /// The user name for the SMTP server; empty for no login.
+        pub smtp_user: String,
+        /// A file that contains the password of `smtp_user`.
+        pub smtp_password_file: PathBuf,
+        /// The CA certificates (PEM) of the SMTP server; empty for those of the system.
+        pub smtp_ca_file: PathBuf,
+        /// The sender of emails, such as `Stats <stats@example.org>`. Required with `smtp_server`.
+        pub mail_from: String,
+        /// The URL of the dashboard for links in emails and webhooks; empty for no links.
+        pub public_url: String,
+        /// Networks (CIDR) that the webhooks of all sites may reach in addition to the public internet.
+        pub webhook_networks: Vec<String>,
+        /// The seconds between checks of alerts and email reports, and before the first retry of a delivery, 1 to 600.
+        pub alert_check_seconds: u64,
+        /// The seconds that running requests may take during a shutdown, 0 to 600.
+        pub drain_seconds_max: u64,
+        /// The log filter, such as `warn` or `ringtail_partition=debug,warn`. Logs go to stderr.
+        pub log: String,
+        /// `text`, or `json` for one JSON object per line.
+        pub log_format: LogFormat,
+    }
 }
 
 impl Default for Config {

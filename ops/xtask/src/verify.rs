@@ -1,6 +1,7 @@
 //! `cargo xtask verify`: what can be said about the sources without running them. It writes nothing but build results.
 
 mod dependencies;
+mod generated;
 mod layout;
 mod links;
 mod lints;
@@ -71,6 +72,7 @@ pub(crate) fn verify(workspace: &Workspace) -> anyhow::Result<()> {
         run(cargo(root, &["doc", "--workspace", "--no-deps", "--quiet"])
             .env("RUSTDOCFLAGS", "--deny warnings"))
     });
+    steps.run("generated files", || generated::check(root));
     steps.finish()
 }
 

@@ -5,10 +5,7 @@ use ringtail_cli::{Output, remark};
 use serde_json::{Map, Value, json};
 
 use super::SettingArguments;
-use crate::exit::ExitError;
-
-/// The page that explains each setting.
-const MANUAL: &str = include_str!("../../../../ops/docs/settings.md");
+use crate::{config::Config, exit::ExitError};
 
 #[derive(Args)]
 pub(super) struct Arguments {
@@ -56,50 +53,26 @@ fn as_toml(settings: &Map<String, Value>) -> String {
     text
 }
 
-/// What the manual says about a setting, with its unit; nothing for one that it lacks.
-fn meaning(key: &str) -> String {
-    let name = format!("`{key}`");
-    let rows = MANUAL.lines().filter_map(|line| {
-        let mut cells = line.strip_prefix('|')?.split(" | ").map(str::trim);
-        cells.next()?.contains(&name).then_some(cells)
-    });
-    let mut rows = rows.filter_map(|mut cells| {
-        let unit = cells.next()?;
-        let meaning = cells.nth(1)?.trim_end_matches('|').trim_end();
-        Some(format!("{} ({unit})", without_links(meaning)))
-    });
-    rows.next().unwrap_or_default()
-}
-
-/// Markdown's links as their words.
-fn without_links(text: &str) -> String {
-    let (mut plain, mut rest) = (String::new(), text);
-    while let Some((before, link)) = rest.split_once('[')
-        && let Some((words, link)) = link.split_once("](")
-        && let Some((_, after)) = link.split_once(')')
-    {
-        plain += before;
-        plain += words;
-        rest = after;
-    }
-    plain + rest
+/// Returns the description of a setting.
+fn meaning(key: &str) -> &'static str {
+    let found = Config::descriptions().find(|(name, _)| *name == key);
+    found.map_or("", |(_, description)| description)
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::config::Config;
 
     #[test]
-    fn the_manual_explains_every_setting() {
+    fn every_setting_has_a_description_of_one_line() {
         let values = serde_json::to_value(Config::default()).unwrap();
         for key in values.as_object().unwrap().keys() {
-            assert!(!meaning(key).is_empty(), "{key}");
+            let description = meaning(key);
+            assert!(
+                description.ends_with('.') && !description.contains('\n'),
+                "{key}: {description}"
+            );
         }
-        assert_eq!(
-            meaning("trusted_proxies"),
-            "whose word about visitors' addresses is believed (list of CIDR)"
-        );
     }
 
     #[test]

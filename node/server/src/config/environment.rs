@@ -39,7 +39,7 @@ impl fmt::Display for Stranger {
     }
 }
 
-fn variable_of(key: &str) -> String {
+pub(super) fn variable_of(key: &str) -> String {
     format!("{PREFIX}{}", key.to_uppercase())
 }
 

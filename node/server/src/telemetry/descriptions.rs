@@ -549,12 +549,14 @@ pub(super) fn describe_all() {
 
 #[cfg(test)]
 mod tests {
-    use std::{collections::BTreeSet, fs, path::Path};
+    use std::{collections::BTreeMap, fs, path::Path};
+
+    use ringtail_api_model::generated_file::{assert_current, table_cell};
 
     use super::*;
 
     /// Names after `counter!(` and the like, in all files below a folder.
-    fn made(folder: &Path, names: &mut BTreeSet<String>) {
+    fn made(folder: &Path, names: &mut BTreeMap<String, &'static str>) {
         for entry in fs::read_dir(folder).unwrap() {
             let path = entry.unwrap().path();
             if path.is_dir() {
@@ -571,20 +573,40 @@ mod tests {
                 let calls = text.split(kind).skip(1);
                 let found = calls.filter_map(|call| call.trim_start().strip_prefix('"'));
                 let found = found.filter_map(|name| name.split_once('"'));
-                names.extend(found.map(|(name, _)| name.to_owned()));
+                names.extend(found.map(|(name, _)| (name.to_owned(), kind.trim_end_matches("!("))));
             }
         }
     }
 
-    #[test]
-    fn every_metric_is_described_and_nothing_else() {
+    /// Returns the type of each metric that the sources register.
+    fn registered_metrics() -> BTreeMap<String, &'static str> {
         let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..");
-        let mut names = BTreeSet::new();
+        let mut names = BTreeMap::new();
         for folder in ["proto", "storage", "cluster", "node"] {
             made(&root.join(folder), &mut names);
         }
-        let names = names
-            .into_iter()
+        names
+    }
+
+    #[test]
+    fn generated_metrics_reference_is_current() {
+        let types = registered_metrics();
+        let mut text = "# Metrics\n\n<!-- Generated from node/server/src/telemetry/descriptions.rs. Do not edit. -->\n\n\
+            `GET /metrics` returns these metrics in the Prometheus text format, together with `ringtail_build_info` and the\n\
+            standard `process_` metrics. Most metrics appear once they are first recorded. No metric names a site.\n\n\
+            | Metric | Type | Description |\n|---|---|---|\n".to_owned();
+        for (name, description) in DESCRIPTIONS {
+            // The exporter has no buckets configured, so it exports histograms as summaries.
+            let kind = types[*name].replace("histogram", "summary");
+            text += &format!("| `{name}` | {kind} | {} |\n", table_cell(description));
+        }
+        assert_current("ops/docs/reference/metrics.md", &text);
+    }
+
+    #[test]
+    fn every_metric_is_described_and_nothing_else() {
+        let names = registered_metrics()
+            .into_keys()
             .filter(|name| name.starts_with("ringtail_"));
         let described = DESCRIPTIONS.iter().map(|(name, _)| (*name).to_owned());
         let (names, described) = (names.collect::<Vec<_>>(), described.collect::<Vec<_>>());
