@@ -316,7 +316,7 @@ mod tests {
         });
         let status = Reply::parse(status).unwrap();
         let text = render(&status, &serde_json::from_value(ring).unwrap());
-        let first = "1 of 3 nodes does not answer\nfull\n\nthis node  ready (1)\n";
+        let first = "1 of 3 nodes does not answer\nfull\n\nthis node        ready (1)\n";
         assert!(text.starts_with(first), "{text}");
         assert_eq!(exit(&status.body.summary), Some(Exit::AtRisk));
         // An earlier version says nothing of it.
