@@ -1,6 +1,6 @@
 """Shared code of the Spark, Trino and ClickHouse recipes: the objects to read, their columns, and the views.
 
-The views match those of ops/engines/duckdb/archive.sql. ops/docs/archive.md explains how to start each engine and give
+The views match those of ops/engines/duckdb/archive.sql. ops/docs/sql.md explains how to start each engine and give
 it credentials.
 """
 

@@ -36,7 +36,7 @@ pub struct Votes {
     pub answering: usize,
 }
 
-/// How bad it is; the number is what `ringtail status` ends with (`ops/docs/install.md`).
+/// How bad it is; the number is what `ringtail status` ends with (`ops/docs/troubleshooting.md`).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 #[repr(u8)]
 pub enum Condition {

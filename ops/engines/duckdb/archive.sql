@@ -4,7 +4,7 @@
 --   duckdb -init ops/engines/duckdb/archive.sql
 --
 -- For a ring, concatenate the paths from enough nodes to cover all groups. For an S3 archive, DuckDB needs credentials;
--- see ops/docs/archive.md. The `site` column holds the ID that `ringtail site list` shows.
+-- see ops/docs/sql.md. The `site` column holds the ID that `ringtail site list` shows.
 
 -- An object listed by several nodes is included once.
 CREATE TEMP TABLE archive_objects AS

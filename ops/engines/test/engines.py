@@ -1,4 +1,4 @@
-"""Drivers for each query engine, configured as described in ops/docs/archive.md.
+"""Drivers for each query engine, configured as described in ops/docs/sql.md.
 
 `run_queries(folder, queries)` runs the recipe on `archive.paths` in the folder and then runs the queries. It returns
 their rows as dictionaries of plain values, or raises `Failed`.

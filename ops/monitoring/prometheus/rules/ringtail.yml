@@ -1,5 +1,5 @@
 # Recording and alerting rules, with one group for each pipeline stage followed by the ring and the edge.
-# ops/docs/ring-operations.md explains how to respond to each alert. ../check verifies that every metric exists.
+# ops/docs/monitoring.md explains how to respond to each alert. ../check verifies that every metric exists.
 #
 # The severity `page` needs an immediate response, and `ticket` can wait for working hours.
 # A failure counter is absent until the first failure, and increase() misses a series that starts above zero. Such rules
