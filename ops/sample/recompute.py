@@ -2,7 +2,7 @@
 """Computes the metrics of an access log independently, with SQL over its raw lines.
 
 The script shares no code with Ringtail. It uses Python's standard library, SQLite and the published list of crawler
-patterns, and follows the definitions in ops/docs/glossary.md:
+patterns, and follows the definitions in ops/docs/definitions.md:
 
 * a page view is a GET with status 2xx or 304 whose last path segment has no extension of a static file;
 * a page is its percent-decoded path;

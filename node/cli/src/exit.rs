@@ -2,7 +2,7 @@
 
 use std::{fmt, process::ExitCode};
 
-/// Why the process ends; the number is part of the command line's contract (`ops/docs/install.md`).
+/// Why the process ends; the number is part of the command line's contract (`ops/docs/troubleshooting.md`).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Exit {
     /// Something failed that has no code of its own.

@@ -1,4 +1,4 @@
-//! Filters as people type them: `visit:source is Google,Bing` (`ops/docs/http-api.md`).
+//! Filters as people type them: `visit:source is Google,Bing` (`ops/docs/reports.md`).
 
 use clap::Args;
 use serde::Serialize;

@@ -6,7 +6,7 @@ use smallvec::SmallVec;
 use super::uniques::{Precision, Uniques};
 use crate::{Money, VisitTotals};
 
-/// Sums over one value of one dimension (`ops/docs/glossary.md` defines each).
+/// Sums over one value of one dimension (`ops/docs/definitions.md` defines each).
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Cell {
     /// Events, engagement left out.

@@ -1,4 +1,4 @@
-//! From visits to numbers: what each metric means under filters and by several fields (`ops/docs/glossary.md`).
+//! From visits to numbers: what each metric means under filters and by several fields (`ops/docs/definitions.md`).
 
 mod engagement;
 mod entrance;

@@ -1,4 +1,4 @@
--- Derives visits from raw events as defined in ops/docs/glossary.md, independently of the product's code.
+-- Derives visits from raw events as defined in ops/docs/definitions.md, independently of the product's code.
 --
 -- sites.json, goals.json and events.json are JSON Lines files. Events have the format that `ringtail subscribe` prints.
 
