@@ -2,10 +2,7 @@
 
 use rustls::pki_types::CertificateDer;
 use time::OffsetDateTime;
-use yasna::{
-    ASN1Result, BERReader, Tag,
-    tags::{TAG_SEQUENCE, TAG_UTCTIME},
-};
+use x509_parser::parse_x509_certificate;
 
 /// Read from a certificate; nothing of it is verified.
 #[derive(Debug, PartialEq, Eq)]
@@ -21,51 +18,17 @@ pub(crate) struct Stated {
 impl Stated {
     /// None when it is no certificate, or one that this crate does not make.
     pub(crate) fn read(certificate: &CertificateDer<'_>) -> Option<Self> {
-        let read = yasna::parse_der(certificate, |whole| {
-            whole.read_sequence(|parts| {
-                let stated = parts.next().read_sequence(|parts| {
-                    let _version = parts
-                        .next()
-                        .read_tagged(Tag::context(0), |version| version.read_u8())?;
-                    let _serial_number = parts.next().read_der()?;
-                    let _algorithm = parts.next().read_der()?;
-                    let _issuer = parts.next().read_der()?;
-                    let (from, until) = parts
-                        .next()
-                        .read_sequence(|dates| Ok((date(dates.next())?, date(dates.next())?)))?;
-                    let subject = parts.next().collect_sequence_of(name)?;
-                    // The key and the extensions: a reader has to take all that there is.
-                    while parts.read_optional(|part| part.read_der())?.is_some() {}
-                    Ok(Self {
-                        from,
-                        until,
-                        subject: subject.into_iter().next(),
-                    })
-                })?;
-                let _algorithm = parts.next().read_der()?;
-                let _signature = parts.next().read_der()?;
-                Ok(stated)
-            })
-        });
-        read.ok()
-    }
-}
-
-/// Dates up to 2049 are written in the short form, others in the long one.
-fn date(reader: BERReader<'_, '_>) -> ASN1Result<OffsetDateTime> {
-    if reader.lookahead_tag()? == TAG_UTCTIME {
-        return Ok(*reader.read_utctime()?.datetime());
-    }
-    Ok(*reader.read_generalized_time()?.datetime())
-}
-
-fn name(reader: BERReader<'_, '_>) -> ASN1Result<String> {
-    reader.read_set(|attributes| {
-        attributes.next(&[TAG_SEQUENCE])?.read_sequence(|pair| {
-            let _kind = pair.next().read_oid()?;
-            pair.next().read_utf8string()
+        let (rest, parsed) = parse_x509_certificate(certificate).ok()?;
+        let subject = match parsed.subject().iter_attributes().next() {
+            Some(name) => Some(name.as_str().ok()?.to_owned()),
+            None => None,
+        };
+        rest.is_empty().then(|| Self {
+            from: parsed.validity().not_before.to_datetime(),
+            until: parsed.validity().not_after.to_datetime(),
+            subject,
         })
-    })
+    }
 }
 
 #[cfg(test)]
