@@ -4,7 +4,7 @@ use std::{net::Ipv4Addr, pin::pin, time::Duration};
 
 use anyhow::{Context as _, ensure};
 use futures::{TryStreamExt as _, future::try_join_all};
-use ringtail_threads::spawn_background;
+use ringtail_runtime::spawn_background;
 use tokio::{net::TcpSocket, runtime::Builder, time::sleep};
 use tokio_postgres::{Client, Config, Error, NoTls, error::SqlState};
 

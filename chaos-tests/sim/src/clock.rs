@@ -47,7 +47,7 @@ pub(crate) fn elapsed() -> Duration {
     turmoil::sim_elapsed().unwrap_or_default()
 }
 
-impl ringtail_threads::Clock for SimClock {
+impl ringtail_runtime::Clock for SimClock {
     fn now(&self) -> UnixMillis {
         self.wall()
     }

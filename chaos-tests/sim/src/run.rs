@@ -112,7 +112,7 @@ pub fn simulate(options: SimOptions) -> anyhow::Result<SimReport> {
         .name(format!("seed {}", options.seed))
         .stack_size(STACK_BYTES)
         .spawn(move || {
-            ringtail_threads::block_inline_on_this_thread();
+            ringtail_runtime::block_inline_on_this_thread();
             ringtail_raft::seed_timeouts_on_this_thread(options.seed);
             let plan = Plan::new(options.seed, options.lasting);
             let outcome = world::run(&options, &plan)?;

@@ -11,7 +11,7 @@ use ringtail_log::SegmentLog;
 use ringtail_metadata::{ClusterId, METADATA_GROUP, NewRing, begin_new_ring};
 use ringtail_proto::{GroupId, LogIndex, NodeId, UnixMillis, stored::ArchiveObject};
 use ringtail_raft::{Committed, Continuation, LogPosition, sole_membership};
-use ringtail_threads::{boxed, spawn_blocking};
+use ringtail_runtime::{boxed, spawn_blocking};
 
 use crate::{BackupError, log_record::from_record, packing::unpack};
 

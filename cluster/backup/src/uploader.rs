@@ -11,7 +11,7 @@ use ringtail_metadata::{METADATA_GROUP, MetadataCut, row_of_new_ring};
 use ringtail_partition::GroupCut;
 use ringtail_proto::{GroupId, UnixMillis, stored::ArchiveObject};
 use ringtail_raft::{LogPosition, SnapshotSource};
-use ringtail_threads::{boxed, spawn_blocking};
+use ringtail_runtime::{boxed, spawn_blocking};
 
 use crate::{BackupError, Progress, log_record::to_record, packing::Packer};
 

@@ -12,7 +12,7 @@ use parking_lot::Mutex;
 use ringtail_archive::Archive;
 use ringtail_partition::{ArchiveState, Partitions};
 use ringtail_proto::GroupId;
-use ringtail_threads::{boxed, ticker};
+use ringtail_runtime::{boxed, ticker};
 use tokio::{
     sync::Semaphore,
     task::{AbortHandle, JoinSet},

@@ -6,7 +6,7 @@ use parking_lot::Mutex;
 use ringtail_archive::{Archive, Replay, ReplayItem, Selection};
 use ringtail_partition::{ApplyAt, GenerationBuild, Partitions, PastSlice, SiteChange, Unbuilt};
 use ringtail_proto::{GroupId, LogIndex, SiteGeneration, SiteId};
-use ringtail_threads::{boxed, ticker};
+use ringtail_runtime::{boxed, ticker};
 
 use crate::{HistoryError, HistoryOptions, Removal, Wishes};
 

@@ -4,7 +4,7 @@ use std::time::{Duration, Instant};
 
 use ringtail_archive::{ArchiveError, ObjectPath};
 use ringtail_proto::{GroupId, LogIndex, stored::ArchiveObject};
-use ringtail_threads::spawn_blocking;
+use ringtail_runtime::spawn_blocking;
 
 use crate::{
     Archivist, HistoryError,

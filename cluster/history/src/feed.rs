@@ -10,7 +10,7 @@ use ringtail_proto::{
     GroupId, LogIndex, SiteId,
     stored::{EventBatch, SiteEvents},
 };
-use ringtail_threads::boxed;
+use ringtail_runtime::boxed;
 
 use tokio::{
     sync::Semaphore,

@@ -8,7 +8,7 @@ use ringtail_proto::{
     Generation, SiteId,
     stored::{GenerationBegin, GenerationCommand, generation_command::Change},
 };
-use ringtail_threads::{boxed, ticker};
+use ringtail_runtime::{boxed, ticker};
 use tokio::time::timeout;
 
 use crate::{HistoryError, HistoryOptions, SiteWish, WantedGeneration, Wishes};

@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 use bytes::Bytes;
 use ringtail_archive::{ArchiveError, Merge, MergePlan, merge, received_date};
 use ringtail_proto::{GroupId, stored::ArchiveObject};
-use ringtail_threads::spawn_blocking;
+use ringtail_runtime::spawn_blocking;
 
 use crate::{
     Archivist, HistoryError,

@@ -7,7 +7,7 @@
 use bytes::Bytes;
 use ringtail_archive::{BuiltObject, ObjectPath, OrphanPlan, Rewritten, merge, rewrite};
 use ringtail_proto::{GroupId, stored::ArchiveObject};
-use ringtail_threads::spawn_blocking;
+use ringtail_runtime::spawn_blocking;
 
 use crate::{Archivist, HistoryError};
 

@@ -13,7 +13,7 @@ use ringtail_proto::{
     GroupId, LogIndex, SiteId,
     stored::{ArchiveObject, CarriedRemoval},
 };
-use ringtail_threads::spawn_blocking;
+use ringtail_runtime::spawn_blocking;
 
 use crate::{
     Archivist, HistoryError, Removal,

@@ -9,7 +9,7 @@ use ringtail_proto::{
     GroupId,
     stored::{ArchiveChange, ArchiveObject, CarriedRemoval, Seal},
 };
-use ringtail_threads::spawn_blocking;
+use ringtail_runtime::spawn_blocking;
 use tokio::time::timeout;
 
 use crate::{Archivist, HistoryError, archivist::ArchiveRound, room::Need, seal, work::GroupWork};

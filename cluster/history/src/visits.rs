@@ -10,7 +10,7 @@ use bytes::Bytes;
 use ringtail_archive::{BuiltObject, SealBuilder, Table, VisitRow};
 use ringtail_partition::{SiteHour, VisitsTurn};
 use ringtail_proto::{GroupId, HourStart, LogIndex, UnixMillis, VisitPart};
-use ringtail_threads::spawn_blocking;
+use ringtail_runtime::spawn_blocking;
 
 use crate::{Archivist, HistoryError, archivist::ArchiveRound, sealing::Change, work::GroupWork};
 

@@ -13,7 +13,7 @@ use ringtail_proto::{
         joining_server::{Joining, JoiningServer},
     },
 };
-use ringtail_threads::Clock;
+use ringtail_runtime::Clock;
 use tokio::sync::Semaphore;
 use tonic::{Code, Request, Response, Status};
 

@@ -9,7 +9,7 @@ use ringtail_proto::{GroupId, NodeId};
 use ringtail_raft::{Group, RaftNode};
 use ringtail_ring::SlotTable;
 use ringtail_router::{GroupRoute, RaftLog, ReplicatedLog, Router};
-use ringtail_threads::boxed;
+use ringtail_runtime::boxed;
 use tokio::{task::JoinHandle, time::timeout};
 
 use crate::RouteLeadership;

@@ -8,7 +8,7 @@ use ringtail_proto::{
     wire::peer::{FetchSaltsRequest, ring_client::RingClient},
 };
 use ringtail_raft::Group;
-use ringtail_threads::JobRunner;
+use ringtail_runtime::JobRunner;
 
 /// How often the leader is asked: its salts are made half a day before they are used.
 const INTERVAL: Duration = Duration::from_secs(20);

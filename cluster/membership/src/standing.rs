@@ -18,7 +18,7 @@ use ringtail_proto::{
     NodeId,
     wire::peer::{VitalsReply, VitalsRequest, look_client::LookClient},
 };
-use ringtail_threads::spawn_blocking;
+use ringtail_runtime::spawn_blocking;
 use tokio::{
     sync::watch,
     time::{sleep, timeout},

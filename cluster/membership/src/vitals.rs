@@ -19,7 +19,7 @@ use ringtail_proto::{
     wire::peer::{LeavingRequest, VitalsReply, look_client::LookClient},
 };
 use ringtail_router::IngestGate;
-use ringtail_threads::{Clock, ticker};
+use ringtail_runtime::{Clock, ticker};
 use tokio::time::timeout;
 
 use crate::{

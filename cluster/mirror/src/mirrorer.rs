@@ -12,7 +12,7 @@ use ringtail_cassandra::{Mirror, MirrorState};
 use ringtail_metadata::{Directory, LEVEL_5};
 use ringtail_partition::{MirrorTurn, Partitions};
 use ringtail_proto::GroupId;
-use ringtail_threads::{boxed, ticker};
+use ringtail_runtime::{boxed, ticker};
 use tokio::{sync::Semaphore, time::timeout};
 
 use crate::{

@@ -10,7 +10,7 @@ use bytes::Bytes;
 use ringtail_checkpoint::{GroupKey, GroupSnapshot, StoreError};
 use ringtail_partition::Note;
 use ringtail_proto::{LogIndex, SiteGeneration, SiteRow};
-use ringtail_threads::spawn_blocking;
+use ringtail_runtime::spawn_blocking;
 
 use crate::MirroringError;
 

@@ -16,7 +16,7 @@ use ringtail_metadata::{
 use ringtail_partition::{rows_without_past, rules_of_generations};
 use ringtail_proto::{GroupId, LogIndex, NodeId, SiteGeneration, UnixMillis};
 use ringtail_raft::{Continuation, LogPosition, sole_membership};
-use ringtail_threads::{boxed, spawn_blocking};
+use ringtail_runtime::{boxed, spawn_blocking};
 
 use crate::{RestoreError, group_state::GroupState};
 

@@ -6,7 +6,7 @@ use ringtail_cassandra::{Mirror, MirrorError};
 use ringtail_checkpoint::RawRow;
 use ringtail_metadata::{METADATA_GROUP, Metadata, row_of_new_ring};
 use ringtail_proto::{LogIndex, UnixMillis};
-use ringtail_threads::{boxed, ticker};
+use ringtail_runtime::{boxed, ticker};
 
 use crate::{MirroringError, group_state::GroupState};
 

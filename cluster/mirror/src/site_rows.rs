@@ -8,7 +8,7 @@ use std::{
 use bytes::Bytes;
 use ringtail_checkpoint::{GroupKey, SiteReader, StoreError};
 use ringtail_proto::{HourStart, LogIndex, RowReadError, RowReader as _, SiteRow};
-use ringtail_threads::spawn_blocking;
+use ringtail_runtime::spawn_blocking;
 
 use crate::MirroringError;
 

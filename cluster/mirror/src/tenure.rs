@@ -11,7 +11,7 @@ use futures::future::BoxFuture;
 use ringtail_checkpoint::{GroupKey, GroupSnapshot, StoreError};
 use ringtail_partition::MirrorTurn;
 use ringtail_proto::{LogIndex, SiteGeneration, SiteRow};
-use ringtail_threads::{Backoff, spawn_blocking};
+use ringtail_runtime::{Backoff, spawn_blocking};
 use tokio::task::JoinSet;
 
 use crate::{

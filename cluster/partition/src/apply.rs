@@ -11,7 +11,7 @@ use bytes::{Bytes, BytesMut};
 use hashbrown::HashMap;
 use ringtail_proto::{DropReason, LogIndex, SiteGeneration, Verdict};
 use ringtail_raft::{Body, Committed, Floor, Machine, MachineError, SnapshotSink, SnapshotSource};
-use ringtail_threads::Backoff;
+use ringtail_runtime::Backoff;
 use tracing::Instrument as _;
 
 use crate::{

@@ -18,7 +18,7 @@ use ringtail_proto::{
     stored::{ArchiveChange, GenerationCommand, PartitionEntry, Seal, SiteEvents, partition_entry},
 };
 use ringtail_raft::{Body, Committed};
-use ringtail_threads::{boxed, spawn_blocking};
+use ringtail_runtime::{boxed, spawn_blocking};
 
 use crate::{
     error::PartitionError,

@@ -11,7 +11,7 @@ use std::{
 use parking_lot::{Mutex, RwLock};
 use ringtail_checkpoint::{GroupStore, StoreError};
 use ringtail_proto::{GroupId, SiteGeneration};
-use ringtail_threads::spawn_blocking;
+use ringtail_runtime::spawn_blocking;
 use tokio::sync::{RwLock as Gate, RwLockReadGuard as Entrance};
 
 use crate::{

@@ -17,7 +17,7 @@ use parking_lot::RwLock;
 use ringtail_proto::{GroupId, SiteGeneration, SiteId, UnixMillis};
 use ringtail_raft::{Group, RaftNode};
 use ringtail_ring::SlotTable;
-use ringtail_threads::{Outcome, boxed, spawn_blocking};
+use ringtail_runtime::{Outcome, boxed, spawn_blocking};
 use tokio::task::JoinHandle;
 
 use crate::{

@@ -4,7 +4,7 @@ use std::{collections::btree_map, sync::Arc};
 
 use ringtail_proto::GroupId;
 use ringtail_raft::{Group, RaftError, RaftNode};
-use ringtail_threads::{boxed, spawn_blocking};
+use ringtail_runtime::{boxed, spawn_blocking};
 
 use crate::{
     error::PartitionError,

@@ -8,7 +8,7 @@ use std::{
 
 use ringtail_checkpoint::{GroupKey, StoreError};
 use ringtail_proto::{LogIndex, SiteGeneration, SiteRow};
-use ringtail_threads::spawn_blocking;
+use ringtail_runtime::spawn_blocking;
 
 use crate::{
     error::PartitionError,

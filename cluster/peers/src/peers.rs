@@ -9,7 +9,7 @@ use std::{
 use hyper_util::rt::TokioIo;
 use parking_lot::RwLock;
 use ringtail_proto::NodeId;
-use ringtail_threads::boxed;
+use ringtail_runtime::boxed;
 use rustls::{ClientConfig, pki_types::ServerName};
 use tokio::{
     io::{AsyncRead, AsyncWrite},

@@ -7,7 +7,7 @@ use bytes::Bytes;
 use openraft::EmptyNode;
 use ringtail_log::{GroupLog, SegmentLog, Vote};
 use ringtail_proto::{GroupId, NodeId};
-use ringtail_threads::boxed;
+use ringtail_runtime::boxed;
 
 use crate::convert;
 use crate::error::RaftError;

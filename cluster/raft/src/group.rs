@@ -12,7 +12,7 @@ use openraft::{EmptyNode, ReadPolicy};
 use parking_lot::Mutex;
 use ringtail_log::{GroupLog, SegmentLog};
 use ringtail_proto::{GroupId, LogIndex, NodeId};
-use ringtail_threads::boxed;
+use ringtail_runtime::boxed;
 use tokio::sync::{Semaphore, watch};
 use tokio::time::timeout;
 

@@ -5,7 +5,7 @@ use openraft::async_runtime::watch::WatchReceiver;
 use openraft::metrics::RaftServerMetrics;
 use openraft::type_config::alias::WatchReceiverOf;
 use ringtail_proto::NodeId;
-use ringtail_threads::boxed;
+use ringtail_runtime::boxed;
 
 use crate::types::TypeConfig;
 

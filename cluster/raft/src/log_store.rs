@@ -10,7 +10,7 @@ use openraft::storage::{IOFlushed, LogState, RaftLogStorage};
 use openraft::{OptionalSend, RaftLogReader};
 use ringtail_log::{GroupLog, LogError, OnDurable};
 use ringtail_proto::LogIndex;
-use ringtail_threads::spawn_blocking;
+use ringtail_runtime::spawn_blocking;
 use tokio::sync::oneshot;
 
 use crate::convert;

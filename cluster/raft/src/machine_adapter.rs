@@ -12,7 +12,7 @@ use openraft::storage::{ApplyResponder, EntryResponder, RaftStateMachine};
 use openraft::{OptionalSend, RaftSnapshotBuilder};
 use parking_lot::Mutex;
 use ringtail_log::GroupLog;
-use ringtail_threads::spawn_blocking;
+use ringtail_runtime::spawn_blocking;
 use tokio::time::sleep;
 
 use crate::applied_state::AppliedState;

@@ -7,7 +7,7 @@ use openraft::errors::{ClientWriteError, RaftError as OpenraftError};
 use openraft::raft::ClientWriteResponse;
 use openraft::{ChangeMembers, EmptyNode};
 use ringtail_proto::{LogIndex, NodeId};
-use ringtail_threads::boxed;
+use ringtail_runtime::boxed;
 
 use crate::error::RaftError;
 use crate::group::Group;

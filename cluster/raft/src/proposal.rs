@@ -4,7 +4,7 @@ use bytes::Bytes;
 use openraft::errors::ClientWriteError;
 use openraft::raft::ClientWriteResult;
 use ringtail_proto::{GroupId, NodeId};
-use ringtail_threads::boxed;
+use ringtail_runtime::boxed;
 use tokio::sync::oneshot;
 
 use crate::convert;

@@ -10,7 +10,7 @@ use parking_lot::Mutex;
 use ringtail_log::{GroupLog, LogError, SegmentLog};
 use ringtail_proto::wire::peer::raft_server::{Raft as RaftRpc, RaftServer};
 use ringtail_proto::{GroupId, NodeId};
-use ringtail_threads::{boxed, spawn_blocking};
+use ringtail_runtime::{boxed, spawn_blocking};
 use tokio::sync::{Semaphore, watch};
 use tokio::task::JoinHandle;
 

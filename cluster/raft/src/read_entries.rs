@@ -2,7 +2,7 @@
 
 use ringtail_log::SegmentLog;
 use ringtail_proto::{GroupId, LogIndex};
-use ringtail_threads::{boxed, spawn_blocking};
+use ringtail_runtime::{boxed, spawn_blocking};
 use std::sync::Arc;
 
 use crate::convert;

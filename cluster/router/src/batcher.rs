@@ -7,7 +7,7 @@ use std::{collections::BTreeMap, sync::Arc};
 
 use actix::{Actor, ActorContext as _, AsyncContext as _, Context, Handler, SpawnHandle};
 use ringtail_proto::{GroupId, UnixMillis};
-use ringtail_threads::Clock;
+use ringtail_runtime::Clock;
 use tokio::sync::oneshot;
 
 use self::messages::Wake;

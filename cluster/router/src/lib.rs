@@ -12,7 +12,7 @@
 //! - **Nothing is lost silently.** Whatever is not acknowledged is answered with an error and counted.
 //!
 //! It deliberately knows neither what an event means nor how a log replicates: [`ReplicatedLog`] is the seam to the
-//! latter, [`GroupLeadership`] to who leads, [`LeaderLink`] and [`SpoolLink`] to the other nodes, [`Clock`](ringtail_threads::Clock) to time.
+//! latter, [`GroupLeadership`] to who leads, [`LeaderLink`] and [`SpoolLink`] to the other nodes, [`Clock`](ringtail_runtime::Clock) to time.
 
 mod batcher;
 mod budget;

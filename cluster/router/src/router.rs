@@ -14,7 +14,7 @@ use ringtail_proto::{
     stored::{ImportMark, SiteCommand},
 };
 use ringtail_ring::SlotTable;
-use ringtail_threads::{Clock, boxed};
+use ringtail_runtime::{Clock, boxed};
 use tokio::sync::oneshot;
 
 use self::lane::Lane;
@@ -190,7 +190,7 @@ impl Router {
         // A batcher that is gone has stopped.
         drop(join_all(stopping.collect::<Vec<_>>()).await);
         let arbiters = std::mem::take(&mut *self.inner.own_arbiters.lock());
-        let joined = ringtail_threads::spawn_blocking(move || {
+        let joined = ringtail_runtime::spawn_blocking(move || {
             for arbiter in arbiters {
                 arbiter.stop();
                 // A panic of an arbiter's thread was reported when it happened.

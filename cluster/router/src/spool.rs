@@ -18,7 +18,7 @@ use hashbrown::HashMap;
 use parking_lot::Mutex;
 use ringtail_log::Disk;
 use ringtail_proto::{NodeId, UnixMillis};
-use ringtail_threads::{Backoff, Breaker, Clock, spawn_blocking};
+use ringtail_runtime::{Backoff, Breaker, Clock, spawn_blocking};
 use tokio::{
     sync::{Notify, watch},
     time::timeout,

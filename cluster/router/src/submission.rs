@@ -2,7 +2,7 @@
 
 use bytes::Bytes;
 use ringtail_proto::GroupId;
-use ringtail_threads::boxed;
+use ringtail_runtime::boxed;
 use tokio::sync::oneshot;
 
 use crate::{Applied, Durability, RouteError, budget::Charge};

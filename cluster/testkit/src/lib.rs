@@ -29,7 +29,7 @@ use ringtail_proto::{
 };
 use ringtail_raft::{Channels, Peering, RaftError, RaftNode, RaftOptions, Staging};
 use ringtail_ring::SlotTable;
-use ringtail_threads::SystemClock;
+use ringtail_runtime::SystemClock;
 use tokio::{
     net::TcpListener,
     task::JoinHandle,

@@ -5,7 +5,7 @@ use std::{sync::Arc, time::Duration};
 use jiff::civil::DateTime;
 use ringtail_metadata::Interval;
 use ringtail_proto::ErrorKind;
-use ringtail_threads::{boxed, spawn_blocking};
+use ringtail_runtime::{boxed, spawn_blocking};
 use serde::Deserialize;
 use serde_json::{Value, json};
 use tokio::{sync::Semaphore, time::timeout};

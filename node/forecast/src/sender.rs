@@ -11,7 +11,7 @@ use std::{collections::HashMap, sync::Arc, time::Duration};
 
 use ringtail_metadata::{Actor, Alert, MailedReport, Metadata, Site};
 use ringtail_proto::SiteId;
-use ringtail_threads::{boxed, spawn_blocking, ticker};
+use ringtail_runtime::{boxed, spawn_blocking, ticker};
 use tokio::{
     sync::Semaphore,
     task::{Id, JoinSet},

@@ -5,7 +5,7 @@ use std::{borrow::Cow, net::IpAddr, sync::Arc};
 use ringtail_proto::{
     Acquisition, Client, DropReason, Event, EventFlags, Place, Text, UnixMillis, VisitorId,
 };
-use ringtail_threads::Clock;
+use ringtail_runtime::Clock;
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
 use crate::{

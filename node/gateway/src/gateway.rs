@@ -3,7 +3,7 @@
 use std::{collections::BTreeMap, net::IpAddr, sync::Arc};
 
 use ringtail_proto::{DropReason, Event, EventId, SiteId, UnixMillis};
-use ringtail_threads::Clock;
+use ringtail_runtime::Clock;
 use tokio::sync::watch;
 
 use crate::{

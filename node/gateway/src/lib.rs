@@ -5,7 +5,7 @@
 //! (the router) and answers with what became of them.
 //!
 //! What this crate deliberately does not know: how events are replicated and counted, where sites and keys are kept
-//! (it asks [`Sites`]), and what time it is (it asks its [`Clock`](ringtail_threads::Clock)). Raw addresses live in requests, in bounded
+//! (it asks [`Sites`]), and what time it is (it asks its [`Clock`](ringtail_runtime::Clock)). Raw addresses live in requests, in bounded
 //! in-memory caches and nowhere else: no log, metric, file or event holds one.
 
 mod address;

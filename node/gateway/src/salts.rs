@@ -17,7 +17,7 @@ use std::{
 use arc_swap::ArcSwap;
 use parking_lot::Mutex;
 use ringtail_proto::{ImportPeriod, UnixMillis};
-use ringtail_threads::Clock;
+use ringtail_runtime::Clock;
 
 mod format;
 

@@ -7,7 +7,7 @@ use ringtail_analytics::{
     Scanned, SiteVisits, Tally,
 };
 use ringtail_proto::{RowReader, Text, UnixMillis};
-use ringtail_threads::pause_for_urgent;
+use ringtail_runtime::pause_for_urgent;
 
 use crate::{
     answer_cache::AnswerCache,

@@ -4,7 +4,7 @@ use std::{collections::HashMap, num::NonZeroU64};
 
 use ringtail_analytics::Field;
 use ringtail_proto::UnixMillis;
-use ringtail_threads::{run_in_background, urgently};
+use ringtail_runtime::{run_in_background, urgently};
 
 use crate::{
     answer::{

@@ -4,7 +4,7 @@ use std::{sync::Arc, time::Duration};
 
 use ringtail_checkpoint::{CheckpointStore, FreeSpace};
 use ringtail_router::IngestGate;
-use ringtail_threads::{JobRunner, ticker};
+use ringtail_runtime::{JobRunner, ticker};
 
 use crate::exit::{Exit, ExitError};
 

@@ -11,7 +11,7 @@ use ringtail_metadata::{
     },
 };
 use ringtail_router::IngestGate;
-use ringtail_threads::JobRunner;
+use ringtail_runtime::JobRunner;
 
 use crate::{disk_watch, wiring::Node};
 

@@ -2,7 +2,7 @@
 
 use std::{sync::Arc, time::Duration};
 
-use ringtail_threads::ticker;
+use ringtail_runtime::ticker;
 use serde_json::Value;
 use tokio::signal::unix::{SignalKind, signal};
 

@@ -17,7 +17,7 @@ use ringtail_gateway::Salts;
 use ringtail_log::{LocalDisk, LogOptions, SegmentLog};
 use ringtail_membership::data_directory::{FOUNDER, Identity, Restoring};
 use ringtail_metadata::{ClusterId, FEATURE_LEVEL, METADATA_GROUP, Scope, Secret};
-use ringtail_threads::{Clock as _, SystemClock, spawn_blocking};
+use ringtail_runtime::{Clock as _, SystemClock, spawn_blocking};
 use serde_json::Value;
 use uuid::Uuid;
 

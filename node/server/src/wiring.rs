@@ -24,8 +24,8 @@ use ringtail_peers::Peers;
 use ringtail_proto::wire::v1::collector_server::CollectorServer;
 use ringtail_raft::RaftNode;
 use ringtail_router::Router;
+use ringtail_runtime::JobRunner;
 use ringtail_services::{ServiceDeps, Services, admin::SettingsPusher, forecast::Forecasting};
-use ringtail_threads::JobRunner;
 use tonic_health::server::HealthReporter;
 
 use self::{ground::Ground, groups::Groups};

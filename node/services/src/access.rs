@@ -7,7 +7,7 @@ use std::sync::Arc;
 use ringtail_api_model::{AccessPolicy, CallerScope};
 use ringtail_metadata::{Actor, Directory, Key, KeyRefusal, OpenedLink, Scope, Site};
 use ringtail_proto::{ErrorKind, SiteId};
-use ringtail_threads::Clock;
+use ringtail_runtime::Clock;
 
 use crate::{error::ApiError, wire::api_scope};
 

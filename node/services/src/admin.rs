@@ -15,7 +15,7 @@ use ringtail_metadata::{
     OptionsChange, Outcome, Scope, Secret, Site,
 };
 use ringtail_proto::{ErrorKind, SiteId, UnixMillis};
-use ringtail_threads::Clock;
+use ringtail_runtime::Clock;
 
 use crate::{
     access::{Access, Caller},

@@ -17,7 +17,7 @@ use ringtail_partition::Partitions;
 use ringtail_proto::{
     ErrorKind, HourStart, RowReadError, RowReader as _, SiteGeneration, SiteId, SiteRow,
 };
-use ringtail_threads::spawn_background;
+use ringtail_runtime::spawn_background;
 use tokio::time::{Instant, sleep};
 
 use self::renewals::Renewal;

@@ -17,7 +17,7 @@ use ringtail_archive::Location;
 use ringtail_metadata::{BACKUP_PLACE_BYTES_MAX, Metadata, Scope};
 use ringtail_peers::Peers;
 use ringtail_proto::ErrorKind;
-use ringtail_threads::Clock;
+use ringtail_runtime::Clock;
 
 use self::{job::Job, running::Running};
 use crate::{

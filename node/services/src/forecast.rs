@@ -7,7 +7,7 @@ use ringtail_api_model::NodeFeature;
 use ringtail_forecast::{ForecastError, Forecaster, Post, Sender, SenderOptions, Source};
 use ringtail_metadata::Site;
 use ringtail_proto::{ErrorKind, UnixMillis};
-use ringtail_threads::{Clock, JobRunner};
+use ringtail_runtime::{Clock, JobRunner};
 
 use crate::{admin::Admin, error::ApiError, registry::Services, reports::Reports};
 

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use parking_lot::Mutex;
 use ringtail_checkpoint::FreeSpace;
-use ringtail_threads::JobRunner;
+use ringtail_runtime::JobRunner;
 use tokio::sync::Semaphore;
 
 use crate::{

@@ -16,7 +16,7 @@ use ringtail_mirror::{MirroredRows, Mirrorer, MirrorerOptions, RingMirror};
 use ringtail_partition::Partitions;
 use ringtail_proto::{Generation, SiteId, UnixMillis};
 use ringtail_raft::RaftNode;
-use ringtail_threads::JobRunner;
+use ringtail_runtime::JobRunner;
 use tokio::{runtime::Handle, time::sleep};
 use uuid::Uuid;
 

@@ -7,7 +7,7 @@ use std::{sync::Arc, time::Duration};
 use futures::{FutureExt as _, Stream, stream};
 use ringtail_membership::Health;
 use ringtail_proto::{ErrorKind, SiteId, UnixMillis, wire::peer};
-use ringtail_threads::Clock;
+use ringtail_runtime::Clock;
 use tokio::{
     sync::{OwnedSemaphorePermit, Semaphore},
     time::{Instant, timeout_at},

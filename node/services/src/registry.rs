@@ -12,7 +12,7 @@ use ringtail_partition::{LogSource, Partitions};
 use ringtail_peers::{NodeCredentials, Peers};
 use ringtail_raft::RaftNode;
 use ringtail_router::Router;
-use ringtail_threads::Clock;
+use ringtail_runtime::Clock;
 use tokio::sync::Semaphore;
 use tonic::service::Routes;
 

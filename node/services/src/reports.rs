@@ -10,7 +10,7 @@ use ringtail_metadata::{Metadata, Scope, Site, SitePast};
 use ringtail_partition::PartitionError;
 use ringtail_proto::{ErrorKind, Generation, SiteGeneration, SiteId, UnixMillis};
 use ringtail_query::{QueryError, QueryRequest, Replica, Seen, Session, SiteInfo};
-use ringtail_threads::Clock;
+use ringtail_runtime::Clock;
 use serde_json::{Value, json};
 use tokio::{
     task::spawn_blocking,

@@ -11,7 +11,7 @@ mod wire;
 
 use std::{sync::Arc, time::Duration};
 
-use ringtail_threads::pause_for_urgent;
+use ringtail_runtime::pause_for_urgent;
 use tokio::{net::TcpListener, sync::Semaphore, time::sleep};
 use tokio_rustls::TlsAcceptor;
 

@@ -12,7 +12,7 @@ use futures::{
     future::BoxFuture,
     stream::{self, BoxStream},
 };
-use ringtail_threads::{give_way, pause_for_urgent};
+use ringtail_runtime::{give_way, pause_for_urgent};
 use tokio::{
     runtime::{Builder, Handle, Runtime},
     sync::mpsc,

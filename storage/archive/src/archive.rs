@@ -14,7 +14,7 @@ use object_store::{
 };
 use quick_cache::{Weighter, sync::Cache};
 use ringtail_proto::{UnixMillis, stored::ArchiveObject};
-use ringtail_threads::boxed;
+use ringtail_runtime::boxed;
 use tokio::{sync::watch, time::timeout};
 
 use crate::{

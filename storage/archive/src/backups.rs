@@ -20,7 +20,7 @@ use std::{path::Path, sync::Arc};
 use bytes::Bytes;
 use futures::TryStreamExt as _;
 use object_store::ObjectStore;
-use ringtail_threads::boxed;
+use ringtail_runtime::boxed;
 
 pub use catalogue::{BackupPosition, Catalogue, GroupBackup, Listing, StoredObject};
 pub use deletion::Deleted;

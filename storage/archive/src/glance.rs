@@ -6,7 +6,7 @@ use parquet::{
     file::metadata::{PageIndexPolicy, ParquetMetaData, ParquetMetaDataReader},
 };
 use ringtail_proto::stored::ArchiveObject;
-use ringtail_threads::boxed;
+use ringtail_runtime::boxed;
 
 use crate::{
     archive::Archive, error::ArchiveError, pruning::Pruning, selection::Selection, table::Table,

@@ -61,7 +61,7 @@ async fn off_thread(
     path: &str,
     work: impl FnOnce() -> io::Result<()> + Send + 'static,
 ) -> Result<(), ArchiveError> {
-    let done = ringtail_threads::spawn_blocking(work).await;
+    let done = ringtail_runtime::spawn_blocking(work).await;
     let outcome = done.unwrap_or_else(|error| Err(io::Error::other(error)));
     outcome.map_err(|error| match error.kind() {
         io::ErrorKind::StorageFull => ArchiveError::Full {

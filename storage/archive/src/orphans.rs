@@ -5,7 +5,7 @@ use std::{collections::BTreeMap, fmt};
 use bytes::Bytes;
 use futures::TryStreamExt;
 use ringtail_proto::{GroupId, stored::ArchiveObject};
-use ringtail_threads::boxed;
+use ringtail_runtime::boxed;
 
 use crate::{
     archive::{Archive, ListedObject},

@@ -7,7 +7,7 @@ use ringtail_proto::{
     LogIndex,
     stored::{ArchiveObject, EventBatch, SiteCommand, SiteEvents},
 };
-use ringtail_threads::boxed;
+use ringtail_runtime::boxed;
 use tokio::{sync::Semaphore, time::Instant};
 
 use crate::{
@@ -279,7 +279,7 @@ async fn read_object<T: Send + 'static>(
 ) -> Result<T, ArchiveError> {
     let bytes: Bytes = archive.get_cached(object).await?;
     let path = path_of(object)?.to_owned();
-    let task = ringtail_threads::spawn_background(move || {
+    let task = ringtail_runtime::spawn_background(move || {
         let reader = ObjectReader::open(&path, table, bytes)?;
         read(&path, &reader)
     });

@@ -2,7 +2,7 @@
 
 use std::{future::Future, io, time::Duration};
 
-use ringtail_threads::Backoff;
+use ringtail_runtime::Backoff;
 use tokio::time::{Instant, sleep, timeout};
 
 use crate::{

@@ -22,7 +22,7 @@ use parquet::{
 };
 use quick_cache::{Weighter, sync::Cache};
 use ringtail_proto::stored::{ArchiveObject, EventBatch, SiteEvents};
-use ringtail_threads::boxed;
+use ringtail_runtime::boxed;
 
 use crate::{
     Archive, ArchiveError, EntryHead, Selection, Table,

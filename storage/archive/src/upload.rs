@@ -7,7 +7,7 @@ use futures::{StreamExt as _, TryStreamExt as _, stream::FuturesUnordered};
 use object_store::{
     Error, MultipartUpload, ObjectStore, ObjectStoreExt as _, Result, UploadPart, path::Path,
 };
-use ringtail_threads::Backoff;
+use ringtail_runtime::Backoff;
 use tokio::{
     runtime::Handle,
     task::JoinHandle,

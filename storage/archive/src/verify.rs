@@ -4,7 +4,7 @@ use std::fmt;
 
 use bytes::Bytes;
 use ringtail_proto::stored::ArchiveObject;
-use ringtail_threads::boxed;
+use ringtail_runtime::boxed;
 
 use crate::{
     archive::{Archive, path_of},
@@ -52,7 +52,7 @@ impl fmt::Display for Verified {
 pub async fn verify(archive: &Archive, object: &ArchiveObject) -> Result<Verified, ArchiveError> {
     let bytes = archive.get(object).await?;
     let asked = object.clone();
-    let task = ringtail_threads::spawn_background(move || verify_bytes(&asked, bytes));
+    let task = ringtail_runtime::spawn_background(move || verify_bytes(&asked, bytes));
     match task.await {
         Ok(outcome) => outcome,
         Err(error) => Err(ArchiveError::damaged(path_of(object)?, error)),

@@ -7,7 +7,7 @@ use std::{
 
 use parking_lot::Mutex;
 use ringtail_proto::{SiteGeneration, SiteId};
-use ringtail_threads::{Backoff, Breaker, boxed};
+use ringtail_runtime::{Backoff, Breaker, boxed};
 use scylla::client::session::Session;
 use tokio::{runtime::Handle, sync::watch, task::AbortHandle};
 use uuid::Uuid;

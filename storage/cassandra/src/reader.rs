@@ -8,7 +8,7 @@ use futures::{
     stream::{self, BoxStream},
 };
 use ringtail_proto::{Generation, GroupId, LogIndex, SiteGeneration, SiteId, SiteRow};
-use ringtail_threads::boxed;
+use ringtail_runtime::boxed;
 
 use super::{
     Mirror, MirrorError,

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use ringtail_threads::boxed;
+use ringtail_runtime::boxed;
 use scylla::{client::session::Session, response::query_result::QueryRowsResult};
 use uuid::Uuid;
 

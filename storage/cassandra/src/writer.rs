@@ -4,7 +4,7 @@ use std::{collections::BTreeSet, sync::Arc};
 
 use bytes::Bytes;
 use ringtail_proto::{GroupId, HourStart, LogIndex, SiteGeneration, SiteRow};
-use ringtail_threads::boxed;
+use ringtail_runtime::boxed;
 
 use super::{
     Mirror, MirrorError,

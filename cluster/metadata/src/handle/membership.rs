@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use ringtail_proto::{NodeId, UnixMillis};
-use ringtail_threads::boxed;
+use ringtail_runtime::boxed;
 
 use crate::{
     access::{

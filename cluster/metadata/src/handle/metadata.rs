@@ -5,7 +5,7 @@ use std::{sync::Arc, time::Duration};
 use bytes::Bytes;
 use ringtail_checkpoint::CheckpointStore;
 use ringtail_proto::{LogIndex, NodeId, SiteId, UnixMillis};
-use ringtail_threads::{boxed, spawn_blocking};
+use ringtail_runtime::{boxed, spawn_blocking};
 use tokio::sync::watch;
 
 use crate::{

@@ -18,7 +18,7 @@ use ringtail_proto::{
     },
 };
 use ringtail_raft::Channels;
-use ringtail_threads::boxed;
+use ringtail_runtime::boxed;
 use tonic::{Code, Request, Status, transport::Channel};
 
 use crate::{

@@ -9,7 +9,7 @@ use ringtail_proto::{ErrorKind, UnixMillis};
 use ringtail_raft::{
     Floor, MachineError, SNAPSHOT_PART_BYTES_MAX, SnapshotPart, SnapshotSink, SnapshotSource,
 };
-use ringtail_threads::spawn_blocking;
+use ringtail_runtime::spawn_blocking;
 
 use crate::{
     error::MetadataError,

@@ -7,7 +7,7 @@ use std::{
 };
 
 use ringtail_proto::{GroupId, NodeId};
-use ringtail_threads::boxed;
+use ringtail_runtime::boxed;
 use tokio::{
     task::{self, JoinError, JoinSet},
     time::{Instant, sleep, timeout},

@@ -3,7 +3,7 @@
 use std::{collections::BTreeSet, sync::Arc, time::Duration};
 
 use ringtail_proto::NodeId;
-use ringtail_threads::boxed;
+use ringtail_runtime::boxed;
 use tokio::time::{Instant, sleep, timeout};
 
 use super::{NodeHealth, PlanOptions, ReconcilePlan, next_of_lost, plan};

@@ -5,7 +5,7 @@ use std::sync::{Arc, atomic::Ordering};
 use parking_lot::Mutex;
 use ringtail_proto::SiteGeneration;
 use ringtail_raft::LogPosition;
-use ringtail_threads::spawn_blocking;
+use ringtail_runtime::spawn_blocking;
 
 use crate::{
     checkpoint::duty_plan::{DutyPlan, Moment},

@@ -4,7 +4,7 @@ use std::ops::ControlFlow;
 
 use ringtail_checkpoint::{GroupBatch, GroupKey, GroupStore, SiteReader, StoreError};
 use ringtail_proto::{HourStart, RowReader as _, SiteGeneration, SiteRow};
-use ringtail_threads::spawn_blocking;
+use ringtail_runtime::spawn_blocking;
 
 use crate::{
     error::PartitionError, partition::Partition, rows::complete_generations::complete_key,

@@ -3,7 +3,7 @@
 use ringtail_checkpoint::GroupBatch;
 use ringtail_proto::LogIndex;
 use ringtail_raft::LogPosition;
-use ringtail_threads::spawn_blocking;
+use ringtail_runtime::spawn_blocking;
 
 use crate::{
     error::PartitionError,

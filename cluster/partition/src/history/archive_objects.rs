@@ -4,7 +4,7 @@ use std::{collections::BTreeMap, sync::Arc};
 
 use bytes::Bytes;
 use ringtail_proto::{GroupId, LogIndex, stored::ArchiveObject};
-use ringtail_threads::{boxed, spawn_blocking};
+use ringtail_runtime::{boxed, spawn_blocking};
 
 use crate::{
     error::PartitionError,

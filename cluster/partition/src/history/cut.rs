@@ -11,7 +11,7 @@ use ringtail_proto::{
     GroupId, LogIndex, SiteGeneration, SiteId, UnixMillis, stored::ArchiveObject,
 };
 use ringtail_raft::{Committed, LogPosition};
-use ringtail_threads::{Clock, boxed, spawn_blocking};
+use ringtail_runtime::{Clock, boxed, spawn_blocking};
 
 use crate::{
     error::PartitionError,

@@ -5,7 +5,7 @@ use std::{collections::BTreeSet, ops::ControlFlow, sync::Arc};
 use bytes::Bytes;
 use ringtail_checkpoint::{GroupBatch, GroupStore};
 use ringtail_proto::{HourStart, LogIndex, RowReader as _, SiteGeneration, SiteRow};
-use ringtail_threads::{Outcome, boxed, spawn_background, spawn_blocking};
+use ringtail_runtime::{Outcome, boxed, spawn_background, spawn_blocking};
 
 use crate::{
     error::{PartitionError, SiteError},

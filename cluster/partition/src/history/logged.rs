@@ -5,7 +5,7 @@ use ringtail_proto::{
     stored::{EventBatch, partition_entry},
 };
 use ringtail_raft::{Body, LogPosition};
-use ringtail_threads::{boxed, spawn_blocking};
+use ringtail_runtime::{boxed, spawn_blocking};
 use tokio::sync::watch;
 
 use crate::{

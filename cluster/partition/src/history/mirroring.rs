@@ -9,7 +9,7 @@ use ringtail_proto::{
     stored::{Mirrored, PartitionEntry, partition_entry},
 };
 use ringtail_raft::LogPosition;
-use ringtail_threads::{boxed, spawn_blocking};
+use ringtail_runtime::{boxed, spawn_blocking};
 
 use crate::{
     error::PartitionError,

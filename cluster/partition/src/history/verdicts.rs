@@ -1,7 +1,7 @@
 //! Reads the verdicts of a log range from the change records, and prefetches those of the following ranges.
 
 use ringtail_proto::LogIndex;
-use ringtail_threads::spawn_blocking;
+use ringtail_runtime::spawn_blocking;
 
 use crate::{
     error::PartitionError,

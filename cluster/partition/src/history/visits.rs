@@ -11,7 +11,7 @@ use ringtail_checkpoint::{GroupKey, GroupSnapshot, StoreError};
 use ringtail_proto::{
     GroupId, HourStart, LogIndex, RowReader, SiteGeneration, SiteRow, UnixMillis, VisitPart,
 };
-use ringtail_threads::{boxed, spawn_blocking};
+use ringtail_runtime::{boxed, spawn_blocking};
 
 use crate::{
     error::PartitionError,

@@ -6,7 +6,7 @@ use std::{
 };
 
 use ringtail_proto::LogIndex;
-use ringtail_threads::Backoff;
+use ringtail_runtime::Backoff;
 
 use crate::machine::SiteCondition;
 

@@ -6,7 +6,7 @@ use async_trait::async_trait;
 use bytes::Bytes;
 use ringtail_checkpoint::{GroupSnapshot, RawRow};
 use ringtail_raft::{MachineError, SNAPSHOT_PART_BYTES_MAX, SnapshotPart, SnapshotSource};
-use ringtail_threads::{Clock, spawn_blocking};
+use ringtail_runtime::{Clock, spawn_blocking};
 
 use crate::{snapshot::snapshot_row::piece_key, state::node_state::NodeState};
 

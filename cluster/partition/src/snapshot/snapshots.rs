@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use ringtail_checkpoint::GroupSnapshot;
 use ringtail_raft::Floor;
-use ringtail_threads::spawn_blocking;
+use ringtail_runtime::spawn_blocking;
 
 use crate::{
     error::PartitionError, partition::Partition, rows::floor_row::FloorRow,

@@ -10,7 +10,7 @@ use parking_lot::{Mutex, RwLock};
 use ringtail_checkpoint::{CheckpointStore, GroupStore};
 use ringtail_proto::{GroupId, SiteGeneration, UnixMillis};
 use ringtail_raft::LogPosition;
-use ringtail_threads::Clock;
+use ringtail_runtime::Clock;
 
 use crate::{
     log_source::LogSource,

@@ -25,7 +25,7 @@ use ringtail_proto::{
 };
 use ringtail_raft::{Body, Committed, LogPosition, Machine as _, MachineError};
 use ringtail_ring::SlotTable;
-use ringtail_threads::Clock;
+use ringtail_runtime::Clock;
 
 use super::adding_machine::{ADD, AddingMachine, Sum};
 use crate::{

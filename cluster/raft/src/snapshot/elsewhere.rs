@@ -21,7 +21,7 @@ use futures::{
 use parking_lot::Mutex;
 use ringtail_log::{Disk, DiskFile};
 use ringtail_proto::GroupId;
-use ringtail_threads::spawn_blocking;
+use ringtail_runtime::spawn_blocking;
 use tokio::{
     sync::Semaphore,
     task::AbortHandle,

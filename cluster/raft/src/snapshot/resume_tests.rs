@@ -20,7 +20,7 @@ use super::{
     Held, RowsElsewhere, SnapshotPart, SnapshotSource, StagedFile, Staging, receive_snapshot,
 };
 use crate::machine::MachineError;
-use ringtail_threads::block_inline_on_this_thread;
+use ringtail_runtime::block_inline_on_this_thread;
 
 const GROUP: GroupId = GroupId(3);
 

@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use ringtail_log::Disk;
 use ringtail_proto::GroupId;
-use ringtail_threads::spawn_blocking;
+use ringtail_runtime::spawn_blocking;
 
 use parking_lot::Mutex;
 

@@ -8,7 +8,7 @@ use std::time::Duration;
 use parking_lot::Mutex;
 use ringtail_proto::NodeId;
 use ringtail_proto::wire::peer::{self, raft_client::RaftClient};
-use ringtail_threads::Backoff;
+use ringtail_runtime::Backoff;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc, watch};
 use tokio::task::JoinHandle;
 use tokio_stream::wrappers::ReceiverStream;

@@ -8,7 +8,7 @@ use futures::{
     FutureExt as _,
     future::{BoxFuture, ready},
 };
-use ringtail_threads::Backoff;
+use ringtail_runtime::Backoff;
 use tokio::time::{Instant, timeout, timeout_at};
 
 use super::Batcher;

@@ -16,7 +16,7 @@ use ringtail_proto::{
     GroupId, NodeId,
     wire::peer::{ForwardRequest, events_client::EventsClient},
 };
-use ringtail_threads::{Backoff, Breaker, Clock};
+use ringtail_runtime::{Backoff, Breaker, Clock};
 use tokio::{
     runtime::Handle,
     sync::{OwnedSemaphorePermit, Semaphore, mpsc},

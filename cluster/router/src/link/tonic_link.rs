@@ -13,7 +13,7 @@ use ringtail_proto::{
     },
 };
 use ringtail_raft::Channels;
-use ringtail_threads::Clock;
+use ringtail_runtime::Clock;
 use tokio::{runtime::Handle, time::timeout};
 use tonic::{Status, transport::Channel};
 

@@ -6,7 +6,7 @@ use actix::Actor as _;
 use actix_rt::{Arbiter, ArbiterHandle};
 use parking_lot::Mutex;
 use ringtail_ring::SlotTable;
-use ringtail_threads::boxed;
+use ringtail_runtime::boxed;
 
 use super::{GroupRoute, Inner, Lane, Router, RouterSeams, Spawning};
 use crate::{

@@ -4,7 +4,7 @@ use std::{sync::Arc, time::Duration};
 
 use futures::{StreamExt as _, future::join_all, stream};
 use ringtail_proto::GroupId;
-use ringtail_threads::Backoff;
+use ringtail_runtime::Backoff;
 use tokio::time::{sleep, timeout};
 
 use super::{Spool, SpooledEntry, blocking, directory::FileKey};

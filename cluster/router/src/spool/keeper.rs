@@ -183,11 +183,11 @@ mod tests {
     use futures::FutureExt as _;
     use ringtail_log::FaultDisk;
     use ringtail_proto::{GroupId, UnixMillis};
-    use ringtail_threads::block_inline_on_this_thread;
+    use ringtail_runtime::block_inline_on_this_thread;
 
     use super::*;
     use crate::{NoPeers, RouterOptions, spool::SpoolPlace};
-    use ringtail_threads::SystemClock;
+    use ringtail_runtime::SystemClock;
 
     #[tokio::test]
     async fn a_copy_whose_owner_hangs_up_is_kept_and_counted_once() {

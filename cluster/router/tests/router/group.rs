@@ -15,7 +15,7 @@ use ringtail_ring::SlotTable;
 use ringtail_router::{
     Durability, GroupRoute, RaftLeadership, RaftLog, Router, RouterOptions, Spawning,
 };
-use ringtail_threads::SystemClock;
+use ringtail_runtime::SystemClock;
 
 use crate::support::{events, ids_of, reply_to, verdicts_of};
 
@@ -162,7 +162,7 @@ async fn every_event_commits_once_and_submissions_share_entries_under_load() {
         })
     });
     for writer in writers.collect::<Vec<_>>() {
-        let joined = ringtail_threads::spawn_blocking(move || writer.join().is_ok()).await;
+        let joined = ringtail_runtime::spawn_blocking(move || writer.join().is_ok()).await;
         assert!(joined.unwrap(), "a writer failed");
     }
     let ids = node.ids();

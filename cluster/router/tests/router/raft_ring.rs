@@ -24,7 +24,7 @@ use ringtail_router::{
     Applied, Durability, EventsService, GroupRoute, RaftLeadership, RaftLog, Router, RouterOptions,
     RouterSeams, Spawning, SpoolPlace, Submission, TonicLink,
 };
-use ringtail_threads::SystemClock;
+use ringtail_runtime::SystemClock;
 use tokio::{net::TcpListener, task::JoinHandle};
 use tonic::transport::{Channel, Endpoint, Server, server::TcpIncoming};
 

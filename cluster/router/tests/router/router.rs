@@ -11,7 +11,7 @@ use ringtail_ring::SlotTable;
 use ringtail_router::{
     Applied, Durability, RouteError, Router, RouterOptions, Spawning, Submission,
 };
-use ringtail_threads::SystemClock;
+use ringtail_runtime::SystemClock;
 
 use crate::support::{
     GROUP, HeldLog, SITE, events, held_router, ids_of, local_route, lone_seams, verdicts_of,

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use jiff::Timestamp;
 use ringtail_metadata::{Delivery, DeliveryState, Notice, Outbox, RECORD_BYTES_MAX};
-use ringtail_threads::Backoff;
+use ringtail_runtime::Backoff;
 
 use crate::post::{ATTEMPT_MAX, Failure};
 

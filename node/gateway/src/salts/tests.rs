@@ -1,6 +1,6 @@
 use std::os::unix::fs::PermissionsExt;
 
-use ringtail_threads::FixedClock;
+use ringtail_runtime::FixedClock;
 
 use super::*;
 

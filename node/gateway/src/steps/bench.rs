@@ -3,7 +3,7 @@
 use std::{borrow::Cow, sync::Arc};
 
 use ringtail_proto::{DropReason, Event, SiteId, UnixMillis};
-use ringtail_threads::FixedClock;
+use ringtail_runtime::FixedClock;
 
 use crate::{
     GatewaySettings, Hit, KeyGrant, Salts, SiteRules, SiteRulesInput, Sites,

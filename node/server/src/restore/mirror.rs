@@ -9,8 +9,8 @@ use ringtail_membership::data_directory::FOUNDER;
 use ringtail_metadata::{ClusterId, Erasure, hold_to_generations};
 use ringtail_mirror::{RestoreError, RestoredGroup, Restorer};
 use ringtail_proto::GroupId;
+use ringtail_runtime::{Clock as _, SystemClock};
 use ringtail_services::archive::withouts;
-use ringtail_threads::{Clock as _, SystemClock};
 use serde_json::{Value, json};
 
 use super::{Making, Restored, Wanted, check_features, close};

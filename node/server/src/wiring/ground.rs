@@ -15,7 +15,7 @@ use ringtail_metadata::{
 use ringtail_peers::{NodeCredentials, Peers};
 use ringtail_proto::UnixMillis;
 use ringtail_raft::{Channels, Peering, RaftNode, RaftOptions, Staging};
-use ringtail_threads::{Clock, SystemClock};
+use ringtail_runtime::{Clock, SystemClock};
 
 use crate::{
     exit::{ExitError, exit_error},

@@ -7,7 +7,7 @@ use std::{collections::HashMap, sync::Arc, time::Duration};
 use parking_lot::Mutex;
 use ringtail_metadata::{Secret, SecretHash};
 use ringtail_proto::ErrorKind;
-use ringtail_threads::Clock;
+use ringtail_runtime::Clock;
 
 use crate::error::ApiError;
 

@@ -18,7 +18,7 @@ use ringtail_metadata::Directory;
 use ringtail_partition::Partitions;
 use ringtail_peers::Peers;
 use ringtail_proto::{ErrorKind, SiteGeneration};
-use ringtail_threads::JobRunner;
+use ringtail_runtime::JobRunner;
 use tokio::sync::watch;
 
 use super::{removals::DecidedRemovals, wishes::DecidedGenerations};

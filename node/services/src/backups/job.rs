@@ -10,7 +10,7 @@ use ringtail_proto::{
     ErrorKind, GroupId, NodeId,
     wire::peer::{UploadReply, UploadRequest, backups_client::BackupsClient},
 };
-use ringtail_threads::Backoff;
+use ringtail_runtime::Backoff;
 use tokio::time::sleep;
 use tonic::{Code, Status};
 

@@ -27,7 +27,7 @@ use ringtail_partition::{PartitionError, Partitions};
 use ringtail_proto::{LogIndex, NodeId};
 use ringtail_raft::RaftNode;
 use ringtail_router::Router;
-use ringtail_threads::ticker;
+use ringtail_runtime::ticker;
 use tokio::{sync::Semaphore, time::Instant};
 
 use crate::{archive::Past, mirror::Mirroring, reprocess::Reprocess};

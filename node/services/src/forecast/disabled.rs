@@ -1,7 +1,7 @@
 //! A binary that was built without forecasts. It keeps the records of alerts as any replica does, and sends nothing.
 
 use ringtail_api_model::NodeFeature;
-use ringtail_threads::JobRunner;
+use ringtail_runtime::JobRunner;
 
 use crate::registry::Services;
 

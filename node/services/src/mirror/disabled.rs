@@ -7,7 +7,7 @@ use ringtail_metadata::Metadata;
 use ringtail_partition::Partitions;
 use ringtail_proto::{Generation, SiteId, UnixMillis};
 use ringtail_raft::RaftNode;
-use ringtail_threads::JobRunner;
+use ringtail_runtime::JobRunner;
 
 /// The mirror of a binary without the `mirror` feature.
 #[derive(Clone, Default)]

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use ringtail_membership::Summary;
 use ringtail_raft::Group;
-use ringtail_threads::JobRunner;
+use ringtail_runtime::JobRunner;
 
 use super::overview::Overview;
 

@@ -11,7 +11,7 @@ use ringtail_proto::{
         v1,
     },
 };
-use ringtail_threads::Backoff;
+use ringtail_runtime::Backoff;
 use tokio::{
     sync::{mpsc, watch},
     time::{Instant, timeout},

@@ -18,7 +18,7 @@ use datafusion::{
         Signature, Volatility, utils::conjunction,
     },
 };
-use ringtail_threads::pause_for_urgent;
+use ringtail_runtime::pause_for_urgent;
 use tokio::task::block_in_place;
 
 use crate::{error::Kind, runtime::Deadline};

@@ -12,7 +12,7 @@ use pgwire::messages::{
     PgWireBackendMessage as Backend, PgWireFrontendMessage as Frontend,
     response::{CommandComplete, EmptyQueryResponse, ReadyForQuery, TransactionStatus},
 };
-use ringtail_threads::pause_for_urgent;
+use ringtail_runtime::pause_for_urgent;
 use tokio::sync::{Notify, mpsc};
 
 use super::{

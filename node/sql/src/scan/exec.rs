@@ -14,7 +14,7 @@ use datafusion::{
     },
 };
 use futures::{StreamExt as _, TryStreamExt as _, stream};
-use ringtail_threads::pause_for_urgent;
+use ringtail_runtime::pause_for_urgent;
 use tokio::sync::Mutex;
 
 use super::{Pieces, Scan, Scanner};

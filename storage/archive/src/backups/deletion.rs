@@ -3,7 +3,7 @@
 use std::collections::HashSet;
 
 use futures::{StreamExt as _, TryStreamExt as _, stream};
-use ringtail_threads::boxed;
+use ringtail_runtime::boxed;
 
 use super::{
     BackupPlace, Lease,

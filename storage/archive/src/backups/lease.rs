@@ -14,7 +14,7 @@ use std::{
 
 use bytes::Bytes;
 use futures::TryStreamExt as _;
-use ringtail_threads::boxed;
+use ringtail_runtime::boxed;
 use tokio::task::AbortHandle;
 
 use super::BackupPlace;

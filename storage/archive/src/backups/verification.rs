@@ -1,7 +1,7 @@
 //! Is a backup what was written, down to its last part?
 
 use futures::{StreamExt as _, stream};
-use ringtail_threads::boxed;
+use ringtail_runtime::boxed;
 
 use super::{BackupPlace, Part};
 use crate::error::ArchiveError;

@@ -24,7 +24,7 @@ use ringtail_router::{
     Applied, GroupRoute, Leader, NoPeers, Proposed, ReplicatedLog, RouteError, Router,
     RouterOptions, RouterSeams, Spawning, SpoolPlace,
 };
-use ringtail_threads::Clock;
+use ringtail_runtime::Clock;
 use tokio::sync::{oneshot, watch};
 
 pub(crate) const GROUP: GroupId = GroupId(1);

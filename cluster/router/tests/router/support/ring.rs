@@ -16,7 +16,7 @@ use ringtail_router::{
     Channels, EventsService, GroupRoute, HintedLeadership, PeerNodes, Router, RouterOptions,
     RouterSeams, Spawning, SpoolPlace, TonicLink,
 };
-use ringtail_threads::SystemClock;
+use ringtail_runtime::SystemClock;
 use tokio::{
     io::copy_bidirectional,
     net::{TcpListener, TcpStream},

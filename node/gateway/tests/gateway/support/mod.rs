@@ -12,7 +12,7 @@ use ringtail_gateway::{
     SiteRulesInput, Sites,
 };
 use ringtail_proto::{Durability, ErrorKind, Event, SiteId, UnixMillis, Verdict};
-use ringtail_threads::FixedClock;
+use ringtail_runtime::FixedClock;
 
 /// 2026-11-21 12:00:00 UTC.
 pub const NOW: i64 = 1_795_262_400_000;

@@ -10,7 +10,7 @@ use ringtail_archive::{Archive, OrphanPlan};
 use ringtail_checkpoint::StoreError;
 use ringtail_metadata::{Command, Erasure, ErasurePlace, ErasureStage};
 use ringtail_proto::{Generation, GroupId, NodeId, SiteId};
-use ringtail_threads::spawn_blocking;
+use ringtail_runtime::spawn_blocking;
 
 use super::{Eraser, ErasingError, note};
 
