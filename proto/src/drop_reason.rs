@@ -1,10 +1,10 @@
-//! Why an event was not counted.
+//! Reasons for dropping an event.
 
 use std::fmt;
 
 macro_rules! drop_reasons {
     ($($(#[$doc:meta])* $name:ident = $code:literal, $text:literal;)*) => {
-        /// Why an event was not counted: one reason for each drop, one counter for each reason.
+        /// The reason an event was not counted. Each drop has exactly one reason, and each reason has its own counter.
         #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
         #[repr(u8)]
         pub enum DropReason {
@@ -12,10 +12,10 @@ macro_rules! drop_reasons {
         }
 
         impl DropReason {
-            /// Every reason, in the order of its code.
+            /// All reasons, ordered by code.
             pub const ALL: &'static [Self] = &[$(Self::$name,)*];
 
-            /// The name used in answers and metrics.
+            /// Returns the name used in responses and metrics.
             #[must_use]
             pub const fn name(self) -> &'static str {
                 match self {
@@ -23,13 +23,13 @@ macro_rules! drop_reasons {
                 }
             }
 
-            /// The code used in stored entries; 0 is never a reason.
+            /// Returns the code used in stored entries. The code is never 0.
             #[must_use]
             pub const fn code(self) -> u8 {
                 self as u8
             }
 
-            /// The reason with this code.
+            /// Returns the reason with this code.
             #[must_use]
             pub const fn from_code(code: u8) -> Option<Self> {
                 match code {
@@ -42,40 +42,40 @@ macro_rules! drop_reasons {
 }
 
 drop_reasons! {
-    /// No site of this domain.
+    /// No site has this domain.
     UnknownSite = 1, "unknown_site";
     /// The site is paused.
     Paused = 2, "paused";
     /// The page's origin is not one of the site's domains.
     Origin = 3, "origin";
-    /// The visitor did not consent, and the site asks for consent.
+    /// The site requires consent, and the visitor did not give it.
     Consent = 4, "consent";
-    /// The browser asks not to be tracked, and the site obeys.
+    /// The browser sent a do-not-track signal, and the site honors it.
     DoNotTrack = 5, "do_not_track";
-    /// A robot, or no user agent at all.
+    /// The user agent is a bot or is missing.
     Bot = 6, "bot";
-    /// Over the rate that the site or the address may send.
+    /// The site or the client address exceeded its rate limit.
     RateLimited = 7, "rate_limited";
-    /// Not understood: missing fields, wrong types, a broken line.
+    /// The input could not be parsed: missing fields, wrong types or an invalid line.
     Malformed = 8, "malformed";
     /// A field is longer than its limit.
     TooLong = 9, "too_long";
     /// The time is more than 72 hours before receipt.
     TooLate = 10, "too_late";
-    /// The event made apply fail; it is skipped on every replica alike.
+    /// Applying the event failed, so every replica skips it.
     Poisoned = 11, "poisoned";
-    /// A request in an imported log that is no page view.
+    /// A request in an imported log is not a page view.
     NotAPageview = 12, "not_a_pageview";
-    /// The time cannot be a time of an event.
+    /// The timestamp is implausible.
     AbsurdTime = 13, "absurd_time";
-    /// The visitor or user is left out of the site's history by request.
+    /// The visitor or user was erased from the site's history on request.
     Erased = 14, "erased";
-    /// The page that is said to have led here only wants to be looked at.
+    /// The referrer is a known spam host.
     SpamReferrer = 15, "spam_referrer";
 }
 
 impl DropReason {
-    /// True when the dropped event travels on and is stored, so that a wrong rule can be repaired.
+    /// Returns true if the dropped event is still stored, so that it can be recovered after a wrong rule is fixed.
     #[must_use]
     pub const fn is_stored(self) -> bool {
         matches!(self, Self::Bot | Self::Origin)

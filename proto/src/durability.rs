@@ -1,11 +1,11 @@
 //! The guarantee under which events are acknowledged.
 
-/// What keeps events from being lost.
+/// Where acknowledged events are stored.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Durability {
-    /// A quorum of the group holds them on disk.
+    /// A quorum of the group has the events on disk.
     Quorum,
-    /// This node holds them on disk, and one other if any was within reach; they go to their group once it has a
-    /// leader again.
+    /// This node has the events on disk, as does one other node if any was reachable. They are forwarded to their group
+    /// once it has a leader again.
     Spooled,
 }

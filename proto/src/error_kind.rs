@@ -1,19 +1,19 @@
-//! The kinds of error that cross an interface.
+//! Error kinds exposed by the APIs.
 
 use std::fmt;
 
-/// The kind of an error; one table maps it to HTTP and gRPC.
+/// The kind of an error, which determines its HTTP status and gRPC code.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum ErrorKind {
-    /// The request is not understood.
+    /// The request is malformed.
     InvalidRequest,
-    /// No key, or one that is wrong, expired or revoked.
+    /// The key is missing, wrong, expired or revoked.
     Unauthenticated,
-    /// The key does not reach that far.
+    /// The key lacks the required permission.
     Forbidden,
     /// No such site, goal, key or event.
     NotFound,
-    /// The thing exists already, or changed meanwhile.
+    /// The resource already exists or was changed concurrently.
     Conflict,
     /// The body or a list in it is over its limit.
     TooLarge,
@@ -27,12 +27,12 @@ pub enum ErrorKind {
     Unavailable,
     /// The outcome is unknown: the write may still commit; retry with the same ids.
     InDoubt,
-    /// A fault of ours.
+    /// An internal server error.
     Internal,
 }
 
 impl ErrorKind {
-    /// The name used in answers and metrics.
+    /// Returns the name used in responses and metrics.
     #[must_use]
     pub const fn name(self) -> &'static str {
         match self {
@@ -51,7 +51,7 @@ impl ErrorKind {
         }
     }
 
-    /// The HTTP status.
+    /// Returns the HTTP status.
     #[must_use]
     pub const fn http_status(self) -> u16 {
         match self {
@@ -67,7 +67,7 @@ impl ErrorKind {
         }
     }
 
-    /// The gRPC status code.
+    /// Returns the gRPC status code.
     #[must_use]
     pub const fn grpc_code(self) -> tonic::Code {
         match self {
@@ -84,7 +84,7 @@ impl ErrorKind {
         }
     }
 
-    /// True when the same request may succeed later.
+    /// Returns true if the same request may succeed later.
     #[must_use]
     pub const fn is_retryable(self) -> bool {
         matches!(

@@ -1,4 +1,4 @@
-//! An event as the pipeline hands it on: parsed, enriched, and either accepted or dropped with its reason.
+//! The output of the ingest pipeline: a parsed and enriched event that is either accepted or dropped with a reason.
 
 use std::{fmt, sync::Arc};
 
@@ -9,62 +9,63 @@ use crate::{DropReason, EventId, Text, UnixMillis, VisitorId};
 /// One event of one site, ready to be logged.
 #[derive(Clone, Debug)]
 pub struct Event {
-    /// Never absent: an event that came without an id got one at the edge.
+    /// The event id. The gateway generates one if the client sent none.
     pub id: EventId,
     /// The client's visitor id, hashed, or the hash under today's salt.
     pub visitor: VisitorId,
-    /// The hash under yesterday's salt, so that a visit over midnight stays one.
+    /// The hash under yesterday's salt, so that a visit is not split at midnight.
     pub visitor_previous: Option<VisitorId>,
     /// The client's own id of a known user.
     pub user_id: Option<Text>,
     /// `pageview`, `engagement` or a custom name.
     pub name: Text,
-    /// The client's time; none when it sent none.
+    /// The client's timestamp, if it sent one.
     pub time: Option<UnixMillis>,
     /// Path of the page with the allowed query parameters.
     pub page: Text,
     /// Host of the page.
     pub hostname: Text,
     /// Shared by all events of the same user agent, screen and language.
-    pub client: Arc<Client>,
-    /// Shared by all events of the same place.
-    pub place: Arc<Place>,
-    /// Shared by all events that came the same way.
+    pub client: Arc<ClientInfo>,
+    /// Shared by all events from the same location.
+    pub geo: Arc<Geo>,
+    /// Shared by all events with the same traffic source.
     pub acquisition: Arc<Acquisition>,
     /// Custom properties, at most 30.
     pub properties: Vec<(Text, Text)>,
-    /// Money of this event.
+    /// Revenue of this event.
     pub revenue: Option<Revenue>,
-    /// Deepest scroll in percent, of engagement events.
+    /// Maximum scroll depth in percent, for engagement events.
     pub scroll_depth: Option<u8>,
-    /// Engaged time, of engagement events.
+    /// Engaged time, for engagement events.
     pub engaged_ms: u32,
-    /// Facts that fit into bits.
+    /// Boolean attributes.
     pub flags: EventFlags,
-    /// The pipeline's reason for not counting an event that is kept for repair.
+    /// The drop reason, if the event is stored only so that reprocessing can recover it.
     pub dropped: Option<DropReason>,
 }
 
-/// Facts about an event that fit into bits.
+/// Boolean attributes of an event, as a bit set.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct EventFlags(pub u32);
 
 impl EventFlags {
-    /// The event does not end a bounce.
+    /// The event does not prevent its visit from counting as a bounce.
     pub const NOT_INTERACTIVE: u32 = 1;
-    /// The event's id names the line of a log that it was read from, in whichever file that line comes.
+    /// The event id identifies the imported log line, regardless of the file that contains the line.
     pub const NAMES_LINE: u32 = 2;
-    /// All nodes of the ring had feature level 5 when the event came, so that every replica counts it alike: its money with
-    /// the number of its events, its properties whether they are declared or not, and engagement from when it began.
+    /// All nodes of the ring had feature level 5 when the event arrived, so every replica applies the level 5 rules:
+    /// revenue is recorded with its event count, undeclared properties are counted, and engagement counts from its
+    /// start.
     pub const LEVEL_5: u32 = 4;
 
-    /// True when the event ends a bounce.
+    /// Returns true if the event prevents its visit from counting as a bounce.
     #[must_use]
     pub const fn is_interactive(self) -> bool {
         self.0 & Self::NOT_INTERACTIVE == 0
     }
 
-    /// True when the id is that of a line: it counts once, however long ago that was.
+    /// Returns true if the id identifies an imported log line. Such an event is deduplicated regardless of its age.
     #[must_use]
     pub const fn names_line(self) -> bool {
         self.0 & Self::NAMES_LINE != 0
@@ -72,14 +73,14 @@ impl EventFlags {
 
     /// See [`Self::LEVEL_5`].
     #[must_use]
-    pub const fn is_of_level_5(self) -> bool {
+    pub const fn is_level_5(self) -> bool {
         self.0 & Self::LEVEL_5 != 0
     }
 }
 
-/// What the visitor uses.
+/// The visitor's browser, operating system and device.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash, PartialOrd, Ord)]
-pub struct Client {
+pub struct ClientInfo {
     /// Browser family.
     pub browser: Text,
     /// Browser version, major and minor.
@@ -94,13 +95,13 @@ pub struct Client {
     pub screen: Text,
     /// BCP 47 language.
     pub language: Text,
-    /// The header as it came, kept so that rules can be replayed.
+    /// The original header, kept for reprocessing.
     pub raw_user_agent: Text,
 }
 
-/// Where the visitor is.
+/// The visitor's geographic location.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash, PartialOrd, Ord)]
-pub struct Place {
+pub struct Geo {
     /// ISO 3166-1 alpha-2.
     pub country: Text,
     /// ISO 3166-2.
@@ -109,7 +110,7 @@ pub struct Place {
     pub city: Text,
 }
 
-/// How the visitor came.
+/// The traffic source and campaign that brought the visitor.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub struct Acquisition {
     /// Referring page without query, or empty.
@@ -128,11 +129,11 @@ pub struct Acquisition {
     pub utm_content: Text,
     /// `utm_term`.
     pub utm_term: Text,
-    /// The header as it came, kept so that rules can be replayed.
+    /// The original header, kept for reprocessing.
     pub raw_referrer: Text,
 }
 
-/// Money of one event.
+/// The revenue of one event.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Revenue {
     /// Millionths of the currency unit.
@@ -146,7 +147,7 @@ pub struct Revenue {
 pub struct CurrencyCode([u8; 3]);
 
 impl CurrencyCode {
-    /// Takes three ASCII letters of either case.
+    /// Parses three ASCII letters of either case.
     #[must_use]
     pub fn parse(text: &[u8]) -> Option<Self> {
         let letters: [u8; 3] = text.try_into().ok()?;
@@ -156,13 +157,13 @@ impl CurrencyCode {
             .then(|| Self(letters.map(|letter| letter.to_ascii_uppercase())))
     }
 
-    /// The code.
+    /// Returns the code as a string.
     #[must_use]
     pub fn as_str(&self) -> &str {
         std::str::from_utf8(&self.0).expect("three ASCII letters are UTF-8")
     }
 
-    /// The letters.
+    /// Returns the code as ASCII bytes.
     #[must_use]
     pub const fn bytes(&self) -> &[u8; 3] {
         &self.0

@@ -28,7 +28,7 @@ macro_rules! number {
 }
 
 number! {
-    /// A site; immutable, whatever its domains are called.
+    /// The id of a site. It stays the same when the site's domains change.
     SiteId(u64)
 }
 number! {
@@ -40,7 +40,7 @@ number! {
     Slot(u16)
 }
 number! {
-    /// A node of the ring; never used again after the node is gone.
+    /// The id of a node in the ring. It is never reused after the node is removed.
     NodeId(u64)
 }
 number! {
@@ -52,28 +52,28 @@ number! {
     Generation(u32)
 }
 
-/// One generation of a site: what its own rows hold, and what one actor keeps in memory.
+/// One generation of a site. Each has its own rows in the store and its own actor in memory.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct SiteGeneration {
-    /// The site.
+    /// The site id.
     pub site: SiteId,
-    /// Which of its generations.
+    /// The generation number.
     pub generation: Generation,
 }
 
 impl SiteGeneration {
-    /// None sorts before it.
+    /// The smallest value in sort order.
     pub const MIN: Self = Self {
         site: SiteId(u64::MIN),
         generation: Generation(u32::MIN),
     };
-    /// None sorts behind it.
+    /// The largest value in sort order.
     pub const MAX: Self = Self {
         site: SiteId(u64::MAX),
         generation: Generation(u32::MAX),
     };
 
-    /// The generation that a site is born with.
+    /// Returns the initial generation of a site.
     #[must_use]
     pub const fn first(site: SiteId) -> Self {
         Self {
@@ -94,7 +94,7 @@ impl fmt::Display for SiteGeneration {
 }
 
 number! {
-    /// Keyed hash that stands for a visitor within one site.
+    /// A keyed hash that identifies a visitor within one site.
     VisitorId(u64)
 }
 number! {
@@ -103,10 +103,10 @@ number! {
 }
 
 impl UnixMillis {
-    /// A UTC day.
+    /// The length of a UTC day in milliseconds.
     pub const DAY: i64 = 24 * 3_600_000;
 
-    /// Whole UTC days since the Unix epoch.
+    /// Returns the number of whole UTC days since the Unix epoch.
     #[must_use]
     pub const fn utc_day(self) -> i64 {
         self.0.div_euclid(Self::DAY)
@@ -126,7 +126,7 @@ number! {
 pub struct EventId(pub u128);
 
 impl EventId {
-    /// The 64 bits under which deduplication and tie-breaks know the event.
+    /// Returns the 64-bit hash used for deduplication and tie-breaking.
     #[must_use]
     pub fn hash(self) -> u64 {
         xxhash_rust::xxh3::xxh3_64(&self.0.to_le_bytes())
@@ -143,7 +143,7 @@ impl SiteId {
     /// The number of slots of the site space.
     pub const SLOTS: u16 = 4096;
 
-    /// The slot of this site: a fixed hash, so that all nodes and all versions agree.
+    /// Returns the slot of this site. The hash is fixed, so all nodes and versions agree.
     #[must_use]
     pub fn slot(self) -> Slot {
         let hash = xxhash_rust::xxh3::xxh3_64(&self.0.to_le_bytes());

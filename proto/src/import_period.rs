@@ -1,50 +1,50 @@
-//! How long imports of logs are remembered.
+//! Retention periods for the state of log imports.
 
 use std::fmt;
 
 use crate::{HourStart, UnixMillis};
 
-/// Five weeks, counted since 1970.
+/// A five-week period, numbered from the Unix epoch.
 ///
-/// What is kept to know visitors and lines of imported logs again lasts through the period in which it was made and the
-/// next one: at least five weeks, so that a month's log still meets its days, and at most ten, after which nobody can
-/// tell whose address was whose.
+/// The data used to recognize visitors and lines of imported logs is kept for the period in which it was created and
+/// for the next one. That is at least five weeks, enough to cover a monthly log, and at most ten, after which visitors
+/// can no longer be linked to addresses.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct ImportPeriod(pub i64);
 
 impl ImportPeriod {
-    /// Its length in milliseconds.
+    /// The length of a period in milliseconds.
     pub const LENGTH_MS: i64 = 35 * UnixMillis::DAY;
     const PREFIX: &str = "period-";
 
-    /// The period of a moment.
+    /// Returns the period that contains `moment`.
     #[must_use]
-    pub const fn of(moment: UnixMillis) -> Self {
+    pub const fn containing(moment: UnixMillis) -> Self {
         Self(moment.0.div_euclid(Self::LENGTH_MS))
     }
 
-    /// Reads what `Display` writes.
+    /// Parses the output of `Display`.
     #[must_use]
     pub fn parse(text: &str) -> Option<Self> {
         text.strip_prefix(Self::PREFIX)?.parse().ok().map(Self)
     }
 
-    /// The one before.
+    /// Returns the previous period.
     #[must_use]
-    pub const fn before(self) -> Self {
+    pub const fn previous(self) -> Self {
         Self(self.0.saturating_sub(1))
     }
 
-    /// Its first moment.
+    /// Returns the start of the period.
     #[must_use]
     pub const fn start(self) -> HourStart {
         HourStart(self.0.saturating_mul(Self::LENGTH_MS))
     }
 
-    /// True while what was made in it is kept.
+    /// Returns true if data created in this period is still retained at `now`.
     #[must_use]
-    pub fn is_remembered(self, now: UnixMillis) -> bool {
-        self >= Self::of(now).before()
+    pub fn is_retained(self, now: UnixMillis) -> bool {
+        self >= Self::containing(now).previous()
     }
 }
 
@@ -63,10 +63,10 @@ mod tests {
         let week = 7 * UnixMillis::DAY;
         let period = ImportPeriod(20);
         let at = |weeks: i64, ms: i64| UnixMillis(period.start().0 + weeks * week + ms);
-        assert_eq!(ImportPeriod::of(at(0, 0)), period);
-        assert_eq!(ImportPeriod::of(at(5, -1)), period);
-        assert!(period.is_remembered(at(10, -1)));
-        assert!(!period.is_remembered(at(10, 0)));
+        assert_eq!(ImportPeriod::containing(at(0, 0)), period);
+        assert_eq!(ImportPeriod::containing(at(5, -1)), period);
+        assert!(period.is_retained(at(10, -1)));
+        assert!(!period.is_retained(at(10, 0)));
         assert_eq!(ImportPeriod::parse(&period.to_string()), Some(period));
         assert_eq!(ImportPeriod::parse("access.log"), None);
     }

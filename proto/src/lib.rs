@@ -1,6 +1,6 @@
-//! Ringtail's vocabulary: ids, events, wire and stored messages, row keys, and the closed sets of reasons and errors.
+//! Types shared by all Ringtail crates: ids, events, wire and stored messages, row keys, drop reasons and error kinds.
 //!
-//! Every other crate speaks in these words. Nothing here does I/O, reads a clock, or knows how a value is processed.
+//! This crate performs no I/O, reads no clock and contains no processing logic.
 
 mod drop_reason;
 mod durability;
@@ -20,7 +20,7 @@ pub mod wire;
 pub use drop_reason::DropReason;
 pub use durability::Durability;
 pub use error_kind::ErrorKind;
-pub use event::{Acquisition, Client, CurrencyCode, Event, EventFlags, Place, Revenue};
+pub use event::{Acquisition, ClientInfo, CurrencyCode, Event, EventFlags, Geo, Revenue};
 pub use ids::{
     EventId, Generation, GroupId, HourStart, LogIndex, NodeId, SiteGeneration, SiteId, Slot,
     UnixMillis, VisitorId,

@@ -1,12 +1,12 @@
-//! The spelling of pages: one for each page, and readable in every script.
+//! Normalization of page names to one form that is readable in any script.
 
 use std::{borrow::Cow, fmt::Write};
 
-/// A page (path, fragment and kept query) in the spelling in which it is stored, shown and compared.
+/// Normalizes a page (path, fragment and retained query) to the form in which it is stored, displayed and compared.
 ///
-/// Escapes become the letters that they stand for, and a `+` in the query a blank. What would change the meaning stays
-/// escaped, in capitals: signs that divide a page or stand for others in a pattern, signs that nobody can see, and bytes
-/// that are no UTF-8. A lone `%` becomes `%25`, and blanks at the end go. Spelling a page again changes nothing.
+/// Percent escapes are decoded, and a `+` in the query becomes a space. Delimiters, pattern wildcards, invisible
+/// characters and invalid UTF-8 stay escaped, in upper case, because decoding them would change the meaning. A lone `%`
+/// becomes `%25`, and trailing spaces are removed. The function is idempotent.
 #[must_use]
 pub fn page_name(page: &str) -> Cow<'_, str> {
     let is_plain = |byte: u8| byte.is_ascii_graphic() && byte != b'%' && byte != b'+';
@@ -15,59 +15,59 @@ pub fn page_name(page: &str) -> Cow<'_, str> {
     }
     let mut name = String::with_capacity(page.len());
     let (path, query) = page.split_at(page.find('?').unwrap_or(page.len()));
-    spell(path, Part::Path, &mut name);
-    spell(query, Part::Query, &mut name);
+    normalize(path, UrlPart::Path, &mut name);
+    normalize(query, UrlPart::Query, &mut name);
     name.truncate(name.trim_end_matches(' ').len());
     Cow::Owned(name)
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Part {
-    /// A fragment, too.
+enum UrlPart {
+    /// Includes the fragment.
     Path,
     Query,
 }
 
-fn spell(text: &str, part: Part, name: &mut String) {
+fn normalize(text: &str, part: UrlPart, name: &mut String) {
     let mut rest = text;
     while let Some((plain, after)) = rest.split_once('%') {
-        spell_plain(plain, part, name);
+        normalize_unescaped(plain, part, name);
         let escaped = escaped_bytes(after);
         if escaped.is_empty() {
             name.push_str("%25");
         }
         for chunk in escaped.utf8_chunks() {
-            for letter in chunk.valid().chars() {
-                match divides(letter, part) || is_unseen(letter) {
-                    true => escape(letter.encode_utf8(&mut [0; 4]).as_bytes(), name),
-                    false => name.push(letter),
+            for character in chunk.valid().chars() {
+                match is_reserved(character, part) || is_invisible(character) {
+                    true => escape(character.encode_utf8(&mut [0; 4]).as_bytes(), name),
+                    false => name.push(character),
                 }
             }
             escape(chunk.invalid(), name);
         }
-        // The first sign of the first escape is taken already.
+        // The `%` of the first escape has already been consumed.
         let taken = (3 * escaped.len()).saturating_sub(1);
         rest = after.get(taken..).unwrap_or_default();
     }
-    spell_plain(rest, part, name);
+    normalize_unescaped(rest, part, name);
 }
 
-fn spell_plain(text: &str, part: Part, name: &mut String) {
-    for letter in text.chars() {
-        match letter {
-            '+' if part == Part::Query => name.push(' '),
-            _ if is_unseen(letter) => escape(letter.encode_utf8(&mut [0; 4]).as_bytes(), name),
-            _ => name.push(letter),
+fn normalize_unescaped(text: &str, part: UrlPart, name: &mut String) {
+    for character in text.chars() {
+        match character {
+            '+' if part == UrlPart::Query => name.push(' '),
+            _ if is_invisible(character) => escape(character.encode_utf8(&mut [0; 4]).as_bytes(), name),
+            _ => name.push(character),
         }
     }
 }
 
-/// The bytes of all escapes that follow each other, of which the first lacks its `%`.
+/// Decodes a run of consecutive escapes. `text` starts after the first `%`.
 fn escaped_bytes(text: &str) -> Vec<u8> {
     let mut bytes = Vec::new();
     let mut rest = Some(text.as_bytes());
     while let Some([high, low, after @ ..]) = rest {
-        let digit = |letter: &u8| char::from(*letter).to_digit(16);
+        let digit = |character: &u8| char::from(*character).to_digit(16);
         let (Some(high), Some(low)) = (digit(high), digit(low)) else {
             break;
         };
@@ -77,21 +77,21 @@ fn escaped_bytes(text: &str) -> Vec<u8> {
     bytes
 }
 
-/// True for signs that say something else when they are not escaped.
-const fn divides(letter: char, part: Part) -> bool {
-    match letter {
+/// Returns true for characters that have a special meaning when unescaped.
+const fn is_reserved(character: char, part: UrlPart) -> bool {
+    match character {
         '/' | '\\' | '?' | '#' | '%' | '*' => true,
-        '&' | '=' | '+' => matches!(part, Part::Query),
+        '&' | '=' | '+' => matches!(part, UrlPart::Query),
         _ => false,
     }
 }
 
-/// True for controls, for blanks but the usual one, and for marks that turn or hide what stands beside them.
-fn is_unseen(letter: char) -> bool {
-    letter.is_control()
-        || letter.is_whitespace() && letter != ' '
+/// Returns true for control characters, whitespace other than a space, and bidirectional or invisible formatting marks.
+fn is_invisible(character: char) -> bool {
+    character.is_control()
+        || character.is_whitespace() && character != ' '
         || matches!(
-            letter,
+            character,
             '\u{ad}'
                 | '\u{61c}'
                 | '\u{180e}'
@@ -122,7 +122,7 @@ mod tests {
     }
 
     #[test]
-    fn one_page_has_one_readable_name() {
+    fn equivalent_spellings_normalize_to_one_name() {
         for spelling in ["/café", "/caf%C3%A9", "/caf%c3%a9", "/%63af%c3%A9"] {
             check(spelling, "/café");
         }
@@ -140,7 +140,7 @@ mod tests {
     }
 
     #[test]
-    fn what_would_change_the_meaning_stays_escaped() {
+    fn reserved_and_invisible_characters_stay_escaped() {
         check("/ac%2fdc", "/ac%2Fdc");
         check("/a%3fb%23c%5cd%2ae", "/a%3Fb%23c%5Cd%2Ae");
         check("/100%25", "/100%25");
@@ -154,7 +154,7 @@ mod tests {
     }
 
     #[test]
-    fn a_query_keeps_what_divides_it() {
+    fn query_delimiters_stay_escaped() {
         check("/s?q=red+shoes", "/s?q=red shoes");
         check("/s?q=red%20shoes", "/s?q=red shoes");
         check("/s?q=a%2bb%26c%3dd&page=2", "/s?q=a%2Bb%26c%3Dd&page=2");
@@ -162,7 +162,7 @@ mod tests {
     }
 
     #[test]
-    fn broken_and_foreign_escapes_stay_as_they_are() {
+    fn malformed_and_non_utf8_escapes_stay_escaped() {
         check("/caf%e9", "/caf%E9");
         check("/caf%e9/%c3%a9", "/caf%E9/é");
         check("/%c3/%a9", "/%C3/%A9");
@@ -173,7 +173,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn a_name_is_its_own_name(page in "/([a-z?+*#é\u{202e} ]|%[0-9A-Fa-f]{2}|%C3%A9|%){0,12}") {
+        fn normalization_is_idempotent(page in "/([a-z?+*#é\u{202e} ]|%[0-9A-Fa-f]{2}|%C3%A9|%){0,12}") {
             let name = page_name(&page).into_owned();
             prop_assert_eq!(page_name(&name), name.as_str());
         }

@@ -1,4 +1,4 @@
-//! The rows in which a site's state rests, and the seam through which pure code reads them.
+//! Keys of the rows that store a site's state, and the trait through which pure code reads them.
 
 use std::{collections::BTreeMap, ops::ControlFlow};
 
@@ -6,53 +6,54 @@ use bytes::Bytes;
 
 use crate::{HourStart, LogIndex};
 
-/// Name of one row of a site's generation. The order of the variants and of their fields is the order in the store.
+/// The key of one row of a site generation. The order of the variants and their fields is the sort order in the store.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum SiteRow {
-    /// Index, settings, import marks, late list; the whole hot state when it is small.
+    /// The log index, settings, import marks and late events. Also holds the whole hot state if that is small.
     Site,
     /// One chunk of the hot state of a big site.
     Hot(u8),
     /// Visit rows and minutes of one local hour.
     Rows(HourStart),
-    /// Folded cells of one local hour, all dimensions.
-    Page(HourStart),
-    /// Folded cells of one local day (by its UTC start) and one dimension (by its code).
-    DayPage(HourStart, u32),
-    /// Folded cells of one local month (by its UTC start) and one dimension (by its code).
-    MonthPage(HourStart, u32),
-    /// Ids of events first accepted in one UTC hour of stamps, as written by the checkpoint at an index.
+    /// The rollup of one local hour, for all dimensions.
+    HourRollup(HourStart),
+    /// The rollup of one local day (by its UTC start) and one dimension (by its code).
+    DayRollup(HourStart, u32),
+    /// The rollup of one local month (by its UTC start) and one dimension (by its code).
+    MonthRollup(HourStart, u32),
+    /// Ids of the events first accepted in one UTC hour of leader time, as written by the checkpoint at an index.
     Ids(HourStart, LogIndex),
-    /// The filter over all ids of one UTC hour of stamps.
+    /// The filter over all ids of one UTC hour of leader time.
     IdFilter(HourStart),
-    /// What the batch that left the rows at this index did, for archive and mirror; the second number tells such
-    /// batches apart.
-    Notes(LogIndex, u32),
-    /// Lines of imported logs that were counted in one period (by its start), of one UTC hour of the log.
+    /// The change record, for archive and mirror, of the batch that advanced the rows to this index. The second number
+    /// distinguishes batches with the same index.
+    ChangeRecord(LogIndex, u32),
+    /// The imported log lines counted in one import period (by its start) for one UTC hour of the log.
     Lines(HourStart, HourStart),
 }
 
-/// A change of one row: a new value, or none to remove it.
+/// An update or deletion of one row.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RowWrite {
-    /// The row.
+    /// The key of the row.
     pub row: SiteRow,
-    /// Its new value.
+    /// The new value, or `None` to delete the row.
     pub value: Option<Bytes>,
 }
 
-/// Reads rows of one generation of a site as of one moment. Blocking, but short: an embedded store or a cache stands behind it.
+/// Reads the rows of one site generation from a point-in-time view. Calls block, but only briefly, because they are
+/// served by an embedded store or a cache.
 pub trait RowReader: Send + Sync {
-    /// The row's value.
+    /// Returns the value of a row.
     ///
     /// # Errors
-    /// When the store cannot answer; never when the row is absent.
+    /// Fails if the store cannot be read. A missing row is not an error.
     fn get(&self, row: SiteRow) -> Result<Option<Bytes>, RowReadError>;
 
     /// Visits the rows `from..=to` in order until `visit` breaks.
     ///
     /// # Errors
-    /// When the store cannot answer.
+    /// Fails if the store cannot be read.
     fn range(
         &self,
         from: SiteRow,
@@ -60,10 +61,10 @@ pub trait RowReader: Send + Sync {
         visit: &mut dyn FnMut(SiteRow, Bytes) -> ControlFlow<()>,
     ) -> Result<(), RowReadError>;
 
-    /// The first row in `from..=to`; its value need not be at hand.
+    /// Returns the key of the first row in `from..=to`. Implementations need not load its value.
     ///
     /// # Errors
-    /// When the store cannot answer.
+    /// Fails if the store cannot be read.
     fn first(&self, from: SiteRow, to: SiteRow) -> Result<Option<SiteRow>, RowReadError> {
         let mut first = None;
         self.range(from, to, &mut |row, _| {
@@ -95,10 +96,10 @@ impl RowReader for BTreeMap<SiteRow, Bytes> {
     }
 }
 
-/// The store could not answer.
+/// An error reading rows from the store.
 #[derive(Clone, Debug, thiserror::Error)]
 #[error("the checkpoint store cannot be read: {message}")]
 pub struct RowReadError {
-    /// What the store said.
+    /// The store's error message.
     pub message: String,
 }

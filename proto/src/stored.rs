@@ -1,4 +1,5 @@
-//! What a partition's log holds: messages, their version byte, and the writer that shares what many events have in common.
+//! The contents of a partition's log: the messages, their version byte, and a batch writer that deduplicates shared
+//! attributes.
 
 mod batch_writer;
 
@@ -22,30 +23,30 @@ mod v1 {
     include!("generated/ringtail.stored.v1.rs");
 }
 
-/// The version in front of entries that change sites; it also says which rules apply follows.
+/// The version byte of entries that change sites. It also selects the rules for applying them.
 pub const ENTRY_VERSION: u8 = 1;
-/// The version in front of entries about archive and mirror: older binaries must not skip them.
+/// The version byte of archive and mirror entries, which older binaries must reject instead of skipping.
 const HISTORY_VERSION: u8 = 2;
 
-/// An entry that cannot be read.
+/// An error decoding a log entry.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum EntryError {
     /// No version byte.
     #[error("entry is empty")]
     Empty,
     /// Written by a newer binary.
-    #[error("entry has version {found}, this binary knows up to {HISTORY_VERSION}")]
+    #[error("entry has version {found}, but this binary supports up to {HISTORY_VERSION}")]
     Newer {
         /// The version found.
         found: u8,
     },
-    /// Not the encoding of an entry.
+    /// The bytes are not a valid entry.
     #[error("entry cannot be decoded: {0}")]
     Malformed(#[from] prost::DecodeError),
 }
 
 impl PartitionEntry {
-    /// The bytes of a log entry: version byte, then the message.
+    /// Encodes the entry for the log: the version byte, then the message.
     #[must_use]
     pub fn to_log(&self) -> Bytes {
         let mut bytes = BytesMut::with_capacity(1 + self.encoded_len());
@@ -55,10 +56,10 @@ impl PartitionEntry {
         bytes.freeze()
     }
 
-    /// Reads what [`Self::to_log`] wrote; texts share the bytes.
+    /// Decodes the output of [`Self::to_log`]. Text fields share the input buffer.
     ///
     /// # Errors
-    /// When the entry is empty, newer than this binary, or not an entry.
+    /// Fails if the entry is empty, malformed or newer than this binary.
     pub fn from_log(mut bytes: Bytes) -> Result<Self, EntryError> {
         if bytes.is_empty() {
             return Err(EntryError::Empty);

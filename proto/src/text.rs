@@ -5,12 +5,13 @@ use std::{fmt, ops::Deref};
 use bytes::Bytes;
 use bytestring::ByteString;
 
-/// UTF-8 text over shared bytes: cloning counts a reference, slicing copies nothing, and it is checked only once.
+/// UTF-8 text backed by shared bytes. Cloning increments a reference count, slicing copies nothing, and the text is
+/// validated only once.
 #[derive(Clone, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Text(ByteString);
 
 impl Text {
-    /// Takes bytes that should be UTF-8; broken sequences become replacement characters.
+    /// Converts bytes to text, replacing invalid UTF-8 sequences with the replacement character.
     #[must_use]
     pub fn from_bytes(bytes: Bytes) -> Self {
         match ByteString::try_from(bytes.clone()) {
@@ -19,19 +20,19 @@ impl Text {
         }
     }
 
-    /// Text that lives as long as the program.
+    /// Wraps a static string.
     #[must_use]
     pub const fn from_static(text: &'static str) -> Self {
         Self(ByteString::from_static(text))
     }
 
-    /// The text.
+    /// Returns the text as a string slice.
     #[must_use]
     pub fn as_str(&self) -> &str {
         &self.0
     }
 
-    /// The bytes, shared.
+    /// Returns the underlying bytes without copying them.
     #[must_use]
     pub fn to_bytes(&self) -> Bytes {
         self.0.as_bytes().clone()

@@ -1,13 +1,13 @@
-//! What apply decided about one event.
+//! The outcome of applying one event.
 
 use crate::DropReason;
 
-/// What apply decided about one event; the reply of a partition holds one code for each event of the batch.
+/// The outcome of applying one event. A partition's reply holds one verdict code for each event of the batch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Verdict {
     /// Counted, visible in the next query.
     Accepted,
-    /// Counted; merged into hours already folded at the next checkpoint.
+    /// Counted; the next checkpoint merges it into hours that are already rolled up.
     Late,
     /// Its id was counted before.
     Duplicate,
@@ -21,7 +21,7 @@ impl Verdict {
     const DUPLICATE: u8 = 2;
     const DROPPED: u8 = 16;
 
-    /// The byte that stands for this verdict in replies.
+    /// Returns the byte that encodes this verdict in replies.
     #[must_use]
     pub const fn code(self) -> u8 {
         match self {
@@ -32,7 +32,7 @@ impl Verdict {
         }
     }
 
-    /// The verdict with this code.
+    /// Returns the verdict with this code.
     #[must_use]
     pub const fn from_code(code: u8) -> Option<Self> {
         match code {
@@ -53,7 +53,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_verdict_survives_its_code() {
+    fn every_verdict_round_trips_through_its_code() {
         let all = [Verdict::Accepted, Verdict::Late, Verdict::Duplicate]
             .into_iter()
             .chain(

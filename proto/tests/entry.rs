@@ -1,4 +1,4 @@
-//! The encoding of log entries: pinned by a golden file, refused when newer or broken.
+//! Tests of the log entry encoding: it matches a golden file, and newer or malformed entries are rejected.
 
 #![allow(clippy::unwrap_used, clippy::indexing_slicing)]
 
@@ -6,7 +6,7 @@ use std::{fs, path::Path, sync::Arc};
 
 use bytes::Bytes;
 use ringtail_proto::{
-    Acquisition, Client, CurrencyCode, DropReason, Event, EventFlags, EventId, Place, Revenue,
+    Acquisition, ClientInfo, CurrencyCode, DropReason, Event, EventFlags, EventId, Geo, Revenue,
     SiteId, Text, UnixMillis, VisitorId,
     stored::{
         BatchWriter, ENTRY_VERSION, EntryError, EventBatch, ImportMark, Mirrored, PartitionEntry,
@@ -14,7 +14,7 @@ use ringtail_proto::{
     },
 };
 
-/// Set this variable to write the golden file anew; only a new version byte is a reason to.
+/// Set this variable to regenerate the golden file. Only a new version byte justifies that.
 const REWRITE: &str = "RINGTAIL_UPDATE";
 
 fn event(number: u128, page: &str) -> Event {
@@ -27,13 +27,13 @@ fn event(number: u128, page: &str) -> Event {
         time: Some(UnixMillis(1_700_000_000_000)),
         page: Text::from(page),
         hostname: Text::from("example.com"),
-        client: Arc::new(Client {
+        client: Arc::new(ClientInfo {
             browser: Text::from("Firefox"),
-            ..Client::default()
+            ..ClientInfo::default()
         }),
-        place: Arc::new(Place {
+        geo: Arc::new(Geo {
             country: Text::from("DE"),
-            ..Place::default()
+            ..Geo::default()
         }),
         acquisition: Arc::new(Acquisition {
             source: Text::from("Google"),
@@ -65,11 +65,11 @@ fn writer(events: &[Event]) -> BatchWriter {
     writer
 }
 
-const STAMP: UnixMillis = UnixMillis(1_700_000_001_000);
+const LEADER_TIME: UnixMillis = UnixMillis(1_700_000_001_000);
 
 fn entry(events: &[Event]) -> PartitionEntry {
     PartitionEntry {
-        stamp_ms: STAMP.0,
+        stamp_ms: LEADER_TIME.0,
         body: Some(Body::Events(writer(events).finish())),
     }
 }
@@ -88,7 +88,7 @@ fn the_encoding_of_an_entry_never_changes() {
 }
 
 #[test]
-fn a_batch_is_written_as_the_entry_around_it_would_be() {
+fn batch_writer_output_matches_entry_encoding() {
     let many: Vec<Event> = (0..300)
         .map(|number| event(number, &format!("/{}", number % 7)))
         .collect();
@@ -101,7 +101,7 @@ fn a_batch_is_written_as_the_entry_around_it_would_be() {
         };
         batch.sites.push(SiteEvents::default());
         assert_eq!(written.events(), events.len());
-        assert_eq!(written.into_log(STAMP), plain.to_log());
+        assert_eq!(written.into_log(LEADER_TIME), plain.to_log());
     }
     let nothing = PartitionEntry {
         stamp_ms: 0,
@@ -111,7 +111,7 @@ fn a_batch_is_written_as_the_entry_around_it_would_be() {
 }
 
 #[test]
-fn shared_values_stand_once() {
+fn shared_values_are_stored_once() {
     let mut events = vec![event(1, "/a")];
     events.push(Event {
         id: EventId(2),
@@ -142,24 +142,24 @@ fn shared_values_stand_once() {
 }
 
 #[test]
-fn newer_empty_and_broken_entries_are_refused() {
-    let refuse =
+fn newer_empty_and_malformed_entries_are_rejected() {
+    let decode_error =
         |bytes: &'static [u8]| PartitionEntry::from_log(Bytes::from_static(bytes)).unwrap_err();
-    assert_eq!(refuse(b""), EntryError::Empty);
+    assert_eq!(decode_error(b""), EntryError::Empty);
     assert_eq!(
-        refuse(&[ENTRY_VERSION + 2]),
+        decode_error(&[ENTRY_VERSION + 2]),
         EntryError::Newer {
             found: ENTRY_VERSION + 2
         }
     );
     assert!(matches!(
-        refuse(&[ENTRY_VERSION, 0xff]),
+        decode_error(&[ENTRY_VERSION, 0xff]),
         EntryError::Malformed(_)
     ));
 }
 
 #[test]
-fn an_entry_about_history_is_not_skipped_by_a_binary_that_knows_none() {
+fn history_entries_have_a_version_that_older_binaries_reject() {
     let entry = PartitionEntry {
         stamp_ms: 7,
         body: Some(Body::Mirrored(Mirrored {

@@ -1,5 +1,5 @@
-//! The Rust code of the protocol buffers is tracked, so that a build compiles no code generator. This test makes it anew
-//! with protox (pure Rust, no protoc) and compares.
+//! A check that the generated protobuf code is up to date. The code is committed so that builds need not compile a code
+//! generator. The test regenerates it with protox (pure Rust, no protoc) and compares.
 
 #![allow(clippy::unwrap_used)]
 
@@ -7,7 +7,7 @@ use std::{collections::BTreeMap, fs, path::Path};
 
 use prost::Message as _;
 
-/// Set this variable to write the tracked files anew.
+/// Set this variable to regenerate the committed files.
 const WRITE: &str = "RINGTAIL_UPDATE";
 
 const SOURCES: [&str; 13] = [
@@ -26,11 +26,11 @@ const SOURCES: [&str; 13] = [
     "ringtail/peer/v1/backup.proto",
 ];
 
-/// What no client sees: the nodes among themselves, and what lies in the log.
+/// Packages hidden from clients: the peer protocol and the log format.
 const PRIVATE: [&str; 2] = ["ringtail.peer.v1", "ringtail.stored.v1"];
 
 #[test]
-fn generated_code_is_that_of_the_protocol_buffers() {
+fn generated_code_matches_the_proto_files() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR"));
     let tracked = root.join("src/generated");
     let fresh = tempfile::tempdir().unwrap();
@@ -53,7 +53,7 @@ fn generated_code_is_that_of_the_protocol_buffers() {
     );
 }
 
-/// The code of all messages and services, and the descriptor set that reflection serves.
+/// Generates the code of all messages and services, and the descriptor set that reflection serves.
 fn generate(root: &Path, directory: &Path) {
     let descriptors = protox::compile(SOURCES, [root]).unwrap();
     let mut public = descriptors.clone();
@@ -69,7 +69,7 @@ fn generate(root: &Path, directory: &Path) {
         .unwrap();
 }
 
-/// Name and content of each file of a folder.
+/// Returns the name and content of each file in a directory.
 fn files(directory: &Path) -> BTreeMap<String, Vec<u8>> {
     let entries = fs::read_dir(directory).unwrap().map(Result::unwrap);
     let file = |entry: fs::DirEntry| {

@@ -164,7 +164,7 @@ fn events(batch: &Batch) -> Vec<Event> {
         page: batch.page().as_str().into(),
         hostname: batch.domain.as_str().into(),
         client: Arc::clone(&client),
-        place: Arc::clone(&place),
+        geo: Arc::clone(&place),
         acquisition: Arc::clone(&acquisition),
         properties: Vec::new(),
         revenue: None,

@@ -73,17 +73,17 @@ fn collect(rows: &dyn GroupSnapshot, wanted: &Wanted) -> Result<Noted, StoreErro
     let mut failed = None;
     let (first, last) = (
         match wanted.after {
-            Some(site) => GroupKey::Site(site, SiteRow::Notes(LogIndex(u64::MAX), u32::MAX)),
-            None => GroupKey::Site(SiteGeneration::MIN, SiteRow::Notes(LogIndex(0), 0)),
+            Some(site) => GroupKey::Site(site, SiteRow::ChangeRecord(LogIndex(u64::MAX), u32::MAX)),
+            None => GroupKey::Site(SiteGeneration::MIN, SiteRow::ChangeRecord(LogIndex(0), 0)),
         },
         GroupKey::Site(
             SiteGeneration::MAX,
-            SiteRow::Notes(LogIndex(u64::MAX), u32::MAX),
+            SiteRow::ChangeRecord(LogIndex(u64::MAX), u32::MAX),
         ),
     );
     rows.range(&first, &last, &mut |key, value| {
         // Others are for the archive: they stay longer, and say nothing that these do not.
-        let GroupKey::Site(site, SiteRow::Notes(index, 0)) = key else {
+        let GroupKey::Site(site, SiteRow::ChangeRecord(index, 0)) = key else {
             return ControlFlow::Continue(());
         };
         let is_next = noted.sites.last().is_none_or(|known| known.site != site);
@@ -146,7 +146,7 @@ mod tests {
     }
 
     fn key(number: u64, hour: i64) -> Bytes {
-        GroupKey::Site(site(number), SiteRow::Page(HourStart(hour))).encode()
+        GroupKey::Site(site(number), SiteRow::HourRollup(HourStart(hour))).encode()
     }
 
     /// Rows with a note for each site, index and hour of a page.
@@ -161,7 +161,7 @@ mod tests {
                 ..Note::default()
             };
             let value = postcard::to_extend(&note, vec![1]).expect("memory has room");
-            let row = SiteRow::Notes(LogIndex(*index), 0);
+            let row = SiteRow::ChangeRecord(LogIndex(*index), 0);
             batch.put(&GroupKey::Site(site(*number), row), value.into());
         }
         rows.commit(batch).expect("memory has room");

@@ -15,7 +15,7 @@ use crate::MirroringError;
 const FIRST: HourStart = HourStart(i64::MIN);
 const LAST: HourStart = HourStart(i64::MAX);
 const HOT: (SiteRow, SiteRow) = (SiteRow::Hot(u8::MIN), SiteRow::Hot(u8::MAX));
-const HOURS: (SiteRow, SiteRow) = (SiteRow::Rows(FIRST), SiteRow::Page(LAST));
+const HOURS: (SiteRow, SiteRow) = (SiteRow::Rows(FIRST), SiteRow::HourRollup(LAST));
 const IDS: (SiteRow, SiteRow) = (SiteRow::Ids(FIRST, LogIndex(0)), SiteRow::IdFilter(LAST));
 const LINES: (SiteRow, SiteRow) = (SiteRow::Lines(FIRST, FIRST), SiteRow::Lines(LAST, LAST));
 
@@ -171,7 +171,7 @@ fn rows(changed: &BTreeSet<Bytes>) -> Result<VecDeque<SiteRow>, StoreError> {
         };
         let is_mirrored = !matches!(
             row,
-            SiteRow::Site | SiteRow::DayPage(..) | SiteRow::MonthPage(..) | SiteRow::Notes(..)
+            SiteRow::Site | SiteRow::DayRollup(..) | SiteRow::MonthRollup(..) | SiteRow::ChangeRecord(..)
         );
         if is_mirrored {
             rows.push_back(row);
@@ -193,11 +193,11 @@ mod tests {
         SiteRow::Site,
         SiteRow::Hot(3),
         SiteRow::Rows(HOUR),
-        SiteRow::Page(HOUR),
-        SiteRow::DayPage(HOUR, 1),
+        SiteRow::HourRollup(HOUR),
+        SiteRow::DayRollup(HOUR, 1),
         SiteRow::Ids(HOUR, LogIndex(5)),
         SiteRow::IdFilter(HOUR),
-        SiteRow::Notes(LogIndex(5), 0),
+        SiteRow::ChangeRecord(LogIndex(5), 0),
     ];
 
     fn reader() -> SiteReader {
@@ -244,7 +244,7 @@ mod tests {
         let expect = [
             (SiteRow::Hot(3), true),
             (SiteRow::Rows(HOUR), true),
-            (SiteRow::Page(HOUR), true),
+            (SiteRow::HourRollup(HOUR), true),
             (SiteRow::Ids(HOUR, LogIndex(5)), true),
             (SiteRow::IdFilter(HOUR), true),
         ];
@@ -257,14 +257,14 @@ mod tests {
         let of = |rows: &dyn Fn() -> Result<SiteRows, StoreError>| {
             read(|| rows().expect("the keys are rows'"))
         };
-        let keys = changed(&[SiteRow::Site, SiteRow::Page(HOUR), gone]);
+        let keys = changed(&[SiteRow::Site, SiteRow::HourRollup(HOUR), gone]);
         let found = of(&|| SiteRows::changed(reader(), &keys));
-        assert_eq!(found, [(SiteRow::Page(HOUR), true), (gone, false)]);
-        let keys = changed(&[SiteRow::Page(HOUR), gone, SiteRow::Hot(3), SiteRow::Hot(4)]);
+        assert_eq!(found, [(SiteRow::HourRollup(HOUR), true), (gone, false)]);
+        let keys = changed(&[SiteRow::HourRollup(HOUR), gone, SiteRow::Hot(3), SiteRow::Hot(4)]);
         let found = of(&|| SiteRows::taken_over(reader(), &keys));
         let expect = [
             (SiteRow::Hot(4), false),
-            (SiteRow::Page(HOUR), true),
+            (SiteRow::HourRollup(HOUR), true),
             (gone, false),
             (SiteRow::Hot(3), true),
         ];

@@ -1,6 +1,6 @@
 //! How many bytes events take in memory and, at most, in an entry.
 
-use ringtail_proto::{Acquisition, Client, Event, Place};
+use ringtail_proto::{Acquisition, ClientInfo, Event, Geo};
 
 /// Numbers, tags and lengths of one event, rounded up.
 const FIXED_BYTES: usize = 160;
@@ -26,11 +26,11 @@ fn bytes_of_event(event: &Event) -> usize {
         + event.user_id.as_ref().map_or(0, |user| user.len())
         + properties
         + bytes_of_client(&event.client)
-        + bytes_of_place(&event.place)
+        + bytes_of_place(&event.geo)
         + bytes_of_acquisition(&event.acquisition)
 }
 
-fn bytes_of_client(client: &Client) -> usize {
+fn bytes_of_client(client: &ClientInfo) -> usize {
     client.browser.len()
         + client.browser_version.len()
         + client.os.len()
@@ -42,7 +42,7 @@ fn bytes_of_client(client: &Client) -> usize {
         + 64
 }
 
-fn bytes_of_place(place: &Place) -> usize {
+fn bytes_of_place(place: &Geo) -> usize {
     place.country.len() + place.region.len() + place.city.len() + 32
 }
 

@@ -9,8 +9,8 @@ use ringtail_analytics::{RuleSet, SiteView, Subject, Without};
 use ringtail_checkpoint::{CheckpointStore, GroupBatch, GroupStore, MemoryStore, SiteReader};
 use ringtail_partition::{ApplyAt, SiteChange, SiteMachine, SiteMachineError, SiteState};
 use ringtail_proto::{
-    Acquisition, Client, DropReason, Event, EventFlags, EventId, GroupId, HourStart, LogIndex,
-    Place, RowReader, RowWrite, SiteGeneration, SiteId, SiteRow, Text, UnixMillis, Verdict,
+    Acquisition, ClientInfo, DropReason, Event, EventFlags, EventId, GroupId, HourStart, LogIndex,
+    Geo, RowReader, RowWrite, SiteGeneration, SiteId, SiteRow, Text, UnixMillis, Verdict,
     VisitorId,
     stored::{BatchWriter, EventBatch, SiteCommand, SiteSettings, site_command::Change},
 };
@@ -60,8 +60,8 @@ fn batch(visitor: u64, time: i64) -> EventBatch {
         time: Some(UnixMillis(time)),
         page: Text::from_static("/"),
         hostname: Text::from_static("example.org"),
-        client: Arc::new(Client::default()),
-        place: Arc::new(Place::default()),
+        client: Arc::new(ClientInfo::default()),
+        geo: Arc::new(Geo::default()),
         acquisition: Arc::new(Acquisition::default()),
         properties: Vec::new(),
         revenue: None,
@@ -196,7 +196,7 @@ fn days_that_left_the_hot_window_are_rolled_up_until_nothing_is_due() {
         }
         store.write(writes);
     }
-    let total = |day: i64| SiteRow::DayPage(HourStart(START + day * 24 * HOUR), 0);
+    let total = |day: i64| SiteRow::DayRollup(HourStart(START + day * 24 * HOUR), 0);
     assert_eq!(store.count(total(0), total(0)), 1);
     assert_eq!(store.count(total(1), total(1)), 1);
     assert_eq!(store.count(total(2), total(2)), 0, "the last day is hot");

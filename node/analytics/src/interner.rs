@@ -2,7 +2,7 @@
 
 use bytes::Bytes;
 use hashbrown::HashTable;
-use ringtail_proto::{Acquisition, Client, Place, Text, stored};
+use ringtail_proto::{Acquisition, ClientInfo, Geo, Text, stored};
 use xxhash_rust::xxh3::xxh3_64;
 
 use crate::{
@@ -58,7 +58,7 @@ trait Tuple: Clone {
     fn from_fields(next: impl FnMut() -> Text) -> Self;
 }
 
-impl Tuple for Client {
+impl Tuple for ClientInfo {
     const FIELDS: usize = 7;
 
     fn from_fields(mut next: impl FnMut() -> Text) -> Self {
@@ -75,7 +75,7 @@ impl Tuple for Client {
     }
 }
 
-impl Tuple for Place {
+impl Tuple for Geo {
     const FIELDS: usize = 3;
 
     fn from_fields(mut next: impl FnMut() -> Text) -> Self {
@@ -145,8 +145,8 @@ impl Interner {
         id
     }
 
-    pub(crate) fn client(&mut self, client: &Client) -> ValueId {
-        let Client {
+    pub(crate) fn client(&mut self, client: &ClientInfo) -> ValueId {
+        let ClientInfo {
             browser,
             browser_version,
             os,
@@ -169,7 +169,7 @@ impl Interner {
         self.client_fields(fields.each_ref())
     }
 
-    pub(crate) fn place(&mut self, place: &Place) -> ValueId {
+    pub(crate) fn place(&mut self, place: &Geo) -> ValueId {
         let fields = [&place.country, &place.region, &place.city].map(Text::to_bytes);
         self.place_fields(fields.each_ref())
     }
@@ -249,12 +249,12 @@ impl Interner {
         ])
     }
 
-    fn client_fields(&mut self, fields: [&Bytes; Client::FIELDS]) -> ValueId {
+    fn client_fields(&mut self, fields: [&Bytes; ClientInfo::FIELDS]) -> ValueId {
         let (index, rows) = (&mut self.clients, &mut self.values.clients);
         intern(index, rows, &mut self.key, &mut self.bytes, fields)
     }
 
-    fn place_fields(&mut self, fields: [&Bytes; Place::FIELDS]) -> ValueId {
+    fn place_fields(&mut self, fields: [&Bytes; Geo::FIELDS]) -> ValueId {
         let (index, rows) = (&mut self.places, &mut self.values.places);
         intern(index, rows, &mut self.key, &mut self.bytes, fields)
     }

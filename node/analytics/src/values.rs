@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use ringtail_proto::{Acquisition, Client, Place, Text};
+use ringtail_proto::{Acquisition, ClientInfo, Geo, Text};
 
 use crate::{Dictionary, Dimension, ValueId, growth::make_room, visit::details::Details};
 
@@ -69,8 +69,8 @@ impl<T: Clone> Chunked<T> {
 #[derive(Clone, Debug, Default)]
 pub struct Values {
     pub(crate) texts: Chunked<Text>,
-    pub(crate) clients: Chunked<Client>,
-    pub(crate) places: Chunked<Place>,
+    pub(crate) clients: Chunked<ClientInfo>,
+    pub(crate) places: Chunked<Geo>,
     pub(crate) acquisitions: Chunked<Acquisition>,
     pub(crate) details: Chunked<Details>,
 }
@@ -84,13 +84,13 @@ impl Values {
 
     /// The client at a position.
     #[must_use]
-    pub fn client(&self, value: ValueId) -> Option<&Client> {
+    pub fn client(&self, value: ValueId) -> Option<&ClientInfo> {
         self.clients.get(value)
     }
 
     /// The place at a position.
     #[must_use]
-    pub fn place(&self, value: ValueId) -> Option<&Place> {
+    pub fn place(&self, value: ValueId) -> Option<&Geo> {
         self.places.get(value)
     }
 
@@ -111,11 +111,11 @@ impl Dictionary for Values {
         Self::text(self, id).cloned()
     }
 
-    fn client(&self, id: ValueId) -> Option<&Client> {
+    fn client(&self, id: ValueId) -> Option<&ClientInfo> {
         Self::client(self, id)
     }
 
-    fn place(&self, id: ValueId) -> Option<&Place> {
+    fn place(&self, id: ValueId) -> Option<&Geo> {
         Self::place(self, id)
     }
 

@@ -6,7 +6,7 @@ use std::{
 };
 
 use quick_cache::sync::Cache;
-use ringtail_proto::{Client, Text};
+use ringtail_proto::{ClientInfo, Text};
 use ua_parser::{os, user_agent};
 use xxhash_rust::xxh3::xxh3_128_with_seed;
 
@@ -31,7 +31,7 @@ pub(crate) struct Agent {
     pub(crate) digest: u128,
     /// 128 bits that stand for it in caches, under a secret seed.
     key: u128,
-    parts: Client,
+    parts: ClientInfo,
 }
 
 /// Recognises user agents, and remembers what it recognised.
@@ -39,7 +39,7 @@ pub(crate) struct Agents {
     rules: OnceLock<Rules>,
     seed: u64,
     agents: Cache<u128, Arc<Agent>>,
-    clients: Cache<(u128, Text, &'static str), Arc<Client>>,
+    clients: Cache<(u128, Text, &'static str), Arc<ClientInfo>>,
 }
 
 struct Rules {
@@ -84,10 +84,10 @@ impl Agents {
         agent: &Agent,
         screen: &'static str,
         language: &Text,
-    ) -> Arc<Client> {
+    ) -> Arc<ClientInfo> {
         let key = (agent.key, language.clone(), screen);
         let make = || {
-            Ok::<_, Infallible>(Arc::new(Client {
+            Ok::<_, Infallible>(Arc::new(ClientInfo {
                 screen: Text::from_static(screen),
                 language: language.clone(),
                 ..agent.parts.clone()
@@ -130,7 +130,7 @@ impl Rules {
             sender: self.robots.sender(kept),
             digest: xxh3_128_with_seed(user_agent.as_bytes(), 0),
             key,
-            parts: Client {
+            parts: ClientInfo {
                 browser: Text::from(
                     browser
                         .as_ref()

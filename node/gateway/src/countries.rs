@@ -4,7 +4,7 @@ use std::{net::IpAddr, sync::Arc};
 
 use maxminddb::Reader;
 use parking_lot::RwLock;
-use ringtail_proto::{Place, Text};
+use ringtail_proto::{Geo, Text};
 use serde::Deserialize;
 
 const DATABASE: &[u8] = include_bytes!("../data/countries/dbip-country.mmdb");
@@ -17,8 +17,8 @@ struct Row<'a> {
 /// Finds countries. One [`Place`] for each country is shared by all events.
 pub(crate) struct Countries {
     database: Reader<&'static [u8]>,
-    places: RwLock<Vec<(Text, Arc<Place>)>>,
-    nowhere: Arc<Place>,
+    places: RwLock<Vec<(Text, Arc<Geo>)>>,
+    nowhere: Arc<Geo>,
 }
 
 impl Countries {
@@ -27,17 +27,17 @@ impl Countries {
             database: Reader::from_source(DATABASE)
                 .expect("the database is compiled in and tested"),
             places: RwLock::new(Vec::new()),
-            nowhere: Arc::new(Place::default()),
+            nowhere: Arc::new(Geo::default()),
         }
     }
 
     /// Where nobody knows.
-    pub(crate) fn nowhere(&self) -> Arc<Place> {
+    pub(crate) fn nowhere(&self) -> Arc<Geo> {
         self.nowhere.clone()
     }
 
     /// The country of an address; nowhere for private and unknown ones.
-    pub(crate) fn place(&self, address: IpAddr) -> Arc<Place> {
+    pub(crate) fn place(&self, address: IpAddr) -> Arc<Geo> {
         let found = self.database.lookup(address).ok();
         let row = found.and_then(|found| found.decode::<Row<'_>>().ok().flatten());
         match row {
@@ -46,12 +46,12 @@ impl Countries {
         }
     }
 
-    fn shared(&self, country: &str) -> Arc<Place> {
+    fn shared(&self, country: &str) -> Arc<Geo> {
         // Two capital letters: the list cannot grow beyond 676 entries.
         if country.len() != 2 || !country.bytes().all(|letter| letter.is_ascii_uppercase()) {
             return self.nowhere();
         }
-        let known = |places: &Vec<(Text, Arc<Place>)>| {
+        let known = |places: &Vec<(Text, Arc<Geo>)>| {
             let position = places.binary_search_by(|(code, _)| code.as_str().cmp(country));
             position.map(|position| places.get(position).map(|(_, place)| place.clone()))
         };
@@ -64,9 +64,9 @@ impl Countries {
             Ok(None) => self.nowhere(),
             Err(position) => {
                 let country = Text::from(country);
-                let place = Arc::new(Place {
+                let place = Arc::new(Geo {
                     country: country.clone(),
-                    ..Place::default()
+                    ..Geo::default()
                 });
                 places.insert(position, (country, place.clone()));
                 place

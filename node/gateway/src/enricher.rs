@@ -3,7 +3,7 @@
 use std::{borrow::Cow, net::IpAddr, sync::Arc};
 
 use ringtail_proto::{
-    Acquisition, Client, DropReason, Event, EventFlags, Place, Text, UnixMillis, VisitorId,
+    Acquisition, ClientInfo, DropReason, Event, EventFlags, Geo, Text, UnixMillis, VisitorId,
 };
 use ringtail_runtime::Clock;
 use xxhash_rust::xxh3::xxh3_64_with_seed;
@@ -36,7 +36,7 @@ pub(crate) struct Enricher {
     pub(crate) memos: MemoPool,
     /// Secret, so that nobody can aim at a slot of a cache.
     pub(crate) seed: u64,
-    pub(crate) anyone: Arc<Client>,
+    pub(crate) anyone: Arc<ClientInfo>,
 }
 
 impl Enricher {
@@ -60,7 +60,7 @@ impl Enricher {
             recent_drops: RecentDrops::new(),
             memos: MemoPool::new(),
             seed,
-            anyone: Arc::new(Client::default()),
+            anyone: Arc::new(ClientInfo::default()),
         }
     }
 }
@@ -93,8 +93,8 @@ pub(crate) struct Draft {
     pub(crate) page: Option<Arc<Page>>,
     /// Once a step has asked for it.
     pub(crate) agent: Option<Arc<Agent>>,
-    pub(crate) client: Arc<Client>,
-    pub(crate) place: Arc<Place>,
+    pub(crate) client: Arc<ClientInfo>,
+    pub(crate) place: Arc<Geo>,
     pub(crate) acquisition: Option<Arc<Acquisition>>,
     pub(crate) visitor: VisitorId,
     pub(crate) visitor_previous: Option<VisitorId>,
@@ -165,7 +165,7 @@ impl Work<'_, '_> {
         })
     }
 
-    pub(crate) fn place_of(&mut self, address: IpAddr) -> Arc<Place> {
+    pub(crate) fn place_of(&mut self, address: IpAddr) -> Arc<Geo> {
         let hash = match address {
             IpAddr::V4(address) => xxh3_64_with_seed(&address.octets(), self.enricher.seed),
             IpAddr::V6(address) => xxh3_64_with_seed(&address.octets(), self.enricher.seed),
@@ -210,7 +210,7 @@ impl Work<'_, '_> {
             },
             hostname: page.hostname.clone(),
             client: self.draft.client,
-            place: self.draft.place,
+            geo: self.draft.place,
             acquisition,
             properties,
             revenue: hit.revenue,

@@ -3,7 +3,7 @@
 use std::{net::IpAddr, sync::Arc};
 
 use parking_lot::Mutex;
-use ringtail_proto::{Acquisition, Client, Place, Text};
+use ringtail_proto::{Acquisition, ClientInfo, Geo, Text};
 
 use crate::{SiteRules, agents::Agent, page::Page};
 
@@ -50,7 +50,7 @@ pub(crate) struct KnownClient {
     pub(crate) language: Text,
     pub(crate) screen: &'static str,
     pub(crate) agent: Arc<Agent>,
-    pub(crate) client: Arc<Client>,
+    pub(crate) client: Arc<ClientInfo>,
 }
 
 /// A parsed address of a page.
@@ -76,7 +76,7 @@ pub(crate) struct Memo {
     pub(crate) clients: Table<KnownClient>,
     pub(crate) pages: Table<KnownPage>,
     pub(crate) ways: Table<KnownWay>,
-    pub(crate) places: Table<(IpAddr, Arc<Place>)>,
+    pub(crate) places: Table<(IpAddr, Arc<Geo>)>,
     pub(crate) words: Table<Text>,
 }
 

@@ -153,7 +153,7 @@ impl Salts {
                 .collect(),
             imports: held.imports.clone(),
         };
-        let is_remembered = |period: ImportPeriod| period.is_remembered(now);
+        let is_remembered = |period: ImportPeriod| period.is_retained(now);
         next.imports
             .retain(|(name, _)| period_of(name).is_none_or(is_remembered));
         if next == *held {

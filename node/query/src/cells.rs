@@ -186,7 +186,7 @@ impl Cells<'_> {
         dimension: Dimension,
         parts: &mut Vec<Part>,
     ) -> Result<(), QueryError> {
-        let row = |dimension: Dimension| SiteRow::MonthPage(start, dimension.code());
+        let row = |dimension: Dimension| SiteRow::MonthRollup(start, dimension.code());
         if self.add_stored(row, dimension, parts)? {
             return Ok(());
         }
@@ -211,7 +211,7 @@ impl Cells<'_> {
         dimension: Dimension,
         parts: &mut Vec<Part>,
     ) -> Result<(), QueryError> {
-        let row = |dimension: Dimension| SiteRow::DayPage(start, dimension.code());
+        let row = |dimension: Dimension| SiteRow::DayRollup(start, dimension.code());
         if self.add_stored(row, dimension, parts)? {
             return Ok(());
         }
@@ -247,14 +247,14 @@ impl Cells<'_> {
         parts: &mut Vec<Part>,
     ) -> Result<(), QueryError> {
         let mut pages = Vec::new();
-        let (first, last) = (SiteRow::Page(from), SiteRow::Page(HourStart(to.0 - 1)));
+        let (first, last) = (SiteRow::HourRollup(from), SiteRow::HourRollup(HourStart(to.0 - 1)));
         self.rows.range(first, last, &mut |row, value| {
             pages.push((row, value));
             ControlFlow::Continue(())
         })?;
         for (row, value) in pages {
             let row = match row {
-                SiteRow::Page(hour) if !HourPage::knows(&value, dimension) => SiteRow::Rows(hour),
+                SiteRow::HourRollup(hour) if !HourPage::knows(&value, dimension) => SiteRow::Rows(hour),
                 row => row,
             };
             parts.push(Part::Page { row, value });
@@ -313,7 +313,7 @@ fn total_of(table: &CellTable) -> Cell {
 }
 
 fn decode_page(row: SiteRow, value: &[u8], dimension: Dimension) -> Result<CellTable, PageError> {
-    if matches!(row, SiteRow::Page(..)) {
+    if matches!(row, SiteRow::HourRollup(..)) {
         let table = HourPage::decode_dimension(value, dimension)?;
         return Ok(table.unwrap_or_else(|| CellTable::new(dimension)));
     }

@@ -1,4 +1,4 @@
-//! Writes an event batch in which shared attributes stand once, straight into the bytes of a log entry.
+//! An encoder that writes an event batch directly into a log entry and stores shared attributes once.
 
 use std::sync::Arc;
 
@@ -9,7 +9,7 @@ use prost::{Message, encode_length_delimiter, length_delimiter_len};
 use super::ENTRY_VERSION;
 use crate::{Event, SiteId, Text, UnixMillis, stored};
 
-/// The key of a field that carries its length, as protocol buffers write it.
+/// Returns the protobuf key of a length-delimited field.
 const fn key(field: u8) -> u8 {
     field << 3 | 2
 }
@@ -25,32 +25,32 @@ const SITE_EVENTS: u8 = key(2);
 const SITE_IMPORT: u8 = key(3);
 /// Field of `PartitionEntry`.
 const ENTRY_EVENTS: u8 = key(2);
-/// The longest stamp with its key.
-const STAMP_BYTES_MAX: usize = 11;
-/// About what a stored event takes.
+/// The maximum encoded size of a leader timestamp, including its key.
+const LEADER_TIME_BYTES_MAX: usize = 11;
+/// The approximate size of a stored event.
 const EVENT_BYTES: usize = 64;
 
-/// Collects events of any number of sites into the bytes of one [`stored::EventBatch`].
+/// Encodes events of any number of sites as one [`stored::EventBatch`].
 ///
-/// Texts and attribute groups are stored once per batch. Groups are told apart by address: the pipeline shares
-/// one allocation among equal values where it can, and a second copy only costs a few bytes.
+/// Texts and attribute groups are stored once per batch. Groups are compared by address: the pipeline shares one
+/// allocation among equal values where it can, and a second copy only costs a few bytes.
 ///
-/// Events never exist as a list of [`stored::StoredEvent`]: that list would be larger than the events' bytes, and a
-/// large allocation for each batch costs more than encoding it.
+/// The writer never builds a list of [`stored::StoredEvent`]. That list would be larger than the encoded events, and a
+/// large allocation per batch costs more than the encoding.
 #[derive(Default)]
 pub struct BatchWriter {
     texts: Table<Bytes>,
     clients: Table<usize>,
     places: Table<usize>,
     acquisitions: Table<usize>,
-    /// The slices of the sites so far.
+    /// The encoded slices of the sites added so far.
     sites: Vec<u8>,
     /// The slice that is being written.
     slice: Vec<u8>,
     events: usize,
 }
 
-/// Rows that stand once, and where each is.
+/// Deduplicated, encoded rows and their positions.
 struct Table<K> {
     positions: HashMap<K, u32>,
     bytes: Vec<u8>,
@@ -66,30 +66,31 @@ impl<K> Default for Table<K> {
 }
 
 impl BatchWriter {
-    /// An empty batch.
+    /// Creates an empty batch.
     #[must_use]
     pub fn new() -> Self {
         Self::default()
     }
 
-    /// The number of events so far.
+    /// Returns the number of events added so far.
     #[must_use]
     pub const fn events(&self) -> usize {
         self.events
     }
 
-    /// Adds events of one site; replies come in the same order.
+    /// Adds events of one site. Replies come in the same order.
     ///
-    /// The events must stay alive until the batch is finished: their attribute groups are known by address.
+    /// The events must stay alive until the batch is finished, because their attribute groups are identified by
+    /// address.
     pub fn add(&mut self, site: SiteId, events: &[Event], import: Option<stored::ImportMark>) {
         self.add_all(site, &[events], import);
     }
 
-    /// [`Self::add`] for events that lie in several pieces.
+    /// Like [`Self::add`], for events that are split into several chunks.
     pub fn add_all(
         &mut self,
         site: SiteId,
-        pieces: &[impl AsRef<[Event]>],
+        chunks: &[impl AsRef<[Event]>],
         import: Option<stored::ImportMark>,
     ) {
         let mut slice = std::mem::take(&mut self.slice);
@@ -99,8 +100,8 @@ impl BatchWriter {
             ..stored::SiteEvents::default()
         };
         put_plain(&head, &mut slice);
-        for piece in pieces {
-            let events = piece.as_ref();
+        for chunk in chunks {
+            let events = chunk.as_ref();
             self.events += events.len();
             slice.reserve(events.len() * EVENT_BYTES);
             for event in events {
@@ -114,18 +115,18 @@ impl BatchWriter {
         self.slice = slice;
     }
 
-    /// The bytes of the log entry that holds this batch: what [`stored::PartitionEntry::to_log`] would write.
+    /// Encodes the log entry that holds this batch, exactly as [`stored::PartitionEntry::to_log`] would.
     #[must_use]
-    pub fn into_log(self, stamp: UnixMillis) -> Bytes {
+    pub fn into_log(self, leader_time: UnixMillis) -> Bytes {
         let head = stored::PartitionEntry {
-            stamp_ms: stamp.0,
+            stamp_ms: leader_time.0,
             body: None,
         };
         let parts = self.parts();
         let len = parts.iter().map(|part| part.len()).sum::<usize>();
         let head_len = head.encoded_len() + length_delimiter_len(len);
-        // A stamp may be appended in place.
-        let mut bytes = BytesMut::with_capacity(2 + head_len + len + STAMP_BYTES_MAX);
+        // Reserve capacity so that a leader timestamp can be appended in place.
+        let mut bytes = BytesMut::with_capacity(2 + head_len + len + LEADER_TIME_BYTES_MAX);
         bytes.put_u8(ENTRY_VERSION);
         put_plain(&head, &mut bytes);
         bytes.put_u8(ENTRY_EVENTS);
@@ -136,14 +137,14 @@ impl BatchWriter {
         bytes.freeze()
     }
 
-    /// The batch as it is read back.
+    /// Returns the batch in decoded form.
     #[must_use]
     pub fn finish(self) -> stored::EventBatch {
         stored::EventBatch::decode(Bytes::from(self.parts().concat()))
             .expect("the batch was just encoded")
     }
 
-    /// The fields of the batch in the order of their numbers.
+    /// Returns the encoded fields of the batch, ordered by field number.
     fn parts(&self) -> [&[u8]; 5] {
         [
             &self.texts.bytes,
@@ -165,7 +166,7 @@ impl BatchWriter {
             page: self.text(&event.page),
             hostname: self.text(&event.hostname),
             client: self.client(event),
-            place: self.place(event),
+            place: self.geo(event),
             acquisition: self.acquisition(event),
             flags: event.flags.0,
             scroll_depth_plus_one: event.scroll_depth.map_or(0, |depth| u32::from(depth) + 1),
@@ -215,13 +216,13 @@ impl BatchWriter {
         })
     }
 
-    fn place(&mut self, event: &Event) -> u32 {
-        let place = &event.place;
-        self.places.position(Arc::as_ptr(place) as usize, |rows| {
+    fn geo(&mut self, event: &Event) -> u32 {
+        let geo = &event.geo;
+        self.places.position(Arc::as_ptr(geo) as usize, |rows| {
             let row = stored::Place {
-                country: place.country.to_bytes(),
-                region: place.region.to_bytes(),
-                city: place.city.to_bytes(),
+                country: geo.country.to_bytes(),
+                region: geo.region.to_bytes(),
+                city: geo.city.to_bytes(),
             };
             put(PLACES, &row, rows);
         })
@@ -248,7 +249,7 @@ impl BatchWriter {
 }
 
 impl Table<usize> {
-    /// The position of a group; `write` adds its row when it is new.
+    /// Returns the position of an attribute group, calling `write` to add its row if it is new.
     fn position(&mut self, address: usize, write: impl FnOnce(&mut Vec<u8>)) -> u32 {
         let next = self.positions.len() as u32;
         *self.positions.entry(address).or_insert_with(|| {

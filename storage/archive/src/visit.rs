@@ -102,7 +102,7 @@ fn texts(visit: &VisitAttributes) -> [Option<&Text>; VISIT_TEXTS.len()] {
         entry_page,
         exit_page,
         client,
-        place,
+        geo: place,
         acquisition,
     } = visit;
     [

@@ -72,12 +72,12 @@ impl Place {
             SiteRow::Site => (SITE, None, 0),
             SiteRow::Hot(slot) => (OPEN_VISITS, None, i64::from(slot)),
             SiteRow::Rows(hour) => (HOUR, Some(hour), 0),
-            SiteRow::Page(hour) => (PAGE, Some(hour), 0),
+            SiteRow::HourRollup(hour) => (PAGE, Some(hour), 0),
             SiteRow::Ids(hour, index) => (EVENT_IDS, Some(hour), index.0 as i64),
             SiteRow::IdFilter(hour) => (ID_FILTER, Some(hour), 0),
             // The import's period comes second: the lines of one log are spread over its days.
             SiteRow::Lines(period, hour) => (LOG_LINES, Some(hour), period.0),
-            SiteRow::DayPage(..) | SiteRow::MonthPage(..) | SiteRow::Notes(..) => return None,
+            SiteRow::DayRollup(..) | SiteRow::MonthRollup(..) | SiteRow::ChangeRecord(..) => return None,
         };
         let day = hour.map_or(Day::NONE, Day::of);
         Some(Self::new(site, day, kind, hour, number))
@@ -121,7 +121,7 @@ pub(super) fn row_of(kind: &str, hour: CqlTimestamp, number: i64) -> Option<Site
         SITE => SiteRow::Site,
         OPEN_VISITS => SiteRow::Hot(u8::try_from(number).ok()?),
         HOUR => SiteRow::Rows(hour),
-        PAGE => SiteRow::Page(hour),
+        PAGE => SiteRow::HourRollup(hour),
         EVENT_IDS => SiteRow::Ids(hour, LogIndex(number as u64)),
         ID_FILTER => SiteRow::IdFilter(hour),
         LOG_LINES => SiteRow::Lines(HourStart(number), hour),
@@ -143,7 +143,7 @@ mod tests {
             SiteRow::Site,
             SiteRow::Hot(number as u8),
             SiteRow::Rows(hour),
-            SiteRow::Page(hour),
+            SiteRow::HourRollup(hour),
             SiteRow::Ids(hour, LogIndex(number)),
             SiteRow::IdFilter(hour),
             SiteRow::Lines(HourStart(number as i64), hour),
@@ -184,9 +184,9 @@ mod tests {
     fn what_follows_from_other_rows_has_no_place() {
         let site = SiteGeneration::first(SiteId(7));
         for row in [
-            SiteRow::DayPage(HourStart(0), 1),
-            SiteRow::MonthPage(HourStart(0), 1),
-            SiteRow::Notes(LogIndex(1), 0),
+            SiteRow::DayRollup(HourStart(0), 1),
+            SiteRow::MonthRollup(HourStart(0), 1),
+            SiteRow::ChangeRecord(LogIndex(1), 0),
         ] {
             assert_eq!(Place::of(site, row), None);
         }

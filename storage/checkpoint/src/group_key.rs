@@ -107,12 +107,12 @@ pub(crate) const fn kind_of(row: SiteRow) -> u8 {
         SiteRow::Site => SITE,
         SiteRow::Hot(..) => HOT,
         SiteRow::Rows(..) => ROWS,
-        SiteRow::Page(..) => PAGE,
-        SiteRow::DayPage(..) => DAY_PAGE,
-        SiteRow::MonthPage(..) => MONTH_PAGE,
+        SiteRow::HourRollup(..) => PAGE,
+        SiteRow::DayRollup(..) => DAY_PAGE,
+        SiteRow::MonthRollup(..) => MONTH_PAGE,
         SiteRow::Ids(..) => IDS,
         SiteRow::IdFilter(..) => ID_FILTER,
-        SiteRow::Notes(..) => NOTES,
+        SiteRow::ChangeRecord(..) => NOTES,
         SiteRow::Lines(..) => LINES,
     }
 }
@@ -125,14 +125,14 @@ pub(crate) const fn bounds_of(kind: u8) -> Option<(SiteRow, SiteRow)> {
         SITE => Some((SiteRow::Site, SiteRow::Site)),
         HOT => Some((SiteRow::Hot(u8::MIN), SiteRow::Hot(u8::MAX))),
         ROWS => Some((SiteRow::Rows(FIRST), SiteRow::Rows(LAST))),
-        PAGE => Some((SiteRow::Page(FIRST), SiteRow::Page(LAST))),
+        PAGE => Some((SiteRow::HourRollup(FIRST), SiteRow::HourRollup(LAST))),
         DAY_PAGE => Some((
-            SiteRow::DayPage(FIRST, u32::MIN),
-            SiteRow::DayPage(LAST, u32::MAX),
+            SiteRow::DayRollup(FIRST, u32::MIN),
+            SiteRow::DayRollup(LAST, u32::MAX),
         )),
         MONTH_PAGE => Some((
-            SiteRow::MonthPage(FIRST, u32::MIN),
-            SiteRow::MonthPage(LAST, u32::MAX),
+            SiteRow::MonthRollup(FIRST, u32::MIN),
+            SiteRow::MonthRollup(LAST, u32::MAX),
         )),
         IDS => Some((
             SiteRow::Ids(FIRST, LogIndex(u64::MIN)),
@@ -140,8 +140,8 @@ pub(crate) const fn bounds_of(kind: u8) -> Option<(SiteRow, SiteRow)> {
         )),
         ID_FILTER => Some((SiteRow::IdFilter(FIRST), SiteRow::IdFilter(LAST))),
         NOTES => Some((
-            SiteRow::Notes(LogIndex(u64::MIN), u32::MIN),
-            SiteRow::Notes(LogIndex(u64::MAX), u32::MAX),
+            SiteRow::ChangeRecord(LogIndex(u64::MIN), u32::MIN),
+            SiteRow::ChangeRecord(LogIndex(u64::MAX), u32::MAX),
         )),
         LINES => Some((SiteRow::Lines(FIRST, FIRST), SiteRow::Lines(LAST, LAST))),
         _ => None,
@@ -154,10 +154,10 @@ fn put_row(bytes: &mut BytesMut, row: SiteRow) {
         SiteRow::Hot(chunk) => {
             bytes.put_u8(chunk);
         }
-        SiteRow::Rows(hour) | SiteRow::Page(hour) => {
+        SiteRow::Rows(hour) | SiteRow::HourRollup(hour) => {
             put_hour(bytes, hour);
         }
-        SiteRow::DayPage(start, dimension) | SiteRow::MonthPage(start, dimension) => {
+        SiteRow::DayRollup(start, dimension) | SiteRow::MonthRollup(start, dimension) => {
             put_hour(bytes, start);
             bytes.put_u32(dimension);
         }
@@ -166,7 +166,7 @@ fn put_row(bytes: &mut BytesMut, row: SiteRow) {
             bytes.put_u64(index.0);
         }
         SiteRow::IdFilter(hour) => put_hour(bytes, hour),
-        SiteRow::Notes(index, number) => {
+        SiteRow::ChangeRecord(index, number) => {
             bytes.put_u64(index.0);
             bytes.put_u32(number);
         }
@@ -200,12 +200,12 @@ fn take_row(kind: u8, bytes: &mut &[u8]) -> Option<SiteRow> {
         SITE => SiteRow::Site,
         HOT => SiteRow::Hot(bytes.try_get_u8().ok()?),
         ROWS => SiteRow::Rows(take_hour(bytes)?),
-        PAGE => SiteRow::Page(take_hour(bytes)?),
-        DAY_PAGE => SiteRow::DayPage(take_hour(bytes)?, bytes.try_get_u32().ok()?),
-        MONTH_PAGE => SiteRow::MonthPage(take_hour(bytes)?, bytes.try_get_u32().ok()?),
+        PAGE => SiteRow::HourRollup(take_hour(bytes)?),
+        DAY_PAGE => SiteRow::DayRollup(take_hour(bytes)?, bytes.try_get_u32().ok()?),
+        MONTH_PAGE => SiteRow::MonthRollup(take_hour(bytes)?, bytes.try_get_u32().ok()?),
         IDS => SiteRow::Ids(take_hour(bytes)?, LogIndex(bytes.try_get_u64().ok()?)),
         ID_FILTER => SiteRow::IdFilter(take_hour(bytes)?),
-        NOTES => SiteRow::Notes(
+        NOTES => SiteRow::ChangeRecord(
             LogIndex(bytes.try_get_u64().ok()?),
             bytes.try_get_u32().ok()?,
         ),

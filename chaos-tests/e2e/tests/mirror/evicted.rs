@@ -75,7 +75,7 @@ fn give_up_pages(data: &Path) -> usize {
     for group in (1..=16).map(GroupId) {
         let rows = store.group(group).unwrap();
         let mut batch = GroupBatch::new();
-        let page = |site, hour| GroupKey::Site(site, SiteRow::Page(HourStart(hour)));
+        let page = |site, hour| GroupKey::Site(site, SiteRow::HourRollup(HourStart(hour)));
         let (first, last) = (
             page(SiteGeneration::MIN, i64::MIN),
             page(SiteGeneration::MAX, i64::MAX),

@@ -48,7 +48,7 @@ fn compare(ours: &Rows, theirs: &Rows) -> Result<(), String> {
 
 /// Those that follow from the log alone. The others each replica lays out in its own way.
 fn is_alike(key: &GroupKey) -> bool {
-    matches!(key, GroupKey::Site(_, SiteRow::Rows(_) | SiteRow::Page(_)))
+    matches!(key, GroupKey::Site(_, SiteRow::Rows(_) | SiteRow::HourRollup(_)))
 }
 
 fn stored(data: &Path) -> Rows {

@@ -52,7 +52,7 @@ fn remove_rows(
             rest = Some(row);
             return ControlFlow::Break(());
         }
-        if !matches!(row, SiteRow::Notes(..)) {
+        if !matches!(row, SiteRow::ChangeRecord(..)) {
             batch.remove(&GroupKey::Site(site, row));
             removed += 1;
         }

@@ -122,10 +122,10 @@ pub fn hours_changed_since(
     archived: LogIndex,
 ) -> Result<BTreeSet<HourStart>, Box<dyn Error + Send + Sync>> {
     let mut notes = Vec::new();
-    let first = SiteRow::Notes(LogIndex(archived.0.saturating_add(1)), 0);
-    let last = SiteRow::Notes(LogIndex(u64::MAX), u32::MAX);
+    let first = SiteRow::ChangeRecord(LogIndex(archived.0.saturating_add(1)), 0);
+    let last = SiteRow::ChangeRecord(LogIndex(u64::MAX), u32::MAX);
     rows.range(first, last, &mut |row, value| {
-        if matches!(row, SiteRow::Notes(index, _) if row == Note::hours_row(index)) {
+        if matches!(row, SiteRow::ChangeRecord(index, _) if row == Note::hours_row(index)) {
             notes.push(value);
         }
         ControlFlow::Continue(())

@@ -60,17 +60,17 @@ impl SliceVerdicts {
 impl Note {
     /// The row that holds the note of a checkpoint at an index.
     pub(crate) const fn checkpoint_row(index: LogIndex) -> SiteRow {
-        SiteRow::Notes(index, CHECKPOINT)
+        SiteRow::ChangeRecord(index, CHECKPOINT)
     }
 
     /// The row that holds the note of the hours that a checkpoint at an index changed.
     pub(crate) const fn hours_row(index: LogIndex) -> SiteRow {
-        SiteRow::Notes(index, HOURS)
+        SiteRow::ChangeRecord(index, HOURS)
     }
 
     /// True for the row of a note of hours.
     pub(crate) const fn is_of_hours(key: &GroupKey) -> bool {
-        matches!(key, GroupKey::Site(_, SiteRow::Notes(_, HOURS)))
+        matches!(key, GroupKey::Site(_, SiteRow::ChangeRecord(_, HOURS)))
     }
 
     pub(crate) fn is_empty(&self) -> bool {
@@ -81,7 +81,7 @@ impl Note {
     pub(crate) fn note_changes(&mut self, site: SiteGeneration, writes: &[RowWrite]) {
         let rows = writes.iter().map(|write| write.row);
         let is_rolled_up =
-            |row: &SiteRow| matches!(row, SiteRow::DayPage(..) | SiteRow::MonthPage(..));
+            |row: &SiteRow| matches!(row, SiteRow::DayRollup(..) | SiteRow::MonthRollup(..));
         self.note_rows(site, rows.filter(|row| !is_rolled_up(row)));
     }
 
@@ -205,14 +205,14 @@ pub(crate) fn each_note(
     rows: &dyn GroupSnapshot,
     visit: &mut dyn FnMut(GroupKey, LogIndex, Bytes) -> Result<(), StoreError>,
 ) -> Result<(), StoreError> {
-    let first = GroupKey::Site(SiteGeneration::MIN, SiteRow::Notes(LogIndex(0), 0));
+    let first = GroupKey::Site(SiteGeneration::MIN, SiteRow::ChangeRecord(LogIndex(0), 0));
     let last = GroupKey::Site(
         SiteGeneration::MAX,
-        SiteRow::Notes(LogIndex(u64::MAX), u32::MAX),
+        SiteRow::ChangeRecord(LogIndex(u64::MAX), u32::MAX),
     );
     let mut failed = None;
     rows.range(&first, &last, &mut |key, value| {
-        let GroupKey::Site(_, SiteRow::Notes(index, _)) = key else {
+        let GroupKey::Site(_, SiteRow::ChangeRecord(index, _)) = key else {
             return ControlFlow::Continue(());
         };
         match visit(key, index, value) {
@@ -266,7 +266,7 @@ mod tests {
         let site = SiteGeneration::first(SiteId(7));
         let mut note = Note::default();
         let row = SiteRow::Site;
-        let rolled_up = SiteRow::DayPage(HourStart(0), 1);
+        let rolled_up = SiteRow::DayRollup(HourStart(0), 1);
         note.note_changes(
             site,
             &[row, rolled_up].map(|row| RowWrite { row, value: None }),

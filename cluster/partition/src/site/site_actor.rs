@@ -171,7 +171,7 @@ impl SiteActor {
         };
         written.has_pages = writes
             .iter()
-            .any(|write| matches!(write.row, SiteRow::Page(..)));
+            .any(|write| matches!(write.row, SiteRow::HourRollup(..)));
         let note = self.verdicts.to_note();
         let index = self.state.as_ref().map(|state| state.applied());
         match self.commit(Some((note, index.unwrap_or_default())), writes) {

@@ -28,7 +28,7 @@ pub(super) const REFUSE: u32 = 2;
 pub(super) const WANT_CHECKPOINT: u32 = 3;
 pub(super) const LATE: u32 = 4;
 
-const DAY: SiteRow = SiteRow::DayPage(HourStart(0), 0);
+const DAY: SiteRow = SiteRow::DayRollup(HourStart(0), 0);
 
 #[derive(Default)]
 pub(super) struct AddingMachine {
@@ -194,7 +194,7 @@ impl SiteState for Adder {
         Ok([
             (SiteRow::Site, row.freeze()),
             (SiteRow::Ids(HourStart(0), self.index), list.freeze()),
-            (SiteRow::Page(hour), Bytes::from_static(b"page")),
+            (SiteRow::HourRollup(hour), Bytes::from_static(b"page")),
         ]
         .map(|(row, value)| RowWrite {
             row,
@@ -285,8 +285,8 @@ pub(super) fn stored_ids(rows: &dyn RowReader) -> Result<BTreeSet<u64>, SiteMach
 pub(super) fn pages(rows: &dyn RowReader) -> Result<usize, SiteMachineError> {
     let mut pages = 0;
     rows.range(
-        SiteRow::Page(HourStart(i64::MIN)),
-        SiteRow::Page(HourStart(i64::MAX)),
+        SiteRow::HourRollup(HourStart(i64::MIN)),
+        SiteRow::HourRollup(HourStart(i64::MAX)),
         &mut |_, _| {
             pages += 1;
             ControlFlow::Continue(())

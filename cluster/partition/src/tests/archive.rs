@@ -226,7 +226,7 @@ fn verdicts_of_a_generation_that_has_ended_are_sealed() {
         let rows = process.partition.rows().snapshot();
         let (first, last) = (
             GroupKey::Site(birth, SiteRow::Site),
-            GroupKey::Site(birth, SiteRow::Notes(LogIndex(u64::MAX), u32::MAX)),
+            GroupKey::Site(birth, SiteRow::ChangeRecord(LogIndex(u64::MAX), u32::MAX)),
         );
         let mut left = Vec::new();
         rows.range(&first, &last, &mut |key, _| {

@@ -32,16 +32,16 @@ async fn checkpointed(world: &World, process: &Process) {
 
 fn notes(process: &Process) -> Vec<(u64, u64, Note)> {
     let (first, last) = (
-        GroupKey::Site(SiteGeneration::MIN, SiteRow::Notes(LogIndex(0), 0)),
+        GroupKey::Site(SiteGeneration::MIN, SiteRow::ChangeRecord(LogIndex(0), 0)),
         GroupKey::Site(
             SiteGeneration::MAX,
-            SiteRow::Notes(LogIndex(u64::MAX), u32::MAX),
+            SiteRow::ChangeRecord(LogIndex(u64::MAX), u32::MAX),
         ),
     );
     let mut notes = Vec::new();
     let rows = process.partition.rows().snapshot();
     rows.range(&first, &last, &mut |key, value| {
-        if let GroupKey::Site(site, SiteRow::Notes(index, _)) = key {
+        if let GroupKey::Site(site, SiteRow::ChangeRecord(index, _)) = key {
             notes.push((site.site.0, index.0, Note::decode(&value).unwrap()));
         }
         ControlFlow::Continue(())
@@ -75,7 +75,7 @@ fn notes_name_what_changed_and_stay_until_it_is_mirrored() {
                 let GroupKey::Site(of, row) = key else {
                     panic!("{key:?} is no row of a site");
                 };
-                let is_rolled_up = matches!(row, SiteRow::DayPage(..) | SiteRow::MonthPage(..));
+                let is_rolled_up = matches!(row, SiteRow::DayRollup(..) | SiteRow::MonthRollup(..));
                 assert!(of == site && !is_rolled_up, "{row:?}");
             }
         }

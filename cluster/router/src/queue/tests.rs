@@ -23,7 +23,7 @@ fn event(id: u128) -> Event {
         page: "/".into(),
         hostname: "a.example".into(),
         client: Default::default(),
-        place: Default::default(),
+        geo: Default::default(),
         acquisition: Default::default(),
         properties: Vec::new(),
         revenue: None,

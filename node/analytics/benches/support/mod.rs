@@ -6,7 +6,7 @@ use std::{collections::BTreeMap, sync::Arc};
 
 use bytes::Bytes;
 use ringtail_proto::{
-    Acquisition, Client, Event, EventFlags, EventId, Place, SiteId, SiteRow, Text, UnixMillis,
+    Acquisition, ClientInfo, Event, EventFlags, EventId, Geo, SiteId, SiteRow, Text, UnixMillis,
     VisitorId,
     stored::{BatchWriter, PartitionEntry, partition_entry::Body},
 };
@@ -51,8 +51,8 @@ impl Random {
 
 /// Attribute groups as the pipeline shares them.
 pub struct Pool {
-    clients: Vec<Arc<Client>>,
-    places: Vec<Arc<Place>>,
+    clients: Vec<Arc<ClientInfo>>,
+    places: Vec<Arc<Geo>>,
     acquisitions: Vec<Arc<Acquisition>>,
     pages: Vec<Text>,
     hostname: Text,
@@ -65,7 +65,7 @@ impl Pool {
         Self {
             clients: (0..200)
                 .map(|n| {
-                    Arc::new(Client {
+                    Arc::new(ClientInfo {
                         browser: text(format!("Browser {}", n % 7)),
                         browser_version: text(format!("{}.{}", n % 40, n % 3)),
                         os: text(format!("OS {}", n % 5)),
@@ -79,9 +79,9 @@ impl Pool {
                 .collect(),
             places: (0..100)
                 .map(|n| {
-                    Arc::new(Place {
+                    Arc::new(Geo {
                         country: text(format!("C{}", n % 30)),
-                        ..Place::default()
+                        ..Geo::default()
                     })
                 })
                 .collect(),
@@ -115,7 +115,7 @@ impl Pool {
             page: self.pages[random.below(self.pages.len() as u64) as usize].clone(),
             hostname: self.hostname.clone(),
             client: self.clients[of(self.clients.len(), 0x9E37_79B9)].clone(),
-            place: self.places[of(self.places.len(), 0x85EB_CA6B)].clone(),
+            geo: self.places[of(self.places.len(), 0x85EB_CA6B)].clone(),
             acquisition: self.acquisitions[of(self.acquisitions.len(), 0xC2B2_AE35)].clone(),
             properties: Vec::new(),
             revenue: None,

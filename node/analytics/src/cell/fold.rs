@@ -3,7 +3,7 @@
 use std::borrow::Cow;
 
 use hashbrown::HashMap;
-use ringtail_proto::{Acquisition, Client, Place, Text};
+use ringtail_proto::{Acquisition, ClientInfo, Geo, Text};
 
 use super::{
     page::HourPage,
@@ -18,9 +18,9 @@ pub trait Dictionary {
     /// A value of an event dimension, or a page.
     fn text(&self, dimension: Dimension, id: ValueId) -> Option<Text>;
     /// A client.
-    fn client(&self, id: ValueId) -> Option<&Client>;
+    fn client(&self, id: ValueId) -> Option<&ClientInfo>;
     /// A place.
-    fn place(&self, id: ValueId) -> Option<&Place>;
+    fn place(&self, id: ValueId) -> Option<&Geo>;
     /// An acquisition.
     fn acquisition(&self, id: ValueId) -> Option<&Acquisition>;
 
@@ -264,7 +264,7 @@ pub(crate) fn value_text(dimension: Dimension, id: ValueId, dictionary: &impl Di
     .unwrap_or_default()
 }
 
-fn place_text(dimension: Dimension, place: &Place) -> Text {
+fn place_text(dimension: Dimension, place: &Geo) -> Text {
     match dimension {
         Dimension::Country => place.country.clone(),
         Dimension::Region => place.region.clone(),
@@ -272,7 +272,7 @@ fn place_text(dimension: Dimension, place: &Place) -> Text {
     }
 }
 
-fn client_text(dimension: Dimension, client: &Client) -> Text {
+fn client_text(dimension: Dimension, client: &ClientInfo) -> Text {
     match dimension {
         Dimension::Browser => client.browser.clone(),
         Dimension::BrowserVersion => {

@@ -152,7 +152,7 @@ impl Due<'_> {
 
     /// All dimensions of an hour, from its page or from its rows.
     fn whole_page(&self, row: SiteRow, page: &[u8]) -> Result<HourPage, RollUpError> {
-        let SiteRow::Page(hour) = row else {
+        let SiteRow::HourRollup(hour) = row else {
             return Ok(HourPage::new(Vec::new()));
         };
         if HourPage::knows(page, Dimension::Page) {
@@ -178,10 +178,10 @@ pub fn remove_pages_over(
     let month = zone.month_of(at(hour));
     let mut writes = Vec::new();
     let spans = [
-        (SiteRow::DayPage(day, 0), SiteRow::DayPage(day, u32::MAX)),
+        (SiteRow::DayRollup(day, 0), SiteRow::DayRollup(day, u32::MAX)),
         (
-            SiteRow::MonthPage(month, 0),
-            SiteRow::MonthPage(month, u32::MAX),
+            SiteRow::MonthRollup(month, 0),
+            SiteRow::MonthRollup(month, u32::MAX),
         ),
     ];
     for (from, to) in spans {
@@ -229,9 +229,9 @@ fn first_hour(
         return Ok(None);
     }
     let last = HourStart(to.0.saturating_sub(1));
-    let first = rows.first(SiteRow::Page(from), SiteRow::Page(last))?;
+    let first = rows.first(SiteRow::HourRollup(from), SiteRow::HourRollup(last))?;
     Ok(first.and_then(|row| match row {
-        SiteRow::Page(hour) => Some(hour),
+        SiteRow::HourRollup(hour) => Some(hour),
         _ => None,
     }))
 }
@@ -244,15 +244,15 @@ fn roll_up_month(
 ) -> Result<(), RollUpError> {
     let mut days: Vec<(SiteRow, Bytes)> = Vec::new();
     rows.range(
-        SiteRow::DayPage(month.start, 0),
-        SiteRow::DayPage(HourStart(month.end.0 - 1), u32::MAX),
+        SiteRow::DayRollup(month.start, 0),
+        SiteRow::DayRollup(HourStart(month.end.0 - 1), u32::MAX),
         &mut |row, value| {
             days.push((row, value));
             ControlFlow::Continue(())
         },
     )?;
     for write in writes.iter() {
-        if let (SiteRow::DayPage(day, _), Some(value)) = (write.row, &write.value)
+        if let (SiteRow::DayRollup(day, _), Some(value)) = (write.row, &write.value)
             && month.start <= day
             && day < month.end
         {
@@ -262,7 +262,7 @@ fn roll_up_month(
     for dimension in page_dimensions() {
         let mut tables = Vec::new();
         for (row, bytes) in &days {
-            if matches!(row, SiteRow::DayPage(_, code) if *code == dimension.code()) {
+            if matches!(row, SiteRow::DayRollup(_, code) if *code == dimension.code()) {
                 let page = DimensionPage::decode(bytes, dimension)
                     .map_err(|source| RollUpError::Page { row: *row, source })?;
                 tables.push(page.table);
@@ -293,8 +293,8 @@ fn write_page(
 fn hour_pages(rows: &dyn RowReader, span: Span) -> Result<Vec<(SiteRow, Bytes)>, RowReadError> {
     let mut pages = Vec::new();
     rows.range(
-        SiteRow::Page(span.start),
-        SiteRow::Page(HourStart(span.end.0 - 1)),
+        SiteRow::HourRollup(span.start),
+        SiteRow::HourRollup(HourStart(span.end.0 - 1)),
         &mut |row, value| {
             pages.push((row, value));
             ControlFlow::Continue(())
@@ -304,9 +304,9 @@ fn hour_pages(rows: &dyn RowReader, span: Span) -> Result<Vec<(SiteRow, Bytes)>,
 }
 
 const fn day_row(day: Span, dimension: Dimension) -> SiteRow {
-    SiteRow::DayPage(day.start, dimension.code())
+    SiteRow::DayRollup(day.start, dimension.code())
 }
 
 const fn month_row(month: Span, dimension: Dimension) -> SiteRow {
-    SiteRow::MonthPage(month.start, dimension.code())
+    SiteRow::MonthRollup(month.start, dimension.code())
 }

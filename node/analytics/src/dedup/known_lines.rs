@@ -35,8 +35,8 @@ impl KnownLines {
         stamp: UnixMillis,
         rows: &dyn RowReader,
     ) -> Result<bool, StateError> {
-        let (now, hour) = (ImportPeriod::of(stamp), hour_of(time_ms));
-        let periods = [now, now.before()];
+        let (now, hour) = (ImportPeriod::containing(stamp), hour_of(time_ms));
+        let periods = [now, now.previous()];
         let is_unsaved = |period: &ImportPeriod| {
             let lines = self.unsaved.get(&(*period, hour));
             lines.is_some_and(|lines| lines.contains(&line))
@@ -64,7 +64,7 @@ impl KnownLines {
 
     /// Remembers a line that was counted.
     pub(crate) fn insert(&mut self, line: u64, time_ms: i64, stamp: UnixMillis) {
-        let key = (ImportPeriod::of(stamp), hour_of(time_ms));
+        let key = (ImportPeriod::containing(stamp), hour_of(time_ms));
         self.unsaved.entry(key).or_default().insert(line);
     }
 
@@ -88,7 +88,7 @@ impl KnownLines {
     ) -> Result<(), StateError> {
         self.forget_read();
         for ((period, hour), mut lines) in std::mem::take(&mut self.unsaved) {
-            if period.is_remembered(stamp) {
+            if period.is_retained(stamp) {
                 lines.extend(read(period, hour, rows)?);
                 writes.push(RowWrite {
                     row: row(period, hour),
@@ -96,7 +96,7 @@ impl KnownLines {
                 });
             }
         }
-        let last = ImportPeriod::of(stamp).before().before();
+        let last = ImportPeriod::containing(stamp).previous().previous();
         rows.range(
             SiteRow::Lines(HourStart(i64::MIN), HourStart(i64::MIN)),
             row(last, HourStart(i64::MAX)),

@@ -60,7 +60,7 @@ fn part_of(part: &Part, sums: &Sums, facts: &VisitFacts, values: &Values) -> Vis
             entry_page: page(facts.entry_page),
             exit_page: page(facts.exit_page),
             client: values.client(facts.client).cloned().unwrap_or_default(),
-            place: values.place(facts.place).cloned().unwrap_or_default(),
+            geo: values.place(facts.place).cloned().unwrap_or_default(),
             acquisition: values
                 .acquisition(facts.acquisition)
                 .cloned()

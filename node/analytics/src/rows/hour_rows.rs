@@ -1,6 +1,6 @@
 //! All visits of one hour, ready to be folded.
 
-use ringtail_proto::{Acquisition, Client, Place, Text, VisitorId};
+use ringtail_proto::{Acquisition, ClientInfo, Geo, Text, VisitorId};
 
 use crate::{
     Dimension, Money, Touch, ValueId, Values, VisitHour, VisitTotals, cell,
@@ -155,11 +155,11 @@ impl cell::Dictionary for HourRows {
         self.values.text(id).cloned()
     }
 
-    fn client(&self, id: ValueId) -> Option<&Client> {
+    fn client(&self, id: ValueId) -> Option<&ClientInfo> {
         self.values.client(id)
     }
 
-    fn place(&self, id: ValueId) -> Option<&Place> {
+    fn place(&self, id: ValueId) -> Option<&Geo> {
         self.values.place(id)
     }
 

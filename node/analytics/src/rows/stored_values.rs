@@ -1,7 +1,7 @@
 //! The dictionary of a stored row: sorted, so that equal content has equal bytes.
 
 use hashbrown::HashMap;
-use ringtail_proto::{Acquisition, Client, Place, Text};
+use ringtail_proto::{Acquisition, ClientInfo, Geo, Text};
 use serde::{Deserialize, Serialize};
 
 use crate::{
@@ -62,11 +62,11 @@ impl<'a> ValuesWriter<'a> {
         texts.extend(self.texts.keys().map(|id| text_of(values, *id)));
         for id in self.clients.keys() {
             texts.extend(client_fields(
-                values.client(*id).unwrap_or(&Client::default()),
+                values.client(*id).unwrap_or(&ClientInfo::default()),
             ));
         }
         for id in self.places.keys() {
-            texts.extend(place_fields(values.place(*id).unwrap_or(&Place::default())));
+            texts.extend(place_fields(values.place(*id).unwrap_or(&Geo::default())));
         }
         for id in self.acquisitions.keys() {
             let acquisition = values.acquisition(*id);
@@ -81,10 +81,10 @@ impl<'a> ValuesWriter<'a> {
             *position = at(text_of(values, *id));
         }
         let clients = positions(&mut self.clients, |id| {
-            client_fields(values.client(id).unwrap_or(&Client::default())).map(at)
+            client_fields(values.client(id).unwrap_or(&ClientInfo::default())).map(at)
         });
         let places = positions(&mut self.places, |id| {
-            place_fields(values.place(id).unwrap_or(&Place::default())).map(at)
+            place_fields(values.place(id).unwrap_or(&Geo::default())).map(at)
         });
         let acquisitions = positions(&mut self.acquisitions, |id| {
             acquisition_fields(values.acquisition(id).unwrap_or(&Acquisition::default())).map(at)
@@ -184,7 +184,7 @@ fn text_of(values: &Values, id: ValueId) -> Text {
     values.text(id).cloned().unwrap_or_default()
 }
 
-fn client_fields(client: &Client) -> [Text; 7] {
+fn client_fields(client: &ClientInfo) -> [Text; 7] {
     [
         client.browser.clone(),
         client.browser_version.clone(),
@@ -196,7 +196,7 @@ fn client_fields(client: &Client) -> [Text; 7] {
     ]
 }
 
-fn place_fields(place: &Place) -> [Text; 3] {
+fn place_fields(place: &Geo) -> [Text; 3] {
     [
         place.country.clone(),
         place.region.clone(),
@@ -287,7 +287,7 @@ impl StoredValues {
                 screen,
                 language,
             ] = row;
-            interner.client(&Client {
+            interner.client(&ClientInfo {
                 browser: text(browser),
                 browser_version: text(browser_version),
                 os: text(os),
@@ -300,7 +300,7 @@ impl StoredValues {
         });
         let clients = clients.collect();
         let places = self.places.iter().map(|[country, region, city]| {
-            interner.place(&Place {
+            interner.place(&Geo {
                 country: text(country),
                 region: text(region),
                 city: text(city),

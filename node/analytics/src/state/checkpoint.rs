@@ -126,7 +126,7 @@ impl SiteState {
                 value: Some(encoded),
             });
             writes.push(RowWrite {
-                row: SiteRow::Page(*hour),
+                row: SiteRow::HourRollup(*hour),
                 value: Some(page),
             });
             for write in remove_pages_over(rows, &self.settings.zone, *hour)? {

@@ -116,7 +116,7 @@ pub(crate) fn resolve(
         Some(revenue) => Some(Money {
             currency: CurrencyCode::parse(&revenue.currency)?,
             amount_micros: revenue.amount_micros,
-            events: u32::from(flags.is_of_level_5()),
+            events: u32::from(flags.is_level_5()),
         }),
     };
     let scroll_plus_one = u8::try_from(event.scroll_depth_plus_one)
@@ -149,7 +149,7 @@ pub(crate) fn resolve(
             let name = String::from_utf8_lossy(name);
             let page = String::from_utf8_lossy(page);
             // Only rings of level 5 have pages beyond ASCII: a rule may have decoded those of before.
-            let is_spelled = flags.is_of_level_5() || !page.is_ascii();
+            let is_spelled = flags.is_level_5() || !page.is_ascii();
             for goal in settings.goals_met(&name, &page, UnixMillis(time_ms), is_spelled) {
                 details.values.push(Detail {
                     kind: TouchKind::GOAL,
@@ -164,7 +164,7 @@ pub(crate) fn resolve(
                 continue;
             };
             let slot = settings.property_slot(key);
-            if slot.is_none() && !flags.is_of_level_5() {
+            if slot.is_none() && !flags.is_level_5() {
                 continue;
             }
             let key = interner.text_bytes(key);
@@ -184,13 +184,13 @@ pub(crate) fn resolve(
         .iter()
         .any(|detail| detail.kind == TouchKind::GOAL);
     let keeps_source = settings.keeps_source
-        && flags.is_of_level_5()
+        && flags.is_level_5()
         && (meets_goal || revenue.is_some())
         && kind != EventKind::Engagement
         && has_no_source(acquisition);
     let id = EventId(u128::from(event.id_high) << 64 | u128::from(event.id_low));
     let lasted_ms = match kind {
-        EventKind::Engagement if flags.is_of_level_5() => i64::from(event.engaged_ms),
+        EventKind::Engagement if flags.is_level_5() => i64::from(event.engaged_ms),
         _ => 0,
     };
     Some(AppliedEvent {
@@ -215,7 +215,7 @@ pub(crate) fn resolve(
         scroll_plus_one,
         engaged_ms: event.engaged_ms,
         details: interner.details(details),
-        is_listed: flags.is_of_level_5(),
+        is_listed: flags.is_level_5(),
         keeps_source,
     })
 }

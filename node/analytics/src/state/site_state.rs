@@ -338,7 +338,7 @@ impl SiteState {
             return Ok(Verdict::Duplicate);
         }
         let flags = EventFlags(event.flags | self.flags);
-        if flags.is_of_level_5() {
+        if flags.is_level_5() {
             self.find_properties(event, tables);
         }
         let settings = self.settings.clone();

@@ -19,8 +19,8 @@ pub(super) struct Keys {
 
 impl Keys {
     pub(super) fn of(enricher: &Enricher, site: SiteId) -> Result<Self, SaltsError> {
-        let period = ImportPeriod::of(enricher.clock.now());
-        let former = enricher.salts.held_import_key(&name(site, period.before()));
+        let period = ImportPeriod::containing(enricher.clock.now());
+        let former = enricher.salts.held_import_key(&name(site, period.previous()));
         Ok(Self {
             current: enricher.salts.import_key(&name(site, period))?.0,
             former: former.map(|key| (key.0, UnixMillis(period.start().0))),
@@ -49,7 +49,7 @@ impl Gateway {
     /// The period whose key imports need now.
     #[must_use]
     pub fn import_period(&self) -> ImportPeriod {
-        ImportPeriod::of(self.enricher.clock.now())
+        ImportPeriod::containing(self.enricher.clock.now())
     }
 
     /// The key of a site's imports in a period, made when it is first asked for.

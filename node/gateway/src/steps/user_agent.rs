@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use ringtail_proto::{Client, DropReason, Text};
+use ringtail_proto::{ClientInfo, DropReason, Text};
 
 use crate::{
     agents::{Agent, cut, device::screen_class},
@@ -52,7 +52,7 @@ fn recognise(
     user_agent: &str,
     language: &str,
     screen: &'static str,
-) -> (Arc<Agent>, Arc<Client>) {
+) -> (Arc<Agent>, Arc<ClientInfo>) {
     let agents = &work.enricher.agents;
     let agent = agents.agent(user_agent);
     let language = work.memo.text(work.enricher.seed, language);

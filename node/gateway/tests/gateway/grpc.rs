@@ -144,7 +144,7 @@ async fn a_batch_is_counted_and_its_drops_are_named() {
     assert_eq!((left_out.position, left_out.parts.len()), (1, 1));
     let events = world.sink.events.lock().unwrap();
     let revenue = |event: &ringtail_proto::Event| event.revenue.map(|money| money.amount_micros);
-    assert_eq!(events[0].1.place.country.as_str(), "US");
+    assert_eq!(events[0].1.geo.country.as_str(), "US");
     assert_eq!(revenue(&events[0].1), Some(12_500_000));
     assert_eq!(revenue(&events[1].1), None);
     drop(stop);

@@ -228,7 +228,7 @@ async fn a_sender_with_a_key_speaks_for_its_visitors() {
         let response = request.body(view("example.com")).send().await.unwrap();
         assert_eq!(response.status(), 202);
         let (_, event) = node.world.sink.events.lock().unwrap().pop().unwrap();
-        (event.place.country.to_string(), event.dropped)
+        (event.geo.country.to_string(), event.dropped)
     };
     let none = String::new();
     let us = "US".to_owned();
@@ -505,7 +505,7 @@ async fn a_batch_is_refused_as_a_whole_with_the_kind_of_error() {
     assert_eq!(answer["accepted"], json!(0));
     node.world.sink.events.lock().unwrap().truncate(1);
     let world = node.stop().await;
-    assert_eq!(world.sink.only().place.country.as_str(), "US");
+    assert_eq!(world.sink.only().geo.country.as_str(), "US");
 }
 
 #[actix_web::test]

@@ -59,7 +59,7 @@ fn each_line_is_an_event_or_left_out_with_its_reason() {
     );
     assert_eq!(first.acquisition.channel.as_str(), "Organic Search");
     assert_eq!(
-        (first.client.browser.as_str(), first.place.country.as_str()),
+        (first.client.browser.as_str(), first.geo.country.as_str()),
         ("Chrome", "RU")
     );
     // The same line twice is two hits of one visitor, in the order of the file.
@@ -164,7 +164,7 @@ fn visitors_behind_proxies_are_told_apart() {
         let log: String = lines.iter().map(line).collect();
         let chunk = importer(&world, "log").enrich(log.as_bytes(), 1);
         let places = chunk.events.iter();
-        let places = places.map(|event| event.place.country.as_str().to_owned());
+        let places = places.map(|event| event.geo.country.as_str().to_owned());
         let visitors: BTreeSet<VisitorId> = facts(&chunk).into_iter().map(|fact| fact.1).collect();
         (visitors.len(), places.collect::<Vec<_>>())
     };

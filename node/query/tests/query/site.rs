@@ -14,7 +14,7 @@ use bytes::Bytes;
 use jiff::{Timestamp, tz::TimeZone};
 use ringtail_analytics::{HOUR_MS, SiteState, roll_up};
 use ringtail_proto::{
-    Acquisition, Client, CurrencyCode, Event, EventFlags, EventId, Generation, LogIndex, Place,
+    Acquisition, ClientInfo, CurrencyCode, Event, EventFlags, EventId, Generation, LogIndex, Geo,
     Revenue, RowReadError, RowReader, RowWrite, SiteId, SiteRow, Text, UnixMillis, VisitorId,
     stored::{
         BatchWriter, Goal, SiteCommand, SiteSettings, ZoneTransition, goal::Condition,
@@ -123,13 +123,13 @@ impl Hit {
             time: Some(self.time),
             page: Text::from(self.page.as_str()),
             hostname: Text::from_static("example.com"),
-            client: Arc::new(Client {
+            client: Arc::new(ClientInfo {
                 browser: Text::from_static("Firefox"),
-                ..Client::default()
+                ..ClientInfo::default()
             }),
-            place: Arc::new(Place {
+            geo: Arc::new(Geo {
                 country: Text::from_static(self.country),
-                ..Place::default()
+                ..Geo::default()
             }),
             acquisition: Arc::new(Acquisition {
                 source: Text::from_static(self.source),
@@ -281,7 +281,7 @@ impl Site {
     /// Leaves of the pages of hours what an older version left of those that it gave up; how many there were.
     pub(crate) fn give_up_pages(&mut self) -> usize {
         let rows = self.rows.rows.iter_mut();
-        let pages = rows.filter(|(row, _)| matches!(row, SiteRow::Page(_)));
+        let pages = rows.filter(|(row, _)| matches!(row, SiteRow::HourRollup(_)));
         let given_up = pages.map(|(_, page)| {
             let mut hash = DefaultHasher::new();
             page.hash(&mut hash);

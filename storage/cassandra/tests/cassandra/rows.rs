@@ -228,8 +228,8 @@ pub(crate) fn bad_writes(server: &mut Server) {
     }
     for row in [
         SiteRow::Site,
-        SiteRow::DayPage(HourStart(0), 1),
-        SiteRow::Notes(LogIndex(1), 0),
+        SiteRow::DayRollup(HourStart(0), 1),
+        SiteRow::ChangeRecord(LogIndex(1), 0),
     ] {
         let written = server.write_once(&mirror, site, 1, &vec![(row, value("x"))]);
         assert!(

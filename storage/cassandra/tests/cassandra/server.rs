@@ -149,7 +149,7 @@ pub(crate) const fn site(number: u64) -> SiteGeneration {
 
 /// The page of an hour of the n-th day.
 pub(crate) fn page(day: i64) -> SiteRow {
-    SiteRow::Page(HourStart(day * 86_400_000 + 7_200_000))
+    SiteRow::HourRollup(HourStart(day * 86_400_000 + 7_200_000))
 }
 
 pub(crate) fn value(text: impl Into<String>) -> Option<Bytes> {

@@ -188,12 +188,12 @@ fn site_ranges_span_kinds_and_stop_at_a_break(store: &dyn CheckpointStore) {
         SiteRow::Site,
         SiteRow::Hot(3),
         SiteRow::Rows(HourStart(-5)),
-        SiteRow::Page(HourStart(-5)),
-        SiteRow::DayPage(HourStart(0), 2),
-        SiteRow::MonthPage(HourStart(0), 2),
+        SiteRow::HourRollup(HourStart(-5)),
+        SiteRow::DayRollup(HourStart(0), 2),
+        SiteRow::MonthRollup(HourStart(0), 2),
         SiteRow::Ids(HourStart(0), LogIndex(4)),
         SiteRow::IdFilter(HourStart(0)),
-        SiteRow::Notes(LogIndex(4), 0),
+        SiteRow::ChangeRecord(LogIndex(4), 0),
     ];
     let mut batch = GroupBatch::new();
     let [before, after] = [6, 8].map(|site| SiteGeneration::first(SiteId(site)));
@@ -209,9 +209,9 @@ fn site_ranges_span_kinds_and_stop_at_a_break(store: &dyn CheckpointStore) {
         rows(
             &reader,
             SiteRow::Rows(HourStart(-4)),
-            SiteRow::DayPage(HourStart(0), 1)
+            SiteRow::DayRollup(HourStart(0), 1)
         ),
-        [SiteRow::Page(HourStart(-5))]
+        [SiteRow::HourRollup(HourStart(-5))]
     );
     let mut visited = Vec::new();
     let stop_at_third = &mut |row, _| {
@@ -476,7 +476,7 @@ fn site_key(row: SiteRow) -> GroupKey {
 }
 
 fn page(hour: i64) -> GroupKey {
-    site_key(SiteRow::Page(HourStart(hour)))
+    site_key(SiteRow::HourRollup(HourStart(hour)))
 }
 
 fn hot(chunk: u8) -> GroupKey {
@@ -492,7 +492,7 @@ fn last() -> GroupKey {
 }
 
 const fn last_row() -> SiteRow {
-    SiteRow::Notes(LogIndex(u64::MAX), u32::MAX)
+    SiteRow::ChangeRecord(LogIndex(u64::MAX), u32::MAX)
 }
 
 fn batch_of(rows: &[(GroupKey, &'static str)]) -> GroupBatch {

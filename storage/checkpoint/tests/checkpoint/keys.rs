@@ -18,12 +18,12 @@ fn encodings_are_the_golden_ones() {
         SiteRow::Hot(63),
         SiteRow::Rows(HourStart(-3_600_000)),
         SiteRow::Rows(HourStart(3_600_000)),
-        SiteRow::Page(HourStart(0)),
-        SiteRow::DayPage(HourStart(86_400_000), 1003),
-        SiteRow::MonthPage(HourStart(i64::MIN), 24),
+        SiteRow::HourRollup(HourStart(0)),
+        SiteRow::DayRollup(HourStart(86_400_000), 1003),
+        SiteRow::MonthRollup(HourStart(i64::MIN), 24),
         SiteRow::Ids(HourStart(i64::MAX), LogIndex(0x1122)),
         SiteRow::IdFilter(HourStart(-1)),
-        SiteRow::Notes(LogIndex(0x1122), 3),
+        SiteRow::ChangeRecord(LogIndex(0x1122), 3),
     ];
     let keys = [GroupKey::named("floor")]
         .into_iter()
@@ -62,13 +62,13 @@ fn any_key() -> impl Strategy<Value = GroupKey> {
         Just(SiteRow::Site),
         any::<u8>().prop_map(SiteRow::Hot),
         hour().prop_map(SiteRow::Rows),
-        hour().prop_map(SiteRow::Page),
-        (hour(), any::<u32>()).prop_map(|(day, dimension)| SiteRow::DayPage(day, dimension)),
-        (hour(), any::<u32>()).prop_map(|(month, dimension)| SiteRow::MonthPage(month, dimension)),
+        hour().prop_map(SiteRow::HourRollup),
+        (hour(), any::<u32>()).prop_map(|(day, dimension)| SiteRow::DayRollup(day, dimension)),
+        (hour(), any::<u32>()).prop_map(|(month, dimension)| SiteRow::MonthRollup(month, dimension)),
         (hour(), any::<u64>()).prop_map(|(hour, index)| SiteRow::Ids(hour, LogIndex(index))),
         hour().prop_map(SiteRow::IdFilter),
         (any::<u64>(), any::<u32>())
-            .prop_map(|(index, number)| SiteRow::Notes(LogIndex(index), number)),
+            .prop_map(|(index, number)| SiteRow::ChangeRecord(LogIndex(index), number)),
         (hour(), hour()).prop_map(|(period, hour)| SiteRow::Lines(period, hour)),
     ];
     prop_oneof![

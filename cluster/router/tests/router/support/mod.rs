@@ -41,7 +41,7 @@ pub(crate) fn events(ids: std::ops::Range<u128>) -> Vec<Event> {
         page: "/".into(),
         hostname: "a.example".into(),
         client: Arc::clone(&client),
-        place: Arc::clone(&place),
+        geo: Arc::clone(&place),
         acquisition: Arc::clone(&acquisition),
         properties: Vec::new(),
         revenue: None,

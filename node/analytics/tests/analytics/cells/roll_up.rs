@@ -35,7 +35,7 @@ impl Rows {
         let rows: Vec<OwnedRow> = pages
             .map(|page| OwnedRow::bounce(hour as u64, page))
             .collect();
-        let row = SiteRow::Page(HourStart(hour * HOUR_MS));
+        let row = SiteRow::HourRollup(HourStart(hour * HOUR_MS));
         self.0.insert(row, fold_all(&rows).encode());
     }
 
@@ -44,8 +44,8 @@ impl Rows {
         let (mut days, mut months) = (Vec::new(), Vec::new());
         for (row, value) in &self.0 {
             let (list, start) = match row {
-                SiteRow::DayPage(start, 0) => (&mut days, start),
-                SiteRow::MonthPage(start, 0) => (&mut months, start),
+                SiteRow::DayRollup(start, 0) => (&mut days, start),
+                SiteRow::MonthRollup(start, 0) => (&mut months, start),
                 _ => continue,
             };
             let page = DimensionPage::decode(value, Dimension::Total).unwrap();
@@ -138,7 +138,7 @@ fn days_have_the_hours_of_their_zone() {
     );
     for hour in hours {
         let visit = fold_all(&[OwnedRow::bounce(1, 0)]);
-        rows.0.insert(SiteRow::Page(hour), visit.encode());
+        rows.0.insert(SiteRow::HourRollup(hour), visit.encode());
     }
     let writes = roll_up(&rows.0, &zone, HourStart(i64::MAX), KEY, 3).unwrap();
     rows.write(writes);
@@ -162,7 +162,7 @@ impl RowReader for Away<'_> {
         visit: &mut dyn FnMut(SiteRow, Bytes) -> ControlFlow<()>,
     ) -> Result<(), RowReadError> {
         match self.0.first(from, to)? {
-            Some(SiteRow::Page(hour)) if hour < self.1 => Err(RowReadError {
+            Some(SiteRow::HourRollup(hour)) if hour < self.1 => Err(RowReadError {
                 message: "away".to_owned(),
             }),
             _ => self.0.range(from, to, visit),

@@ -4,29 +4,29 @@ use proptest::prelude::*;
 use ringtail_analytics::{
     Dictionary, Dimension, Money, NO_VALUE, Touch, ValueId, VisitHour, VisitTotals,
 };
-use ringtail_proto::{Acquisition, Client, CurrencyCode, Place, Text, VisitorId};
+use ringtail_proto::{Acquisition, ClientInfo, CurrencyCode, Geo, Text, VisitorId};
 
 pub(crate) const KEY: u64 = 0x5EED;
 
 /// Everything that rows of a test point at: value `n` is `/n`, client `n` has browser `n % 3`, and so on.
 pub(crate) struct SmallDictionary {
-    clients: Vec<Client>,
-    places: Vec<Place>,
+    clients: Vec<ClientInfo>,
+    places: Vec<Geo>,
     acquisitions: Vec<Acquisition>,
 }
 
 impl SmallDictionary {
     pub(crate) fn new() -> Self {
-        let clients = (0..9).map(|n| Client {
+        let clients = (0..9).map(|n| ClientInfo {
             browser: Text::from(["Firefox", "Chrome", ""][n % 3]),
             browser_version: Text::from(["130.0", "99.1", ""][n / 3]),
             os: Text::from(["Debian", "iOS", ""][n % 3]),
             device: Text::from(["Desktop", "Mobile", ""][n / 3]),
-            ..Client::default()
+            ..ClientInfo::default()
         });
-        let places = (0..4).map(|n| Place {
+        let places = (0..4).map(|n| Geo {
             country: Text::from(["DE", "IN", "AU", ""][n]),
-            ..Place::default()
+            ..Geo::default()
         });
         let acquisitions = (0..4).map(|n| Acquisition {
             source: Text::from(["Google", "Google", "Bing", ""][n]),
@@ -50,11 +50,11 @@ impl Dictionary for SmallDictionary {
         })
     }
 
-    fn client(&self, id: ValueId) -> Option<&Client> {
+    fn client(&self, id: ValueId) -> Option<&ClientInfo> {
         self.clients.get(id as usize)
     }
 
-    fn place(&self, id: ValueId) -> Option<&Place> {
+    fn place(&self, id: ValueId) -> Option<&Geo> {
         self.places.get(id as usize)
     }
 

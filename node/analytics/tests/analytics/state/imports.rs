@@ -181,7 +181,7 @@ fn a_line_counts_once_in_whichever_file_it_comes() {
 #[test]
 fn lines_are_forgotten_with_the_keys_that_name_them() {
     let mut site = TestSite::with_settings(settings(30));
-    let period = ImportPeriod::of(ringtail_proto::UnixMillis(MONDAY));
+    let period = ImportPeriod::containing(ringtail_proto::UnixMillis(MONDAY));
     let start = |later: i64| ImportPeriod(period.0 + later).start().0;
     import_lines(&mut site, "first", &[1], MONDAY);
     site.checkpoint();

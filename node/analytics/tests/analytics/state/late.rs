@@ -124,9 +124,9 @@ fn day_and_month_pages_over_a_changed_hour_are_removed_in_the_same_batch() {
     use ringtail_proto::{HourStart, SiteRow};
 
     let mut site = two_visits_at_rest();
-    let day = SiteRow::DayPage(HourStart(MONDAY), 3);
-    let month = SiteRow::MonthPage(HourStart(MONDAY - 24 * HOUR), 3);
-    let other = SiteRow::DayPage(HourStart(MONDAY - 24 * HOUR), 3);
+    let day = SiteRow::DayRollup(HourStart(MONDAY), 3);
+    let month = SiteRow::MonthRollup(HourStart(MONDAY - 24 * HOUR), 3);
+    let other = SiteRow::DayRollup(HourStart(MONDAY - 24 * HOUR), 3);
     for row in [day, month, other] {
         site.rows.insert(row, Bytes::from_static(b"page"));
     }

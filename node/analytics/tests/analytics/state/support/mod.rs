@@ -10,8 +10,8 @@ use ringtail_analytics::{
     fold_row,
 };
 use ringtail_proto::{
-    Acquisition, Client, CurrencyCode, DropReason, Event, EventFlags, EventId, HourStart, LogIndex,
-    Place, Revenue, SiteId, SiteRow, Text, UnixMillis, Verdict, VisitorId,
+    Acquisition, ClientInfo, CurrencyCode, DropReason, Event, EventFlags, EventId, HourStart, LogIndex,
+    Geo, Revenue, SiteId, SiteRow, Text, UnixMillis, Verdict, VisitorId,
     stored::{BatchWriter, ImportMark, SiteCommand, SiteSettings, site_command},
 };
 
@@ -154,17 +154,17 @@ impl Hit {
             time: Some(UnixMillis(self.time)),
             page: text(&self.page),
             hostname: text("example.org"),
-            client: Arc::new(Client {
+            client: Arc::new(ClientInfo {
                 browser: text(&self.browser),
                 browser_version: text("130.0"),
                 os: text("Linux"),
                 device: text("Desktop"),
                 raw_user_agent: text(&self.user_agent),
-                ..Client::default()
+                ..ClientInfo::default()
             }),
-            place: Arc::new(Place {
+            geo: Arc::new(Geo {
                 country: text(&self.country),
-                ..Place::default()
+                ..Geo::default()
             }),
             acquisition: Arc::new(Acquisition {
                 source: text(&self.source),
@@ -326,7 +326,7 @@ impl TestSite {
             let key = view.settings().sketch_key;
             return Some(fold_dimension(rows.iter(), &rows, dimension, key));
         }
-        let page = self.rows.get(&SiteRow::Page(hour))?;
+        let page = self.rows.get(&SiteRow::HourRollup(hour))?;
         if HourPage::knows(page, dimension) {
             return HourPage::decode_dimension(page, dimension).unwrap();
         }
@@ -338,7 +338,7 @@ impl TestSite {
     pub fn hours(&self) -> Vec<HourStart> {
         let view = self.state().view();
         let stored = self.rows.keys().filter_map(|row| match row {
-            SiteRow::Page(hour) => Some(*hour),
+            SiteRow::HourRollup(hour) => Some(*hour),
             _ => None,
         });
         let mut hours: Vec<HourStart> = stored.chain(view.hot_hours()).collect();
