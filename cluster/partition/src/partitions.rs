@@ -17,7 +17,7 @@ use parking_lot::RwLock;
 use ringtail_proto::{GroupId, SiteGeneration, SiteId, UnixMillis};
 use ringtail_raft::{Group, RaftNode};
 use ringtail_ring::SlotTable;
-use ringtail_runtime::{Outcome, boxed, spawn_blocking};
+use ringtail_runtime::{BlockingTask, boxed, spawn_blocking};
 use tokio::task::JoinHandle;
 
 use crate::{
@@ -262,7 +262,7 @@ impl Partitions {
     }
 
     /// Ends all actors; ready once their threads are gone.
-    fn end_actors(&self) -> Outcome<()> {
+    fn end_actors(&self) -> BlockingTask<()> {
         for replica in self.replicas() {
             replica.partition.sites.clear();
         }

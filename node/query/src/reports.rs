@@ -4,7 +4,7 @@ use std::{collections::HashMap, num::NonZeroU64};
 
 use ringtail_analytics::Field;
 use ringtail_proto::UnixMillis;
-use ringtail_runtime::{run_in_background, urgently};
+use ringtail_runtime::{run_in_background, run_urgent};
 
 use crate::{
     answer::{
@@ -91,7 +91,7 @@ impl Reports {
         is_over: &(dyn Fn() -> bool + Sync),
     ) -> Result<QueryResponse, QueryError> {
         let plan = Plan::new(request, site, replica.source, now)?;
-        match urgently(|| self.answer(&plan, site, replica, false, is_over)) {
+        match run_urgent(|| self.answer(&plan, site, replica, false, is_over)) {
             // A large question takes what ingest and small ones leave of the processors.
             Err(QueryError::TooManyEvents | QueryError::TooManyRows(_)) => {
                 run_in_background(|| self.answer(&plan, site, replica, true, is_over))

@@ -12,7 +12,7 @@ use futures::{
     future::BoxFuture,
     stream::{self, BoxStream},
 };
-use ringtail_runtime::{give_way, pause_for_urgent};
+use ringtail_runtime::{lower_thread_priority, pause_for_urgent};
 use tokio::{
     runtime::{Builder, Handle, Runtime},
     sync::mpsc,
@@ -48,7 +48,7 @@ impl Threads {
             .worker_threads(threads)
             .thread_name("sql")
             .thread_stack_size(STACK_BYTES)
-            .on_thread_start(give_way)
+            .on_thread_start(lower_thread_priority)
             .enable_all()
             .build()?;
         let handle = runtime.handle().clone();

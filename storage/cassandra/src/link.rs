@@ -186,7 +186,7 @@ async fn connect_until_done(link: Arc<Link>) {
         if failures % 10 == 1 {
             tracing::warn!(%error, failures, "the mirror is not reached; attempts go on");
         }
-        tokio::time::sleep(RETRY.after_about(failures, rand::random())).await;
+        tokio::time::sleep(RETRY.after_with_jitter(failures, rand::random())).await;
     }
     tracing::info!(keyspace = %link.options.keyspace, "the mirror is reached");
 }
@@ -280,7 +280,7 @@ impl Link {
             };
             match outcome {
                 Err(error) if error.is_outage() && attempts < self.options.attempts_max => {
-                    tokio::time::sleep(RETRY.after_about(attempts, rand::random())).await;
+                    tokio::time::sleep(RETRY.after_with_jitter(attempts, rand::random())).await;
                 }
                 outcome => return outcome,
             }

@@ -1,35 +1,36 @@
-//! How long to wait after failures.
+//! Exponential backoff.
 
 use std::time::Duration;
 
-/// Waits after failures in a row, each twice as long as the one before.
+/// An exponential backoff: the delay doubles with each consecutive failure.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Backoff {
-    /// After the first failure.
+    /// The delay after the first failure.
     pub first: Duration,
-    /// No wait is longer.
+    /// The maximum delay.
     pub longest: Duration,
 }
 
 impl Backoff {
-    /// Between these two.
+    /// Creates a backoff that grows from `first` to `longest`.
     #[must_use]
     pub const fn new(first: Duration, longest: Duration) -> Self {
         Self { first, longest }
     }
 
-    /// The wait after so many failures in a row.
+    /// Returns the delay after this many consecutive failures.
     #[must_use]
     pub fn after(&self, failures: u32) -> Duration {
         let doublings = failures.saturating_sub(1).min(31);
         self.first.saturating_mul(1 << doublings).min(self.longest)
     }
 
-    /// The same, less up to half of it by chance (0 to 1): those who failed together do not come back together.
+    /// Like [`Self::after`], but shortened by up to half according to `jitter` (0 to 1), so that callers that failed
+    /// together do not retry together.
     #[must_use]
-    pub fn after_about(&self, failures: u32, chance: f64) -> Duration {
-        let part = 1.0 - chance.clamp(0.0, 1.0) / 2.0;
-        self.after(failures).mul_f64(part)
+    pub fn after_with_jitter(&self, failures: u32, jitter: f64) -> Duration {
+        let factor = 1.0 - jitter.clamp(0.0, 1.0) / 2.0;
+        self.after(failures).mul_f64(factor)
     }
 }
 
@@ -38,7 +39,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn waits_double_up_to_the_longest() {
+    fn delay_doubles_up_to_the_maximum() {
         let backoff = Backoff::new(Duration::from_millis(50), Duration::from_secs(3));
         for (failures, expect) in [
             (0, 50),
@@ -49,8 +50,8 @@ mod tests {
             (u32::MAX, 3_000),
         ] {
             assert_eq!(backoff.after(failures).as_millis(), expect);
-            assert_eq!(backoff.after_about(failures, 0.0).as_millis(), expect);
-            assert_eq!(backoff.after_about(failures, 1.0).as_millis(), expect / 2);
+            assert_eq!(backoff.after_with_jitter(failures, 0.0).as_millis(), expect);
+            assert_eq!(backoff.after_with_jitter(failures, 1.0).as_millis(), expect / 2);
         }
     }
 }

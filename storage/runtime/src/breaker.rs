@@ -1,95 +1,96 @@
-//! When somebody who does not answer is left alone. Times count from any moment that stays the same.
+//! A circuit breaker for unresponsive services. Times are measured from an arbitrary fixed origin.
 
 use std::time::Duration;
 
 use crate::Backoff;
 
-/// Lets calls through, or none for a while after failures in a row; then one call finds out for all.
+/// A circuit breaker. After consecutive failures it rejects calls for a cooldown period, then admits a single probe
+/// call.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Breaker {
     failures_max: u32,
-    rest: Backoff,
-    answer_max: Duration,
-    state: State,
+    cooldown: Backoff,
+    probe_timeout: Duration,
+    state: BreakerState,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum State {
-    /// So many failures in a row.
+enum BreakerState {
+    /// Calls are admitted. Counts consecutive failures.
     Closed { failures: u32 },
-    /// Nothing passes before this time, for the so-many-eth time in a row.
-    Open { until: Duration, rests: u32 },
-    /// One call is on its way to find out; until this time no other passes.
-    HalfOpen { until: Duration, rests: u32 },
+    /// Calls are rejected until `until`. `trips` counts how often in a row the breaker has opened.
+    Open { until: Duration, trips: u32 },
+    /// A probe call is in flight. Other calls are rejected until `until`.
+    HalfOpen { until: Duration, trips: u32 },
 }
 
 impl Breaker {
-    /// Opens after so many failures in a row, for these rests. The call that finds out has `answer_max`: after that it has
-    /// been given up without a word.
+    /// Creates a breaker that opens after `failures_max` consecutive failures, for the delays in `cooldown`. A probe
+    /// that reports no result within `probe_timeout` is treated as abandoned.
     #[must_use]
-    pub const fn new(failures_max: u32, rest: Backoff, answer_max: Duration) -> Self {
+    pub const fn new(failures_max: u32, cooldown: Backoff, probe_timeout: Duration) -> Self {
         Self {
             failures_max,
-            rest,
-            answer_max,
-            state: State::Closed { failures: 0 },
+            cooldown,
+            probe_timeout,
+            state: BreakerState::Closed { failures: 0 },
         }
     }
 
-    /// Lets a call go now.
+    /// Admits a call if the breaker allows it.
     ///
     /// # Errors
-    /// After how long it is worth asking again.
+    /// Returns the time to wait before trying again.
     pub fn admit(&mut self, now: Duration) -> Result<(), Duration> {
         match self.state {
-            State::Closed { .. } => Ok(()),
-            State::Open { until, .. } | State::HalfOpen { until, .. } if now < until => {
-                Err((until - now).min(self.rest.longest))
+            BreakerState::Closed { .. } => Ok(()),
+            BreakerState::Open { until, .. } | BreakerState::HalfOpen { until, .. } if now < until => {
+                Err((until - now).min(self.cooldown.longest))
             }
-            State::Open { rests, .. } | State::HalfOpen { rests, .. } => {
-                let until = now + self.answer_max;
-                self.state = State::HalfOpen { until, rests };
+            BreakerState::Open { trips, .. } | BreakerState::HalfOpen { trips, .. } => {
+                let until = now + self.probe_timeout;
+                self.state = BreakerState::HalfOpen { until, trips };
                 Ok(())
             }
         }
     }
 
-    /// There was an answer, whatever it said.
+    /// Records that a call got a response, even an error response.
     pub const fn succeeded(&mut self) {
-        self.state = State::Closed { failures: 0 };
+        self.state = BreakerState::Closed { failures: 0 };
     }
 
-    /// There was none. Chance (0 to 1) makes the rest up to half as long.
-    pub fn failed(&mut self, now: Duration, chance: f64) {
-        let rests = match self.state {
-            State::Closed { failures } if failures + 1 < self.failures_max => {
+    /// Records that a call got no response. `jitter` (0 to 1) shortens the cooldown by up to half.
+    pub fn failed(&mut self, now: Duration, jitter: f64) {
+        let trips = match self.state {
+            BreakerState::Closed { failures } if failures + 1 < self.failures_max => {
                 let failures = failures + 1;
-                self.state = State::Closed { failures };
+                self.state = BreakerState::Closed { failures };
                 return;
             }
-            State::Closed { .. } => 1,
-            State::HalfOpen { rests, .. } => rests.saturating_add(1),
-            // Calls that were on their way prolong nothing.
-            State::Open { .. } => return,
+            BreakerState::Closed { .. } => 1,
+            BreakerState::HalfOpen { trips, .. } => trips.saturating_add(1),
+            // Calls that were already in flight do not extend the cooldown.
+            BreakerState::Open { .. } => return,
         };
-        let until = now + self.rest.after_about(rests, chance);
-        self.state = State::Open { until, rests };
+        let until = now + self.cooldown.after_with_jitter(trips, jitter);
+        self.state = BreakerState::Open { until, trips };
     }
 
-    /// As gauges show it: 0 closed, 1 half-open, 2 open.
+    /// Returns the state as a gauge value: 0 closed, 1 half-open, 2 open.
     #[must_use]
     pub const fn gauge(&self) -> f64 {
         match self.state {
-            State::Closed { .. } => 0.0,
-            State::HalfOpen { .. } => 1.0,
-            State::Open { .. } => 2.0,
+            BreakerState::Closed { .. } => 0.0,
+            BreakerState::HalfOpen { .. } => 1.0,
+            BreakerState::Open { .. } => 2.0,
         }
     }
 
-    /// True while all calls may go.
+    /// Returns true if all calls are admitted.
     #[must_use]
     pub const fn is_closed(&self) -> bool {
-        matches!(self.state, State::Closed { .. })
+        matches!(self.state, BreakerState::Closed { .. })
     }
 }
 
@@ -106,7 +107,7 @@ mod tests {
     }
 
     #[test]
-    fn it_opens_after_failures_in_a_row_and_closes_after_one_good_call() {
+    fn opens_after_consecutive_failures_and_closes_after_one_success() {
         let mut breaker = breaker(3, 500);
         for now in [0, 1] {
             breaker.failed(at(now), 0.0);
@@ -114,35 +115,35 @@ mod tests {
         }
         breaker.succeeded();
         for now in [10, 11, 12] {
-            assert_eq!(breaker.admit(at(now)), Ok(()), "an answer starts anew");
+            assert_eq!(breaker.admit(at(now)), Ok(()), "a success resets the count");
             breaker.failed(at(now), 0.0);
         }
         assert_eq!(breaker.admit(at(511)), Err(at(1)));
-        assert_eq!(breaker.admit(at(512)), Ok(()), "the one that finds out");
-        assert_eq!(breaker.admit(at(513)), Err(at(299)), "others wait for it");
+        assert_eq!(breaker.admit(at(512)), Ok(()), "the probe is admitted");
+        assert_eq!(breaker.admit(at(513)), Err(at(299)), "other calls wait for the probe");
         breaker.succeeded();
         assert_eq!(breaker.admit(at(514)), Ok(()));
         assert_eq!(breaker.admit(at(514)), Ok(()));
     }
 
     #[test]
-    fn each_rest_in_a_row_is_longer_and_late_failures_prolong_none() {
+    fn cooldown_grows_and_in_flight_failures_do_not_extend_it() {
         let mut breaker = breaker(1, 1_500);
         let mut now = 0;
-        for rest in [500, 1_000, 1_500, 1_500] {
+        for cooldown in [500, 1_000, 1_500, 1_500] {
             breaker.failed(at(now), 0.0);
             breaker.failed(at(now + 50), 0.0);
-            now += rest;
+            now += cooldown;
             assert_eq!(breaker.admit(at(now - 1)), Err(at(1)));
             assert_eq!(breaker.admit(at(now)), Ok(()));
         }
         breaker.succeeded();
         breaker.failed(at(now), 1.0);
-        assert_eq!(breaker.admit(at(now)), Err(at(250)), "by chance half of it");
+        assert_eq!(breaker.admit(at(now)), Err(at(250)), "jitter halves the cooldown");
     }
 
     #[test]
-    fn a_call_that_is_never_heard_of_again_does_not_block_the_next() {
+    fn abandoned_probe_does_not_block_the_next() {
         let mut breaker = breaker(1, 500);
         breaker.failed(at(0), 0.0);
         assert_eq!(breaker.admit(at(500)), Ok(()));
@@ -151,7 +152,7 @@ mod tests {
     }
 
     #[test]
-    fn the_gauge_tells_the_three_states_apart() {
+    fn gauge_distinguishes_the_three_states() {
         let mut breaker = breaker(1, 500);
         assert!((breaker.gauge() - 0.0).abs() < f64::EPSILON && breaker.is_closed());
         breaker.failed(at(0), 0.0);

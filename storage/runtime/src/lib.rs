@@ -6,7 +6,7 @@ mod backoff;
 mod breaker;
 mod clock;
 mod jobs;
-mod urgent;
+mod priority;
 
 use std::{
     any::Any,
@@ -23,69 +23,69 @@ use tokio::{
     task::{JoinError, JoinHandle},
 };
 
-/// Makes an async function answer with a boxed future.
+/// Makes an async function return a boxed future.
 ///
-/// The body of an async function is compiled by every crate that awaits it, together with all that it awaits itself.
-/// Behind a box it is compiled once, by its own crate; so what other crates call has one.
+/// The body of an async function, and of everything it awaits, is compiled in every crate that awaits it. A boxed
+/// future is compiled only once, in its own crate, so functions called from other crates use this macro.
 pub use async_recursion::async_recursion as boxed;
 pub use backoff::Backoff;
 pub use breaker::Breaker;
 pub use clock::{Clock, FixedClock, SystemClock};
 pub use jobs::{JobRunner, ticker};
-pub use urgent::{pause_for_urgent, urgently};
+pub use priority::{pause_for_urgent, run_urgent};
 
-/// How much less than others background work counts for the system's scheduler: about a tenth.
+/// The nice increment of background threads. It gives them about a tenth of the normal scheduler weight.
 const NICENESS: i32 = 10;
-/// Background work at once, of all kinds.
+/// The maximum number of concurrent background jobs of all kinds.
 const BACKGROUND_THREADS_MAX: usize = 4;
 
 thread_local! {
     static IS_INLINE: Cell<bool> = const { Cell::new(false) };
 }
 
-/// From now on work that blocks, and is started on this thread, runs on it as well. For simulators: their runtimes have
-/// this one thread, and the order of their steps is part of what a seed repeats.
+/// Makes blocking work that is spawned from this thread also run on it. Simulators use this: their runtimes are
+/// single-threaded, and a seed must reproduce the order of all steps.
 pub fn block_inline_on_this_thread() {
     IS_INLINE.set(true);
 }
 
-/// Runs work that blocks away from the tasks, on a thread for such work. It runs to its end, whoever waits for it.
-pub fn spawn_blocking<F, R>(work: F) -> Outcome<R>
+/// Runs blocking work on the blocking thread pool. The work runs to completion even if the returned future is dropped.
+pub fn spawn_blocking<F, R>(work: F) -> BlockingTask<R>
 where
     F: FnOnce() -> R + Send + 'static,
     R: Send + 'static,
 {
-    Outcome::of(spawn_boxed(boxed_work(work)))
+    BlockingTask::new(spawn_boxed(boxed_work(work)))
 }
 
-/// What the work answers, or that it panicked.
+/// A future that resolves to the result of blocking work, or to an error if the work panicked.
 #[derive(Debug)]
-pub struct Outcome<R> {
-    task: JoinHandle<Answer>,
-    answers: PhantomData<fn() -> R>,
+pub struct BlockingTask<R> {
+    task: JoinHandle<AnyOutput>,
+    output: PhantomData<fn() -> R>,
 }
 
-impl<R> Outcome<R> {
-    fn of(task: JoinHandle<Answer>) -> Self {
+impl<R> BlockingTask<R> {
+    fn new(task: JoinHandle<AnyOutput>) -> Self {
         Self {
             task,
-            answers: PhantomData,
+            output: PhantomData,
         }
     }
 }
 
-impl<R: 'static> Future for Outcome<R> {
+impl<R: 'static> Future for BlockingTask<R> {
     type Output = Result<R, JoinError>;
 
     fn poll(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<Self::Output> {
-        let answer = ready!(Pin::new(&mut self.task).poll(context));
-        Poll::Ready(answer.map(|answer| *answer.downcast().expect("the work answers this type")))
+        let output = ready!(Pin::new(&mut self.task).poll(context));
+        Poll::Ready(output.map(|output| *output.downcast().expect("the work returns this type")))
     }
 }
 
-/// Without its type, so that tokio's tasks are compiled once and not for each type of answer.
-type Answer = Box<dyn Any + Send>;
-type Work = Box<dyn FnOnce() -> Answer + Send>;
+/// Type-erased, so that tokio's task code is compiled once instead of once per result type.
+type AnyOutput = Box<dyn Any + Send>;
+type Work = Box<dyn FnOnce() -> AnyOutput + Send>;
 
 fn boxed_work<F, R>(work: F) -> Work
 where
@@ -95,32 +95,32 @@ where
     Box::new(|| Box::new(work()))
 }
 
-fn spawn_boxed(work: Work) -> JoinHandle<Answer> {
+fn spawn_boxed(work: Work) -> JoinHandle<AnyOutput> {
     match IS_INLINE.get() {
         true => tokio::spawn(async move { work() }),
         false => tokio::task::spawn_blocking(work),
     }
 }
 
-/// Runs long computations on threads that give way to all others. Nothing that somebody waits for may wait for it: no lock
-/// is to be held meanwhile.
-pub fn spawn_background<F, R>(work: F) -> Outcome<R>
+/// Runs a long computation on a low-priority thread. Latency-sensitive work must not depend on it, so no lock may be
+/// held while it runs.
+pub fn spawn_background<F, R>(work: F) -> BlockingTask<R>
 where
     F: FnOnce() -> R + Send + 'static,
     R: Send + 'static,
 {
     let work = boxed_work(work);
-    Outcome::of(match IS_INLINE.get() {
+    BlockingTask::new(match IS_INLINE.get() {
         true => spawn_boxed(work),
         false => background().spawn_blocking(work),
     })
 }
 
-/// Blocks until work is done on a thread that gives way to all others, as do the threads that it starts.
+/// Runs work on a low-priority thread and blocks until it is done. Threads that the work starts inherit the priority.
 pub fn run_in_background<R: Send>(work: impl FnOnce() -> R + Send) -> R {
     let done = std::thread::scope(|scope| {
         let thread = scope.spawn(|| {
-            give_way();
+            lower_thread_priority();
             work()
         });
         thread.join()
@@ -128,24 +128,27 @@ pub fn run_in_background<R: Send>(work: impl FnOnce() -> R + Send) -> R {
     done.unwrap_or_else(|panic| std::panic::resume_unwind(panic))
 }
 
-/// On Linux this is about the calling thread alone. A system that does not allow it runs the thread like all others.
-pub fn give_way() {
-    // From that of the first thread: a new one inherits the niceness of its maker, who may have given way already.
-    if let Ok(usual) = getpriority_process(Some(getpid())) {
-        let _ = setpriority_process(None, usual + NICENESS);
+/// Lowers the scheduling priority. On Linux this affects only the calling thread. If the system does not allow it, the
+/// thread keeps its normal priority.
+pub fn lower_thread_priority() {
+    // Start from the main thread's niceness, because a new thread inherits that of its creator, which may already be
+    // raised.
+    if let Ok(base_niceness) = getpriority_process(Some(getpid())) {
+        let _ = setpriority_process(None, base_niceness + NICENESS);
     }
 }
 
-/// A runtime for its threads alone: those of others cannot become nicer for a while, the system lets none go back.
+/// Returns a runtime used only for its thread pool. Other pools cannot be deprioritized temporarily, because the system
+/// does not let a thread raise its priority again.
 fn background() -> &'static Runtime {
     static BACKGROUND: OnceLock<Runtime> = OnceLock::new();
     BACKGROUND.get_or_init(|| {
         Builder::new_current_thread()
             .thread_name("background")
             .max_blocking_threads(BACKGROUND_THREADS_MAX)
-            .on_thread_start(give_way)
+            .on_thread_start(lower_thread_priority)
             .build()
-            .expect("without drivers it asks the system for nothing")
+            .expect("a runtime without drivers needs no system resources")
     })
 }
 
@@ -166,17 +169,17 @@ mod tests {
             let runtime = Builder::new_current_thread().build();
             runtime.expect("a runtime").block_on(work())
         };
-        thread::spawn(runs).join().expect("it ends")
+        thread::spawn(runs).join().expect("the thread does not panic")
     }
 
     #[test]
-    fn only_where_it_was_asked_for_work_stays_on_the_thread() {
+    fn work_runs_inline_only_when_enabled() {
         for is_inline in [true, false] {
             let workers = run(is_inline, async || {
                 let here = thread::current().id();
                 let blocking = spawn_blocking(|| thread::current().id()).await;
                 let background = spawn_background(|| thread::current().id()).await;
-                [blocking, background].map(|worker| worker.expect("it ends") == here)
+                [blocking, background].map(|worker| worker.expect("the thread does not panic") == here)
             });
             assert_eq!(workers, [is_inline; 2]);
         }
@@ -184,14 +187,14 @@ mod tests {
 
     #[cfg(target_os = "linux")]
     #[test]
-    fn background_work_gives_way_and_nothing_else_does() {
-        let niceness = || getpriority_process(None).expect("it can be asked");
-        let usual = niceness();
+    fn only_background_work_has_lower_priority() {
+        let niceness = || getpriority_process(None).expect("the priority is readable");
+        let base_niceness = niceness();
         let background = run(false, async move || spawn_background(niceness).await);
-        assert_eq!(background.expect("it ends"), (usual + NICENESS).min(19));
-        assert_eq!(run_in_background(niceness), (usual + NICENESS).min(19));
+        assert_eq!(background.expect("the thread does not panic"), (base_niceness + NICENESS).min(19));
+        assert_eq!(run_in_background(niceness), (base_niceness + NICENESS).min(19));
         let nested = run_in_background(|| run_in_background(niceness));
-        assert_eq!(nested, (usual + NICENESS).min(19));
-        assert_eq!(niceness(), usual);
+        assert_eq!(nested, (base_niceness + NICENESS).min(19));
+        assert_eq!(niceness(), base_niceness);
     }
 }

@@ -5,7 +5,7 @@ use std::{collections::BTreeSet, ops::ControlFlow, sync::Arc};
 use bytes::Bytes;
 use ringtail_checkpoint::{GroupBatch, GroupStore};
 use ringtail_proto::{HourStart, LogIndex, RowReader as _, SiteGeneration, SiteRow};
-use ringtail_runtime::{Outcome, boxed, spawn_background, spawn_blocking};
+use ringtail_runtime::{BlockingTask, boxed, spawn_background, spawn_blocking};
 
 use crate::{
     error::{PartitionError, SiteError},
@@ -213,7 +213,7 @@ impl GenerationBuild {
 
     async fn outcome<T: 'static>(
         &self,
-        work: Outcome<Result<T, SiteError>>,
+        work: BlockingTask<Result<T, SiteError>>,
     ) -> Result<T, PartitionError> {
         let done = work.await;
         let done = done.map_err(|_| PartitionError::Stopping(self.partition.group))?;

@@ -316,7 +316,7 @@ impl Batcher {
         self.random = retry::scramble(self.random);
         let longest = Duration::from_millis(self.seams.options.retry_pause_ms_max);
         let chance = self.random as f64 / u64::MAX as f64;
-        let pause = Backoff::new(PAUSE_MIN, longest).after_about(failures + 1, chance);
+        let pause = Backoff::new(PAUSE_MIN, longest).after_with_jitter(failures + 1, chance);
         self.pause = Some(context.run_later(pause, |batcher, context| {
             batcher.pause = None;
             batcher.propose_next(context);
