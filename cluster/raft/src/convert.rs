@@ -75,20 +75,20 @@ pub(crate) fn vote(stored: log::Vote) -> Vote {
     }
 }
 
-pub(crate) fn stored_entry(entry: Entry) -> Result<log::Entry, RaftError> {
+pub(crate) fn stored_entry(entry: Entry) -> Result<log::GroupLogEntry, RaftError> {
     let (tag, payload) = match entry.payload {
         EntryPayload::Blank => (TAG_BLANK, Bytes::new()),
         EntryPayload::Normal(Command(bytes)) => (TAG_COMMAND, bytes),
         EntryPayload::Membership(membership) => (TAG_MEMBERSHIP, encode(&membership)?),
     };
-    Ok(log::Entry {
+    Ok(log::GroupLogEntry {
         position: stored_position(&entry.log_id),
         tag,
         payload,
     })
 }
 
-pub(crate) fn entry(stored: log::Entry) -> Result<Entry, RaftError> {
+pub(crate) fn entry(stored: log::GroupLogEntry) -> Result<Entry, RaftError> {
     let payload = match stored.tag {
         TAG_BLANK => EntryPayload::Blank,
         TAG_COMMAND => EntryPayload::Normal(Command(stored.payload)),

@@ -1,8 +1,8 @@
-//! Bandwidth of the log beside that of the disk under it: one line of JSON.
+//! A benchmark that compares the bandwidth of the log with that of the raw disk, and prints one line of JSON.
 //!
-//! The log forms its own batches, so each of its rounds is followed by a raw one that writes as many records with as
-//! many syncs to a plain file with `pwritev` and `fdatasync`. The ratio is that of the medians. Usage:
-//! `cargo bench --bench log_bandwidth -- [--directory DIR] [--rounds N]`; Cargo's own `--bench` is ignored.
+//! The log forms its own batches, so each log round is followed by a raw round that writes the same number of records
+//! with the same number of syncs to a plain file, using `pwritev` and `fdatasync`. The ratio compares the medians.
+//! Usage: `cargo bench --bench log_bandwidth -- [--directory DIR] [--rounds N]`; Cargo's own `--bench` is ignored.
 #![allow(clippy::print_stdout, clippy::unwrap_used)]
 
 use std::io::{self, IoSlice};
@@ -13,12 +13,12 @@ use std::sync::mpsc::channel;
 use std::time::Instant;
 
 use bytes::Bytes;
-use ringtail_log::{Disk, DiskFile, Entry, LocalDisk, LogOptions, Position, SegmentLog};
+use ringtail_log::{Disk, DiskFile, GroupLogEntry, LocalDisk, LogOptions, Position, SegmentLog};
 use ringtail_proto::{GroupId, LogIndex, NodeId};
 
 /// 100 events of about 90 bytes.
 const PAYLOAD_BYTES: usize = 9000;
-/// What the log adds to each entry.
+/// The log's overhead per entry.
 const HEADER_BYTES: usize = 52;
 const GROUPS: u32 = 16;
 /// Appends of one group that wait for the same sync.
@@ -70,7 +70,7 @@ fn arguments() -> (PathBuf, usize) {
     (directory, rounds)
 }
 
-/// The same payloads in both rounds: incompressible enough for any disk.
+/// Returns the pseudo-random payload used in both rounds, which a disk cannot compress.
 fn payload() -> Bytes {
     let mut state = 1_u64;
     let bytes: Vec<u8> = std::iter::repeat_with(|| {
@@ -84,7 +84,7 @@ fn payload() -> Bytes {
     bytes.into()
 }
 
-/// Bytes per second of one `pwritev` and one `fdatasync` per batch, into a plain growing file.
+/// Measures bytes per second with one `pwritev` and one `fdatasync` per batch, appending to a plain file.
 fn raw_round(path: &Path, batch: u64) -> f64 {
     let file = LocalDisk.create(path).unwrap();
     let (header, payload) = ([7_u8; HEADER_BYTES], payload());
@@ -107,7 +107,7 @@ fn raw_round(path: &Path, batch: u64) -> f64 {
     rate
 }
 
-/// Bytes per second of the log, every append durable, and the syncs that it took.
+/// Measures the log's bytes per second with durable appends. Also returns the number of syncs.
 fn log_round(directory: &Path) -> (f64, u64) {
     let syncs = Arc::new(AtomicU64::new(0));
     let disk: Arc<dyn Disk> = Arc::new(CountingDisk(syncs.clone()));
@@ -122,7 +122,7 @@ fn log_round(directory: &Path) -> (f64, u64) {
             node: NodeId(1),
             index: LogIndex(number / u64::from(GROUPS)),
         };
-        let entry = Entry {
+        let entry = GroupLogEntry {
             position,
             tag: 1,
             payload: payload.clone(),
@@ -133,7 +133,7 @@ fn log_round(directory: &Path) -> (f64, u64) {
             .append(vec![entry], on_durable)
             .unwrap();
     };
-    // Twice a batch in flight: while one syncs the next gathers, as it does under load.
+    // Keep two batches in flight: one fills while the other syncs, as under real load.
     let in_flight = u64::from(GROUPS * APPENDS_PER_GROUP) * 2;
     let start = Instant::now();
     (0..in_flight).for_each(append);

@@ -10,10 +10,10 @@ use ringtail_proto::GroupId;
 use crate::disk::{Disk, DiskFile};
 use crate::error::LogError;
 use crate::group_head::GroupHead;
-use crate::record::{Place, RECORD_HEADER_BYTES, Record};
+use crate::record::{RecordLocation, RECORD_HEADER_BYTES, LogRecord};
 use crate::segment::{self, SEGMENT_HEADER_BYTES, SegmentId};
 
-/// The segment that is being written, and how far it is written and durable.
+/// The segment that is being written, with its written and synced lengths.
 pub(crate) struct ActiveSegment {
     pub(crate) id: SegmentId,
     pub(crate) file: Arc<dyn DiskFile>,
@@ -23,7 +23,7 @@ pub(crate) struct ActiveSegment {
 }
 
 impl ActiveSegment {
-    /// Makes a segment that is durable before it has its name.
+    /// Creates a segment under a temporary name, syncs it and renames it.
     pub(crate) fn create(
         disk: &dyn Disk,
         directory: &Path,
@@ -36,14 +36,14 @@ impl ActiveSegment {
             && let Err(error) = disk.remove(&unfinished)
         {
             // The next open removes it.
-            tracing::debug!(%error, segment = %id, "unfinished log segment stays");
+            tracing::debug!(%error, segment = %id, "cannot remove unfinished log segment");
         }
         let mut active = created?;
         let path = directory.join(id.file_name());
         disk.rename(&unfinished, &path)
-            .map_err(|error| LogError::io("name", &path, error).unproven("name", &path))?;
+            .map_err(|error| LogError::io("name", &path, error).into_fatal("name", &path))?;
         disk.sync_directory(directory)
-            .map_err(|error| LogError::io("sync", directory, error).unproven("sync", directory))?;
+            .map_err(|error| LogError::io("sync", directory, error).into_fatal("sync", directory))?;
         active.path = path;
         Ok(active)
     }
@@ -54,11 +54,11 @@ impl ActiveSegment {
         id: SegmentId,
         heads: &BTreeMap<GroupId, GroupHead>,
     ) -> Result<Self, LogError> {
-        let records: Vec<Record> = heads
+        let records: Vec<LogRecord> = heads
             .iter()
             .map(|(group, head)| head.to_record(*group))
             .collect();
-        let head_bytes = SEGMENT_HEADER_BYTES + records.iter().map(Record::len).sum::<usize>();
+        let head_bytes = SEGMENT_HEADER_BYTES + records.iter().map(LogRecord::len).sum::<usize>();
         let header = segment::encode_header(id, head_bytes as u32);
         let file = disk
             .create(path)
@@ -77,7 +77,7 @@ impl ActiveSegment {
         Ok(active)
     }
 
-    /// A segment found by recovery: all its bytes are durable.
+    /// Wraps a segment found by recovery. All its bytes are durable.
     pub(crate) fn recovered(
         id: SegmentId,
         file: Arc<dyn DiskFile>,
@@ -93,21 +93,21 @@ impl ActiveSegment {
         }
     }
 
-    /// Writes the records after what is there and returns where each stands. Durable after [`Self::sync`].
+    /// Appends the records and returns their offsets. They are durable after [`Self::sync`].
     ///
-    /// [`LogError::NoSpace`] promises that nothing of them is in the file.
-    pub(crate) fn write(&mut self, records: &[&Record]) -> Result<Vec<u32>, LogError> {
+    /// [`LogError::NoSpace`] guarantees that no part of them is in the file.
+    pub(crate) fn write(&mut self, records: &[&LogRecord]) -> Result<Vec<u32>, LogError> {
         let mut headers = Vec::with_capacity(records.len() * RECORD_HEADER_BYTES);
         let mut offsets = Vec::with_capacity(records.len());
         let mut end = self.bytes;
         for record in records {
-            let place = Place {
+            let location = RecordLocation {
                 segment: self.id,
                 offset: u32::try_from(end).expect("limits keep a segment below 4 GiB"),
-                synced_up_to: u32::try_from(self.synced_up_to).expect("never beyond the offset"),
+                synced_up_to: u32::try_from(self.synced_up_to).expect("the synced length never exceeds the offset"),
             };
-            record.encode_header(place, &mut headers);
-            offsets.push(place.offset);
+            record.encode_header(location, &mut headers);
+            offsets.push(location.offset);
             end += record.len() as u64;
         }
         let mut slices = Vec::with_capacity(records.len() * 2);
@@ -126,7 +126,8 @@ impl ActiveSegment {
         }
     }
 
-    /// Removes what a write on a full disk left behind; what cannot be proven absent is no mere lack of space.
+    /// Truncates a partial write on a full disk. If the truncation cannot be verified, the error becomes a fatal I/O
+    /// error.
     fn undo_write(&self, error: LogError) -> LogError {
         if !matches!(error, LogError::NoSpace(_)) {
             return error;
@@ -136,22 +137,22 @@ impl ActiveSegment {
         if is_absent {
             error
         } else {
-            error.unproven("undo a write to", &self.path)
+            error.into_fatal("undo a write to", &self.path)
         }
     }
 
-    /// Makes everything written durable. No error of a sync is a mere lack of space: the data may be lost.
+    /// Makes all written data durable. Every sync error is fatal, even a lack of space, because the data may be lost.
     pub(crate) fn sync(&mut self) -> Result<(), LogError> {
         self.file.sync_data().map_err(|error| {
-            LogError::io("sync", &self.path, error).unproven("sync", &self.path)
+            LogError::io("sync", &self.path, error).into_fatal("sync", &self.path)
         })?;
         self.synced_up_to = self.bytes;
         Ok(())
     }
 
-    /// Writes the record that says that everything before it is durable and nothing follows.
-    pub(crate) fn seal(&mut self) -> Result<(), LogError> {
-        self.write(&[&Record::seal()])?;
+    /// Writes the end marker, which records that all earlier data is durable and that nothing follows.
+    pub(crate) fn finalize(&mut self) -> Result<(), LogError> {
+        self.write(&[&LogRecord::end_marker()])?;
         self.sync()
     }
 }

@@ -1,21 +1,21 @@
-//! The seam through which the log reaches a disk.
+//! The file system abstraction used by the log.
 
 use std::io::{self, IoSlice};
 use std::path::Path;
 use std::sync::Arc;
 
-/// A file system, reduced to what the log needs. Every method blocks.
+/// The file system operations that the log needs. Every method blocks.
 pub trait Disk: Send + Sync + 'static {
-    /// Creates the directory and its parents; fine if it exists.
+    /// Creates the directory and its parents. Succeeds if it already exists.
     fn create_directory(&self, directory: &Path) -> io::Result<()>;
 
-    /// Names of the files (not directories) in the directory, in no order.
+    /// Returns the names of the files (not directories) in the directory, in arbitrary order.
     fn list_files(&self, directory: &Path) -> io::Result<Vec<String>>;
 
     /// Opens an existing file for reading and writing.
     fn open(&self, path: &Path) -> io::Result<Arc<dyn DiskFile>>;
 
-    /// Creates an empty file, or empties the one that is there.
+    /// Creates an empty file, or truncates an existing one.
     fn create(&self, path: &Path) -> io::Result<Arc<dyn DiskFile>>;
 
     /// Moves a file; durable after [`Disk::sync_directory`] on both directories.
@@ -30,7 +30,7 @@ pub trait Disk: Send + Sync + 'static {
 
 /// An open file. Every method blocks.
 pub trait DiskFile: Send + Sync + 'static {
-    /// Length in bytes.
+    /// Returns the length in bytes.
     fn bytes(&self) -> io::Result<u64>;
 
     /// Fills the buffer from the offset, or fails with `UnexpectedEof`.
@@ -39,9 +39,9 @@ pub trait DiskFile: Send + Sync + 'static {
     /// Writes all slices, one after the other, from the offset on.
     fn write_all_at(&self, slices: &mut [IoSlice<'_>], offset: u64) -> io::Result<()>;
 
-    /// Cuts the file to this length, in bytes.
+    /// Truncates the file to this length in bytes.
     fn truncate(&self, bytes: u64) -> io::Result<()>;
 
-    /// Returns once everything written is on disk. After an error nobody knows what is on disk.
+    /// Blocks until all written data is on disk. After an error, the state of the file is unknown.
     fn sync_data(&self) -> io::Result<()>;
 }

@@ -1,31 +1,30 @@
-//! The writer without a thread: a simulator decides when the disk works.
+//! A manually driven writer, with which a simulator controls when I/O happens.
 
 use std::sync::atomic::Ordering;
 
-use crate::writer::Writer;
+use crate::writer::LogWriter;
 
-/// Writes and syncs when it is told to, on the caller's thread; see
-/// [`SegmentLog::open_driven`](crate::SegmentLog::open_driven).
+/// Writes and syncs on demand, on the caller's thread; see [`SegmentLog::open_driven`](crate::SegmentLog::open_driven).
 ///
-/// A driver that is dropped leaves what waits unanswered, as a process that ends does.
+/// Dropping the driver leaves pending requests incomplete, as a process exit does.
 pub struct LogDriver {
-    writer: Writer,
+    writer: LogWriter,
 }
 
 impl LogDriver {
-    pub(crate) fn new(writer: Writer) -> Self {
+    pub(crate) fn new(writer: LogWriter) -> Self {
         Self { writer }
     }
 
-    /// Resolves once something waits to be written, or the log is closed.
+    /// Resolves once a write is pending or the log is closed.
     pub async fn waiting(&self) {
         self.writer.shared.queue.filled().await;
     }
 
-    /// Writes and syncs all that waits and answers for it. Gives the driver back until the log is closed; then the last
-    /// segment is sealed.
+    /// Writes and syncs all pending requests and calls their callbacks. Returns the driver, or `None` after finalizing
+    /// the last segment if the log is closed.
     ///
-    /// Whoever limits the space on the disk has to keep it away from here: say [`LogDriver::set_full`] and wait.
+    /// Do not call this while the disk is full: call [`LogDriver::set_full`] and wait instead.
     #[must_use]
     pub fn step(mut self) -> Option<Self> {
         match self.writer.shared.queue.take_now() {
@@ -40,7 +39,7 @@ impl LogDriver {
         }
     }
 
-    /// Says that there is no space, as a writer with a thread finds out by itself: callers shed what they can.
+    /// Marks the disk as full or not, so that callers shed load. A writer thread detects this itself.
     pub fn set_full(&self, is_full: bool) {
         self.writer.shared.is_full.store(is_full, Ordering::Relaxed);
     }

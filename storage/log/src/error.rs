@@ -1,4 +1,4 @@
-//! What can go wrong with the log.
+//! Errors of the log.
 
 use std::io;
 use std::path::Path;
@@ -9,22 +9,22 @@ use rustix::io::Errno;
 
 use crate::segment::SegmentId;
 
-/// Why the log could not be opened, or could not do what it was asked.
+/// An error opening the log or performing an operation on it.
 ///
-/// Cheap to clone, because one failed write answers every caller of its batch.
+/// Cheap to clone, because a failed write is reported to every caller in its batch.
 #[derive(Debug, Clone, thiserror::Error)]
 pub enum LogError {
-    /// A record that was durable is damaged, or a segment's own bytes contradict it. Nothing was changed.
+    /// A durable record is damaged, or a segment is inconsistent. No file was modified.
     #[error("log segment {segment} is damaged at byte {offset}: {reason}")]
     Corrupt {
         /// The damaged segment.
         segment: SegmentId,
         /// Where the first bad record starts, in bytes from the start of the file.
         offset: u64,
-        /// What is wrong with it.
+        /// A description of the damage.
         reason: &'static str,
     },
-    /// A segment between two others is not there.
+    /// A segment between two others is missing.
     #[error("log segment {segment} is missing")]
     MissingSegment {
         /// The missing segment.
@@ -42,14 +42,14 @@ pub enum LogError {
         /// Newest version this binary reads.
         supported: u8,
     },
-    /// Entries of a group would not follow each other without a gap.
+    /// The entries of a group would have a gap.
     #[error("hole in the log of group {group}: expected entry {expected}, found {found}")]
     Hole {
         /// The group.
         group: GroupId,
         /// The only index that may come next.
         expected: LogIndex,
-        /// The index that came.
+        /// The index that was found.
         found: LogIndex,
     },
     /// One entry is larger than a record may be; nothing was written.
@@ -65,25 +65,25 @@ pub enum LogError {
     InvalidOption {
         /// Name of the option.
         option: &'static str,
-        /// Its value.
+        /// The value of the option.
         value: u64,
-        /// What it should be.
+        /// The requirement that the value violates.
         requirement: &'static str,
     },
-    /// The disk, the quota or the table of open files is full; what was asked is proven not to be on disk.
+    /// The disk, the quota or the table of open files is full. The requested data is guaranteed not to be on disk.
     #[error("no space left for the log: {0}")]
     NoSpace(Arc<io::Error>),
-    /// The disk failed. After a failed write or sync nobody knows what is on disk, so the log takes nothing more.
+    /// The disk failed. After a failed write or sync its state is unknown, so the log rejects all further writes.
     #[error("log cannot {action} {path}: {source}")]
     Io {
-        /// What was tried.
+        /// The operation that failed.
         action: &'static str,
-        /// On which file or directory.
+        /// The affected file or directory.
         path: Arc<Path>,
         /// The error of the operating system.
         source: Arc<io::Error>,
     },
-    /// The log was closed before this could be done; it is not on disk, or not known to be.
+    /// The log was closed before the operation completed. The data may or may not be on disk.
     #[error("log is closed")]
     Closed,
 }
@@ -101,9 +101,9 @@ impl LogError {
         }
     }
 
-    /// Keeps a missing space an ordinary I/O error where its absence from disk is not proven. Where a file could not
-    /// even be opened, nothing was tried, so that is always proven.
-    pub(crate) fn unproven(self, action: &'static str, path: &Path) -> Self {
+    /// Converts `NoSpace` to a fatal I/O error, for cases where data may have reached the disk. Reaching the open-file
+    /// limit stays `NoSpace`, because nothing was written.
+    pub(crate) fn into_fatal(self, action: &'static str, path: &Path) -> Self {
         match self {
             Self::NoSpace(source) if !is_file_limit(&source) => Self::Io {
                 action,
@@ -115,7 +115,7 @@ impl LogError {
     }
 }
 
-/// The process or the system has too many open files.
+/// Returns true if the process or the system has too many open files.
 fn is_file_limit(error: &io::Error) -> bool {
     matches!(
         Errno::from_io_error(error),

@@ -1,4 +1,4 @@
-//! The one error that stops the log, for everyone who waits for it.
+//! The fatal error that stops the log, and notification of its waiters.
 
 use std::future::{Future, poll_fn};
 use std::task::{Poll, Waker};
@@ -7,19 +7,19 @@ use parking_lot::Mutex;
 
 use crate::error::LogError;
 
-/// Holds the first fatal error; everything after it is refused with the same.
+/// Holds the first fatal error. All later operations fail with the same error.
 #[derive(Default)]
-pub(crate) struct Failure {
-    state: Mutex<State>,
+pub(crate) struct FailureLatch {
+    state: Mutex<LatchState>,
 }
 
 #[derive(Default)]
-struct State {
+struct LatchState {
     error: Option<LogError>,
     waiting: Vec<Waker>,
 }
 
-impl Failure {
+impl FailureLatch {
     pub(crate) fn get(&self) -> Option<LogError> {
         self.state.lock().error.clone()
     }

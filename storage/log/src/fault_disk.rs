@@ -1,8 +1,8 @@
-//! A disk in memory that loses power, tears writes, fails, fills up and rots on request.
+//! An in-memory disk that can simulate power loss, torn writes, I/O errors, a full disk and bit rot.
 //!
-//! For tests and the simulator. What it keeps after a power loss is what a real disk may keep: everything synced, and
-//! of the rest any subset of sectors, any length between the synced and the written one, and any prefix of the
-//! directory changes that were not synced.
+//! Used by tests and the simulator. After a power loss it keeps the same data that a real disk may keep: all synced
+//! data, any subset of the unsynced sectors, any file length between the synced and the written one, and any prefix of
+//! the unsynced directory changes.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, IoSlice};
@@ -13,17 +13,17 @@ use parking_lot::Mutex;
 
 use crate::disk::{Disk, DiskFile};
 
-/// A disk writes sectors of this size whole or not at all.
+/// The sector size. A sector is written atomically.
 const SECTOR_BYTES: usize = 512;
 
-/// A disk in memory that fails on request. Clones share the same disk.
+/// An in-memory disk with fault injection. Clones share the same disk.
 #[derive(Clone, Default)]
 pub struct FaultDisk {
-    state: Arc<Mutex<State>>,
+    state: Arc<Mutex<DiskState>>,
 }
 
 #[derive(Default)]
-struct State {
+struct DiskState {
     contents: BTreeMap<FileId, Content>,
     names: BTreeMap<PathBuf, FileId>,
     durable_names: BTreeMap<PathBuf, FileId>,
@@ -31,7 +31,7 @@ struct State {
     next_file: FileId,
     is_dead: bool,
     failing_syncs: bool,
-    forgetful_sync: bool,
+    next_sync_drops_data: bool,
     lying_syncs: bool,
     failing_writes: bool,
     too_many_open_files: bool,
@@ -47,8 +47,8 @@ type FileId = u64;
 struct Content {
     written: Vec<u8>,
     durable: Vec<u8>,
-    /// Sectors that a failed sync gave up: no other one writes them unless they are written to again.
-    given_up: BTreeSet<usize>,
+    /// Sectors dropped by a failed sync. Later syncs skip them unless they are written again.
+    dropped_sectors: BTreeSet<usize>,
 }
 
 #[derive(Clone)]
@@ -81,27 +81,27 @@ impl NameChange {
 }
 
 impl FaultDisk {
-    /// An empty disk without faults.
+    /// Creates an empty disk without faults.
     #[must_use]
     pub fn new() -> Self {
         Self::default()
     }
 
-    /// Cuts the power: this disk fails everything from now on, and the returned one holds what survived.
+    /// Simulates a power loss. All later operations on this disk fail, and the returned disk holds the surviving data.
     ///
-    /// The seed decides which unsynced sectors, lengths and directory changes survive.
+    /// The seed determines which unsynced sectors, lengths and directory changes survive.
     #[must_use]
     pub fn lose_power(&self, seed: u64) -> Self {
-        self.cut_power(Dice(seed), false)
+        self.cut_power(SplitMix64(seed), false)
     }
 
     /// Like [`FaultDisk::lose_power`], but nothing unsynced survives.
     #[must_use]
     pub fn lose_power_and_everything_unsynced(&self) -> Self {
-        self.cut_power(Dice(0), true)
+        self.cut_power(SplitMix64(0), true)
     }
 
-    fn cut_power(&self, mut dice: Dice, drops_all: bool) -> Self {
+    fn cut_power(&self, mut random: SplitMix64, drops_all: bool) -> Self {
         let mut state = self.state.lock();
         state.is_dead = true;
         let mut names = state.durable_names.clone();
@@ -109,7 +109,7 @@ impl FaultDisk {
         let kept_changes = if drops_all {
             0
         } else {
-            dice.roll(changes + 1) as usize
+            random.below(changes + 1) as usize
         };
         for change in state.unsynced_names.iter().take(kept_changes) {
             change.apply(&mut names);
@@ -121,45 +121,45 @@ impl FaultDisk {
                 let kept = if drops_all {
                     content.durable.clone()
                 } else {
-                    content.torn(&mut dice)
+                    content.torn(&mut random)
                 };
                 (*file, Content::durable(kept))
             })
             .collect();
-        let survivor = State {
+        let survivor = DiskState {
             contents,
             durable_names: names.clone(),
             names,
             next_file: state.next_file,
-            ..State::default()
+            ..DiskState::default()
         };
         Self {
             state: Arc::new(Mutex::new(survivor)),
         }
     }
 
-    /// From now on every sync fails, and what was written since the last one is not durable.
+    /// Makes all later syncs fail, so that data written since the last sync is not durable.
     pub fn fail_syncs(&self) {
         self.state.lock().failing_syncs = true;
     }
 
-    /// The next sync of a file fails, and the system takes for written what it did not write, as Linux does: it can be read
-    /// until the power is lost, and later syncs succeed without it.
+    /// Makes the next file sync fail and marks the unwritten data as clean, as Linux does. The data stays readable
+    /// until a power loss, and later syncs succeed without writing it.
     pub fn fail_and_forget_one_sync(&self) {
-        self.state.lock().forgetful_sync = true;
+        self.state.lock().next_sync_drops_data = true;
     }
 
-    /// From now on every sync says that it succeeded and does nothing: to show that a checker notices what gets lost.
+    /// Makes all later syncs report success without writing anything. Used to verify that checkers detect data loss.
     pub fn lie_about_syncs(&self) {
         self.state.lock().lying_syncs = true;
     }
 
-    /// From now on every write fails after a part of it was written.
+    /// Makes all later writes fail after writing part of their data.
     pub fn fail_writes(&self) {
         self.state.lock().failing_writes = true;
     }
 
-    /// While set, nothing can be opened: no file, and no directory to sync it.
+    /// While set, opening a file or syncing a directory fails with `EMFILE`.
     pub fn set_too_many_open_files(&self, too_many: bool) {
         self.state.lock().too_many_open_files = too_many;
     }
@@ -174,19 +174,20 @@ impl FaultDisk {
         self.state.lock().free_bytes = free_bytes;
     }
 
-    /// Syncs of file data so far.
+    /// Returns the number of file syncs so far.
     #[must_use]
     pub fn syncs(&self) -> u64 {
         self.state.lock().syncs
     }
 
-    /// What was done to names and synced, in order: `sync PATH`, `rename PATH`, `remove PATH`, `sync-directory PATH`.
+    /// Returns the syncs and directory changes so far, in order: `sync PATH`, `rename PATH`, `remove PATH`,
+    /// `sync-directory PATH`.
     #[must_use]
     pub fn operations(&self) -> Vec<String> {
         self.state.lock().operations.clone()
     }
 
-    /// The bytes of a file.
+    /// Returns the content of a file.
     pub fn read(&self, path: &Path) -> io::Result<Vec<u8>> {
         let state = self.state.lock();
         let file = state.file(path)?;
@@ -198,7 +199,7 @@ impl FaultDisk {
             .written)
     }
 
-    /// Replaces the bytes of a file, durably: damage, or a file from elsewhere.
+    /// Durably replaces the content of a file, to simulate corruption or a foreign file.
     pub fn overwrite(&self, path: &Path, bytes: Vec<u8>) {
         let mut state = self.state.lock();
         let file = match state.file(path) {
@@ -222,14 +223,14 @@ impl FaultDisk {
         Ok(())
     }
 
-    /// Paths of all files, in order.
+    /// Returns the paths of all files, sorted.
     #[must_use]
     pub fn files(&self) -> Vec<PathBuf> {
         self.state.lock().names.keys().cloned().collect()
     }
 }
 
-impl State {
+impl DiskState {
     fn file(&self, path: &Path) -> io::Result<FileId> {
         self.names
             .get(path)
@@ -237,15 +238,15 @@ impl State {
             .ok_or_else(|| io::ErrorKind::NotFound.into())
     }
 
-    fn alive(&self) -> io::Result<()> {
+    fn check_powered(&self) -> io::Result<()> {
         if self.is_dead {
             return Err(io::Error::other("the disk has lost power"));
         }
         Ok(())
     }
 
-    fn open_one_more(&self) -> io::Result<()> {
-        self.alive()?;
+    fn check_can_open(&self) -> io::Result<()> {
+        self.check_powered()?;
         if self.too_many_open_files {
             return Err(rustix::io::Errno::MFILE.into());
         }
@@ -271,7 +272,7 @@ impl Content {
         Self {
             written: bytes.clone(),
             durable: bytes,
-            given_up: BTreeSet::new(),
+            dropped_sectors: BTreeSet::new(),
         }
     }
 
@@ -280,24 +281,25 @@ impl Content {
         let written = self.written.chunks(SECTOR_BYTES);
         let sectors = self.durable.chunks_mut(SECTOR_BYTES).zip(written);
         for (number, (old, new)) in sectors.enumerate() {
-            if !self.given_up.contains(&number) {
+            if !self.dropped_sectors.contains(&number) {
                 old.copy_from_slice(new);
             }
         }
     }
 
-    /// What a failed sync leaves: nothing is written, and nothing is left to write.
-    fn give_up(&mut self) {
+    /// Simulates a failed sync: the dirty sectors are marked clean without being written.
+    fn drop_dirty_sectors(&mut self) {
         let mut durable = self.durable.chunks(SECTOR_BYTES);
         for (number, new) in self.written.chunks(SECTOR_BYTES).enumerate() {
             if durable.next() != Some(new) {
-                self.given_up.insert(number);
+                self.dropped_sectors.insert(number);
             }
         }
     }
 
-    /// What a power loss may leave: each unsynced sector or its old bytes, each length between old and new.
-    fn torn(&self, dice: &mut Dice) -> Vec<u8> {
+    /// Returns the content after a power loss: each unsynced sector is either old or new, and the length is between the
+    /// old and the new one.
+    fn torn(&self, random: &mut SplitMix64) -> Vec<u8> {
         let mut kept = self.durable.clone();
         let (shorter, longer) = if self.written.len() < kept.len() {
             (self.written.len(), kept.len())
@@ -309,13 +311,13 @@ impl Content {
             .chunks_mut(SECTOR_BYTES)
             .zip(self.written.chunks(SECTOR_BYTES))
         {
-            if dice.roll(2) == 0 {
+            if random.below(2) == 0 {
                 for (old, new) in old.iter_mut().zip(new) {
                     *old = *new;
                 }
             }
         }
-        let length = shorter + dice.roll((longer - shorter) as u64 + 1) as usize;
+        let length = shorter + random.below((longer - shorter) as u64 + 1) as usize;
         kept.truncate(length);
         kept
     }
@@ -323,12 +325,12 @@ impl Content {
 
 impl Disk for FaultDisk {
     fn create_directory(&self, _directory: &Path) -> io::Result<()> {
-        self.state.lock().alive()
+        self.state.lock().check_powered()
     }
 
     fn list_files(&self, directory: &Path) -> io::Result<Vec<String>> {
         let state = self.state.lock();
-        state.alive()?;
+        state.check_powered()?;
         let names = state
             .names
             .keys()
@@ -340,7 +342,7 @@ impl Disk for FaultDisk {
 
     fn open(&self, path: &Path) -> io::Result<Arc<dyn DiskFile>> {
         let state = self.state.lock();
-        state.open_one_more()?;
+        state.check_can_open()?;
         let file = FaultFile {
             disk: self.clone(),
             file: state.file(path)?,
@@ -351,7 +353,7 @@ impl Disk for FaultDisk {
 
     fn create(&self, path: &Path) -> io::Result<Arc<dyn DiskFile>> {
         let mut state = self.state.lock();
-        state.open_one_more()?;
+        state.check_can_open()?;
         let file = FaultFile {
             disk: self.clone(),
             file: state.link_new(path),
@@ -362,7 +364,7 @@ impl Disk for FaultDisk {
 
     fn rename(&self, from: &Path, to: &Path) -> io::Result<()> {
         let mut state = self.state.lock();
-        state.alive()?;
+        state.check_powered()?;
         let file = state.file(from)?;
         if state.failing_moves_into.is_some() && state.failing_moves_into.as_deref() == to.parent()
         {
@@ -375,7 +377,7 @@ impl Disk for FaultDisk {
 
     fn remove(&self, path: &Path) -> io::Result<()> {
         let mut state = self.state.lock();
-        state.alive()?;
+        state.check_powered()?;
         state.file(path)?;
         state.operations.push(format!("remove {}", path.display()));
         state.change_name(NameChange::Unlink(path.to_owned()));
@@ -384,11 +386,11 @@ impl Disk for FaultDisk {
 
     fn sync_directory(&self, directory: &Path) -> io::Result<()> {
         let mut state = self.state.lock();
-        state.open_one_more()?;
+        state.check_can_open()?;
         state
             .operations
             .push(format!("sync-directory {}", directory.display()));
-        // Journaled file systems keep the order of changes, so syncing one directory syncs what came before in any.
+        // Journaling file systems order changes, so syncing one directory also syncs earlier changes in all others.
         let last = state
             .unsynced_names
             .iter()
@@ -413,14 +415,14 @@ struct FaultFile {
 impl DiskFile for FaultFile {
     fn bytes(&self) -> io::Result<u64> {
         let state = self.disk.state.lock();
-        state.alive()?;
+        state.check_powered()?;
         let content = state.contents.get(&self.file);
         Ok(content.map_or(0, |content| content.written.len() as u64))
     }
 
     fn read_exact_at(&self, buffer: &mut [u8], offset: u64) -> io::Result<()> {
         let state = self.disk.state.lock();
-        state.alive()?;
+        state.check_powered()?;
         let start = offset as usize;
         let bytes = state
             .contents
@@ -438,7 +440,7 @@ impl DiskFile for FaultFile {
             .copied()
             .collect();
         let mut state = self.disk.state.lock();
-        state.alive()?;
+        state.check_powered()?;
         let free_bytes = state.free_bytes;
         let is_failing = state.failing_writes;
         let content = state.contents.entry(self.file).or_default();
@@ -458,7 +460,7 @@ impl DiskFile for FaultFile {
             target.copy_from_slice(source);
         }
         let sectors = offset as usize / SECTOR_BYTES..end.div_ceil(SECTOR_BYTES);
-        content.given_up.retain(|sector| !sectors.contains(sector));
+        content.dropped_sectors.retain(|sector| !sectors.contains(sector));
         state.free_bytes = free_bytes.map(|free| free.saturating_sub(grows_by));
         if is_failing {
             return Err(io::Error::other("injected write failure"));
@@ -471,7 +473,7 @@ impl DiskFile for FaultFile {
 
     fn truncate(&self, bytes: u64) -> io::Result<()> {
         let mut state = self.disk.state.lock();
-        state.alive()?;
+        state.check_powered()?;
         let written = &mut state.contents.entry(self.file).or_default().written;
         let freed = (written.len() as u64).saturating_sub(bytes);
         written.resize(bytes as usize, 0);
@@ -481,12 +483,12 @@ impl DiskFile for FaultFile {
 
     fn sync_data(&self) -> io::Result<()> {
         let mut state = self.disk.state.lock();
-        state.alive()?;
+        state.check_powered()?;
         if state.failing_syncs {
             return Err(io::Error::other("injected sync failure"));
         }
-        if std::mem::take(&mut state.forgetful_sync) {
-            state.contents.entry(self.file).or_default().give_up();
+        if std::mem::take(&mut state.next_sync_drops_data) {
+            state.contents.entry(self.file).or_default().drop_dirty_sectors();
             return Err(io::Error::other("injected sync failure"));
         }
         state.syncs += 1;
@@ -501,16 +503,16 @@ impl DiskFile for FaultFile {
     }
 }
 
-/// A small seeded generator (SplitMix64): the same seed gives the same disaster.
-struct Dice(u64);
+/// A small seeded generator (SplitMix64), which makes faults reproducible.
+struct SplitMix64(u64);
 
-impl Dice {
-    /// A number below `sides`.
-    fn roll(&mut self, sides: u64) -> u64 {
+impl SplitMix64 {
+    /// Returns a number below `bound`.
+    fn below(&mut self, bound: u64) -> u64 {
         self.0 = self.0.wrapping_add(0x9E37_79B9_7F4A_7C15);
         let mut mixed = self.0;
         mixed = (mixed ^ (mixed >> 30)).wrapping_mul(0xBF58_476D_1CE4_E5B9);
         mixed = (mixed ^ (mixed >> 27)).wrapping_mul(0x94D0_49BB_1331_11EB);
-        (mixed ^ (mixed >> 31)) % sides
+        (mixed ^ (mixed >> 31)) % bound
     }
 }

@@ -1,18 +1,18 @@
-//! What a log says about a group apart from its entries, and the record that repeats it in each new segment.
+//! Per-group log metadata, and the record that repeats it at the start of each segment.
 
 use bytes::Bytes;
 use ringtail_proto::{GroupId, LogIndex, NodeId};
 
 use crate::position::{Position, Vote};
-use crate::record::{Record, RecordKind};
+use crate::record::{LogRecord, RecordKind};
 
-/// A group's state in disk order: the writer's own view, never what is only in memory.
+/// A group's metadata as of the records written to disk. It never includes changes that are only in memory.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct GroupHead {
     pub(crate) vote: Option<Vote>,
     pub(crate) purged: Option<Position>,
     pub(crate) committed: Option<Position>,
-    /// Where the log ended when the group left this node.
+    /// The last log position when the group left this node.
     pub(crate) forgotten: Option<Position>,
     /// Index after the last entry, or after the purge point; `None` for a group that never had either.
     pub(crate) next: Option<LogIndex>,
@@ -26,8 +26,8 @@ const HAS_NEXT: u8 = 16;
 const HAS_FORGOTTEN: u8 = 32;
 
 impl GroupHead {
-    /// Follows one record of the group.
-    pub(crate) fn follow(&mut self, record: &Record) {
+    /// Updates the head with one record of the group.
+    pub(crate) fn apply(&mut self, record: &LogRecord) {
         match record.kind {
             RecordKind::Entry => self.next = Some(LogIndex(record.position.index.0 + 1)),
             RecordKind::Truncate => {
@@ -48,11 +48,11 @@ impl GroupHead {
                     ..Self::default()
                 }
             }
-            RecordKind::GroupHead | RecordKind::Seal => {}
+            RecordKind::GroupHead | RecordKind::EndMarker => {}
         }
     }
 
-    pub(crate) fn to_record(self, group: GroupId) -> Record {
+    pub(crate) fn to_record(self, group: GroupId) -> LogRecord {
         let mut flags = 0;
         let mut fields = Vec::with_capacity(96);
         if let Some(vote) = self.vote {
@@ -80,15 +80,15 @@ impl GroupHead {
             flags |= HAS_NEXT;
             fields.extend_from_slice(&next.0.to_le_bytes());
         }
-        Record {
+        LogRecord {
             tag: flags,
             payload: Bytes::from(fields),
-            ..Record::positioned(RecordKind::GroupHead, group, Position::ZERO)
+            ..LogRecord::positioned(RecordKind::GroupHead, group, Position::ZERO)
         }
     }
 
-    /// Reads a head record; `None` when its fields are not all there.
-    pub(crate) fn from_record(record: &Record) -> Option<Self> {
+    /// Decodes a head record. Returns `None` if the payload has the wrong length.
+    pub(crate) fn from_record(record: &LogRecord) -> Option<Self> {
         let flags = record.tag;
         let mut fields = record.payload.as_ref();
         let mut head = Self::default();
@@ -134,7 +134,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn head_survives_its_record_whatever_is_set() {
+    fn head_round_trips_for_every_combination_of_fields() {
         let position = |index| Position {
             term: 3,
             node: NodeId(9),

@@ -9,16 +9,16 @@ use ringtail_proto::{GroupId, LogIndex};
 
 use crate::disk::DiskFile;
 use crate::error::LogError;
-use crate::group_state::{GroupState, Location, Source};
-use crate::position::{Entry, Position, Vote};
-use crate::queue::{OnDurable, Request};
-use crate::record::{self, RECORD_HEADER_BYTES, Record, RecordKind};
+use crate::group_state::{GroupState, Location, EntrySource};
+use crate::position::{GroupLogEntry, Position, Vote};
+use crate::queue::{OnDurable, WriteRequest};
+use crate::record::{self, RECORD_HEADER_BYTES, LogRecord, RecordKind};
 use crate::segment_log::SegmentLog;
 
-/// One group's part of the shared log. Clones are the same log.
+/// One group's part of the shared log. Clones refer to the same log.
 ///
-/// What is appended can be read at once and is durable when its callback says so. Requests of one group reach the disk
-/// in the order in which they are made.
+/// Appended entries are readable immediately and durable once their callback reports success. Requests of one group
+/// reach the disk in the order in which they are made.
 #[derive(Clone)]
 pub struct GroupLog {
     log: Arc<SegmentLog>,
@@ -37,23 +37,23 @@ impl GroupLog {
         Self { log, group, state }
     }
 
-    /// The group.
+    /// Returns the group id.
     #[must_use]
     pub fn group(&self) -> GroupId {
         self.group
     }
 
-    /// The shared log.
+    /// Returns the shared log.
     #[must_use]
     pub fn log(&self) -> &Arc<SegmentLog> {
         &self.log
     }
 
-    /// Adds entries that follow each other and what is there; the callback runs once they are durable, on the writer
-    /// thread, so it must not block.
+    /// Appends consecutive entries that continue the log. The callback runs on the writer thread once they are durable,
+    /// so it must not block.
     ///
-    /// The callback runs in any case, with the error if there is one, also when the append is refused at once.
-    pub fn append(&self, entries: Vec<Entry>, on_durable: OnDurable) -> Result<(), LogError> {
+    /// The callback always runs, with the error if there is one, even if the append is rejected immediately.
+    pub fn append(&self, entries: Vec<GroupLogEntry>, on_durable: OnDurable) -> Result<(), LogError> {
         let mut state = self.state.lock();
         if let Err(error) = self.check_append(&state, &entries) {
             drop(state);
@@ -63,20 +63,20 @@ impl GroupLog {
         let mut records = Vec::with_capacity(entries.len() + 1);
         for entry in entries {
             state.push(&entry);
-            records.push(Record::entry(self.group, entry));
+            records.push(LogRecord::entry(self.group, entry));
         }
-        // A commit point need not be durable, so it waits for an append to carry it.
+        // A commit point need not be durable, so it is written along with the next append.
         if state.committed_is_unwritten
             && let Some(committed) = state.committed
         {
             state.committed_is_unwritten = false;
             let kind = RecordKind::Committed;
-            records.push(Record::positioned(kind, self.group, committed));
+            records.push(LogRecord::positioned(kind, self.group, committed));
         }
         self.send(state, records, Some(on_durable))
     }
 
-    fn check_append(&self, state: &GroupState, entries: &[Entry]) -> Result<(), LogError> {
+    fn check_append(&self, state: &GroupState, entries: &[GroupLogEntry]) -> Result<(), LogError> {
         if let Some(error) = self.log.failure() {
             return Err(error);
         }
@@ -106,18 +106,19 @@ impl GroupLog {
         let mut state = self.state.lock();
         let first_removed = LogIndex(last_kept.map_or(0, |last| last.0 + 1));
         state.truncate(first_removed);
-        let record = Record::truncate(self.group, first_removed);
+        let record = LogRecord::truncate(self.group, first_removed);
         self.send(state, vec![record], None)
     }
 
-    /// Gives up the entries up to the position. Once that is durable, segments that hold nothing else leave the log.
+    /// Discards the entries up to the position. Once that is durable, segments that hold only purged entries leave the
+    /// log.
     ///
     /// A group that never purges keeps every segment since its first entry.
     pub fn purge(&self, upto: Position) -> Result<(), LogError> {
         self.purge_with(upto, None)
     }
 
-    /// The same; the callback runs once it is durable.
+    /// Like [`GroupLog::purge`], with a callback that runs once the purge is durable.
     pub fn purge_durably(&self, upto: Position, on_durable: OnDurable) -> Result<(), LogError> {
         self.purge_with(upto, Some(on_durable))
     }
@@ -125,12 +126,12 @@ impl GroupLog {
     fn purge_with(&self, upto: Position, on_durable: Option<OnDurable>) -> Result<(), LogError> {
         let mut state = self.state.lock();
         state.purge(upto);
-        let record = Record::positioned(RecordKind::Purge, self.group, upto);
+        let record = LogRecord::positioned(RecordKind::Purge, self.group, upto);
         self.send(state, vec![record], on_durable)
     }
 
-    /// Gives up everything but the vote and the last position: the group has left this node, and no segment stays for its
-    /// sake. Whatever comes of it later begins anew. The callback runs once that is durable.
+    /// Discards everything except the vote and the last position, after the group has left this node. The group no
+    /// longer retains any segment, and starts with an empty log if it returns. The callback runs once this is durable.
     pub fn forget(&self, on_durable: OnDurable) -> Result<(), LogError> {
         let mut state = self.state.lock();
         let Some(last) = state.last() else {
@@ -139,19 +140,19 @@ impl GroupLog {
             return Ok(());
         };
         state.forget(last);
-        let record = Record::positioned(RecordKind::Forget, self.group, last);
+        let record = LogRecord::positioned(RecordKind::Forget, self.group, last);
         self.send(state, vec![record], Some(on_durable))
     }
 
-    /// Saves the vote; the callback runs once it is durable, and only then may anyone learn of it.
+    /// Saves the vote. The callback runs once it is durable, and the vote must not be revealed before then.
     pub fn save_vote(&self, vote: Vote, on_durable: OnDurable) -> Result<(), LogError> {
         let mut state = self.state.lock();
         state.vote = Some(vote);
-        let record = Record::vote(self.group, vote);
+        let record = LogRecord::vote(self.group, vote);
         self.send(state, vec![record], Some(on_durable))
     }
 
-    /// Notes how far the group has committed. Not durable: it reaches the disk with a later append or at close.
+    /// Records the commit point. It is not durable until a later append or the closing of the log writes it.
     pub fn save_committed(&self, committed: Option<Position>) {
         let mut state = self.state.lock();
         if state.committed != committed && committed.is_some() {
@@ -160,19 +161,19 @@ impl GroupLog {
         }
     }
 
-    /// The queue is entered while the group is locked, so that memory and disk see the same order.
+    /// Enqueues a request while the group is locked, so that memory and disk see the same order.
     fn send(
         &self,
         state: MutexGuard<'_, GroupState>,
-        records: Vec<Record>,
+        records: Vec<LogRecord>,
         on_durable: Option<OnDurable>,
     ) -> Result<(), LogError> {
-        let request = Request {
+        let request = WriteRequest {
             records,
             truncations: state.truncations(),
             on_durable,
         };
-        let refused = match self.log.failure() {
+        let rejected = match self.log.failure() {
             Some(error) => Some((request, error)),
             None => self
                 .log
@@ -183,22 +184,23 @@ impl GroupLog {
                 .map(|request| (request, LogError::Closed)),
         };
         drop(state);
-        let Some((request, error)) = refused else {
+        let Some((request, error)) = rejected else {
             return Ok(());
         };
-        request.answer(Err(error.clone()));
+        request.complete(Err(error.clone()));
         Err(error)
     }
 
-    /// The kept entries of `[from, to)`: up to `bytes_max` of payload, but at least one if there is any.
+    /// Returns the retained entries in `[from, to)`, limited to `bytes_max` of payload but at least one entry if there
+    /// is any.
     ///
-    /// Blocks on the disk unless [`GroupLog::is_cached_from`] says otherwise.
+    /// Blocks on the disk unless [`GroupLog::is_cached_from`] returns true.
     pub fn read(
         &self,
         from: LogIndex,
         to: LogIndex,
         bytes_max: u64,
-    ) -> Result<Vec<Entry>, LogError> {
+    ) -> Result<Vec<GroupLogEntry>, LogError> {
         let mut files: Vec<Option<Arc<dyn DiskFile>>> = Vec::new();
         let sources = {
             let state = self.state.lock();
@@ -207,8 +209,8 @@ impl GroupLog {
             let segments = self.log.shared().segments.lock();
             for source in &sources {
                 files.push(match source {
-                    Source::Memory(_) => None,
-                    Source::Disk(_, location) => segments
+                    EntrySource::Memory(_) => None,
+                    EntrySource::Disk(_, location) => segments
                         .get(&location.segment)
                         .map(|segment| segment.file.clone()),
                 });
@@ -218,8 +220,8 @@ impl GroupLog {
         let mut entries = Vec::with_capacity(sources.len());
         for (source, file) in sources.into_iter().zip(files) {
             entries.push(match source {
-                Source::Memory(entry) => entry,
-                Source::Disk(position, location) => self.read_record(position, location, file)?,
+                EntrySource::Memory(entry) => entry,
+                EntrySource::Disk(position, location) => self.read_record(position, location, file)?,
             });
         }
         Ok(entries)
@@ -230,7 +232,7 @@ impl GroupLog {
         position: Position,
         location: Location,
         file: Option<Arc<dyn DiskFile>>,
-    ) -> Result<Entry, LogError> {
+    ) -> Result<GroupLogEntry, LogError> {
         let corrupt = |reason| LogError::Corrupt {
             segment: location.segment,
             offset: u64::from(location.offset),
@@ -250,7 +252,7 @@ impl GroupLog {
                 LogError::io("read", &path, error)
             })?;
         let bytes = Bytes::from(bytes);
-        let (record, _) = record::decode_alone(&bytes, location.segment, location.offset as usize)
+        let (record, _) = record::decode_single(&bytes, location.segment, location.offset as usize)
             .map_err(corrupt)?;
         let is_expected = record.kind == RecordKind::Entry
             && record.group == self.group
@@ -258,51 +260,51 @@ impl GroupLog {
         if !is_expected {
             return Err(corrupt("record is not the entry that was written there"));
         }
-        Ok(Entry {
+        Ok(GroupLogEntry {
             position,
             tag: record.tag,
             payload: record.payload,
         })
     }
 
-    /// True when reading from the index on needs no disk.
+    /// Returns true if reading from this index on needs no disk access.
     #[must_use]
     pub fn is_cached_from(&self, from: LogIndex) -> bool {
         self.state.lock().is_cached_from(from)
     }
 
-    /// Position of the first entry that is kept.
+    /// Returns the position of the first retained entry.
     #[must_use]
     pub fn first(&self) -> Option<Position> {
         self.state.lock().first_entry()
     }
 
-    /// Position of the last entry, or of the purge point when there is none after it.
+    /// Returns the position of the last entry, or of the purge point if no entry follows it.
     #[must_use]
     pub fn last(&self) -> Option<Position> {
         self.state.lock().last()
     }
 
-    /// Where the log ended when the group left this node; `None` if it never did. Whoever helped to commit up to there must
-    /// not vote for a candidate that has less.
+    /// Returns the last log position when the group left this node, or `None` if it never left. A node that helped to
+    /// commit up to this position must not vote for a candidate with a shorter log.
     #[must_use]
     pub fn forgotten(&self) -> Option<Position> {
         self.state.lock().forgotten
     }
 
-    /// Position up to which entries were given up.
+    /// Returns the position up to which entries were purged.
     #[must_use]
     pub fn purged(&self) -> Option<Position> {
         self.state.lock().purged
     }
 
-    /// The last vote.
+    /// Returns the last vote.
     #[must_use]
     pub fn vote(&self) -> Option<Vote> {
         self.state.lock().vote
     }
 
-    /// How far the group had committed when that last reached the disk; never beyond [`GroupLog::last`].
+    /// Returns the last recorded commit point, capped at [`GroupLog::last`].
     #[must_use]
     pub fn committed(&self) -> Option<Position> {
         let state = self.state.lock();

@@ -1,16 +1,16 @@
-//! One group's log in memory: where each entry is on disk, and the bytes of the most recent ones.
+//! The in-memory state of one group's log: the disk location of each entry, and the payloads of the most recent ones.
 //!
-//! Pure: no disk, no queue, no lock. 20 bytes for each entry that is kept, so that millions fit.
+//! This module uses no disk, queue or lock. Each retained entry takes 20 bytes, so millions fit in memory.
 
 use std::collections::VecDeque;
 
 use bytes::Bytes;
 use ringtail_proto::{LogIndex, NodeId};
 
-use crate::position::{Entry, Position, Vote};
+use crate::position::{GroupLogEntry, Position, Vote};
 use crate::segment::SegmentId;
 
-/// Where an entry's record stands on disk.
+/// The location of an entry's record on disk.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Location {
     pub(crate) segment: SegmentId,
@@ -18,12 +18,12 @@ pub(crate) struct Location {
     pub(crate) payload_bytes: u32,
 }
 
-/// What is known of an entry without its bytes.
+/// The metadata of an entry, without its payload.
 #[derive(Clone, Copy, Debug)]
-struct Slot {
-    /// `u32::MAX` as offset until the writer has put the record on disk.
+struct EntrySlot {
+    /// The offset is `u32::MAX` until the writer has written the record.
     location: Location,
-    /// Truncation count when the entry was appended: a location belongs to the slot of the same count.
+    /// The truncation count when the entry was appended. A reported location applies only if its count matches.
     truncations: u32,
     tag: u8,
 }
@@ -38,14 +38,14 @@ struct LeaderRun {
     node: NodeId,
 }
 
-/// How one entry of a read can be had.
+/// The place from which one entry is read.
 #[derive(Clone, Debug)]
-pub(crate) enum Source {
-    Memory(Entry),
+pub(crate) enum EntrySource {
+    Memory(GroupLogEntry),
     Disk(Position, Location),
 }
 
-impl Source {
+impl EntrySource {
     pub(crate) fn payload_bytes(&self) -> u64 {
         match self {
             Self::Memory(entry) => entry.payload.len() as u64,
@@ -58,41 +58,41 @@ impl Source {
 pub(crate) struct GroupState {
     /// Index of the first slot; meaningless for a group that never had an entry.
     first: u64,
-    slots: VecDeque<Slot>,
+    slots: VecDeque<EntrySlot>,
     leaders: VecDeque<LeaderRun>,
     /// Payloads of the last `cache.len()` slots.
     cache: VecDeque<Bytes>,
     cache_bytes: u64,
     truncations: u32,
-    /// False until the group has an entry or a purge point: then any index may come first.
-    has_began: bool,
+    /// False until the group has an entry or a purge point. While false, the first entry may have any index.
+    has_started: bool,
     pub(crate) purged: Option<Position>,
     pub(crate) vote: Option<Vote>,
     pub(crate) committed: Option<Position>,
-    /// Where the log ended when the group left this node.
+    /// The last log position when the group left this node.
     pub(crate) forgotten: Option<Position>,
-    /// True while `committed` is newer than what was handed to the writer.
+    /// True while `committed` is newer than the value passed to the writer.
     pub(crate) committed_is_unwritten: bool,
 }
 
 impl GroupState {
-    /// The only index that may be appended next; `None` when any may.
+    /// Returns the index that must be appended next, or `None` if any index is allowed.
     pub(crate) fn next(&self) -> Option<u64> {
-        self.has_began
+        self.has_started
             .then_some(self.first + self.slots.len() as u64)
     }
 
-    /// Position of the first entry that is kept.
+    /// Returns the position of the first retained entry.
     pub(crate) fn first_entry(&self) -> Option<Position> {
         self.position(self.first)
     }
 
-    /// Position of the last entry that is kept.
+    /// Returns the position of the last retained entry.
     pub(crate) fn last_entry(&self) -> Option<Position> {
         self.position(self.next()?.checked_sub(1)?)
     }
 
-    /// Position of the last entry, or of the purge point when there is none after it.
+    /// Returns the position of the last entry, or of the purge point if no entry follows it.
     pub(crate) fn last(&self) -> Option<Position> {
         self.last_entry().or(self.purged)
     }
@@ -118,7 +118,7 @@ impl GroupState {
     }
 
     /// Adds an entry that is not on disk yet; the caller has checked its index against [`Self::next`].
-    pub(crate) fn push(&mut self, entry: &Entry) {
+    pub(crate) fn push(&mut self, entry: &GroupLogEntry) {
         let location = Location {
             segment: SegmentId(0),
             offset: NOT_ON_DISK,
@@ -141,7 +141,7 @@ impl GroupState {
             self.first = index;
             self.leaders.clear();
         }
-        self.has_began = true;
+        self.has_started = true;
         let is_same_leader = self
             .leaders
             .back()
@@ -153,7 +153,7 @@ impl GroupState {
                 node: position.node,
             });
         }
-        self.slots.push_back(Slot {
+        self.slots.push_back(EntrySlot {
             location,
             truncations: self.truncations,
             tag,
@@ -176,12 +176,12 @@ impl GroupState {
         self.leaders.retain(|run| run.first < first_removed.0);
     }
 
-    /// Recovery has not read the segments that are gone, so what a record removes may begin before the first entry that
-    /// is known. The entries that replace it begin where the removal does.
+    /// Handles a truncation during recovery that begins before the first known entry, in a segment that was already
+    /// removed. The replacing entries start at the truncation point.
     pub(crate) fn start_below(&mut self, first_removed: LogIndex) {
         let after_purged = self.purged.map_or(0, |purged| purged.index.0 + 1);
         let first = first_removed.0.max(after_purged);
-        if self.has_began && first < self.first {
+        if self.has_started && first < self.first {
             self.truncations += 1;
             self.slots.clear();
             self.leaders.clear();
@@ -217,14 +217,14 @@ impl GroupState {
                 self.leaders.pop_front();
             }
         }
-        self.has_began = true;
+        self.has_started = true;
         self.purged = Some(upto);
     }
 
-    /// Removes all but what keeps elections safe: the vote, and how far the log had come.
+    /// Removes everything except the vote and the last position, which keep elections safe.
     pub(crate) fn forget(&mut self, last: Position) {
         *self = Self {
-            // Entries that are being written now are not those that may come later.
+            // In-flight writes must not be mistaken for entries appended later.
             truncations: self.truncations + 1,
             vote: self.vote,
             forgotten: self.forgotten.max(Some(last)),
@@ -235,10 +235,10 @@ impl GroupState {
     /// Starts the log of a group whose earlier entries were in segments that are gone.
     pub(crate) fn start_at(&mut self, next: LogIndex) {
         self.first = next.0;
-        self.has_began = true;
+        self.has_started = true;
     }
 
-    /// Notes where the writer has put an entry, unless the entry is gone meanwhile.
+    /// Records the disk location of an entry, unless the entry has since been removed.
     pub(crate) fn locate(&mut self, index: LogIndex, truncations: u32, location: Location) {
         let Some(offset) = index.0.checked_sub(self.first) else {
             return;
@@ -250,7 +250,7 @@ impl GroupState {
         }
     }
 
-    /// Lets go of the oldest payloads over the limit; those not on disk stay.
+    /// Evicts the oldest payloads until the cache is within the limit. Payloads that are not yet on disk stay.
     pub(crate) fn shrink_cache(&mut self, bytes_max: u64) {
         while self.cache_bytes > bytes_max {
             let oldest = self.slots.len() - self.cache.len();
@@ -272,14 +272,14 @@ impl GroupState {
         self.cache_bytes = 0;
     }
 
-    /// True when every kept entry from the index on is in memory.
+    /// Returns true if every retained entry from the index on is in memory.
     pub(crate) fn is_cached_from(&self, index: LogIndex) -> bool {
         let cached_from = self.first + (self.slots.len() - self.cache.len()) as u64;
         index.0.max(self.first) >= cached_from
     }
 
-    /// How to have the kept entries of `[from, to)`, up to `bytes_max` but at least one.
-    pub(crate) fn sources(&self, from: LogIndex, to: LogIndex, bytes_max: u64) -> Vec<Source> {
+    /// Returns the sources of the retained entries in `[from, to)`, limited to `bytes_max` but at least one.
+    pub(crate) fn sources(&self, from: LogIndex, to: LogIndex, bytes_max: u64) -> Vec<EntrySource> {
         let mut sources = Vec::new();
         let end = to.0.min(self.first + self.slots.len() as u64);
         let uncached = self.slots.len() - self.cache.len();
@@ -294,12 +294,12 @@ impl GroupState {
                 .checked_sub(uncached)
                 .and_then(|offset| self.cache.get(offset));
             let source = match cached {
-                Some(payload) => Source::Memory(Entry {
+                Some(payload) => EntrySource::Memory(GroupLogEntry {
                     position,
                     tag: slot.tag,
                     payload: payload.clone(),
                 }),
-                None => Source::Disk(position, slot.location),
+                None => EntrySource::Disk(position, slot.location),
             };
             bytes += source.payload_bytes();
             if bytes > bytes_max && !sources.is_empty() {
@@ -315,13 +315,13 @@ impl GroupState {
 mod tests {
     use super::*;
 
-    fn entry(term: u64, index: u64) -> Entry {
+    fn entry(term: u64, index: u64) -> GroupLogEntry {
         let position = Position {
             term,
             node: NodeId(1),
             index: LogIndex(index),
         };
-        Entry {
+        GroupLogEntry {
             position,
             tag: 1,
             payload: Bytes::from(vec![0; 10]),
@@ -336,7 +336,7 @@ mod tests {
         state
     }
 
-    fn place(state: &mut GroupState, index: u64) {
+    fn mark_written(state: &mut GroupState, index: u64) {
         let location = Location {
             segment: SegmentId(1),
             offset: 32,
@@ -350,14 +350,14 @@ mod tests {
             .sources(LogIndex(0), LogIndex(u64::MAX), u64::MAX)
             .into_iter()
             .map(|source| match source {
-                Source::Memory(entry) => format!("{} ", entry.position),
-                Source::Disk(position, _) => format!("({position}) "),
+                EntrySource::Memory(entry) => format!("{} ", entry.position),
+                EntrySource::Disk(position, _) => format!("({position}) "),
             })
             .collect()
     }
 
     #[test]
-    fn truncated_entries_make_room_for_those_of_a_new_leader() {
+    fn truncated_entries_are_replaced_by_those_of_a_new_leader() {
         let mut state = state(&[(1, 1), (1, 2), (1, 3)]);
         state.truncate(LogIndex(2));
         state.push(&entry(2, 2));
@@ -366,7 +366,7 @@ mod tests {
     }
 
     #[test]
-    fn location_of_a_truncated_entry_is_not_taken_for_its_successor() {
+    fn location_of_a_truncated_entry_is_not_applied_to_its_replacement() {
         let mut state = state(&[(1, 1), (1, 2)]);
         let before = state.truncations();
         state.truncate(LogIndex(2));
@@ -385,7 +385,7 @@ mod tests {
     #[test]
     fn entries_not_on_disk_stay_in_memory() {
         let mut state = state(&[(1, 1), (1, 2), (1, 3)]);
-        place(&mut state, 1);
+        mark_written(&mut state, 1);
         state.shrink_cache(0);
         assert_eq!(printed(&state), "(1@T1-N1) 2@T1-N1 3@T1-N1 ");
         assert!(state.is_cached_from(LogIndex(2)));
@@ -393,7 +393,7 @@ mod tests {
     }
 
     #[test]
-    fn purge_keeps_what_follows_and_the_leader_of_it() {
+    fn purge_keeps_later_entries_and_their_leader() {
         let mut state = state(&[(1, 1), (1, 2), (3, 3), (3, 4)]);
         state.purge(entry(3, 3).position);
         assert_eq!(printed(&state), "4@T3-N1 ");
@@ -404,7 +404,7 @@ mod tests {
     }
 
     #[test]
-    fn purge_never_goes_back() {
+    fn purge_point_never_decreases() {
         let mut state = state(&[(1, 1), (1, 2)]);
         state.purge(entry(1, 2).position);
         state.purge(entry(1, 1).position);
@@ -412,7 +412,7 @@ mod tests {
     }
 
     #[test]
-    fn of_a_group_that_is_forgotten_the_vote_and_the_last_position_stay() {
+    fn forget_keeps_the_vote_and_the_last_position() {
         let mut state = state(&[(1, 7), (1, 8), (1, 9)]);
         let vote = Some(Vote {
             term: 1,
@@ -438,7 +438,7 @@ mod tests {
     }
 
     #[test]
-    fn read_stops_at_its_limit_but_never_returns_nothing() {
+    fn read_stops_at_its_limit_but_returns_at_least_one_entry() {
         let state = state(&[(1, 1), (1, 2), (1, 3)]);
         let check = |bytes_max, expect| {
             let sources = state.sources(LogIndex(1), LogIndex(4), bytes_max);

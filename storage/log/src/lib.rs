@@ -1,19 +1,20 @@
 //! The durable log of a node: one sequence of segments, shared by all Raft groups.
 //!
-//! Place in the flow: *replicate*. `ringtail-raft` appends entries here and answers its callers once they are durable;
-//! one write and one sync serve every group that waits. Purged segments go, or move to `kept/` where nobody
-//! archives them.
+//! Pipeline stage: *replicate*. `ringtail-raft` appends entries here and responds to its callers once they are durable.
+//! One write and one sync serve all waiting groups. Purged segments are deleted, or moved to `kept/` if they are not
+//! archived.
 //!
-//! Promises:
-//! - A callback with `Ok` means: synced to disk. Every callback is called exactly once, also when the disk fails.
-//! - After a failed write or sync nothing more is taken ([`SegmentLog::failed`]): nobody knows what is on disk.
-//!   A full disk is no failure: everyone waits until there is space ([`SegmentLog::is_full`]).
-//! - Opening returns every entry whose callback said `Ok`, or refuses. It cuts only a tail that no later record
-//!   proves to have been durable once.
-//! - A purge is durable before the first segment moves.
+//! Guarantees:
+//! - A callback with `Ok` means that the data is synced to disk. Every callback is called exactly once, even if the
+//!   disk fails.
+//! - After a failed write or sync the log rejects all writes ([`SegmentLog::failed`]), because the state of the disk is
+//!   unknown. A full disk is not a failure: writes wait until there is space ([`SegmentLog::is_full`]).
+//! - Opening either recovers every entry whose callback got `Ok`, or fails. It truncates a tail only if no later record
+//!   proves that the tail was once durable.
+//! - A purge is durable before the first segment is moved.
 //!
-//! What it does not know: what an entry means, who may write, what consensus is, and who else uses the directory (the
-//! server holds the lock).
+//! This crate does not interpret entries, authorize writers, implement consensus or lock the directory (the server
+//! holds the lock).
 
 mod active_segment;
 mod disk;
@@ -42,7 +43,7 @@ pub use fault_disk::FaultDisk;
 pub use group_log::GroupLog;
 pub use local_disk::LocalDisk;
 pub use options::LogOptions;
-pub use position::{Entry, Position, Vote};
+pub use position::{GroupLogEntry, Position, Vote};
 pub use queue::OnDurable;
 pub use recovery::{RecoveryReport, TornTail};
 pub use segment::SegmentId;

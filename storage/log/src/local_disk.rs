@@ -1,4 +1,4 @@
-//! The machine's own file system.
+//! The local file system.
 
 use std::fs::{self, File, OpenOptions};
 use std::io::{self, IoSlice};
@@ -8,10 +8,10 @@ use std::sync::Arc;
 
 use crate::disk::{Disk, DiskFile};
 
-/// Slices that one `pwritev` takes: the limit of Linux (`IOV_MAX`).
+/// The maximum number of slices per `pwritev` call on Linux (`IOV_MAX`).
 const SLICES_PER_WRITE_MAX: usize = 1024;
 
-/// The machine's own file system.
+/// A [`Disk`] backed by the local file system.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct LocalDisk;
 
@@ -27,7 +27,7 @@ impl Disk for LocalDisk {
             if !entry.file_type()?.is_file() {
                 continue;
             }
-            // A name that is not UTF-8 is none of the log's.
+            // Names that are not UTF-8 cannot belong to the log.
             if let Ok(name) = entry.file_name().into_string() {
                 names.push(name);
             }

@@ -7,15 +7,17 @@ use crate::error::LogError;
 /// Limits of the log; each has a default that suits a node.
 #[derive(Clone, Debug)]
 pub struct LogOptions {
-    /// A segment is sealed once it has reached this size, in bytes. Default 64 MiB, at most 1 GiB.
+    /// The size at which a segment is finalized, in bytes. Default 64 MiB, at most 1 GiB.
     pub segment_bytes_max: u64,
-    /// One group commit takes no further request once it holds this much, in bytes. Default 8 MiB.
+    /// The size at which a group commit stops taking further requests, in bytes. Default 8 MiB.
     pub batch_bytes_max: u64,
     /// Largest payload of one entry, in bytes. Default 32 MiB.
     pub entry_bytes_max: u64,
-    /// Recent entries held in memory for each group, in bytes. Entries not yet on disk come on top. Default 2 MiB.
+    /// The size of each group's cache of recent entries, in bytes. Entries not yet on disk may exceed it. Default 2
+    /// MiB.
     pub group_cache_bytes_max: u64,
-    /// Purged segments move to `kept/` instead of going: set while nobody archives what they hold. Default yes.
+    /// Whether purged segments are moved to `kept/` instead of deleted. Set this if their entries are not archived.
+    /// Default true.
     pub keeps_purged: bool,
     /// How long to wait before a write that found the disk full is tried again. Default 250 ms.
     pub space_retry_interval: Duration,
@@ -35,7 +37,7 @@ impl Default for LogOptions {
 }
 
 impl LogOptions {
-    /// The sum of what one segment can grow to must stay within the format's 32-bit offsets.
+    /// Checks that the maximum size of a segment fits the format's 32-bit offsets.
     pub(crate) fn validate(&self) -> Result<(), LogError> {
         let limits = [
             ("segment_bytes_max", self.segment_bytes_max),

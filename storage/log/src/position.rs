@@ -1,23 +1,23 @@
-//! Positions, votes and entries: what the log stores, free of any consensus library's types.
+//! The positions, votes and entries that the log stores, independent of any consensus library.
 
 use std::fmt;
 
 use bytes::Bytes;
 use ringtail_proto::{LogIndex, NodeId};
 
-/// Where an entry stands in its group's log, and under which leader it was proposed.
+/// The index of an entry in its group's log, and the leader that proposed it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Position {
     /// Term of the leader that proposed the entry.
     pub term: u64,
-    /// That leader.
+    /// The leader that proposed the entry.
     pub node: NodeId,
     /// Index of the entry.
     pub index: LogIndex,
 }
 
 impl Position {
-    /// Stands where a record has no position to tell.
+    /// The placeholder for records that have no position.
     pub(crate) const ZERO: Self = Self {
         term: 0,
         node: NodeId(0),
@@ -31,7 +31,7 @@ impl fmt::Display for Position {
     }
 }
 
-/// A vote of this node in one group: durable before it is answered.
+/// This node's vote in one group. It must be durable before the node responds.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Vote {
     /// Term that was voted in.
@@ -44,11 +44,11 @@ pub struct Vote {
 
 /// One entry of a group's log.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Entry {
-    /// Where it stands.
+pub struct GroupLogEntry {
+    /// The position of the entry.
     pub position: Position,
-    /// What the payload is; the log only carries it.
+    /// The type of the payload. The log does not interpret it.
     pub tag: u8,
-    /// The bytes; the log only carries them.
+    /// The payload. The log does not interpret it.
     pub payload: Bytes,
 }

@@ -1,7 +1,7 @@
 //! The queue between the groups and the writer thread.
 //!
-//! Not bounded here: what waits in it is bounded by who proposes (see `ringtail-raft`), and refusing an append would
-//! stop the group for good.
+//! The queue is unbounded: proposers limit its length (see `ringtail-raft`), and rejecting an append would stop the
+//! group permanently.
 
 use std::future::poll_fn;
 use std::task::{Poll, Waker};
@@ -10,26 +10,27 @@ use std::time::Duration;
 use parking_lot::{Condvar, Mutex};
 
 use crate::error::LogError;
-use crate::record::Record;
+use crate::record::LogRecord;
 
-/// Called exactly once: when what was asked is on disk, or when it is certain or possible that it never will be.
+/// A callback that is called exactly once: when the request is durable, or when it has failed or its outcome is
+/// unknown.
 pub type OnDurable = Box<dyn FnOnce(Result<(), LogError>) + Send>;
 
 /// Records that go to disk together and in this order.
 #[derive(Default)]
-pub(crate) struct Request {
-    pub(crate) records: Vec<Record>,
+pub(crate) struct WriteRequest {
+    pub(crate) records: Vec<LogRecord>,
     /// The group's truncation count when the request was made.
     pub(crate) truncations: u32,
     pub(crate) on_durable: Option<OnDurable>,
 }
 
-impl Request {
+impl WriteRequest {
     pub(crate) fn bytes(&self) -> u64 {
         self.records.iter().map(|record| record.len() as u64).sum()
     }
 
-    pub(crate) fn answer(self, result: Result<(), LogError>) {
+    pub(crate) fn complete(self, result: Result<(), LogError>) {
         if let Some(on_durable) = self.on_durable {
             on_durable(result);
         }
@@ -37,29 +38,29 @@ impl Request {
 }
 
 #[derive(Default)]
-pub(crate) struct Queue {
-    state: Mutex<State>,
+pub(crate) struct WriteQueue {
+    state: Mutex<QueueState>,
     changed: Condvar,
 }
 
 #[derive(Default)]
-struct State {
-    requests: Vec<Request>,
+struct QueueState {
+    requests: Vec<WriteRequest>,
     is_closed: bool,
-    /// Whoever drives the writer without a thread of its own.
+    /// The waker of the `LogDriver`, if the writer has no thread of its own.
     driver: Option<Waker>,
 }
 
-impl State {
-    /// Takes what waits; `None` once the queue is closed and empty.
-    fn take(&mut self) -> Option<Vec<Request>> {
+impl QueueState {
+    /// Takes the pending requests. Returns `None` once the queue is closed and empty.
+    fn take(&mut self) -> Option<Vec<WriteRequest>> {
         (!self.requests.is_empty() || !self.is_closed).then(|| std::mem::take(&mut self.requests))
     }
 }
 
-impl Queue {
-    /// Hands the request to the writer; gives it back when the queue is closed.
-    pub(crate) fn push(&self, request: Request) -> Result<(), Request> {
+impl WriteQueue {
+    /// Passes the request to the writer, or returns it if the queue is closed.
+    pub(crate) fn push(&self, request: WriteRequest) -> Result<(), WriteRequest> {
         let mut state = self.state.lock();
         if state.is_closed {
             return Err(request);
@@ -75,7 +76,7 @@ impl Queue {
     }
 
     /// Waits for requests and takes them all; `None` once the queue is closed and empty.
-    pub(crate) fn take(&self) -> Option<Vec<Request>> {
+    pub(crate) fn take(&self) -> Option<Vec<WriteRequest>> {
         let mut state = self.state.lock();
         while state.requests.is_empty() && !state.is_closed {
             self.changed.wait(&mut state);
@@ -83,8 +84,8 @@ impl Queue {
         state.take()
     }
 
-    /// Takes what waits, without waiting for it; `None` once the queue is closed and empty.
-    pub(crate) fn take_now(&self) -> Option<Vec<Request>> {
+    /// Takes the pending requests without blocking. Returns `None` once the queue is closed and empty.
+    pub(crate) fn take_now(&self) -> Option<Vec<WriteRequest>> {
         self.state.lock().take()
     }
 
@@ -101,7 +102,7 @@ impl Queue {
         .await;
     }
 
-    /// Waits this long, or until the queue is closed. True when it is closed.
+    /// Sleeps for `interval` or until the queue is closed. Returns true if it is closed.
     pub(crate) fn pause(&self, interval: Duration) -> bool {
         let mut state = self.state.lock();
         self.changed
@@ -109,7 +110,7 @@ impl Queue {
         state.is_closed
     }
 
-    /// Takes no more requests; those already in it are still done.
+    /// Rejects further requests. Queued requests are still processed.
     pub(crate) fn close(&self) {
         let driver = {
             let mut state = self.state.lock();

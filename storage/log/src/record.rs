@@ -1,4 +1,4 @@
-//! The bytes of one record.
+//! The encoding of one record.
 //!
 //! ```text
 //!  0 crc32c of everything after it   16 synced_up_to    28 term
@@ -6,14 +6,14 @@
 //!  6 kind    7 tag                   24 group           44 index
 //!  8 segment 12 offset                                  52 payload
 //! ```
-//! All numbers are little-endian. `segment` and `offset` say where the record itself stands, so that a stray copy is
-//! never taken for a record. `synced_up_to` is the length of the segment that was durable when the record was
-//! written: any later record proves that a bad one below that mark was once good, which is damage and not a torn tail.
+//! All numbers are little-endian. `segment` and `offset` are the record's own location, so that a stray copy is never
+//! mistaken for a record. `synced_up_to` is the durable length of the segment when the record was written. An invalid
+//! record below the `synced_up_to` of any later record was once valid, so it is corruption and not a torn tail.
 
 use bytes::Bytes;
 use ringtail_proto::{GroupId, LogIndex, NodeId};
 
-use crate::position::{Entry, Position, Vote};
+use crate::position::{GroupLogEntry, Position, Vote};
 use crate::segment::SegmentId;
 
 /// Bytes of a record before its payload.
@@ -23,26 +23,25 @@ const MARKER: [u8; 2] = 0x5254_u16.to_le_bytes();
 /// Offset of the marker within a record.
 const MARKER_AT: usize = 4;
 
-/// What a record says.
+/// The type of a record.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[repr(u8)]
 pub(crate) enum RecordKind {
     /// An entry of a group.
     Entry = 1,
-    /// Entries at and above `index` are gone.
+    /// Entries at and above `index` were truncated.
     Truncate = 2,
-    /// Entries up to the position are gone, because they are no longer needed.
+    /// Entries up to the position were purged.
     Purge = 3,
     /// This node's vote; the tag is 1 when it is committed.
     Vote = 4,
     /// The group has committed up to the position.
     Committed = 5,
-    /// What earlier segments said about a group, repeated at the head of each segment.
+    /// A group's metadata from earlier segments, repeated at the start of each segment.
     GroupHead = 6,
-    /// Nothing follows in this segment, and everything before it was durable.
-    Seal = 7,
-    /// The group has left this node, with its log at the position: of all that was said about it only that and its vote
-    /// count.
+    /// The end of the segment. All earlier data was durable when this record was written.
+    EndMarker = 7,
+    /// The group has left this node with its log at the position. Only this position and the group's vote remain valid.
     Forget = 8,
 }
 
@@ -55,16 +54,16 @@ impl RecordKind {
             4 => Self::Vote,
             5 => Self::Committed,
             6 => Self::GroupHead,
-            7 => Self::Seal,
+            7 => Self::EndMarker,
             8 => Self::Forget,
             _ => return None,
         })
     }
 }
 
-/// One record, before it has a place in a segment.
+/// A record without its location in a segment.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Record {
+pub(crate) struct LogRecord {
     pub(crate) kind: RecordKind,
     pub(crate) tag: u8,
     pub(crate) group: GroupId,
@@ -72,16 +71,16 @@ pub(crate) struct Record {
     pub(crate) payload: Bytes,
 }
 
-/// Where a record stands.
+/// The location of a record, and the durable length of its segment when it was written.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Place {
+pub(crate) struct RecordLocation {
     pub(crate) segment: SegmentId,
     pub(crate) offset: u32,
     pub(crate) synced_up_to: u32,
 }
 
-impl Record {
-    pub(crate) fn entry(group: GroupId, entry: Entry) -> Self {
+impl LogRecord {
+    pub(crate) fn entry(group: GroupId, entry: GroupLogEntry) -> Self {
         Self {
             kind: RecordKind::Entry,
             tag: entry.tag,
@@ -122,11 +121,11 @@ impl Record {
         }
     }
 
-    pub(crate) fn seal() -> Self {
-        Self::positioned(RecordKind::Seal, GroupId(0), Position::ZERO)
+    pub(crate) fn end_marker() -> Self {
+        Self::positioned(RecordKind::EndMarker, GroupId(0), Position::ZERO)
     }
 
-    /// The vote in a vote record.
+    /// Returns the vote of a vote record.
     pub(crate) fn as_vote(&self) -> Vote {
         Vote {
             term: self.position.term,
@@ -135,21 +134,21 @@ impl Record {
         }
     }
 
-    /// Bytes on disk.
+    /// Returns the size on disk in bytes.
     pub(crate) fn len(&self) -> usize {
         RECORD_HEADER_BYTES + self.payload.len()
     }
 
     /// Appends the header to `out`; the payload must follow it on disk.
-    pub(crate) fn encode_header(&self, place: Place, out: &mut Vec<u8>) {
+    pub(crate) fn encode_header(&self, location: RecordLocation, out: &mut Vec<u8>) {
         let mut header = [0_u8; RECORD_HEADER_BYTES];
         let payload_bytes =
-            u32::try_from(self.payload.len()).expect("append refuses entries over 1 GiB");
+            u32::try_from(self.payload.len()).expect("append rejects entries over 1 GiB");
         put(&mut header, 4, MARKER);
         put(&mut header, 6, [self.kind as u8, self.tag]);
-        put(&mut header, 8, place.segment.0.to_le_bytes());
-        put(&mut header, 12, place.offset.to_le_bytes());
-        put(&mut header, 16, place.synced_up_to.to_le_bytes());
+        put(&mut header, 8, location.segment.0.to_le_bytes());
+        put(&mut header, 12, location.offset.to_le_bytes());
+        put(&mut header, 16, location.synced_up_to.to_le_bytes());
         put(&mut header, 20, payload_bytes.to_le_bytes());
         put(&mut header, 24, self.group.0.to_le_bytes());
         put(&mut header, 28, self.position.term.to_le_bytes());
@@ -173,27 +172,27 @@ fn take<const N: usize>(bytes: &[u8], at: usize) -> Option<[u8; N]> {
     bytes.get(at..at + N)?.try_into().ok()
 }
 
-/// Reads the record that should stand at `offset` of the segment's bytes.
+/// Decodes the record at `offset` of the segment's bytes.
 pub(crate) fn decode(
     segment_bytes: &Bytes,
     segment: SegmentId,
     offset: usize,
-) -> Result<(Record, Place), &'static str> {
+) -> Result<(LogRecord, RecordLocation), &'static str> {
     let bytes = segment_bytes.slice(offset.min(segment_bytes.len())..);
-    decode_alone(&bytes, segment, offset)
+    decode_single(&bytes, segment, offset)
 }
 
-/// Reads the record whose bytes these are; it should stand at `offset` of its segment.
-pub(crate) fn decode_alone(
+/// Decodes the record at the start of `bytes` and checks that it belongs at `offset` of `segment`.
+pub(crate) fn decode_single(
     bytes: &Bytes,
     segment: SegmentId,
     offset: usize,
-) -> Result<(Record, Place), &'static str> {
+) -> Result<(LogRecord, RecordLocation), &'static str> {
     let short = "record is cut short";
     let crc = u32::from_le_bytes(take(bytes, 0).ok_or(short)?);
     let marker: [u8; 2] = take(bytes, MARKER_AT).ok_or(short)?;
     let [kind, tag] = take(bytes, 6).ok_or(short)?;
-    let place = Place {
+    let location = RecordLocation {
         segment: SegmentId(u32::from_le_bytes(take(bytes, 8).ok_or(short)?)),
         offset: u32::from_le_bytes(take(bytes, 12).ok_or(short)?),
         synced_up_to: u32::from_le_bytes(take(bytes, 16).ok_or(short)?),
@@ -214,21 +213,21 @@ pub(crate) fn decode_alone(
     if crc32c::crc32c(covered) != crc {
         return Err("record fails its checksum");
     }
-    if place.segment != segment || place.offset as usize != offset {
+    if location.segment != segment || location.offset as usize != offset {
         return Err("record belongs elsewhere");
     }
     let kind = RecordKind::from_byte(kind).ok_or("record has an unknown kind")?;
-    let record = Record {
+    let record = LogRecord {
         kind,
         tag,
         group,
         position,
         payload: bytes.slice(RECORD_HEADER_BYTES..RECORD_HEADER_BYTES + payload_bytes),
     };
-    Ok((record, place))
+    Ok((record, location))
 }
 
-/// The next offset at or after `from` where a record might start.
+/// Returns the next offset at or after `from` where a record might start.
 pub(crate) fn next_marker(segment_bytes: &[u8], from: usize) -> Option<usize> {
     let rest = segment_bytes.get(from + MARKER_AT..)?;
     let [low, high] = MARKER;

@@ -1,4 +1,4 @@
-//! Opening: reads every segment, cuts a provably torn tail, refuses any other damage.
+//! Log recovery, which reads every segment, truncates a provably torn tail and fails on any other damage.
 
 use std::collections::{BTreeMap, HashMap};
 use std::fmt;
@@ -14,20 +14,20 @@ use crate::disk::{Disk, DiskFile};
 use crate::error::LogError;
 use crate::group_head::GroupHead;
 use crate::group_state::{GroupState, Location};
-use crate::record::{self, Record, RecordKind};
+use crate::record::{self, LogRecord, RecordKind};
 use crate::segment::{self, SEGMENT_HEADER_BYTES, SegmentId};
 use crate::segments::{SegmentInfo, Segments, forget};
 
-/// What opening found.
+/// A summary of the recovery performed when the log was opened.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct RecoveryReport {
     /// Segments read.
     pub segments: u64,
-    /// Their bytes.
+    /// The total size of those segments in bytes.
     pub log_bytes: u64,
-    /// Entries that are kept, over all groups.
+    /// Retained entries of all groups.
     pub entries: u64,
-    /// The end of the last segment that was cut off, if any.
+    /// The tail that was truncated from the last segment, if any.
     pub torn_tail: Option<TornTail>,
 }
 
@@ -36,9 +36,9 @@ pub struct RecoveryReport {
 pub struct TornTail {
     /// The segment.
     pub segment: SegmentId,
-    /// Where it was cut, in bytes from its start.
+    /// The offset at which the segment was truncated, in bytes.
     pub offset: u64,
-    /// Bytes cut off.
+    /// The number of bytes removed.
     pub bytes: u64,
 }
 
@@ -60,22 +60,23 @@ impl fmt::Display for RecoveryReport {
     }
 }
 
-/// What opening rebuilt.
+/// The state rebuilt by recovery.
 #[derive(Default)]
-pub(crate) struct Recovered {
+pub(crate) struct RecoveredLog {
     pub(crate) groups: BTreeMap<GroupId, GroupState>,
     pub(crate) heads: BTreeMap<GroupId, GroupHead>,
     pub(crate) segments: Segments,
     pub(crate) report: RecoveryReport,
-    /// Groups whose first segments are gone, with the first index that is not: a purge must cover what is before.
+    /// For each group whose first segments were removed, the first index still on disk. A purge must cover all earlier
+    /// entries.
     unread: HashMap<GroupId, LogIndex>,
 }
 
-/// Reads all segments of the directory. Changes nothing but the last one, which loses a torn tail, gets its missing seal and
-/// is written once more where it may not be durable; and unfinished ones, which go.
-pub(crate) fn recover(disk: &dyn Disk, directory: &Path) -> Result<Recovered, LogError> {
+/// Reads all segments of the directory and deletes unfinished ones. Only the last segment is modified: a torn tail is
+/// truncated, data that may not be durable is rewritten, and a missing end marker is added.
+pub(crate) fn recover(disk: &dyn Disk, directory: &Path) -> Result<RecoveredLog, LogError> {
     let ids = list_segments(disk, directory)?;
-    let mut recovered = Recovered::default();
+    let mut recovered = RecoveredLog::default();
     let mut previous: Option<SegmentId> = None;
     for id in &ids {
         if let Some(previous) = previous
@@ -110,7 +111,7 @@ fn list_segments(disk: &dyn Disk, directory: &Path) -> Result<Vec<SegmentId>, Lo
     Ok(ids)
 }
 
-impl Recovered {
+impl RecoveredLog {
     fn read_segment(
         &mut self,
         disk: &dyn Disk,
@@ -128,18 +129,18 @@ impl Recovered {
             bytes: bytes.len() as u64,
             last_indexes: HashMap::new(),
         };
-        let (end, synced_up_to) = self.follow_records(&bytes, id, &mut info)?;
+        let (end, synced_up_to) = self.replay_records(&bytes, id, &mut info)?;
         let good_bytes = match end {
-            End::Sealed => bytes.len() as u64,
-            End::Open if !is_last => {
+            SegmentEnd::Finalized => bytes.len() as u64,
+            SegmentEnd::Open if !is_last => {
                 return Err(LogError::Corrupt {
                     segment: id,
                     offset: bytes.len() as u64,
-                    reason: "a sealed segment ends without its seal",
+                    reason: "segment has no end marker but is not the last one",
                 });
             }
-            End::Open => bytes.len() as u64,
-            End::Bad { offset, reason } => {
+            SegmentEnd::Open => bytes.len() as u64,
+            SegmentEnd::Bad { offset, reason } => {
                 let is_torn = is_last && proven_durable(&bytes, id, offset, synced_up_to) <= offset;
                 if !is_torn {
                     return Err(LogError::Corrupt {
@@ -159,8 +160,8 @@ impl Recovered {
             }
         };
         if is_last {
-            // What was read may be in the page cache only, marked as written by a sync that failed before the restart. From
-            // here on it is trusted, so it is written once more.
+            // If a sync failed before the restart, the data just read may exist only in the page cache, marked as
+            // clean. It is trusted from now on, so write it again.
             let unproven = synced_up_to.min(good_bytes as usize);
             let tail = bytes.get(unproven..good_bytes as usize).unwrap_or_default();
             file.write_all_at(&mut [IoSlice::new(tail)], unproven as u64)
@@ -168,9 +169,9 @@ impl Recovered {
             file.sync_data()
                 .map_err(|error| LogError::io("sync", &path, error))?;
         }
-        if !matches!(end, End::Sealed) {
+        if !matches!(end, SegmentEnd::Finalized) {
             let mut active = ActiveSegment::recovered(id, file, path, good_bytes);
-            active.seal()?;
+            active.finalize()?;
             info.bytes = active.bytes;
         }
         self.report.segments += 1;
@@ -179,56 +180,56 @@ impl Recovered {
         Ok(())
     }
 
-    /// How the records end, and the highest mark of what was durable among them.
-    fn follow_records(
+    /// Replays the records of a segment. Returns how they end and their highest `synced_up_to`.
+    fn replay_records(
         &mut self,
         bytes: &Bytes,
         id: SegmentId,
         info: &mut SegmentInfo,
-    ) -> Result<(End, usize), LogError> {
+    ) -> Result<(SegmentEnd, usize), LogError> {
         let mut synced_up_to = segment::check_header(bytes, id)? as usize;
         let mut offset = SEGMENT_HEADER_BYTES;
         while offset < bytes.len() {
-            let (record, place) = match record::decode(bytes, id, offset) {
+            let (record, record_location) = match record::decode(bytes, id, offset) {
                 Ok(decoded) => decoded,
-                Err(reason) => return Ok((End::Bad { offset, reason }, synced_up_to)),
+                Err(reason) => return Ok((SegmentEnd::Bad { offset, reason }, synced_up_to)),
             };
-            synced_up_to = synced_up_to.max(place.synced_up_to as usize);
+            synced_up_to = synced_up_to.max(record_location.synced_up_to as usize);
             let location = Location {
                 segment: id,
-                offset: place.offset,
+                offset: record_location.offset,
                 payload_bytes: record.payload.len() as u32,
             };
-            self.follow(&record, location, info)?;
+            self.replay_record(&record, location, info)?;
             offset += record.len();
-            if record.kind == RecordKind::Seal {
+            if record.kind == RecordKind::EndMarker {
                 if offset < bytes.len() {
                     return Err(LogError::Corrupt {
                         segment: id,
                         offset: offset as u64,
-                        reason: "bytes follow the seal",
+                        reason: "bytes follow the end marker",
                     });
                 }
-                return Ok((End::Sealed, synced_up_to));
+                return Ok((SegmentEnd::Finalized, synced_up_to));
             }
         }
         if synced_up_to > offset {
-            let reason = "segment is shorter than it was";
-            return Ok((End::Bad { offset, reason }, synced_up_to));
+            let reason = "segment is shorter than its synced length";
+            return Ok((SegmentEnd::Bad { offset, reason }, synced_up_to));
         }
-        Ok((End::Open, synced_up_to))
+        Ok((SegmentEnd::Open, synced_up_to))
     }
 
-    fn follow(
+    fn replay_record(
         &mut self,
-        record: &Record,
+        record: &LogRecord,
         location: Location,
         info: &mut SegmentInfo,
     ) -> Result<(), LogError> {
         let group = record.group;
         match record.kind {
-            RecordKind::Seal => return Ok(()),
-            RecordKind::GroupHead => return self.follow_head(record, location),
+            RecordKind::EndMarker => return Ok(()),
+            RecordKind::GroupHead => return self.replay_head(record, location),
             _ => {}
         }
         let state = self.groups.entry(group).or_default();
@@ -245,7 +246,7 @@ impl Recovered {
                     });
                 }
                 state.push_recovered(record.position, record.tag, location);
-                info.note_entry(group, found);
+                info.record_entry(group, found);
             }
             RecordKind::Truncate => {
                 if self.unread.contains_key(&group) {
@@ -262,14 +263,15 @@ impl Recovered {
                 info.last_indexes.remove(&group);
                 forget(&mut self.segments, group);
             }
-            RecordKind::GroupHead | RecordKind::Seal => {}
+            RecordKind::GroupHead | RecordKind::EndMarker => {}
         }
-        self.heads.entry(group).or_default().follow(record);
+        self.heads.entry(group).or_default().apply(record);
         Ok(())
     }
 
-    /// The first segment's heads stand for the segments that are gone; any later head repeats what was read.
-    fn follow_head(&mut self, record: &Record, location: Location) -> Result<(), LogError> {
+    /// Replays a group head. The heads in the first segment summarize the removed segments; later heads must match the
+    /// records read so far.
+    fn replay_head(&mut self, record: &LogRecord, location: Location) -> Result<(), LogError> {
         let corrupt = |reason| LogError::Corrupt {
             segment: location.segment,
             offset: u64::from(location.offset),
@@ -300,7 +302,7 @@ impl Recovered {
         Ok(())
     }
 
-    /// Entries that were in segments that are gone must have been purged.
+    /// Checks that the entries of removed segments were purged.
     fn check_unread(&mut self) -> Result<(), LogError> {
         for (group, found) in &self.unread {
             let state = self.groups.get(group);
@@ -324,23 +326,24 @@ impl Recovered {
 }
 
 /// How the records of a segment end.
-enum End {
-    /// With a seal, at the end of the file.
-    Sealed,
-    /// With a good record, at the end of the file.
+enum SegmentEnd {
+    /// With an end marker, at the end of the file.
+    Finalized,
+    /// With a valid record, at the end of the file.
     Open,
-    /// At a bad record.
+    /// At an invalid record.
     Bad { offset: usize, reason: &'static str },
 }
 
-/// How much of the segment is known to have been durable once, from the records before and after the bad one.
+/// Returns the length of the segment that is proven to have been durable by the records before and after the invalid
+/// one.
 fn proven_durable(bytes: &Bytes, id: SegmentId, bad: usize, synced_up_to: usize) -> usize {
     let mut durable = synced_up_to;
     let mut from = bad + 1;
     while let Some(candidate) = record::next_marker(bytes, from) {
         from = candidate + 1;
-        if let Ok((record, place)) = record::decode(bytes, id, candidate) {
-            durable = durable.max(place.synced_up_to as usize);
+        if let Ok((record, record_location)) = record::decode(bytes, id, candidate) {
+            durable = durable.max(record_location.synced_up_to as usize);
             from = candidate + record.len();
         }
     }
@@ -357,7 +360,7 @@ fn read_file(file: &dyn DiskFile, path: &Path) -> Result<Bytes, LogError> {
     Ok(Bytes::from(bytes))
 }
 
-/// Bytes of the files in the directory of purged segments.
+/// Returns the total size of the files in the directory of purged segments.
 pub(crate) fn kept_bytes(disk: &dyn Disk, kept_directory: &Path) -> Result<u64, LogError> {
     let names = disk
         .list_files(kept_directory)

@@ -1,11 +1,8 @@
-//! Segment files: their names and the header each starts with.
+//! The names and headers of segment files.
 //!
 //! ```text
 //! 0 magic "RTLG"   4 version   5..8 zero   8 segment   12 head_bytes   16..28 zero   28 crc32c of the 28 bytes before
-//! ```
-//! `head_bytes` is the length that was durable before the file got its name: header and group heads.
-//! These 32 bytes keep their layout in every version, so that an older binary can tell a newer segment from a
-//! damaged one.
+//! ```\n`head_bytes` is the length of the header and the group heads, which were durable before the file got its final name. These 32 bytes keep their layout in every version, so that an older binary can distinguish a newer segment from a damaged one.
 
 use std::fmt;
 
@@ -19,7 +16,7 @@ pub(crate) const SEGMENT_HEADER_BYTES: usize = 32;
 const MAGIC: [u8; 4] = *b"RTLG";
 const SUFFIX: &str = ".segment";
 
-/// Number of a segment: they follow each other without a gap, the oldest may be gone.
+/// The number of a segment. Numbers are consecutive, but the oldest segments may have been removed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct SegmentId(pub u32);
 
@@ -38,12 +35,12 @@ impl SegmentId {
         format!("{self}{SUFFIX}")
     }
 
-    /// Name while the segment is being made: it becomes a segment by a rename, with a durable header.
+    /// Returns the temporary name of a segment, which is renamed once its header is durable.
     pub(crate) fn unfinished_file_name(self) -> String {
         format!("{self}{SUFFIX}.new")
     }
 
-    /// The segment with this file name, if it is the name of one.
+    /// Parses a segment file name.
     pub(crate) fn from_file_name(name: &str) -> Option<Self> {
         let digits = name.strip_suffix(SUFFIX)?;
         let id = u32::from_str_radix(digits, 16).ok()?;
@@ -51,7 +48,7 @@ impl SegmentId {
     }
 }
 
-/// True for a file that a crash left behind while a segment was being made.
+/// Returns true for a temporary segment file left behind by a crash.
 pub(crate) fn is_unfinished(name: &str) -> bool {
     name.strip_suffix(".new")
         .is_some_and(|name| SegmentId::from_file_name(name).is_some())
@@ -105,7 +102,7 @@ pub(crate) fn check_header(bytes: &[u8], segment: SegmentId) -> Result<u32, LogE
         .and_then(|field| field.first_chunk::<4>())
         .map_or(0, |field| u32::from_le_bytes(*field));
     if header != &encode_header(segment, head_bytes) {
-        return Err(corrupt("segment header names another segment"));
+        return Err(corrupt("segment header has the id of another segment"));
     }
     Ok(head_bytes)
 }

@@ -14,52 +14,52 @@ use crate::active_segment::ActiveSegment;
 use crate::disk::Disk;
 use crate::driver::LogDriver;
 use crate::error::LogError;
-use crate::failure::Failure;
+use crate::failure::FailureLatch;
 use crate::group_log::GroupLog;
 use crate::group_state::GroupState;
 use crate::options::LogOptions;
-use crate::queue::{Queue, Request};
-use crate::record::{Record, RecordKind};
+use crate::queue::{WriteQueue, WriteRequest};
+use crate::record::{LogRecord, RecordKind};
 use crate::recovery::{self, RecoveryReport};
 use crate::segment::SegmentId;
 use crate::segments::{RetentionPlan, SegmentInfo, Segments};
-use crate::writer::Writer;
+use crate::writer::LogWriter;
 
-/// Where purged segments go, below the log's directory.
+/// The subdirectory for purged segments.
 const KEPT_DIRECTORY: &str = "kept";
 
-/// The log of a node: shared by all its groups, written by one thread.
+/// The log of a node, shared by all its groups and written by one thread.
 ///
-/// Dropping the last handle closes it: what waits is written, and the last segment is sealed.
+/// Dropping the last handle closes the log: pending requests are written, and the last segment is finalized.
 pub struct SegmentLog {
-    shared: Arc<Shared>,
+    shared: Arc<SharedLogState>,
     writer: Mutex<Option<JoinHandle<()>>>,
 }
 
-/// What the writer thread and the groups share.
+/// State shared by the writer thread and the groups.
 ///
-/// Lock order: a group before the segments before the queue; the writer holds one at a time.
-pub(crate) struct Shared {
+/// Lock order: group, segments, queue. The writer holds one lock at a time.
+pub(crate) struct SharedLogState {
     pub(crate) disk: Arc<dyn Disk>,
     pub(crate) directory: PathBuf,
     kept_directory: PathBuf,
     pub(crate) options: LogOptions,
     groups: RwLock<HashMap<GroupId, Arc<Mutex<GroupState>>>>,
     pub(crate) segments: Mutex<Segments>,
-    pub(crate) queue: Queue,
-    pub(crate) failure: Failure,
+    pub(crate) queue: WriteQueue,
+    pub(crate) failure: FailureLatch,
     pub(crate) is_full: AtomicBool,
-    /// The segment that is being written ends with the next commit, however small it is.
+    /// Makes the next commit finalize the active segment, regardless of its size.
     pub(crate) ends_segment: AtomicBool,
     log_bytes: AtomicU64,
     kept_bytes: AtomicU64,
 }
 
 impl SegmentLog {
-    /// Opens or creates the log in a directory that nobody else uses.
+    /// Opens or creates the log in a directory that no other process uses.
     ///
-    /// A torn tail is cut and reported; any other damage is refused, and nothing is changed. Blocks while it reads
-    /// the whole log.
+    /// A torn tail is truncated and reported. Any other damage is an error, and no file is changed. Blocks while it
+    /// reads the whole log.
     pub fn open(
         disk: Arc<dyn Disk>,
         directory: &Path,
@@ -77,8 +77,8 @@ impl SegmentLog {
         Ok((log, report))
     }
 
-    /// Like [`SegmentLog::open`], but without a thread: nothing is written until the driver says so. For simulators,
-    /// in which a disk takes virtual time.
+    /// Like [`SegmentLog::open`], but without a writer thread: data is written only when the driver is stepped. For
+    /// simulators, in which disk I/O takes virtual time.
     pub fn open_driven(
         disk: Arc<dyn Disk>,
         directory: &Path,
@@ -92,13 +92,13 @@ impl SegmentLog {
         Ok((log, LogDriver::new(writer), report))
     }
 
-    /// The log of one group; it comes into being with its first entry.
+    /// Returns the log of one group. It is created on disk with its first entry.
     #[must_use]
     pub fn group(self: &Arc<Self>, group: GroupId) -> GroupLog {
         GroupLog::new(self.clone(), group, self.shared.group(group))
     }
 
-    /// The groups that the log knows, in order.
+    /// Returns the ids of all groups in the log, sorted.
     #[must_use]
     pub fn groups(&self) -> Vec<GroupId> {
         let mut groups: Vec<GroupId> = self.shared.groups.read().keys().copied().collect();
@@ -106,7 +106,8 @@ impl SegmentLog {
         groups
     }
 
-    /// The error that stopped the log, if it has failed. The node must exit then: nobody knows what is on disk.
+    /// Returns the error that stopped the log, if any. The node must then exit, because the state of the disk is
+    /// unknown.
     #[must_use]
     pub fn failure(&self) -> Option<LogError> {
         self.shared.failure.get()
@@ -117,24 +118,26 @@ impl SegmentLog {
         self.shared.failure.wait()
     }
 
-    /// True while the log waits for space on a full disk, or for a file that it may open. Callers shed what they can; nothing is lost.
+    /// Returns true while the log waits for disk space or for a free file descriptor. Callers should shed load; no data
+    /// is lost.
     #[must_use]
     pub fn is_full(&self) -> bool {
         self.shared.is_full.load(Ordering::Relaxed)
     }
 
-    /// Ends the segment that is being written, so that it can leave the log once nobody needs what it holds, and returns
-    /// it: once [`Self::first_segment`] is a later one, nothing that was purged before the call is in the log.
+    /// Finalizes the active segment, so that it can be retired once its entries are purged, and returns its id. Once
+    /// [`Self::first_segment`] is greater than this id, the log holds no entry that was purged before the call.
     #[must_use]
     pub fn end_segment(&self) -> SegmentId {
         let ended = self.shared.last_segment();
         self.shared.ends_segment.store(true, Ordering::Relaxed);
-        // Without records: only the writer ends segments. A closed log needs none.
-        drop(self.shared.queue.push(Request::default()));
+        // An empty request wakes the writer, which alone finalizes segments. If the log is closed, the segment is
+        // already final.
+        drop(self.shared.queue.push(WriteRequest::default()));
         ended
     }
 
-    /// The oldest segment that is part of the log.
+    /// Returns the oldest segment of the log.
     #[must_use]
     pub fn first_segment(&self) -> SegmentId {
         let segments = self.shared.segments.lock();
@@ -156,26 +159,26 @@ impl SegmentLog {
         synced.map_err(|error| LogError::io("sync", kept, error))
     }
 
-    /// Bytes of the segments that are part of the log.
+    /// Returns the total size of the log's segments in bytes.
     #[must_use]
     pub fn log_bytes(&self) -> u64 {
         self.shared.log_bytes.load(Ordering::Relaxed)
     }
 
-    /// Bytes of the purged segments in `kept/`.
+    /// Returns the total size of the purged segments in `kept/` in bytes.
     #[must_use]
     pub fn kept_bytes(&self) -> u64 {
         self.shared.kept_bytes.load(Ordering::Relaxed)
     }
 
-    /// Writes what waits, seals the last segment and stops the writer. Later requests fail with
-    /// [`LogError::Closed`]. Blocks; does nothing the second time.
+    /// Writes pending requests, finalizes the last segment and stops the writer. Later requests fail with
+    /// [`LogError::Closed`]. Blocks; a second call does nothing.
     pub fn close(&self) {
         self.shared.queue.close();
         let Some(writer) = self.writer.lock().take() else {
             return;
         };
-        // A callback may hold the last handle; the writer cannot wait for itself, and ends anyway.
+        // A callback may hold the last handle. The writer cannot join itself, and exits anyway.
         if writer.thread().id() == thread::current().id() {
             return;
         }
@@ -185,17 +188,17 @@ impl SegmentLog {
         }
     }
 
-    pub(crate) fn shared(&self) -> &Shared {
+    pub(crate) fn shared(&self) -> &SharedLogState {
         &self.shared
     }
 }
 
-/// Reads or makes what is on disk, and a writer for it.
+/// Recovers or creates the log on disk, and creates its writer.
 fn open_shared(
     disk: Arc<dyn Disk>,
     directory: &Path,
     options: LogOptions,
-) -> Result<(Arc<Shared>, Writer, RecoveryReport), LogError> {
+) -> Result<(Arc<SharedLogState>, LogWriter, RecoveryReport), LogError> {
     options.validate()?;
     let kept_directory = directory.join(KEPT_DIRECTORY);
     disk.create_directory(&kept_directory)
@@ -220,23 +223,23 @@ fn open_shared(
         .into_iter()
         .map(|(group, state)| (group, Arc::new(Mutex::new(state))))
         .collect();
-    let shared = Arc::new(Shared {
+    let shared = Arc::new(SharedLogState {
         disk,
         directory: directory.to_owned(),
         kept_directory,
         options,
         groups: RwLock::new(groups),
         segments: Mutex::new(segments),
-        queue: Queue::default(),
-        failure: Failure::default(),
+        queue: WriteQueue::default(),
+        failure: FailureLatch::default(),
         is_full: AtomicBool::new(false),
         ends_segment: AtomicBool::new(false),
         log_bytes: AtomicU64::new(0),
         kept_bytes: AtomicU64::new(kept_bytes),
     });
     shared.measure_segments();
-    let mut writer = Writer::new(shared.clone(), active, recovered.heads);
-    // A crash may have come between a durable purge record and the end of the segments that it freed.
+    let mut writer = LogWriter::new(shared.clone(), active, recovered.heads);
+    // A crash may have occurred between a durable purge record and the removal of the segments that it freed.
     writer.retire_segments();
     Ok((shared, writer, recovered.report))
 }
@@ -247,7 +250,7 @@ impl Drop for SegmentLog {
     }
 }
 
-impl Shared {
+impl SharedLogState {
     pub(crate) fn group(&self, group: GroupId) -> Arc<Mutex<GroupState>> {
         if let Some(state) = self.groups.read().get(&group) {
             return state.clone();
@@ -255,10 +258,10 @@ impl Shared {
         self.groups.write().entry(group).or_default().clone()
     }
 
-    /// Stops the log for good, unless there only was no space while it was being closed.
+    /// Stops the log permanently. Only the first failure is logged and counted.
     pub(crate) fn fail(&self, error: &LogError) {
         if self.failure.get().is_none() {
-            tracing::error!(%error, "log has failed and takes nothing more");
+            tracing::error!(%error, "log has failed and rejects all further writes");
             metrics::counter!("ringtail_log_failures_total").increment(1);
         }
         self.failure.set(error.clone());
@@ -283,8 +286,8 @@ impl Shared {
         self.log_bytes.store(bytes, Ordering::Relaxed);
     }
 
-    /// Commit points that no append has carried to disk yet.
-    pub(crate) fn take_unwritten_committed(&self) -> Vec<Record> {
+    /// Takes the commit points that no append has written yet.
+    pub(crate) fn take_unwritten_committed(&self) -> Vec<LogRecord> {
         let groups = self.groups.read();
         let mut records = Vec::new();
         for (group, state) in groups.iter() {
@@ -293,14 +296,14 @@ impl Shared {
                 && let Some(committed) = state.committed
             {
                 state.committed_is_unwritten = false;
-                records.push(Record::positioned(RecordKind::Committed, *group, committed));
+                records.push(LogRecord::positioned(RecordKind::Committed, *group, committed));
             }
         }
         records
     }
 
-    /// Carries out the plan, oldest segment first, so that a crash in between leaves a gapless log. After an error the
-    /// rest of the plan is still to be done.
+    /// Executes the plan, oldest segment first, so that a crash leaves a log without gaps. After an error the rest of
+    /// the plan remains to be done.
     pub(crate) fn retire(&self, plan: &RetentionPlan) -> Result<(), LogError> {
         let mut ids: Vec<SegmentId> = plan.keep.iter().chain(&plan.remove).copied().collect();
         ids.sort_unstable();

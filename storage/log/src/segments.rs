@@ -1,4 +1,4 @@
-//! The segments on disk, and which of them may go.
+//! The segments on disk and their retention.
 
 use std::collections::{BTreeMap, HashMap};
 use std::fmt;
@@ -9,7 +9,7 @@ use ringtail_proto::{GroupId, LogIndex};
 use crate::disk::DiskFile;
 use crate::segment::SegmentId;
 
-/// What is known of one segment.
+/// The metadata of one segment.
 pub(crate) struct SegmentInfo {
     pub(crate) file: Arc<dyn DiskFile>,
     pub(crate) bytes: u64,
@@ -18,7 +18,7 @@ pub(crate) struct SegmentInfo {
 }
 
 impl SegmentInfo {
-    pub(crate) fn note_entry(&mut self, group: GroupId, index: LogIndex) {
+    pub(crate) fn record_entry(&mut self, group: GroupId, index: LogIndex) {
         let last = self.last_indexes.entry(group).or_insert(index);
         *last = index.max(*last);
     }
@@ -26,21 +26,22 @@ impl SegmentInfo {
 
 pub(crate) type Segments = BTreeMap<SegmentId, SegmentInfo>;
 
-/// Nobody needs what these segments hold of a group.
+/// Stops the segments from being retained for this group.
 pub(crate) fn forget(segments: &mut Segments, group: GroupId) {
     for segment in segments.values_mut() {
         segment.last_indexes.remove(&group);
     }
 }
 
-/// Which segments go: the longest prefix of sealed segments that hold no entry anyone needs.
+/// The segments to retire: the longest prefix of finalized segments that hold only purged entries.
 ///
-/// Only a prefix, because a truncation or purge of a newer segment applies to entries of an older one.
+/// Only a prefix can be retired, because a truncation or purge record in a newer segment applies to entries of older
+/// ones.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct RetentionPlan {
-    /// Moved to `kept/`: they hold entries that nobody has archived.
+    /// Segments to move to `kept/`, because their entries are not archived.
     pub(crate) keep: Vec<SegmentId>,
-    /// Removed: they hold no entry, or none that anyone needs.
+    /// Segments to delete, because they hold no entry that is still needed.
     pub(crate) remove: Vec<SegmentId>,
 }
 
@@ -52,8 +53,8 @@ impl RetentionPlan {
         purged: impl Fn(GroupId) -> Option<LogIndex>,
     ) -> Self {
         let mut plan = Self::default();
-        let sealed = segments.len().saturating_sub(1);
-        for (id, segment) in segments.iter().take(sealed) {
+        let finalized = segments.len().saturating_sub(1);
+        for (id, segment) in segments.iter().take(finalized) {
             let is_needed = segment
                 .last_indexes
                 .iter()
@@ -109,7 +110,7 @@ mod tests {
                 last_indexes: HashMap::new(),
             };
             for (group, index) in *entries {
-                info.note_entry(GroupId(*group), LogIndex(*index));
+                info.record_entry(GroupId(*group), LogIndex(*index));
             }
             segments.insert(SegmentId(id as u32), info);
         }
@@ -117,7 +118,7 @@ mod tests {
     }
 
     #[test]
-    fn only_a_prefix_of_sealed_segments_goes() {
+    fn only_a_prefix_of_finalized_segments_is_retired() {
         let check_keeping = |keeps_purged, purged: &[(u32, u64)], expect: &str| {
             let segments = segments(&[&[(1, 10), (2, 5)], &[], &[(1, 20)], &[(2, 9)], &[(1, 21)]]);
             let purged: HashMap<_, _> = purged

@@ -1,4 +1,4 @@
-//! The writer thread: one write and one sync for everything that waits, over all groups.
+//! The writer thread, which commits the pending requests of all groups with one write and one sync.
 
 use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
@@ -10,23 +10,23 @@ use crate::active_segment::ActiveSegment;
 use crate::error::LogError;
 use crate::group_head::GroupHead;
 use crate::group_state::Location;
-use crate::queue::Request;
-use crate::record::{Record, RecordKind};
-use crate::segment_log::Shared;
+use crate::queue::WriteRequest;
+use crate::record::{LogRecord, RecordKind};
+use crate::segment_log::SharedLogState;
 use crate::segments::{self, RetentionPlan, SegmentInfo};
 
-pub(crate) struct Writer {
-    pub(crate) shared: Arc<Shared>,
+pub(crate) struct LogWriter {
+    pub(crate) shared: Arc<SharedLogState>,
     active: ActiveSegment,
-    /// What is on disk of each group, in disk order: the heads of the next segment.
+    /// The on-disk metadata of each group, which becomes the heads of the next segment.
     heads: BTreeMap<GroupId, GroupHead>,
-    /// The last attempt to let segments go failed.
+    /// The last attempt to retire segments failed.
     is_retire_failing: bool,
 }
 
-impl Writer {
+impl LogWriter {
     pub(crate) fn new(
-        shared: Arc<Shared>,
+        shared: Arc<SharedLogState>,
         active: ActiveSegment,
         heads: BTreeMap<GroupId, GroupHead>,
     ) -> Self {
@@ -38,7 +38,7 @@ impl Writer {
         }
     }
 
-    /// Works until the queue is closed and empty. Every request is answered, whatever happens.
+    /// Runs until the queue is closed and empty. Every request is completed, even after a failure.
     pub(crate) fn run(mut self) {
         while let Some(requests) = self.shared.queue.take() {
             self.commit_all(requests);
@@ -47,11 +47,11 @@ impl Writer {
     }
 
     /// Commits requests in as few writes as the limits allow.
-    pub(crate) fn commit_all(&mut self, requests: Vec<Request>) {
+    pub(crate) fn commit_all(&mut self, requests: Vec<WriteRequest>) {
         let mut requests = requests.into_iter().peekable();
         while requests.peek().is_some() {
             let mut batch_bytes = 0;
-            let batch: Vec<Request> = std::iter::from_fn(|| {
+            let batch: Vec<WriteRequest> = std::iter::from_fn(|| {
                 let fits = batch_bytes < self.shared.options.batch_bytes_max;
                 let request = if fits { requests.next() } else { None }?;
                 batch_bytes += request.bytes();
@@ -62,7 +62,7 @@ impl Writer {
         }
     }
 
-    fn commit(&mut self, batch: Vec<Request>, batch_bytes: u64) {
+    fn commit(&mut self, batch: Vec<WriteRequest>, batch_bytes: u64) {
         let result = match self.shared.failure.get() {
             Some(error) => Err(error),
             None => self.write_durably(&batch, batch_bytes),
@@ -71,30 +71,30 @@ impl Writer {
             self.shared.fail(error);
         }
         for request in batch {
-            request.answer(result.clone());
+            request.complete(result.clone());
         }
         if result.is_ok()
-            && let Err(error) = self.tidy_up()
+            && let Err(error) = self.roll_and_retire()
         {
             self.shared.fail(&error);
         }
     }
 
-    fn write_durably(&mut self, batch: &[Request], batch_bytes: u64) -> Result<(), LogError> {
+    fn write_durably(&mut self, batch: &[WriteRequest], batch_bytes: u64) -> Result<(), LogError> {
         if self.active.bytes + batch_bytes > u64::from(u32::MAX) {
             self.roll()?;
         }
-        let records: Vec<&Record> = batch.iter().flat_map(|request| &request.records).collect();
-        let offsets = self.when_there_is_space(|writer| writer.active.write(&records))?;
+        let records: Vec<&LogRecord> = batch.iter().flat_map(|request| &request.records).collect();
+        let offsets = self.retry_while_full(|writer| writer.active.write(&records))?;
         self.active.sync()?;
         self.shared.count_commit(records.len(), batch_bytes);
         self.publish(batch, offsets);
         Ok(())
     }
 
-    /// Repeats what found the disk or the table of open files full until it succeeds or the log is closed. Either
-    /// undoes itself when someone makes room, and until then nothing is lost: everyone simply waits.
-    fn when_there_is_space<T>(
+    /// Retries `work` while the disk or the table of open files is full, until it succeeds or the log is closed. Both
+    /// conditions clear once resources are freed, and no data is lost while callers wait.
+    fn retry_while_full<T>(
         &mut self,
         mut work: impl FnMut(&mut Self) -> Result<T, LogError>,
     ) -> Result<T, LogError> {
@@ -115,7 +115,7 @@ impl Writer {
                 return result;
             };
             if !was_full {
-                tracing::error!(%error, "log waits for space");
+                tracing::error!(%error, "log is waiting for disk space or file descriptors");
             }
             if self
                 .shared
@@ -127,15 +127,15 @@ impl Writer {
         }
     }
 
-    /// Tells the groups where their entries are, and follows the records in disk order.
-    fn publish(&mut self, batch: &[Request], offsets: Vec<u32>) {
+    /// Reports the disk locations of entries to their groups, and applies the records to the group heads in disk order.
+    fn publish(&mut self, batch: &[WriteRequest], offsets: Vec<u32>) {
         let mut offsets = offsets.into_iter();
         let mut entries = Vec::new();
-        // Groups that are given up, each with the number of the entries before that.
+        // Forgotten groups, each with the number of entries that precede its forget record.
         let mut forgotten = HashMap::new();
         for request in batch {
             for (record, offset) in request.records.iter().zip(offsets.by_ref()) {
-                self.heads.entry(record.group).or_default().follow(record);
+                self.heads.entry(record.group).or_default().apply(record);
                 match record.kind {
                     RecordKind::Entry => entries.push((record, offset, request.truncations)),
                     RecordKind::Forget => {
@@ -169,15 +169,15 @@ impl Writer {
             for (number, (record, ..)) in entries.iter().enumerate() {
                 let forgotten = forgotten.get(&record.group);
                 if forgotten.is_none_or(|before| number >= *before) {
-                    info.note_entry(record.group, record.position.index);
+                    info.record_entry(record.group, record.position.index);
                 }
             }
             info.bytes = self.active.bytes;
         }
     }
 
-    /// What a commit may have made due: a new segment, and the end of old ones.
-    fn tidy_up(&mut self) -> Result<(), LogError> {
+    /// Starts a new segment and retires old ones, if the last commit made that necessary.
+    fn roll_and_retire(&mut self) -> Result<(), LogError> {
         let ends_segment = self.shared.ends_segment.swap(false, Ordering::Relaxed);
         if ends_segment || self.active.bytes >= self.shared.options.segment_bytes_max {
             self.roll()?;
@@ -187,9 +187,9 @@ impl Writer {
     }
 
     fn roll(&mut self) -> Result<(), LogError> {
-        self.when_there_is_space(|writer| writer.active.seal())?;
+        self.retry_while_full(|writer| writer.active.finalize())?;
         let next = self.active.id.next();
-        let active = self.when_there_is_space(|writer| {
+        let active = self.retry_while_full(|writer| {
             let shared = &writer.shared;
             ActiveSegment::create(shared.disk.as_ref(), &shared.directory, next, &writer.heads)
         })?;
@@ -209,9 +209,10 @@ impl Writer {
         Ok(())
     }
 
-    /// Lets segments go whose entries are all purged. The purge records are on disk: `heads` follows only what is.
+    /// Retires segments whose entries are all purged. The purge records are durable, because `heads` reflects only
+    /// synced records.
     ///
-    /// A segment that cannot go costs space and nothing else: it stays in the log, and the next commit tries again.
+    /// A failure only costs disk space: the segment stays in the log, and the next commit tries again.
     pub(crate) fn retire_segments(&mut self) {
         let plan = {
             let segments = self.shared.segments.lock();
@@ -226,27 +227,27 @@ impl Writer {
         let result = self.shared.retire(&plan);
         let was_failing = std::mem::replace(&mut self.is_retire_failing, result.is_err());
         match result {
-            Ok(()) => tracing::info!(%plan, "purged log segments have left the log"),
+            Ok(()) => tracing::info!(%plan, "retired purged log segments"),
             Err(error) => {
                 metrics::counter!("ringtail_log_retire_failures_total").increment(1);
-                // Once for all repetitions.
+                // Log only the first of consecutive failures.
                 if !was_failing {
-                    tracing::error!(%error, %plan, "purged log segments cannot leave the log");
+                    tracing::error!(%error, %plan, "cannot retire purged log segments");
                 }
             }
         }
     }
 
-    /// Leaves a sealed segment behind, so that every byte of it is known to have been durable.
+    /// Finalizes the last segment, so that recovery knows that all of it was durable.
     pub(crate) fn finish(mut self) {
         if self.shared.failure.get().is_some() {
             return;
         }
         let committed = self.shared.take_unwritten_committed();
         let written = self.active.write(&committed.iter().collect::<Vec<_>>());
-        if let Err(error) = written.and_then(|_| self.active.seal()) {
-            // Nothing acknowledged depends on the seal: without it the next open looks for a torn tail.
-            tracing::warn!(%error, "log segment is left without its seal");
+        if let Err(error) = written.and_then(|_| self.active.finalize()) {
+            // No acknowledged data depends on the end marker. Without it, the next open checks for a torn tail.
+            tracing::warn!(%error, "cannot write the end marker of the log segment");
         }
     }
 }

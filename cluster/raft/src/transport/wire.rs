@@ -97,7 +97,7 @@ pub(super) fn to_append(
         }
         next = next.saturating_add(1);
         let tag = u8::try_from(entry.kind).map_err(|_| malformed("an entry is of no kind"))?;
-        entries.push(convert::entry(log::Entry {
+        entries.push(convert::entry(log::GroupLogEntry {
             position: stored_position(id),
             tag,
             payload: entry.body,

@@ -170,7 +170,7 @@ async fn a_log_whose_tail_had_just_been_replaced_follows_the_rows() {
     let outdated = copy_of(&disk);
     let log = open_log(&outdated);
     let last = log.group(GROUP).last().unwrap();
-    let tail = (1..20).map(|number| ringtail_log::Entry {
+    let tail = (1..20).map(|number| ringtail_log::GroupLogEntry {
         position: ringtail_log::Position {
             index: LogIndex(last.index.0 + number),
             ..last

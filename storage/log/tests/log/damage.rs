@@ -1,4 +1,5 @@
-//! A torn tail is cut, any other damage is refused: nothing that was synced is ever missing without a word.
+//! Tests of damaged logs: a torn tail is truncated, any other damage is an error, and synced data is never lost
+//! silently.
 
 use std::path::Path;
 
@@ -7,8 +8,8 @@ use ringtail_log::{FaultDisk, LogError, SegmentId};
 
 use crate::support::*;
 
-/// A disk after a kill: one unsealed segment, every entry of group 1 in `0..20` synced on its own.
-fn killed() -> FaultDisk {
+/// Returns a disk after a kill: one unfinalized segment with entries `0..20` of group 1, each synced separately.
+fn killed_disk() -> FaultDisk {
     let disk = FaultDisk::new();
     let (log, _) = open(&disk);
     append_range(&group(&log, 1), 0..20);
@@ -17,8 +18,8 @@ fn killed() -> FaultDisk {
     killed
 }
 
-/// A disk with several sealed segments.
-fn sealed() -> FaultDisk {
+/// Returns a disk with several finalized segments.
+fn finalized_disk() -> FaultDisk {
     let disk = FaultDisk::new();
     let (log, _) = open(&disk);
     save_vote(&group(&log, 1), vote(3)).unwrap();
@@ -29,9 +30,9 @@ fn sealed() -> FaultDisk {
 }
 
 #[test]
-fn zeros_and_garbage_after_the_last_synced_record_are_cut() {
+fn zeros_and_garbage_after_the_last_synced_record_are_truncated() {
     let check = |tail: Vec<u8>| {
-        let disk = killed();
+        let disk = killed_disk();
         let path = segment_path(1);
         let mut bytes = disk.read(&path).unwrap();
         let good = bytes.len() as u64;
@@ -58,8 +59,8 @@ fn zeros_and_garbage_after_the_last_synced_record_are_cut() {
 }
 
 #[test]
-fn file_cut_anywhere_keeps_the_records_before_the_cut() {
-    let whole = killed().read(&segment_path(1)).unwrap();
+fn file_truncated_at_any_offset_keeps_the_earlier_records() {
+    let whole = killed_disk().read(&segment_path(1)).unwrap();
     let mut survivors = Vec::new();
     for cut in 32..whole.len() {
         let disk = FaultDisk::new();
@@ -77,7 +78,7 @@ fn file_cut_anywhere_keeps_the_records_before_the_cut() {
     assert_eq!(survivors.last(), Some(&19));
 }
 
-/// True when a record ends at this offset.
+/// Returns true if a record ends at this offset.
 fn is_record_end(bytes: &[u8], offset: usize) -> bool {
     let mut at = 32;
     while at < offset {
@@ -88,8 +89,8 @@ fn is_record_end(bytes: &[u8], offset: usize) -> bool {
 }
 
 #[test]
-fn every_flip_in_a_sealed_segment_is_refused() {
-    let disk = sealed();
+fn every_bit_flip_in_a_finalized_segment_is_rejected() {
+    let disk = finalized_disk();
     assert!(segments(&disk).len() > 3);
     for id in [1, 2, 3] {
         let path = segment_path(id);
@@ -97,7 +98,7 @@ fn every_flip_in_a_sealed_segment_is_refused() {
         for byte in (0..bytes).step_by(7) {
             let bit = (byte % 8) as u8;
             disk.flip_bit(&path, byte, bit).unwrap();
-            let error = refused(&disk);
+            let error = open_error(&disk);
             let is_clear = match &error {
                 LogError::Corrupt { segment, .. } => *segment == SegmentId(id),
                 LogError::NewerVersion { .. } => byte == 4,
@@ -112,14 +113,14 @@ fn every_flip_in_a_sealed_segment_is_refused() {
 }
 
 #[test]
-fn every_flip_in_the_last_segment_of_a_clean_close_is_refused() {
-    let disk = sealed();
+fn every_bit_flip_in_the_last_segment_after_a_clean_close_is_rejected() {
+    let disk = finalized_disk();
     let path = Path::new(DIRECTORY).join(segments(&disk).last().unwrap());
     let bytes = disk.read(&path).unwrap().len();
-    // The seal itself, the last record, is the one thing whose damage looks like a tear: it holds no data.
+    // Damage to the end marker, the last record, looks like a torn tail. That is harmless, because it holds no data.
     for byte in 0..bytes - 52 {
         disk.flip_bit(&path, byte, 3).unwrap();
-        let error = refused(&disk);
+        let error = open_error(&disk);
         assert!(
             matches!(
                 error,
@@ -132,8 +133,8 @@ fn every_flip_in_the_last_segment_of_a_clean_close_is_refused() {
 }
 
 #[test]
-fn flip_below_a_synced_record_of_an_unsealed_segment_is_refused() {
-    let disk = killed();
+fn bit_flip_before_a_synced_record_of_an_unfinalized_segment_is_rejected() {
+    let disk = killed_disk();
     let path = segment_path(1);
     let whole = disk.read(&path).unwrap();
     // The last record has no successor that could prove that it was durable.
@@ -143,7 +144,7 @@ fn flip_below_a_synced_record_of_an_unsealed_segment_is_refused() {
         .unwrap();
     for byte in 32..last_record {
         disk.flip_bit(&path, byte, (byte % 8) as u8).unwrap();
-        let error = refused(&disk);
+        let error = open_error(&disk);
         assert!(
             matches!(error, LogError::Corrupt { .. }),
             "byte {byte}: {error}"
@@ -153,61 +154,61 @@ fn flip_below_a_synced_record_of_an_unsealed_segment_is_refused() {
     assert_eq!(
         disk.read(&path).unwrap(),
         whole,
-        "a refused open changes nothing"
+        "a failed open changes nothing"
     );
 }
 
 #[test]
-fn damage_names_segment_and_byte() {
-    let disk = killed();
+fn corruption_error_names_segment_and_offset() {
+    let disk = killed_disk();
     disk.flip_bit(&segment_path(1), 32 + 60, 0).unwrap();
     assert_eq!(
-        refused(&disk).to_string(),
+        open_error(&disk).to_string(),
         "log segment 00000001 is damaged at byte 32: record fails its checksum"
     );
 }
 
 #[test]
-fn missing_segment_is_refused() {
-    let disk = sealed();
+fn missing_segment_is_rejected() {
+    let disk = finalized_disk();
     let bytes = disk.read(&segment_path(2)).unwrap();
-    let without = FaultDisk::new();
+    let incomplete_disk = FaultDisk::new();
     for name in segments(&disk) {
         if name != "00000002.segment" {
             let path = Path::new(DIRECTORY).join(name);
-            without.overwrite(&path, disk.read(&path).unwrap());
+            incomplete_disk.overwrite(&path, disk.read(&path).unwrap());
         }
     }
     assert_eq!(
-        refused(&without).to_string(),
+        open_error(&incomplete_disk).to_string(),
         "log segment 00000002 is missing"
     );
-    without.overwrite(&segment_path(2), bytes);
-    open(&without);
+    incomplete_disk.overwrite(&segment_path(2), bytes);
+    open(&incomplete_disk);
 }
 
 #[test]
 fn missing_first_segment_is_a_hole_unless_its_entries_were_purged() {
-    let disk = sealed();
-    let without = FaultDisk::new();
+    let disk = finalized_disk();
+    let incomplete_disk = FaultDisk::new();
     for name in segments(&disk) {
         if name != "00000001.segment" {
             let path = Path::new(DIRECTORY).join(name);
-            without.overwrite(&path, disk.read(&path).unwrap());
+            incomplete_disk.overwrite(&path, disk.read(&path).unwrap());
         }
     }
-    let error = refused(&without);
+    let error = open_error(&incomplete_disk);
     assert!(matches!(error, LogError::Hole { .. }), "{error}");
 }
 
 #[test]
-fn sealed_segment_that_lost_its_end_is_refused() {
-    let disk = sealed();
+fn truncated_finalized_segment_is_rejected() {
+    let disk = finalized_disk();
     let path = segment_path(1);
     let whole = disk.read(&path).unwrap();
     for cut in (40..whole.len()).step_by(13) {
         disk.overwrite(&path, whole[..cut].to_vec());
-        let error = refused(&disk);
+        let error = open_error(&disk);
         assert!(
             matches!(error, LogError::Corrupt { .. }),
             "cut {cut}: {error}"
@@ -216,21 +217,21 @@ fn sealed_segment_that_lost_its_end_is_refused() {
 }
 
 #[test]
-fn record_from_elsewhere_is_not_taken_for_one_of_ours() {
-    let disk = sealed();
+fn segment_under_another_name_is_rejected() {
+    let disk = finalized_disk();
     // A whole, valid segment under another name.
     let bytes = disk.read(&segment_path(2)).unwrap();
     disk.overwrite(&segment_path(1), bytes);
-    let error = refused(&disk);
+    let error = open_error(&disk);
     assert!(
-        error.to_string().contains("names another segment"),
+        error.to_string().contains("has the id of another segment"),
         "{error}"
     );
 }
 
 #[test]
-fn newer_version_is_refused_with_both_versions() {
-    let disk = sealed();
+fn newer_version_is_rejected_with_both_versions() {
+    let disk = finalized_disk();
     let path = segment_path(1);
     let mut bytes = disk.read(&path).unwrap();
     bytes[4] = 2;
@@ -238,14 +239,14 @@ fn newer_version_is_refused_with_both_versions() {
     bytes[28..32].copy_from_slice(&crc);
     disk.overwrite(&path, bytes);
     assert_eq!(
-        refused(&disk).to_string(),
+        open_error(&disk).to_string(),
         "log segment 00000001 has format version 2, this binary reads up to 1"
     );
 }
 
 #[test]
 fn segment_that_a_crash_left_unfinished_is_removed() {
-    let disk = sealed();
+    let disk = finalized_disk();
     let path = Path::new(DIRECTORY).join("00000063.segment.new");
     disk.overwrite(&path, b"half a header".to_vec());
     let (log, _) = open(&disk);
@@ -254,7 +255,7 @@ fn segment_that_a_crash_left_unfinished_is_removed() {
 }
 
 #[test]
-fn rot_under_a_running_log_is_noticed_when_read() {
+fn bit_rot_in_an_open_log_is_detected_on_read() {
     let disk = FaultDisk::new();
     let (log, _) = open(&disk);
     let one = group(&log, 1);
@@ -269,7 +270,7 @@ fn rot_under_a_running_log_is_noticed_when_read() {
 proptest! {
     #![proptest_config(ProptestConfig::with_cases(300))]
 
-    /// The tail of the last batch is torn at random: exactly the batches before it survive, or the whole batch.
+    /// After the last batch is torn at random, all earlier batches survive, followed by a prefix of the torn one.
     #[test]
     fn torn_batch_leaves_the_synced_prefix(seed in any::<u64>(), batch in 1_u64..12) {
         let disk = FaultDisk::new();

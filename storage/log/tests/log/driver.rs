@@ -1,4 +1,4 @@
-//! A log without a thread writes when its driver says so.
+//! Tests of a log that is written by a driver instead of a thread.
 
 use std::{path::Path, sync::Arc};
 

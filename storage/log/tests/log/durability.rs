@@ -1,4 +1,4 @@
-//! What a callback promised is there after any crash, and what the disk refuses is told to everyone who waits.
+//! Tests of durability: acknowledged data survives any crash, and disk errors reach every waiting caller.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -63,7 +63,7 @@ fn large_batches_take_several_vectored_writes() {
 }
 
 #[test]
-fn one_sync_serves_all_that_wait() {
+fn one_sync_serves_many_pending_appends() {
     let disk = FaultDisk::new();
     let (log, _) = open(&disk);
     let before = disk.syncs();
@@ -101,7 +101,7 @@ fn entries_can_be_read_before_they_are_durable_and_after_they_left_the_cache() {
 }
 
 #[test]
-fn vote_is_durable_when_its_callback_says_so_and_survives_new_segments() {
+fn acknowledged_vote_is_durable_and_survives_new_segments() {
     let disk = FaultDisk::new();
     let (log, _) = open(&disk);
     save_vote(&group(&log, 1), vote(7)).unwrap();
@@ -116,7 +116,7 @@ fn vote_is_durable_when_its_callback_says_so_and_survives_new_segments() {
 }
 
 #[test]
-fn commit_point_rides_on_a_later_append_and_is_never_beyond_the_log() {
+fn commit_point_is_written_with_a_later_append_and_capped_at_the_log_end() {
     let disk = FaultDisk::new();
     let (log, _) = open(&disk);
     let one = group(&log, 1);
@@ -158,7 +158,7 @@ fn truncated_entries_stay_gone_after_a_crash() {
 }
 
 #[test]
-fn append_that_would_leave_a_hole_is_refused_and_changes_nothing() {
+fn append_that_would_leave_a_hole_is_rejected_and_changes_nothing() {
     let disk = FaultDisk::new();
     let (log, _) = open(&disk);
     let one = group(&log, 1);
@@ -176,7 +176,7 @@ fn append_that_would_leave_a_hole_is_refused_and_changes_nothing() {
 }
 
 #[test]
-fn entry_over_the_limit_is_refused_with_its_size() {
+fn entry_over_the_limit_is_rejected_with_its_size() {
     let disk = FaultDisk::new();
     let options = LogOptions {
         entry_bytes_max: 100,
@@ -194,7 +194,7 @@ fn entry_over_the_limit_is_refused_with_its_size() {
 }
 
 #[test]
-fn failing_sync_stops_the_log_and_answers_everyone() {
+fn failing_sync_stops_the_log_and_fails_every_request() {
     let disk = FaultDisk::new();
     let (log, _) = open(&disk);
     append_range(&group(&log, 1), 0..3);
@@ -202,10 +202,10 @@ fn failing_sync_stops_the_log_and_answers_everyone() {
     let mut waiting = Vec::new();
     for index in 3..50 {
         let (callback, done) = waiter();
-        // Later ones may be refused at once; their callbacks are called all the same.
-        let refused = group(&log, 1).append(vec![entry(1, index)], callback);
+        // Later appends may be rejected immediately, but their callbacks are still called.
+        let submitted = group(&log, 1).append(vec![entry(1, index)], callback);
         waiting.push(done);
-        if refused.is_err() {
+        if submitted.is_err() {
             break;
         }
     }
@@ -224,7 +224,7 @@ fn failing_sync_stops_the_log_and_answers_everyone() {
 }
 
 #[test]
-fn what_a_start_finds_after_a_failed_sync_is_durable_from_then_on() {
+fn entries_recovered_after_a_failed_sync_become_durable() {
     for index in [3, 40] {
         let disk = FaultDisk::new();
         let (log, _) = open(&disk);
@@ -232,7 +232,7 @@ fn what_a_start_finds_after_a_failed_sync_is_durable_from_then_on() {
         disk.fail_and_forget_one_sync();
         append(&group(&log, 1), vec![entry(1, index)]).unwrap_err();
         log.close();
-        // Only the process was started again, so the system still has all that was written.
+        // Only the process restarted, so the page cache still holds all written data.
         let (log, _) = open(&disk);
         let held = read_all(&group(&log, 1)).len() as u64;
         assert_eq!(held, index + 1);
@@ -260,7 +260,7 @@ fn failing_write_stops_the_log() {
 }
 
 #[test]
-fn entries_lost_by_a_lying_disk_are_noticed_by_these_checks() {
+fn these_checks_detect_entries_lost_by_fake_syncs() {
     let disk = FaultDisk::new();
     let (log, _) = open(&disk);
     append_range(&group(&log, 1), 0..3);
@@ -298,7 +298,7 @@ fn failure_can_be_awaited() {
 }
 
 #[test]
-fn full_disk_makes_everyone_wait_and_loses_nothing() {
+fn full_disk_blocks_appends_and_loses_nothing() {
     let disk = FaultDisk::new();
     let (log, _) = open(&disk);
     let one = group(&log, 1);
@@ -342,7 +342,7 @@ fn full_disk_while_a_segment_ends_loses_nothing() {
 }
 
 #[test]
-fn closing_a_log_that_waits_for_space_says_so() {
+fn closing_a_log_that_waits_for_space_fails_with_no_space() {
     let disk = FaultDisk::new();
     let (log, _) = open(&disk);
     disk.set_free_bytes(Some(10));
@@ -356,7 +356,7 @@ fn closing_a_log_that_waits_for_space_says_so() {
 }
 
 #[test]
-fn log_that_may_open_no_file_waits_until_it_may() {
+fn log_waits_while_the_open_file_limit_is_reached() {
     let disk = FaultDisk::new();
     let (log, _) = open(&disk);
     let one = group(&log, 1);
@@ -377,7 +377,7 @@ fn log_that_may_open_no_file_waits_until_it_may() {
 }
 
 #[test]
-fn log_that_is_closed_refuses_with_an_answer() {
+fn append_to_a_closed_log_fails_with_closed() {
     let disk = FaultDisk::new();
     let (log, _) = open(&disk);
     log.close();
@@ -390,8 +390,8 @@ fn log_that_is_closed_refuses_with_an_answer() {
 proptest! {
     #![proptest_config(ProptestConfig::with_cases(150))]
 
-    /// Power is lost at a random moment; every acknowledged entry is there, in order, and nothing that was never
-    /// appended is. Then the survivor is used and crashed again.
+    /// After a power loss at a random moment, the log holds every acknowledged entry in order and no entry that was
+    /// never appended. The recovered log is then used and crashed again.
     #[test]
     fn acknowledged_entries_survive_power_loss(seed in any::<u64>(), lengths in prop::collection::vec(1_u64..40, 1..4)) {
         let mut disk = FaultDisk::new();

@@ -1,4 +1,4 @@
-//! The bytes of format version 1 never change.
+//! Golden tests that pin the bytes of format version 1.
 
 use std::path::Path;
 
@@ -12,10 +12,11 @@ const GOLDEN: &str = concat!(
     "/tests/golden/version-1.segment"
 );
 
-/// What a group leaves behind that has left the node twice: in the head of the second segment, and as a record there.
-const GOLDEN_LEFT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/golden/left.segment");
+/// The second segment of a group that has left the node twice: once recorded in the segment's head, and once as a
+/// record.
+const GOLDEN_FORGOTTEN: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/golden/left.segment");
 
-fn written_when_left() -> Vec<u8> {
+fn segment_with_forgotten_group() -> Vec<u8> {
     let disk = FaultDisk::new();
     let mut entries = 0..4;
     for _ in 0..2 {
@@ -30,8 +31,8 @@ fn written_when_left() -> Vec<u8> {
     disk.read(&segment_path(2)).unwrap()
 }
 
-/// Every other kind of record, in a fixed order: the second segment of a log that was closed and opened again.
-fn written() -> Vec<u8> {
+/// Returns the second segment of a log that was closed and reopened, with all other kinds of record in a fixed order.
+fn segment_with_all_record_kinds() -> Vec<u8> {
     let disk = FaultDisk::new();
     let (log, _) = open(&disk);
     save_vote(&group(&log, 1), vote(3)).unwrap();
@@ -56,19 +57,19 @@ fn written() -> Vec<u8> {
 }
 
 #[test]
-fn segment_is_written_as_ever() {
+fn written_segment_matches_the_golden_file() {
     let golden = std::fs::read(GOLDEN).unwrap();
     assert_eq!(
-        written(),
+        segment_with_all_record_kinds(),
         golden,
         "the format changed: it needs a new version byte"
     );
 }
 
 #[test]
-fn a_group_that_left_is_written_and_read_as_ever() {
-    let golden = std::fs::read(GOLDEN_LEFT).unwrap();
-    assert_eq!(written_when_left(), golden, "the format changed");
+fn forgotten_group_matches_the_golden_file() {
+    let golden = std::fs::read(GOLDEN_FORGOTTEN).unwrap();
+    assert_eq!(segment_with_forgotten_group(), golden, "the format changed");
     let disk = FaultDisk::new();
     disk.overwrite(&segment_path(2), golden);
     let (log, _) = open(&disk);

@@ -1,4 +1,4 @@
-//! The log on disks that fail when told to: what is durable stays, damage is told from a torn end.
+//! Tests of the log with injected disk faults: durable data survives, and corruption is distinguished from a torn tail.
 
 #![allow(clippy::indexing_slicing, clippy::unwrap_used)]
 

@@ -1,4 +1,4 @@
-//! Purged segments leave the log, only when that is safe, and into `kept/`.
+//! Tests of segment retention: purged segments move to `kept/`, and only when that is safe.
 
 use ringtail_log::FaultDisk;
 use ringtail_proto::LogIndex;
@@ -9,12 +9,12 @@ use crate::support::*;
 fn fill(disk: &FaultDisk, until: u64) -> std::sync::Arc<ringtail_log::SegmentLog> {
     let (log, _) = open(disk);
     append_range(&group(&log, 1), 0..until);
-    settle(&log);
+    wait_for_writer(&log);
     log
 }
 
 #[test]
-fn purged_segments_move_to_kept_and_count_there() {
+fn purged_segments_move_to_kept_and_are_counted_there() {
     let disk = FaultDisk::new();
     let log = fill(&disk, 100);
     let before = segments(&disk);
@@ -22,7 +22,7 @@ fn purged_segments_move_to_kept_and_count_there() {
     let log_bytes = log.log_bytes();
     group(&log, 1).purge(position(99)).unwrap();
     append_range(&group(&log, 1), 100..101);
-    settle(&log);
+    wait_for_writer(&log);
     assert_eq!(kept(&disk), before[..before.len() - 1]);
     assert_eq!(segments(&disk).len(), 1);
     assert!(log.log_bytes() < log_bytes);
@@ -50,9 +50,9 @@ fn purge_record_is_synced_before_any_segment_moves() {
     let before = disk.operations().len();
     group(&log, 1).purge(position(99)).unwrap();
     append_range(&group(&log, 1), 100..101);
-    settle(&log);
+    wait_for_writer(&log);
     let operations = &disk.operations()[before..];
-    // The disk calls the file by the name it was created with.
+    // The disk reports the file under the name it was created with.
     let sync = format!("sync {DIRECTORY}/{active}.new");
     let synced_at = operations.iter().position(|operation| *operation == sync);
     let moved_at = operations
@@ -81,9 +81,9 @@ fn power_loss_at_any_moment_of_a_purge_leaves_a_log_that_opens() {
     }
 }
 
-/// A new leader's entries replace some of a segment that is gone by the time the log is opened again.
+/// A new leader's entries replace entries in a segment that is retired before the log is reopened.
 #[test]
-fn a_truncation_of_entries_in_a_segment_that_left_is_understood() {
+fn truncation_of_entries_in_a_retired_segment_is_recovered() {
     let disk = FaultDisk::new();
     let (log, _) = open(&disk);
     let (one, two) = (group(&log, 1), group(&log, 2));
@@ -95,7 +95,7 @@ fn a_truncation_of_entries_in_a_segment_that_left_is_understood() {
     two.purge(position(6)).unwrap();
     one.purge(position(99)).unwrap();
     append_range(&one, 100..101);
-    settle(&log);
+    wait_for_writer(&log);
     assert_eq!(kept(&disk).len(), gone);
     assert_eq!(segments(&disk).len(), 1);
     log.close();
@@ -114,17 +114,17 @@ fn one_group_that_still_needs_a_segment_keeps_it_and_all_later_ones() {
     let before = segments(&disk);
     group(&log, 1).purge(position(99)).unwrap();
     append_range(&group(&log, 1), 100..101);
-    settle(&log);
+    wait_for_writer(&log);
     assert_eq!(segments(&disk), before);
     assert!(kept(&disk).is_empty());
     group(&log, 2).purge(position(0)).unwrap();
     append_range(&group(&log, 1), 101..102);
-    settle(&log);
+    wait_for_writer(&log);
     assert_eq!(segments(&disk).len(), 1);
 }
 
 #[test]
-fn a_group_that_is_forgotten_keeps_no_segment_and_may_begin_anew_wherever_it_likes() {
+fn forgotten_group_retains_no_segment_and_may_restart_at_any_index() {
     let disk = FaultDisk::new();
     let (log, _) = open(&disk);
     let (gone, stays) = (group(&log, 2), group(&log, 1));
@@ -135,14 +135,14 @@ fn a_group_that_is_forgotten_keeps_no_segment_and_may_begin_anew_wherever_it_lik
     let before = segments(&disk);
     stays.purge(position(99)).unwrap();
     append_range(&stays, 100..101);
-    settle(&log);
+    wait_for_writer(&log);
     assert_eq!(segments(&disk), before);
     durably(&disk, || gone.forget(Box::new(|_| ())));
-    settle(&log);
+    wait_for_writer(&log);
     assert_eq!((gone.purged(), gone.last()), (None, None));
     assert_eq!(gone.forgotten(), Some(position(29)));
     assert!(segments(&disk).len() < 3, "{:?}", segments(&disk));
-    // It may come and go again.
+    // The group may return and leave again.
     for (first, forgotten) in [(7, 29), (60, 29), (1, 62)] {
         log.close();
         let (log, _) = open(&disk);
@@ -158,13 +158,13 @@ fn a_group_that_is_forgotten_keeps_no_segment_and_may_begin_anew_wherever_it_lik
 }
 
 #[test]
-fn segments_freed_before_a_crash_leave_at_the_next_open() {
+fn segments_freed_before_a_crash_are_retired_at_the_next_open() {
     let disk = FaultDisk::new();
     let log = fill(&disk, 100);
-    // Everything but the moves: a copy of the files as they are once the purge record is durable.
+    // Copy the files as they are when the purge record is durable but no segment has moved yet.
     group(&log, 1).purge(position(99)).unwrap();
     append_range(&group(&log, 1), 100..101);
-    settle(&log);
+    wait_for_writer(&log);
     let copy = FaultDisk::new();
     for path in disk.files() {
         let back = std::path::Path::new(DIRECTORY).join(path.file_name().unwrap());
@@ -191,7 +191,7 @@ fn segments_without_entries_are_removed_not_kept() {
 }
 
 #[test]
-fn purge_beyond_the_log_starts_it_anew_after_the_purge_point() {
+fn purge_beyond_the_log_end_restarts_the_log_after_the_purge_point() {
     let disk = FaultDisk::new();
     let log = fill(&disk, 10);
     let one = group(&log, 1);
@@ -204,7 +204,7 @@ fn purge_beyond_the_log_starts_it_anew_after_the_purge_point() {
 }
 
 #[test]
-fn segments_that_cannot_move_stay_until_they_can_and_the_log_goes_on() {
+fn failed_segment_moves_are_retried_and_do_not_stop_the_log() {
     let disk = FaultDisk::new();
     let log = fill(&disk, 100);
     let before = segments(&disk);
@@ -212,18 +212,18 @@ fn segments_that_cannot_move_stay_until_they_can_and_the_log_goes_on() {
     disk.fail_moves_into(Some(&directory));
     group(&log, 1).purge(position(99)).unwrap();
     append_range(&group(&log, 1), 100..110);
-    settle(&log);
+    wait_for_writer(&log);
     assert!(log.failure().is_none());
     assert!(kept(&disk).is_empty());
     assert_holds(&group(&log, 1), 100..110);
     disk.fail_moves_into(None);
     append_range(&group(&log, 1), 110..111);
-    settle(&log);
+    wait_for_writer(&log);
     assert!(kept(&disk).starts_with(&before[..before.len() - 1]));
 }
 
 #[test]
-fn segments_that_cannot_move_do_not_keep_the_log_from_opening() {
+fn failed_segment_moves_do_not_prevent_opening() {
     let disk = FaultDisk::new();
     let log = fill(&disk, 100);
     let directory = std::path::Path::new(DIRECTORY).join("kept");
@@ -236,10 +236,10 @@ fn segments_that_cannot_move_do_not_keep_the_log_from_opening() {
 }
 
 #[test]
-fn a_truncation_of_entries_in_segments_that_are_gone_is_followed_at_the_next_open() {
+fn truncation_into_retired_segments_is_replayed_at_the_next_open() {
     let disk = FaultDisk::new();
     fill(&disk, 22).close();
-    // A new segment: its head says that 22 comes next.
+    // Opening starts a new segment, whose head records 22 as the next index.
     let (log, _) = open(&disk);
     let group_log = group(&log, 1);
     group_log.truncate_after(Some(LogIndex(20))).unwrap();
@@ -247,7 +247,7 @@ fn a_truncation_of_entries_in_segments_that_are_gone_is_followed_at_the_next_ope
     let before = segments(&disk);
     group_log.purge(position(22)).unwrap();
     append_range(&group_log, 24..25);
-    settle(&log);
+    wait_for_writer(&log);
     assert!(segments(&disk).len() < before.len(), "{before:?}");
     log.close();
     let (log, _) = open(&disk);
@@ -255,15 +255,15 @@ fn a_truncation_of_entries_in_segments_that_are_gone_is_followed_at_the_next_ope
 }
 
 #[test]
-fn a_segment_that_is_ended_goes_with_what_was_purged_and_kept_ones_can_be_deleted() {
+fn ended_segment_is_retired_after_a_purge_and_kept_segments_can_be_deleted() {
     let disk = FaultDisk::new();
     let log = fill(&disk, 3);
     let ended = log.end_segment();
-    settle(&log);
+    wait_for_writer(&log);
     assert!(log.first_segment() <= ended, "its entries are needed");
     group(&log, 1).purge(position(2)).unwrap();
     append_range(&group(&log, 1), 3..4);
-    settle(&log);
+    wait_for_writer(&log);
     assert!(log.first_segment() > ended);
     assert!(!kept(&disk).is_empty() && log.kept_bytes() > 0);
     log.remove_kept().unwrap();

@@ -1,4 +1,4 @@
-//! What the log's tests share.
+//! Helpers shared by the log's tests.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -6,7 +6,7 @@ use std::sync::mpsc::{Receiver, channel};
 
 use bytes::Bytes;
 use ringtail_log::{
-    Disk, Entry, FaultDisk, GroupLog, LogError, LogOptions, OnDurable, Position, RecoveryReport,
+    Disk, GroupLogEntry, FaultDisk, GroupLog, LogError, LogOptions, OnDurable, Position, RecoveryReport,
     SegmentLog, Vote,
 };
 use ringtail_proto::{GroupId, LogIndex, NodeId};
@@ -31,8 +31,8 @@ pub(crate) fn try_open(disk: &FaultDisk) -> Result<(Arc<SegmentLog>, RecoveryRep
     SegmentLog::open(disk, Path::new(DIRECTORY), small_options())
 }
 
-/// The error of an open that must be refused.
-pub(crate) fn refused(disk: &FaultDisk) -> LogError {
+/// Returns the error of an open that is expected to fail.
+pub(crate) fn open_error(disk: &FaultDisk) -> LogError {
     match try_open(disk) {
         Ok((_, report)) => panic!("opened: {report}"),
         Err(error) => error,
@@ -55,20 +55,20 @@ pub(crate) fn vote(term: u64) -> Vote {
     }
 }
 
-/// An entry whose payload is a function of group and index, so that a read can be checked.
-pub(crate) fn entry(group: u32, index: u64) -> Entry {
+/// Returns an entry whose payload is derived from group and index, so that reads can be verified.
+pub(crate) fn entry(group: u32, index: u64) -> GroupLogEntry {
     let length = 20 + (index * 37 + u64::from(group) * 11) % 200;
     let payload: Vec<u8> = (0..length)
         .map(|at| (at * 7 + index * 13 + u64::from(group)) as u8)
         .collect();
-    Entry {
+    GroupLogEntry {
         position: position(index),
         tag: 1,
         payload: Bytes::from(payload),
     }
 }
 
-/// A callback, and where its result arrives.
+/// Returns a callback and the receiver of its result.
 pub(crate) fn waiter() -> (OnDurable, Receiver<Result<(), LogError>>) {
     let (sender, receiver) = channel();
     let callback = Box::new(move |result| drop(sender.send(result)));
@@ -76,11 +76,11 @@ pub(crate) fn waiter() -> (OnDurable, Receiver<Result<(), LogError>>) {
 }
 
 /// Appends and waits until it is durable.
-pub(crate) fn append(log: &GroupLog, entries: Vec<Entry>) -> Result<(), LogError> {
+pub(crate) fn append(log: &GroupLog, entries: Vec<GroupLogEntry>) -> Result<(), LogError> {
     let (callback, done) = waiter();
-    let refused = log.append(entries, callback);
+    let submitted = log.append(entries, callback);
     let result = done.recv().unwrap();
-    assert!(refused.is_ok() || result.is_err());
+    assert!(submitted.is_ok() || result.is_err());
     result
 }
 
@@ -93,20 +93,20 @@ pub(crate) fn append_range(log: &GroupLog, indexes: std::ops::Range<u64>) {
 
 pub(crate) fn save_vote(log: &GroupLog, vote: Vote) -> Result<(), LogError> {
     let (callback, done) = waiter();
-    let refused = log.save_vote(vote, callback);
+    let submitted = log.save_vote(vote, callback);
     let result = done.recv().unwrap();
-    assert!(refused.is_ok() || result.is_err());
+    assert!(submitted.is_ok() || result.is_err());
     result
 }
 
-pub(crate) fn read_all(log: &GroupLog) -> Vec<Entry> {
+pub(crate) fn read_all(log: &GroupLog) -> Vec<GroupLogEntry> {
     log.read(LogIndex(0), LogIndex(u64::MAX), u64::MAX).unwrap()
 }
 
 /// Asserts that the group holds exactly the entries of the range, byte for byte.
 pub(crate) fn assert_holds(log: &GroupLog, indexes: std::ops::Range<u64>) {
     let group = log.group().0;
-    let expected: Vec<Entry> = indexes.map(|index| entry(group, index)).collect();
+    let expected: Vec<GroupLogEntry> = indexes.map(|index| entry(group, index)).collect();
     assert_eq!(read_all(log), expected);
 }
 
@@ -118,7 +118,7 @@ pub(crate) fn segment_path(id: u32) -> PathBuf {
     Path::new(DIRECTORY).join(format!("{id:08x}.segment"))
 }
 
-/// Segments in the log's directory, in order.
+/// Returns the segment files in the log's directory, sorted.
 pub(crate) fn segments(disk: &FaultDisk) -> Vec<String> {
     files_in(disk, Path::new(DIRECTORY))
 }
@@ -135,15 +135,15 @@ fn files_in(disk: &FaultDisk, directory: &Path) -> Vec<String> {
         .collect()
 }
 
-/// Returns once the writer has done everything that earlier requests made due, also what comes after their callbacks.
-pub(crate) fn settle(log: &Arc<SegmentLog>) {
-    // The second request is in a later batch than whatever came before the first.
+/// Blocks until the writer has finished all earlier requests, including the work that follows their callbacks.
+pub(crate) fn wait_for_writer(log: &Arc<SegmentLog>) {
+    // The second request is in a later batch than all requests before the first.
     for term in [1, 2] {
         save_vote(&group(log, 99), vote(term)).unwrap();
     }
 }
 
-/// Makes a request that has no callback, and waits until it is durable: in a batch of its own.
+/// Makes a request that has no callback and waits until it is durable, so that it gets its own batch.
 pub(crate) fn durably(disk: &FaultDisk, request: impl FnOnce() -> Result<(), LogError>) {
     let before = disk.syncs();
     request().unwrap();
