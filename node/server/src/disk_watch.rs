@@ -60,7 +60,7 @@ pub(crate) fn watch(
     reserve_bytes: u64,
 ) {
     jobs.call_every("disk watch", INTERVAL, move || {
-        look(&*free, &gate, reserve_bytes.max(store.wanted_bytes()));
+        look(&*free, &gate, reserve_bytes.max(store.required_bytes()));
     });
 }
 

@@ -1,4 +1,4 @@
-//! What every store must do: one suite, run against each implementation.
+//! The conformance suite that every store implementation must pass.
 
 mod checks;
 
@@ -6,31 +6,31 @@ use std::sync::Arc;
 
 use crate::CheckpointStore;
 
-/// Runs every check, each on a store of its own.
+/// Runs every check, each on a new store.
 ///
 /// # Panics
-/// When the store does not do what the traits promise.
+/// Panics if the store violates the contract of the traits.
 pub fn check_all(mut new_store: impl FnMut() -> Arc<dyn CheckpointStore>) {
     for check in checks::ALL {
         check(new_store().as_ref());
     }
 }
 
-/// Checks that what was persisted is there after the store was closed; `open` opens the same store each time.
+/// Checks that persisted rows survive closing the store. `open` must open the same store each time.
 ///
 /// # Panics
-/// When something is missing or too much.
+/// Panics if rows are missing or unexpected.
 pub fn check_reopen(mut open: impl FnMut() -> Arc<dyn CheckpointStore>) {
     checks::write_before_reopen(open().as_ref());
     checks::find_after_reopen(open().as_ref());
     checks::find_after_reopen(open().as_ref());
 }
 
-/// Checks that rows replace others wholly or not at all when the process is killed meanwhile. `open` opens the store the
-/// first time, later as it is after the kill; what was opened before is dropped only at the end.
+/// Checks that replacing rows is atomic when the process is killed. The first call of `open` opens the store, and later
+/// calls open it as it is after the kill. The first handle is dropped only at the end.
 ///
 /// # Panics
-/// When something is missing or too much.
+/// Panics if rows are missing or unexpected.
 pub fn check_replace_and_kill(mut open: impl FnMut() -> Arc<dyn CheckpointStore>) {
     let killed = open();
     let _unfinished = checks::replace_before_crash(killed.as_ref());

@@ -1,13 +1,14 @@
-//! The store on local disk: one fjall database, one keyspace for each group, another one whenever its rows are replaced.
+//! The store on local disk: one fjall database with one keyspace per group. Replacing a group's rows creates a new
+//! keyspace.
 
 mod directory;
 mod engine;
-mod forgetting;
+mod purge;
 mod full_disk;
 mod generations;
 mod group;
 mod replacement;
-mod room;
+mod compaction_space;
 
 use std::{
     path::{Path, PathBuf},
@@ -23,26 +24,26 @@ use ringtail_proto::GroupId;
 
 use crate::{CheckpointStore, DiskFreeSpace, FreeSpace, GroupReplacement, GroupStore, StoreError};
 use engine::Engine;
-use generations::{Generations, REPLICAS};
+use generations::{KeyspaceGenerations, REPLICAS};
 use group::EmbeddedGroup;
 use replacement::EmbeddedReplacement;
 
-/// How much memory and disk a store may take.
+/// Memory and disk limits of an [`EmbeddedStore`].
 #[derive(Clone)]
 pub struct EmbeddedOptions {
     /// Memory for blocks read from disk, shared by all groups. Default 32 MiB.
     pub cache_bytes: u64,
-    /// Rows of one group kept in memory before they are sorted to disk; a few of these may wait at a time.
-    /// Default 8 MiB: with 17 groups the engine's own 64 MiB would be too much.
+    /// The size of one group's memtable at which it is flushed to disk. A few memtables may be queued at a time.
+    /// Default 8 MiB, because the engine's default of 64 MiB is too much for 17 groups.
     pub memtable_bytes_max: u64,
-    /// The journals that a restart reads again; at least 64 MiB. Default 128 MiB.
+    /// The maximum size of the journals that a restart replays; at least 64 MiB. Default 128 MiB.
     pub journal_bytes_max: u64,
-    /// Threads that sort and merge in the background. Default 1: checkpoints come in rounds and nobody waits for them, and
-    /// with more of them one does nothing but ask for work while another one merges.
+    /// The number of background flush and compaction threads. Default 1: checkpoints are periodic and nothing waits for
+    /// them, and with more threads one only polls for work while another compacts.
     pub worker_threads: usize,
-    /// Room on the disk that only small batches and the metadata may use. Default 64 MiB.
+    /// Disk space that only small batches and the metadata may use. Default 64 MiB.
     pub disk_reserve_bytes: u64,
-    /// Who tells the room on the disk; the file system when absent.
+    /// The source of free space measurements. Defaults to the file system.
     pub free_space: Option<Arc<dyn FreeSpace>>,
 }
 
@@ -61,33 +62,34 @@ impl Default for EmbeddedOptions {
 
 /// The store on local disk. Dropping the last handle closes it and lets another process open it.
 pub struct EmbeddedStore {
-    shared: Arc<Shared>,
+    shared: Arc<SharedStoreState>,
 }
 
-/// What the store and its groups share.
-struct Shared {
-    me: Weak<Self>,
-    /// Opened again under its lock after the disk ran full; none once that has failed.
+/// State shared by the store and its groups.
+struct SharedStoreState {
+    weak_self: Weak<Self>,
+    /// Reopened under the write lock after the disk was full. `None` if reopening failed.
     engine: RwLock<Option<Engine>>,
     engine_path: PathBuf,
     options: EmbeddedOptions,
     free_space: Arc<dyn FreeSpace>,
-    /// Which keyspace holds a group's rows now.
-    generations: Generations,
+    /// The keyspace that currently holds each group's rows.
+    generations: KeyspaceGenerations,
     written_bytes: AtomicU64,
-    /// The disk ran full: what is committed stays in memory until the engine is open again.
+    /// The disk was full, so commits stay in memory until the engine is reopened.
     is_waiting: AtomicBool,
-    /// Failures of the engine's background work since the disk was nearly full, to which they may be due.
-    unexplained: AtomicU32,
-    /// The first failure of another kind. What the disk holds after it is unknown, so nothing more is written.
+    /// The number of background failures of the engine since the disk was last nearly full, which may have caused them.
+    unexplained_failures: AtomicU32,
+    /// The first failure not caused by a full disk. The state of the disk is unknown after it, so all writes are
+    /// rejected.
     poison: OnceLock<String>,
 }
 
 impl EmbeddedStore {
-    /// Opens the store in a directory, made when it is absent or empty.
+    /// Opens the store in a directory, creating the store if the directory is absent or empty.
     ///
     /// # Errors
-    /// When the directory holds something else, a newer or a damaged store, is in use, or cannot be written.
+    /// Fails if the directory holds other files or a newer or damaged store, is in use, or cannot be written.
     pub fn open(path: &Path, options: EmbeddedOptions) -> Result<Self, StoreError> {
         let engine_path = directory::prepare(path)?;
         let free_space = options
@@ -96,9 +98,9 @@ impl EmbeddedStore {
             .unwrap_or_else(|| Arc::new(DiskFreeSpace::new(PathBuf::from(path))));
         let engine = Engine::open(&engine_path, &options, &free_space)
             .map_err(|error| open_error(path, error))?;
-        let generations = Generations::open(path, &engine.database)?;
-        let shared = Arc::new_cyclic(|me| Shared {
-            me: me.clone(),
+        let generations = KeyspaceGenerations::open(path, &engine.database)?;
+        let shared = Arc::new_cyclic(|me| SharedStoreState {
+            weak_self: me.clone(),
             engine: RwLock::new(Some(engine)),
             engine_path,
             options,
@@ -106,7 +108,7 @@ impl EmbeddedStore {
             generations,
             written_bytes: AtomicU64::new(0),
             is_waiting: AtomicBool::new(false),
-            unexplained: AtomicU32::new(0),
+            unexplained_failures: AtomicU32::new(0),
             poison: OnceLock::new(),
         });
         Ok(Self { shared })
@@ -116,7 +118,7 @@ impl EmbeddedStore {
 impl CheckpointStore for EmbeddedStore {
     fn group(&self, group: GroupId) -> Result<Arc<dyn GroupStore>, StoreError> {
         let shared = &self.shared;
-        let generation = shared.generations.of(group);
+        let generation = shared.generations.current_generation(group);
         let made = shared.engine()?.keyspace(group, generation);
         made.map_err(|error| shared.fail_if_full(error))?;
         Ok(Arc::new(EmbeddedGroup::new(
@@ -132,11 +134,11 @@ impl CheckpointStore for EmbeddedStore {
     }
 
     fn remove_group(&self, group: GroupId) -> Result<(), StoreError> {
-        let current = self.shared.generations.of(group);
+        let current = self.shared.generations.current_generation(group);
         if self.shared.engine()?.find(group, current).is_err() {
             return Ok(());
         }
-        // A group without rows now, in a keyspace that is made when somebody needs it.
+        // Switch the group to an empty keyspace, which is created on first use.
         let next = self.shared.generations.next();
         self.shared.switch(group, next)
     }
@@ -146,8 +148,8 @@ impl CheckpointStore for EmbeddedStore {
         self.shared.persist(&engine)
     }
 
-    fn forget_removed(&self) -> Result<bool, StoreError> {
-        self.shared.forget_removed()
+    fn purge_removed(&self) -> Result<bool, StoreError> {
+        self.shared.purge_removed()
     }
 
     fn written_bytes(&self) -> u64 {
@@ -167,12 +169,12 @@ impl CheckpointStore for EmbeddedStore {
         }
     }
 
-    fn wanted_bytes(&self) -> u64 {
+    fn required_bytes(&self) -> u64 {
         let shared = &self.shared;
-        // Nobody waits here for the engine to be opened again.
+        // Do not block while the engine is being reopened.
         let engine = shared.engine.try_read();
         let engine = engine.as_ref().and_then(|engine| engine.as_ref());
-        let merges = engine.map_or(0, |engine| engine.room.wanted_bytes());
+        let merges = engine.map_or(0, |engine| engine.compaction_space.required_bytes());
         match shared.is_waiting() {
             true => merges.max(shared.options.disk_reserve_bytes),
             false => merges,
@@ -180,9 +182,9 @@ impl CheckpointStore for EmbeddedStore {
     }
 }
 
-impl Shared {
-    /// The engine, which stays open for as long as this is held. Whoever holds it must not ask again: others may wait to
-    /// close it.
+impl SharedStoreState {
+    /// Returns the engine, which stays open while the guard is held. Calling this again while holding the guard can
+    /// deadlock with a thread that waits to close the engine.
     fn engine(&self) -> Result<MappedRwLockReadGuard<'_, Engine>, StoreError> {
         let engine = RwLockReadGuard::try_map(self.engine.read(), Option::as_ref);
         engine.map_err(|_| StoreError::Poisoned {
@@ -190,7 +192,7 @@ impl Shared {
         })
     }
 
-    /// Makes another keyspace the group's rows, durably with all that was committed before, then gives up the old one.
+    /// Durably switches the group to another keyspace, persisting all earlier commits, then deletes the old keyspace.
     fn switch(&self, group: GroupId, generation: u64) -> Result<(), StoreError> {
         let engine = self.engine()?;
         self.check_durable()?;
@@ -207,14 +209,14 @@ impl Shared {
         Ok(())
     }
 
-    /// Deletes a keyspace that nobody needs. What stays after a failure is deleted at the next open.
+    /// Deletes an unused keyspace. If that fails, the next open deletes it.
     fn drop_rows(&self, group: GroupId, generation: u64) {
         let deleted = match self.engine() {
             Ok(engine) => engine.delete(group, generation).map_err(read_error),
             Err(error) => Err(error),
         };
         if let Err(error) = deleted {
-            tracing::warn!(%group, %error, "checkpoint: rows that nobody needs stay on disk");
+            tracing::warn!(%group, %error, "checkpoint: cannot delete an unused keyspace");
         }
     }
 
@@ -235,23 +237,23 @@ impl Shared {
         }
     }
 
-    /// Refuses what has to be durable on return while the engine waits for room.
+    /// Fails while the engine waits for free space, because no write can be made durable then.
     fn check_durable(&self) -> Result<(), StoreError> {
         self.check_poison()?;
         match self.is_waiting() {
-            true => Err(self.full(self.options.disk_reserve_bytes)),
+            true => Err(self.full_error(self.options.disk_reserve_bytes)),
             false => Ok(()),
         }
     }
 
-    /// Refuses large writes while the disk is nearly full, or the engine waits for room.
-    fn check_room(&self, engine: &Engine) -> Result<(), StoreError> {
+    /// Fails if the disk is nearly full or the engine waits for free space. Called before large writes.
+    fn check_free_space(&self, engine: &Engine) -> Result<(), StoreError> {
         self.check_poison()?;
         let reserve_bytes = self.options.disk_reserve_bytes;
-        let wanted_bytes = reserve_bytes.max(engine.room.wanted_bytes());
+        let required_bytes = reserve_bytes.max(engine.compaction_space.required_bytes());
         let checked = match self.is_waiting() {
-            true => Err(self.full(wanted_bytes)),
-            false => self.require(wanted_bytes),
+            true => Err(self.full_error(required_bytes)),
+            false => self.require_free_bytes(required_bytes),
         };
         if let Err(StoreError::Full { .. }) = checked {
             metrics::counter!("ringtail_checkpoint_full_total").increment(1);
@@ -259,23 +261,23 @@ impl Shared {
         checked
     }
 
-    /// Refuses what needs more room than there is.
-    fn require(&self, wanted_bytes: u64) -> Result<(), StoreError> {
+    /// Fails if less than `required_bytes` are free.
+    fn require_free_bytes(&self, required_bytes: u64) -> Result<(), StoreError> {
         let free_bytes = self.free_space.free_bytes().map_err(|error| {
             let message = format!("free space is unknown: {error}");
             StoreError::Io { message }
         })?;
-        if free_bytes < wanted_bytes {
-            self.unexplained.store(0, Ordering::Relaxed);
-            return Err(self.full(wanted_bytes));
+        if free_bytes < required_bytes {
+            self.unexplained_failures.store(0, Ordering::Relaxed);
+            return Err(self.full_error(required_bytes));
         }
         Ok(())
     }
 
-    fn full(&self, wanted_bytes: u64) -> StoreError {
+    fn full_error(&self, required_bytes: u64) -> StoreError {
         StoreError::Full {
             free_bytes: self.free_space.free_bytes().unwrap_or_default(),
-            reserve_bytes: wanted_bytes,
+            reserve_bytes: required_bytes,
         }
     }
 }
@@ -297,7 +299,7 @@ fn io_error(error: &std::io::Error) -> StoreError {
     }
 }
 
-/// The error of a failed read.
+/// Converts the error of a failed read.
 fn read_error(error: fjall::Error) -> StoreError {
     match error {
         fjall::Error::Io(error) | fjall::Error::Storage(fjall::LsmError::Io(error)) => {
@@ -309,7 +311,7 @@ fn read_error(error: fjall::Error) -> StoreError {
     }
 }
 
-/// The error of a write that failed, but not for want of room.
+/// Converts the error of a write that failed for a reason other than a full disk.
 fn write_error(error: fjall::Error) -> StoreError {
     match read_error(error) {
         StoreError::Corrupt { message } => StoreError::Poisoned { cause: message },

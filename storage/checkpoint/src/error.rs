@@ -1,16 +1,16 @@
-//! What can go wrong in a store.
+//! Errors of a checkpoint store.
 
 use std::path::PathBuf;
 
 use ringtail_proto::{ErrorKind, GroupId, RowReadError};
 
-/// An answer that a store could not give, or a change that it did not take.
+/// An error reading from or writing to a store.
 ///
-/// After an error of `commit` the batch is either wholly there or not at all. Only [`Self::is_before_the_write`] says
-/// that it certainly is not.
+/// After a failed `commit` the batch is either fully applied or not at all. It is known not to be applied only if
+/// [`Self::is_before_the_write`] returns true.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum StoreError {
-    /// The disk is full, or nearly so; nothing was written, and the store goes on when there is room.
+    /// The disk is full or nearly full. Nothing was written, and the store recovers when there is free space.
     #[error("disk is full: {free_bytes} bytes are free, {reserve_bytes} are needed")]
     Full {
         /// Bytes free on the disk.
@@ -18,28 +18,28 @@ pub enum StoreError {
         /// Bytes that have to be free.
         reserve_bytes: u64,
     },
-    /// An earlier write failed, so nothing is known about what is on disk; open the store again.
-    #[error("store takes no writes since an earlier one failed: {cause}")]
+    /// An earlier write failed, so the state of the disk is unknown. The store must be reopened.
+    #[error("store rejects writes because an earlier one failed: {cause}")]
     Poisoned {
         /// The first failure.
         cause: String,
     },
     /// The directory was written by a newer version.
-    #[error("store in {path} has format {found}, this binary knows up to {known}")]
+    #[error("store in {path} has format {found}, but this binary supports up to {known}")]
     Newer {
         /// The store's directory.
         path: PathBuf,
         /// The format found.
         found: u32,
-        /// The newest format that this binary knows.
+        /// The newest format that this binary supports.
         known: u32,
     },
-    /// The directory holds something, but no store of ours.
+    /// The directory is not empty and is not a checkpoint store.
     #[error("{path} is not a checkpoint store: {message}")]
     NotAStore {
         /// The directory.
         path: PathBuf,
-        /// What is wrong with it.
+        /// The reason the directory was rejected.
         message: String,
     },
     /// Another process has the store open.
@@ -48,10 +48,10 @@ pub enum StoreError {
         /// The store's directory.
         path: PathBuf,
     },
-    /// What was read is not what was written.
+    /// The stored data is corrupt.
     #[error("store is damaged: {message}")]
     Corrupt {
-        /// What was found.
+        /// A description of the corruption.
         message: String,
     },
     /// A name or a value over its limit; nothing was written.
@@ -62,29 +62,28 @@ pub enum StoreError {
         /// The limit.
         bytes_max: u64,
     },
-    /// The group's rows were replaced or removed after this handle on them was given out; nothing was written.
-    #[error("rows of group {group} were replaced, this handle is of the old ones")]
+    /// The group's rows were replaced or removed after this handle was created. Nothing was written.
+    #[error("rows of group {group} were replaced, so this handle is stale")]
     Replaced {
         /// The group.
         group: GroupId,
     },
-    /// A row that is to replace others cannot be one of a group's rows, or does not come in its place; nothing was
-    /// written of it.
-    #[error("row is refused: {message}")]
+    /// A replacement row has an invalid key or is out of order. It was not written.
+    #[error("invalid row: {message}")]
     BadRow {
-        /// What is wrong with it.
+        /// The reason the directory was rejected.
         message: String,
     },
-    /// The system refused to read or write.
+    /// The operating system reported an I/O error.
     #[error("store cannot be accessed: {message}")]
     Io {
-        /// What the system said.
+        /// The operating system's error message.
         message: String,
     },
 }
 
 impl StoreError {
-    /// The kind shown at interfaces.
+    /// Returns the error kind reported by the APIs.
     #[must_use]
     pub const fn kind(&self) -> ErrorKind {
         match self {
@@ -100,7 +99,7 @@ impl StoreError {
         }
     }
 
-    /// True when the batch certainly was not written and the store still takes writes.
+    /// Returns true if the batch is known not to be written and the store still accepts writes.
     #[must_use]
     pub const fn is_before_the_write(&self) -> bool {
         matches!(

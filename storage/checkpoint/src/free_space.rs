@@ -1,23 +1,23 @@
-//! How much room the disk has.
+//! Measurement of free disk space.
 
 use std::{io, path::PathBuf};
 
-/// Tells how much room the disk has; a seam, so that tests can fill a disk.
+/// A source of free space measurements. Tests implement it to simulate a full disk.
 pub trait FreeSpace: Send + Sync {
-    /// Bytes that this process may still write.
+    /// Returns the number of bytes that this process may still write.
     ///
     /// # Errors
-    /// When the system does not tell.
+    /// Fails if the operating system cannot report it.
     fn free_bytes(&self) -> io::Result<u64>;
 }
 
-/// Asks the file system that holds a directory.
+/// Measures the free space of the file system that holds a directory.
 pub struct DiskFreeSpace {
     directory: PathBuf,
 }
 
 impl DiskFreeSpace {
-    /// The file system that holds `directory`.
+    /// Creates a source for the file system that holds `directory`.
     #[must_use]
     pub const fn new(directory: PathBuf) -> Self {
         Self { directory }
@@ -26,7 +26,7 @@ impl DiskFreeSpace {
 
 impl FreeSpace for DiskFreeSpace {
     fn free_bytes(&self) -> io::Result<u64> {
-        let answer = rustix::fs::statvfs(&self.directory)?;
-        Ok(answer.f_bavail.saturating_mul(answer.f_frsize))
+        let stats = rustix::fs::statvfs(&self.directory)?;
+        Ok(stats.f_bavail.saturating_mul(stats.f_frsize))
     }
 }

@@ -1,4 +1,4 @@
-//! Changes of a group's rows that belong together.
+//! An atomic batch of changes to a group's rows.
 
 use std::collections::BTreeMap;
 
@@ -7,14 +7,14 @@ use ringtail_proto::{RowWrite, SiteGeneration};
 
 use crate::{GROUP_NAME_BYTES_MAX, GroupKey, StoreError, VALUE_BYTES_MAX};
 
-/// Changes of a group's rows, applied all or none. The last change of a row counts.
+/// Changes to a group's rows that are applied atomically. The last change to a row wins.
 #[derive(Clone, Debug, Default)]
 pub struct GroupBatch {
     changes: BTreeMap<Bytes, Option<Bytes>>,
 }
 
 impl GroupBatch {
-    /// No change.
+    /// Creates an empty batch.
     #[must_use]
     pub fn new() -> Self {
         Self::default()
@@ -30,7 +30,7 @@ impl GroupBatch {
         self.changes.insert(key.encode(), None);
     }
 
-    /// Takes a change of one of a site's rows.
+    /// Adds a change to one of a site's rows.
     pub fn write(&mut self, site: SiteGeneration, write: RowWrite) {
         let key = GroupKey::Site(site, write.row);
         match write.value {
@@ -39,32 +39,32 @@ impl GroupBatch {
         }
     }
 
-    /// The number of changed rows.
+    /// Returns the number of changed rows.
     #[must_use]
     pub fn len(&self) -> usize {
         self.changes.len()
     }
 
-    /// True when nothing changes.
+    /// Returns true if the batch has no changes.
     #[must_use]
     pub fn is_empty(&self) -> bool {
         self.changes.is_empty()
     }
 
-    /// Bytes of all new values.
+    /// Returns the total size of the new values in bytes.
     #[must_use]
     pub fn value_bytes(&self) -> u64 {
         self.changes.values().flatten().map(size).sum()
     }
 
-    /// The encoded keys and their new values, none for removal, by key.
+    /// Returns the encoded keys with their new values (`None` for a removal), sorted by key.
     pub(crate) fn into_changes(self) -> impl Iterator<Item = (Bytes, Option<Bytes>)> {
         self.changes.into_iter()
     }
 
-    /// Refuses a name over [`GROUP_NAME_BYTES_MAX`] and a value over [`VALUE_BYTES_MAX`].
+    /// Fails if a name exceeds [`GROUP_NAME_BYTES_MAX`] or a value exceeds [`VALUE_BYTES_MAX`].
     pub(crate) fn check_sizes(&self) -> Result<(), StoreError> {
-        // One byte for the kind stands in front of the name.
+        // The encoded key has one kind byte before the name.
         let names = self.changes.keys().map(|key| size(key).saturating_sub(1));
         check_size(names, GROUP_NAME_BYTES_MAX as u64)?;
         check_size(self.changes.values().flatten().map(size), VALUE_BYTES_MAX)

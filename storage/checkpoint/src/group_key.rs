@@ -1,4 +1,4 @@
-//! Names of a group's rows and their encoding, which keeps their order.
+//! Keys of a group's rows and their order-preserving encoding.
 
 use std::cmp::Ordering;
 
@@ -7,7 +7,7 @@ use ringtail_proto::{Generation, HourStart, LogIndex, SiteGeneration, SiteId, Si
 
 use crate::StoreError;
 
-/// The longest name of a row of the group itself.
+/// The maximum length of the name of a group-level row.
 pub const GROUP_NAME_BYTES_MAX: usize = 255;
 
 /// Flips the sign of an instant, so that its big-endian bytes sort like the number.
@@ -17,16 +17,16 @@ const GROUP: u8 = 1;
 const SITE: u8 = 2;
 const HOT: u8 = 3;
 const ROWS: u8 = 4;
-const PAGE: u8 = 5;
-const DAY_PAGE: u8 = 6;
-const MONTH_PAGE: u8 = 7;
+const HOUR_ROLLUP: u8 = 5;
+const DAY_ROLLUP: u8 = 6;
+const MONTH_ROLLUP: u8 = 7;
 const IDS: u8 = 8;
 const ID_FILTER: u8 = 9;
-const NOTES: u8 = 10;
+const CHANGE_RECORD: u8 = 10;
 const LINES: u8 = 11;
 
-/// Name of one row of a group. Rows sort by kind, then site and generation, then the rest: so the site rows of all
-/// sites of a group lie side by side, and so do all pages of one generation of a site.
+/// The key of one row of a group. Keys sort by kind, then by site and generation, then by the remaining fields. The
+/// site rows of all sites in a group are therefore adjacent, and so are all rollups of one site generation.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub enum GroupKey {
     /// A row of the group itself, by a short name that its owner chose.
@@ -36,13 +36,13 @@ pub enum GroupKey {
 }
 
 impl GroupKey {
-    /// A row of the group itself.
+    /// Returns the key of a group-level row.
     #[must_use]
     pub const fn named(name: &'static str) -> Self {
         Self::Group(Bytes::from_static(name.as_bytes()))
     }
 
-    /// The key's bytes: one byte for the kind, then all fields big-endian.
+    /// Encodes the key: one byte for the kind, then all fields in big-endian order.
     #[must_use]
     pub fn encode(&self) -> Bytes {
         let mut bytes = BytesMut::with_capacity(32);
@@ -58,17 +58,17 @@ impl GroupKey {
         bytes.freeze()
     }
 
-    /// Reads what [`Self::encode`] wrote.
+    /// Decodes the output of [`Self::encode`].
     ///
     /// # Errors
-    /// [`StoreError::Corrupt`] for bytes that no key has.
+    /// Returns [`StoreError::Corrupt`] if the bytes are not a valid key.
     pub fn decode(mut bytes: &[u8]) -> Result<Self, StoreError> {
-        let whole = bytes;
+        let encoded = bytes;
         let key = take_key(&mut bytes);
         match key {
             Some(key) if bytes.is_empty() => Ok(key),
             _ => Err(StoreError::Corrupt {
-                message: format!("no row has the key {whole:02x?}"),
+                message: format!("invalid row key {encoded:02x?}"),
             }),
         }
     }
@@ -101,23 +101,23 @@ impl PartialOrd for GroupKey {
     }
 }
 
-/// The byte in front of all rows of this kind.
+/// Returns the byte that prefixes all keys of this kind.
 pub(crate) const fn kind_of(row: SiteRow) -> u8 {
     match row {
         SiteRow::Site => SITE,
         SiteRow::Hot(..) => HOT,
         SiteRow::Rows(..) => ROWS,
-        SiteRow::HourRollup(..) => PAGE,
-        SiteRow::DayRollup(..) => DAY_PAGE,
-        SiteRow::MonthRollup(..) => MONTH_PAGE,
+        SiteRow::HourRollup(..) => HOUR_ROLLUP,
+        SiteRow::DayRollup(..) => DAY_ROLLUP,
+        SiteRow::MonthRollup(..) => MONTH_ROLLUP,
         SiteRow::Ids(..) => IDS,
         SiteRow::IdFilter(..) => ID_FILTER,
-        SiteRow::ChangeRecord(..) => NOTES,
+        SiteRow::ChangeRecord(..) => CHANGE_RECORD,
         SiteRow::Lines(..) => LINES,
     }
 }
 
-/// The first and the last row that a kind can have; none for a kind that sites do not have.
+/// Returns the smallest and largest row of a kind, or `None` if it is not a kind of site row.
 pub(crate) const fn bounds_of(kind: u8) -> Option<(SiteRow, SiteRow)> {
     const FIRST: HourStart = HourStart(i64::MIN);
     const LAST: HourStart = HourStart(i64::MAX);
@@ -125,12 +125,12 @@ pub(crate) const fn bounds_of(kind: u8) -> Option<(SiteRow, SiteRow)> {
         SITE => Some((SiteRow::Site, SiteRow::Site)),
         HOT => Some((SiteRow::Hot(u8::MIN), SiteRow::Hot(u8::MAX))),
         ROWS => Some((SiteRow::Rows(FIRST), SiteRow::Rows(LAST))),
-        PAGE => Some((SiteRow::HourRollup(FIRST), SiteRow::HourRollup(LAST))),
-        DAY_PAGE => Some((
+        HOUR_ROLLUP => Some((SiteRow::HourRollup(FIRST), SiteRow::HourRollup(LAST))),
+        DAY_ROLLUP => Some((
             SiteRow::DayRollup(FIRST, u32::MIN),
             SiteRow::DayRollup(LAST, u32::MAX),
         )),
-        MONTH_PAGE => Some((
+        MONTH_ROLLUP => Some((
             SiteRow::MonthRollup(FIRST, u32::MIN),
             SiteRow::MonthRollup(LAST, u32::MAX),
         )),
@@ -139,7 +139,7 @@ pub(crate) const fn bounds_of(kind: u8) -> Option<(SiteRow, SiteRow)> {
             SiteRow::Ids(LAST, LogIndex(u64::MAX)),
         )),
         ID_FILTER => Some((SiteRow::IdFilter(FIRST), SiteRow::IdFilter(LAST))),
-        NOTES => Some((
+        CHANGE_RECORD => Some((
             SiteRow::ChangeRecord(LogIndex(u64::MIN), u32::MIN),
             SiteRow::ChangeRecord(LogIndex(u64::MAX), u32::MAX),
         )),
@@ -200,12 +200,12 @@ fn take_row(kind: u8, bytes: &mut &[u8]) -> Option<SiteRow> {
         SITE => SiteRow::Site,
         HOT => SiteRow::Hot(bytes.try_get_u8().ok()?),
         ROWS => SiteRow::Rows(take_hour(bytes)?),
-        PAGE => SiteRow::HourRollup(take_hour(bytes)?),
-        DAY_PAGE => SiteRow::DayRollup(take_hour(bytes)?, bytes.try_get_u32().ok()?),
-        MONTH_PAGE => SiteRow::MonthRollup(take_hour(bytes)?, bytes.try_get_u32().ok()?),
+        HOUR_ROLLUP => SiteRow::HourRollup(take_hour(bytes)?),
+        DAY_ROLLUP => SiteRow::DayRollup(take_hour(bytes)?, bytes.try_get_u32().ok()?),
+        MONTH_ROLLUP => SiteRow::MonthRollup(take_hour(bytes)?, bytes.try_get_u32().ok()?),
         IDS => SiteRow::Ids(take_hour(bytes)?, LogIndex(bytes.try_get_u64().ok()?)),
         ID_FILTER => SiteRow::IdFilter(take_hour(bytes)?),
-        NOTES => SiteRow::ChangeRecord(
+        CHANGE_RECORD => SiteRow::ChangeRecord(
             LogIndex(bytes.try_get_u64().ok()?),
             bytes.try_get_u32().ok()?,
         ),

@@ -1,11 +1,11 @@
-//! Where derived state rests: rows of a group's sites and of the group itself, changed by atomic batches.
+//! The store for derived state: the rows of a group and its sites, changed by atomic batches.
 //!
-//! Place in the flow: *checkpoint*. A partition's duties give it one batch per site, then one [`CheckpointStore::persist`];
-//! queries and loading sites read from snapshots. Every replica keeps the rows of its groups here; all rows of a group
-//! can be sent to a peer, replaced by a peer's, or removed.
+//! Pipeline stage: *checkpoint*. A partition's maintenance job commits one batch per site, then calls
+//! [`CheckpointStore::persist`] once. Queries and sites that are loading read from snapshots. Every replica keeps the
+//! rows of its groups here. All rows of a group can be sent to a peer, replaced by a peer's rows, or removed.
 //!
-//! It deliberately knows nothing of what the rows mean: each value begins with a version byte of its owner. It neither
-//! decides when to persist nor runs anything in the background of its own, but for the wait for room on a full disk.
+//! The store does not interpret rows: each value begins with a version byte defined by its owner. It does not decide
+//! when to persist, and its only background task waits for free space on a full disk.
 
 pub mod conformance;
 mod embedded;

@@ -1,4 +1,4 @@
-//! A store in memory, for tests and simulation. It can crash like a disk.
+//! An in-memory store for tests and simulation, which can simulate a crash.
 
 use std::{
     collections::BTreeMap,
@@ -15,19 +15,19 @@ use ringtail_proto::GroupId;
 
 use crate::{
     CheckpointStore, GroupBatch, GroupKey, GroupReplacement, GroupSnapshot, GroupStore, RawRow,
-    StoreError, row_check::RowCheck,
+    StoreError, row_check::RowValidator,
 };
 
 type Rows = BTreeMap<Bytes, Bytes>;
 
-/// A store in memory. Clones share the rows, so that a "process" can be dropped and started again over them.
+/// An in-memory store. Clones share the rows, so that a simulated process can be dropped and restarted on them.
 #[derive(Clone, Default)]
 pub struct MemoryStore {
-    shared: Arc<Shared>,
+    shared: Arc<SharedMemoryState>,
 }
 
 #[derive(Default)]
-struct Shared {
+struct SharedMemoryState {
     content: Mutex<Content>,
     written_bytes: AtomicU64,
 }
@@ -36,27 +36,27 @@ struct Shared {
 struct Content {
     visible: BTreeMap<GroupId, Arc<Rows>>,
     durable: BTreeMap<GroupId, Arc<Rows>>,
-    /// Batches since the last persist, in order: a crash keeps some first part of them.
+    /// Batches since the last persist, in order. A crash keeps a prefix of them.
     unpersisted: Vec<(GroupId, GroupBatch)>,
-    /// How often a group's rows were replaced: handles on older ones take no more batches.
+    /// The number of times each group's rows were replaced. Handles on older rows reject batches.
     generations: BTreeMap<GroupId, u64>,
     failure: Option<StoreError>,
 }
 
 impl MemoryStore {
-    /// An empty store.
+    /// Creates an empty store.
     #[must_use]
     pub fn new() -> Self {
         Self::default()
     }
 
-    /// The number of batches that a crash could lose.
+    /// Returns the number of batches that a crash could lose.
     #[must_use]
     pub fn unpersisted(&self) -> usize {
         self.shared.content.lock().unpersisted.len()
     }
 
-    /// Loses power: of the batches since the last persist only the first `kept` survive.
+    /// Simulates a power loss, which only the first `kept` batches since the last persist survive.
     pub fn crash(&self, kept: usize) {
         let content = &mut *self.shared.content.lock();
         content.visible = content.durable.clone();
@@ -68,7 +68,7 @@ impl MemoryStore {
         content.failure = None;
     }
 
-    /// From now on commits and persists answer with this error; none lets them go on.
+    /// Makes later commits and persists fail with this error. `None` clears the failure.
     pub fn fail_with(&self, failure: Option<StoreError>) {
         self.shared.content.lock().failure = failure;
     }
@@ -90,7 +90,7 @@ impl CheckpointStore for MemoryStore {
             shared: self.shared.clone(),
             group,
             rows: Rows::new(),
-            check: RowCheck::default(),
+            check: RowValidator::default(),
         }))
     }
 
@@ -105,8 +105,8 @@ impl CheckpointStore for MemoryStore {
         Ok(())
     }
 
-    /// Only what is visible is kept, and what the last persist had.
-    fn forget_removed(&self) -> Result<bool, StoreError> {
+    /// The store holds only the visible and the last persisted rows, so persisting drops all removed values.
+    fn purge_removed(&self) -> Result<bool, StoreError> {
         self.persist().map(|()| true)
     }
 
@@ -156,7 +156,7 @@ fn apply(groups: &mut BTreeMap<GroupId, Arc<Rows>>, group: GroupId, batch: Group
 }
 
 struct MemoryGroup {
-    shared: Arc<Shared>,
+    shared: Arc<SharedMemoryState>,
     group: GroupId,
     generation: u64,
 }
@@ -194,17 +194,17 @@ impl GroupStore for MemoryGroup {
         Ok(())
     }
 
-    fn check_room(&self) -> Result<(), StoreError> {
+    fn check_free_space(&self) -> Result<(), StoreError> {
         self.shared.content.lock().check()
     }
 }
 
-/// Rows on their way into the place of a group's rows.
+/// Collects the rows that will replace a group's rows.
 struct MemoryReplacement {
-    shared: Arc<Shared>,
+    shared: Arc<SharedMemoryState>,
     group: GroupId,
     rows: Rows,
-    check: RowCheck,
+    check: RowValidator,
 }
 
 impl GroupReplacement for MemoryReplacement {

@@ -1,17 +1,17 @@
-//! What every row that replaces others has to be.
+//! Validation of replacement rows.
 
 use bytes::Bytes;
 
 use crate::{GROUP_NAME_BYTES_MAX, GroupKey, RawRow, StoreError, VALUE_BYTES_MAX};
 
-/// Checks rows that come one after the other.
+/// Validates a sequence of rows.
 #[derive(Debug, Default)]
-pub(crate) struct RowCheck {
+pub(crate) struct RowValidator {
     last: Option<Bytes>,
 }
 
-impl RowCheck {
-    /// Refuses keys that no row has, keys that do not ascend, and what is over a limit.
+impl RowValidator {
+    /// Fails if a key is invalid or not ascending, or if a name or value exceeds its limit.
     pub(crate) fn check(&mut self, rows: &[RawRow]) -> Result<(), StoreError> {
         for (key, value) in rows {
             if let GroupKey::Group(name) = decode(key)? {

@@ -10,7 +10,7 @@ use crate::{
     group_key::{bounds_of, kind_of},
 };
 
-/// Reads the rows of one generation of a site as of one moment; no other's rows can be reached through it.
+/// Reads the rows of one site generation from a snapshot. It gives no access to other sites or generations.
 #[derive(Clone)]
 pub struct SiteReader {
     snapshot: Arc<dyn GroupSnapshot>,
@@ -18,19 +18,19 @@ pub struct SiteReader {
 }
 
 impl SiteReader {
-    /// Reads the rows of `site` in `snapshot`.
+    /// Creates a reader for the rows of `site` in `snapshot`.
     #[must_use]
     pub fn new(snapshot: Arc<dyn GroupSnapshot>, site: SiteGeneration) -> Self {
         Self { snapshot, site }
     }
 
-    /// Whose rows these are.
+    /// Returns the site generation that this reader reads.
     #[must_use]
     pub const fn site(&self) -> SiteGeneration {
         self.site
     }
 
-    /// Rows of one kind.
+    /// Visits a range of rows of one kind.
     fn range_of_kind(
         &self,
         (from, to): (SiteRow, SiteRow),
@@ -57,7 +57,7 @@ impl RowReader for SiteReader {
         Ok(self.snapshot.get(&GroupKey::Site(self.site, row))?)
     }
 
-    /// Rows of different kinds do not lie side by side in the group, so each kind is a range of its own.
+    /// A site's rows of different kinds are not adjacent in the group, so each kind is read as a separate range.
     fn range(
         &self,
         from: SiteRow,

@@ -1,4 +1,4 @@
-//! The traits that a store of checkpoints implements.
+//! The traits that a checkpoint store implements.
 
 use std::{ops::ControlFlow, sync::Arc};
 
@@ -7,111 +7,113 @@ use ringtail_proto::GroupId;
 
 use crate::{GroupBatch, GroupKey, StoreError};
 
-/// The largest value that a store takes.
+/// The maximum size of a value in bytes.
 pub const VALUE_BYTES_MAX: u64 = 1 << 30;
 
-/// All groups' rows of one node. Calls block for as long as the disk does.
+/// The rows of all groups on one node. Calls block on disk I/O.
 pub trait CheckpointStore: Send + Sync {
-    /// The rows of one group, empty at first.
+    /// Returns a handle on the rows of one group, which are initially empty.
     ///
     /// # Errors
-    /// When the group's rows cannot be opened or made.
+    /// Fails if the group's rows cannot be opened or created.
     fn group(&self, group: GroupId) -> Result<Arc<dyn GroupStore>, StoreError>;
 
-    /// Begins to replace all rows of a group by others, which are gathered beside the old ones. Until
-    /// [`GroupReplacement::finish`] nobody sees them, and a crash or a drop leaves the old rows as they are.
+    /// Starts replacing all rows of a group. The new rows are stored next to the old ones and are invisible until
+    /// [`GroupReplacement::finish`]. A crash or dropping the replacement leaves the old rows unchanged.
     ///
     /// # Errors
-    /// When room for the new rows cannot be made.
+    /// Fails if storage for the new rows cannot be created.
     fn replace_group(&self, group: GroupId) -> Result<Box<dyn GroupReplacement>, StoreError>;
 
-    /// Removes all rows of a group, durably on return. Snapshots that were taken before keep theirs; handles that were
-    /// given out before take no more batches.
+    /// Durably removes all rows of a group. Earlier snapshots keep their rows, and earlier handles reject further
+    /// batches.
     ///
     /// # Errors
-    /// When the disk cannot be written; the rows are then all there or all gone.
+    /// Fails if the disk cannot be written. Either all rows or none are then removed.
     fn remove_group(&self, group: GroupId) -> Result<(), StoreError>;
 
     /// Makes all batches that were committed before the call durable.
     ///
     /// # Errors
-    /// A failure poisons the store: what it holds on disk is unknown until it is opened again.
+    /// A failure poisons the store: its state on disk is unknown until it is reopened.
     fn persist(&self) -> Result<(), StoreError>;
 
-    /// Rewrites files so that none holds a value any more that was removed or replaced before the call. False when somebody
-    /// still reads rows as they were then: to be called again later. It takes as long as reading and writing everything.
+    /// Rewrites files so that none holds a value that was removed or replaced before the call. Returns false if a
+    /// snapshot still references such values; call it again later. This takes as long as reading and writing the whole
+    /// store.
     ///
     /// # Errors
-    /// [`StoreError::Full`] with the room that it needs; when the disk cannot be written.
-    fn forget_removed(&self) -> Result<bool, StoreError>;
+    /// Returns [`StoreError::Full`] with the required space, or another error if the disk cannot be written.
+    fn purge_removed(&self) -> Result<bool, StoreError>;
 
-    /// Bytes of values given to the store since it was opened: the numerator of write amplification.
+    /// Returns the total size of the values written since the store was opened, for computing write amplification.
     fn written_bytes(&self) -> u64;
 
-    /// Bytes that the store takes on disk.
+    /// Returns the store's size on disk in bytes.
     fn disk_bytes(&self) -> u64;
 
-    /// Bytes that have to be free on the disk before the store goes on; 0 unless it waits for them.
-    fn wanted_bytes(&self) -> u64 {
+    /// Returns the free disk space that the store needs to continue, or 0 if it is not waiting for space.
+    fn required_bytes(&self) -> u64 {
         0
     }
 }
 
-/// An encoded [`GroupKey`] and its value, as they rest.
+/// An encoded [`GroupKey`] and its value, as stored.
 pub type RawRow = (Bytes, Bytes);
 
-/// The rows that are to take the place of a group's rows. Calls block for as long as the disk does.
+/// The rows that will replace a group's rows. Calls block on disk I/O.
 pub trait GroupReplacement: Send {
-    /// Takes rows in ascending order of their encoded keys, within a call and from call to call.
+    /// Adds rows. Their encoded keys must ascend, both within a call and across calls.
     ///
     /// # Errors
-    /// [`StoreError::BadRow`] and [`StoreError::TooLarge`] before anything of the call is written. After any error
-    /// only dropping is left.
+    /// Returns [`StoreError::BadRow`] or [`StoreError::TooLarge`] before writing any row of the call. After any error
+    /// the replacement must be dropped.
     fn put(&mut self, rows: Vec<RawRow>) -> Result<(), StoreError>;
 
-    /// Puts the new rows in the place of the old ones, atomically and durably. Handles on the old rows take no more
-    /// batches; snapshots of them stay.
+    /// Replaces the old rows with the new ones, atomically and durably. Handles on the old rows reject further batches,
+    /// but their snapshots stay valid.
     ///
     /// # Errors
-    /// When the disk cannot be written; either all old or all new rows are there at the next open.
+    /// Fails if the disk cannot be written. The next open then finds either all old or all new rows.
     fn finish(self: Box<Self>) -> Result<(), StoreError>;
 }
 
 /// The rows of one group.
 pub trait GroupStore: Send + Sync {
-    /// The group.
+    /// Returns the group id.
     fn group(&self) -> GroupId;
 
-    /// The rows as they are now, whatever is committed later. Cheap; but old versions stay on disk while it lives.
+    /// Returns a snapshot that later commits do not affect. This is cheap, but old versions stay on disk while the
+    /// snapshot exists.
     fn snapshot(&self) -> Arc<dyn GroupSnapshot>;
 
-    /// Applies all changes of the batch or none, visible at once, durable after the next [`CheckpointStore::persist`].
-    /// Batches become durable in the order in which they were committed: after a crash a later one is never there
-    /// without the earlier ones.
+    /// Applies the batch atomically. It is visible immediately and durable after the next [`CheckpointStore::persist`].
+    /// Batches become durable in commit order, so a crash never keeps a batch without the earlier ones.
     ///
     /// # Errors
-    /// See [`StoreError::is_before_the_write`]; among them [`StoreError::Replaced`] once the group's rows are others.
+    /// See [`StoreError::is_before_the_write`]. Returns [`StoreError::Replaced`] if the group's rows were replaced.
     fn commit(&self, batch: GroupBatch) -> Result<(), StoreError>;
 
-    /// Whether a batch of ordinary size would be taken now; asked before work that could not be kept.
+    /// Checks that a batch of ordinary size would be accepted now. Call this before work whose result would otherwise
+    /// be lost.
     ///
     /// # Errors
-    /// [`StoreError::Full`] or [`StoreError::Poisoned`].
-    fn check_room(&self) -> Result<(), StoreError>;
+    /// Returns [`StoreError::Full`] or [`StoreError::Poisoned`].
+    fn check_free_space(&self) -> Result<(), StoreError>;
 }
 
-/// The rows of one group at one moment.
+/// A point-in-time view of one group's rows.
 pub trait GroupSnapshot: Send + Sync {
-    /// The value of a row.
+    /// Returns the value of a row.
     ///
     /// # Errors
-    /// When the disk cannot be read or its content is damaged; never when the row is absent.
+    /// Fails if the disk cannot be read or its content is damaged. A missing row is not an error.
     fn get(&self, key: &GroupKey) -> Result<Option<Bytes>, StoreError>;
 
     /// Visits the rows `from..=to` in the order of [`GroupKey`] until `visit` breaks.
     ///
     /// # Errors
-    /// When the disk cannot be read or its content is damaged.
+    /// Fails if the disk cannot be read or its content is damaged.
     fn range(
         &self,
         from: &GroupKey,
@@ -119,10 +121,10 @@ pub trait GroupSnapshot: Send + Sync {
         visit: &mut dyn FnMut(GroupKey, Bytes) -> ControlFlow<()>,
     ) -> Result<(), StoreError>;
 
-    /// The rows after a key, or from the first on, in the order of their encoded keys: as many as `bytes_max` bytes of
-    /// keys and values hold, but at least one if there is any. Keys are not decoded.
+    /// Returns the rows after a key, or from the start, ordered by encoded key. Keys and values total at most
+    /// `bytes_max` bytes, but at least one row is returned if there is any. Keys are not decoded.
     ///
     /// # Errors
-    /// When the disk cannot be read or its content is damaged.
+    /// Fails if the disk cannot be read or its content is damaged.
     fn rows_after(&self, after: Option<&[u8]>, bytes_max: u64) -> Result<Vec<RawRow>, StoreError>;
 }

@@ -163,7 +163,7 @@ impl SiteActor {
             return Ok(Written::default());
         }
         // Asked first: rows that the store refuses cost the state in memory.
-        self.rows.check_room()?;
+        self.rows.check_free_space()?;
         let writes = self.on_state("checkpoint", |state, rows| state.checkpoint(rows))?;
         let mut written = Written {
             rows: writes.len(),

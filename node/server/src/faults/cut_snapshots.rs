@@ -27,8 +27,8 @@ impl CheckpointStore for CutSnapshots {
         self.0.persist()
     }
 
-    fn forget_removed(&self) -> Result<bool, StoreError> {
-        self.0.forget_removed()
+    fn purge_removed(&self) -> Result<bool, StoreError> {
+        self.0.purge_removed()
     }
 
     fn written_bytes(&self) -> u64 {

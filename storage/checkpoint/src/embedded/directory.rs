@@ -11,28 +11,28 @@ use std::{
 use super::io_error;
 use crate::StoreError;
 
-/// The file that says which format the directory has.
+/// The file that records the directory's format version.
 const MARKER: &str = "format";
 const MARKER_NEW: &str = "format.new";
 /// The engine's own directory.
 const ENGINE: &str = "engine";
-/// Where the engine keeps its keyspaces, a folder each.
+/// The engine's directory of keyspaces, with one subdirectory each.
 const ENGINE_KEYSPACES: &str = "keyspaces";
-/// Where a keyspace has its tables.
+/// The directory of a keyspace's tables.
 const ENGINE_TABLES: &str = "tables";
-/// The engine's file that says it was made completely; nothing was ever stored before it is there.
+/// The file that the engine writes last when it is created. No data is stored before it exists.
 const ENGINE_COMPLETE: &str = "version";
 
-/// How the names of its journal's files end.
+/// The suffix of the engine's journal files.
 const ENGINE_JOURNAL: &str = ".jnl";
 
 const NAME: &str = "ringtail-checkpoint";
-/// What a new directory gets.
+/// The format version of new directories.
 const FORMAT: u32 = 3;
-/// Released binaries write this one once a group's rows were replaced; here both say the same.
+/// Released binaries write this version once a group's rows were replaced. This binary treats both versions alike.
 const FORMAT_MAX: u32 = 4;
 
-/// Checks the format, or marks a new directory. Returns where the engine keeps its files.
+/// Checks the format marker, or writes one in a new directory. Returns the engine's directory.
 pub(super) fn prepare(path: &Path) -> Result<PathBuf, StoreError> {
     fs::create_dir_all(path).map_err(|error| io_error(&error))?;
     match fs::read_to_string(path.join(MARKER)) {
@@ -42,23 +42,24 @@ pub(super) fn prepare(path: &Path) -> Result<PathBuf, StoreError> {
             write_marker(path).map_err(|error| io_error(&error))?;
         }
         Err(error) if error.kind() == io::ErrorKind::InvalidData => {
-            return Err(not_a_store(path, "its format file is no text"));
+            return Err(not_a_store(path, "its format file is not valid UTF-8"));
         }
         Err(error) => return Err(io_error(&error)),
     }
     let engine = path.join(ENGINE);
-    remove_half_made(&engine).map_err(|error| io_error(&error))?;
+    remove_incomplete_engine(&engine).map_err(|error| io_error(&error))?;
     Ok(engine)
 }
 
-/// Makes the names of new keyspaces durable: the engine syncs what is in a keyspace, not the folder that names it.
+/// Makes the directory entries of new keyspaces durable. The engine syncs a keyspace's contents, but not its parent
+/// directory.
 pub(super) fn sync_keyspaces(path: &Path) -> Result<(), StoreError> {
     let folder = File::open(path.join(ENGINE).join(ENGINE_KEYSPACES));
     let synced = folder.and_then(|folder| folder.sync_all());
     synced.map_err(|error| io_error(&error))
 }
 
-/// The names of the files of the engine's journal.
+/// Returns the names of the engine's journal files.
 pub(super) fn journals(path: &Path) -> Result<BTreeSet<OsString>, StoreError> {
     let entries = fs::read_dir(path.join(ENGINE)).map_err(|error| io_error(&error))?;
     let names = entries.map(|entry| entry.map(|entry| entry.file_name()));
@@ -68,9 +69,9 @@ pub(super) fn journals(path: &Path) -> Result<BTreeSet<OsString>, StoreError> {
     Ok(names)
 }
 
-/// Gives the engine an empty journal for the next open, once its tables hold all rows. After a failed write or sync nobody
-/// knows what of a journal is on the disk, and rows behind a gap are lost. The old files may still be open.
-pub(super) fn renew_journal(engine: &Path) -> io::Result<()> {
+/// Replaces the engine's journal with an empty one for the next open. The tables must already hold all rows. After a
+/// failed write or sync the journal may have a gap, and rows after it would be lost. The old files may still be open.
+pub(super) fn reset_journal(engine: &Path) -> io::Result<()> {
     let folder = File::open(engine)?;
     let mut old = BTreeSet::new();
     for entry in fs::read_dir(engine)? {
@@ -81,11 +82,11 @@ pub(super) fn renew_journal(engine: &Path) -> io::Result<()> {
         old.extend(number.and_then(|number| number.parse::<u64>().ok()));
     }
     let journal = |number: u64| engine.join(format!("{number}{ENGINE_JOURNAL}"));
-    // The engine may be about to begin the next one.
+    // Skip a number, because the engine may be about to create the next journal.
     let new = old.last().map_or(0, |last| last + 2);
     File::create_new(journal(new))?.sync_all()?;
     folder.sync_all()?;
-    // As the engine does it: a row that was removed does not come back from an older one.
+    // Delete the oldest first, as the engine does, so that a deleted row cannot reappear from an older journal.
     for number in old {
         match fs::remove_file(journal(number)) {
             Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(error),
@@ -95,12 +96,12 @@ pub(super) fn renew_journal(engine: &Path) -> io::Result<()> {
     Ok(())
 }
 
-/// Bytes of the largest keyspace's tables.
+/// Returns the total size of the tables of the largest keyspace.
 pub(super) fn largest_keyspace_bytes(engine: &Path) -> io::Result<u64> {
     let mut largest = 0_u64;
     for keyspace in fs::read_dir(engine.join(ENGINE_KEYSPACES))? {
         let Ok(tables) = fs::read_dir(keyspace?.path().join(ENGINE_TABLES)) else {
-            // Deleted by now.
+            // The keyspace was deleted concurrently.
             continue;
         };
         let sizes = tables.flatten().flat_map(|table| table.metadata());
@@ -109,13 +110,13 @@ pub(super) fn largest_keyspace_bytes(engine: &Path) -> io::Result<u64> {
     Ok(largest)
 }
 
-fn format_of(marker: &str) -> Option<u32> {
+fn parse_format(marker: &str) -> Option<u32> {
     let format = marker.trim_end().strip_prefix(NAME)?;
     format.trim().parse().ok()
 }
 
 fn check_marker(path: &Path, marker: &str) -> Result<(), StoreError> {
-    match format_of(marker) {
+    match parse_format(marker) {
         Some(FORMAT..=FORMAT_MAX) => Ok(()),
         Some(found) if found > FORMAT_MAX => Err(StoreError::Newer {
             path: path.into(),
@@ -130,27 +131,27 @@ fn check_empty(path: &Path) -> Result<(), StoreError> {
     for entry in fs::read_dir(path).map_err(|error| io_error(&error))? {
         let name = entry.map_err(|error| io_error(&error))?.file_name();
         if name != MARKER_NEW {
-            let message = format!("it holds {name:?} but no file {MARKER:?}");
+            let message = format!("it contains {name:?} but no file {MARKER:?}");
             return Err(not_a_store(path, &message));
         }
     }
     Ok(())
 }
 
-/// The marker is whole or absent: written aside, synced, renamed.
+/// Writes the marker atomically: to a temporary file, which is synced and renamed.
 fn write_marker(path: &Path) -> io::Result<()> {
-    let aside = path.join(MARKER_NEW);
-    let mut file = File::create(&aside)?;
+    let temporary = path.join(MARKER_NEW);
+    let mut file = File::create(&temporary)?;
     file.write_all(format!("{NAME} {FORMAT}\n").as_bytes())?;
     file.sync_all()?;
-    fs::rename(&aside, path.join(MARKER))?;
+    fs::rename(&temporary, path.join(MARKER))?;
     File::open(path)?.sync_all()
 }
 
-/// A crash while the engine made its files leaves some that it refuses to make again.
-fn remove_half_made(engine: &Path) -> io::Result<()> {
+/// Removes the files left by a crash during the engine's creation, because the engine would fail to create them again.
+fn remove_incomplete_engine(engine: &Path) -> io::Result<()> {
     if engine.try_exists()? && !engine.join(ENGINE_COMPLETE).try_exists()? {
-        tracing::warn!(path = %engine.display(), "checkpoint: starting over a store that was never finished");
+        tracing::warn!(path = %engine.display(), "checkpoint: recreating a store whose creation was interrupted");
         fs::remove_dir_all(engine)?;
     }
     Ok(())

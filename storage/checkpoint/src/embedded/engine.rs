@@ -15,29 +15,29 @@ use fjall::{
 use parking_lot::{Mutex, RwLock};
 use ringtail_proto::GroupId;
 
-use super::{EmbeddedOptions, generations, room::Room};
+use super::{EmbeddedOptions, generations, compaction_space::CompactionSpace};
 use crate::{FreeSpace, StoreError};
 
-/// New values by encoded key, none for a row that goes.
+/// New values by encoded key. `None` deletes the row.
 pub(super) type Changes = Vec<(Bytes, Option<Bytes>)>;
 
-/// While so many sorted runs wait to be merged the engine lets nobody write.
+/// The number of level-0 runs at which the engine stalls writes.
 const RUNS_MAX: usize = 30;
 
 /// An open database. Dropping it closes it.
 pub(super) struct Engine {
     pub(super) database: Database,
-    pub(super) room: Arc<Room>,
-    /// Those that somebody has asked for, by group and generation.
+    pub(super) compaction_space: Arc<CompactionSpace>,
+    /// The keyspaces opened so far, by group and generation.
     keyspaces: RwLock<BTreeMap<(GroupId, u64), Keyspace>>,
     memtable_bytes_max: u64,
-    /// Shared with all who read.
+    /// Cloned by every reader, so that the strong count is the number of readers plus one.
     readers: Arc<()>,
-    keeping: Mutex<()>,
+    memory_write_lock: Mutex<()>,
 }
 
-/// The rows of one moment.
-pub(super) struct View {
+/// A point-in-time view of one keyspace.
+pub(super) struct KeyspaceView {
     pub(super) snapshot: Snapshot,
     pub(super) keyspace: Keyspace,
     _reader: Arc<()>,
@@ -49,27 +49,27 @@ impl Engine {
         options: &EmbeddedOptions,
         free_space: &Arc<dyn FreeSpace>,
     ) -> fjall::Result<Self> {
-        let room = Room::new(path, free_space, options.disk_reserve_bytes);
-        let merges = Arc::clone(&room);
+        let compaction_space = CompactionSpace::new(path, free_space, options.disk_reserve_bytes);
+        let filter_space = Arc::clone(&compaction_space);
         let database = Database::builder(path)
             .cache_size(options.cache_bytes)
             .max_journaling_size(options.journal_bytes_max.max(64 << 20))
             .worker_threads(options.worker_threads.max(1))
-            // Pages and rows come compressed.
+            // Rollups and rows are already compressed.
             .journal_compression(CompressionType::None)
-            .with_compaction_filter_factories(Arc::new(move |_: &str| Some(merges.gates())))
+            .with_compaction_filter_factories(Arc::new(move |_: &str| Some(filter_space.filter_factory())))
             .open()?;
         Ok(Self {
             database,
-            room,
+            compaction_space,
             keyspaces: RwLock::default(),
             memtable_bytes_max: options.memtable_bytes_max,
             readers: Arc::default(),
-            keeping: Mutex::default(),
+            memory_write_lock: Mutex::default(),
         })
     }
 
-    /// The keyspace of a generation, made when it is not there.
+    /// Returns the keyspace of a generation, creating it if necessary.
     pub(super) fn keyspace(&self, group: GroupId, generation: u64) -> fjall::Result<Keyspace> {
         let known = self.keyspaces.read().get(&(group, generation)).cloned();
         if let Some(keyspace) = known {
@@ -84,7 +84,7 @@ impl Engine {
         Ok(keyspace)
     }
 
-    /// The keyspace of a generation, unless its rows were given up.
+    /// Returns the keyspace of a generation, or fails if it was deleted.
     pub(super) fn find(&self, group: GroupId, generation: u64) -> Result<Keyspace, StoreError> {
         let is_known = self.keyspaces.read().contains_key(&(group, generation));
         let name = generations::keyspace_name(group, generation);
@@ -94,7 +94,7 @@ impl Engine {
         }
     }
 
-    /// Deletes the rows of a generation. Who reads them goes on reading.
+    /// Deletes the rows of a generation. Existing readers are not affected.
     pub(super) fn delete(&self, group: GroupId, generation: u64) -> fjall::Result<()> {
         let name = generations::keyspace_name(group, generation);
         let deleted = generations::delete_keyspace(&self.database, &name);
@@ -102,15 +102,15 @@ impl Engine {
         deleted
     }
 
-    pub(super) fn view(&self, group: GroupId, generation: u64) -> Result<View, StoreError> {
-        Ok(View {
+    pub(super) fn view(&self, group: GroupId, generation: u64) -> Result<KeyspaceView, StoreError> {
+        Ok(KeyspaceView {
             keyspace: self.find(group, generation)?,
             snapshot: self.database.snapshot(),
             _reader: Arc::clone(&self.readers),
         })
     }
 
-    /// Changes rows, all or none.
+    /// Applies the changes atomically.
     pub(super) fn write(&self, keyspace: &Keyspace, changes: &Changes) -> fjall::Result<()> {
         let mut writes = self.database.batch();
         for (key, value) in changes {
@@ -122,15 +122,16 @@ impl Engine {
         writes.commit()
     }
 
-    /// Changes rows in memory alone, once the engine writes no more: what it does itself when its journal has them.
-    pub(super) fn keep(&self, keyspace: &Keyspace, changes: Changes) {
-        let _turn = self.keeping.lock();
-        // Takes the journal's lock: whoever was writing has finished, and all see the changes in their order.
+    /// Applies the changes to the memtable only, for use after the engine has stopped writing. This is the step that
+    /// the engine itself performs after writing its journal.
+    pub(super) fn write_to_memory(&self, keyspace: &Keyspace, changes: Changes) {
+        let _guard = self.memory_write_lock.lock();
+        // This takes the journal's lock, so writes in progress finish first and readers see all changes in order.
         if let Err(error) = self.database.journal_disk_space() {
             tracing::debug!(%error, "checkpoint: size of the journal is unknown");
         }
         let tree = &keyspace.tree;
-        // A table that is written meanwhile gets all of the changes or none.
+        // A concurrent flush must include all of the changes or none.
         let _flushing = tree.get_flush_lock();
         let memtable = tree.active_memtable().id();
         let number = self.database.supervisor.seqno.next();
@@ -146,25 +147,25 @@ impl Engine {
         self.database.supervisor.snapshot_tracker.publish(number);
     }
 
-    /// Bytes that only memory and the journal hold.
-    pub(super) fn unsorted_bytes(&self) -> u64 {
-        let keyspaces = self.all();
+    /// Returns the size of the data that is only in memtables and the journal.
+    pub(super) fn unflushed_bytes(&self) -> u64 {
+        let keyspaces = self.all_keyspaces();
         let memtables = keyspaces
             .iter()
             .map(|keyspace| keyspace.tree.active_memtable());
         memtables.map(|memtable| memtable.size()).sum()
     }
 
-    /// Writes all that memory holds into new tables, durably, whether or not the engine's own worker still does.
-    pub(super) fn sort_all(&self) -> fjall::Result<()> {
-        for keyspace in self.all() {
-            let unread = self
+    /// Durably flushes all memtables to tables, even if the engine's worker has stopped.
+    pub(super) fn flush_all(&self) -> fjall::Result<()> {
+        for keyspace in self.all_keyspaces() {
+            let gc_watermark = self
                 .database
                 .supervisor
                 .snapshot_tracker
                 .get_seqno_safe_to_gc();
-            keyspace.tree.flush_active_memtable(unread)?;
-            // Somebody may be waiting for a merge that nobody does any more.
+            keyspace.tree.flush_active_memtable(gc_watermark)?;
+            // A writer may be stalled on a compaction that the stopped worker will never run.
             if keyspace.tree.l0_run_count() >= RUNS_MAX {
                 keyspace.major_compact()?;
             }
@@ -172,18 +173,18 @@ impl Engine {
         Ok(())
     }
 
-    /// The keyspaces that are there; one that is deleted meanwhile takes its files along.
-    pub(super) fn all(&self) -> Vec<Keyspace> {
+    /// Returns all keyspaces. If one is deleted concurrently, its files are deleted with it.
+    pub(super) fn all_keyspaces(&self) -> Vec<Keyspace> {
         let keyspaces = self.database.supervisor.keyspaces.read();
-        let keyspaces = keyspaces.expect("nobody panics while holding it");
+        let keyspaces = keyspaces.expect("the keyspaces lock is not poisoned");
         keyspaces.values().cloned().collect()
     }
 
-    /// True when nobody reads, or has finished within some time.
-    pub(super) fn is_unread_within(&self, patience: Duration) -> bool {
-        let begun = Instant::now();
+    /// Waits for all readers to finish. Returns false on timeout.
+    pub(super) fn wait_for_readers(&self, timeout: Duration) -> bool {
+        let started = Instant::now();
         while Arc::strong_count(&self.readers) > 1 {
-            if begun.elapsed() >= patience {
+            if started.elapsed() >= timeout {
                 return false;
             }
             thread::sleep(Duration::from_millis(5));
@@ -194,7 +195,7 @@ impl Engine {
 
 impl Drop for Engine {
     fn drop(&mut self) {
-        // Else the database would wait for a merge that waits for room.
-        self.room.close();
+        // Otherwise closing the database would wait for a compaction that waits for free space.
+        self.compaction_space.close();
     }
 }

@@ -1,5 +1,5 @@
-//! A disk that runs full. The engine then writes no more until it is opened again; meanwhile memory holds what was
-//! committed, and everybody reads on.
+//! Recovery from a full disk. The engine stops writing until it is reopened. Meanwhile commits are held in memory and
+//! reads continue.
 
 use std::{
     sync::{Weak, atomic::Ordering},
@@ -10,37 +10,38 @@ use std::{
 use fjall::Keyspace;
 
 use super::{
-    Shared, directory,
+    SharedStoreState, directory,
     engine::{Changes, Engine},
     open_error, read_error,
-    room::without_waiting,
+    compaction_space::without_waiting,
     write_error,
 };
 use crate::StoreError;
 
-/// How often the disk is looked at while the engine waits for room.
-const LOOK_INTERVAL: Duration = Duration::from_millis(500);
-/// How long others are kept waiting at first for the sake of opening the engine again.
-const PATIENCE_MIN: Duration = Duration::from_millis(250);
-/// How long at most, where somebody always reads.
-const PATIENCE_MAX: Duration = Duration::from_secs(4);
-/// How long opening the engine may meet a full disk while everybody waits. Then the store gives up: its files have all rows.
-const OPENING_MAX: Duration = Duration::from_secs(10);
-/// The engine's merges, journals and new tables never take more at once.
-const ROOM_FOR_BACKGROUND_WORK: u64 = 1 << 30;
-/// So often the engine is opened again after failures that a full disk does not explain.
-const UNEXPLAINED_MAX: u32 = 3;
+/// The interval at which free space is polled while the engine waits for it.
+const POLL_INTERVAL: Duration = Duration::from_millis(500);
+/// The initial limit on how long reopening the engine may block other callers.
+const REOPEN_TIMEOUT_MIN: Duration = Duration::from_millis(250);
+/// The largest such limit, which is reached if there are always readers.
+const REOPEN_TIMEOUT_MAX: Duration = Duration::from_secs(4);
+/// How long opening the engine is retried on a full disk, while all callers are blocked. The store is then poisoned,
+/// but its files hold all rows.
+const OPEN_RETRY_TIMEOUT: Duration = Duration::from_secs(10);
+/// An upper bound on the space that the engine's compactions, journals and new tables need at once.
+const BACKGROUND_WORK_BYTES_MAX: u64 = 1 << 30;
+/// The maximum number of times the engine is reopened after failures that a full disk does not explain.
+const UNEXPLAINED_FAILURES_MAX: u32 = 3;
 
-/// What came of opening the engine again.
-enum Attempt {
+/// The outcome of an attempt to reopen the engine.
+enum ReopenOutcome {
     Opened,
-    NoRoom,
-    /// Somebody reads.
+    NoSpace,
+    /// Readers are still active.
     Busy,
 }
 
-impl Shared {
-    /// Changes rows, all or none. The disk may have no room for them: then memory holds them until it has.
+impl SharedStoreState {
+    /// Applies the changes atomically. If the disk is full, they are held in memory until there is space.
     pub(super) fn write(
         &self,
         engine: &Engine,
@@ -50,27 +51,27 @@ impl Shared {
         if !self.is_waiting() {
             match engine.write(keyspace, &changes) {
                 Ok(()) => return Ok(()),
-                Err(error) => self.judge(error)?,
+                Err(error) => self.handle_write_error(error)?,
             }
         }
-        engine.keep(keyspace, changes);
+        engine.write_to_memory(keyspace, changes);
         Ok(())
     }
 
-    /// True from the first write that the full disk refused until the engine is open again.
+    /// Returns true from the first write that failed on a full disk until the engine is reopened.
     pub(super) fn is_waiting(&self) -> bool {
         self.is_waiting.load(Ordering::Acquire)
     }
 
-    /// The error of a write that failed.
+    /// Handles a failed write and returns the error to report.
     pub(super) fn fail(&self, error: fjall::Error) -> StoreError {
-        match self.judge(error) {
-            Ok(()) => self.full(self.options.disk_reserve_bytes),
+        match self.handle_write_error(error) {
+            Ok(()) => self.full_error(self.options.disk_reserve_bytes),
             Err(error) => error,
         }
     }
 
-    /// The error of a change that leaves everything as it was when it fails.
+    /// Returns the error to report for an operation that changes nothing when it fails.
     pub(super) fn fail_if_full(&self, error: fjall::Error) -> StoreError {
         match is_full(&error) {
             true => self.fail(error),
@@ -78,30 +79,31 @@ impl Shared {
         }
     }
 
-    /// After a failed write the store waits if the disk is full. Otherwise it takes no more.
-    fn judge(&self, error: fjall::Error) -> Result<(), StoreError> {
+    /// Handles a failed write: waits for free space if the disk is full, and otherwise poisons the store.
+    fn handle_write_error(&self, error: fjall::Error) -> Result<(), StoreError> {
         let is_full = match &error {
             fjall::Error::Poisoned => self.is_waiting() || self.may_have_been_full(),
             error => is_full(error),
         };
         if is_full {
-            self.wait_for_room(&error);
+            self.start_waiting_for_space(&error);
             return Ok(());
         }
-        Err(self.give_up(write_error(error)))
+        Err(self.poison_store(write_error(error)))
     }
 
-    /// The engine does not say what failed in the background. A full disk is likely: what had filled it may be gone since, with
-    /// the table that found no room. What fails again and again beside much room has another reason.
+    /// Guesses whether a full disk caused a background failure, since the engine does not report the cause. That is
+    /// likely even if there is space now, because the table that did not fit may have been deleted. Repeated failures
+    /// with plenty of free space have another cause.
     fn may_have_been_full(&self) -> bool {
-        let _ = self.require(ROOM_FOR_BACKGROUND_WORK);
-        self.unexplained.fetch_add(1, Ordering::Relaxed) < UNEXPLAINED_MAX
+        let _ = self.require_free_bytes(BACKGROUND_WORK_BYTES_MAX);
+        self.unexplained_failures.fetch_add(1, Ordering::Relaxed) < UNEXPLAINED_FAILURES_MAX
     }
 
-    /// Remembers the first failure, after which nothing is written any more.
-    fn give_up(&self, failure: StoreError) -> StoreError {
+    /// Records the first failure, after which all writes are rejected.
+    fn poison_store(&self, failure: StoreError) -> StoreError {
         metrics::counter!("ringtail_checkpoint_write_failures_total").increment(1);
-        tracing::error!(error = %failure, "checkpoint: a write failed, the store takes no more");
+        tracing::error!(error = %failure, "checkpoint: a write failed, the store rejects all further writes");
         let cause = self.poison.get_or_init(|| failure.to_string());
         match failure {
             StoreError::Poisoned { .. } => StoreError::Poisoned {
@@ -111,93 +113,93 @@ impl Shared {
         }
     }
 
-    fn wait_for_room(&self, error: &fjall::Error) {
+    fn start_waiting_for_space(&self, error: &fjall::Error) {
         if self.is_waiting.swap(true, Ordering::AcqRel) {
             return;
         }
-        tracing::warn!(%error, "checkpoint: the disk is full, rows stay in memory until there is room");
-        let store = self.me.clone();
-        let looks = thread::Builder::new().name("checkpoint-room".to_owned());
-        if let Err(error) = looks.spawn(move || go_on_when_possible(&store)) {
-            self.give_up(super::io_error(&error));
+        tracing::warn!(%error, "checkpoint: the disk is full, rows stay in memory until there is free space");
+        let store = self.weak_self.clone();
+        let poller = thread::Builder::new().name("checkpoint-room".to_owned());
+        if let Err(error) = poller.spawn(move || reopen_when_possible(&store)) {
+            self.poison_store(super::io_error(&error));
         }
     }
 
-    /// Writes what memory holds and opens the engine again. After an error the store has given up.
-    fn reopen(&self, patience: Duration) -> Result<Attempt, StoreError> {
+    /// Flushes the memtables and reopens the engine. After an error the store is poisoned.
+    fn reopen(&self, timeout: Duration) -> Result<ReopenOutcome, StoreError> {
         let engine = self.engine()?;
-        // A merge may wait for more room than this needs, and keep it waiting.
-        engine.room.close();
-        // Also lets those go who wait for the engine's worker.
-        let is_sorted = self.sort_all(&engine)?;
+        // A compaction may be waiting for more space than the flush needs, and would block it.
+        engine.compaction_space.close();
+        // This also unblocks writers that wait for the engine's worker.
+        let is_flushed = self.flush_all(&engine)?;
         drop(engine);
-        if !is_sorted {
-            return Ok(Attempt::NoRoom);
+        if !is_flushed {
+            return Ok(ReopenOutcome::NoSpace);
         }
-        let Some(mut engine) = self.engine.try_write_for(patience) else {
-            return Ok(Attempt::Busy);
+        let Some(mut engine) = self.engine.try_write_for(timeout) else {
+            return Ok(ReopenOutcome::Busy);
         };
         if let Some(old) = engine.as_ref() {
-            if !self.sort_all(old)? {
-                return Ok(Attempt::NoRoom);
+            if !self.flush_all(old)? {
+                return Ok(ReopenOutcome::NoSpace);
             }
-            if !old.is_unread_within(patience) {
-                return Ok(Attempt::Busy);
+            if !old.wait_for_readers(timeout) {
+                return Ok(ReopenOutcome::Busy);
             }
-            let renewed = directory::renew_journal(&self.engine_path);
-            if !self.had_room(renewed.map_err(fjall::Error::Io))? {
-                return Ok(Attempt::NoRoom);
+            let reset = directory::reset_journal(&self.engine_path);
+            if !self.had_space(reset.map_err(fjall::Error::Io))? {
+                return Ok(ReopenOutcome::NoSpace);
             }
         }
         *engine = None;
         *engine = Some(self.open_again()?);
         self.is_waiting.store(false, Ordering::Release);
-        tracing::warn!("checkpoint: there is room again, all rows are written");
-        Ok(Attempt::Opened)
+        tracing::warn!("checkpoint: the disk has free space again, all rows are written");
+        Ok(ReopenOutcome::Opened)
     }
 
     fn open_again(&self) -> Result<Engine, StoreError> {
-        let begun = Instant::now();
+        let started = Instant::now();
         loop {
             match Engine::open(&self.engine_path, &self.options, &self.free_space) {
                 Ok(engine) => return Ok(engine),
-                Err(error) if is_full(&error) && begun.elapsed() < OPENING_MAX => {
-                    thread::sleep(LOOK_INTERVAL);
+                Err(error) if is_full(&error) && started.elapsed() < OPEN_RETRY_TIMEOUT => {
+                    thread::sleep(POLL_INTERVAL);
                 }
-                Err(error) => return Err(self.give_up(open_error(&self.engine_path, error))),
+                Err(error) => return Err(self.poison_store(open_error(&self.engine_path, error))),
             }
         }
     }
 
-    /// False when there is no room.
-    fn sort_all(&self, engine: &Engine) -> Result<bool, StoreError> {
-        let wanted_bytes = self.options.disk_reserve_bytes + engine.unsorted_bytes();
-        if self.require(wanted_bytes).is_err() {
+    /// Flushes all memtables. Returns false if there is not enough free space.
+    fn flush_all(&self, engine: &Engine) -> Result<bool, StoreError> {
+        let required_bytes = self.options.disk_reserve_bytes + engine.unflushed_bytes();
+        if self.require_free_bytes(required_bytes).is_err() {
             return Ok(false);
         }
-        self.had_room(without_waiting(|| engine.sort_all()))
+        self.had_space(without_waiting(|| engine.flush_all()))
     }
 
-    /// Gives up after any failure but that of a full disk.
-    fn had_room(&self, written: fjall::Result<()>) -> Result<bool, StoreError> {
+    /// Returns false if the disk was full. Any other failure poisons the store.
+    fn had_space(&self, written: fjall::Result<()>) -> Result<bool, StoreError> {
         match written {
             Ok(()) => Ok(true),
             Err(error) if is_full(&error) => Ok(false),
-            Err(error) => Err(self.give_up(write_error(error))),
+            Err(error) => Err(self.poison_store(write_error(error))),
         }
     }
 }
 
-fn go_on_when_possible(store: &Weak<Shared>) {
-    let mut patience = PATIENCE_MIN;
+fn reopen_when_possible(store: &Weak<SharedStoreState>) {
+    let mut timeout = REOPEN_TIMEOUT_MIN;
     loop {
-        // Others get as much time as they are kept waiting.
-        thread::sleep(patience.max(LOOK_INTERVAL));
+        // Let other callers run for at least as long as an attempt may block them.
+        thread::sleep(timeout.max(POLL_INTERVAL));
         let Some(store) = store.upgrade() else { return };
-        match store.reopen(patience) {
-            Ok(Attempt::NoRoom) => {}
-            Ok(Attempt::Busy) => patience = PATIENCE_MAX.min(2 * patience),
-            Ok(Attempt::Opened) | Err(_) => return,
+        match store.reopen(timeout) {
+            Ok(ReopenOutcome::NoSpace) => {}
+            Ok(ReopenOutcome::Busy) => timeout = REOPEN_TIMEOUT_MAX.min(2 * timeout),
+            Ok(ReopenOutcome::Opened) | Err(_) => return,
         }
     }
 }

@@ -1,8 +1,8 @@
-//! Which keyspace holds a group's rows.
+//! The mapping from groups to keyspaces.
 //!
-//! A keyspace is never emptied and filled again: rows that replace others are gathered in a keyspace of a new
-//! generation, and one small row in the keyspace [`REPLICAS`] says which generation counts. All keyspaces share one
-//! journal, so that row is never on disk without the rows it speaks of.
+//! A keyspace is never emptied and refilled. Replacement rows are written to a keyspace with a new generation number,
+//! and one small row in the keyspace [`REPLICAS`] names the current generation. All keyspaces share one journal, so
+//! that row is never on disk without the rows it refers to.
 
 use std::{
     collections::BTreeMap,
@@ -18,21 +18,21 @@ use ringtail_proto::GroupId;
 use super::read_error;
 use crate::StoreError;
 
-/// The keyspace that names each group's generation, by group id; a group that is not in it has generation 0.
+/// The keyspace that maps group ids to generations. A group without a row has generation 0.
 pub(super) const REPLICAS: &str = "replicas";
 
 const VERSION: u8 = 1;
 
-/// Which keyspace holds a group's rows.
-pub(super) struct Generations {
+/// The current keyspace generation of each group.
+pub(super) struct KeyspaceGenerations {
     path: PathBuf,
     current: RwLock<BTreeMap<GroupId, u64>>,
-    /// Above every generation that any keyspace has or had.
+    /// Greater than the generation of every current or deleted keyspace.
     next: AtomicU64,
 }
 
-impl Generations {
-    /// Reads the generations, and deletes keyspaces that no group uses: what a crash left of a replacement.
+impl KeyspaceGenerations {
+    /// Reads the generations and deletes unused keyspaces, which a crash during a replacement leaves behind.
     pub(super) fn open(path: &Path, database: &Database) -> Result<Self, StoreError> {
         let mut current = BTreeMap::new();
         if database.keyspace_exists(REPLICAS) {
@@ -52,7 +52,7 @@ impl Generations {
             };
             highest = highest.max(generation);
             if current.get(&group).copied().unwrap_or_default() != generation {
-                tracing::info!(%name, "checkpoint: deleting rows that were never finished or are not needed");
+                tracing::info!(%name, "checkpoint: deleting an unfinished or unused keyspace");
                 delete_keyspace(database, &name).map_err(read_error)?;
             }
         }
@@ -63,22 +63,22 @@ impl Generations {
         })
     }
 
-    /// The store's directory.
+    /// Returns the store's directory.
     pub(super) fn path(&self) -> &Path {
         &self.path
     }
 
-    pub(super) fn of(&self, group: GroupId) -> u64 {
+    pub(super) fn current_generation(&self, group: GroupId) -> u64 {
         self.current.read().get(&group).copied().unwrap_or_default()
     }
 
-    /// A generation that no keyspace has or had.
+    /// Allocates a generation that no keyspace has used.
     pub(super) fn next(&self) -> u64 {
         self.next.fetch_add(1, Ordering::Relaxed)
     }
 
-    /// Keeps the generations as they are while a batch is written; refuses one of an old generation.
-    pub(super) fn hold(
+    /// Locks the generations while a batch is written. Fails if `generation` is not the current one.
+    pub(super) fn lock_current(
         &self,
         group: GroupId,
         generation: u64,
@@ -90,8 +90,8 @@ impl Generations {
         }
     }
 
-    /// Makes a generation the current one, in the row that `write` stores and `persist` makes durable, and here; returns the
-    /// old one. After an error of `write` the store takes no more.
+    /// Makes a generation the current one, both in memory and in a row that `write` stores and `persist` makes durable.
+    /// Returns the old generation. An error from `write` poisons the store.
     pub(super) fn switch(
         &self,
         group: GroupId,
@@ -107,7 +107,7 @@ impl Generations {
         };
         write(row(generation))?;
         if let Err(error) = persist() {
-            // After this one the store goes on, with the old rows.
+            // The store stays usable after a full disk, so restore the old generation.
             if let StoreError::Full { .. } = error {
                 write(row(old))?;
             }
@@ -118,7 +118,7 @@ impl Generations {
     }
 }
 
-/// The first keyspace of a group has no generation in its name.
+/// Returns the name of a keyspace. The name of a group's first keyspace has no generation suffix.
 pub(super) fn keyspace_name(group: GroupId, generation: u64) -> String {
     match generation {
         0 => format!("group-{group}"),
@@ -126,7 +126,7 @@ pub(super) fn keyspace_name(group: GroupId, generation: u64) -> String {
     }
 }
 
-/// Deletes a keyspace if it is there. Readers that have it open go on reading.
+/// Deletes a keyspace if it exists. Existing readers are not affected.
 pub(super) fn delete_keyspace(database: &Database, name: &str) -> fjall::Result<()> {
     if !database.keyspace_exists(name) {
         return Ok(());
@@ -141,7 +141,7 @@ fn parse_name(name: &str) -> Option<(GroupId, u64)> {
     Some((GroupId(group.parse().ok()?), generation.parse().ok()?))
 }
 
-/// Version, generation.
+/// Encodes a version byte followed by the generation.
 fn encode(generation: u64) -> Vec<u8> {
     let mut bytes = vec![VERSION];
     bytes.extend(generation.to_be_bytes());
@@ -164,7 +164,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn names_and_rows_survive_their_text_and_bytes() {
+    fn keyspace_names_and_generation_rows_round_trip() {
         for (group, generation) in [(0, 0), (1, 0), (7, 1), (16, 300)] {
             let group = GroupId(group);
             let name = keyspace_name(group, generation);
@@ -178,7 +178,7 @@ mod tests {
     }
 
     #[test]
-    fn damaged_rows_are_refused() {
+    fn damaged_rows_are_rejected() {
         let key = GroupId(1).0.to_be_bytes();
         for value in [&b""[..], b"\x01\0", b"\x02\0\0\0\0\0\0\0\x01"] {
             assert!(matches!(

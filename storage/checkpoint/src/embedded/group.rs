@@ -9,23 +9,24 @@ use bytes::Bytes;
 use fjall::Readable;
 use ringtail_proto::GroupId;
 
-use super::{Shared, engine::View, read_error};
+use super::{SharedStoreState, engine::KeyspaceView, read_error};
 use crate::{GroupBatch, GroupKey, GroupSnapshot, GroupStore, RawRow, StoreError};
 
-/// Batches up to this size pass while the disk is nearly full: floors let the log be purged, which makes room.
+/// Batches up to this size are accepted while the disk is nearly full, because durable indexes let the log be purged,
+/// which frees space.
 const SMALL_BATCH_BYTES_MAX: u64 = 4 << 10;
 
 /// The metadata may use the reserve.
 pub(super) const METADATA: GroupId = GroupId(0);
 
 pub(super) struct EmbeddedGroup {
-    shared: Arc<Shared>,
+    shared: Arc<SharedStoreState>,
     group: GroupId,
     generation: u64,
 }
 
 impl EmbeddedGroup {
-    pub(super) const fn new(shared: Arc<Shared>, group: GroupId, generation: u64) -> Self {
+    pub(super) const fn new(shared: Arc<SharedStoreState>, group: GroupId, generation: u64) -> Self {
         Self {
             shared,
             group,
@@ -53,11 +54,11 @@ impl GroupStore for EmbeddedGroup {
         let shared = &self.shared;
         shared.check_poison()?;
         let engine = shared.engine()?;
-        let _current = shared.generations.hold(self.group, self.generation)?;
+        let _current = shared.generations.lock_current(self.group, self.generation)?;
         let value_bytes = batch.value_bytes();
         let is_small = value_bytes <= SMALL_BATCH_BYTES_MAX && !shared.is_waiting();
         if !is_small && self.group != METADATA {
-            shared.check_room(&engine)?;
+            shared.check_free_space(&engine)?;
         }
         let keyspace = engine.find(self.group, self.generation)?;
         shared.write(&engine, &keyspace, batch.into_changes().collect())?;
@@ -69,24 +70,24 @@ impl GroupStore for EmbeddedGroup {
         Ok(())
     }
 
-    fn check_room(&self) -> Result<(), StoreError> {
+    fn check_free_space(&self) -> Result<(), StoreError> {
         if self.group == METADATA {
             return self.shared.check_poison();
         }
         let engine = self.shared.engine()?;
-        self.shared.check_room(&engine)
+        self.shared.check_free_space(&engine)
     }
 }
 
 struct EmbeddedSnapshot {
-    /// An error when the rows were given up.
-    view: Result<View, StoreError>,
+    /// An error if the keyspace was deleted.
+    view: Result<KeyspaceView, StoreError>,
     /// A reader keeps the store open.
-    _shared: Arc<Shared>,
+    _shared: Arc<SharedStoreState>,
 }
 
 impl EmbeddedSnapshot {
-    fn view(&self) -> Result<&View, StoreError> {
+    fn view(&self) -> Result<&KeyspaceView, StoreError> {
         self.view.as_ref().map_err(StoreError::clone)
     }
 }

@@ -1,23 +1,23 @@
-//! Rows on their way into the place of a group's rows.
+//! Atomic replacement of a group's rows in the embedded store.
 
 use std::sync::{Arc, atomic::Ordering};
 
 use ringtail_proto::GroupId;
 
-use super::{Shared, group::METADATA};
-use crate::{GroupReplacement, RawRow, StoreError, row_check::RowCheck};
+use super::{SharedStoreState, group::METADATA};
+use crate::{GroupReplacement, RawRow, StoreError, row_check::RowValidator};
 
-/// Gathers rows in a keyspace of their own.
+/// Collects the replacement rows in a new keyspace.
 pub(super) struct EmbeddedReplacement {
-    shared: Arc<Shared>,
+    shared: Arc<SharedStoreState>,
     group: GroupId,
     generation: u64,
-    check: RowCheck,
+    check: RowValidator,
     is_finished: bool,
 }
 
 impl EmbeddedReplacement {
-    pub(super) fn begin(shared: Arc<Shared>, group: GroupId) -> Result<Self, StoreError> {
+    pub(super) fn begin(shared: Arc<SharedStoreState>, group: GroupId) -> Result<Self, StoreError> {
         shared.check_durable()?;
         let generation = shared.generations.next();
         let made = shared.engine()?.keyspace(group, generation);
@@ -26,7 +26,7 @@ impl EmbeddedReplacement {
             shared,
             group,
             generation,
-            check: RowCheck::default(),
+            check: RowValidator::default(),
             is_finished: false,
         })
     }
@@ -38,7 +38,7 @@ impl GroupReplacement for EmbeddedReplacement {
         let engine = self.shared.engine()?;
         match self.group {
             METADATA => self.shared.check_poison()?,
-            _ => self.shared.check_room(&engine)?,
+            _ => self.shared.check_free_space(&engine)?,
         }
         let value_bytes = rows.iter().map(|(_, value)| value.len() as u64).sum();
         let keyspace = engine.find(self.group, self.generation)?;
@@ -53,7 +53,7 @@ impl GroupReplacement for EmbeddedReplacement {
 
     fn finish(mut self: Box<Self>) -> Result<(), StoreError> {
         self.shared.check_durable()?;
-        // After a failure nobody knows which rows count: both stay until the store is opened again.
+        // After a failure it is unknown which keyspace is current, so keep both until the store is reopened.
         self.is_finished = true;
         self.shared.switch(self.group, self.generation)
     }

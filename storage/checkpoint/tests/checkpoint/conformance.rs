@@ -1,4 +1,4 @@
-//! Both stores against the one suite, and the memory store's crash.
+//! Conformance tests of both stores, and tests of the memory store's simulated crash.
 
 use std::{fs, path::Path, sync::Arc};
 
@@ -26,7 +26,7 @@ fn the_memory_store_conforms() {
 }
 
 #[test]
-fn the_embedded_store_is_whole_after_it_was_opened_again() {
+fn the_embedded_store_keeps_persisted_rows_after_reopening() {
     let directory = tempfile::tempdir().unwrap();
     conformance::check_reopen(|| {
         Arc::new(EmbeddedStore::open(directory.path(), EmbeddedOptions::default()).unwrap())
@@ -34,7 +34,7 @@ fn the_embedded_store_is_whole_after_it_was_opened_again() {
 }
 
 #[test]
-fn the_memory_store_is_whole_after_a_crash() {
+fn the_memory_store_keeps_persisted_rows_after_a_crash() {
     let store = MemoryStore::new();
     conformance::check_reopen(|| {
         store.crash(0);
@@ -43,13 +43,13 @@ fn the_memory_store_is_whole_after_a_crash() {
 }
 
 #[test]
-fn rows_replace_others_wholly_or_not_at_all_through_a_kill() {
+fn replacement_is_atomic_across_a_kill() {
     let store = MemoryStore::new();
     conformance::check_replace_and_kill(|| {
         store.crash(0);
         Arc::new(store.clone())
     });
-    // What a killed process leaves is what the files hold at that moment.
+    // Copying the files of an open store simulates a kill.
     let directory = tempfile::tempdir().unwrap();
     let mut opens = 0;
     conformance::check_replace_and_kill(|| {
@@ -64,7 +64,7 @@ fn rows_replace_others_wholly_or_not_at_all_through_a_kill() {
 }
 
 #[test]
-fn keyspaces_that_nobody_needs_are_deleted() {
+fn unused_keyspaces_are_deleted() {
     let directory = tempfile::tempdir().unwrap();
     let keyspaces = || {
         let path = directory.path().join("engine/keyspaces");
@@ -81,7 +81,7 @@ fn keyspaces_that_nobody_needs_are_deleted() {
         replacement.finish().unwrap();
         drop(store.replace_group(GroupId(1)).unwrap());
     }
-    // One more says which keyspace counts.
+    // The additional keyspace records each group's current generation.
     assert_eq!(keyspaces(), before + 1);
     drop(store);
     assert!(has(&*open().group(GroupId(1)).unwrap(), "row"));
@@ -89,7 +89,7 @@ fn keyspaces_that_nobody_needs_are_deleted() {
 }
 
 #[test]
-fn a_replacement_on_a_full_disk_is_refused_and_the_old_rows_stay() {
+fn a_replacement_on_a_full_disk_is_rejected_and_the_old_rows_stay() {
     let store = MemoryStore::new();
     let group = store.group(GroupId(1)).unwrap();
     commit(&*group, "old");
@@ -109,7 +109,7 @@ fn a_replacement_on_a_full_disk_is_refused_and_the_old_rows_stay() {
 }
 
 #[test]
-fn a_crash_of_the_memory_store_keeps_a_prefix_of_what_was_not_persisted() {
+fn a_crash_of_the_memory_store_keeps_a_prefix_of_the_unpersisted_batches() {
     for kept in 0..=3 {
         let store = MemoryStore::new();
         let group = store.group(GroupId(1)).unwrap();
@@ -120,16 +120,16 @@ fn a_crash_of_the_memory_store_keeps_a_prefix_of_what_was_not_persisted() {
         }
         assert_eq!(store.unpersisted(), 3);
         store.crash(kept);
-        let there = ["persisted", "first", "second", "third"]
+        let present = ["persisted", "first", "second", "third"]
             .map(|name| has(&*group, name))
             .map(u32::from);
-        assert_eq!(there.iter().sum::<u32>(), 1 + kept as u32);
-        assert!(there.is_sorted_by(|left, right| left >= right));
+        assert_eq!(present.iter().sum::<u32>(), 1 + kept as u32);
+        assert!(present.is_sorted_by(|left, right| left >= right));
     }
 }
 
 #[test]
-fn a_failing_memory_store_keeps_nothing_of_a_refused_batch() {
+fn a_failing_memory_store_keeps_nothing_of_a_rejected_batch() {
     let store = MemoryStore::new();
     let group = store.group(GroupId(1)).unwrap();
     let full = StoreError::Full {
@@ -139,7 +139,7 @@ fn a_failing_memory_store_keeps_nothing_of_a_refused_batch() {
     store.fail_with(Some(full.clone()));
     let mut batch = GroupBatch::new();
     batch.put(&GroupKey::named("refused"), Bytes::new());
-    assert_eq!(group.check_room(), Err(full.clone()));
+    assert_eq!(group.check_free_space(), Err(full.clone()));
     assert_eq!(group.commit(batch), Err(full.clone()));
     assert_eq!(store.persist(), Err(full));
     store.fail_with(None);

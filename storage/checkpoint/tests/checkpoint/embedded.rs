@@ -1,4 +1,4 @@
-//! The embedded store's directory: whose it is, what it refuses, and a full disk.
+//! Tests of the embedded store: directory validation, locking, low disk space and purging.
 
 use std::{
     fs, io,
@@ -16,7 +16,7 @@ use ringtail_checkpoint::{
 use ringtail_proto::{ErrorKind, GroupId};
 
 #[test]
-fn the_format_marker_is_the_golden_one() {
+fn the_format_marker_matches_the_golden_file() {
     let directory = tempfile::tempdir().unwrap();
     open(directory.path()).unwrap();
     let marker = fs::read_to_string(directory.path().join("format")).unwrap();
@@ -24,7 +24,7 @@ fn the_format_marker_is_the_golden_one() {
 }
 
 #[test]
-fn a_newer_store_is_refused_and_left_alone() {
+fn a_newer_store_is_rejected_and_not_modified() {
     let directory = tempfile::tempdir().unwrap();
     drop(open(directory.path()).unwrap());
     let marker = directory.path().join("format");
@@ -41,7 +41,7 @@ fn a_newer_store_is_refused_and_left_alone() {
 }
 
 #[test]
-fn a_store_with_the_other_marker_of_the_format_opens() {
+fn a_store_with_format_4_opens() {
     let directory = tempfile::tempdir().unwrap();
     drop(open(directory.path()).unwrap());
     fs::write(directory.path().join("format"), "ringtail-checkpoint 4\n").unwrap();
@@ -49,7 +49,7 @@ fn a_store_with_the_other_marker_of_the_format_opens() {
 }
 
 #[test]
-fn directories_of_something_else_are_refused() {
+fn foreign_directories_are_rejected() {
     let check = |name: &str, content: &[u8], expect: &str| {
         let directory = tempfile::tempdir().unwrap();
         fs::write(directory.path().join(name), content).unwrap();
@@ -63,7 +63,7 @@ fn directories_of_something_else_are_refused() {
     check("format", b"ringtail-checkpoint one\n", "one");
     check("format", b"ringtail-checkpoint 2\n", "checkpoint 2");
     check("format", b"", "\"\"");
-    check("format", b"\xff\xfe", "no text");
+    check("format", b"\xff\xfe", "not valid UTF-8");
 }
 
 #[test]
@@ -76,7 +76,7 @@ fn a_path_that_is_a_file_is_an_error() {
 }
 
 #[test]
-fn a_store_in_use_is_refused_until_it_is_closed() {
+fn a_store_in_use_is_rejected_until_it_is_closed() {
     let directory = tempfile::tempdir().unwrap();
     let store = open(directory.path()).unwrap();
     let error = open(directory.path()).err().unwrap();
@@ -87,18 +87,18 @@ fn a_store_in_use_is_refused_until_it_is_closed() {
 }
 
 #[test]
-fn a_store_that_was_never_finished_is_started_over() {
+fn a_partially_created_store_is_recreated() {
     let directory = tempfile::tempdir().unwrap();
     drop(open(directory.path()).unwrap());
     let engine = directory.path().join("engine");
     fs::remove_file(engine.join("version")).unwrap();
     assert!(engine.join("0.jnl").exists());
     let store = open(directory.path()).unwrap();
-    assert!(store.group(GroupId(1)).unwrap().check_room().is_ok());
+    assert!(store.group(GroupId(1)).unwrap().check_free_space().is_ok());
 }
 
 #[test]
-fn a_nearly_full_disk_refuses_large_batches_and_loses_nothing() {
+fn a_nearly_full_disk_rejects_large_batches_and_loses_nothing() {
     let directory = tempfile::tempdir().unwrap();
     let disk = Arc::new(FakeDisk(AtomicU64::new(1 << 40)));
     let options = EmbeddedOptions {
@@ -115,9 +115,9 @@ fn a_nearly_full_disk_refuses_large_batches_and_loses_nothing() {
     assert!(matches!(error, StoreError::Full { .. }), "{error}");
     assert_eq!(error.kind(), ErrorKind::StorageFull);
     assert!(error.is_before_the_write());
-    assert_eq!(group.check_room().unwrap_err(), error);
+    assert_eq!(group.check_free_space().unwrap_err(), error);
     group.commit(batch("floor", 100)).unwrap();
-    metadata.check_room().unwrap();
+    metadata.check_free_space().unwrap();
     metadata.commit(batch("site", 1 << 20)).unwrap();
     let mut replacement = store.replace_group(GroupId(1)).unwrap();
     let row = (GroupKey::named("new").encode(), Bytes::new());
@@ -128,13 +128,13 @@ fn a_nearly_full_disk_refuses_large_batches_and_loses_nothing() {
     disk.0.store(1 << 40, Ordering::Relaxed);
     group.commit(batch("after", 1 << 20)).unwrap();
     let snapshot = group.snapshot();
-    let there = ["before", "large", "floor", "after"]
+    let present = ["before", "large", "floor", "after"]
         .map(|name| snapshot.get(&GroupKey::named(name)).unwrap().is_some());
-    assert_eq!(there, [true, false, true, true]);
+    assert_eq!(present, [true, false, true, true]);
 }
 
 #[test]
-fn disk_bytes_include_what_is_not_sorted_yet() {
+fn disk_bytes_include_unflushed_rows() {
     let directory = tempfile::tempdir().unwrap();
     let store = open(directory.path()).unwrap();
     let group = store.group(GroupId(1)).unwrap();
@@ -162,7 +162,7 @@ fn batch(name: &'static str, bytes: usize) -> GroupBatch {
 }
 
 #[test]
-fn what_was_removed_is_in_no_file_once_it_is_forgotten() {
+fn purge_deletes_removed_values_from_all_files() {
     let directory = tempfile::tempdir().unwrap();
     let store = open(directory.path()).unwrap();
     let rows = store.group(GroupId(1)).unwrap();
@@ -175,18 +175,18 @@ fn what_was_removed_is_in_no_file_once_it_is_forgotten() {
     put("removed", b"the secret of another row");
     put("kept", b"what everybody may know");
     store.persist().unwrap();
-    assert!(holds(directory.path(), b"the secret"));
+    assert!(any_file_contains(directory.path(), b"the secret"));
     let reader = rows.snapshot();
     put("replaced", b"nothing");
     let mut batch = GroupBatch::new();
     batch.remove(&GroupKey::named("removed"));
     rows.commit(batch).unwrap();
-    assert!(!store.forget_removed().unwrap(), "somebody reads it yet");
+    assert!(!store.purge_removed().unwrap(), "a snapshot still references the rows");
     let old = reader.get(&GroupKey::named("removed")).unwrap();
     assert_eq!(old.unwrap(), "the secret of another row");
     drop(reader);
-    assert!(store.forget_removed().unwrap());
-    assert!(!holds(directory.path(), b"the secret"));
+    assert!(store.purge_removed().unwrap());
+    assert!(!any_file_contains(directory.path(), b"the secret"));
     drop((rows, store));
     let store = open(directory.path()).unwrap();
     let rows = store.group(GroupId(1)).unwrap().snapshot();
@@ -195,14 +195,14 @@ fn what_was_removed_is_in_no_file_once_it_is_forgotten() {
     assert_eq!(rows.get(&GroupKey::named("removed")), Ok(None));
 }
 
-/// True when a file below a folder has these bytes in it.
-fn holds(folder: &Path, wanted: &[u8]) -> bool {
+/// Returns true if any file below the directory contains these bytes.
+fn any_file_contains(folder: &Path, needle: &[u8]) -> bool {
     fs::read_dir(folder).unwrap().any(|entry| {
         let path = entry.unwrap().path();
         if path.is_dir() {
-            return holds(&path, wanted);
+            return any_file_contains(&path, needle);
         }
         let content = fs::read(&path).unwrap();
-        content.windows(wanted.len()).any(|found| found == wanted)
+        content.windows(needle.len()).any(|found| found == needle)
     })
 }

@@ -1,4 +1,4 @@
-//! A store on a disk that is really full: it refuses and waits, and goes on by itself when there is room.
+//! Tests on a real full disk: the store rejects writes, waits, and recovers by itself when there is free space.
 
 use std::{
     path::Path,
@@ -15,20 +15,20 @@ use ringtail_proto::GroupId;
 
 use ringtail_testkit::SmallDisk;
 
-/// Room for the store, its journals and a merge of all of it.
+/// Enough space for the store, its journals and a full compaction.
 const DISK_MEGABYTES: u32 = 1_200;
-/// With its journals a store of this size has more than one compaction of 300 MB under way while it is filled.
+/// Filling a store of this size triggers several compactions of 300 MB.
 const STORE_BYTES: usize = 320 << 20;
 const ROW_BYTES: usize = 64 << 10;
 const ROWS: usize = STORE_BYTES / ROW_BYTES;
-/// Long enough for the engine to fail at whatever it does in the background.
+/// Long enough for the engine's background work to fail.
 const FULL_FOR: Duration = Duration::from_secs(1);
-/// Somebody always reads, each time for longer than the store is patient at first.
+/// The duration of each of the continuous reads. It exceeds the store's initial reopen timeout.
 const READ_FOR: Duration = Duration::from_secs(1);
-/// What waits for room must have gone on by then.
-const GOES_ON_WITHIN: Duration = Duration::from_secs(30);
+/// The time within which the store must recover once there is free space.
+const RECOVERY_TIMEOUT: Duration = Duration::from_secs(30);
 
-/// Rows whose values cannot be compressed and differ from round to round.
+/// Rows with incompressible values that differ in each round.
 struct Rows {
     noise: Bytes,
     /// The round in which each row was written last.
@@ -50,7 +50,7 @@ impl Rows {
         }
     }
 
-    /// Neighbours in time are none by key, so tables overlap.
+    /// Scatters consecutive rows over the key space, so that tables overlap.
     fn key(row: usize) -> GroupKey {
         let name = (row as u64).wrapping_mul(0x9E37_79B9_7F4A_7C15);
         GroupKey::Group(Bytes::copy_from_slice(&name.to_be_bytes()))
@@ -82,7 +82,7 @@ impl Rows {
         }
     }
 
-    /// Every row is what was acknowledged last.
+    /// Asserts that every row has its last acknowledged value.
     fn check(&self, group: &dyn GroupStore) {
         let snapshot = group.snapshot();
         for (row, round) in self.rounds.iter().enumerate() {
@@ -107,11 +107,11 @@ fn is_full(result: &Result<(), StoreError>) -> bool {
     }
 }
 
-/// Until the engine is open again after a failure for want of room.
+/// Waits until the engine is reopened after the disk was full.
 fn wait_while(mut is_full: impl FnMut() -> bool) {
-    let begun = Instant::now();
+    let started = Instant::now();
     while is_full() {
-        assert!(begun.elapsed() < GOES_ON_WITHIN, "room is not noticed");
+        assert!(started.elapsed() < RECOVERY_TIMEOUT, "the store did not notice the free space");
         thread::yield_now();
     }
 }
@@ -124,7 +124,7 @@ fn applied(value: &str) -> GroupBatch {
 }
 
 #[test]
-fn a_store_whose_disk_runs_full_waits_and_goes_on_by_itself() {
+fn a_store_on_a_full_disk_waits_and_recovers_by_itself() {
     let Some(disk) = SmallDisk::mount(DISK_MEGABYTES) else {
         return;
     };
@@ -138,38 +138,38 @@ fn a_store_whose_disk_runs_full_waits_and_goes_on_by_itself() {
     store.persist().unwrap();
     for (round, free_bytes) in [(2, 100 << 20), (3, 0)] {
         disk.fill(free_bytes);
-        let begun = Instant::now();
-        let (mut next, mut refused) = (0, 0);
-        while begun.elapsed() < FULL_FOR || refused == 0 {
+        let started = Instant::now();
+        let (mut next, mut rejected) = (0, 0);
+        while started.elapsed() < FULL_FOR || rejected == 0 {
             match is_full(&rows.write(&*group, next, round)) {
-                true => refused += 1,
+                true => rejected += 1,
                 false => next += 16,
             }
             is_full(&store.persist());
-            let value = format!("{round} {refused}");
+            let value = format!("{round} {rejected}");
             metadata.commit(applied(&value)).unwrap();
             let found = metadata.snapshot().get(&GroupKey::named("applied"));
             assert_eq!(found.unwrap().unwrap(), value, "the metadata never waits");
             assert!(
-                begun.elapsed() < GOES_ON_WITHIN,
-                "a full disk is not noticed"
+                started.elapsed() < RECOVERY_TIMEOUT,
+                "the store did not notice the full disk"
             );
         }
         rows.check(&*group);
 
         disk.clear();
         let cleared = Instant::now();
-        let goes_on = AtomicBool::new(false);
+        let has_recovered = AtomicBool::new(false);
         thread::scope(|scope| {
             scope.spawn(|| {
-                while !goes_on.load(Ordering::Relaxed) && cleared.elapsed() < GOES_ON_WITHIN {
+                while !has_recovered.load(Ordering::Relaxed) && cleared.elapsed() < RECOVERY_TIMEOUT {
                     let snapshot = group.snapshot();
                     thread::sleep(READ_FOR);
                     assert!(snapshot.get(&Rows::key(0)).unwrap().is_some());
                 }
             });
             wait_while(|| is_full(&rows.write(&*group, next, round)) || is_full(&store.persist()));
-            goes_on.store(true, Ordering::Relaxed);
+            has_recovered.store(true, Ordering::Relaxed);
         });
     }
     rows.check(&*group);
@@ -180,7 +180,7 @@ fn a_store_whose_disk_runs_full_waits_and_goes_on_by_itself() {
 }
 
 #[test]
-fn nothing_is_forgotten_without_room_for_it_and_nothing_breaks() {
+fn purge_without_enough_space_fails_and_leaves_the_store_usable() {
     let Some(disk) = SmallDisk::mount(DISK_MEGABYTES) else {
         return;
     };
@@ -190,10 +190,10 @@ fn nothing_is_forgotten_without_room_for_it_and_nothing_breaks() {
     rows.fill(&*group);
     store.persist().unwrap();
     disk.fill(200 << 20);
-    let refused = store.forget_removed();
+    let rejected = store.purge_removed();
     assert!(
-        matches!(refused, Err(StoreError::Full { .. })),
-        "{refused:?}"
+        matches!(rejected, Err(StoreError::Full { .. })),
+        "{rejected:?}"
     );
     store
         .group(GroupId(0))
@@ -202,7 +202,7 @@ fn nothing_is_forgotten_without_room_for_it_and_nothing_breaks() {
         .unwrap();
     disk.clear();
     wait_while(|| is_full(&store.persist()));
-    wait_while(|| match store.forget_removed() {
+    wait_while(|| match store.purge_removed() {
         Err(StoreError::Full { .. }) => true,
         other => !other.unwrap(),
     });

@@ -1,4 +1,4 @@
-//! Keys: their golden encodings, and that bytes sort like keys.
+//! Tests of key encodings: they match the golden file and preserve the order of keys.
 
 use std::fmt::Write as _;
 
@@ -8,7 +8,7 @@ use ringtail_checkpoint::{GroupKey, StoreError};
 use ringtail_proto::{Generation, HourStart, LogIndex, SiteGeneration, SiteId, SiteRow};
 
 #[test]
-fn encodings_are_the_golden_ones() {
+fn encodings_match_the_golden_file() {
     let site = SiteGeneration {
         site: SiteId(0x0102_0304_0506_0708),
         generation: Generation(0x0a0b_0c0d),
@@ -40,7 +40,7 @@ fn encodings_are_the_golden_ones() {
 }
 
 #[test]
-fn bytes_that_no_key_has_are_damage() {
+fn invalid_key_bytes_are_reported_as_corrupt() {
     let site_key = GroupKey::Site(SiteGeneration::first(SiteId(1)), SiteRow::Hot(1)).encode();
     let longer = [&site_key[..], b"x"].concat();
     for bytes in [
@@ -92,7 +92,7 @@ proptest! {
     }
 
     #[test]
-    fn a_key_survives_its_bytes(key in any_key()) {
+    fn a_key_round_trips_through_its_encoding(key in any_key()) {
         prop_assert_eq!(GroupKey::decode(&key.encode()).unwrap(), key);
     }
 }

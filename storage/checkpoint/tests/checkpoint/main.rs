@@ -1,4 +1,4 @@
-//! The stores of derived state: one suite for all, and what each keeps on disk.
+//! Tests of the checkpoint stores: the shared conformance suite and the on-disk behavior.
 
 #![allow(clippy::indexing_slicing, clippy::print_stderr, clippy::unwrap_used)]
 

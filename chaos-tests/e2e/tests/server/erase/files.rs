@@ -68,7 +68,7 @@ fn nothing_hides_in_a_store_that_was_compacted() {
     }
     let rows = store.group(GroupId(1)).unwrap();
     rows.commit(batch).unwrap();
-    assert!(store.forget_removed().unwrap());
+    assert!(store.purge_removed().unwrap());
     let pages: Vec<&str> = pages.iter().map(String::as_str).collect();
     let traces = Traces::of(&pages, &visitors);
     let found = traces.find(directory.path()).into_iter();

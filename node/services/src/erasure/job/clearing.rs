@@ -265,7 +265,7 @@ impl Eraser {
             return Ok(());
         }
         let store = Arc::clone(&self.store);
-        let forgotten = spawn_blocking(move || store.forget_removed()).await;
+        let forgotten = spawn_blocking(move || store.purge_removed()).await;
         let forgotten = forgotten.map_err(|_| ErasingError::Stopping)?;
         self.vitals.note_erasing_wants(match &forgotten {
             Err(StoreError::Full { reserve_bytes, .. }) => *reserve_bytes,

@@ -1,0 +1,108 @@
+//! Physical deletion of removed values from all files.
+//!
+//! The engine keeps removed and replaced values in two places: in tables until they are compacted, and in the journal
+//! until it is full and every keyspace is flushed. This module forces both: it fills the journal with zeros, flushes
+//! every keyspace, and then fully compacts one keyspace after the other.
+
+use std::{thread, time::Duration};
+
+use fjall::{Keyspace, KeyspaceCreateOptions, PersistMode};
+
+use super::{
+    SharedStoreState, directory::journals, engine::Engine, generations::delete_keyspace,
+    compaction_space::without_waiting,
+};
+use crate::StoreError;
+
+/// The temporary keyspace for the values that fill the journal.
+const FILLER: &str = "filler";
+/// The size of one filler value.
+const FILLER_VALUE_BYTES: usize = 1 << 20;
+/// Enough filler values to make the engine rotate its journal.
+const FILLER_VALUES: u32 = 65;
+/// The number of filler values between flushes. The engine stalls writes while more than a few memtables are queued.
+const FILLER_VALUES_PER_FLUSH: u32 = 8;
+/// Each filler value is written to the journal and to a table.
+const FILLER_BYTES: u64 = 2 * FILLER_VALUES as u64 * FILLER_VALUE_BYTES as u64;
+
+impl SharedStoreState {
+    /// Returns true if no file still holds a value that was removed or replaced before the call. Fails before writing
+    /// anything unless there is space for a second copy of the largest keyspace.
+    pub(super) fn purge_removed(&self) -> Result<bool, StoreError> {
+        let engine = self.engine()?;
+        self.check_free_space(&engine)?;
+        let sizes = engine
+            .all_keyspaces()
+            .into_iter()
+            .map(|keyspace| keyspace.disk_space());
+        self.require_above_reserve(FILLER_BYTES + sizes.max().unwrap_or_default())?;
+        let store = self.generations.path();
+        let before = journals(store)?;
+        let written = engine.database.seqno();
+        let purged = self.rewrite(&engine, written);
+        let deleted = delete_keyspace(&engine.database, FILLER);
+        deleted.map_err(|error| self.fail(error))?;
+        Ok(purged? && before.is_disjoint(&journals(store)?))
+    }
+
+    fn rewrite(&self, engine: &Engine, written: u64) -> Result<bool, StoreError> {
+        let keyspaces = engine.all_keyspaces();
+        let options = || KeyspaceCreateOptions::default().max_memtable_size(8 << 20);
+        let filler = engine.database.keyspace(FILLER, options);
+        let filler = filler.map_err(|error| self.fail(error))?;
+        let zeros = vec![0; FILLER_VALUE_BYTES];
+        for number in 0..FILLER_VALUES {
+            let inserted = filler.insert(number.to_be_bytes(), &zeros);
+            inserted.map_err(|error| self.fail(error))?;
+            if number % FILLER_VALUES_PER_FLUSH == 0 {
+                self.flush_keyspace(engine, &filler)?;
+            }
+        }
+        self.flush_keyspace(engine, &filler)?;
+        for keyspace in &keyspaces {
+            self.flush_keyspace(engine, keyspace)?;
+        }
+        self.trigger_gc(engine, &filler)?;
+        // An open snapshot keeps the old values alive.
+        let snapshots = &engine.database.supervisor.snapshot_tracker;
+        if snapshots.get_seqno_safe_to_gc() < written {
+            return Ok(false);
+        }
+        for keyspace in &keyspaces {
+            self.require_above_reserve(keyspace.disk_space())?;
+            let compacted = without_waiting(|| keyspace.major_compact());
+            // A failed compaction leaves the old tables unchanged.
+            compacted.map_err(|error| self.fail_if_full(error))?;
+            // The compacted tables are deleted at the engine's next garbage collection.
+            self.trigger_gc(engine, &filler)?;
+        }
+        Ok(true)
+    }
+
+    fn require_above_reserve(&self, required_bytes: u64) -> Result<(), StoreError> {
+        self.require_free_bytes(self.options.disk_reserve_bytes + required_bytes)
+    }
+
+    /// Flushes a keyspace's memtable and waits for the flush. Fails if the engine cannot make progress.
+    fn flush_keyspace(&self, engine: &Engine, keyspace: &Keyspace) -> Result<(), StoreError> {
+        let rotated = keyspace.rotate_memtable();
+        if !rotated.map_err(|error| self.fail(error))? {
+            return Ok(());
+        }
+        while engine.database.outstanding_flushes() > 0 || keyspace.sealed_memtable_count() > 0 {
+            // This fails if the engine's worker has stopped.
+            let alive = engine.database.persist(PersistMode::Buffer);
+            alive.map_err(|error| self.fail(error))?;
+            self.require_free_bytes(engine.compaction_space.required_bytes())?;
+            thread::sleep(Duration::from_millis(10));
+        }
+        Ok(())
+    }
+
+    /// Triggers the engine's garbage collection of unread versions, which runs whenever it writes a table.
+    fn trigger_gc(&self, engine: &Engine, filler: &Keyspace) -> Result<(), StoreError> {
+        let inserted = filler.insert(b"last", b"");
+        inserted.map_err(|error| self.fail(error))?;
+        self.flush_keyspace(engine, filler)
+    }
+}
