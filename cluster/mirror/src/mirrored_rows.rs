@@ -43,7 +43,7 @@ impl RowsElsewhere for MirroredRows {
         let mirror = self.mirror.clone();
         let sites = async move {
             // A new node asks when it has hardly begun to connect.
-            mirror.until_tried().await;
+            mirror.wait_for_first_attempt().await;
             let reader = mirror.reader();
             let known = reader.group(group).await?;
             let state = known.map(|(_, state)| GroupState::decode(&state));

@@ -232,7 +232,7 @@ impl Mirrorer {
         let mut ticks = ticker(Duration::from_millis(self.options.look_interval_ms));
         loop {
             ticks.tick().await;
-            if let Err(error) = self.mirror.look().await {
+            if let Err(error) = self.mirror.ping().await {
                 tracing::debug!(%error, "checkpoint: the mirror does not answer");
             }
         }

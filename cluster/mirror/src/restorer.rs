@@ -175,13 +175,13 @@ impl Restorer {
         site: SiteGeneration,
     ) -> Result<Option<RestoredSite>, RestoreError> {
         let reader = self.mirror.reader();
-        let mut written = reader.written(site).await?;
+        let mut written = reader.written_index(site).await?;
         for _ in 0..READS_MAX {
             if written.is_none() {
                 return Ok(None);
             }
             let restored = self.read_site(Arc::clone(&rows), site).await?;
-            let now = reader.written(site).await?;
+            let now = reader.written_index(site).await?;
             if now == written {
                 return Ok(Some(restored));
             }

@@ -80,7 +80,7 @@ impl SiteTask {
         };
         let mut write = self.writer.begin(self.rows.site(), at)?;
         if let Some(Layout::Own(Some(day))) = self.layout {
-            write.note_listed(day);
+            write.mark_listed(day);
         }
         let site_row = loop {
             let (piece, rest) = pieces.next(self.piece_bytes_max).await?;
@@ -108,7 +108,7 @@ impl SiteTask {
         if self.is_new || site.generation != Generation(0) {
             return Ok(Extent::Whole);
         }
-        let known = self.reader.written(site).await?;
+        let known = self.reader.written_index(site).await?;
         Ok(match (known, self.noted_since) {
             (Some(known), Some(since)) if known >= since => match self.noted.entries {
                 Some((_, last)) if last > known => Extent::TakeOver,

@@ -65,7 +65,7 @@ impl Turn<'_> {
         let mut outcome = Outcome::default();
         if self.is_away() {
             // One question finds out whether the servers are back; until then no rows are read for them.
-            self.mirror.look().await?;
+            self.mirror.ping().await?;
         }
         self.take_long_ones(tenure, &mut outcome);
         let mut wanted = Wanted {

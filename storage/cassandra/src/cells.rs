@@ -1,42 +1,43 @@
-//! Values as the chunks that rest in the table, and back.
+//! Splitting values into the chunks that the table stores, and reassembling them.
 
 use bytes::{BufMut as _, Bytes, BytesMut};
 use ringtail_proto::HourStart;
 use scylla::value::CqlTimestamp;
 
-use super::place::{Day, EVENT_IDS, Place};
+use super::row_location::{UtcDay, EVENT_IDS, RowLocation};
 
-/// Servers keep a mutation in memory several times over, and answer with pages of rows.
+/// The maximum chunk size. Servers hold several copies of a mutation in memory, and return whole pages of rows.
 pub(super) const CHUNK_BYTES_MAX: usize = 256 << 10;
-/// Ids of events are remembered for 74 hours, and replicas lay them out each in its own way: so they vanish by themselves.
-const IDS_SECONDS: i32 = 8 * 86_400;
+/// The TTL of event id rows. Ids are needed for 74 hours, and each replica splits them into rows differently, so they
+/// expire instead of being removed.
+const IDS_TTL_SECONDS: i32 = 8 * 86_400;
 
 /// One chunk of a row as it is written.
 #[derive(Clone, Debug)]
-pub(super) struct Cell {
-    pub(super) place: Place,
+pub(super) struct WriteCell {
+    pub(super) location: RowLocation,
     pub(super) chunk: i32,
-    /// How many the row has.
+    /// The number of chunks in the row.
     pub(super) chunks: i32,
     pub(super) value: Bytes,
-    /// The write's time: the newest one wins.
-    pub(super) at: i64,
-    /// How long it stays; 0 for ever.
-    pub(super) seconds: i32,
+    /// The write timestamp. The newest write wins.
+    pub(super) write_time: i64,
+    /// The TTL in seconds, or 0 for none.
+    pub(super) ttl_seconds: i32,
 }
 
-/// The chunks of a row; one that is gone is a single empty one.
-pub(super) fn cells_of(place: Place, value: Option<Bytes>, at: i64) -> Vec<Cell> {
+/// Splits a row into chunks. A removed row is a single empty chunk.
+pub(super) fn split_into_cells(location: RowLocation, value: Option<Bytes>, write_time: i64) -> Vec<WriteCell> {
     let mut rest = value.unwrap_or_default();
     let chunks = rest.len().div_ceil(CHUNK_BYTES_MAX).max(1) as i32;
-    let cell = |chunk| Cell {
-        place,
+    let cell = |chunk| WriteCell {
+        location,
         chunk,
         chunks,
         value: rest.split_to(rest.len().min(CHUNK_BYTES_MAX)),
-        at,
-        seconds: if place.kind == EVENT_IDS {
-            IDS_SECONDS
+        write_time,
+        ttl_seconds: if location.kind == EVENT_IDS {
+            IDS_TTL_SECONDS
         } else {
             0
         },
@@ -47,16 +48,16 @@ pub(super) fn cells_of(place: Place, value: Option<Bytes>, at: i64) -> Vec<Cell>
 /// One chunk of a row as it was read.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct ReadCell {
-    pub(super) name: Name,
+    pub(super) name: ClusteringKey,
     pub(super) chunk: i32,
     pub(super) chunks: i32,
     pub(super) value: Bytes,
-    pub(super) at: i64,
+    pub(super) write_time: i64,
 }
 
-/// A row's columns beside those of its partition.
+/// The clustering columns that identify a row within its partition.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct Name {
+pub(super) struct ClusteringKey {
     pub(super) generation: i32,
     pub(super) kind: String,
     pub(super) hour: CqlTimestamp,
@@ -65,34 +66,34 @@ pub(super) struct Name {
 
 /// A row that was read.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct Found {
-    pub(super) name: Name,
-    pub(super) at: i64,
-    /// None when some of its chunks are missing, or are those of another write.
+pub(super) struct AssembledRow {
+    pub(super) name: ClusteringKey,
+    pub(super) write_time: i64,
+    /// `None` if some chunks are missing or come from another write.
     pub(super) value: Option<Bytes>,
 }
 
-impl Found {
-    /// The day of its hour.
-    pub(super) fn day(&self) -> Day {
-        Day::of(HourStart(self.name.hour.0))
+impl AssembledRow {
+    /// Returns the day that contains the row's hour.
+    pub(super) fn day(&self) -> UtcDay {
+        UtcDay::containing(HourStart(self.name.hour.0))
     }
 }
 
-/// Puts rows together from cells that come by row, then chunk.
+/// Reassembles rows from cells that are ordered by row, then by chunk.
 #[derive(Default)]
-pub(super) struct Gathering {
+pub(super) struct RowAssembler {
     current: Option<(ReadCell, Vec<Bytes>)>,
 }
 
-impl Gathering {
-    /// Takes the next cell; gives the row before it when it begins another one.
-    pub(super) fn take(&mut self, cell: ReadCell) -> Option<Found> {
+impl RowAssembler {
+    /// Adds the next cell. If it starts a new row, returns the previous row.
+    pub(super) fn push(&mut self, cell: ReadCell) -> Option<AssembledRow> {
         if let Some((first, values)) = &mut self.current
             && first.name == cell.name
         {
-            // Others are left from when the row was longer.
-            if cell.at == first.at && cell.chunk == values.len() as i32 {
+            // Other chunks are left over from an earlier, longer value.
+            if cell.write_time == first.write_time && cell.chunk == values.len() as i32 {
                 values.push(cell.value);
             }
             return None;
@@ -106,17 +107,17 @@ impl Gathering {
         found
     }
 
-    /// The last row; none for one that is gone.
-    pub(super) fn finish(&mut self) -> Option<Found> {
+    /// Returns the last row, or `None` if it was removed.
+    pub(super) fn finish(&mut self) -> Option<AssembledRow> {
         let (first, values) = self.current.take()?;
-        let is_whole = values.len() as i32 == first.chunks;
-        let value = is_whole.then(|| joined(values));
+        let is_complete = values.len() as i32 == first.chunks;
+        let value = is_complete.then(|| joined(values));
         if value.as_ref().is_some_and(Bytes::is_empty) {
             return None;
         }
-        Some(Found {
+        Some(AssembledRow {
             name: first.name,
-            at: first.at,
+            write_time: first.write_time,
             value,
         })
     }
@@ -137,38 +138,38 @@ mod tests {
 
     use super::*;
 
-    fn written(hour: i64, bytes: usize, at: i64) -> Vec<ReadCell> {
+    fn written(hour: i64, bytes: usize, write_time: i64) -> Vec<ReadCell> {
         let site = SiteGeneration::first(SiteId(7));
-        let place = Place::of(site, SiteRow::Rows(HourStart(hour))).expect("it is mirrored");
-        let value = (bytes > 0).then(|| Bytes::from(vec![at as u8; bytes]));
-        let read = |cell: Cell| ReadCell {
-            name: Name {
-                generation: cell.place.generation,
-                kind: cell.place.kind.to_owned(),
-                hour: cell.place.hour,
-                number: cell.place.number,
+        let location = RowLocation::for_row(site, SiteRow::Rows(HourStart(hour))).expect("the row is mirrored");
+        let value = (bytes > 0).then(|| Bytes::from(vec![write_time as u8; bytes]));
+        let read = |cell: WriteCell| ReadCell {
+            name: ClusteringKey {
+                generation: cell.location.generation,
+                kind: cell.location.kind.to_owned(),
+                hour: cell.location.hour,
+                number: cell.location.number,
             },
             chunk: cell.chunk,
             chunks: cell.chunks,
             value: cell.value,
-            at: cell.at,
+            write_time: cell.write_time,
         };
-        cells_of(place, value, at).into_iter().map(read).collect()
+        split_into_cells(location, value, write_time).into_iter().map(read).collect()
     }
 
-    /// The length of each row, none for one that is not whole, and when it was written.
+    /// Asserts the length of each row (`None` if incomplete) and its write timestamp.
     fn check(cells: Vec<ReadCell>, expect: &[(Option<usize>, i64)]) {
-        let mut gathering = Gathering::default();
-        let found = cells.into_iter().filter_map(|cell| gathering.take(cell));
-        let mut found: Vec<Found> = found.collect();
-        found.extend(gathering.finish());
+        let mut assembler = RowAssembler::default();
+        let found = cells.into_iter().filter_map(|cell| assembler.push(cell));
+        let mut found: Vec<AssembledRow> = found.collect();
+        found.extend(assembler.finish());
         let found = found.iter();
-        let found = found.map(|found| (found.value.as_ref().map(Bytes::len), found.at));
+        let found = found.map(|found| (found.value.as_ref().map(Bytes::len), found.write_time));
         assert_eq!(found.collect::<Vec<_>>(), expect);
     }
 
     #[test]
-    fn values_of_all_sizes_come_back_and_empty_ones_are_gone() {
+    fn values_of_all_sizes_round_trip_and_empty_ones_are_removed() {
         let sizes = [1, CHUNK_BYTES_MAX, CHUNK_BYTES_MAX + 1, 3 * CHUNK_BYTES_MAX];
         let cells = (0..).zip(sizes);
         let cells = cells.flat_map(|(hour, size)| written(hour, size, 5));
@@ -181,14 +182,14 @@ mod tests {
     }
 
     #[test]
-    fn chunks_of_an_earlier_and_longer_value_are_left_out() {
+    fn chunks_of_an_earlier_longer_value_are_ignored() {
         let mut cells = written(1, 3 * CHUNK_BYTES_MAX, 5);
         cells.splice(..1, written(1, 9, 6));
         check(cells, &[(Some(9), 6)]);
     }
 
     #[test]
-    fn a_row_of_two_writes_is_none() {
+    fn a_row_with_chunks_of_two_writes_has_no_value() {
         let mut mixed = written(1, 2 * CHUNK_BYTES_MAX, 6);
         mixed.splice(1.., written(1, 2 * CHUNK_BYTES_MAX, 5).split_off(1));
         check(mixed, &[(None, 6)]);

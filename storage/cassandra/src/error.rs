@@ -1,4 +1,4 @@
-//! What can go wrong with the servers, and what it means for a write.
+//! Errors of the mirror, and their classification.
 
 use std::time::Duration;
 
@@ -9,149 +9,150 @@ use scylla::errors::{
 };
 use uuid::Uuid;
 
-/// Why ScyllaDB or Cassandra cannot be used as asked.
+/// An error using ScyllaDB or Cassandra.
 ///
-/// A write that failed with [`Self::is_outage`] may be applied in part, and more of it may be later. Writing it again, or
-/// what came after it, is always right.
+/// A write that failed with [`Self::is_outage`] may be partly applied, and more of it may be applied later. It is
+/// always safe to repeat it or to send a later write.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum MirrorError {
-    /// Options that no server can be asked for.
-    #[error("options of the mirror are refused: {message}")]
+    /// The options are invalid.
+    #[error("invalid mirror options: {message}")]
     BadOptions {
-        /// What is wrong with them.
+        /// The reason the options are invalid.
         message: String,
     },
-    /// No server was reached.
-    #[error("no server is reached at {nodes}: {message}")]
+    /// No server is reachable.
+    #[error("no server is reachable at {nodes}: {message}")]
     Unreachable {
         /// The servers that were tried.
         nodes: String,
         /// The last failure.
         message: String,
     },
-    /// The servers do not know the user, or want one.
-    #[error("servers refuse the user {user:?}: {message}")]
+    /// The credentials are wrong or missing.
+    #[error("servers reject the user {user:?}: {message}")]
     NotAuthenticated {
         /// The user, empty when none was given.
         user: String,
-        /// What the server said.
+        /// The server's error message.
         message: String,
     },
-    /// The user lacks a right.
+    /// The user lacks a permission.
     #[error("the user {user:?} has no permission: {message}")]
     NoPermission {
         /// The user, empty when none was given.
         user: String,
-        /// What the server said.
+        /// The server's error message.
         message: String,
     },
-    /// No server is in the data centre that is to be asked.
-    #[error("no server is in data centre {datacenter:?}, there are {known:?}")]
+    /// No server is in the configured data centre.
+    #[error("no server is in data centre {datacenter:?}; known data centres: {known:?}")]
     UnknownDatacenter {
-        /// The one of the options.
+        /// The configured data centre.
         datacenter: String,
-        /// Those that the servers are in.
+        /// The data centres that have servers.
         known: Vec<String>,
     },
     /// The keyspace does not exist.
-    #[error("keyspace {keyspace} does not exist; `ringtail store init` makes it")]
+    #[error("keyspace {keyspace} does not exist; run `ringtail store init` to create it")]
     NoKeyspace {
-        /// Its name.
+        /// The keyspace name.
         keyspace: String,
     },
-    /// The keyspace exists, some of our tables do not.
-    #[error("keyspace {keyspace} has no tables {missing:?}; `ringtail store init` makes them")]
+    /// The keyspace exists, but tables are missing.
+    #[error("keyspace {keyspace} lacks the tables {missing:?}; run `ringtail store init` to create them")]
     NoTables {
         /// The keyspace.
         keyspace: String,
-        /// The tables.
+        /// The missing tables.
         missing: Vec<String>,
     },
-    /// The tables exist, but no cluster has taken them.
-    #[error("keyspace {keyspace} belongs to no cluster yet; `ringtail store init` takes it")]
+    /// The tables exist, but no cluster has claimed them.
+    #[error("keyspace {keyspace} belongs to no cluster yet; run `ringtail store init` to claim it")]
     NotInitialized {
         /// The keyspace.
         keyspace: String,
     },
-    /// The table of this version is missing, and the user may not make it.
+    /// The table of the current schema is missing, and the user lacks the permission to create it.
     #[error(
-        "keyspace {keyspace} is of an older version, and {message}; `ringtail store init` renews it"
+        "keyspace {keyspace} has an older schema and cannot be upgraded: {message}; run `ringtail store init` \
+         to upgrade it"
     )]
     OldSchema {
         /// The keyspace.
         keyspace: String,
-        /// What keeps it from being renewed.
+        /// The reason the upgrade failed.
         message: String,
     },
-    /// The tables are those of a newer version.
-    #[error("tables of keyspace {keyspace} have schema {found}, this binary knows up to {known}")]
+    /// The tables have a newer schema.
+    #[error("tables of keyspace {keyspace} have schema {found}, but this binary supports up to {known}")]
     NewerSchema {
         /// The keyspace.
         keyspace: String,
         /// The schema found.
         found: i32,
-        /// The newest schema that this binary knows.
+        /// The newest schema that this binary supports.
         known: i32,
     },
-    /// The keyspace is another cluster's.
+    /// The keyspace belongs to another cluster.
     #[error("keyspace {keyspace} belongs to cluster {found}, this is {own}")]
     OtherCluster {
         /// The keyspace.
         keyspace: String,
-        /// The cluster that has it.
+        /// The cluster that owns the keyspace.
         found: Uuid,
         /// This cluster.
         own: Uuid,
     },
-    /// The servers do not answer, or not in time. What was written may be applied, or will be.
-    #[error("servers do not answer: {message}")]
-    NoAnswer {
+    /// The servers did not respond in time. A write may have been applied, or may be applied later.
+    #[error("servers do not respond: {message}")]
+    NoResponse {
         /// The last failure.
         message: String,
     },
-    /// After failures no request is sent for a while.
-    #[error("servers are not asked for {} ms after failures: {message}", retry_after.as_millis())]
+    /// The circuit breaker is open after repeated failures.
+    #[error("requests to the servers are paused for {} ms after failures: {message}", retry_after.as_millis())]
     Paused {
-        /// When it is worth asking again.
+        /// The time to wait before retrying.
         retry_after: Duration,
         /// The last failure.
         message: String,
     },
-    /// The servers refuse what is asked; asking again does not help.
-    #[error("servers refuse the request: {message}")]
-    Refused {
-        /// What they said.
+    /// The servers rejected the request. Retrying does not help.
+    #[error("servers rejected the request: {message}")]
+    Rejected {
+        /// The server's error message.
         message: String,
     },
-    /// A write that cannot be one; nothing was sent.
-    #[error("write is refused: {message}")]
+    /// The write is invalid. Nothing was sent.
+    #[error("invalid write: {message}")]
     BadWrite {
-        /// What is wrong with it.
+        /// The reason the write is invalid.
         message: String,
     },
-    /// Rows that are not whole.
+    /// Rows are incomplete.
     #[error("the mirror is damaged: {message}")]
     Damaged {
-        /// What was found.
+        /// A description of the damage.
         message: String,
     },
 }
 
 impl MirrorError {
-    /// True when waiting helps: the servers are away, overloaded or slow.
+    /// Returns true if a retry may succeed, because the servers are down, overloaded or slow.
     #[must_use]
     pub const fn is_outage(&self) -> bool {
         matches!(
             self,
-            Self::Unreachable { .. } | Self::NoAnswer { .. } | Self::Paused { .. }
+            Self::Unreachable { .. } | Self::NoResponse { .. } | Self::Paused { .. }
         )
     }
 
-    /// The kind shown at interfaces.
+    /// Returns the error kind reported by the APIs.
     #[must_use]
     pub const fn kind(&self) -> ErrorKind {
         match self {
-            Self::Unreachable { .. } | Self::NoAnswer { .. } | Self::Paused { .. } => {
+            Self::Unreachable { .. } | Self::NoResponse { .. } | Self::Paused { .. } => {
                 ErrorKind::Unavailable
             }
             Self::OtherCluster { .. } => ErrorKind::Conflict,
@@ -160,7 +161,7 @@ impl MirrorError {
         }
     }
 
-    /// A short name for metrics.
+    /// Returns a short name for metrics.
     #[must_use]
     pub const fn name(&self) -> &'static str {
         match self {
@@ -174,48 +175,48 @@ impl MirrorError {
             }
             Self::OldSchema { .. } | Self::NewerSchema { .. } => "other_schema",
             Self::OtherCluster { .. } => "other_cluster",
-            Self::NoAnswer { .. } => "no_answer",
+            Self::NoResponse { .. } => "no_answer",
             Self::Paused { .. } => "paused",
-            Self::Refused { .. } => "refused",
+            Self::Rejected { .. } => "refused",
             Self::BadWrite { .. } => "bad_write",
             Self::Damaged { .. } => "damaged",
         }
     }
 }
 
-/// Answers of the driver, told apart by what they mean.
-pub(super) fn of_execution(error: ExecutionError, user: &str) -> MirrorError {
+/// Classifies an execution error of the driver.
+pub(super) fn from_execution_error(error: ExecutionError, user: &str) -> MirrorError {
     let message = error.to_string();
     match error {
-        ExecutionError::LastAttemptError(error) => of_attempt(&error, message, user),
-        ExecutionError::PrepareError(error) => of_prepare(&error, message, user),
-        ExecutionError::BadQuery(_) => MirrorError::Refused { message },
-        _ => MirrorError::NoAnswer { message },
+        ExecutionError::LastAttemptError(error) => from_attempt_error(&error, message, user),
+        ExecutionError::PrepareError(error) => from_prepare_error(&error, message, user),
+        ExecutionError::BadQuery(_) => MirrorError::Rejected { message },
+        _ => MirrorError::NoResponse { message },
     }
 }
 
-pub(super) fn of_prepare(error: &PrepareError, message: String, user: &str) -> MirrorError {
+pub(super) fn from_prepare_error(error: &PrepareError, message: String, user: &str) -> MirrorError {
     match error {
         PrepareError::AllAttemptsFailed { first_attempt } => {
-            of_attempt(first_attempt, message, user)
+            from_attempt_error(first_attempt, message, user)
         }
-        PrepareError::PreparedStatementIdsMismatch => MirrorError::Refused { message },
-        _ => MirrorError::NoAnswer { message },
+        PrepareError::PreparedStatementIdsMismatch => MirrorError::Rejected { message },
+        _ => MirrorError::NoResponse { message },
     }
 }
 
-pub(super) fn of_pager(error: &PagerExecutionError, user: &str) -> MirrorError {
+pub(super) fn from_pager_error(error: &PagerExecutionError, user: &str) -> MirrorError {
     let message = error.to_string();
     match error {
-        PagerExecutionError::SerializationError(_) => MirrorError::Refused { message },
-        PagerExecutionError::PrepareError(error) => of_prepare(error, message, user),
-        // Its details are of no use here: a page that does not come is asked for again.
-        _ => MirrorError::NoAnswer { message },
+        PagerExecutionError::SerializationError(_) => MirrorError::Rejected { message },
+        PagerExecutionError::PrepareError(error) => from_prepare_error(error, message, user),
+        // The details do not matter here, because a page that fails is requested again.
+        _ => MirrorError::NoResponse { message },
     }
 }
 
-/// When no session comes about.
-pub(super) fn of_new_session(error: NewSessionError, nodes: &[String], user: &str) -> MirrorError {
+/// Classifies an error from creating a session.
+pub(super) fn from_new_session_error(error: NewSessionError, nodes: &[String], user: &str) -> MirrorError {
     let message = error.to_string();
     if let NewSessionError::MetadataError(MetadataError::ConnectionPoolError(
         ConnectionPoolError::Broken {
@@ -224,12 +225,12 @@ pub(super) fn of_new_session(error: NewSessionError, nodes: &[String], user: &st
         },
     )) = &error
     {
-        let is_refused = matches!(
+        let is_rejected = matches!(
             error.get_error(),
             ConnectionSetupRequestErrorKind::DbError(DbError::AuthenticationError, _)
                 | ConnectionSetupRequestErrorKind::MissingAuthentication
         );
-        if is_refused {
+        if is_rejected {
             return MirrorError::NotAuthenticated {
                 user: user.to_owned(),
                 message,
@@ -242,27 +243,27 @@ pub(super) fn of_new_session(error: NewSessionError, nodes: &[String], user: &st
     }
 }
 
-fn of_attempt(error: &RequestAttemptError, message: String, user: &str) -> MirrorError {
-    let RequestAttemptError::DbError(error, said) = error else {
+fn from_attempt_error(error: &RequestAttemptError, message: String, user: &str) -> MirrorError {
+    let RequestAttemptError::DbError(error, server_message) = error else {
         return match error {
             RequestAttemptError::SerializationError(_)
-            | RequestAttemptError::CqlRequestSerialization(_) => MirrorError::Refused { message },
-            _ => MirrorError::NoAnswer { message },
+            | RequestAttemptError::CqlRequestSerialization(_) => MirrorError::Rejected { message },
+            _ => MirrorError::NoResponse { message },
         };
     };
     match error {
         DbError::Unauthorized => MirrorError::NoPermission {
             user: user.to_owned(),
-            message: said.clone(),
+            message: server_message.clone(),
         },
         DbError::AuthenticationError => MirrorError::NotAuthenticated {
             user: user.to_owned(),
-            message: said.clone(),
+            message: server_message.clone(),
         },
         DbError::SyntaxError
         | DbError::Invalid
         | DbError::ConfigError
-        | DbError::AlreadyExists { .. } => MirrorError::Refused { message },
-        _ => MirrorError::NoAnswer { message },
+        | DbError::AlreadyExists { .. } => MirrorError::Rejected { message },
+        _ => MirrorError::NoResponse { message },
     }
 }

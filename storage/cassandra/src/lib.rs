@@ -1,16 +1,17 @@
-//! Checkpoints in ScyllaDB or Apache Cassandra: one table of plain rows, each there once.
+//! The checkpoint mirror in ScyllaDB or Apache Cassandra: one table that holds a single version of each row.
 //!
-//! A write carries the log index up to which it is complete as its time, so the newest one wins, whoever sends it and in
-//! whatever order, and nothing is read first. Within the usual run nothing is deleted: a row that is gone is written empty.
+//! Each write uses the log index up to which it is complete as its write timestamp. The newest write therefore wins
+//! regardless of sender and order, and no read is needed first. Normal operation creates no tombstones: a removed row
+//! is written with an empty value.
 //!
-//! What a site's last hours consist of (its site row and the open visits) changes in one batch, behind the hours that it
-//! counts on. Whoever reads takes it in the reverse order: so hours may be newer than the site row, never older.
+//! A site's hot state (its site row and open visits) is written in one batch, after the hours that it depends on.
+//! Readers use the reverse order, so hours may be newer than the site row, but never older.
 
 mod cells;
 mod error;
 mod link;
 mod options;
-mod place;
+mod row_location;
 mod reader;
 mod replicas;
 mod schema;

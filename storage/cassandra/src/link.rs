@@ -1,4 +1,4 @@
-//! The way to the servers: made in the background, watched by a breaker, open to retries.
+//! The connection to the servers, with background connecting, retries and a circuit breaker.
 
 use std::{
     sync::{Arc, OnceLock},
@@ -15,47 +15,48 @@ use uuid::Uuid;
 use super::{
     CassandraOptions, MirrorError, MirrorReader, MirrorWriter, schema,
     session::{connect, user},
-    statements::Statements,
+    statements::PreparedStatements,
 };
 
-/// Failures in a row after which nothing is asked for a while.
+/// The number of consecutive failures that opens the circuit breaker.
 const FAILURES_MAX: u32 = 5;
-/// How long that is. One request in the longest costs nothing, and what waits for the servers waits for the rest of it.
-const REST: Backoff = Backoff::new(Duration::from_millis(50), Duration::from_secs(1));
-/// Between attempts.
+/// The breaker's cooldown. The maximum is short, because one probe per second costs nothing and a longer cooldown
+/// delays recovery.
+const BREAKER_COOLDOWN: Backoff = Backoff::new(Duration::from_millis(50), Duration::from_secs(1));
+/// The delay between attempts.
 const RETRY: Backoff = Backoff::new(Duration::from_millis(50), Duration::from_secs(3));
 
 /// The mirror of a cluster's checkpoints in ScyllaDB or Cassandra. Clones share the session, the breaker and the limits.
 #[derive(Clone)]
 pub struct Mirror {
-    link: Arc<Link>,
-    /// Ends the attempts to connect when the last clone goes.
+    link: Arc<MirrorLink>,
+    /// Aborts the connection attempts when the last clone is dropped.
     _connecting: Arc<StopOnDrop>,
 }
 
-/// How the servers can be used right now.
+/// The state of the connection to the servers.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum MirrorState {
-    /// No session yet; attempts go on.
+    /// There is no session yet, and connection attempts continue.
     Connecting {
-        /// What the last attempt failed with.
+        /// The error of the last attempt.
         last_error: Option<MirrorError>,
     },
-    /// Requests are answered.
+    /// The servers respond to requests.
     Up,
-    /// Requests failed; one tries from time to time.
+    /// The circuit breaker is open and admits only occasional probes.
     Paused {
-        /// What the last request failed with.
+        /// The error of the last request.
         last_error: Option<MirrorError>,
     },
 }
 
-pub(super) struct Link {
+pub(super) struct MirrorLink {
     pub(super) options: CassandraOptions,
-    /// Whose rows are there; none for one that only reads, whoever's they are.
+    /// The cluster that must own the keyspace. `None` for a read-only mirror, which accepts any owner.
     cluster: Option<Uuid>,
-    connection: OnceLock<Connection>,
-    /// True when the first attempt to connect has ended, whichever way.
+    connection: OnceLock<MirrorConnection>,
+    /// True once the first connection attempt has succeeded or failed.
     has_tried: watch::Sender<bool>,
     started: Instant,
     breaker: Mutex<Breaker>,
@@ -64,9 +65,9 @@ pub(super) struct Link {
 
 /// A session whose keyspace was checked.
 #[derive(Clone)]
-pub(super) struct Connection {
+pub(super) struct MirrorConnection {
     pub(super) session: Arc<Session>,
-    pub(super) statements: Arc<Statements>,
+    pub(super) statements: Arc<PreparedStatements>,
 }
 
 struct StopOnDrop(Option<AbortHandle>);
@@ -80,140 +81,139 @@ impl Drop for StopOnDrop {
 }
 
 impl Mirror {
-    /// Connects and checks keyspace, tables, owner and rights; one attempt.
+    /// Makes one attempt to connect, and checks the keyspace, tables, owner and permissions.
     ///
     /// # Errors
-    /// Each reason why this cluster cannot use what is there has a variant of its own.
+    /// Returns a distinct [`MirrorError`] variant for each reason the keyspace cannot be used.
     #[boxed]
     pub async fn open(options: CassandraOptions, cluster: Uuid) -> Result<Self, MirrorError> {
-        let link = Arc::new(Link::new(options, Some(cluster)));
+        let link = Arc::new(MirrorLink::new(options, Some(cluster)));
         link.open().await?;
         Ok(Self::new(link, None))
     }
 
-    /// Connects to read whatever ring's checkpoints are there; one attempt. Nothing is written.
+    /// Makes one attempt to connect for reading, regardless of which ring owns the keyspace. Writes nothing.
     ///
     /// # Errors
-    /// As [`Self::open`].
+    /// See [`Self::open`].
     #[boxed]
     pub async fn open_to_read(options: CassandraOptions) -> Result<Self, MirrorError> {
-        let link = Arc::new(Link::new(options, None));
+        let link = Arc::new(MirrorLink::new(options, None));
         link.open().await?;
         Ok(Self::new(link, None))
     }
 
-    /// Returns at once and connects in the background for as long as it takes: servers that are down keep no node from
-    /// starting. Until then, requests answer with what keeps it.
+    /// Returns immediately and keeps connecting in the background, so that unavailable servers do not prevent a node
+    /// from starting. Until it is connected, requests fail with the last connection error.
     #[must_use]
     pub fn start(options: CassandraOptions, cluster: Uuid, runtime: &Handle) -> Self {
-        let link = Arc::new(Link::new(options, Some(cluster)));
+        let link = Arc::new(MirrorLink::new(options, Some(cluster)));
         let task = runtime.spawn(connect_until_done(link.clone()));
         Self::new(link, Some(task.abort_handle()))
     }
 
-    fn new(link: Arc<Link>, connecting: Option<AbortHandle>) -> Self {
+    fn new(link: Arc<MirrorLink>, connecting: Option<AbortHandle>) -> Self {
         Self {
             link,
             _connecting: Arc::new(StopOnDrop(connecting)),
         }
     }
 
-    /// How the servers can be used right now.
+    /// Returns the state of the connection.
     #[must_use]
     pub fn state(&self) -> MirrorState {
         self.link.state()
     }
 
-    /// Returns when the first attempt to connect has ended, whichever way: before, requests fail although the servers may
-    /// be well.
+    /// Waits until the first connection attempt has succeeded or failed. Before that, requests fail even if the servers
+    /// are healthy.
     #[boxed]
-    pub async fn until_tried(&self) {
+    pub async fn wait_for_first_attempt(&self) {
         let mut has_tried = self.link.has_tried.subscribe();
         // The sender lives as long as the link.
         let _ = has_tried.wait_for(|has_tried| *has_tried).await;
     }
 
-    /// Asks the servers for nothing in particular: without traffic nobody else would notice that they are gone.
+    /// Sends a trivial query, so that an outage is detected even without traffic.
     ///
     /// # Errors
-    /// When they do not answer.
+    /// Fails if the servers do not respond.
     #[boxed]
-    pub async fn look(&self) -> Result<(), MirrorError> {
-        let nowhere = SiteGeneration::first(SiteId(0));
-        self.reader().written(nowhere).await.map(drop)
+    pub async fn ping(&self) -> Result<(), MirrorError> {
+        let unused_site = SiteGeneration::first(SiteId(0));
+        self.reader().written_index(unused_site).await.map(drop)
     }
 
-    /// Removes what versions before this one kept in tables of their own. No node of such a
-    /// version may be in the ring any more.
+    /// Removes the tables of earlier schema versions. No node that uses them may remain in the ring.
     ///
     /// # Errors
-    /// When the servers do not take it.
+    /// Fails if the servers reject the request or do not respond.
     #[boxed]
     pub async fn remove_old_tables(&self) -> Result<(), MirrorError> {
         let (options, cluster) = (&self.link.options, self.link.cluster);
-        let remove = |connection: Connection| async move {
+        let remove = |connection: MirrorConnection| async move {
             schema::remove_old_tables(&connection.session, options).await?;
             match cluster {
-                Some(cluster) => schema::mark(&connection.session, options, cluster).await,
+                Some(cluster) => schema::write_marker(&connection.session, options, cluster).await,
                 None => Ok(()),
             }
         };
         self.link.call(remove).await
     }
 
-    /// The side that writes.
+    /// Returns a writer for the mirror.
     #[must_use]
     pub fn writer(&self) -> MirrorWriter {
         MirrorWriter::new(self.clone())
     }
 
-    /// The side that reads.
+    /// Returns a reader for the mirror.
     #[must_use]
     pub fn reader(&self) -> MirrorReader {
         MirrorReader::new(self.clone())
     }
 
-    pub(super) const fn link(&self) -> &Arc<Link> {
+    pub(super) const fn link(&self) -> &Arc<MirrorLink> {
         &self.link
     }
 }
 
-async fn connect_until_done(link: Arc<Link>) {
+async fn connect_until_done(link: Arc<MirrorLink>) {
     let mut failures = 0;
     while let Err(error) = link.open().await {
         failures += 1;
-        // Each tenth is enough of a reminder.
+        // Log only every tenth failure.
         if failures % 10 == 1 {
-            tracing::warn!(%error, failures, "the mirror is not reached; attempts go on");
+            tracing::warn!(%error, failures, "cannot connect to the mirror; retrying");
         }
         tokio::time::sleep(RETRY.after_with_jitter(failures, rand::random())).await;
     }
-    tracing::info!(keyspace = %link.options.keyspace, "the mirror is reached");
+    tracing::info!(keyspace = %link.options.keyspace, "connected to the mirror");
 }
 
-impl Link {
+impl MirrorLink {
     fn new(options: CassandraOptions, cluster: Option<Uuid>) -> Self {
-        // The driver itself asks other servers before the time is up; twice that is long enough for a trying request.
-        let answer_max = options.request_timeout * 2;
+        // The driver tries other servers within the request timeout, so twice that is enough for a probe.
+        let probe_timeout = options.request_timeout * 2;
         Self {
             options,
             cluster,
             connection: OnceLock::new(),
             has_tried: watch::Sender::new(false),
             started: Instant::now(),
-            breaker: Mutex::new(Breaker::new(FAILURES_MAX, REST, answer_max)),
+            breaker: Mutex::new(Breaker::new(FAILURES_MAX, BREAKER_COOLDOWN, probe_timeout)),
             last_error: Mutex::default(),
         }
     }
 
     async fn open(&self) -> Result<(), MirrorError> {
         let opened = self.connect().await;
-        let opened = self.take(opened);
+        let opened = self.record_connect_result(opened);
         self.has_tried.send_replace(true);
         opened
     }
 
-    fn take(&self, opened: Result<Connection, MirrorError>) -> Result<(), MirrorError> {
+    fn record_connect_result(&self, opened: Result<MirrorConnection, MirrorError>) -> Result<(), MirrorError> {
         match opened {
             Ok(connection) => {
                 let _ = self.connection.set(connection);
@@ -223,20 +223,20 @@ impl Link {
             }
             Err(error) => {
                 metrics::gauge!("ringtail_mirror_connected").set(0.0);
-                self.note(&error);
+                self.record_error(&error);
                 Err(error)
             }
         }
     }
 
-    async fn connect(&self) -> Result<Connection, MirrorError> {
+    async fn connect(&self) -> Result<MirrorConnection, MirrorError> {
         let session = connect(&self.options).await?;
         match self.cluster {
             Some(cluster) => schema::check(&session, &self.options, cluster).await?,
             None => schema::check_to_read(&session, &self.options).await?,
         }
-        let statements = Statements::prepare(&session, &self.options).await?;
-        Ok(Connection {
+        let statements = PreparedStatements::prepare(&session, &self.options).await?;
+        Ok(MirrorConnection {
             session: Arc::new(session),
             statements: Arc::new(statements),
         })
@@ -253,16 +253,16 @@ impl Link {
         }
     }
 
-    /// The user's name for messages.
+    /// Returns the user name for error messages.
     pub(super) fn user(&self) -> &str {
         user(&self.options)
     }
 
-    /// Makes a request, again while the servers do not answer, up to the options' attempts. Requests are idempotent: one
-    /// whose outcome is not known is made again.
+    /// Makes a request and retries it while the servers do not respond, up to `attempts_max` attempts. Requests are
+    /// idempotent, so one with an unknown outcome can be repeated.
     pub(super) async fn call<T, F>(
         &self,
-        request: impl Fn(Connection) -> F,
+        request: impl Fn(MirrorConnection) -> F,
     ) -> Result<T, MirrorError>
     where
         F: Future<Output = Result<T, MirrorError>>,
@@ -273,7 +273,7 @@ impl Link {
             let outcome = match self.admit() {
                 Ok(connection) => {
                     let outcome = request(connection).await;
-                    self.learn(&outcome);
+                    self.record_outcome(&outcome);
                     outcome
                 }
                 Err(error) => return Err(error),
@@ -287,11 +287,11 @@ impl Link {
         }
     }
 
-    fn admit(&self) -> Result<Connection, MirrorError> {
+    fn admit(&self) -> Result<MirrorConnection, MirrorError> {
         let Some(connection) = self.connection.get() else {
             return Err(self.last_error.lock().clone().unwrap_or_else(|| {
                 let message = "no connection was made yet".to_owned();
-                MirrorError::NoAnswer { message }
+                MirrorError::NoResponse { message }
             }));
         };
         let admitted = self.breaker.lock().admit(self.started.elapsed());
@@ -305,22 +305,22 @@ impl Link {
         Ok(connection.clone())
     }
 
-    fn learn<T>(&self, outcome: &Result<T, MirrorError>) {
+    fn record_outcome<T>(&self, outcome: &Result<T, MirrorError>) {
         if let Err(error) = outcome {
-            self.note(error);
+            self.record_error(error);
         }
         let mut breaker = self.breaker.lock();
         match outcome {
             Err(error) if error.is_outage() => {
                 breaker.failed(self.started.elapsed(), rand::random());
             }
-            // A refusal is an answer, too.
+            // A rejection shows that the servers are responding.
             _ => breaker.succeeded(),
         }
         metrics::gauge!("ringtail_mirror_breaker").set(breaker.gauge());
     }
 
-    fn note(&self, error: &MirrorError) {
+    fn record_error(&self, error: &MirrorError) {
         metrics::counter!("ringtail_mirror_errors_total", "error" => error.name()).increment(1);
         *self.last_error.lock() = Some(error.clone());
     }

@@ -1,4 +1,4 @@
-//! Where the servers are and how they are used.
+//! Connection and replication options of the mirror.
 
 use std::{collections::BTreeMap, fmt, sync::Arc, time::Duration};
 
@@ -6,29 +6,29 @@ use rustls::ClientConfig;
 
 use super::MirrorError;
 
-/// The longest name of a keyspace that servers take.
+/// The maximum length of a keyspace name.
 const KEYSPACE_BYTES_MAX: usize = 48;
 
-/// How ScyllaDB or Cassandra is reached and used.
+/// Options for connecting to ScyllaDB or Cassandra.
 #[derive(Clone)]
 pub struct CassandraOptions {
-    /// Some of the servers, `host:port`; they tell of the others.
+    /// Contact points as `host:port`. The other servers are discovered through them.
     pub nodes: Vec<String>,
     /// The keyspace that holds the tables. Default `ringtail`.
     pub keyspace: String,
-    /// User and password, where the servers ask for them.
+    /// User and password, if the servers require them.
     pub login: Option<(String, String)>,
-    /// By which the servers are known; connections are not encrypted without it.
+    /// The TLS configuration for verifying the servers. Without it, connections are not encrypted.
     pub tls: Option<Arc<ClientConfig>>,
-    /// The data centre whose servers are asked; all when absent, and then a majority of all has to answer.
+    /// The data centre to send requests to. If absent, requests go to all data centres and need a quorum across them.
     pub datacenter: Option<String>,
     /// How long one request may take. Default 5 s.
     pub request_timeout: Duration,
     /// How long the first connection to a server may take. Default 5 s.
     pub connect_timeout: Duration,
-    /// Attempts of one request before its caller hears of it. Default 3.
+    /// The maximum number of attempts of one request before it fails. Default 3.
     pub attempts_max: u32,
-    /// Requests of one write that are under way at once. Default 8.
+    /// The maximum number of concurrent requests of one write. Default 8.
     pub concurrency_max: usize,
 }
 
@@ -48,7 +48,7 @@ impl Default for CassandraOptions {
     }
 }
 
-/// Written by hand, so that no password gets into a log.
+/// Implemented manually to keep the password out of logs.
 impl fmt::Debug for CassandraOptions {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         formatter
@@ -63,10 +63,10 @@ impl fmt::Debug for CassandraOptions {
 }
 
 impl CassandraOptions {
-    /// Refuses what no server can be asked for.
+    /// Validates the options.
     ///
     /// # Errors
-    /// [`MirrorError::BadOptions`].
+    /// Returns [`MirrorError::BadOptions`] if they are invalid.
     pub fn check(&self) -> Result<(), MirrorError> {
         let bad = |message: &str| {
             Err(MirrorError::BadOptions {
@@ -74,7 +74,7 @@ impl CassandraOptions {
             })
         };
         if self.nodes.is_empty() {
-            return bad("no node is named");
+            return bad("at least one server address is required");
         }
         let is_first = |byte: &u8| byte.is_ascii_lowercase();
         let is_later =
@@ -84,7 +84,7 @@ impl CassandraOptions {
             || !name.iter().copied().all(is_later)
             || name.len() > KEYSPACE_BYTES_MAX
         {
-            return bad("a keyspace is named by up to 48 of a-z, 0-9 and _, a letter first");
+            return bad("a keyspace name must start with a letter and have at most 48 characters from a-z, 0-9 and _");
         }
         Ok(())
     }
@@ -93,29 +93,29 @@ impl CassandraOptions {
 /// How many servers hold each row.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Replication {
-    /// That many in each data centre that there is.
+    /// This many replicas in every data centre.
     Everywhere(u8),
-    /// That many in each data centre, by its name.
+    /// The number of replicas in each named data centre.
     Datacenters(BTreeMap<String, u8>),
 }
 
 impl Replication {
-    /// As CQL writes it. ScyllaDB refuses SimpleStrategy.
+    /// Returns the replication settings in CQL. ScyllaDB rejects SimpleStrategy.
     pub(super) fn cql(&self) -> Result<String, MirrorError> {
         let bad = |message: String| MirrorError::BadOptions { message };
         match self {
-            Self::Everywhere(0) => Err(bad("0 replicas hold nothing".to_owned())),
+            Self::Everywhere(0) => Err(bad("the replication factor must be at least 1".to_owned())),
             Self::Everywhere(factor) => Ok(format!(
                 "{{'class': 'NetworkTopologyStrategy', 'replication_factor': {factor}}}"
             )),
             Self::Datacenters(datacenters) if datacenters.is_empty() => {
-                Err(bad("no data centre is named".to_owned()))
+                Err(bad("at least one data centre is required".to_owned()))
             }
             Self::Datacenters(datacenters) => {
                 let mut text = "{'class': 'NetworkTopologyStrategy'".to_owned();
                 for (name, factor) in datacenters {
                     if *factor == 0 || name.contains('\'') || name.is_empty() {
-                        return Err(bad(format!("data centre {name:?} with {factor} replicas")));
+                        return Err(bad(format!("invalid data centre {name:?} with {factor} replicas")));
                     }
                     text.push_str(&format!(", '{name}': {factor}"));
                 }
@@ -131,7 +131,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_plain_names_are_keyspaces() {
+    fn only_plain_keyspace_names_are_valid() {
         let check = |keyspace: &str, expect: bool| {
             let options = CassandraOptions {
                 nodes: vec!["127.0.0.1:9042".to_owned()],
@@ -148,12 +148,12 @@ mod tests {
         check("a; drop keyspace b", false);
         check(&"k".repeat(48), true);
         check(&"k".repeat(49), false);
-        let nobody = CassandraOptions::default();
-        assert!(nobody.check().is_err());
+        let without_nodes = CassandraOptions::default();
+        assert!(without_nodes.check().is_err());
     }
 
     #[test]
-    fn replication_is_written_as_the_servers_read_it() {
+    fn replication_is_formatted_as_cql() {
         let check = |replication: Replication, expect: Option<&str>| {
             assert_eq!(replication.cql().ok().as_deref(), expect);
         };

@@ -1,4 +1,4 @@
-//! The side that reads what was mirrored.
+//! Reading from the mirror.
 
 use std::{collections::BTreeSet, sync::Arc};
 
@@ -12,27 +12,27 @@ use ringtail_runtime::boxed;
 
 use super::{
     Mirror, MirrorError,
-    cells::Found,
-    place::{DAY, Day, GROUP, Partition, Place, SITE, row_of},
+    cells::AssembledRow,
+    row_location::{DAY, UtcDay, GROUP, PartitionKey, RowLocation, SITE, row_from_columns},
 };
 
-/// Days of a site that are read at once.
-const DAYS_AT_ONCE: usize = 4;
+/// The number of days of a site that are read concurrently.
+const CONCURRENT_DAYS: usize = 4;
 
-/// Reads what was mirrored.
+/// Reads mirrored rows.
 #[derive(Clone)]
 pub struct MirrorReader {
     mirror: Mirror,
 }
 
-/// A row of a site.
+/// A site row read from the mirror.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct MirroredRow {
-    /// Which one.
+    /// The key of the row.
     pub row: SiteRow,
-    /// None when the servers have a part of it only: its writer broke off.
+    /// `None` if the row is incomplete because its write was interrupted.
     pub value: Option<Bytes>,
-    /// The entry as of which it was written.
+    /// The log index at which the row was written.
     pub at: LogIndex,
 }
 
@@ -41,13 +41,13 @@ impl MirrorReader {
         Self { mirror }
     }
 
-    /// As of which entry the mirror has a site; none when it was never written whole, or removed.
+    /// Returns the log index up to which a site is mirrored, or `None` if it was removed or never completely written.
     ///
     /// # Errors
-    /// When the servers do not answer.
+    /// Fails if the servers do not respond.
     #[boxed]
-    pub async fn written(&self, site: SiteGeneration) -> Result<Option<LogIndex>, MirrorError> {
-        let partition = Partition::of_site(site.site, Day::NONE);
+    pub async fn written_index(&self, site: SiteGeneration) -> Result<Option<LogIndex>, MirrorError> {
+        let partition = PartitionKey::for_site(site.site, UtcDay::NONE);
         let generation = site.generation.0 as i32;
         let values = (partition.site, partition.day.column(), generation, SITE);
         let link = self.mirror.link();
@@ -55,13 +55,13 @@ impl MirrorReader {
         Ok(rows.first().map(|(at,)| LogIndex(*at as u64)))
     }
 
-    /// The generations of which a site has rows.
+    /// Returns the generations for which a site has rows.
     ///
     /// # Errors
-    /// When the servers do not answer.
+    /// Fails if the servers do not respond.
     #[boxed]
     pub async fn generations(&self, site: SiteId) -> Result<BTreeSet<Generation>, MirrorError> {
-        let partition = Partition::of_site(site, Day::NONE);
+        let partition = PartitionKey::for_site(site, UtcDay::NONE);
         let values = (partition.site, partition.day.column());
         let link = self.mirror.link();
         let rows: Vec<(i32,)> = link.rows(|at| &at.generations, &values).await?;
@@ -71,26 +71,26 @@ impl MirrorReader {
             .collect())
     }
 
-    /// What a group says of itself, and as of which entry.
+    /// Returns a group's own state and the log index at which it was written.
     ///
     /// # Errors
-    /// When the servers do not answer, or have a part of it only.
+    /// Fails if the servers do not respond or the state is incomplete.
     #[boxed]
     pub async fn group(&self, group: GroupId) -> Result<Option<(LogIndex, Bytes)>, MirrorError> {
-        let place = Place::of_group(group);
+        let location = RowLocation::for_group(group);
         let link = self.mirror.link();
-        let found = link.of_kind(place.partition, place.generation, GROUP);
+        let found = link.rows_of_kind(location.partition, location.generation, GROUP);
         let Some(found) = found.await?.pop() else {
             return Ok(None);
         };
         let value = found.value.ok_or_else(|| MirrorError::Damaged {
-            message: format!("what group {group} says of itself is there in part only"),
+            message: format!("the state of group {group} is incomplete"),
         })?;
-        Ok(Some((LogIndex(found.at as u64), value)))
+        Ok(Some((LogIndex(found.write_time as u64), value)))
     }
 
-    /// All rows of a site, those of its last hours first; nothing when it was never written whole. While it is written, later
-    /// ones may be newer than the first. It ends with the first error.
+    /// Streams all rows of a site, starting with its hot state. The stream is empty if the site was never completely
+    /// written, and ends at the first error. During a concurrent write, later rows may be newer than the first.
     #[must_use]
     pub fn site(
         &self,
@@ -98,24 +98,24 @@ impl MirrorReader {
     ) -> BoxStream<'static, Result<MirroredRow, MirrorError>> {
         let link = Arc::clone(self.mirror.link());
         let generation = site.generation.0 as i32;
-        let is_its = move |found: &Found| found.name.generation == generation;
+        let is_same_generation = move |found: &AssembledRow| found.name.generation == generation;
         let rows = async move {
-            let first = Partition::of_site(site.site, Day::NONE);
-            let first: Vec<Found> = Arc::clone(&link).partition(first).try_collect().await?;
-            let first: Vec<Found> = first.into_iter().filter(is_its).collect();
-            let is_whole = first.iter().any(|found| found.name.kind == SITE);
+            let first = PartitionKey::for_site(site.site, UtcDay::NONE);
+            let first: Vec<AssembledRow> = Arc::clone(&link).partition(first).try_collect().await?;
+            let first: Vec<AssembledRow> = first.into_iter().filter(is_same_generation).collect();
+            let is_complete = first.iter().any(|found| found.name.kind == SITE);
             let days = first.iter().filter(|found| found.name.kind == DAY);
-            let days = days.map(Found::day);
-            let days = days.filter(|day| *day != Day::NONE && is_whole);
-            let days: Vec<Day> = days.collect();
+            let days = days.map(AssembledRow::day);
+            let days = days.filter(|day| *day != UtcDay::NONE && is_complete);
+            let days: Vec<UtcDay> = days.collect();
             let later = stream::iter(days)
                 .map(move |day| {
-                    let partition = Partition::of_site(site.site, day);
+                    let partition = PartitionKey::for_site(site.site, day);
                     Arc::clone(&link).partition(partition)
                 })
-                .flatten_unordered(DAYS_AT_ONCE)
-                .try_filter(move |found| std::future::ready(is_its(found)));
-            let first = if is_whole { first } else { Vec::new() };
+                .flatten_unordered(CONCURRENT_DAYS)
+                .try_filter(move |found| std::future::ready(is_same_generation(found)));
+            let first = if is_complete { first } else { Vec::new() };
             Ok::<_, MirrorError>(stream::iter(first.into_iter().map(Ok)).chain(later))
         };
         let rows = stream::once(rows).try_flatten();
@@ -124,12 +124,12 @@ impl MirrorReader {
     }
 }
 
-/// None for what only this table needs.
-fn mirrored(found: Found) -> Option<MirroredRow> {
+/// Converts a table row, or returns `None` for internal marker rows.
+fn mirrored(found: AssembledRow) -> Option<MirroredRow> {
     let name = found.name;
     Some(MirroredRow {
-        row: row_of(&name.kind, name.hour, name.number)?,
+        row: row_from_columns(&name.kind, name.hour, name.number)?,
         value: found.value,
-        at: LogIndex(found.at as u64),
+        at: LogIndex(found.write_time as u64),
     })
 }

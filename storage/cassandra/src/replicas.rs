@@ -1,4 +1,4 @@
-//! Whether the servers are enough for the replicas of a keyspace: without a majority of them nothing is written.
+//! Checks that there are enough servers for a keyspace's replication. Writes need a majority of the replicas.
 
 use std::collections::BTreeMap;
 
@@ -6,13 +6,13 @@ use scylla::{client::session::Session, cluster::metadata::Strategy};
 
 use super::{CassandraOptions, MirrorError, Replication};
 
-/// How many, by data centre.
+/// A count for each data centre.
 type Counts = BTreeMap<String, usize>;
 
-/// Refuses a keyspace that could not be written to, before it is made.
+/// Fails if a new keyspace with this replication could not be written to.
 pub(super) fn check_new(session: &Session, replication: &Replication) -> Result<(), MirrorError> {
     let servers = servers(session);
-    let wanted = match replication {
+    let desired = match replication {
         Replication::Everywhere(replicas) => servers
             .keys()
             .map(|name| (name.clone(), usize::from(*replicas)))
@@ -22,15 +22,15 @@ pub(super) fn check_new(session: &Session, replication: &Replication) -> Result<
             .map(|(name, replicas)| (name.clone(), usize::from(*replicas)))
             .collect(),
     };
-    match shortage(&servers, &wanted) {
+    match shortage(&servers, &desired) {
         Some(shortage) => Err(MirrorError::BadOptions {
-            message: format!("{shortage}: choose fewer with --replication"),
+            message: format!("{shortage}: choose fewer replicas with --replication"),
         }),
         None => Ok(()),
     }
 }
 
-/// Says what helps where the keyspace is there already.
+/// Fails, with advice for fixing it, if the existing keyspace has too few servers.
 pub(super) fn check_existing(
     session: &Session,
     options: &CassandraOptions,
@@ -38,16 +38,17 @@ pub(super) fn check_existing(
     let state = session.get_cluster_state();
     let keyspace = state.get_keyspace(&options.keyspace);
     let Some(Strategy::NetworkTopologyStrategy {
-        datacenter_repfactors: wanted,
+        datacenter_repfactors: desired,
     }) = keyspace.map(|keyspace| &keyspace.strategy)
     else {
         return Ok(());
     };
-    let wanted = wanted.clone().into_iter().collect();
-    match shortage(&servers(session), &wanted) {
+    let desired = desired.clone().into_iter().collect();
+    match shortage(&servers(session), &desired) {
         Some(shortage) => Err(MirrorError::BadOptions {
             message: format!(
-                "keyspace {0} is there, and {shortage}: change it with ALTER KEYSPACE {0} WITH replication = …",
+                "keyspace {0} already exists, and {shortage}: change it with ALTER KEYSPACE {0} WITH \
+                 replication = …",
                 options.keyspace
             ),
         }),
@@ -64,9 +65,10 @@ fn servers(session: &Session) -> Counts {
     servers
 }
 
-/// None when a majority of the replicas has servers. What is said of data centres that do not exist is for the servers.
-fn shortage(servers: &Counts, wanted: &Counts) -> Option<String> {
-    let known = wanted
+/// Describes the shortage, or returns `None` if a majority of the replicas has servers. Unknown data centres are left
+/// for the servers to validate.
+fn shortage(servers: &Counts, desired: &Counts) -> Option<String> {
+    let known = desired
         .iter()
         .filter_map(|(name, replicas)| Some((*replicas, *servers.get(name)?)));
     let (all, held) = known.fold((0, 0), |(all, held), (replicas, servers)| {
@@ -96,7 +98,7 @@ mod tests {
         };
         let one = counts(&[("east", 1)]);
         let two = counts(&[("east", 3), ("west", 1)]);
-        for (servers, wanted, is_short) in [
+        for (servers, desired, is_short) in [
             (&one, counts(&[("east", 1)]), false),
             (&one, counts(&[("east", 2)]), true),
             (&one, counts(&[("east", 3)]), true),
@@ -104,8 +106,8 @@ mod tests {
             (&two, counts(&[("west", 3)]), true),
             (&one, counts(&[("atlantis", 3)]), false),
         ] {
-            let shortage = shortage(servers, &wanted);
-            assert_eq!(shortage.is_some(), is_short, "{wanted:?}: {shortage:?}");
+            let shortage = shortage(servers, &desired);
+            assert_eq!(shortage.is_some(), is_short, "{desired:?}: {shortage:?}");
         }
     }
 }

@@ -1,4 +1,4 @@
-//! Keyspace, tables and the row that says whose they are.
+//! The keyspace, its tables and the marker row that names the owning cluster.
 
 use std::collections::BTreeSet;
 
@@ -9,20 +9,20 @@ use uuid::Uuid;
 use super::{
     CassandraOptions, MirrorError, Replication,
     replicas::{check_existing, check_new},
-    session::{ask, connect, odd_answer},
+    session::{execute_unprepared, connect, unexpected_response},
 };
 
-/// The schema that this binary makes and reads.
+/// The schema version that this binary creates and reads.
 pub const SCHEMA_VERSION: i32 = 2;
-/// That of versions before, with tables of its own.
+/// The previous schema version, which used other tables.
 const OLD_SCHEMA_VERSION: i32 = 1;
 const OLD_TABLES: [&str; 4] = ["row_versions", "sites", "buckets", "row_sets"];
 
-/// The name of the one row of `clusters` that counts.
+/// The `name` key of the marker row in `clusters`.
 const MARKER: &str = "ringtail";
 
-/// Tables by name, with their columns. Values are compressed already; most rows are written a few times and then read for
-/// years, which is what levels are for.
+/// Table names and definitions. Values are already compressed. Most rows are written a few times and then read for
+/// years, which suits leveled compaction.
 const TABLES: [(&str, &str); 2] = [
     (
         "clusters",
@@ -47,11 +47,12 @@ fn create_table(keyspace: &str, (name, columns): (&str, &str)) -> String {
     format!("CREATE TABLE IF NOT EXISTS {keyspace}.{name} {columns}")
 }
 
-/// Makes keyspace and tables where they are missing and takes them for a cluster. What is there already is left as it is, but
-/// for tables of older versions, which go. So it can be repeated, and an operator may have made the keyspace.
+/// Creates the keyspace and tables if they are missing, and claims them for a cluster. Existing objects are kept,
+/// except that tables of older versions are removed. The call is idempotent and accepts a keyspace created by an
+/// operator.
 ///
 /// # Errors
-/// [`MirrorError::OtherCluster`] when another cluster has the keyspace, and all that keeps servers from doing it.
+/// Returns [`MirrorError::OtherCluster`] if another cluster owns the keyspace, or the error of a failed request.
 #[boxed]
 pub async fn init(
     options: &CassandraOptions,
@@ -64,24 +65,24 @@ pub async fn init(
         true => check_existing(&session, options)?,
         false => {
             check_new(&session, replication)?;
-            ask(&session, options, &create, &()).await?;
+            execute_unprepared(&session, options, &create, &()).await?;
         }
     }
-    make_tables(&session, options).await?;
-    take(&session, options, cluster).await?;
+    create_tables(&session, options).await?;
+    claim(&session, options, cluster).await?;
     remove_old_tables(&session, options).await
 }
 
-async fn make_tables(session: &Session, options: &CassandraOptions) -> Result<(), MirrorError> {
-    let there = tables(session, options).await?;
-    for table in TABLES.iter().filter(|(name, _)| !there.contains(*name)) {
+async fn create_tables(session: &Session, options: &CassandraOptions) -> Result<(), MirrorError> {
+    let existing = tables(session, options).await?;
+    for table in TABLES.iter().filter(|(name, _)| !existing.contains(*name)) {
         let text = create_table(&options.keyspace, *table);
-        ask(session, options, &text, &()).await?;
+        execute_unprepared(session, options, &text, &()).await?;
     }
     Ok(())
 }
 
-/// Whether this cluster can use what is there. Its keyspace of an older version is renewed.
+/// Checks that this cluster can use the keyspace, and creates the current tables if it has an older schema.
 pub(super) async fn check(
     session: &Session,
     options: &CassandraOptions,
@@ -90,8 +91,8 @@ pub(super) async fn check(
     let markers = known_markers(session, options).await?;
     check_markers(options, cluster, &markers)?;
     if markers.iter().any(|(_, schema)| *schema < SCHEMA_VERSION) {
-        // Nodes of the older version still read the marker: it is renewed with the last of them.
-        let made = make_tables(session, options).await;
+        // Older nodes still read the marker, so it is upgraded only after the last of them is gone.
+        let made = create_tables(session, options).await;
         made.map_err(|error| match error {
             MirrorError::NoPermission { message, .. } => MirrorError::OldSchema {
                 keyspace: options.keyspace.clone(),
@@ -101,10 +102,10 @@ pub(super) async fn check(
         })?;
     }
     check_tables(session, options).await?;
-    check_right_to_write(session, options).await
+    check_write_permission(session, options).await
 }
 
-/// Whether there are checkpoints that this binary can read.
+/// Checks that this binary can read the keyspace.
 pub(super) async fn check_to_read(
     session: &Session,
     options: &CassandraOptions,
@@ -116,7 +117,7 @@ pub(super) async fn check_to_read(
     check_tables(session, options).await
 }
 
-/// Says whose the keyspace is, which is an error while nobody's.
+/// Returns the markers that name the keyspace's owner. Fails if it has no owner.
 async fn known_markers(
     session: &Session,
     options: &CassandraOptions,
@@ -125,8 +126,8 @@ async fn known_markers(
     if !has_keyspace(session, options).await? {
         return Err(MirrorError::NoKeyspace { keyspace });
     }
-    let there = tables(session, options).await?;
-    if !there.contains("clusters") {
+    let existing = tables(session, options).await?;
+    if !existing.contains("clusters") {
         let missing = TABLES.map(|(name, _)| name.to_owned()).into();
         return Err(MirrorError::NoTables { keyspace, missing });
     }
@@ -138,9 +139,9 @@ async fn known_markers(
 }
 
 async fn check_tables(session: &Session, options: &CassandraOptions) -> Result<(), MirrorError> {
-    let there = tables(session, options).await?;
+    let existing = tables(session, options).await?;
     let missing = TABLES.iter().map(|(name, _)| *name);
-    let missing = missing.filter(|name| !there.contains(*name));
+    let missing = missing.filter(|name| !existing.contains(*name));
     let missing: Vec<String> = missing.map(str::to_owned).collect();
     match missing.is_empty() {
         true => Ok(()),
@@ -176,27 +177,27 @@ fn check_markers(
     Ok(())
 }
 
-/// Writes the marker unless it is there. Of two clusters that do so at once each finds the other's and steps back: none
-/// gets the keyspace, both are told. Conditional writes would do it in one step, but not on all servers of ScyllaDB.
-async fn take(
+/// Claims the keyspace by writing the marker. If two clusters do so concurrently, each finds the other's marker,
+/// deletes its own and fails. A conditional write would be atomic, but not all ScyllaDB servers support it.
+async fn claim(
     session: &Session,
     options: &CassandraOptions,
     cluster: Uuid,
 ) -> Result<(), MirrorError> {
     check_markers(options, cluster, &markers(session, options).await?)?;
-    mark(session, options, cluster).await?;
+    write_marker(session, options, cluster).await?;
     let found = markers(session, options).await?;
     let checked = check_markers(options, cluster, &found);
     if checked.is_err() {
         let keyspace = &options.keyspace;
         let text = format!("DELETE FROM {keyspace}.clusters WHERE name = ? AND cluster = ?");
-        ask(session, options, &text, &(MARKER, cluster)).await?;
+        execute_unprepared(session, options, &text, &(MARKER, cluster)).await?;
     }
     checked
 }
 
-/// Says whose the keyspace is, and of which version.
-pub(super) async fn mark(
+/// Writes the marker with the owner and the schema version.
+pub(super) async fn write_marker(
     session: &Session,
     options: &CassandraOptions,
     cluster: Uuid,
@@ -205,28 +206,28 @@ pub(super) async fn mark(
     let text =
         format!("INSERT INTO {keyspace}.clusters (name, cluster, schema_version) VALUES (?, ?, ?)");
     let marker = (MARKER, cluster, SCHEMA_VERSION);
-    ask(session, options, &text, &marker).await.map(drop)
+    execute_unprepared(session, options, &text, &marker).await.map(drop)
 }
 
-/// Drops what older versions left; who may not do that empties it.
+/// Drops the tables of older versions, or truncates them if the user may not drop them.
 pub(super) async fn remove_old_tables(
     session: &Session,
     options: &CassandraOptions,
 ) -> Result<(), MirrorError> {
-    let there = tables(session, options).await?;
+    let existing = tables(session, options).await?;
     let keyspace = &options.keyspace;
-    for table in OLD_TABLES.iter().filter(|table| there.contains(**table)) {
+    for table in OLD_TABLES.iter().filter(|table| existing.contains(**table)) {
         let dropped = format!("DROP TABLE IF EXISTS {keyspace}.{table}");
-        match ask(session, options, &dropped, &()).await {
+        match execute_unprepared(session, options, &dropped, &()).await {
             Err(MirrorError::NoPermission { .. }) => {
                 let first = format!("SELECT site FROM {keyspace}.{table} LIMIT 1");
                 let first = match *table {
                     "row_sets" => None,
-                    _ => ask(session, options, &first, &()).await?,
+                    _ => execute_unprepared(session, options, &first, &()).await?,
                 };
                 if first.is_some_and(|rows| rows.rows_num() > 0) {
                     let emptied = format!("TRUNCATE {keyspace}.{table}");
-                    ask(session, options, &emptied, &()).await?;
+                    execute_unprepared(session, options, &emptied, &()).await?;
                 }
             }
             dropped => drop(dropped?),
@@ -237,8 +238,8 @@ pub(super) async fn remove_old_tables(
 
 async fn has_keyspace(session: &Session, options: &CassandraOptions) -> Result<bool, MirrorError> {
     let text = "SELECT keyspace_name FROM system_schema.keyspaces WHERE keyspace_name = ?";
-    let answer = ask(session, options, text, &(&options.keyspace,)).await?;
-    Ok(answer.is_some_and(|rows| rows.rows_num() > 0))
+    let response = execute_unprepared(session, options, text, &(&options.keyspace,)).await?;
+    Ok(response.is_some_and(|rows| rows.rows_num() > 0))
 }
 
 async fn tables(
@@ -246,8 +247,8 @@ async fn tables(
     options: &CassandraOptions,
 ) -> Result<BTreeSet<String>, MirrorError> {
     let text = "SELECT table_name FROM system_schema.tables WHERE keyspace_name = ?";
-    let answer = ask(session, options, text, &(&options.keyspace,)).await?;
-    let rows = all::<(String,)>(answer)?;
+    let response = execute_unprepared(session, options, text, &(&options.keyspace,)).await?;
+    let rows = collect_rows::<(String,)>(response)?;
     Ok(rows.into_iter().map(|(name,)| name).collect())
 }
 
@@ -259,11 +260,11 @@ async fn markers(
         "SELECT cluster, schema_version FROM {}.clusters WHERE name = ?",
         options.keyspace
     );
-    all(ask(session, options, &text, &(MARKER,)).await?)
+    collect_rows(execute_unprepared(session, options, &text, &(MARKER,)).await?)
 }
 
-/// Deletes what cannot be there: found out now, not at the first checkpoint.
-async fn check_right_to_write(
+/// Checks the write permission now rather than at the first checkpoint, by deleting a row that cannot exist.
+async fn check_write_permission(
     session: &Session,
     options: &CassandraOptions,
 ) -> Result<(), MirrorError> {
@@ -271,44 +272,44 @@ async fn check_right_to_write(
         "DELETE FROM {}.checkpoints USING TIMESTAMP 0 WHERE site = -1 AND day = '1970-01-01'",
         options.keyspace
     );
-    ask(session, options, &text, &()).await.map(drop)
+    execute_unprepared(session, options, &text, &()).await.map(drop)
 }
 
-fn all<R>(answer: Option<QueryRowsResult>) -> Result<Vec<R>, MirrorError>
+fn collect_rows<R>(response: Option<QueryRowsResult>) -> Result<Vec<R>, MirrorError>
 where
     R: for<'frame> scylla::deserialize::row::DeserializeRow<'frame, 'frame>,
 {
-    let Some(answer) = answer else {
+    let Some(response) = response else {
         return Ok(Vec::new());
     };
-    let rows = answer.rows::<R>().map_err(odd_answer)?;
-    rows.collect::<Result<_, _>>().map_err(odd_answer)
+    let rows = response.rows::<R>().map_err(unexpected_response)?;
+    rows.collect::<Result<_, _>>().map_err(unexpected_response)
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::statements::Texts;
+    use crate::statements::StatementTexts;
 
-    /// What ScyllaDB refuses in a keyspace of tablets, its default, and Cassandra does not.
+    /// Checks for features that Cassandra accepts but ScyllaDB rejects in a keyspace with tablets, its default.
     #[test]
-    fn scylladb_takes_all_statements() {
+    fn statements_are_compatible_with_scylladb() {
         let replications = [
             Replication::Everywhere(3),
             Replication::Datacenters([("east".to_owned(), 3)].into()),
         ];
         let keyspaces = replications.map(|replication| create_keyspace("ringtail", &replication));
-        let keyspaces = keyspaces.map(|text| text.expect("replicas are named"));
+        let keyspaces = keyspaces.map(|text| text.expect("the replication is valid"));
         assert_eq!(
             keyspaces[0],
             "CREATE KEYSPACE IF NOT EXISTS ringtail WITH replication = \
              {'class': 'NetworkTopologyStrategy', 'replication_factor': 3}"
         );
-        let texts = Texts::of("ringtail");
+        let texts = StatementTexts::new("ringtail");
         let tables = TABLES.map(|table| create_table("ringtail", table));
         let all = keyspaces.iter().chain(&tables).map(String::as_str);
         for text in all.chain(texts.all()) {
-            for refused in [
+            for unsupported in [
                 "SimpleStrategy",
                 "counter",
                 "MATERIALIZED",
@@ -316,7 +317,7 @@ mod tests {
                 "ALLOW FILTERING",
                 "cdc",
             ] {
-                assert!(!text.contains(refused), "{refused}: {text}");
+                assert!(!text.contains(unsupported), "{unsupported}: {text}");
             }
             // Conditional writes.
             let conditions = text.replace("IF NOT EXISTS", "");

@@ -15,17 +15,17 @@ use scylla::{
 
 use super::{
     CassandraOptions, MirrorError,
-    error::{of_execution, of_new_session},
+    error::{from_execution_error, from_new_session_error},
 };
 
-/// Connects; one attempt. The session then finds its way back by itself whenever the servers were away.
+/// Makes one attempt to connect. The session reconnects automatically after later outages.
 pub(super) async fn connect(options: &CassandraOptions) -> Result<Session, MirrorError> {
     options.check()?;
     let mut policy = DefaultPolicy::builder().token_aware(true);
     if let Some(datacenter) = &options.datacenter {
         policy = policy.prefer_datacenter(datacenter.clone());
     }
-    // Only servers of one data centre agree within it.
+    // A local quorum is consistent only among clients of one data centre.
     let consistency = match options.datacenter {
         Some(_) => Consistency::LocalQuorum,
         None => Consistency::Quorum,
@@ -40,24 +40,24 @@ pub(super) async fn connect(options: &CassandraOptions) -> Result<Session, Mirro
         .connection_timeout(options.connect_timeout)
         .tls_context(options.tls.clone())
         .default_execution_profile_handle(profile.into_handle())
-        // For the way to each row's replicas; of other keyspaces there is nothing to know.
+        // Token-aware routing needs the metadata of this keyspace only.
         .keyspaces_to_fetch([&options.keyspace]);
     if let Some((user, password)) = &options.login {
         builder = builder.user(user, password);
     }
     let connected = builder.build().await;
     let session =
-        connected.map_err(|error| of_new_session(error, &options.nodes, user(options)))?;
+        connected.map_err(|error| from_new_session_error(error, &options.nodes, user(options)))?;
     check_datacenter(&session, options)?;
     Ok(session)
 }
 
-/// The user's name for messages.
+/// Returns the user name for error messages.
 pub(super) fn user(options: &CassandraOptions) -> &str {
     options.login.as_ref().map_or("", |(user, _)| user.as_str())
 }
 
-/// With a data centre that does not exist every request would find no server.
+/// Fails if the configured data centre does not exist, because no request would find a server.
 fn check_datacenter(session: &Session, options: &CassandraOptions) -> Result<(), MirrorError> {
     let Some(datacenter) = &options.datacenter else {
         return Ok(());
@@ -79,8 +79,8 @@ fn check_datacenter(session: &Session, options: &CassandraOptions) -> Result<(),
     }
 }
 
-/// Asks once, without preparing: for what is asked once in a process.
-pub(super) async fn ask(
+/// Executes an unprepared statement, for statements that run once per process.
+pub(super) async fn execute_unprepared(
     session: &Session,
     options: &CassandraOptions,
     text: &str,
@@ -88,14 +88,14 @@ pub(super) async fn ask(
 ) -> Result<Option<QueryRowsResult>, MirrorError> {
     let mut statement = Statement::new(text);
     statement.set_is_idempotent(true);
-    let answer = session.query_unpaged(statement, values).await;
-    let answer = answer.map_err(|error| of_execution(error, user(options)))?;
-    Ok(answer.into_rows_result().ok())
+    let response = session.query_unpaged(statement, values).await;
+    let response = response.map_err(|error| from_execution_error(error, user(options)))?;
+    Ok(response.into_rows_result().ok())
 }
 
-/// The error for an answer of another shape than its question.
-pub(super) fn odd_answer(error: impl std::fmt::Display) -> MirrorError {
-    MirrorError::Refused {
-        message: format!("an answer cannot be read: {error}"),
+/// Returns the error for a response whose columns do not match the query.
+pub(super) fn unexpected_response(error: impl std::fmt::Display) -> MirrorError {
+    MirrorError::Rejected {
+        message: format!("cannot decode the response: {error}"),
     }
 }

@@ -1,29 +1,30 @@
-//! What is asked again and again, prepared once.
+//! The prepared statements of the mirror.
 
 use scylla::{client::session::Session, statement::prepared::PreparedStatement};
 
-use super::{CassandraOptions, MirrorError, error::of_prepare, session::user};
+use super::{CassandraOptions, MirrorError, error::from_prepare_error, session::user};
 
-/// Rows of a page: chunks are up to 256 KiB, and servers and readers have pages in memory, several at once.
+/// The number of rows per result page. Chunks are up to 256 KiB, and servers and readers hold several pages in memory
+/// at once.
 const PAGE_ROWS: i32 = 16;
 
-/// All are idempotent: each names its rows and its time.
-pub(super) struct Statements {
+/// The prepared statements. All are idempotent, because each specifies its rows and its write timestamp.
+pub(super) struct PreparedStatements {
     pub(super) put: PreparedStatement,
-    /// All rows of a partition.
+    /// Selects all rows of a partition.
     pub(super) partition: PreparedStatement,
-    /// When a row was written that has one chunk at least.
+    /// Selects the write timestamp of a row's first chunk.
     pub(super) written: PreparedStatement,
-    /// The generations that have rows in a partition, once for each row.
+    /// Selects the generation of every row in a partition.
     pub(super) generations: PreparedStatement,
-    /// A generation's rows of one kind.
+    /// Selects a generation's rows of one kind.
     pub(super) kind: PreparedStatement,
-    /// A generation's rows of a partition, and what may yet come of them.
+    /// Deletes a generation's rows in a partition, including delayed writes with earlier timestamps.
     pub(super) remove: PreparedStatement,
 }
 
-/// Their texts, for a table.
-pub(super) struct Texts {
+/// The CQL texts of the statements for one keyspace.
+pub(super) struct StatementTexts {
     pub(super) put: String,
     pub(super) partition: String,
     pub(super) written: String,
@@ -32,8 +33,8 @@ pub(super) struct Texts {
     pub(super) remove: String,
 }
 
-impl Texts {
-    pub(super) fn of(keyspace: &str) -> Self {
+impl StatementTexts {
+    pub(super) fn new(keyspace: &str) -> Self {
         let table = format!("{keyspace}.checkpoints");
         let partition = "WHERE site = ? AND day = ?";
         let columns =
@@ -70,16 +71,16 @@ impl Texts {
     }
 }
 
-impl Statements {
+impl PreparedStatements {
     pub(super) async fn prepare(
         session: &Session,
         options: &CassandraOptions,
     ) -> Result<Self, MirrorError> {
-        let texts = Texts::of(&options.keyspace);
+        let texts = StatementTexts::new(&options.keyspace);
         let prepare = async |text: String| {
             let prepared = session.prepare(text).await;
             let mut prepared =
-                prepared.map_err(|error| of_prepare(&error, error.to_string(), user(options)))?;
+                prepared.map_err(|error| from_prepare_error(&error, error.to_string(), user(options)))?;
             prepared.set_is_idempotent(true);
             prepared.set_page_size(PAGE_ROWS);
             Ok::<_, MirrorError>(prepared)

@@ -1,4 +1,4 @@
-//! Single steps on the table, each retried as a whole.
+//! Basic operations on the table, each retried as a whole.
 
 use std::{sync::Arc, time::Instant};
 
@@ -16,23 +16,23 @@ use scylla::{
 
 use super::{
     MirrorError,
-    cells::{Cell, Found, Gathering, Name, ReadCell},
-    error::{of_execution, of_pager},
-    link::{Connection, Link},
-    place::Partition,
-    session::odd_answer,
-    statements::Statements,
+    cells::{WriteCell, AssembledRow, RowAssembler, ClusteringKey, ReadCell},
+    error::{from_execution_error, from_pager_error},
+    link::{MirrorConnection, MirrorLink},
+    row_location::PartitionKey,
+    session::unexpected_response,
+    statements::PreparedStatements,
 };
 
-/// A batch is one mutation of one partition: whole or not at all. Servers take 16 MiB.
+/// The maximum batch size. A batch is one atomic mutation of one partition, and servers accept up to 16 MiB.
 pub(super) const BATCH_BYTES_MAX: usize = 8 << 20;
-/// Batches of several rows end here: many small ones are faster than few large ones.
+/// The size limit for batches of several rows. Many small batches are faster than a few large ones.
 const BATCH_BYTES: usize = 256 << 10;
 const BATCH_CELLS: usize = 100;
 
-/// What is bound to a statement. Without its type: the driver would be compiled anew for each.
+/// The values bound to a statement. Type-erased, so that the driver is not compiled again for each type.
 type Values<'a> = &'a (dyn SerializeRow + Sync);
-type Which = fn(&Statements) -> &PreparedStatement;
+type StatementSelector = fn(&PreparedStatements) -> &PreparedStatement;
 type PutValues = (
     i64,
     CqlDate,
@@ -49,56 +49,56 @@ type PutValues = (
 /// Generation, kind, hour, number, chunk, chunks, value, and when it was written.
 type CellColumns = (i32, String, CqlTimestamp, i64, i32, i32, Bytes, i64);
 
-impl Cell {
+impl WriteCell {
     fn values(self) -> PutValues {
-        let place = self.place;
+        let location = self.location;
         (
-            place.partition.site,
-            place.partition.day.column(),
-            place.generation,
-            place.kind,
-            place.hour,
-            place.number,
+            location.partition.site,
+            location.partition.day.column(),
+            location.generation,
+            location.kind,
+            location.hour,
+            location.number,
             self.chunk,
             self.chunks,
             self.value,
-            self.at,
-            self.seconds,
+            self.write_time,
+            self.ttl_seconds,
         )
     }
 
     fn bytes(&self) -> usize {
-        /// What a cell takes beside its value.
+        /// The size of a cell without its value.
         const COLUMNS_BYTES: usize = 80;
         COLUMNS_BYTES + self.value.len()
     }
 }
 
-impl Link {
-    /// Writes cells, several batches at a time; in no order, but a row is written whole as far as a batch holds it.
-    pub(super) async fn put_all(&self, cells: Vec<Cell>) -> Result<(), MirrorError> {
-        futures::stream::iter(batches_of(cells))
+impl MirrorLink {
+    /// Writes cells in concurrent, unordered batches. A row is written atomically if it fits in one batch.
+    pub(super) async fn put_all(&self, cells: Vec<WriteCell>) -> Result<(), MirrorError> {
+        futures::stream::iter(into_batches(cells))
             .map(Ok)
             .try_for_each_concurrent(self.options.concurrency_max.max(1), |batch| {
-                self.put_together(batch)
+                self.put_atomically(batch)
             })
             .await
     }
 
-    /// Writes cells of one partition: all or none.
-    pub(super) async fn put_together(&self, cells: Vec<Cell>) -> Result<(), MirrorError> {
+    /// Writes cells of one partition atomically.
+    pub(super) async fn put_atomically(&self, cells: Vec<WriteCell>) -> Result<(), MirrorError> {
         let started = Instant::now();
         let rows = cells.len() as u64;
         let bytes: usize = cells.iter().map(|cell| cell.value.len()).sum();
-        let values: Vec<PutValues> = cells.into_iter().map(Cell::values).collect();
+        let values: Vec<PutValues> = cells.into_iter().map(WriteCell::values).collect();
         self.call(
-            |Connection {
+            |MirrorConnection {
                  session,
                  statements,
              }| {
                 let values = values.clone();
                 async move {
-                    let answer = match <[PutValues; 1]>::try_from(values) {
+                    let response = match <[PutValues; 1]>::try_from(values) {
                         Ok([values]) => session.execute_unpaged(&statements.put, values).await,
                         Err(values) => {
                             let mut batch = Batch::new(BatchType::Unlogged);
@@ -109,9 +109,9 @@ impl Link {
                             session.batch(&batch, values).await
                         }
                     };
-                    answer
+                    response
                         .map(drop)
-                        .map_err(|error| of_execution(error, self.user()))
+                        .map_err(|error| from_execution_error(error, self.user()))
                 }
             },
         )
@@ -122,96 +122,96 @@ impl Link {
         Ok(())
     }
 
-    /// All rows of a partition, whatever their generation. It ends with the first error.
+    /// Streams all rows of a partition, of all generations. The stream ends at the first error.
     pub(super) fn partition(
         self: Arc<Self>,
-        partition: Partition,
-    ) -> BoxStream<'static, Result<Found, MirrorError>> {
-        let begun = async move {
+        partition: PartitionKey,
+    ) -> BoxStream<'static, Result<AssembledRow, MirrorError>> {
+        let opened = async move {
             let link: &Self = &self;
             let values = (partition.site, partition.day.column());
             let cells = link
                 .call(
-                    |Connection {
+                    |MirrorConnection {
                          session,
                          statements,
                      }| {
                         let prepared = statements.partition.clone();
                         async move {
                             let pager = session.execute_iter(prepared, values).await;
-                            let pager = pager.map_err(|error| of_pager(&error, link.user()))?;
-                            pager.rows_stream::<CellColumns>().map_err(odd_answer)
+                            let pager = pager.map_err(|error| from_pager_error(&error, link.user()))?;
+                            pager.rows_stream::<CellColumns>().map_err(unexpected_response)
                         }
                     },
                 )
                 .await?;
-            let cells = cells.map_ok(read_cell).map_err(|error| no_answer(&error));
-            Ok::<_, MirrorError>(rows_of(cells))
+            let cells = cells.map_ok(read_cell).map_err(|error| no_response(&error));
+            Ok::<_, MirrorError>(assemble_rows(cells))
         };
-        futures::stream::once(begun).try_flatten().boxed()
+        futures::stream::once(opened).try_flatten().boxed()
     }
 
-    /// A generation's rows of one kind in a partition.
-    pub(super) async fn of_kind(
+    /// Returns a generation's rows of one kind in a partition.
+    pub(super) async fn rows_of_kind(
         &self,
-        partition: Partition,
+        partition: PartitionKey,
         generation: i32,
         kind: &str,
-    ) -> Result<Vec<Found>, MirrorError> {
+    ) -> Result<Vec<AssembledRow>, MirrorError> {
         let values = (partition.site, partition.day.column(), generation, kind);
         let cells: Vec<CellColumns> = self.rows(|at| &at.kind, &values).await?;
-        let mut gathering = Gathering::default();
+        let mut assembler = RowAssembler::default();
         let cells = cells.into_iter().map(read_cell);
-        let mut found: Vec<Found> = cells.filter_map(|cell| gathering.take(cell)).collect();
-        found.extend(gathering.finish());
+        let mut found: Vec<AssembledRow> = cells.filter_map(|cell| assembler.push(cell)).collect();
+        found.extend(assembler.finish());
         Ok(found)
     }
 
-    /// All rows of an answer, however many pages it has.
+    /// Returns all rows of a query, from all result pages.
     pub(super) async fn rows<R>(
         &self,
-        statement: Which,
+        statement: StatementSelector,
         values: Values<'_>,
     ) -> Result<Vec<R>, MirrorError>
     where
         R: for<'frame, 'metadata> DeserializeRow<'frame, 'metadata> + 'static,
     {
         self.call(
-            |Connection {
+            |MirrorConnection {
                  session,
                  statements,
              }| {
                 let prepared = statement(&statements).clone();
                 async move {
                     let pager = session.execute_iter(prepared, values).await;
-                    let pager = pager.map_err(|error| of_pager(&error, self.user()))?;
-                    let rows = pager.rows_stream::<R>().map_err(odd_answer)?;
+                    let pager = pager.map_err(|error| from_pager_error(&error, self.user()))?;
+                    let rows = pager.rows_stream::<R>().map_err(unexpected_response)?;
                     rows.try_collect::<Vec<R>>()
                         .await
-                        .map_err(|error| no_answer(&error))
+                        .map_err(|error| no_response(&error))
                 }
             },
         )
         .await
     }
 
-    /// Runs a statement that answers nothing.
+    /// Runs a statement that returns no rows.
     pub(super) async fn run(
         &self,
-        statement: Which,
+        statement: StatementSelector,
         values: Values<'_>,
     ) -> Result<(), MirrorError> {
         self.call(
-            |Connection {
+            |MirrorConnection {
                  session,
                  statements,
              }| {
                 let prepared = statement(&statements).clone();
                 async move {
-                    let answer = session.execute_unpaged(&prepared, values).await;
-                    answer
+                    let response = session.execute_unpaged(&prepared, values).await;
+                    response
                         .map(drop)
-                        .map_err(|error| of_execution(error, self.user()))
+                        .map_err(|error| from_execution_error(error, self.user()))
                 }
             },
         )
@@ -223,7 +223,7 @@ fn read_cell(columns: CellColumns) -> ReadCell {
     let (generation, kind, hour, number, chunk, chunks, value, at) = columns;
     metrics::counter!("ringtail_mirror_read_bytes_total").increment(value.len() as u64);
     ReadCell {
-        name: Name {
+        name: ClusteringKey {
             generation,
             kind,
             hour,
@@ -232,43 +232,44 @@ fn read_cell(columns: CellColumns) -> ReadCell {
         chunk,
         chunks,
         value,
-        at,
+        write_time: at,
     }
 }
 
-/// The rows that cells make.
-fn rows_of(
+/// Reassembles a stream of cells into rows.
+fn assemble_rows(
     cells: impl futures::Stream<Item = Result<ReadCell, MirrorError>> + Send + 'static,
-) -> BoxStream<'static, Result<Found, MirrorError>> {
-    let state = (cells.fuse().boxed(), Gathering::default());
-    let rows = futures::stream::try_unfold(state, async |(mut cells, mut gathering)| {
+) -> BoxStream<'static, Result<AssembledRow, MirrorError>> {
+    let state = (cells.fuse().boxed(), RowAssembler::default());
+    let rows = futures::stream::try_unfold(state, async |(mut cells, mut assembler)| {
         while let Some(cell) = cells.try_next().await? {
-            if let Some(found) = gathering.take(cell) {
-                return Ok(Some((found, (cells, gathering))));
+            if let Some(found) = assembler.push(cell) {
+                return Ok(Some((found, (cells, assembler))));
             }
         }
-        let last = gathering.finish();
-        Ok(last.map(|last| (last, (cells, gathering))))
+        let last = assembler.finish();
+        Ok(last.map(|last| (last, (cells, assembler))))
     });
     rows.boxed()
 }
 
-/// Cells by partition, in batches that servers take. Those of one row stay together unless they are too many.
-fn batches_of(mut cells: Vec<Cell>) -> Vec<Vec<Cell>> {
-    cells.sort_by_key(|cell| cell.place.partition);
-    let mut batches: Vec<Vec<Cell>> = Vec::new();
+/// Groups cells by partition into batches within the size limits. The cells of a row stay together unless they exceed
+/// the maximum.
+fn into_batches(mut cells: Vec<WriteCell>) -> Vec<Vec<WriteCell>> {
+    cells.sort_by_key(|cell| cell.location.partition);
+    let mut batches: Vec<Vec<WriteCell>> = Vec::new();
     let mut bytes = 0;
     for cell in cells {
         let size = cell.bytes();
-        let goes_on = |batch: &Vec<Cell>| match batch.last() {
-            Some(last) if last.place == cell.place => bytes + size <= BATCH_BYTES_MAX,
+        let fits = |batch: &Vec<WriteCell>| match batch.last() {
+            Some(last) if last.location == cell.location => bytes + size <= BATCH_BYTES_MAX,
             Some(last) => {
-                let is_near = last.place.partition == cell.place.partition;
-                is_near && batch.len() < BATCH_CELLS && bytes + size <= BATCH_BYTES
+                let is_same_partition = last.location.partition == cell.location.partition;
+                is_same_partition && batch.len() < BATCH_CELLS && bytes + size <= BATCH_BYTES
             }
             None => false,
         };
-        match batches.last_mut().filter(|batch| goes_on(batch)) {
+        match batches.last_mut().filter(|batch| fits(batch)) {
             Some(batch) => {
                 bytes += size;
                 batch.push(cell);
@@ -282,9 +283,9 @@ fn batches_of(mut cells: Vec<Cell>) -> Vec<Vec<Cell>> {
     batches
 }
 
-/// A page that did not come; it is asked for again.
-fn no_answer(error: &impl std::fmt::Display) -> MirrorError {
-    MirrorError::NoAnswer {
+/// Returns the retryable error for a result page that did not arrive.
+fn no_response(error: &impl std::fmt::Display) -> MirrorError {
+    MirrorError::NoResponse {
         message: error.to_string(),
     }
 }
@@ -294,7 +295,7 @@ mod tests {
     use ringtail_proto::{HourStart, SiteGeneration, SiteId, SiteRow};
 
     use super::*;
-    use crate::{cells::cells_of, place::Place};
+    use crate::{cells::split_into_cells, row_location::RowLocation};
 
     const HOUR_MS: i64 = 3_600_000;
 
@@ -303,11 +304,11 @@ mod tests {
         let site = SiteGeneration::first(SiteId(7));
         let row = |hour: i64, bytes: usize| {
             let row = SiteRow::Rows(HourStart(hour * HOUR_MS));
-            let place = Place::of(site, row).expect("it is mirrored");
-            cells_of(place, Some(Bytes::from(vec![1; bytes])), 5)
+            let location = RowLocation::for_row(site, row).expect("the row is mirrored");
+            split_into_cells(location, Some(Bytes::from(vec![1; bytes])), 5)
         };
-        let check = |cells: Vec<Vec<Cell>>, expect: &[usize]| {
-            let batches = batches_of(cells.concat());
+        let check = |cells: Vec<Vec<WriteCell>>, expect: &[usize]| {
+            let batches = into_batches(cells.concat());
             let lengths: Vec<usize> = batches.iter().map(Vec::len).collect();
             assert_eq!(lengths, expect);
         };

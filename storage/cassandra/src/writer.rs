@@ -1,4 +1,4 @@
-//! The side that writes checkpoints behind the log.
+//! Writing checkpoints to the mirror, asynchronously to the log.
 
 use std::{collections::BTreeSet, sync::Arc};
 
@@ -8,16 +8,16 @@ use ringtail_runtime::boxed;
 
 use super::{
     Mirror, MirrorError,
-    cells::{Cell, Found, cells_of},
-    link::Link,
-    place::{DAY, Day, Partition, Place},
+    cells::{WriteCell, AssembledRow, split_into_cells},
+    link::MirrorLink,
+    row_location::{DAY, UtcDay, PartitionKey, RowLocation},
     table::BATCH_BYTES_MAX,
 };
 
-/// Says that a site has rows of a day.
+/// The value of the marker that lists a day of a site.
 const HAS_ROWS: Bytes = Bytes::from_static(&[1]);
 
-/// Writes what checkpoints changed.
+/// Writes the rows that checkpoints changed.
 #[derive(Clone)]
 pub struct MirrorWriter {
     mirror: Mirror,
@@ -28,27 +28,27 @@ impl MirrorWriter {
         Self { mirror }
     }
 
-    /// Begins to write a site as it is at an entry. Between the last write that was acknowledged and this one no change may
-    /// be left out. Writing the same again, or as of an earlier entry, changes nothing.
+    /// Starts writing a site as of a log index. The write must include every change since the last acknowledged write.
+    /// Repeating a write, or writing as of an earlier index, changes nothing.
     ///
     /// # Errors
-    /// [`MirrorError::BadWrite`] for an entry that no log has.
+    /// Returns [`MirrorError::BadWrite`] if the index is out of range.
     pub fn begin(&self, site: SiteGeneration, at: LogIndex) -> Result<SiteWrite, MirrorError> {
         Ok(SiteWrite {
             link: Arc::clone(self.mirror.link()),
             site,
-            at: time_of(at)?,
+            at: write_timestamp(at)?,
             days: BTreeSet::new(),
-            last_hours: Vec::new(),
-            last_hours_bytes: 0,
-            gone: Vec::new(),
+            hot_cells: Vec::new(),
+            hot_bytes: 0,
+            removed: Vec::new(),
         })
     }
 
-    /// Writes what a group says of itself as of an entry.
+    /// Writes a group's own state as of a log index.
     ///
     /// # Errors
-    /// When the servers do not take it.
+    /// Fails if the servers reject the write or do not respond.
     #[boxed]
     pub async fn write_group(
         &self,
@@ -56,16 +56,16 @@ impl MirrorWriter {
         at: LogIndex,
         value: Bytes,
     ) -> Result<(), MirrorError> {
-        let cells = cells_of(Place::of_group(group), Some(value), time_of(at)?);
+        let cells = split_into_cells(RowLocation::for_group(group), Some(value), write_timestamp(at)?);
         self.mirror.link().put_all(cells).await
     }
 
-    /// Removes all rows of a site that were written up to an entry: unreadable on return, gone from the servers' disks after
-    /// their own grace (`gc_grace_seconds`, ten days by default) and a compaction. What an earlier leader sends of them later
-    /// stays invisible.
+    /// Removes all rows of a site that were written up to a log index. They are unreadable on return, and deleted from
+    /// the servers' disks after `gc_grace_seconds` (ten days by default) and a compaction. Delayed writes of these rows
+    /// from an earlier leader stay invisible.
     ///
     /// # Errors
-    /// When the servers do not take it; then it is to be repeated.
+    /// Fails if the servers reject the request or do not respond. The call must then be repeated.
     #[boxed]
     pub async fn remove_site(
         &self,
@@ -73,11 +73,11 @@ impl MirrorWriter {
         through: LogIndex,
     ) -> Result<(), MirrorError> {
         let link = self.mirror.link();
-        let (through, generation) = (time_of(through)?, site.generation.0 as i32);
-        // Where they are stands in the last one.
-        let days = link.days(site).await?.into_iter().chain([Day::NONE]);
+        let (through, generation) = (write_timestamp(through)?, site.generation.0 as i32);
+        // Remove `UtcDay::NONE` last, because it lists the other days.
+        let days = link.days(site).await?.into_iter().chain([UtcDay::NONE]);
         for day in days {
-            let partition = Partition::of_site(site.site, day);
+            let partition = PartitionKey::for_site(site.site, day);
             let values = (through, partition.site, day.column(), generation);
             link.run(|at| &at.remove, &values).await?;
         }
@@ -85,102 +85,103 @@ impl MirrorWriter {
     }
 }
 
-impl Link {
-    /// The days of which a site has rows, but that of what has no hour.
-    pub(super) async fn days(&self, site: SiteGeneration) -> Result<Vec<Day>, MirrorError> {
-        let partition = Partition::of_site(site.site, Day::NONE);
+impl MirrorLink {
+    /// Returns the days for which a site has rows, except `UtcDay::NONE`.
+    pub(super) async fn days(&self, site: SiteGeneration) -> Result<Vec<UtcDay>, MirrorError> {
+        let partition = PartitionKey::for_site(site.site, UtcDay::NONE);
         let generation = site.generation.0 as i32;
-        let listed = self.of_kind(partition, generation, DAY).await?;
-        let days = listed.iter().map(Found::day);
-        Ok(days.filter(|day| *day != Day::NONE).collect())
+        let listed = self.rows_of_kind(partition, generation, DAY).await?;
+        let days = listed.iter().map(AssembledRow::day);
+        Ok(days.filter(|day| *day != UtcDay::NONE).collect())
     }
 }
 
-/// A write of a site, piece by piece: first the hours, then in one step what its last hours consist of.
+/// A write of one site in several batches: first the hours, then the hot state atomically.
 pub struct SiteWrite {
-    link: Arc<Link>,
+    link: Arc<MirrorLink>,
     site: SiteGeneration,
     at: i64,
-    /// Those that are listed.
-    days: BTreeSet<Day>,
-    /// Open visits, which count from the site row on.
-    last_hours: Vec<Cell>,
-    last_hours_bytes: usize,
-    /// Rows that are gone: the site row of before may need them until the end.
-    gone: Vec<Cell>,
+    /// The days that already have a marker.
+    days: BTreeSet<UtcDay>,
+    /// Open visits, which become valid together with the site row.
+    hot_cells: Vec<WriteCell>,
+    hot_bytes: usize,
+    /// Removed rows. They are written last, because the previous site row may still need them.
+    removed: Vec<WriteCell>,
 }
 
 impl SiteWrite {
-    /// Spares the request that lists a day: an acknowledged write of the site had it as its [`Self::last_day`].
-    pub fn note_listed(&mut self, day: HourStart) {
-        self.days.insert(Day::of(day));
+    /// Skips writing the marker of a day that an acknowledged write of the site returned as its [`Self::last_day`].
+    pub fn mark_listed(&mut self, day: HourStart) {
+        self.days.insert(UtcDay::containing(day));
     }
 
-    /// The first hour of the latest day that is listed: the next write will mostly be of that day, too.
+    /// Returns the first hour of the latest listed day. The next write usually concerns the same day.
     #[must_use]
     pub fn last_day(&self) -> Option<HourStart> {
-        self.days.last().copied().map(Day::start)
+        self.days.last().copied().map(UtcDay::start)
     }
 
-    /// Writes rows of the site, none of them its site row; one that is gone has no value.
+    /// Writes rows of the site other than its site row. A removed row has the value `None`.
     ///
     /// # Errors
-    /// [`MirrorError::BadWrite`] before anything is sent; else the whole write is to be made again.
+    /// Returns [`MirrorError::BadWrite`] before anything is sent. After any other error the whole write must be
+    /// repeated.
     #[boxed]
     pub async fn put(&mut self, rows: Vec<(SiteRow, Option<Bytes>)>) -> Result<(), MirrorError> {
         let (mut days, mut hours) = (Vec::new(), Vec::new());
         for (row, value) in rows {
-            let place = Place::of(self.site, row).filter(|_| row != SiteRow::Site);
-            let place = place.ok_or_else(|| bad(format!("{row:?} is not written so")))?;
+            let location = RowLocation::for_row(self.site, row).filter(|_| row != SiteRow::Site);
+            let location = location.ok_or_else(|| bad_write(format!("row {row:?} cannot be written with put")))?;
             let bytes = value.as_ref().map_or(0, Bytes::len);
-            let (day, is_gone) = (place.partition.day, value.is_none());
-            let cells = cells_of(place, value, self.at);
+            let (day, is_removed) = (location.partition.day, value.is_none());
+            let cells = split_into_cells(location, value, self.at);
             if matches!(row, SiteRow::Hot(_)) {
-                if self.last_hours_bytes + bytes > BATCH_BYTES_MAX / 2 {
-                    // More than one step takes.
-                    hours.append(&mut self.last_hours);
-                    self.last_hours_bytes = 0;
+                if self.hot_bytes + bytes > BATCH_BYTES_MAX / 2 {
+                    // The open visits no longer fit in one atomic batch.
+                    hours.append(&mut self.hot_cells);
+                    self.hot_bytes = 0;
                 }
-                self.last_hours_bytes += bytes;
-                self.last_hours.extend(cells);
-            } else if is_gone {
-                // Ids of events vanish by themselves.
-                let stays = !matches!(row, SiteRow::Ids(..));
-                self.gone.extend(cells.into_iter().filter(|_| stays));
+                self.hot_bytes += bytes;
+                self.hot_cells.extend(cells);
+            } else if is_removed {
+                // Event ids expire through their TTL.
+                let needs_removal = !matches!(row, SiteRow::Ids(..));
+                self.removed.extend(cells.into_iter().filter(|_| needs_removal));
             } else {
                 if self.days.insert(day) {
-                    let listed = Place::of_day(self.site, day);
-                    days.extend(cells_of(listed, Some(HAS_ROWS), self.at));
+                    let listed = RowLocation::for_day_marker(self.site, day);
+                    days.extend(split_into_cells(listed, Some(HAS_ROWS), self.at));
                 }
                 hours.extend(cells);
             }
         }
-        // A day is listed before it has rows: whoever removes the site finds them, even if this write never ends.
+        // List a day before writing its rows, so that removing the site finds them even if this write never finishes.
         self.link.put_all(days).await?;
         self.link.put_all(hours).await
     }
 
-    /// Writes the site row: from now on all of it counts.
+    /// Writes the site row, which makes the whole write valid.
     ///
     /// # Errors
-    /// When the servers do not take it; then the whole write is to be made again.
+    /// Fails if the servers reject the write or do not respond. The whole write must then be repeated.
     #[boxed]
     pub async fn finish(self, site_row: Bytes) -> Result<(), MirrorError> {
         let Self {
             link,
             site,
             at,
-            last_hours: mut cells,
-            gone,
+            hot_cells: mut cells,
+            removed: gone,
             ..
         } = self;
-        let place = Place::of(site, SiteRow::Site);
-        let place = place.ok_or_else(|| bad("a site row has no place".to_owned()))?;
+        let location = RowLocation::for_row(site, SiteRow::Site);
+        let location = location.ok_or_else(|| bad_write("the site row has no location in the table".to_owned()))?;
         let is_small = site_row.len() <= BATCH_BYTES_MAX / 4;
-        let site_row = cells_of(place, Some(site_row), at);
+        let site_row = split_into_cells(location, Some(site_row), at);
         if is_small && cells.len() < u16::MAX as usize / 2 {
             cells.extend(site_row);
-            link.put_together(cells).await?;
+            link.put_atomically(cells).await?;
         } else {
             link.put_all(cells).await?;
             link.put_all(site_row).await?;
@@ -189,14 +190,15 @@ impl SiteWrite {
     }
 }
 
-/// The time of what is written as of an entry. Servers think of microseconds since 1970: it is always long ago.
-fn time_of(at: LogIndex) -> Result<i64, MirrorError> {
+/// Returns the write timestamp for a log index. Servers interpret it as microseconds since 1970, so it is always far in
+/// the past.
+fn write_timestamp(at: LogIndex) -> Result<i64, MirrorError> {
     match i64::try_from(at.0) {
         Ok(at) if (1..i64::MAX).contains(&at) => Ok(at),
-        _ => Err(bad(format!("no log has an entry {}", at.0))),
+        _ => Err(bad_write(format!("log index {} is out of range", at.0))),
     }
 }
 
-pub(super) const fn bad(message: String) -> MirrorError {
+pub(super) const fn bad_write(message: String) -> MirrorError {
     MirrorError::BadWrite { message }
 }

@@ -1,4 +1,4 @@
-//! A server that speaks TLS.
+//! Tests of TLS connections.
 
 use std::{fs, sync::Arc};
 
@@ -7,7 +7,7 @@ use rcgen::{CertificateParams, KeyPair};
 use ringtail_cassandra::{CassandraOptions, Mirror};
 use rustls::{ClientConfig, RootCertStore, crypto::ring};
 
-use crate::server::{CLUSTER, Server, site, until};
+use crate::server::{CLUSTER, Server, site, wait_until};
 
 pub(crate) fn connections(server: &mut Server) {
     let address = server.cassandra.addresses()[0].ip().to_string();
@@ -22,7 +22,7 @@ pub(crate) fn connections(server: &mut Server) {
     let text = pem("PRIVATE KEY", &key.serialize_der()) + &pem("CERTIFICATE", own.der());
     fs::write(&file, text).unwrap();
     let file = file.display();
-    // Plain connections go on, so that the test may ask whether it answers.
+    // Keep unencrypted connections enabled, so that the test can check that the server is up.
     let encryption = format!(
         "{{ enabled: true, optional: true, keystore: \"{file}\", truststore: \"{file}\", \
          ssl_context_factory: {{ class_name: org.apache.cassandra.security.PEMBasedSslContextFactory }} }}"
@@ -31,9 +31,9 @@ pub(crate) fn connections(server: &mut Server) {
     node.kill();
     node.set("client_encryption_options", Some(&encryption));
     node.start().unwrap();
-    let open = |known: &rcgen::Certificate| {
+    let open = |trusted: &rcgen::Certificate| {
         let mut authorities = RootCertStore::empty();
-        authorities.add(known.der().clone()).unwrap();
+        authorities.add(trusted.der().clone()).unwrap();
         let config = ClientConfig::builder_with_provider(Arc::new(ring::default_provider()));
         let config = config.with_safe_default_protocol_versions().unwrap();
         let config = config.with_root_certificates(authorities);
@@ -45,7 +45,7 @@ pub(crate) fn connections(server: &mut Server) {
         server.runtime.block_on(opened)
     };
     let mut mirror = None;
-    until("the server is known", || {
+    wait_until("the server's certificate is accepted", || {
         mirror = open(&own).ok();
         mirror.is_some()
     });

@@ -1,4 +1,4 @@
-//! Servers that are killed, frozen, or not there.
+//! Tests with servers that are killed, frozen or down.
 
 use std::time::Duration;
 
@@ -6,13 +6,13 @@ use bytes::Bytes;
 use ringtail_cassandra::{CassandraOptions, Mirror, MirrorState};
 use ringtail_proto::{LogIndex, SiteGeneration, SiteRow};
 
-use crate::server::{CLUSTER, Changes, Server, page, site, until, value};
+use crate::server::{CLUSTER, Changes, Server, rollup, site, wait_until, value};
 
 fn changes(at: u64) -> Changes {
-    vec![(page(at as i64 % 10), value(format!("at {at}")))]
+    vec![(rollup(at as i64 % 10), value(format!("at {at}")))]
 }
 
-/// What a reader must find after writes as of 1 to `last`.
+/// Returns the rows that a reader must find after writes at indexes 1 to `last`.
 fn expected(last: u64) -> Vec<(SiteRow, Bytes)> {
     let mut rows: Vec<(SiteRow, Bytes)> = (last.saturating_sub(9).max(1)..=last)
         .filter_map(|at| {
@@ -28,7 +28,7 @@ fn check(server: &Server, mirror: &Mirror, site: SiteGeneration, last: u64) {
     assert_eq!(server.read_all(mirror, site), (last, expected(last)));
 }
 
-/// Killed between writes; the one that writes goes on with the same session.
+/// Kills the server between writes. The writer continues with the same session.
 pub(crate) fn killed(server: &mut Server) {
     let (site, last) = (site(90), 200);
     let mirror = server.mirror();
@@ -42,7 +42,7 @@ pub(crate) fn killed(server: &mut Server) {
         "{error:?}"
     );
     server.cassandra.node(0).start().unwrap();
-    // Another process, which knows only what the server kept.
+    // A new session sees only the data that the server persisted.
     check(server, &server.mirror(), site, last);
     server
         .write(&mirror, site, last + 1, &changes(last + 1))
@@ -58,7 +58,7 @@ pub(crate) fn frozen(server: &mut Server) {
         ..server.options()
     };
     let mut mirror = None;
-    until("an impatient mirror opens", || {
+    wait_until("a mirror with a short timeout opens", || {
         let opening = Mirror::open(options.clone(), CLUSTER);
         mirror = server.runtime.block_on(opening).ok();
         mirror.is_some()
@@ -68,10 +68,10 @@ pub(crate) fn frozen(server: &mut Server) {
         server.write(&mirror, site, at, &changes(at)).unwrap();
     }
     server.cassandra.node(0).freeze().unwrap();
-    // Without traffic, too, it is noticed.
-    until("the breaker opens", || {
-        let looked = server.runtime.block_on(mirror.look());
-        assert!(looked.is_err_and(|error| error.is_outage()));
+    // A ping detects the outage without other traffic.
+    wait_until("the breaker opens", || {
+        let pinged = server.runtime.block_on(mirror.ping());
+        assert!(pinged.is_err_and(|error| error.is_outage()));
         matches!(mirror.state(), MirrorState::Paused { .. })
     });
     server.cassandra.node(0).thaw().unwrap();
@@ -86,7 +86,7 @@ pub(crate) fn started_down(server: &mut Server) {
     let site = site(93);
     server.cassandra.node(0).kill();
     let mirror = Mirror::start(server.options(), CLUSTER, server.runtime.handle());
-    until("an attempt failed", || {
+    wait_until("an attempt failed", || {
         matches!(
             mirror.state(),
             MirrorState::Connecting {
@@ -97,12 +97,12 @@ pub(crate) fn started_down(server: &mut Server) {
     let written = server.write_once(&mirror, site, 1, &changes(1));
     assert!(written.is_err_and(|error| error.is_outage()));
     server.cassandra.node(0).start().unwrap();
-    until("the mirror is up", || mirror.state() == MirrorState::Up);
+    wait_until("the mirror is up", || mirror.state() == MirrorState::Up);
     server.write(&mirror, site, 1, &changes(1)).unwrap();
     check(server, &mirror, site, 1);
 }
 
-/// Killed in the middle of writes and reads, and back again: neither a write nor a read fails.
+/// Kills and restarts one of three servers during writes and reads, none of which may fail.
 pub(crate) fn one_of_three(server: &mut Server) {
     let site = site(94);
     let mirror = server.mirror();
@@ -120,7 +120,7 @@ pub(crate) fn one_of_three(server: &mut Server) {
     }
 }
 
-/// What was acknowledged is read from any two.
+/// Checks that acknowledged writes are readable from any two of three servers.
 pub(crate) fn two_of_three(server: &mut Server) {
     let site = site(95);
     let mirror = server.mirror();
@@ -135,7 +135,7 @@ pub(crate) fn two_of_three(server: &mut Server) {
         "{written:?}"
     );
     server.cassandra.node(1).start().unwrap();
-    // The two that are left need not be those that took the first writes.
+    // The two remaining servers need not be those that received the first writes.
     server.write(&mirror, site, 21, &changes(21)).unwrap();
     server.cassandra.node(2).start().unwrap();
     server.cassandra.node(0).kill();
@@ -144,11 +144,11 @@ pub(crate) fn two_of_three(server: &mut Server) {
             .runtime
             .block_on(Mirror::open(server.options(), CLUSTER))
     };
-    until("another session reads it from the other two", || {
+    wait_until("another session reads it from the other two", || {
         let Ok(mirror) = another() else {
             return false;
         };
-        let written = server.runtime.block_on(mirror.reader().written(site));
+        let written = server.runtime.block_on(mirror.reader().written_index(site));
         written == Ok(Some(LogIndex(21)))
     });
     check(server, &another().unwrap(), site, 21);

@@ -3,9 +3,9 @@
 
 mod encrypted;
 mod faults;
-mod refused;
+mod open_errors;
 mod released;
-mod renewed;
+mod upgrade;
 mod rows;
 mod server;
 
@@ -14,7 +14,7 @@ use std::process::ExitCode;
 use ringtail_testkit::shared_server::{self, SharedTest, TestGroup};
 use server::Server;
 
-const TRIALS: &[SharedTest<Server>] = &[
+const SINGLE_SERVER_TESTS: &[SharedTest<Server>] = &[
     ("people_read_what_there_is_in_cqlsh", rows::readable),
     (
         "the_newest_write_wins_in_whatever_order_writes_come",
@@ -29,7 +29,7 @@ const TRIALS: &[SharedTest<Server>] = &[
     ("writes_that_cannot_be_are_refused", rows::bad_writes),
     (
         "a_keyspace_of_the_released_version_is_renewed",
-        renewed::keyspace,
+        upgrade::keyspace,
     ),
     (
         "statements_of_the_released_version_fail_in_a_renewed_keyspace_or_touch_nothing_of_ours",
@@ -37,13 +37,13 @@ const TRIALS: &[SharedTest<Server>] = &[
     ),
     (
         "each_reason_not_to_open_has_its_own_error",
-        refused::reasons,
+        open_errors::reasons,
     ),
     (
         "two_clusters_do_not_get_one_keyspace",
-        refused::other_cluster,
+        open_errors::other_cluster,
     ),
-    ("a_user_without_rights_is_told_so", refused::rights),
+    ("a_user_without_rights_is_told_so", open_errors::permissions),
     (
         "servers_are_known_by_their_certificates",
         encrypted::connections,
@@ -62,8 +62,8 @@ const TRIALS: &[SharedTest<Server>] = &[
     ),
 ];
 
-/// Those for three servers: what more than one can do wrong.
-const TRIALS_OF_THREE: &[SharedTest<Server>] = &[
+/// Tests that need three servers.
+const THREE_SERVER_TESTS: &[SharedTest<Server>] = &[
     (
         "the_newest_write_wins_in_whatever_order_writes_come",
         rows::random_writes,
@@ -84,13 +84,13 @@ fn main() -> ExitCode {
             name: "one_server",
             start: || Server::start(1),
             smoke: &[],
-            slow: TRIALS,
+            slow: SINGLE_SERVER_TESTS,
         },
         TestGroup {
             name: "three_servers",
             start: || Server::start(3),
             smoke: &[],
-            slow: TRIALS_OF_THREE,
+            slow: THREE_SERVER_TESTS,
         },
     ])
 }

@@ -1,4 +1,5 @@
-//! What nodes of the released version ask, word for word, and what becomes of it in a keyspace that this one has renewed.
+//! The exact statements of the released version, and tests of their effect on a keyspace that this version has
+//! upgraded.
 
 use ringtail_cassandra::{CassandraOptions, Mirror, SCHEMA_VERSION};
 use ringtail_proto::SiteRow;
@@ -12,7 +13,7 @@ use scylla::{
 use crate::server::{CLUSTER, Server, site, value};
 
 pub(crate) const KEYSPACE: &str = "released";
-/// Its version of the tables.
+/// The schema version of the released version.
 const VERSION: i32 = 1;
 const TABLES: [&str; 5] = [
     "clusters (name text, cluster uuid, schema_version int, PRIMARY KEY ((name), cluster))",
@@ -27,7 +28,8 @@ const TABLES: [&str; 5] = [
     "row_sets (cluster uuid, group_id int, incarnation uuid, number bigint, \
      PRIMARY KEY ((cluster, group_id), incarnation))",
 ];
-/// Prepared when a node connects, and asked until it ends. `PARTITION` and `LISTED` stand for what follows.
+/// The statements that a released node prepares when it connects. `PARTITION` and `LISTED` are placeholders for the
+/// constants below.
 const PREPARED: [&str; 20] = [
     "INSERT INTO released.row_versions \
      (incarnation, group_id, site, generation, bucket, row_key, version, chunk, value) \
@@ -56,8 +58,8 @@ const PARTITION: &str =
     "incarnation = ? AND group_id = ? AND site = ? AND generation = ? AND bucket = ?";
 const LISTED: &str = "incarnation = ? AND group_id = ?";
 
-/// What `ringtail store init` does before it looks whose the keyspace is: it makes what is missing.
-pub(crate) fn make(server: &Server, session: &Session) {
+/// Creates the missing keyspace and tables, as the released `ringtail store init` does before it checks the owner.
+pub(crate) fn create_schema(server: &Server, session: &Session) {
     server.run(
         session,
         "CREATE KEYSPACE IF NOT EXISTS released WITH replication = {'class': 'SimpleStrategy', 'replication_factor': 1}",
@@ -68,24 +70,24 @@ pub(crate) fn make(server: &Server, session: &Session) {
     }
 }
 
-/// Takes the keyspace for the cluster, as it does where it finds no version.
-pub(crate) fn take(server: &Server, session: &Session) {
+/// Claims the keyspace, as the released version does if it finds no marker.
+pub(crate) fn claim(server: &Server, session: &Session) {
     let text = format!(
         "INSERT INTO released.clusters (name, cluster, schema_version) VALUES ('ringtail', {CLUSTER}, {VERSION})"
     );
     server.run(session, &text);
 }
 
-/// The versions that it finds: it uses no keyspace of another one.
+/// Returns the schema versions in the markers. The released version rejects any version but its own.
 fn versions(server: &Server, session: &Session) -> Vec<i32> {
     let text = "SELECT schema_version FROM released.clusters WHERE name = 'ringtail'";
-    let answer = server.runtime.block_on(session.query_unpaged(text, ()));
-    let answer = answer.unwrap().into_rows_result().unwrap();
-    let versions = answer.rows::<(i32,)>().unwrap();
+    let response = server.runtime.block_on(session.query_unpaged(text, ()));
+    let response = response.unwrap().into_rows_result().unwrap();
+    let versions = response.rows::<(i32,)>().unwrap();
     versions.map(|version| version.unwrap().0).collect()
 }
 
-/// Something for every marker.
+/// Returns a value for every bind marker.
 fn values_of(statement: &PreparedStatement) -> Vec<CqlValue> {
     let columns = statement.get_variable_col_specs().iter();
     let values = columns.map(|column| match column.typ() {
@@ -100,22 +102,22 @@ fn values_of(statement: &PreparedStatement) -> Vec<CqlValue> {
 
 pub(crate) fn nodes(server: &mut Server) {
     let session = server.session();
-    make(server, &session);
-    take(server, &session);
+    create_schema(server, &session);
+    claim(server, &session);
     let prepared = PREPARED.map(|text| {
         let text = text.replace("PARTITION", PARTITION);
         let text = text.replace("LISTED", LISTED);
         server.runtime.block_on(session.prepare(text)).unwrap()
     });
-    // How many of them the servers carry out.
-    let carried_out = || {
-        let carried_out = prepared.iter().filter(|statement| {
-            let asked = session.execute_unpaged(statement, values_of(statement));
-            server.runtime.block_on(asked).is_ok()
+    // Counts the statements that succeed.
+    let succeeding = || {
+        let succeeding = prepared.iter().filter(|statement| {
+            let executed = session.execute_unpaged(statement, values_of(statement));
+            server.runtime.block_on(executed).is_ok()
         });
-        carried_out.count()
+        succeeding.count()
     };
-    assert_eq!(carried_out(), prepared.len(), "as in its days");
+    assert_eq!(succeeding(), prepared.len(), "all statements succeed before the upgrade");
 
     let options = CassandraOptions {
         keyspace: KEYSPACE.to_owned(),
@@ -129,16 +131,17 @@ pub(crate) fn nodes(server: &mut Server) {
     let changes = vec![(SiteRow::Hot(1), value("open"))];
     server.write(&mirror, site(7), 3, &changes).unwrap();
     let ours = server.read_all(&mirror, site(7));
-    assert_eq!(carried_out(), prepared.len(), "side by side");
+    assert_eq!(succeeding(), prepared.len(), "both versions work side by side");
     assert_eq!(versions(server, &session), [VERSION]);
 
     server.runtime.block_on(mirror.remove_old_tables()).unwrap();
-    assert_eq!(carried_out(), 0, "a node that was left over is told so");
-    // One that starts now asks for `store init`, which makes its tables, then finds a version that it does not know.
-    make(server, &session);
+    assert_eq!(succeeding(), 0, "a remaining old node gets errors");
+    // An old node that starts now requires `store init`, which creates the old tables and then finds an unknown
+    // version.
+    create_schema(server, &session);
     assert_eq!(versions(server, &session), [SCHEMA_VERSION]);
-    // Even then it would write to its own tables alone.
-    assert_eq!(carried_out(), prepared.len());
+    // Even then it would write only to its own tables.
+    assert_eq!(succeeding(), prepared.len());
     assert_eq!(server.read_all(&open(), site(7)), ours);
     server.run(&session, "DROP KEYSPACE released");
 }

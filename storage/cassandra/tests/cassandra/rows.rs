@@ -1,4 +1,4 @@
-//! What readers see of what writers write.
+//! Tests of writing rows and reading them back.
 
 use std::{collections::BTreeMap, fs};
 
@@ -9,10 +9,10 @@ use ringtail_cassandra::MirrorError;
 use ringtail_proto::{Generation, GroupId, HourStart, LogIndex, SiteGeneration, SiteId, SiteRow};
 use scylla::value::{CqlDate, CqlTimestamp};
 
-use crate::server::{Changes, KEYSPACE, Server, page, site, value};
+use crate::server::{Changes, KEYSPACE, Server, rollup, site, value};
 
 const WRITES: usize = 150;
-/// Above the number of tombstones in one read about which servers complain.
+/// More than the number of tombstones per read at which servers log a warning.
 const MANY_WRITES: u64 = 1_200;
 
 pub(crate) fn readable(server: &mut Server) {
@@ -27,10 +27,10 @@ pub(crate) fn readable(server: &mut Server) {
         "SELECT generation, kind, hour, writetime(value), value FROM {KEYSPACE}.checkpoints \
          WHERE site = 1 AND day = '2026-11-22'"
     );
-    let answer = server.runtime.block_on(session.query_unpaged(text, ()));
-    let answer = answer.unwrap().into_rows_result().unwrap();
+    let response = server.runtime.block_on(session.query_unpaged(text, ()));
+    let response = response.unwrap().into_rows_result().unwrap();
     type Columns = (i32, String, CqlTimestamp, i64, Bytes);
-    let rows: Vec<Columns> = answer.rows().unwrap().map(Result::unwrap).collect();
+    let rows: Vec<Columns> = response.rows().unwrap().map(Result::unwrap).collect();
     let expect = (
         0,
         "hour".to_owned(),
@@ -42,14 +42,14 @@ pub(crate) fn readable(server: &mut Server) {
     let text = format!(
         "SELECT day, kind FROM {KEYSPACE}.checkpoints WHERE site = 1 AND day = '1970-01-01'"
     );
-    let answer = server.runtime.block_on(session.query_unpaged(text, ()));
-    let answer = answer.unwrap().into_rows_result().unwrap();
-    let rows: Vec<(CqlDate, String)> = answer.rows().unwrap().map(Result::unwrap).collect();
+    let response = server.runtime.block_on(session.query_unpaged(text, ()));
+    let response = response.unwrap().into_rows_result().unwrap();
+    let rows: Vec<(CqlDate, String)> = response.rows().unwrap().map(Result::unwrap).collect();
     let kinds: Vec<&str> = rows.iter().map(|(_, kind)| kind.as_str()).collect();
     assert_eq!(kinds, ["day", "site"]);
 }
 
-/// Each write once, or again, or with one of long ago after it: an answer was lost, a leader of yesterday wakes up.
+/// Sends writes once, twice (as after a lost response), or followed by an old write (as from a stale leader).
 pub(crate) fn random_writes(server: &mut Server) {
     let seed = match std::env::var("RINGTAIL_SEED") {
         Ok(seed) => seed.parse().unwrap(),
@@ -82,12 +82,12 @@ pub(crate) fn random_writes(server: &mut Server) {
             server.write(&mirror, site, *at, changes).unwrap();
         }
         if random.random_bool(0.1) {
-            let (named, found) = server.read_all(&mirror, site);
-            assert_eq!(named, at, "seed {seed}");
+            let (site_index, found) = server.read_all(&mirror, site);
+            assert_eq!(site_index, at, "seed {seed}");
             assert!(found.into_iter().eq(rows.clone()), "seed {seed}, at {at}");
         }
     }
-    let written = server.runtime.block_on(mirror.reader().written(site));
+    let written = server.runtime.block_on(mirror.reader().written_index(site));
     let newest = writes.last().map(|(at, _)| LogIndex(*at));
     assert_eq!(written, Ok(newest));
 }
@@ -97,7 +97,7 @@ fn random_changes(random: &mut StdRng, at: u64) -> Changes {
     for day in 0..8 {
         let row = match day {
             0 => SiteRow::Hot(1),
-            _ => page(day),
+            _ => rollup(day),
         };
         let value = match random.random_range(0..10) {
             0..4 => continue,
@@ -124,18 +124,18 @@ pub(crate) fn unfinished(server: &mut Server) {
         let read = mirror.reader().site(site).try_collect::<Vec<_>>();
         server.runtime.block_on(read).unwrap()
     };
-    let write = put(5, vec![(page(1), value("one"))]);
+    let write = put(5, vec![(rollup(1), value("one"))]);
     assert_eq!(read(), []);
     let listed = write.last_day().unwrap();
     let finished = write.finish(Bytes::from("5"));
     server.runtime.block_on(finished).unwrap();
     assert_eq!(server.read_all(&mirror, site).0, 5);
-    // Open visits come with the site row, rows that are gone after it.
-    let gone = vec![(SiteRow::Hot(2), value("open")), (page(1), None)];
+    // Open visits are written with the site row, and removals after it.
+    let gone = vec![(SiteRow::Hot(2), value("open")), (rollup(1), None)];
     drop(put(6, gone.clone()));
     assert_eq!(
         server.read_all(&mirror, site),
-        (5, vec![(page(1), Bytes::from("one"))])
+        (5, vec![(rollup(1), Bytes::from("one"))])
     );
     let finished = put(7, gone).finish(Bytes::from("7"));
     server.runtime.block_on(finished).unwrap();
@@ -143,10 +143,10 @@ pub(crate) fn unfinished(server: &mut Server) {
         server.read_all(&mirror, site),
         (7, vec![(SiteRow::Hot(2), Bytes::from("open"))])
     );
-    // Rows are found whether an earlier write has listed their day or this one.
+    // Rows are found whether their day was listed by this write or by an earlier one.
     let mut write = put(8, Vec::new());
-    write.note_listed(listed);
-    let days = vec![(page(1), value("one")), (page(2), value("two"))];
+    write.mark_listed(listed);
+    let days = vec![(rollup(1), value("one")), (rollup(2), value("two"))];
     server.runtime.block_on(write.put(days)).unwrap();
     let finished = write.finish(Bytes::from("8"));
     server.runtime.block_on(finished).unwrap();
@@ -161,7 +161,7 @@ pub(crate) fn removed(server: &mut Server) {
         generation: Generation(1),
         ..old
     };
-    let changes: Changes = (0..20).map(|day| (page(day), value("x"))).collect();
+    let changes: Changes = (0..20).map(|day| (rollup(day), value("x"))).collect();
     for site in [old, new] {
         server.write(&mirror, site, 10, &changes).unwrap();
     }
@@ -175,22 +175,22 @@ pub(crate) fn removed(server: &mut Server) {
     let removing = writer.remove_site(old, LogIndex(10));
     server.runtime.block_on(removing).unwrap();
     assert_eq!(generations(), [Generation(1)].into());
-    // A leader of yesterday brings nothing back.
+    // A write from a stale leader does not restore the site.
     server.write(&mirror, old, 9, &changes).unwrap();
     assert_eq!(generations(), [Generation(1)].into());
-    let written = server.runtime.block_on(reader.written(old));
+    let written = server.runtime.block_on(reader.written_index(old));
     assert_eq!(written, Ok(None));
     assert_eq!(server.read_all(&mirror, new).1.len(), 20);
     let session = server.session();
     let text =
         format!("SELECT generation FROM {KEYSPACE}.checkpoints WHERE site = 4 ALLOW FILTERING");
-    let answer = server.runtime.block_on(session.query_unpaged(text, ()));
-    let answer = answer.unwrap().into_rows_result().unwrap();
-    let left: Vec<(i32,)> = answer.rows().unwrap().map(Result::unwrap).collect();
+    let response = server.runtime.block_on(session.query_unpaged(text, ()));
+    let response = response.unwrap().into_rows_result().unwrap();
+    let left: Vec<(i32,)> = response.rows().unwrap().map(Result::unwrap).collect();
     assert!(!left.is_empty() && left.iter().all(|(generation,)| *generation == 1));
 }
 
-/// Servers count what was deleted in each read, complain at a thousand, and refuse at a hundred thousand.
+/// Servers count the tombstones in each read. They warn at 1,000 and fail the read at 100,000.
 pub(crate) fn without_tombstones(server: &mut Server) {
     let (mirror, site) = (server.mirror(), site(5));
     for at in 1..=MANY_WRITES {
@@ -211,20 +211,20 @@ pub(crate) fn without_tombstones(server: &mut Server) {
         ];
         server.write(&mirror, site, at, &changes).unwrap();
     }
-    let (named, rows) = server.read_all(&mirror, site);
-    assert_eq!(named, MANY_WRITES);
+    let (site_index, rows) = server.read_all(&mirror, site);
+    assert_eq!(site_index, MANY_WRITES);
     assert!(rows.len() > 1_000, "{}", rows.len());
     let log = fs::read_to_string(server.cassandra.node(0).log_file()).unwrap();
-    let said = log.lines().filter(|line| line.contains("tombstone cells"));
-    assert_eq!(said.collect::<Vec<_>>(), Vec::<&str>::new());
+    let warnings = log.lines().filter(|line| line.contains("tombstone cells"));
+    assert_eq!(warnings.collect::<Vec<_>>(), Vec::<&str>::new());
 }
 
 pub(crate) fn bad_writes(server: &mut Server) {
     let (mirror, site) = (server.mirror(), site(6));
     let writer = mirror.writer();
     for at in [0, i64::MAX as u64, u64::MAX] {
-        let refused = writer.begin(site, LogIndex(at)).map(drop);
-        assert!(matches!(refused, Err(MirrorError::BadWrite { .. })), "{at}");
+        let rejected = writer.begin(site, LogIndex(at)).map(drop);
+        assert!(matches!(rejected, Err(MirrorError::BadWrite { .. })), "{at}");
     }
     for row in [
         SiteRow::Site,

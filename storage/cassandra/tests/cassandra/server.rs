@@ -1,4 +1,4 @@
-//! The server that the tests share, and what they do with it.
+//! The server that the tests share, and helpers for using it.
 
 use std::{
     thread,
@@ -17,10 +17,10 @@ use uuid::Uuid;
 pub(crate) const KEYSPACE: &str = "ringtail_test";
 pub(crate) const CLUSTER: Uuid = Uuid::from_u128(7);
 
-/// Longer than anything that a test waits for on a slow and busy machine.
-pub(crate) const PATIENCE: Duration = Duration::from_secs(240);
+/// Longer than any wait of a test on a slow and busy machine.
+pub(crate) const TIMEOUT: Duration = Duration::from_secs(240);
 
-/// Changed rows of a site, by their names.
+/// Changed rows of a site, by key.
 pub(crate) type Changes = Vec<(SiteRow, Option<Bytes>)>;
 
 pub(crate) struct Server {
@@ -29,7 +29,7 @@ pub(crate) struct Server {
 }
 
 impl Server {
-    /// With a keyspace for the cluster.
+    /// Starts the servers and initializes a keyspace for the cluster.
     pub(crate) fn start(nodes: u8) -> anyhow::Result<Self> {
         let options = Options {
             nodes: nodes.into(),
@@ -56,7 +56,7 @@ impl Server {
                 .map(ToString::to_string)
                 .collect(),
             keyspace: KEYSPACE.to_owned(),
-            // A busy machine is slow, which is not what most tests are about.
+            // Use long timeouts, so that a busy machine does not fail unrelated tests.
             request_timeout: Duration::from_secs(20),
             connect_timeout: Duration::from_secs(20),
             ..CassandraOptions::default()
@@ -67,7 +67,7 @@ impl Server {
         self.runtime.block_on(Mirror::open(self.options(), CLUSTER))
     }
 
-    /// A session that does as it is told.
+    /// Returns a plain driver session for raw CQL.
     pub(crate) fn session(&self) -> Session {
         let builder = SessionBuilder::new().known_node_addr(self.cassandra.addresses()[0]);
         self.runtime.block_on(builder.build()).unwrap()
@@ -90,7 +90,7 @@ impl Server {
         self.open().unwrap()
     }
 
-    /// Writes, again and again while the server does not answer.
+    /// Writes rows, retrying while the server does not respond.
     pub(crate) fn write(
         &self,
         mirror: &Mirror,
@@ -101,7 +101,7 @@ impl Server {
         let started = Instant::now();
         loop {
             match self.write_once(mirror, site, at, changes) {
-                Err(error) if error.is_outage() && started.elapsed() < PATIENCE => {
+                Err(error) if error.is_outage() && started.elapsed() < TIMEOUT => {
                     thread::sleep(Duration::from_millis(50));
                 }
                 outcome => return outcome,
@@ -109,7 +109,7 @@ impl Server {
         }
     }
 
-    /// Writes rows as of an entry, and a site row that names it.
+    /// Writes rows as of a log index, and a site row that contains the index.
     pub(crate) fn write_once(
         &self,
         mirror: &Mirror,
@@ -124,7 +124,7 @@ impl Server {
         })
     }
 
-    /// The rows of a site, sorted, without its site row; and the entry that this names.
+    /// Returns the index stored in the site row, and the site's other rows in sorted order.
     pub(crate) fn read_all(
         &self,
         mirror: &Mirror,
@@ -135,20 +135,20 @@ impl Server {
         let rows = rows.into_iter().map(|row| (row.row, row.value.unwrap()));
         let mut rows: Vec<(SiteRow, Bytes)> = rows.collect();
         rows.sort();
-        let (row, named) = rows.remove(0);
+        let (row, site_index) = rows.remove(0);
         assert_eq!(row, SiteRow::Site);
-        let named = String::from_utf8(named.to_vec()).unwrap();
-        (named.parse().unwrap(), rows)
+        let site_index = String::from_utf8(site_index.to_vec()).unwrap();
+        (site_index.parse().unwrap(), rows)
     }
 }
 
-/// The site of a test.
+/// Returns the first generation of a test site.
 pub(crate) const fn site(number: u64) -> SiteGeneration {
     SiteGeneration::first(SiteId(number))
 }
 
-/// The page of an hour of the n-th day.
-pub(crate) fn page(day: i64) -> SiteRow {
+/// Returns the key of an hour rollup on the given day.
+pub(crate) fn rollup(day: i64) -> SiteRow {
     SiteRow::HourRollup(HourStart(day * 86_400_000 + 7_200_000))
 }
 
@@ -156,11 +156,11 @@ pub(crate) fn value(text: impl Into<String>) -> Option<Bytes> {
     Some(Bytes::from(text.into()))
 }
 
-/// Polls until it is so.
-pub(crate) fn until(what: &str, mut is_so: impl FnMut() -> bool) {
+/// Polls until the condition holds.
+pub(crate) fn wait_until(description: &str, mut condition: impl FnMut() -> bool) {
     let started = Instant::now();
-    while !is_so() {
-        assert!(started.elapsed() < PATIENCE, "in vain: {what}");
+    while !condition() {
+        assert!(started.elapsed() < TIMEOUT, "timed out waiting until {description}");
         thread::sleep(Duration::from_millis(50));
     }
 }

@@ -1,4 +1,4 @@
-//! A keyspace that `ringtail store init` of the released version made.
+//! A test of upgrading a keyspace that the released version's `ringtail store init` created.
 
 use ringtail_cassandra::{CassandraOptions, Mirror};
 use ringtail_proto::SiteRow;
@@ -10,8 +10,8 @@ use crate::{
 
 pub(crate) fn keyspace(server: &mut Server) {
     let session = server.session();
-    released::make(server, &session);
-    released::take(server, &session);
+    released::create_schema(server, &session);
+    released::claim(server, &session);
     let text = format!(
         "INSERT INTO released.row_versions (incarnation, group_id, site, generation, bucket, row_key, version, chunk, value) \
          VALUES ({CLUSTER}, 1, 7, 0, 0, 0x01, 1, 0, 0x01)"
@@ -31,9 +31,9 @@ pub(crate) fn keyspace(server: &mut Server) {
     assert_eq!(server.read_all(&open(), site(7)).0, 3);
     let tables = || {
         let text = "SELECT table_name FROM system_schema.tables WHERE keyspace_name = 'released'";
-        let answer = server.runtime.block_on(session.query_unpaged(text, ()));
-        let answer = answer.unwrap().into_rows_result().unwrap();
-        let names = answer.rows::<(String,)>().unwrap();
+        let response = server.runtime.block_on(session.query_unpaged(text, ()));
+        let response = response.unwrap().into_rows_result().unwrap();
+        let names = response.rows::<(String,)>().unwrap();
         names.map(|name| name.unwrap().0).collect::<Vec<_>>()
     };
     assert_eq!(tables().len(), 6, "other nodes may still write them");

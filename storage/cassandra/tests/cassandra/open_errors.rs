@@ -1,4 +1,4 @@
-//! Why a mirror is not opened.
+//! Tests of the errors that prevent opening a mirror.
 
 use std::collections::BTreeMap;
 
@@ -7,7 +7,7 @@ use ringtail_cassandra::{
 };
 use uuid::Uuid;
 
-use crate::server::{CLUSTER, Server, page, site, until, value};
+use crate::server::{CLUSTER, Server, rollup, site, wait_until, value};
 
 fn with_keyspace(server: &Server, keyspace: &str) -> CassandraOptions {
     CassandraOptions {
@@ -21,9 +21,9 @@ fn open(server: &Server, options: &CassandraOptions, cluster: Uuid) -> Result<()
     server.runtime.block_on(opened).map(drop)
 }
 
-fn make(server: &Server, options: &CassandraOptions, cluster: Uuid) -> Result<(), MirrorError> {
-    let made = init(options, &Replication::Everywhere(1), cluster);
-    server.runtime.block_on(made)
+fn initialize(server: &Server, options: &CassandraOptions, cluster: Uuid) -> Result<(), MirrorError> {
+    let initialized = init(options, &Replication::Everywhere(1), cluster);
+    server.runtime.block_on(initialized)
 }
 
 pub(crate) fn reasons(server: &mut Server) {
@@ -36,50 +36,50 @@ pub(crate) fn reasons(server: &mut Server) {
             "{error} lacks {expect:?}"
         );
     };
-    let nobody = CassandraOptions {
+    let unreachable = CassandraOptions {
         nodes: vec!["127.0.0.1:1".to_owned()],
         ..options.clone()
     };
-    check(&nobody, "no server is reached at 127.0.0.1:1");
-    let nowhere = CassandraOptions {
+    check(&unreachable, "no server is reachable at 127.0.0.1:1");
+    let unknown_datacenter = CassandraOptions {
         datacenter: Some("atlantis".to_owned()),
         ..options.clone()
     };
     check(
-        &nowhere,
-        "no server is in data centre \"atlantis\", there are [\"datacenter1\"]",
+        &unknown_datacenter,
+        "no server is in data centre \"atlantis\"; known data centres: [\"datacenter1\"]",
     );
     check(&options, "keyspace reasons does not exist");
     let elsewhere = BTreeMap::from([("atlantis".to_owned(), 1)]);
     let elsewhere = Replication::Datacenters(elsewhere);
-    let made = init(&options, &elsewhere, CLUSTER);
-    let refused = server.runtime.block_on(made);
+    let initialized = init(&options, &elsewhere, CLUSTER);
+    let rejected = server.runtime.block_on(initialized);
     assert!(
-        matches!(refused, Err(MirrorError::Refused { .. })),
-        "{refused:?}"
+        matches!(rejected, Err(MirrorError::Rejected { .. })),
+        "{rejected:?}"
     );
     let three = init(&options, &Replication::Everywhere(3), CLUSTER);
-    let refused = server.runtime.block_on(three).unwrap_err().to_string();
-    assert!(refused.contains("choose fewer"), "{refused}");
+    let rejected = server.runtime.block_on(three).unwrap_err().to_string();
+    assert!(rejected.contains("choose fewer"), "{rejected}");
     server.run(
         &session,
         "CREATE KEYSPACE reasons WITH replication = {'class': 'NetworkTopologyStrategy', 'datacenter1': 3}",
     );
-    let made = make(server, &options, CLUSTER).unwrap_err().to_string();
-    assert!(made.contains("ALTER KEYSPACE reasons"), "{made}");
+    let initialized = initialize(server, &options, CLUSTER).unwrap_err().to_string();
+    assert!(initialized.contains("ALTER KEYSPACE reasons"), "{initialized}");
     server.run(&session, "DROP KEYSPACE reasons");
-    // As an operator makes it, who wants to choose.
+    // An operator may create the keyspace manually to choose its replication.
     server.run(
         &session,
         "CREATE KEYSPACE reasons WITH replication = {'class': 'NetworkTopologyStrategy', 'datacenter1': 1}",
     );
     check(
         &options,
-        "keyspace reasons has no tables [\"clusters\", \"checkpoints\"]",
+        "keyspace reasons lacks the tables [\"clusters\", \"checkpoints\"]",
     );
-    make(server, &options, CLUSTER).unwrap();
+    initialize(server, &options, CLUSTER).unwrap();
     open(server, &options, CLUSTER).unwrap();
-    make(server, &options, CLUSTER).unwrap();
+    initialize(server, &options, CLUSTER).unwrap();
     open(server, &options, CLUSTER).unwrap();
     let set = |schema: i32| {
         let text = format!(
@@ -88,14 +88,14 @@ pub(crate) fn reasons(server: &mut Server) {
         server.run(&session, &text);
     };
     set(SCHEMA_VERSION + 1);
-    let newer = "this binary knows up to 2";
+    let newer = "this binary supports up to 2";
     check(&options, newer);
-    let error = make(server, &options, CLUSTER).unwrap_err();
+    let error = initialize(server, &options, CLUSTER).unwrap_err();
     assert!(error.to_string().contains(newer), "{error}");
     set(SCHEMA_VERSION);
     server.run(&session, "DROP TABLE reasons.checkpoints");
-    check(&options, "keyspace reasons has no tables [\"checkpoints\"]");
-    make(server, &options, CLUSTER).unwrap();
+    check(&options, "keyspace reasons lacks the tables [\"checkpoints\"]");
+    initialize(server, &options, CLUSTER).unwrap();
     server.run(&session, "TRUNCATE reasons.clusters");
     check(&options, "keyspace reasons belongs to no cluster yet");
     server.run(&session, "DROP KEYSPACE reasons");
@@ -104,16 +104,16 @@ pub(crate) fn reasons(server: &mut Server) {
 pub(crate) fn other_cluster(server: &mut Server) {
     let options = with_keyspace(server, "others");
     let other = Uuid::from_u128(8);
-    make(server, &options, CLUSTER).unwrap();
+    initialize(server, &options, CLUSTER).unwrap();
     let expected = MirrorError::OtherCluster {
         keyspace: "others".to_owned(),
         found: CLUSTER,
         own: other,
     };
-    assert_eq!(make(server, &options, other), Err(expected.clone()));
+    assert_eq!(initialize(server, &options, other), Err(expected.clone()));
     assert_eq!(open(server, &options, other), Err(expected));
     open(server, &options, CLUSTER).unwrap();
-    // Both at once: never does each believe that it has the keyspace.
+    // When two clusters initialize concurrently, at most one may own the keyspace.
     let session = server.session();
     for round in 0..5 {
         server.run(&session, "TRUNCATE others.clusters");
@@ -125,20 +125,20 @@ pub(crate) fn other_cluster(server: &mut Server) {
             )
         });
         let owners = [(CLUSTER, left), (other, right)]
-            .map(|(cluster, made)| (made.is_ok(), open(server, &options, cluster).is_ok()));
+            .map(|(cluster, initialized)| (initialized.is_ok(), open(server, &options, cluster).is_ok()));
         assert!(
-            owners.iter().filter(|(made, _)| *made).count() <= 1,
+            owners.iter().filter(|(initialized, _)| *initialized).count() <= 1,
             "round {round}: {owners:?}"
         );
-        for (made, opened) in owners {
-            assert_eq!(made, opened, "round {round}: {owners:?}");
+        for (initialized, opened) in owners {
+            assert_eq!(initialized, opened, "round {round}: {owners:?}");
         }
     }
     server.run(&session, "DROP KEYSPACE others");
 }
 
-/// The server is started again so that it asks for passwords, and as it was at the end.
-pub(crate) fn rights(server: &mut Server) {
+/// Restarts the server with password authentication, and restores its settings at the end.
+pub(crate) fn permissions(server: &mut Server) {
     restart(
         server,
         &[
@@ -152,8 +152,8 @@ pub(crate) fn rights(server: &mut Server) {
         ..server.options()
     };
     let root = login("cassandra", "cassandra");
-    // The first user comes a little after the first answer.
-    until("the first user may log in", || {
+    // The default user is created shortly after the server starts responding.
+    wait_until("the default user can log in", || {
         open(server, &root, CLUSTER).is_ok()
     });
     let error = open(server, &server.options(), CLUSTER).unwrap_err();
@@ -183,7 +183,7 @@ pub(crate) fn rights(server: &mut Server) {
         keyspace: "forbidden".to_owned(),
         ..reader.clone()
     };
-    no_permission(make(server, &elsewhere, CLUSTER));
+    no_permission(initialize(server, &elsewhere, CLUSTER));
     server.run(
         &session,
         &format!("GRANT SELECT ON KEYSPACE {keyspace} TO reader"),
@@ -197,14 +197,14 @@ pub(crate) fn rights(server: &mut Server) {
         .runtime
         .block_on(Mirror::open(reader.clone(), CLUSTER))
         .unwrap();
-    // The right is taken away while the mirror is open.
-    let changes = vec![(page(1), value("1"))];
+    // Revoke the permission while the mirror is open.
+    let changes = vec![(rollup(1), value("1"))];
     server.write(&mirror, site(80), 1, &changes).unwrap();
     server.run(
         &session,
         &format!("REVOKE MODIFY ON KEYSPACE {keyspace} FROM reader"),
     );
-    until("the right is gone", || {
+    wait_until("the permission is revoked", || {
         matches!(
             server.write_once(&mirror, site(80), 2, &changes),
             Err(MirrorError::NoPermission { .. })
@@ -224,7 +224,7 @@ pub(crate) fn rights(server: &mut Server) {
 
 fn restart(server: &mut Server, settings: &[(&str, Option<&str>)]) {
     let node = server.cassandra.node(0);
-    // It loses nothing by that, and asking it to stop takes seconds.
+    // A kill loses no data, and a graceful stop takes seconds.
     node.kill();
     for (name, value) in settings {
         node.set(name, *value);
