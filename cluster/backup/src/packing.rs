@@ -7,7 +7,7 @@
 //! whatever came or went before them.
 
 use bytes::{Buf as _, BufMut, Bytes};
-use ringtail_archive::Part;
+use ringtail_archive::BackupPart;
 use ringtail_checkpoint::RawRow;
 use xxhash_rust::xxh3::xxh3_64;
 
@@ -68,7 +68,7 @@ fn pack(records: &[u8]) -> std::io::Result<Bytes> {
 }
 
 /// The records of a part, in their order.
-pub(crate) fn unpack(part: &Part, packed: &[u8]) -> Result<Vec<RawRow>, BackupError> {
+pub(crate) fn unpack(part: &BackupPart, packed: &[u8]) -> Result<Vec<RawRow>, BackupError> {
     let damaged = |what: String| BackupError::Damaged {
         path: part.path(),
         what,
@@ -143,7 +143,7 @@ mod tests {
         assert_eq!(parts.len(), 2, "a large one ends its part");
         let unpacked = parts
             .iter()
-            .flat_map(|part| unpack(&Part::of(part), part).unwrap());
+            .flat_map(|part| unpack(&BackupPart::for_bytes(part), part).unwrap());
         assert_eq!(unpacked.collect::<Vec<_>>(), rows);
     }
 
@@ -185,7 +185,7 @@ mod tests {
             (&longer, "too many"),
             (&good[..good.len() - 3], "damaged"),
         ] {
-            let error = unpack(&Part::of(bytes), bytes).unwrap_err();
+            let error = unpack(&BackupPart::for_bytes(bytes), bytes).unwrap_err();
             assert!(error.to_string().contains(expect), "{error}");
         }
     }

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use ringtail_archive::{
-    Archive, BackupPlace, BackupPosition, BuiltObject, GroupBackup, Listing, Part, StoredObject,
+    Archive, BackupStore, BackupPosition, BuiltObject, GroupBackup, PartListing, BackupPart, BackedUpObject,
 };
 use ringtail_checkpoint::{CheckpointStore, RawRow};
 use ringtail_log::SegmentLog;
@@ -18,7 +18,7 @@ use crate::{BackupError, log_record::from_record, packing::unpack};
 /// Fills the empty store, log and archive of a node that was never started.
 pub struct Restorer {
     /// Where the backup is.
-    pub place: BackupPlace,
+    pub place: BackupStore,
     /// The only node of the new ring.
     pub node: NodeId,
     /// Its store.
@@ -82,7 +82,7 @@ impl Restorer {
     async fn rows(
         &self,
         group: GroupId,
-        listing: &Listing,
+        listing: &PartListing,
         renew: Renew,
     ) -> Result<(), BackupError> {
         let store = Arc::clone(&self.store);
@@ -102,7 +102,7 @@ impl Restorer {
         blocking(move || Ok(replacement.finish()?)).await
     }
 
-    async fn log(&self, backup: &GroupBackup, listing: &Listing) -> Result<(), BackupError> {
+    async fn log(&self, backup: &GroupBackup, listing: &PartListing) -> Result<(), BackupError> {
         let (group, floor) = (GroupId(backup.group), position(backup.floor));
         let mut log = Continuation::begin(&self.log, group, self.node, floor).await?;
         for part in &listing.log {
@@ -122,7 +122,7 @@ impl Restorer {
         Ok(log.finish().await?)
     }
 
-    async fn objects(&self, group: GroupId, objects: &[StoredObject]) -> Result<(), BackupError> {
+    async fn objects(&self, group: GroupId, objects: &[BackedUpObject]) -> Result<(), BackupError> {
         for stored in objects {
             let archive = self.archive.as_ref().ok_or(BackupError::NoArchive {
                 group,
@@ -142,7 +142,7 @@ impl Restorer {
     }
 }
 
-fn entries(part: &Part, packed: &[u8]) -> Result<Vec<Committed>, BackupError> {
+fn entries(part: &BackupPart, packed: &[u8]) -> Result<Vec<Committed>, BackupError> {
     let records = unpack(part, packed)?.into_iter();
     let entries: Option<Vec<Committed>> = records.map(from_record).collect();
     entries.ok_or_else(|| BackupError::Damaged {

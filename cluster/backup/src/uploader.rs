@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use ringtail_archive::{
-    Archive, ArchiveError, BackupPlace, BackupPosition, GroupBackup, Listing, Part, StoredObject,
+    Archive, ArchiveError, BackupStore, BackupPosition, GroupBackup, PartListing, BackupPart, BackedUpObject,
 };
 use ringtail_checkpoint::RawRow;
 use ringtail_metadata::{METADATA_GROUP, MetadataCut, row_of_new_ring};
@@ -22,7 +22,7 @@ const READ_BYTES_MAX: u64 = 1 << 20;
 #[derive(Clone)]
 pub struct Uploader {
     /// Where the backup goes.
-    pub place: BackupPlace,
+    pub place: BackupStore,
     /// Counts what is written.
     pub progress: Arc<Progress>,
 }
@@ -55,7 +55,7 @@ impl Uploader {
             rows.add(read).await?;
         }
         let rows = rows.finish().await?;
-        let listing = Listing { rows, log, objects };
+        let listing = PartListing { rows, log, objects };
         self.group(cut.group, cut.floor, (cut.through, cut.stamp), &listing)
             .await
     }
@@ -77,16 +77,16 @@ impl Uploader {
             let kept: Result<Vec<RawRow>, _> = kept.filter_map(Result::transpose).collect();
             rows.add(kept?).await?;
         }
-        let listing = Listing {
+        let listing = PartListing {
             rows: rows.finish().await?,
-            ..Listing::default()
+            ..PartListing::default()
         };
         let position = cut.position;
         self.group(METADATA_GROUP, position, (position, cut.at), &listing)
             .await
     }
 
-    async fn log(&self, cut: &GroupCut) -> Result<Vec<Part>, BackupError> {
+    async fn log(&self, cut: &GroupCut) -> Result<Vec<BackupPart>, BackupError> {
         let mut log = Packing::new(self);
         let mut last = cut.floor.index;
         loop {
@@ -105,7 +105,7 @@ impl Uploader {
         &self,
         cut: &GroupCut,
         archive: Option<&Archive>,
-    ) -> Result<Vec<StoredObject>, BackupError> {
+    ) -> Result<Vec<BackedUpObject>, BackupError> {
         let mut stored = Vec::with_capacity(cut.objects.len());
         for object in cut.objects.values() {
             let archive = archive.ok_or(BackupError::NoArchive {
@@ -126,23 +126,23 @@ impl Uploader {
         &self,
         object: &ArchiveObject,
         archive: &Archive,
-    ) -> Result<(StoredObject, bool), BackupError> {
+    ) -> Result<(BackedUpObject, bool), BackupError> {
         let path = String::from_utf8_lossy(&object.path).into_owned();
         let hash = object.hash.as_ref().try_into();
         let hash = hash.map_err(|_| ArchiveError::Damaged {
             path: path.clone(),
-            what: "its manifest has no hash".to_owned(),
+            reason: "its manifest has no hash".to_owned(),
         })?;
-        let part = Part {
+        let part = BackupPart {
             hash,
             bytes: object.bytes,
         };
-        let is_new = !self.place.holds(&part).await?;
+        let is_new = !self.place.contains(&part).await?;
         if is_new {
             self.place.put(&archive.get(object).await?).await?;
         }
         self.progress.note(part.bytes, is_new);
-        Ok((StoredObject { path, part }, is_new))
+        Ok((BackedUpObject { path, part }, is_new))
     }
 
     async fn group(
@@ -150,7 +150,7 @@ impl Uploader {
         group: GroupId,
         floor: LogPosition,
         (through, stamp): (LogPosition, UnixMillis),
-        listing: &Listing,
+        listing: &PartListing,
     ) -> Result<GroupBackup, BackupError> {
         tracing::info!(%group, %through, "backup: a group is stored");
         Ok(GroupBackup {
@@ -182,7 +182,7 @@ const fn stored(position: LogPosition) -> BackupPosition {
 struct Packing<'a> {
     uploader: &'a Uploader,
     packer: Packer,
-    parts: Vec<Part>,
+    parts: Vec<BackupPart>,
 }
 
 impl<'a> Packing<'a> {
@@ -203,7 +203,7 @@ impl<'a> Packing<'a> {
         Ok(())
     }
 
-    async fn finish(mut self) -> Result<Vec<Part>, BackupError> {
+    async fn finish(mut self) -> Result<Vec<BackupPart>, BackupError> {
         self.store().await?;
         Ok(self.parts)
     }

@@ -3,7 +3,7 @@
 use std::{collections::BTreeMap, ops::RangeInclusive, sync::Arc, time::Duration};
 
 use parking_lot::Mutex;
-use ringtail_archive::{Archive, Replay, ReplayItem, Selection};
+use ringtail_archive::{Archive, Replay, ReplayItem, ArchiveSelection};
 use ringtail_partition::{ApplyAt, GenerationBuild, Partitions, PastSlice, SiteChange, Unbuilt};
 use ringtail_proto::{GroupId, LogIndex, SiteGeneration, SiteId};
 use ringtail_runtime::{boxed, ticker};
@@ -153,7 +153,7 @@ impl Builder {
         let site = build.site().site;
         let group = self.partitions.slots().group_of(site);
         let objects = self.partitions.archive_objects(group)?;
-        let selection = Selection::of_site(site, indexes);
+        let selection = ArchiveSelection::for_site(site, indexes);
         let mut replay = Replay::new(Arc::clone(&self.archive), &objects, selection)?;
         let mut step = Step::default();
         let mut unwritten = 0;
@@ -225,7 +225,7 @@ impl PastSlice for Archived {
         let entry = self.0.entry();
         ApplyAt {
             index: entry.index,
-            stamp: entry.stamp,
+            stamp: entry.leader_time,
         }
     }
 

@@ -43,7 +43,7 @@ impl Archivist {
         };
         let mut plan = OrphanPlan::find(&self.archive, group, &manifest.objects, term).await?;
         let missing = self.partitions.unheld(group)?;
-        let missing: Vec<ObjectPath> = missing.iter().filter_map(ObjectPath::of).collect();
+        let missing: Vec<ObjectPath> = missing.iter().filter_map(ObjectPath::from_object).collect();
         let kept_back = keep_back(&mut plan, work, &missing);
         if !purges {
             self.keep_young(&mut plan, work);
@@ -110,7 +110,7 @@ fn keep_back(plan: &mut OrphanPlan, work: &mut GroupWork, missing: &[ObjectPath]
         let since = work.unnamed.entry(object.path.clone());
         let since = *since.or_insert_with(Instant::now);
         let path = ObjectPath::parse(&object.path);
-        let is_needed = path.is_some_and(|path| missing.iter().any(|other| path.meets(other)));
+        let is_needed = path.is_some_and(|path| missing.iter().any(|other| path.overlaps(other)));
         !is_needed || since.elapsed() >= KEPT_BACK_MAX
     });
     before - plan.objects.len()

@@ -52,7 +52,7 @@ impl Archivist {
     /// # Errors
     /// When the object's group is not on this node.
     pub fn note_damaged(&self, object: &ArchiveObject) -> Result<bool, HistoryError> {
-        let Some(path) = ObjectPath::of(object) else {
+        let Some(path) = ObjectPath::from_object(object) else {
             return Ok(false);
         };
         if self.archive.options().location.is_shared() {
@@ -73,7 +73,7 @@ impl Archivist {
         work: &mut GroupWork,
     ) -> Result<usize, HistoryError> {
         let is_damaged = self.damaged.lock().contains(&object.path);
-        if !is_damaged && self.archive.holds(object).await? {
+        if !is_damaged && self.archive.contains(object).await? {
             return Ok(0);
         }
         self.check_room(Need::Vital, object.bytes)?;
@@ -133,7 +133,7 @@ impl Archivist {
                     return Ok(());
                 }
                 // The fault is here: another peer's bytes would find no room either.
-                Err(error @ (ArchiveError::Full { .. } | ArchiveError::Refused { .. })) => {
+                Err(error @ (ArchiveError::Full { .. } | ArchiveError::Rejected { .. })) => {
                     return Err(error.into());
                 }
                 Err(error) => message = format!("node {node}: {error}"),

@@ -3,7 +3,7 @@
 use std::{collections::VecDeque, sync::Arc, time::Duration};
 
 use ringtail_archive::{
-    Archive, ArchiveError, EntryHead, EventSlice, Replay, ReplayItem, ReplayStep, Selection,
+    Archive, ArchiveError, EntryHead, EventSlice, Replay, ReplayItem, ReplayStep, ArchiveSelection,
 };
 use ringtail_partition::{Logged, LoggedEntry, Partitions};
 use ringtail_proto::{
@@ -236,7 +236,7 @@ impl EventFeed {
     fn take(&mut self, entry: LoggedEntry) {
         let head = EntryHead {
             index: entry.index,
-            stamp: entry.stamp,
+            leader_time: entry.stamp,
             version: entry.version,
         };
         let batch = Arc::new(entry.batch);
@@ -273,14 +273,14 @@ impl EventFeed {
         let archive = archive.ok_or(HistoryError::NotReached)?;
         let manifest = self.source.partitions.archive_manifest(self.group)?;
         let sealed = manifest.sealed.unwrap_or_default();
-        let selection = Selection {
+        let selection = ArchiveSelection {
             site: self.site,
             indexes: self.position.index..=sealed,
-            ..Selection::default()
+            ..ArchiveSelection::default()
         };
         let objects: Vec<_> = manifest.objects.values().cloned().collect();
         let replay = Replay::events_only(archive, &objects, selection)?;
-        let replay = replay.taking_turns(Arc::clone(&self.source.turns));
+        let replay = replay.with_permits(Arc::clone(&self.source.turns));
         self.replay = Some((replay, sealed));
         Ok(())
     }
@@ -301,7 +301,7 @@ impl EventFeed {
             Err(_elapsed) => return Ok(Some(Fed::Nothing(self.position))),
             Ok(Ok(ReplayStep::Item(ReplayItem::Events(slice)))) => FedSlice::from(slice),
             Ok(Ok(ReplayStep::Item(ReplayItem::Command { .. }))) => return Ok(None),
-            Ok(Ok(ReplayStep::Passed(through))) => {
+            Ok(Ok(ReplayStep::Skipped(through))) => {
                 self.position = self.position.max(EventPosition::end_of(through));
                 return Ok(Some(Fed::Nothing(self.position)));
             }

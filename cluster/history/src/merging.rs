@@ -3,7 +3,7 @@
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
-use ringtail_archive::{ArchiveError, Merge, MergePlan, merge, received_date};
+use ringtail_archive::{ArchiveError, PlannedMerge, MergePlan, merge, received_date};
 use ringtail_proto::{GroupId, stored::ArchiveObject};
 use ringtail_runtime::spawn_blocking;
 
@@ -63,13 +63,13 @@ impl Archivist {
         // The log's time, not a clock's: seals come in as long as it goes on.
         let today = received_date(self.partitions.stamp(group)?);
         let plan = MergePlan::new(manifest.objects.values(), today, self.options.merge);
-        Ok(plan.sparing(|object| work.spared.contains_key(&object.path)))
+        Ok(plan.excluding(|object| work.spared.contains_key(&object.path)))
     }
 
     /// The bytes of what is to be merged.
     async fn input(
         &self,
-        plan: Merge,
+        plan: PlannedMerge,
         work: &mut GroupWork,
     ) -> Result<Vec<(ArchiveObject, Bytes)>, HistoryError> {
         let mut objects = Vec::with_capacity(plan.objects.len());
@@ -98,7 +98,7 @@ impl Archivist {
         &self,
         group: GroupId,
         term: u64,
-        plan: Merge,
+        plan: PlannedMerge,
         work: &mut GroupWork,
     ) -> Result<bool, HistoryError> {
         let begun = Instant::now();

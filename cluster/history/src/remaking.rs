@@ -5,7 +5,7 @@
 //! equal objects.
 
 use bytes::Bytes;
-use ringtail_archive::{BuiltObject, ObjectPath, OrphanPlan, Rewritten, merge, rewrite};
+use ringtail_archive::{BuiltObject, ObjectPath, OrphanPlan, RewriteOutcome, merge, rewrite};
 use ringtail_proto::{GroupId, stored::ArchiveObject};
 use ringtail_runtime::spawn_blocking;
 
@@ -18,7 +18,7 @@ impl Archivist {
         group: GroupId,
         object: &ArchiveObject,
     ) -> Result<bool, HistoryError> {
-        let Some(path) = ObjectPath::of(object) else {
+        let Some(path) = ObjectPath::from_object(object) else {
             return Ok(false);
         };
         // It holds objects in memory, as merges do.
@@ -27,20 +27,20 @@ impl Archivist {
         let replaced = OrphanPlan::find(&self.archive, group, &manifest.objects, u64::MAX).await?;
         let replaced = replaced.objects.into_iter().filter_map(|listed| {
             let found = ObjectPath::parse(&listed.path)?;
-            found.meets(&path).then_some(found)
+            found.overlaps(&path).then_some(found)
         });
         let replaced: Vec<ObjectPath> = replaced.collect();
         let around = |old: &&ObjectPath| old.first <= path.first && path.last <= old.last;
         for old in replaced.iter().filter(around) {
             let removals = self.removals_of(group)?;
-            let (old, bytes) = self.archive.get_unnamed(old).await?;
+            let (old, bytes) = self.archive.get_unreferenced(old).await?;
             let rewritten = spawn_blocking(move || {
                 rewrite(&old, bytes, &|row| {
                     !removals.iter().any(|removal| removal.takes(row))
                 })
             });
             let rewritten = rewritten.await.map_err(|_| HistoryError::Stopping)??;
-            if let Rewritten::Changed { built, .. } = rewritten
+            if let RewriteOutcome::Changed { built, .. } = rewritten
                 && self.put_if_same(object, built).await?
             {
                 return Ok(true);
@@ -48,7 +48,7 @@ impl Archivist {
         }
         let mut inputs: Vec<(ArchiveObject, Bytes)> = Vec::new();
         for old in largest_within(&path, replaced) {
-            inputs.push(self.archive.get_unnamed(&old).await?);
+            inputs.push(self.archive.get_unreferenced(&old).await?);
         }
         if inputs.len() < 2 {
             return Ok(false);

@@ -8,7 +8,7 @@ use std::{
 };
 
 use bytes::Bytes;
-use ringtail_archive::{Selection, Table};
+use ringtail_archive::{ArchiveSelection, TableKind};
 use ringtail_partition::{ArchiveManifest, CarriedRemovals};
 use ringtail_proto::{
     LogIndex, SiteId, UnixMillis,
@@ -69,7 +69,7 @@ pub(crate) struct RemovalPlan {
 pub(crate) struct Suspect {
     pub(crate) object: ArchiveObject,
     /// Each with the rows among which its own are.
-    pub(crate) removals: Vec<(Removal, Selection)>,
+    pub(crate) removals: Vec<(Removal, ArchiveSelection)>,
 }
 
 impl RemovalPlan {
@@ -138,19 +138,19 @@ impl Suspect {
         carried: &CarriedRemovals,
         cleared: Option<&BTreeMap<Name, UnixMillis>>,
     ) -> Option<Self> {
-        let table = Table::from_stored(object.table);
+        let table = TableKind::from_stored(object.table);
         let suspicion = |removal: &Removal| {
             let name = removal.full_name();
             let cleared = cleared.and_then(|cleared| cleared.get(&name));
             if cleared.is_some_and(|before| *before >= removal.before) || !removal.means(table) {
                 return None;
             }
-            let selection = Selection {
+            let selection = ArchiveSelection {
                 site: Some(removal.site),
                 times: times(removal, carried.get(&name), object),
-                ..Selection::default()
+                ..ArchiveSelection::default()
             };
-            let may_hold = !selection.times.is_empty() && selection.may_hold(object);
+            let may_hold = !selection.times.is_empty() && selection.may_match(object);
             may_hold.then(|| (removal.clone(), selection))
         };
         let removals: Vec<_> = removals.iter().filter_map(suspicion).collect();
@@ -189,7 +189,7 @@ mod tests {
     fn object(path: &'static str, indexes: (u64, u64), times: (i64, i64)) -> ArchiveObject {
         ArchiveObject {
             path: Bytes::from_static(path.as_bytes()),
-            table: Table::Events.to_stored() as i32,
+            table: TableKind::Events.to_stored() as i32,
             first_index: indexes.0,
             last_index: indexes.1,
             first_ms: times.0,

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use ringtail_archive::{RowView, Table};
+use ringtail_archive::{RowView, TableKind};
 use ringtail_proto::{SiteId, UnixMillis};
 
 /// What has to go from the archive, site by site. It may be behind what others know: the rest follows.
@@ -56,17 +56,17 @@ impl Removal {
         row.site == self.site
             && row.time < self.before
             && match &self.rows {
-                RemovedRows::Past => row.table != Table::Changes,
+                RemovedRows::Past => row.table != TableKind::Changes,
                 RemovedRows::All => true,
                 RemovedRows::Chosen(is_chosen) => is_chosen(row),
             }
     }
 
     /// False when it means no row of a table.
-    pub(crate) fn means(&self, table: Option<Table>) -> bool {
+    pub(crate) fn means(&self, table: Option<TableKind>) -> bool {
         !matches!(
             (&self.rows, table),
-            (RemovedRows::Past, Some(Table::Changes))
+            (RemovedRows::Past, Some(TableKind::Changes))
         )
     }
 }

@@ -7,7 +7,7 @@ use std::{
 
 use bytes::Bytes;
 use ringtail_archive::{
-    ArchiveError, BuiltObject, Rewritten, RowView, Selection, finds, may_hold, rewrite,
+    ArchiveError, BuiltObject, RewriteOutcome, RowView, ArchiveSelection, contains_row, may_contain, rewrite,
 };
 use ringtail_proto::{
     GroupId, LogIndex, SiteId,
@@ -180,11 +180,11 @@ impl Archivist {
         let cleared = removals.iter();
         let cleared = cleared.map(|(removal, _)| (removal.full_name(), removal.before));
         let cleared = cleared.collect();
-        let (removals, selections): (Vec<Removal>, Vec<Selection>) = removals.into_iter().unzip();
-        let may_hold = may_hold(&self.archive, &object, &selections).await?;
+        let (removals, selections): (Vec<Removal>, Vec<ArchiveSelection>) = removals.into_iter().unzip();
+        let may_hold = may_contain(&self.archive, &object, &selections).await?;
         let likely = removals.into_iter().zip(selections).zip(may_hold);
         let likely = likely.filter_map(|(likely, may_hold)| may_hold.then_some(likely));
-        let likely: Vec<(Removal, Selection)> = likely.collect();
+        let likely: Vec<(Removal, ArchiveSelection)> = likely.collect();
         if likely.is_empty() {
             work.cleared.insert(object.path, cleared);
             return Ok(0);
@@ -203,12 +203,12 @@ impl Archivist {
             ..noted.get(&removal.full_name()).copied().unwrap_or_default()
         });
         let (built, removed) = match taken {
-            Rewritten::Unchanged => {
+            RewriteOutcome::Unchanged => {
                 work.cleared.insert(path, cleared);
                 return Ok(0);
             }
-            Rewritten::Empty { removed } => (None, removed),
-            Rewritten::Changed { built, removed } => (Some(built.of_term(term)), removed),
+            RewriteOutcome::Empty { removed } => (None, removed),
+            RewriteOutcome::Changed { built, removed } => (Some(built.with_term(term)), removed),
         };
         let cleared_path = built
             .as_ref()
@@ -249,11 +249,11 @@ impl Archivist {
 fn take_out(
     object: &ArchiveObject,
     bytes: Bytes,
-    removals: Vec<(Removal, Selection)>,
-) -> Result<(Rewritten, Vec<Removal>), ArchiveError> {
+    removals: Vec<(Removal, ArchiveSelection)>,
+) -> Result<(RewriteOutcome, Vec<Removal>), ArchiveError> {
     let mut found = Vec::new();
     for (removal, selection) in removals {
-        if finds(object, bytes.clone(), &selection, &|row| removal.takes(row))? {
+        if contains_row(object, bytes.clone(), &selection, &|row| removal.takes(row))? {
             found.push(removal);
         }
     }
@@ -266,7 +266,7 @@ fn take_out(
         of_site.is_some_and(|removals| removals.iter().any(|removal| removal.takes(row)))
     };
     let rewritten = match found.is_empty() {
-        true => Rewritten::Unchanged,
+        true => RewriteOutcome::Unchanged,
         false => rewrite(object, bytes, &|row| !goes(row))?,
     };
     Ok((rewritten, found))

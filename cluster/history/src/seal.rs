@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use ringtail_archive::{ArchiveError, BuiltObject, EntryHead, SealBuilder};
+use ringtail_archive::{ArchiveError, BuiltObject, EntryHead, ArchiveBuilder};
 use ringtail_partition::UnsealedEntry;
 use ringtail_proto::{GroupId, LogIndex, Verdict, stored::partition_entry::Body};
 
@@ -15,7 +15,7 @@ pub(crate) fn build(
     entries: &[UnsealedEntry],
     verdicts: &Verdicts,
 ) -> Result<Vec<BuiltObject>, ArchiveError> {
-    let mut builder = SealBuilder::new(group);
+    let mut builder = ArchiveBuilder::new(group);
     for entry in entries {
         add(&mut builder, verdicts, entry)?;
     }
@@ -23,13 +23,13 @@ pub(crate) fn build(
 }
 
 fn add(
-    builder: &mut SealBuilder,
+    builder: &mut ArchiveBuilder,
     verdicts: &Verdicts,
     entry: &UnsealedEntry,
 ) -> Result<(), ArchiveError> {
     let head = EntryHead {
         index: entry.index,
-        stamp: entry.stamp,
+        leader_time: entry.stamp,
         version: entry.version,
     };
     match &entry.body {

@@ -117,7 +117,7 @@ impl Archivist {
         term: u64,
         change: Change,
     ) -> Result<bool, HistoryError> {
-        let built = change.built.into_iter().map(|built| built.of_term(term));
+        let built = change.built.into_iter().map(|built| built.with_term(term));
         let built: Vec<BuiltObject> = built.collect();
         let need = match change.seal.is_some() || change.purges {
             true => Need::Vital,

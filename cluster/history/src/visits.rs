@@ -7,7 +7,7 @@
 use std::{collections::BTreeMap, time::Duration};
 
 use bytes::Bytes;
-use ringtail_archive::{BuiltObject, SealBuilder, Table, VisitRow};
+use ringtail_archive::{BuiltObject, ArchiveBuilder, TableKind, VisitRow};
 use ringtail_partition::{SiteHour, VisitsTurn};
 use ringtail_proto::{GroupId, HourStart, LogIndex, UnixMillis, VisitPart};
 use ringtail_runtime::spawn_blocking;
@@ -118,7 +118,7 @@ impl Archivist {
         let lost = missing.filter(|object| {
             let since = work.unlike.get(&object.path);
             let is_lost = since.is_some_and(|since| since.elapsed() >= patience);
-            is_lost && Table::from_stored(object.table) == Some(Table::Visits)
+            is_lost && TableKind::from_stored(object.table) == Some(TableKind::Visits)
         });
         let lost: Vec<Bytes> = lost.map(|object| object.path).collect();
         if lost.is_empty() {
@@ -163,7 +163,7 @@ impl Archivist {
     ) -> Result<Vec<BuiltObject>, HistoryError> {
         let stamp = turn.stamp;
         let built = spawn_blocking(move || {
-            let mut builder = SealBuilder::new(group).of_day(stamp);
+            let mut builder = ArchiveBuilder::new(group).with_day(stamp);
             rows.into_iter().for_each(|row| builder.visit(row));
             builder.finish()
         });

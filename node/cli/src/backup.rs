@@ -3,7 +3,7 @@
 use clap::{Args, Subcommand};
 use indicatif::ProgressBar;
 use ringtail_api_model::{BackupDocument, BackupPhase, LatestBackup, NewBackup};
-use ringtail_archive::{ArchiveError, BackupPlace, Catalogue, Location};
+use ringtail_archive::{ArchiveError, BackupStore, BackupManifest, StoreLocation};
 use ringtail_proto::{ErrorKind, UnixMillis};
 use serde_json::{Value, json};
 
@@ -101,9 +101,9 @@ pub(super) async fn run(
     }
 }
 
-async fn open(place: &Place) -> Result<BackupPlace, ExitError> {
-    let location = Location::parse(&place.from)?;
-    Ok(BackupPlace::open(location).await?)
+async fn open(place: &Place) -> Result<BackupStore, ExitError> {
+    let location = StoreLocation::parse(&place.from)?;
+    Ok(BackupStore::open(location).await?)
 }
 
 async fn make(wanted: Begin, client: &Client, output: Output) -> Result<(), ExitError> {
@@ -166,10 +166,10 @@ fn render(latest: &LatestBackup) -> String {
     )
 }
 
-async fn list(place: &BackupPlace, output: Output) -> Result<(), ExitError> {
+async fn list(place: &BackupStore, output: Output) -> Result<(), ExitError> {
     let mut backups = Vec::new();
     for name in place.names().await? {
-        backups.push(match place.catalogue(&name).await {
+        backups.push(match place.manifest(&name).await {
             Ok(catalogue) => document(&catalogue),
             Err(error) => json!({"name": name, "error": error.to_string()}),
         });
@@ -184,7 +184,7 @@ async fn list(place: &BackupPlace, output: Output) -> Result<(), ExitError> {
     })
 }
 
-fn document(catalogue: &Catalogue) -> Value {
+fn document(catalogue: &BackupManifest) -> Value {
     json!({
         "name": catalogue.name,
         "began": time_text(UnixMillis(catalogue.began_ms)),
@@ -196,7 +196,7 @@ fn document(catalogue: &Catalogue) -> Value {
 }
 
 async fn verify(
-    place: &BackupPlace,
+    place: &BackupStore,
     name: Option<String>,
     repairs: bool,
     output: Output,
@@ -243,7 +243,7 @@ impl From<ArchiveError> for ExitError {
     fn from(error: ArchiveError) -> Self {
         let exit = match &error {
             ArchiveError::Location { .. } | ArchiveError::NoKeys { .. } => Exit::Usage,
-            ArchiveError::Refused { .. }
+            ArchiveError::Rejected { .. }
             | ArchiveError::Claimed { .. }
             | ArchiveError::Busy { .. } => Exit::Refused,
             ArchiveError::NoBackups { .. }

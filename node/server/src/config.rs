@@ -14,7 +14,7 @@ mod reference;
 
 use std::{net::SocketAddr, path::PathBuf};
 
-use ringtail_archive::Location;
+use ringtail_archive::StoreLocation;
 use ringtail_gateway::TrustedProxies;
 use ringtail_metadata::FEATURE_LEVEL;
 use serde::{Deserialize, Serialize};
@@ -268,7 +268,7 @@ impl Config {
             ));
         }
         if !["", archive::OWN, archive::NONE].contains(&self.archive.as_str()) {
-            Location::parse(&self.archive).map_err(|error| error.to_string())?;
+            StoreLocation::parse(&self.archive).map_err(|error| error.to_string())?;
         }
         let is_named = |file: &PathBuf| !file.as_os_str().is_empty();
         match is_named(&self.tls_certificate_file) == is_named(&self.tls_key_file) {

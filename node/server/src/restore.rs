@@ -9,7 +9,7 @@ use std::{
     sync::Arc,
 };
 
-use ringtail_archive::{Archive, ArchiveError, BackupPlace, Catalogue, GroupBackup, Location};
+use ringtail_archive::{Archive, ArchiveError, BackupStore, BackupManifest, GroupBackup, StoreLocation};
 use ringtail_backup::{BackupError, Restorer};
 use ringtail_checkpoint::{CheckpointStore, EmbeddedOptions, EmbeddedStore};
 use ringtail_cli::group_document;
@@ -56,8 +56,8 @@ pub(crate) async fn restore(
     if let Some(place) = wanted.from.strip_prefix(mirror::SCHEME) {
         return mirror::restore(config, wanted, place, is_done).await;
     }
-    let location = Location::parse(&wanted.from)?;
-    let place = BackupPlace::open(location).await?;
+    let location = StoreLocation::parse(&wanted.from)?;
+    let place = BackupStore::open(location).await?;
     let catalogue = find(&place, wanted.backup.as_deref()).await?;
     let making = Making::begin(config, wanted)?;
     let (directory, cluster) = (&making.directory, making.cluster);
@@ -141,19 +141,19 @@ fn read_salts(path: &Path) -> Result<String, ExitError> {
     text.map_err(|error| unreadable(format!("{}: {error}", path.display())))
 }
 
-async fn find(place: &BackupPlace, backup: Option<&str>) -> Result<Catalogue, ExitError> {
+async fn find(place: &BackupStore, backup: Option<&str>) -> Result<BackupManifest, ExitError> {
     let names = place.names().await?;
     let name = backup.or(names.last().map(String::as_str));
     let none = || ArchiveError::NoBackups {
         at: place.location().to_string(),
     };
     let name = name.ok_or_else(none)?;
-    Ok(place.catalogue(name).await?)
+    Ok(place.manifest(name).await?)
 }
 
 async fn fill(
     restorer: &Restorer,
-    catalogue: &Catalogue,
+    catalogue: &BackupManifest,
     cluster: Uuid,
     is_done: impl Fn(u32, u64),
 ) -> Result<(), ExitError> {
@@ -169,7 +169,7 @@ async fn fill(
 
 async fn restore_metadata(
     restorer: &Restorer,
-    catalogue: &Catalogue,
+    catalogue: &BackupManifest,
     group: &GroupBackup,
     cluster: Uuid,
 ) -> Result<(), ExitError> {

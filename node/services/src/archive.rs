@@ -12,7 +12,7 @@ use ringtail_api_model::{
     ArchiveCheckDocument, ArchiveDocument, ArchiveObjectDocument, ArchiveRunDocument,
     GroupArchiveDocument, ObjectCheckDocument,
 };
-use ringtail_archive::{Archive as Store, ArchiveError, Table, Verified, verify};
+use ringtail_archive::{Archive as Store, ArchiveError, TableKind, VerifiedObject, verify};
 use ringtail_history::Archivist;
 use ringtail_metadata::Scope;
 use ringtail_partition::Partitions;
@@ -137,7 +137,7 @@ fn not_reached() -> ApiError {
 
 /// Where nodes have archives of their own, what is damaged or missing here is got again from another node.
 fn verdict(
-    verified: Result<Verified, ArchiveError>,
+    verified: Result<VerifiedObject, ArchiveError>,
     archivist: Option<&Archivist>,
     object: &ArchiveObject,
 ) -> ObjectCheckDocument {
@@ -157,7 +157,7 @@ fn verdict(
 fn object_document(object: &ArchiveObject) -> ArchiveObjectDocument {
     ArchiveObjectDocument {
         path: String::from_utf8_lossy(&object.path).into_owned(),
-        table: Table::from_stored(object.table).map(|table| table.name().to_owned()),
+        table: TableKind::from_stored(object.table).map(|table| table.name().to_owned()),
         rows: object.rows,
         bytes: object.bytes,
         first_index: object.first_index,

@@ -13,7 +13,7 @@ use std::sync::Arc;
 
 use parking_lot::Mutex;
 use ringtail_api_model::{LatestBackup, NewBackup};
-use ringtail_archive::Location;
+use ringtail_archive::StoreLocation;
 use ringtail_metadata::{BACKUP_PLACE_BYTES_MAX, Metadata, Scope};
 use ringtail_peers::Peers;
 use ringtail_proto::ErrorKind;
@@ -53,7 +53,7 @@ impl Backups {
                 format!("the address of a place has at most {BACKUP_PLACE_BYTES_MAX} bytes");
             return Err(ApiError::invalid(message));
         }
-        let location = Location::parse(&wanted.to).map_err(ApiError::invalid)?;
+        let location = StoreLocation::parse(&wanted.to).map_err(ApiError::invalid)?;
         let running = {
             let mut last = self.last.lock();
             if let Some(running) = last.as_ref().filter(|last| !last.is_over()) {

@@ -14,7 +14,7 @@ use futures::{
     stream::{self, BoxStream},
 };
 use jiff::tz::TimeZone;
-use ringtail_archive::{Archive, Selection, Table};
+use ringtail_archive::{Archive, ArchiveSelection, TableKind};
 use ringtail_metadata::Site;
 use ringtail_partition::ArchiveManifest;
 use ringtail_proto::{GroupId, LogIndex, SiteId, UnixMillis, stored::ArchiveObject};
@@ -197,16 +197,16 @@ impl GroupScan {
     }
 
     /// The objects of a table that may hold wanted rows, and what is wanted of them.
-    fn objects(&self, manifest: &ArchiveManifest, table: Table, from_ms: i64) -> Objects {
-        let selection = Selection {
+    fn objects(&self, manifest: &ArchiveManifest, table: TableKind, from_ms: i64) -> Objects {
+        let selection = ArchiveSelection {
             site: self.only_site(),
             times: UnixMillis(from_ms)..=UnixMillis(self.times.1),
-            ..Selection::default()
+            ..ArchiveSelection::default()
         };
         let objects = manifest.objects.values().filter(|object| {
             let sites = SiteId(object.first_site)..=SiteId(object.last_site);
-            Table::from_stored(object.table) == Some(table)
-                && selection.may_hold(object)
+            TableKind::from_stored(object.table) == Some(table)
+                && selection.may_match(object)
                 && self.sites.range(sites).next().is_some()
         });
         Objects {
@@ -219,9 +219,9 @@ impl GroupScan {
 
 /// Objects of the archive that a scan reads.
 struct Objects {
-    table: Table,
+    table: TableKind,
     objects: Vec<ArchiveObject>,
-    selection: Selection,
+    selection: ArchiveSelection,
 }
 
 impl Objects {

@@ -1,9 +1,9 @@
-//! How fast entries become objects and objects entries again, on one core, beside DuckDB's `COPY` of the same rows: one
-//! line of JSON.
+//! A benchmark of archiving and replaying entries on one core, compared with DuckDB's `COPY` of the same rows. It
+//! prints one line of JSON.
 //!
 //! Usage: `cargo bench --bench archive_speed -- [--events N] [--sites N] [--without-duckdb]`; Cargo's own `--bench` is
-//! ignored. DuckDB writes from a table in its memory, with one thread, sorted as ours, zstd at its default level; our time
-//! includes the way from log entries to sorted columns.
+//! ignored. DuckDB writes from an in-memory table with one thread, the same sort order and zstd at its default level.
+//! Ringtail's time includes converting log entries to sorted columns.
 #![allow(clippy::print_stdout, clippy::unwrap_used, clippy::indexing_slicing)]
 
 use std::{
@@ -17,8 +17,8 @@ use bytes::Bytes;
 use rand::{Rng, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 use ringtail_archive::{
-    Archive, ArchiveOptions, BuiltObject, EntryHead, Location, MergeOptions, Replay, ReplayItem,
-    SealBuilder, Selection, Table, merge,
+    Archive, ArchiveOptions, BuiltObject, EntryHead, StoreLocation, MergeOptions, Replay, ReplayItem,
+    ArchiveBuilder, ArchiveSelection, TableKind, merge,
 };
 use ringtail_proto::{
     GroupId, LogIndex, SiteId, UnixMillis,
@@ -68,12 +68,12 @@ fn arguments() -> Arguments {
 async fn run(arguments: &Arguments) -> Value {
     let log = Traffic::new(arguments.sites).entries(arguments.events);
     let logged: usize = log.iter().map(|(_, batch)| log_bytes(batch)).sum();
-    let mut seal_times = Vec::new();
+    let mut build_times = Vec::new();
     let mut built = Vec::new();
     for _ in 0..ROUNDS {
         let began = Instant::now();
-        built = seal(&log);
-        seal_times.push(began.elapsed());
+        built = build_objects(&log);
+        build_times.push(began.elapsed());
     }
     let events = log.iter().map(|(_, batch)| count(batch)).sum::<usize>();
     let bytes: usize = built.iter().map(|built| built.bytes.len()).sum();
@@ -83,42 +83,42 @@ async fn run(arguments: &Arguments) -> Value {
         archive.put(object).await.unwrap();
     }
     let objects: Vec<ArchiveObject> = built.iter().map(|built| built.object.clone()).collect();
-    let (all_time, all) = replay(&archive, &objects, Selection::default()).await;
+    let (all_time, all) = replay(&archive, &objects, ArchiveSelection::default()).await;
     assert_eq!(all, events);
     let everywhere = LogIndex(0)..=LogIndex(u64::MAX);
-    let one = Selection::of_site(SiteId(1), everywhere);
-    let (one_time, of_one) = replay(&archive, &objects, one).await;
+    let one = ArchiveSelection::for_site(SiteId(1), everywhere);
+    let (one_time, one_site_events) = replay(&archive, &objects, one).await;
     let merge_rate = merge_rate(&log, events);
     let mut line = json!({
         "benchmark": "archive_speed",
         "events": events,
         "sites": arguments.sites,
-        "seal_events_per_second": rate(events, median(seal_times)),
+        "seal_events_per_second": rate(events, median(build_times)),
         "log_bytes_per_event": round(logged as f64 / events as f64),
         "archive_bytes_per_event": round(bytes as f64 / events as f64),
         "replay_all_events_per_second": rate(all, all_time),
-        "replay_one_site_events_per_second": rate(of_one, one_time),
-        "replay_one_site_events": of_one,
+        "replay_one_site_events_per_second": rate(one_site_events, one_time),
+        "replay_one_site_events": one_site_events,
         "merge_events_per_second": merge_rate,
     });
     if arguments.with_duckdb {
         let duckdb = duckdb(directory.path());
         let seconds = duckdb["seconds"].as_f64().unwrap();
-        let theirs = duckdb["bytes"].as_f64().unwrap() / events as f64;
+        let duckdb_bytes_per_event = duckdb["bytes"].as_f64().unwrap() / events as f64;
         assert_eq!(duckdb["rows"], json!(events));
         line["duckdb_copy_events_per_second"] = rate(events, Duration::from_secs_f64(seconds));
-        line["duckdb_bytes_per_event"] = round(theirs);
+        line["duckdb_bytes_per_event"] = round(duckdb_bytes_per_event);
     }
     line
 }
 
 async fn open(directory: &Path) -> Arc<Archive> {
-    let options = ArchiveOptions::new(Location::Local(directory.into()));
+    let options = ArchiveOptions::new(StoreLocation::Local(directory.into()));
     Arc::new(Archive::open(options, "bench").await.unwrap())
 }
 
-fn seal(log: &[(EntryHead, EventBatch)]) -> Vec<BuiltObject> {
-    let mut builder = SealBuilder::new(GroupId(1));
+fn build_objects(log: &[(EntryHead, EventBatch)]) -> Vec<BuiltObject> {
+    let mut builder = ArchiveBuilder::new(GroupId(1));
     let codes = [0; EVENTS_PER_ENTRY];
     for (head, batch) in log {
         for (slice, events) in batch.sites.iter().enumerate() {
@@ -134,7 +134,7 @@ fn seal(log: &[(EntryHead, EventBatch)]) -> Vec<BuiltObject> {
 async fn replay(
     archive: &Arc<Archive>,
     objects: &[ArchiveObject],
-    selection: Selection,
+    selection: ArchiveSelection,
 ) -> (Duration, usize) {
     let began = Instant::now();
     let mut replay = Replay::new(archive.clone(), objects, selection).unwrap();
@@ -150,8 +150,8 @@ async fn replay(
 fn merge_rate(log: &[(EntryHead, EventBatch)], events: usize) -> Value {
     let parts: Vec<(ArchiveObject, Bytes)> = log
         .chunks(log.len().div_ceil(16))
-        .flat_map(seal)
-        .filter(|built| built.object.table == Table::Events.to_stored() as i32)
+        .flat_map(build_objects)
+        .filter(|built| built.object.table == TableKind::Events.to_stored() as i32)
         .map(|built| (built.object, built.bytes))
         .collect();
     assert!(events as u64 <= MergeOptions::default().rows_max);
@@ -198,11 +198,12 @@ fn log_bytes(batch: &EventBatch) -> usize {
     prost::Message::encoded_len(batch)
 }
 
-/// Visits as they happen: several page views of one visitor on one site, with the same client, place and acquisition.
+/// Generates realistic visits: several page views of one visitor on one site, with the same client, location and
+/// acquisition.
 struct Traffic {
     random: ChaCha8Rng,
     sites: u64,
-    stamp_ms: i64,
+    leader_time_ms: i64,
     open: Vec<Visit>,
 }
 
@@ -221,7 +222,7 @@ impl Traffic {
         Self {
             random: ChaCha8Rng::seed_from_u64(7),
             sites,
-            stamp_ms: 1_795_348_800_000,
+            leader_time_ms: 1_795_348_800_000,
             open: Vec::new(),
         }
     }
@@ -229,10 +230,10 @@ impl Traffic {
     fn entries(&mut self, events: usize) -> Vec<(EntryHead, EventBatch)> {
         (0..events.div_ceil(EVENTS_PER_ENTRY) as u64)
             .map(|number| {
-                self.stamp_ms += 100;
+                self.leader_time_ms += 100;
                 let head = EntryHead {
                     index: LogIndex(1_000 + number),
-                    stamp: UnixMillis(self.stamp_ms),
+                    leader_time: UnixMillis(self.leader_time_ms),
                     version: 1,
                 };
                 (head, self.batch())
@@ -240,7 +241,7 @@ impl Traffic {
             .collect()
     }
 
-    /// Low numbers are far more frequent than high ones.
+    /// Returns a random number below `below`, strongly biased toward low values.
     fn skewed(&mut self, below: u64) -> u64 {
         let point: f64 = self.random.random();
         ((below as f64).powf(point) - 1.0) as u64
@@ -336,7 +337,7 @@ impl Traffic {
             id_high: self.random.random(),
             id_low: self.random.random(),
             visitor: visit.visitor,
-            time_ms: self.stamp_ms - self.random.random_range(0..3_000),
+            time_ms: self.leader_time_ms - self.random.random_range(0..3_000),
             name: position(&mut batch.texts, name.into()),
             page: position(&mut batch.texts, page.into()),
             hostname: position(

@@ -1,4 +1,4 @@
-//! Objects in the store: put, got back and checked, listed, deleted.
+//! Operations on the archive's objects: writing, verified reading, listing and deleting.
 
 use std::{
     fmt,
@@ -19,55 +19,56 @@ use tokio::{sync::watch, time::timeout};
 
 use crate::{
     cluster_file,
-    contact::{Concern, Contact},
+    health::{HealthAspect, StoreHealth},
     error::ArchiveError,
     local_files,
-    location::Location,
+    location::StoreLocation,
     object_path::ObjectPath,
     object_writer::BuiltObject,
-    retry::{Patience, knows_no_conditions, with_retries},
-    scan::Footers,
+    retry::{StoreRetryPolicy, lacks_conditional_writes, with_retries},
+    scan::FooterCache,
     upload::upload,
 };
 
-/// So few that the cache is of one part: an object may be as large as a part.
+/// The expected number of cached objects. It is low enough to give the cache a single shard, because an object must fit
+/// in one shard.
 const CACHED_EXPECTED: usize = 32;
 
-/// A MiB may take so long: several objects at once share a line of 5 Mbit/s.
-const MIB_MS_MAX: u64 = 8_000;
+/// The additional timeout per MiB, enough for several concurrent transfers on a 5 Mbit/s link.
+const TIMEOUT_MS_PER_MIB: u64 = 8_000;
 
-/// The weight of a cached object.
+/// Weighs cached objects by their size.
 #[derive(Clone)]
-struct Length;
+struct SizeWeighter;
 
-impl Weighter<Bytes, Bytes> for Length {
+impl Weighter<Bytes, Bytes> for SizeWeighter {
     fn weight(&self, _: &Bytes, object: &Bytes) -> u64 {
-        // What weighs nothing would stay for ever.
+        // An entry with weight zero would never be evicted.
         object.len().max(1) as u64
     }
 }
 
-/// Where the archive is, and its limits.
+/// The location and limits of an archive.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ArchiveOptions {
-    /// Where it is.
-    pub location: Location,
-    /// How long a failing store is tried again: several attempts that hang have to fit.
+    /// The location of the object store.
+    pub location: StoreLocation,
+    /// How long failed requests are retried. It must allow for several attempts that time out.
     pub retry_ms_max: u64,
-    /// An attempt that takes longer counts as failed; large objects have eight seconds more for each MiB.
+    /// The timeout of one attempt. Large objects get eight more seconds per MiB.
     pub attempt_ms_max: u64,
-    /// Objects from this size on are uploaded in parts of this size. S3 wants at least 5 MiB.
+    /// Objects of at least this size are uploaded in parts of this size. S3 requires at least 5 MiB.
     pub part_bytes_max: usize,
-    /// No object may be larger: it is held in memory when it is read.
+    /// The maximum size of an object, which is held in memory when it is read.
     pub object_bytes_max: u64,
-    /// Objects that were read and checked are kept up to this many bytes.
+    /// The size of the cache of verified objects in bytes.
     pub cached_bytes_max: u64,
 }
 
 impl ArchiveOptions {
-    /// The defaults for a location.
+    /// Returns the default options for a location.
     #[must_use]
-    pub const fn new(location: Location) -> Self {
+    pub const fn new(location: StoreLocation) -> Self {
         Self {
             location,
             retry_ms_max: 120_000,
@@ -83,92 +84,93 @@ impl ArchiveOptions {
 pub struct Archive {
     store: Arc<dyn ObjectStore>,
     prefix: Path,
-    /// Set when writes have to be made durable by us.
+    /// The directory of a local archive, whose writes this crate must sync itself.
     directory: Option<PathBuf>,
     options: ArchiveOptions,
-    /// By hash: what is cached cannot be anything else than what was asked for.
-    checked: Cache<Bytes, Bytes, Length>,
-    pub(crate) footers: Footers,
-    contact: Contact,
-    /// A file that is there as long as the disk of a local archive is; none before the place is a cluster's.
-    landmark: OnceLock<PathBuf>,
+    /// Verified objects, keyed by hash so that a cached object always matches the request.
+    verified_cache: Cache<Bytes, Bytes, SizeWeighter>,
+    pub(crate) footers: FooterCache,
+    health: StoreHealth,
+    /// A file whose presence shows that the disk of a local archive is mounted. Unset until a cluster has claimed the
+    /// location.
+    mount_marker: OnceLock<PathBuf>,
 }
 
 /// An object as the store lists it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ListedObject {
-    /// Below the archive's prefix.
+    /// The path relative to the archive's prefix.
     pub path: String,
-    /// Its size.
+    /// The size in bytes.
     pub bytes: u64,
-    /// When it was written, by the store's clock.
+    /// The modification time, by the store's clock.
     pub modified: UnixMillis,
 }
 
 impl Archive {
-    /// Opens the archive of a cluster; an empty place becomes its archive.
+    /// Opens the archive of a cluster, claiming the location if it is empty.
     ///
     /// # Errors
-    /// When the place is another cluster's archive or a newer version's, or when it cannot be reached or written.
+    /// Fails if the location belongs to another cluster or a newer version, or cannot be reached or written.
     #[boxed]
     pub async fn open(options: ArchiveOptions, cluster: &str) -> Result<Self, ArchiveError> {
         let (store, prefix) = options.location.connect().await?;
-        let archive = Self::over(store, prefix, options);
+        let archive = Self::from_store(store, prefix, options);
         archive.claim(cluster).await?;
         archive.sweep().await?;
         Ok(archive)
     }
 
-    /// Opens what has been the cluster's archive before.
+    /// Opens an archive that the cluster has used before.
     ///
     /// # Errors
-    /// [`ArchiveError::Gone`] when nothing is there, and as [`Self::open`].
+    /// Returns [`ArchiveError::Gone`] if the location is empty. Otherwise see [`Self::open`].
     #[boxed]
     pub async fn reopen(options: ArchiveOptions, cluster: &str) -> Result<Self, ArchiveError> {
         let (store, prefix) = options.location.connect().await?;
-        let archive = Self::over(store, prefix, options);
-        if !cluster_file::is_claimed(&archive, cluster_file::OF_ARCHIVE, cluster).await? {
-            return Err(archive.gone());
+        let archive = Self::from_store(store, prefix, options);
+        if !cluster_file::is_claimed(&archive, cluster_file::ARCHIVE_PATH, cluster).await? {
+            return Err(archive.gone_error());
         }
-        archive.note_landmark();
+        archive.set_mount_marker();
         archive.sweep().await?;
         Ok(archive)
     }
 
-    /// Opens a place that is nobody's, to fill it before [`Self::claim`] makes it a cluster's archive: who gives up on the
-    /// way may begin again.
+    /// Opens an unclaimed location, to fill it before [`Self::claim`] assigns it to a cluster. An interrupted attempt
+    /// can therefore be repeated.
     ///
     /// # Errors
-    /// [`ArchiveError::Claimed`] when it is somebody's, or when it cannot be reached.
+    /// Returns [`ArchiveError::Claimed`] if the location has an owner, or another error if it cannot be reached.
     #[boxed]
     pub async fn open_unclaimed(options: ArchiveOptions) -> Result<Self, ArchiveError> {
         let (store, prefix) = options.location.connect().await?;
-        let archive = Self::over(store, prefix, options);
-        match archive.read(cluster_file::OF_ARCHIVE, 0).await {
+        let archive = Self::from_store(store, prefix, options);
+        match archive.read(cluster_file::ARCHIVE_PATH, 0).await {
             Err(ArchiveError::Missing { .. }) => Ok(archive),
             Err(error) => Err(error),
             Ok(bytes) => Err(ArchiveError::Claimed {
                 at: archive.options.location.to_string(),
-                by: cluster_file::read(cluster_file::OF_ARCHIVE, &bytes)?,
+                by: cluster_file::read(cluster_file::ARCHIVE_PATH, &bytes)?,
             }),
         }
     }
 
-    /// Makes it the archive of a cluster.
+    /// Claims the location as the archive of a cluster.
     ///
     /// # Errors
-    /// As [`Self::open`].
+    /// See [`Self::open`].
     #[boxed]
     pub async fn claim(&self, cluster: &str) -> Result<(), ArchiveError> {
-        cluster_file::claim(self, cluster_file::OF_ARCHIVE, cluster).await?;
-        self.note_landmark();
+        cluster_file::claim(self, cluster_file::ARCHIVE_PATH, cluster).await?;
+        self.set_mount_marker();
         Ok(())
     }
 
-    fn note_landmark(&self) {
+    fn set_mount_marker(&self) {
         if let Some(directory) = &self.directory {
-            let file = directory.join(cluster_file::OF_ARCHIVE);
-            self.landmark.get_or_init(|| file);
+            let file = directory.join(cluster_file::ARCHIVE_PATH);
+            self.mount_marker.get_or_init(|| file);
         }
     }
 
@@ -179,86 +181,87 @@ impl Archive {
         }
     }
 
-    /// Opens it over a store that exists already; the options' location then only names it.
+    /// Opens the archive on an existing store. The location in the options is only used as its name.
     ///
     /// # Errors
-    /// As [`Self::open`].
+    /// See [`Self::open`].
     #[boxed]
     pub async fn open_store(
         store: Arc<dyn ObjectStore>,
         options: ArchiveOptions,
         cluster: &str,
     ) -> Result<Self, ArchiveError> {
-        let archive = Self::over(store, Path::default(), options);
+        let archive = Self::from_store(store, Path::default(), options);
         archive.claim(cluster).await?;
         Ok(archive)
     }
 
-    pub(crate) fn over(store: Arc<dyn ObjectStore>, prefix: Path, options: ArchiveOptions) -> Self {
-        let checked = Cache::with_weighter(CACHED_EXPECTED, options.cached_bytes_max, Length);
+    pub(crate) fn from_store(store: Arc<dyn ObjectStore>, prefix: Path, options: ArchiveOptions) -> Self {
+        let checked = Cache::with_weighter(CACHED_EXPECTED, options.cached_bytes_max, SizeWeighter);
         Self {
             store,
             prefix,
             directory: options.location.directory().map(PathBuf::from),
             options,
-            checked,
-            footers: Footers::default(),
-            contact: Contact::default(),
-            landmark: OnceLock::new(),
+            verified_cache: checked,
+            footers: FooterCache::default(),
+            health: StoreHealth::default(),
+            mount_marker: OnceLock::new(),
         }
     }
 
-    /// What it was opened with.
+    /// Returns the options that the archive was opened with.
     #[must_use]
     pub const fn options(&self) -> &ArchiveOptions {
         &self.options
     }
 
-    /// Why the store does not do what it is asked: told with the second attempt that fails, none again as soon as one works.
+    /// Returns a receiver of the store's current failure. It is set by the second failed attempt and cleared by the
+    /// next success.
     #[must_use]
     pub fn failure(&self) -> watch::Receiver<Option<String>> {
-        self.contact.follow()
+        self.health.subscribe()
     }
 
-    /// Looks whether the store answers and still is the cluster's archive; [`Self::failure`] tells.
+    /// Checks that the store responds and still holds the cluster's archive. [`Self::failure`] reports the result.
     #[boxed]
-    pub async fn look(&self) {
-        match self.size(cluster_file::OF_ARCHIVE).await {
-            Ok(_) => self.contact.renew(Concern::Place),
-            Err(ArchiveError::Missing { .. }) => drop(self.lose_place()),
-            // Noted already.
+    pub async fn check_health(&self) {
+        match self.size(cluster_file::ARCHIVE_PATH).await {
+            Ok(_) => self.health.record_success(HealthAspect::Presence),
+            Err(ArchiveError::Missing { .. }) => drop(self.record_gone()),
+            // The retry loop has already recorded the failure.
             Err(_) => {}
         }
     }
 
-    /// Where a disk should be mounted and is not, everything could be written and nothing would stay.
-    pub(crate) async fn check_place(&self) -> Result<(), ArchiveError> {
-        let Some(landmark) = self.landmark.get() else {
+    /// Fails if the disk of a local archive is not mounted, because writes would then succeed and be lost.
+    pub(crate) async fn check_mounted(&self) -> Result<(), ArchiveError> {
+        let Some(landmark) = self.mount_marker.get() else {
             return Ok(());
         };
         match tokio::fs::try_exists(landmark).await {
-            Ok(false) => Err(self.lose_place()),
+            Ok(false) => Err(self.record_gone()),
             _ => Ok(()),
         }
     }
 
-    fn lose_place(&self) -> ArchiveError {
-        let error = self.gone();
-        self.contact.lose(Concern::Place, error.to_string());
+    fn record_gone(&self) -> ArchiveError {
+        let error = self.gone_error();
+        self.health.record_failure(HealthAspect::Presence, error.to_string());
         error
     }
 
-    fn gone(&self) -> ArchiveError {
+    fn gone_error(&self) -> ArchiveError {
         ArchiveError::Gone {
             at: self.options.location.to_string(),
         }
     }
 
-    /// Stores an object. Doing it again, or after a failure, is harmless.
+    /// Stores an object. The call is idempotent and safe to repeat after a failure.
     ///
     /// # Errors
-    /// When the store stays unavailable, refuses, or is full. The object may be there after [`ArchiveError::Unavailable`];
-    /// nobody reads it unless a log entry names it.
+    /// Fails if the store stays unavailable, rejects the write or is full. The object may exist after
+    /// [`ArchiveError::Unavailable`], but it is not read unless a log entry references it.
     #[boxed]
     pub async fn put(&self, built: &BuiltObject) -> Result<(), ArchiveError> {
         let path = path_of(&built.object)?;
@@ -266,17 +269,17 @@ impl Archive {
         self.write(path, &built.bytes).await
     }
 
-    /// The bytes of an object, which are those that the manifest means.
+    /// Reads an object and verifies it against the manifest.
     ///
     /// # Errors
-    /// [`ArchiveError::Missing`], [`ArchiveError::Damaged`], or when the store stays unavailable.
+    /// Returns [`ArchiveError::Missing`] or [`ArchiveError::Damaged`], or fails if the store stays unavailable.
     #[boxed]
     pub async fn get(&self, object: &ArchiveObject) -> Result<Bytes, ArchiveError> {
         let path = path_of(object)?;
         self.check_size(path, object.bytes)?;
         let bytes = self.read(path, object.bytes).await?;
         if let Err(first) = check(object, &bytes) {
-            tracing::warn!(%first, "an object is not what it should be, reading it again");
+            tracing::warn!(%first, "archive object failed verification, reading it again");
             let bytes = self.read(path, object.bytes).await?;
             check(object, &bytes)?;
             return Ok(bytes);
@@ -284,23 +287,24 @@ impl Archive {
         Ok(bytes)
     }
 
-    /// An object that no manifest names, by what its path says of its bytes. Its spans are not told.
+    /// Reads an object that no manifest references, and verifies it against the hash in its path. The returned
+    /// descriptor has no spans.
     ///
     /// # Errors
-    /// As [`Self::get`].
+    /// See [`Self::get`].
     #[boxed]
-    pub async fn get_unnamed(
+    pub async fn get_unreferenced(
         &self,
         path: &ObjectPath,
     ) -> Result<(ArchiveObject, Bytes), ArchiveError> {
         let text = path.to_string();
-        // How long it may take depends on its size.
+        // The timeout depends on the size.
         let size = self.size(&text).await?;
         self.check_size(&text, size)?;
         let bytes = self.read(&text, size).await?;
         let hash = blake3::hash(&bytes);
         if !hash.as_bytes().starts_with(&path.hash) {
-            return Err(ArchiveError::damaged(&text, "its hash is another"));
+            return Err(ArchiveError::damaged(&text, "its hash does not match"));
         }
         let object = ArchiveObject {
             path: text.into(),
@@ -312,22 +316,22 @@ impl Archive {
         Ok((object, bytes))
     }
 
-    /// [`Self::get`] for readers that come back to the same objects.
+    /// Like [`Self::get`], but cached, for objects that are read repeatedly.
     pub(crate) async fn get_cached(&self, object: &ArchiveObject) -> Result<Bytes, ArchiveError> {
-        if let Some(bytes) = self.checked.get(&object.hash) {
+        if let Some(bytes) = self.verified_cache.get(&object.hash) {
             return Ok(bytes);
         }
         let bytes = self.get(object).await?;
-        self.checked.insert(object.hash.clone(), bytes.clone());
+        self.verified_cache.insert(object.hash.clone(), bytes.clone());
         Ok(bytes)
     }
 
-    /// True when an object of this path and size is there. Only [`Self::get`] knows whether its bytes are right.
+    /// Returns true if an object with this path and size exists. Only [`Self::get`] verifies its content.
     ///
     /// # Errors
-    /// When the store stays unavailable.
+    /// Fails if the store stays unavailable.
     #[boxed]
-    pub async fn holds(&self, object: &ArchiveObject) -> Result<bool, ArchiveError> {
+    pub async fn contains(&self, object: &ArchiveObject) -> Result<bool, ArchiveError> {
         match self.size(path_of(object)?).await {
             Ok(bytes) => Ok(bytes == object.bytes),
             Err(ArchiveError::Missing { .. }) => Ok(false),
@@ -335,10 +339,10 @@ impl Archive {
         }
     }
 
-    /// Stores an object whose bytes come from elsewhere, if they are the ones that the manifest means.
+    /// Stores an object from a byte stream, after verifying it against the manifest.
     ///
     /// # Errors
-    /// As [`Self::put`]; [`ArchiveError::Damaged`] when the stream breaks off or brings other bytes.
+    /// See [`Self::put`]. Returns [`ArchiveError::Damaged`] if the stream fails or its content does not match.
     pub async fn copy_in<Error: fmt::Display>(
         &self,
         object: &ArchiveObject,
@@ -346,69 +350,69 @@ impl Archive {
     ) -> Result<(), ArchiveError> {
         let path = path_of(object)?;
         self.check_size(path, object.bytes)?;
-        let mut pieces = std::pin::pin!(bytes);
-        let mut whole = BytesMut::with_capacity(object.bytes as usize);
-        while let Some(piece) = pieces.next().await {
-            let piece = piece.map_err(|error| ArchiveError::damaged(path, error))?;
-            if (whole.len() + piece.len()) as u64 > object.bytes {
-                return Err(ArchiveError::damaged(path, "more bytes came than it has"));
+        let mut chunks = std::pin::pin!(bytes);
+        let mut content = BytesMut::with_capacity(object.bytes as usize);
+        while let Some(chunk) = chunks.next().await {
+            let chunk = chunk.map_err(|error| ArchiveError::damaged(path, error))?;
+            if (content.len() + chunk.len()) as u64 > object.bytes {
+                return Err(ArchiveError::damaged(path, "more bytes were received than expected"));
             }
-            whole.extend_from_slice(&piece);
+            content.extend_from_slice(&chunk);
         }
-        let whole = whole.freeze();
-        check(object, &whole)?;
-        self.write(path, &whole).await
+        let content = content.freeze();
+        check(object, &content)?;
+        self.write(path, &content).await
     }
 
-    /// Deletes what is at a path below the archive's prefix; nothing there is as good.
+    /// Deletes the object at a path below the archive's prefix. A missing object is not an error.
     ///
     /// # Errors
-    /// When the store stays unavailable or refuses.
+    /// Fails if the store stays unavailable or rejects the request.
     #[boxed]
     pub async fn delete(&self, path: &str) -> Result<(), ArchiveError> {
-        self.check_place().await?;
-        let full = self.full(path);
+        self.check_mounted().await?;
+        let full = self.full_path(path);
         let attempt = || self.store.delete(&full);
-        match self.ask(0, "delete", path, attempt).await {
+        match self.request(0, "delete", path, attempt).await {
             Err(ArchiveError::Missing { .. }) => Ok(()),
             other => other,
         }
     }
 
-    /// All objects below a folder, `v1` for all of the archive, in no order. A store may yet leave out what was written
-    /// a moment ago: absence from a list proves nothing.
+    /// Lists all objects below a folder (`v1` for the whole archive) in arbitrary order. A store may omit recently
+    /// written objects, so an unlisted object may still exist.
     pub fn list(&self, folder: &str) -> impl Stream<Item = Result<ListedObject, ArchiveError>> {
         let prefix = self.prefix.clone();
-        let asked = folder.to_owned();
-        let patience = Duration::from_millis(self.options.attempt_ms_max);
-        let listed = self.store.list(Some(&self.full(folder)));
+        let folder_name = folder.to_owned();
+        let list_timeout = Duration::from_millis(self.options.attempt_ms_max);
+        let listed = self.store.list(Some(&self.full_path(folder)));
         stream::unfold(Some(listed), move |listed| async move {
             let mut listed = listed?;
-            match timeout(patience, listed.next()).await {
+            match timeout(list_timeout, listed.next()).await {
                 Ok(object) => Some((object?, Some(listed))),
                 Err(_) => {
-                    let source = format!("no answer within {patience:?}").into();
+                    let source = format!("no response within {list_timeout:?}").into();
                     let store = "archive";
                     Some((Err(object_store::Error::Generic { store, source }), None))
                 }
             }
         })
         .map_err(move |error| ArchiveError::Unavailable {
-            doing: "list",
-            path: asked.clone(),
+            action: "list",
+            path: folder_name.clone(),
             attempts: 1,
             message: error.to_string(),
         })
         .map_ok(move |meta| ListedObject {
-            path: below(&prefix, &meta.location),
+            path: relative_path(&prefix, &meta.location),
             bytes: meta.size,
             modified: UnixMillis(meta.last_modified.timestamp_millis()),
         })
     }
 
-    /// Writes what is not there yet; what is there stays.
+    /// Writes an object unless it already exists.
     pub(crate) async fn create(&self, path: &str, bytes: Bytes) -> Result<(), ArchiveError> {
-        let full = self.full(path);
+        let full = self.full_path(path);
         let attempt = || async {
             let create = PutOptions::from(PutMode::Create);
             let payload = PutPayload::from_bytes(bytes.clone());
@@ -418,23 +422,23 @@ impl Archive {
                     object_store::Error::AlreadyExists { .. }
                     | object_store::Error::Precondition { .. },
                 ) => Ok(()),
-                // Whoever cares has to read what is there in the end.
-                Err(error) if knows_no_conditions(&error) => {
+                // Without conditional writes, callers must read the object back to detect a race.
+                Err(error) if lacks_conditional_writes(&error) => {
                     let payload = PutPayload::from_bytes(bytes.clone());
                     self.store.put(&full, payload).await.map(|_| ())
                 }
                 Err(error) => Err(error),
             }
         };
-        self.ask(0, "write", path, attempt).await?;
+        self.request(0, "write", path, attempt).await?;
         self.make_durable(&full).await
     }
 
     pub(crate) async fn write(&self, path: &str, bytes: &Bytes) -> Result<(), ArchiveError> {
         let size = bytes.len() as u64;
         self.check_size(path, size)?;
-        self.check_place().await?;
-        let full = self.full(path);
+        self.check_mounted().await?;
+        let full = self.full_path(path);
         let attempt = || async {
             match bytes.len() < self.options.part_bytes_max {
                 true => {
@@ -445,7 +449,7 @@ impl Archive {
                     upload(&*self.store, &full, bytes, self.options.part_bytes_max).await?;
                 }
             }
-            // A store that lost the end of an upload says so here, while we still have the bytes.
+            // Detect a truncated upload now, while the bytes are still available for a retry.
             let found = self.store.head(&full).await?.size;
             match found == size {
                 true => Ok(()),
@@ -455,7 +459,7 @@ impl Archive {
                 }),
             }
         };
-        self.ask(size, "write", path, attempt).await?;
+        self.request(size, "write", path, attempt).await?;
         self.make_durable(&full).await
     }
 
@@ -466,9 +470,10 @@ impl Archive {
         }
     }
 
-    /// The bytes at a path; what is larger than expected is not read. 0 expects nothing.
+    /// Reads the object at a path, or fails if it is larger than `expected`. With 0, only the general size limit
+    /// applies.
     pub(crate) async fn read(&self, path: &str, expected: u64) -> Result<Bytes, ArchiveError> {
-        let full = self.full(path);
+        let full = self.full_path(path);
         let limit = match expected {
             0 => self.options.object_bytes_max,
             expected => expected,
@@ -481,56 +486,56 @@ impl Archive {
                 false => Ok(Err(size)),
             }
         };
-        self.ask(expected, "read", path, attempt)
+        self.request(expected, "read", path, attempt)
             .await?
             .map_err(|size| {
                 ArchiveError::damaged(path, format!("it has {size} bytes instead of {limit}"))
             })
     }
 
-    /// The last bytes of an object, not checked: who reads them learns where to look, and nothing that counts.
+    /// Reads the last bytes of an object without verifying them. They may only be used to locate data.
     pub(crate) async fn read_end(
         &self,
         object: &ArchiveObject,
         bytes: u64,
     ) -> Result<Bytes, ArchiveError> {
         let path = path_of(object)?;
-        let full = self.full(path);
+        let full = self.full_path(path);
         let end = GetOptions::new().with_range(Some(GetRange::Suffix(bytes)));
         let attempt = || async { self.store.get_opts(&full, end.clone()).await?.bytes().await };
-        self.ask(bytes, "read", path, attempt).await
+        self.request(bytes, "read", path, attempt).await
     }
 
-    /// Parts of an object, not checked.
+    /// Reads ranges of an object without verifying them.
     pub(crate) async fn read_ranges(
         &self,
         path: &str,
         ranges: &[std::ops::Range<u64>],
     ) -> Result<Vec<Bytes>, ArchiveError> {
-        let full = self.full(path);
+        let full = self.full_path(path);
         let bytes = ranges.iter().map(|range| range.end - range.start).sum();
         let attempt = || self.store.get_ranges(&full, ranges);
-        self.ask(bytes, "read", path, attempt).await
+        self.request(bytes, "read", path, attempt).await
     }
 
     pub(crate) async fn size(&self, path: &str) -> Result<u64, ArchiveError> {
-        let full = self.full(path);
+        let full = self.full_path(path);
         let attempt = || async { Ok(self.store.head(&full).await?.size) };
-        self.ask(0, "look at", path, attempt).await
+        self.request(0, "stat", path, attempt).await
     }
 
-    /// Asks the store for something that takes as long as so many bytes.
-    async fn ask<T, Attempt>(
+    /// Runs a store request with retries and a timeout suited to a transfer of `bytes`.
+    async fn request<T, Attempt>(
         &self,
         bytes: u64,
-        doing: &'static str,
+        action: &'static str,
         path: &str,
         attempt: impl Fn() -> Attempt,
     ) -> Result<T, ArchiveError>
     where
         Attempt: Future<Output = object_store::Result<T>>,
     {
-        with_retries(self.patience(bytes), &self.contact, doing, path, attempt).await
+        with_retries(self.retry_policy(bytes), &self.health, action, path, attempt).await
     }
 
     fn check_size(&self, path: &str, bytes: u64) -> Result<(), ArchiveError> {
@@ -545,14 +550,14 @@ impl Archive {
         }
     }
 
-    const fn patience(&self, bytes: u64) -> Patience {
-        Patience {
+    const fn retry_policy(&self, bytes: u64) -> StoreRetryPolicy {
+        StoreRetryPolicy {
             retry_ms_max: self.options.retry_ms_max,
-            attempt_ms_max: self.options.attempt_ms_max + (bytes >> 20) * MIB_MS_MAX,
+            attempt_ms_max: self.options.attempt_ms_max + (bytes >> 20) * TIMEOUT_MS_PER_MIB,
         }
     }
 
-    fn full(&self, path: &str) -> Path {
+    fn full_path(&self, path: &str) -> Path {
         self.prefix
             .parts()
             .chain(Path::from(path).parts())
@@ -566,7 +571,7 @@ impl fmt::Debug for Archive {
     }
 }
 
-fn below(prefix: &Path, location: &Path) -> String {
+fn relative_path(prefix: &Path, location: &Path) -> String {
     let parts: Option<Path> = location.prefix_match(prefix).map(Iterator::collect);
     parts.unwrap_or_else(|| location.clone()).to_string()
 }
@@ -576,15 +581,15 @@ pub(crate) fn path_of(object: &ArchiveObject) -> Result<&str, ArchiveError> {
         .map_err(|error| ArchiveError::damaged(&String::from_utf8_lossy(&object.path), error))
 }
 
-/// Compares bytes with what the manifest says of them.
+/// Verifies the size and hash of an object against the manifest.
 fn check(object: &ArchiveObject, bytes: &[u8]) -> Result<(), ArchiveError> {
     let path = path_of(object)?;
     if bytes.len() as u64 != object.bytes {
-        let what = format!("it has {} bytes instead of {}", bytes.len(), object.bytes);
-        return Err(ArchiveError::damaged(path, what));
+        let message = format!("it has {} bytes instead of {}", bytes.len(), object.bytes);
+        return Err(ArchiveError::damaged(path, message));
     }
     if blake3::hash(bytes).as_bytes().as_slice() != object.hash.as_ref() {
-        return Err(ArchiveError::damaged(path, "its hash is another"));
+        return Err(ArchiveError::damaged(path, "its hash does not match"));
     }
     Ok(())
 }

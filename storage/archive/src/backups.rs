@@ -1,15 +1,15 @@
-//! Where backups are: parts named by what they hold, and catalogues that say which of them are one backup.
+//! The backup store: content-addressed parts, and manifests that list the parts of each backup.
 //!
-//! Below the place's prefix lie `backups/v1/`:
+//! The layout below `backups/v1/` in the store's prefix:
 //!
-//! | path | what |
+//! | path | content |
 //! |---|---|
-//! | `cluster.json` | whose backups these are |
-//! | `parts/` first two digits `/` hash | bytes, by their BLAKE3: backups that hold the same share them |
-//! | `catalogues/` name | a backup: written last, so that what has none is no backup |
-//! | `leases/` | who writes or deletes here now |
+//! | `cluster.json` | the cluster that owns the backups |
+//! | `parts/` first two digits `/` hash | data, addressed by its BLAKE3 hash and shared between backups |
+//! | `catalogues/` name | a backup's manifest, written last; a backup without one does not exist |
+//! | `leases/` | the processes that are currently writing or deleting |
 
-mod catalogue;
+mod manifest;
 mod deletion;
 mod lease;
 mod part;
@@ -22,40 +22,41 @@ use futures::TryStreamExt as _;
 use object_store::ObjectStore;
 use ringtail_runtime::boxed;
 
-pub use catalogue::{BackupPosition, Catalogue, GroupBackup, Listing, StoredObject};
-pub use deletion::Deleted;
-pub use lease::Lease;
-pub use part::Part;
+pub use manifest::{BackupPosition, BackupManifest, GroupBackup, PartListing, BackedUpObject};
+pub use deletion::DeletedParts;
+pub use lease::BackupLease;
+pub use part::BackupPart;
 pub use verification::VerifiedBackup;
 
 use crate::{
     archive::{Archive, ArchiveOptions},
     cluster_file,
     error::ArchiveError,
-    location::Location,
+    location::StoreLocation,
 };
 
 const CLUSTER_FILE: &str = "backups/v1/cluster.json";
-const CATALOGUES: &str = "backups/v1/catalogues";
-/// A part holds at least one row, and a store of checkpoints takes rows of a gigabyte.
+const MANIFESTS_FOLDER: &str = "backups/v1/catalogues";
+/// A part holds at least one row, and a checkpoint store accepts rows of up to 1 GiB.
 const PART_BYTES_MAX: u64 = (1 << 30) + (1 << 20);
-/// A store that fails for longer fails the backup: the next one goes on with what is there.
+/// A longer outage of the store fails the backup. The next backup reuses the parts already stored.
 const RETRY_MS_MAX: u64 = 60_000;
 
-/// An open place of one ring's backups. Clones are the same.
+/// The store that holds one ring's backups. Clones share the connection.
 #[derive(Clone, Debug)]
-pub struct BackupPlace {
+pub struct BackupStore {
     store: Arc<Archive>,
     cluster: String,
 }
 
-impl BackupPlace {
-    /// Opens the place in which a ring writes its backups; an empty one becomes its own.
+impl BackupStore {
+    /// Opens the store for writing a ring's backups, claiming it if it is empty.
     ///
     /// # Errors
-    /// [`ArchiveError::OtherCluster`] when another ring's backups are there, or when it cannot be reached or written.
+    /// Returns [`ArchiveError::OtherCluster`] if it holds another ring's backups, or fails if it cannot be reached or
+    /// written.
     #[boxed]
-    pub async fn open_for(location: Location, cluster: &str) -> Result<Self, ArchiveError> {
+    pub async fn open_for(location: StoreLocation, cluster: &str) -> Result<Self, ArchiveError> {
         let store = connect(location).await?;
         cluster_file::claim(&store, CLUSTER_FILE, cluster).await?;
         Ok(Self {
@@ -64,17 +65,17 @@ impl BackupPlace {
         })
     }
 
-    /// Opens it over a store that exists already; the location then only names it.
+    /// Opens the backups on an existing object store. The location is only used as its name.
     ///
     /// # Errors
-    /// As [`Self::open_for`].
+    /// See [`Self::open_for`].
     #[boxed]
     pub async fn open_store(
         store: Arc<dyn ObjectStore>,
-        location: Location,
+        location: StoreLocation,
         cluster: &str,
     ) -> Result<Self, ArchiveError> {
-        let store = Archive::over(
+        let store = Archive::from_store(
             store,
             object_store::path::Path::default(),
             options(location),
@@ -86,14 +87,14 @@ impl BackupPlace {
         })
     }
 
-    /// Opens a place where backups are.
+    /// Opens an existing backup store.
     ///
     /// # Errors
-    /// [`ArchiveError::NoBackups`] when there never were any, or when it cannot be reached.
+    /// Returns [`ArchiveError::NoBackups`] if it was never used for backups, or fails if it cannot be reached.
     #[boxed]
-    pub async fn open(location: Location) -> Result<Self, ArchiveError> {
+    pub async fn open(location: StoreLocation) -> Result<Self, ArchiveError> {
         let at = location.to_string();
-        // To look must not make a directory.
+        // Opening for reading must not create the directory.
         if location.directory().is_some_and(|path| !path.is_dir()) {
             return Err(ArchiveError::NoBackups { at });
         }
@@ -111,38 +112,38 @@ impl BackupPlace {
         })
     }
 
-    /// Whose backups these are.
+    /// Returns the cluster that owns the backups.
     #[must_use]
     pub fn cluster(&self) -> &str {
         &self.cluster
     }
 
-    /// Where it is.
+    /// Returns the location of the store.
     #[must_use]
-    pub fn location(&self) -> &Location {
+    pub fn location(&self) -> &StoreLocation {
         &self.store.options().location
     }
 
-    /// Stores bytes unless they are there already; tells which part they are, and whether they were new.
+    /// Stores bytes unless they already exist. Returns their part and whether they were new.
     ///
     /// # Errors
-    /// When the store stays unavailable, refuses, or is full.
+    /// Fails if the store stays unavailable, rejects the write or is full.
     #[boxed]
-    pub async fn put(&self, bytes: &Bytes) -> Result<(Part, bool), ArchiveError> {
-        let part = Part::of(bytes);
-        if self.holds(&part).await? {
+    pub async fn put(&self, bytes: &Bytes) -> Result<(BackupPart, bool), ArchiveError> {
+        let part = BackupPart::for_bytes(bytes);
+        if self.contains(&part).await? {
             return Ok((part, false));
         }
         self.store.write(&part.path(), bytes).await?;
         Ok((part, true))
     }
 
-    /// True when a part of this hash and size is there. Only [`Self::get`] knows whether its bytes are right.
+    /// Returns true if a part with this hash and size exists. Only [`Self::get`] verifies its content.
     ///
     /// # Errors
-    /// When the store stays unavailable.
+    /// Fails if the store stays unavailable.
     #[boxed]
-    pub async fn holds(&self, part: &Part) -> Result<bool, ArchiveError> {
+    pub async fn contains(&self, part: &BackupPart) -> Result<bool, ArchiveError> {
         match self.store.size(&part.path()).await {
             Ok(bytes) => Ok(bytes == part.bytes),
             Err(ArchiveError::Missing { .. }) => Ok(false),
@@ -150,70 +151,72 @@ impl BackupPlace {
         }
     }
 
-    /// The bytes of a part.
+    /// Reads and verifies a part.
     ///
     /// # Errors
-    /// [`ArchiveError::Missing`], [`ArchiveError::Damaged`], or when the store stays unavailable.
+    /// Returns [`ArchiveError::Missing`] or [`ArchiveError::Damaged`], or fails if the store stays unavailable.
     #[boxed]
-    pub async fn get(&self, part: &Part) -> Result<Bytes, ArchiveError> {
+    pub async fn get(&self, part: &BackupPart) -> Result<Bytes, ArchiveError> {
         let path = part.path();
         let bytes = self.store.read(&path, part.bytes).await?;
-        match Part::of(&bytes) == *part {
+        match BackupPart::for_bytes(&bytes) == *part {
             true => Ok(bytes),
             false => Err(ArchiveError::damaged(
                 &path,
-                "its bytes are not those that were written",
+                "its hash or size does not match",
             )),
         }
     }
 
-    /// Makes a backup of what was stored: from now on it counts. The lease has to be held since before the first part.
+    /// Completes a backup by writing its manifest. The lease must have been held since before the first part was
+    /// stored.
     ///
     /// # Errors
-    /// [`ArchiveError::LeaseLost`] when parts may have been deleted meanwhile, or when the store stays unavailable.
+    /// Returns [`ArchiveError::LeaseLost`] if parts may have been deleted in the meantime, or fails if the store stays
+    /// unavailable.
     #[boxed]
-    pub async fn finish(&self, catalogue: &Catalogue, lease: &Lease) -> Result<(), ArchiveError> {
-        let bytes = catalogue.encode()?;
+    pub async fn finish(&self, manifest: &BackupManifest, lease: &BackupLease) -> Result<(), ArchiveError> {
+        let bytes = manifest.encode()?;
         lease.renew().await?;
-        self.store.write(&path_of(&catalogue.name), &bytes).await
+        self.store.write(&path_of(&manifest.name), &bytes).await
     }
 
-    /// A backup by its name.
+    /// Reads the manifest of a backup by name.
     ///
     /// # Errors
-    /// [`ArchiveError::Missing`] when there is none, [`ArchiveError::Newer`], [`ArchiveError::Damaged`], or when the
-    /// store stays unavailable.
+    /// Returns [`ArchiveError::Missing`], [`ArchiveError::Newer`] or [`ArchiveError::Damaged`], or fails if the store
+    /// stays unavailable.
     #[boxed]
-    pub async fn catalogue(&self, name: &str) -> Result<Catalogue, ArchiveError> {
+    pub async fn manifest(&self, name: &str) -> Result<BackupManifest, ArchiveError> {
         let path = path_of(name);
-        if !catalogue::is_name(name) {
+        if !manifest::is_valid_name(name) {
             return Err(ArchiveError::Missing { path });
         }
-        Catalogue::decode(&path, &self.store.read(&path, 0).await?)
+        BackupManifest::decode(&path, &self.store.read(&path, 0).await?)
     }
 
-    /// The names of all backups, the oldest first.
+    /// Returns the names of all backups, oldest first.
     ///
     /// # Errors
-    /// When the store does not answer.
+    /// Fails if the store does not respond.
     #[boxed]
     pub async fn names(&self) -> Result<Vec<String>, ArchiveError> {
-        let listed: Vec<_> = self.store.list(CATALOGUES).try_collect().await?;
+        let listed: Vec<_> = self.store.list(MANIFESTS_FOLDER).try_collect().await?;
         let names = listed.iter().filter_map(|object| {
             let name = Path::new(&object.path).file_name()?.to_str()?;
-            catalogue::is_name(name).then(|| name.to_owned())
+            manifest::is_valid_name(name).then(|| name.to_owned())
         });
         let mut names: Vec<String> = names.collect();
         names.sort_unstable();
         Ok(names)
     }
 
-    /// Which parts a group's backup consists of.
+    /// Reads the list of parts of a group's backup.
     ///
     /// # Errors
-    /// As [`Self::get`].
+    /// See [`Self::get`].
     #[boxed]
-    pub async fn listing(&self, group: &GroupBackup) -> Result<Listing, ArchiveError> {
+    pub async fn listing(&self, group: &GroupBackup) -> Result<PartListing, ArchiveError> {
         let bytes = self.get(&group.listing).await?;
         serde_json::from_slice(&bytes)
             .map_err(|error| ArchiveError::damaged(&group.listing.path(), error))
@@ -222,20 +225,20 @@ impl BackupPlace {
     /// Stores the list of a group's parts.
     ///
     /// # Errors
-    /// As [`Self::put`].
+    /// See [`Self::put`].
     #[boxed]
-    pub async fn put_listing(&self, listing: &Listing) -> Result<Part, ArchiveError> {
+    pub async fn put_listing(&self, listing: &PartListing) -> Result<BackupPart, ArchiveError> {
         let bytes = serde_json::to_vec(listing).map_err(ArchiveError::encode)?;
         Ok(self.put(&bytes.into()).await?.0)
     }
 }
 
-async fn connect(location: Location) -> Result<Archive, ArchiveError> {
+async fn connect(location: StoreLocation) -> Result<Archive, ArchiveError> {
     let (store, prefix) = location.connect().await?;
-    Ok(Archive::over(store, prefix, options(location)))
+    Ok(Archive::from_store(store, prefix, options(location)))
 }
 
-fn options(location: Location) -> ArchiveOptions {
+fn options(location: StoreLocation) -> ArchiveOptions {
     ArchiveOptions {
         retry_ms_max: RETRY_MS_MAX,
         object_bytes_max: PART_BYTES_MAX,
@@ -245,5 +248,5 @@ fn options(location: Location) -> ArchiveOptions {
 }
 
 fn path_of(name: &str) -> String {
-    format!("{CATALOGUES}/{name}")
+    format!("{MANIFESTS_FOLDER}/{name}")
 }

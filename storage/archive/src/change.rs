@@ -1,4 +1,4 @@
-//! The table `changes`: what the log says about a site beside its events.
+//! The table `changes`, which holds a site's log contents other than events.
 
 use std::sync::Arc;
 
@@ -14,12 +14,12 @@ use ringtail_proto::stored::{SiteCommand, SiteEvents, site_command::Change};
 use crate::{
     error::ArchiveError,
     event::{
-        columns::{Texts, at, primitive, u32s, u64s},
+        columns::{DictionaryColumn, value_at, primitive, u32s, u64s},
         writer::{in_order, optional, required},
     },
     intern::Interned,
-    seal::EntryHead,
-    table::{SortKey, Table},
+    builder::EntryHead,
+    table::{SortKey, TableKind},
 };
 
 const SETTINGS: &str = "settings";
@@ -30,9 +30,9 @@ const SLICE: &str = "slice";
 /// A row of the table.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) enum ChangeRow {
-    /// A command as it stood in the log.
+    /// A command exactly as it was in the log.
     Command(SiteCommand),
-    /// A slice without its events: its import mark, or only that it was there.
+    /// A slice without its events. The row records its import mark, or just its existence.
     Slice(u32, SiteEvents),
 }
 
@@ -56,9 +56,9 @@ impl ChangeWriter {
         self.push(entry, command.site, None, kind, command.encode_to_vec());
     }
 
-    /// Keeps what rows of events do not tell of a slice.
+    /// Adds the data of a slice that event rows cannot hold.
     ///
-    /// A mark stands here and not in the events' rows, because it counts even when erasure takes the events away.
+    /// The import mark is stored here rather than with the events, because it must survive their erasure.
     pub(crate) fn push_slice(&mut self, entry: EntryHead, slice: u32, events: &SiteEvents) {
         if events.import.is_none() && !events.events.is_empty() {
             return;
@@ -67,7 +67,7 @@ impl ChangeWriter {
         if let Some(mark) = &mut mark
             && mark.lines.len() == events.events.len()
         {
-            // Each event's row has its line.
+            // Each event's row already stores its line.
             mark.lines.clear();
         }
         let rest = SiteEvents {
@@ -86,7 +86,7 @@ impl ChangeWriter {
         kind: &'static str,
         value: Vec<u8>,
     ) {
-        let key = (site, entry.stamp.0, entry.index.0, slice.unwrap_or(0), 0);
+        let key = (site, entry.leader_time.0, entry.index.0, slice.unwrap_or(0), 0);
         self.keys.push(key);
         self.slices.push(slice);
         self.rule_versions.push(entry.version);
@@ -94,7 +94,7 @@ impl ChangeWriter {
         self.values.push(value);
     }
 
-    /// The rows in the order of their keys.
+    /// Returns the rows sorted by key.
     pub(crate) fn finish(self) -> Result<RecordBatch, ArchiveError> {
         let mut order: Vec<u32> = (0..self.keys.len() as u32).collect();
         order.sort_by_key(|row| self.keys.get(*row as usize));
@@ -112,27 +112,27 @@ impl ChangeWriter {
             Arc::new(self.kinds.text_column(order)),
             Arc::new(BinaryArray::from_iter_values(values)),
         ];
-        RecordBatch::try_new(Table::Changes.schema(), columns).map_err(ArchiveError::encode)
+        RecordBatch::try_new(TableKind::Changes.schema(), columns).map_err(ArchiveError::encode)
     }
 }
 
-/// The rows of a batch with their entries; none when one is not what we write.
+/// Decodes the rows of a batch with their entry headers. Returns `None` if any row is invalid.
 pub(crate) fn read(batch: &RecordBatch) -> Option<Vec<(EntryHead, ChangeRow)>> {
-    let stamps = primitive::<Int64Type>(batch, "stamp_ms")?;
+    let leader_times = primitive::<Int64Type>(batch, "stamp_ms")?;
     let indexes = u64s(batch, "log_index")?;
     let slices = u32s(batch, "slice")?;
     let versions = primitive::<UInt8Type>(batch, "rule_version")?;
-    let kinds = Texts::of(batch, "kind")?;
+    let kinds = DictionaryColumn::from_batch(batch, "kind")?;
     let values = batch.column_by_name("value")?.as_binary_opt::<i32>()?;
     (0..batch.num_rows())
         .map(|row| {
             let entry = EntryHead {
                 index: indexes.value(row).into(),
-                stamp: stamps.value(row).into(),
+                leader_time: leader_times.value(row).into(),
                 version: versions.value(row),
             };
             let value = values.value(row);
-            let change = match (kinds.get(row)?, at(slices, row)) {
+            let change = match (kinds.get(row)?, value_at(slices, row)) {
                 (SLICE, Some(slice)) => ChangeRow::Slice(slice, SiteEvents::decode(value).ok()?),
                 (SETTINGS | IMPORT_FINISHED | OTHER, None) => {
                     ChangeRow::Command(SiteCommand::decode(value).ok()?)

@@ -1,11 +1,11 @@
-//! `cluster.json`: whose archive this is, or whose backups these are.
+//! `cluster.json`, which names the cluster that owns an archive or a backup store.
 
 use serde::{Deserialize, Serialize};
 
 use crate::{archive::Archive, error::ArchiveError, table::FORMAT};
 
-/// Of the archive, below its prefix.
-pub(crate) const OF_ARCHIVE: &str = "v1/cluster.json";
+/// The path of the archive's file, relative to its prefix.
+pub(crate) const ARCHIVE_PATH: &str = "v1/cluster.json";
 
 #[derive(Debug, Serialize, Deserialize)]
 struct ClusterFile {
@@ -13,7 +13,7 @@ struct ClusterFile {
     cluster: String,
 }
 
-/// True for the cluster's own place, false for an empty one; refuses another's.
+/// Returns true if this cluster owns the location and false if it is unclaimed. Fails if another cluster owns it.
 pub(crate) async fn is_claimed(
     archive: &Archive,
     path: &str,
@@ -26,7 +26,7 @@ pub(crate) async fn is_claimed(
     }
 }
 
-/// Makes an empty place the cluster's, and refuses another's.
+/// Claims an unclaimed location for the cluster. Fails if another cluster owns it.
 pub(crate) async fn claim(
     archive: &Archive,
     path: &str,
@@ -41,7 +41,7 @@ pub(crate) async fn claim(
     };
     let bytes = serde_json::to_vec(&file).expect("two plain fields serialize");
     archive.create(path, bytes.into()).await?;
-    // Another node may have been faster: whoever came first has the place.
+    // Read the file back, because another node may have claimed the location first.
     check(archive, path, &archive.read(path, 0).await?, cluster)
 }
 
@@ -57,7 +57,7 @@ fn check(archive: &Archive, path: &str, bytes: &[u8], expected: &str) -> Result<
     }
 }
 
-/// Whose place it is.
+/// Parses the file and returns the owning cluster.
 pub(crate) fn read(path: &str, bytes: &[u8]) -> Result<String, ArchiveError> {
     let file: ClusterFile =
         serde_json::from_slice(bytes).map_err(|error| ArchiveError::damaged(path, error))?;

@@ -1,4 +1,4 @@
-//! Who we are at an object store.
+//! Credential sources for an S3-compatible store.
 
 use std::time::Duration;
 
@@ -14,23 +14,24 @@ use object_store::aws::{
 use tokio::time::timeout;
 use url::Url;
 
-/// Amazon's machines answer for their role within milliseconds; elsewhere nobody does.
-const ROLE_WAIT_MAX: Duration = Duration::from_secs(5);
+/// The timeout for fetching role credentials. On AWS the metadata service responds within milliseconds; elsewhere it
+/// never does.
+const ROLE_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// Where keys come from.
+/// The source of the credentials.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum KeySource {
-    /// The environment has them, says who gives them out, or wants none.
+pub(crate) enum CredentialSource {
+    /// The environment holds the credentials, names a provider, or disables signing.
     Environment,
-    /// The role of an Amazon machine. Its metadata address is asked for Amazon's own store, or where the environment names
-    /// that address; anywhere else it is a stranger's.
-    Machine,
-    /// Nobody gives any.
-    Nobody,
+    /// The instance role of an AWS machine. The metadata service is queried only for Amazon S3 or if the environment
+    /// names its address, because elsewhere that address may belong to an untrusted host.
+    InstanceRole,
+    /// No credentials are available.
+    Unavailable,
 }
 
-impl KeySource {
-    pub(crate) fn of(builder: &AmazonS3Builder) -> Self {
+impl CredentialSource {
+    pub(crate) fn detect(builder: &AmazonS3Builder) -> Self {
         let has = |keys: &[AmazonS3ConfigKey]| {
             let mut keys = keys.iter();
             keys.all(|key| builder.get_config_value(key).is_some())
@@ -49,14 +50,14 @@ impl KeySource {
         if is_in_environment {
             Self::Environment
         } else if has(&[MetadataEndpoint]) || is_amazon(endpoint_of(builder).as_deref()) {
-            Self::Machine
+            Self::InstanceRole
         } else {
-            Self::Nobody
+            Self::Unavailable
         }
     }
 }
 
-/// The address of the store; none for Amazon's own.
+/// Returns the configured endpoint, or `None` for the default Amazon S3 endpoint.
 pub(crate) fn endpoint_of(builder: &AmazonS3Builder) -> Option<String> {
     let of_s3 = builder.get_config_value(&S3Endpoint);
     of_s3.or_else(|| builder.get_config_value(&Endpoint))
@@ -70,12 +71,12 @@ fn is_amazon(endpoint: Option<&str>) -> bool {
     })
 }
 
-/// Makes sure that the machine has a role; says why it seems to have none.
+/// Checks that the machine has an instance role, and returns the reason if it seems to have none.
 pub(crate) async fn check_role(keys: &AwsCredentialProvider) -> Result<(), String> {
-    match timeout(ROLE_WAIT_MAX, keys.get_credential()).await {
+    match timeout(ROLE_TIMEOUT, keys.get_credential()).await {
         Ok(Ok(_)) => Ok(()),
         Ok(Err(error)) => Err(error.to_string()),
-        Err(_) => Err(format!("no answer within {ROLE_WAIT_MAX:?}")),
+        Err(_) => Err(format!("no response within {ROLE_TIMEOUT:?}")),
     }
 }
 
@@ -89,9 +90,9 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_machine_is_asked_for_its_role_at_amazon_alone() {
-        use KeySource::{Environment, Machine, Nobody};
-        let check = |variables: &[(&str, &str)], expect: KeySource| {
+    fn the_instance_role_is_used_only_on_aws() {
+        use CredentialSource::{Environment, InstanceRole, Unavailable};
+        let check = |variables: &[(&str, &str)], expect: CredentialSource| {
             let builder = variables.iter().fold(
                 AmazonS3Builder::new().with_bucket_name("events"),
                 |builder, (name, value)| {
@@ -99,18 +100,18 @@ mod tests {
                     builder.with_config(key, *value)
                 },
             );
-            assert_eq!(KeySource::of(&builder), expect, "{variables:?}");
+            assert_eq!(CredentialSource::detect(&builder), expect, "{variables:?}");
         };
         let elsewhere = ("AWS_ENDPOINT_URL", "https://store.example");
         let amazon = "https://bucket.vpce-1a2b.s3.eu-central-1.vpce.amazonaws.com";
-        check(&[elsewhere], Nobody);
-        check(&[("AWS_ENDPOINT_URL_S3", "http://127.0.0.1:9000")], Nobody);
-        check(&[elsewhere, ("AWS_SKIP_SIGNATURE", "false")], Nobody);
-        check(&[elsewhere, ("AWS_ROLE_ARN", "arn")], Nobody);
-        check(&[], Machine);
-        check(&[("AWS_ENDPOINT_URL", amazon)], Machine);
+        check(&[elsewhere], Unavailable);
+        check(&[("AWS_ENDPOINT_URL_S3", "http://127.0.0.1:9000")], Unavailable);
+        check(&[elsewhere, ("AWS_SKIP_SIGNATURE", "false")], Unavailable);
+        check(&[elsewhere, ("AWS_ROLE_ARN", "arn")], Unavailable);
+        check(&[], InstanceRole);
+        check(&[("AWS_ENDPOINT_URL", amazon)], InstanceRole);
         let named = ("AWS_METADATA_ENDPOINT", "http://127.0.0.1:1338");
-        check(&[elsewhere, named], Machine);
+        check(&[elsewhere, named], InstanceRole);
         check(&[elsewhere, ("AWS_SKIP_SIGNATURE", "true")], Environment);
         for given in [
             &["AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY"][..],
@@ -128,12 +129,12 @@ mod tests {
         }
     }
 
-    /// A metadata address at which nobody answers.
+    /// A credential provider that never responds.
     #[derive(Debug)]
-    struct Silence;
+    struct UnresponsiveProvider;
 
     #[async_trait]
-    impl CredentialProvider for Silence {
+    impl CredentialProvider for UnresponsiveProvider {
         type Credential = AwsCredential;
 
         async fn get_credential(&self) -> object_store::Result<Arc<AwsCredential>> {
@@ -142,9 +143,9 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_machine_that_says_nothing_has_no_role() {
-        let silence: AwsCredentialProvider = Arc::new(Silence);
-        let why = check_role(&silence).await.unwrap_err();
-        assert!(why.contains("no answer within 5s"), "{why}");
+    async fn an_unresponsive_metadata_service_means_no_role() {
+        let provider: AwsCredentialProvider = Arc::new(UnresponsiveProvider);
+        let reason = check_role(&provider).await.unwrap_err();
+        assert!(reason.contains("no response within 5s"), "{reason}");
     }
 }

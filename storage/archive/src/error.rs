@@ -1,186 +1,187 @@
-//! What can go wrong with the archive.
+//! Errors of the archive and the backup store.
 
 use ringtail_proto::ErrorKind;
 
-/// An object that could not be written, read, or trusted.
+/// An error writing, reading or verifying an object.
 ///
-/// An object counts only once a log entry names it, so that after a failed write nothing is half done: the same write
-/// may be tried again, and what a failed one left is never read.
+/// An object is used only once a log entry references it. A failed write can therefore be repeated, and its leftovers
+/// are never read.
 #[derive(Debug, thiserror::Error)]
 pub enum ArchiveError {
-    /// The address of the archive is not understood.
+    /// The address of the archive is invalid.
     #[error("archive address `{url}` is not usable: {message}")]
     Location {
-        /// The address; keys are not part of it.
+        /// The address, without credentials.
         url: String,
-        /// What is wrong with it.
+        /// The reason the address is invalid.
         message: String,
     },
-    /// Nobody gave keys for the store.
+    /// No credentials are available for the store.
     #[error(
-        "no keys for {at}: {why}; set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY for the nodes, or for this command where it \
-         asks no node"
+        "no keys for {at}: {reason}; set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY for the nodes, or for \
+         this command if it does not contact a node"
     )]
     NoKeys {
-        /// Where they are needed.
+        /// The location of the store.
         at: String,
-        /// Where they were looked for.
-        why: String,
+        /// The sources that were tried.
+        reason: String,
     },
-    /// The place is another cluster's archive.
+    /// The location holds another cluster's archive.
     #[error("the archive at {at} belongs to cluster {found}, this is cluster {expected}")]
     OtherCluster {
-        /// Where the archive is.
+        /// The location of the archive.
         at: String,
-        /// Whose it is.
+        /// The cluster that owns it.
         found: String,
-        /// Who asked.
+        /// This cluster.
         expected: String,
     },
-    /// The place was this cluster's archive, and now it is nobody's.
-    #[error("nothing is left of this ring's archive at {at}: is its disk mounted?")]
+    /// The location held this cluster's archive, but is now empty.
+    #[error("this ring's archive is missing at {at}; check that its disk is mounted")]
     Gone {
-        /// Where the archive was.
+        /// The location of the archive.
         at: String,
     },
-    /// The place is an archive already.
-    #[error("the archive at {at} belongs to cluster {by}: a new ring needs a place of its own")]
+    /// The location already holds an archive.
+    #[error("the archive at {at} belongs to cluster {by}: a new ring needs its own location")]
     Claimed {
-        /// Where the archive is.
+        /// The location of the archive.
         at: String,
-        /// Whose it is.
+        /// The cluster that owns it.
         by: String,
     },
     /// Written by a newer version.
-    #[error("{path} has format {found}, this binary knows up to {known}")]
+    #[error("{path} has format {found}, but this binary supports up to {known}")]
     Newer {
         /// The object.
         path: String,
         /// The format found.
         found: u32,
-        /// The newest format known.
+        /// The newest supported format.
         known: u32,
     },
-    /// The object is not there.
+    /// The object does not exist.
     #[error("{path} is missing")]
     Missing {
         /// The object.
         path: String,
     },
-    /// The object is not what the manifest says.
-    #[error("{path} is damaged: {what}")]
+    /// The object does not match the manifest.
+    #[error("{path} is damaged: {reason}")]
     Damaged {
         /// The object.
         path: String,
-        /// What does not fit.
-        what: String,
+        /// A description of the mismatch.
+        reason: String,
     },
-    /// The store's disk is full; the object is not there.
-    #[error("no room for {path}: {message}")]
+    /// The store's disk is full, so the object was not written.
+    #[error("no space left for {path}: {message}")]
     Full {
         /// The object.
         path: String,
-        /// What the store said.
+        /// The store's error message.
         message: String,
     },
-    /// The store refuses the keys, or what they may do.
-    #[error("the object store refuses to {doing} {path}: {message}")]
-    Refused {
-        /// What was tried.
-        doing: &'static str,
+    /// The store rejected the credentials or denied the operation.
+    #[error("the object store rejected the request to {action} {path}: {message}")]
+    Rejected {
+        /// The operation that failed.
+        action: &'static str,
         /// The object.
         path: String,
-        /// What the store said.
+        /// The store's error message.
         message: String,
     },
-    /// The store did not answer, or not with what was asked, for as long as we try. A write may yet have happened.
-    #[error("the object store cannot {doing} {path} after {attempts} attempts: {message}")]
+    /// The store failed or did not respond until the retries ran out. A write may still have succeeded.
+    #[error("the object store cannot {action} {path} after {attempts} attempts: {message}")]
     Unavailable {
-        /// What was tried.
-        doing: &'static str,
+        /// The operation that failed.
+        action: &'static str,
         /// The object.
         path: String,
-        /// How often.
+        /// The number of attempts.
         attempts: u32,
-        /// What the store said last.
+        /// The store's last error message.
         message: String,
     },
-    /// An object is larger than an object may be.
-    #[error("{path} has {bytes} bytes, {bytes_max} are allowed")]
+    /// An object exceeds the size limit.
+    #[error("{path} has {bytes} bytes, but the limit is {bytes_max}")]
     TooLarge {
         /// The object.
         path: String,
-        /// Its size.
+        /// The size of the object in bytes.
         bytes: u64,
         /// The limit.
         bytes_max: u64,
     },
-    /// Two objects hold the same entries, so that events would come twice.
+    /// Two objects hold the same entries, which would duplicate events.
     #[error("{one} and {other} hold the same entries")]
     Overlapping {
-        /// One of them.
+        /// The first object.
         one: String,
-        /// The other.
+        /// The second object.
         other: String,
     },
-    /// What should be archived contradicts itself.
+    /// An entry to be archived is inconsistent.
     #[error("entry {index} cannot be archived: {message}")]
     Entry {
-        /// Its index.
+        /// The log index of the entry.
         index: u64,
-        /// What does not fit.
+        /// A description of the inconsistency.
         message: String,
     },
-    /// Nobody ever wrote backups there.
+    /// The location was never used for backups.
     #[error("there are no backups at {at}")]
     NoBackups {
-        /// The place.
+        /// The location.
         at: String,
     },
-    /// The place is another one on each node.
-    #[error("{at} is not the same place on all nodes: a directory has to be shared by them")]
+    /// The location is not shared by all nodes.
+    #[error("{at} is not shared by all nodes: a backup directory must be on a shared file system")]
     NotShared {
-        /// The place.
+        /// The location.
         at: String,
     },
-    /// Backups are being written while some should be deleted, or the other way round.
+    /// Another process holds a conflicting lease for writing or deleting backups.
     #[error(
-        "at {at} somebody else is at work ({by}): try again later; what a killed process left ends after an hour"
+        "another backup operation ({by}) is in progress at {at}; try again later, the lease of a killed \
+         process expires after an hour"
     )]
     Busy {
-        /// The place.
+        /// The location.
         at: String,
-        /// What is being done there.
+        /// The name of the conflicting lease.
         by: String,
     },
-    /// Nobody could tell who else is at work, nor which backups there are.
-    #[error("lists of {at} do not show what was written: backups need a store whose lists do")]
-    ListsLag {
-        /// The place.
+    /// The store lacks list-after-write consistency, so leases and backups cannot be listed reliably.
+    #[error("{at} does not list new objects; backups need list-after-write consistency")]
+    InconsistentListing {
+        /// The location.
         at: String,
     },
-    /// A backup took so long to go on that parts of it may have been deleted.
-    #[error("{path} is gone: the backup was taken for dead, begin a new one")]
+    /// A backup stalled until its lease expired, so its parts may have been deleted.
+    #[error("the backup's lease {path} has expired; start a new backup")]
     LeaseLost {
         /// The lease.
         path: String,
     },
-    /// Objects that do not belong together, or none at all.
-    #[error("objects cannot become one: {message}")]
-    Unlike {
-        /// What does not fit.
+    /// The objects to merge are incompatible, or there are none.
+    #[error("objects cannot be merged: {message}")]
+    Incompatible {
+        /// A description of the inconsistency.
         message: String,
     },
-    /// Rows could not be encoded: a fault of ours.
+    /// Rows could not be encoded. This is an internal error.
     #[error("rows cannot be encoded: {message}")]
     Encode {
-        /// What the encoder said.
+        /// The encoder's error message.
         message: String,
     },
 }
 
 impl ArchiveError {
-    /// The kind that crosses an interface.
+    /// Returns the error kind reported by the APIs.
     #[must_use]
     pub const fn kind(&self) -> ErrorKind {
         match self {
@@ -194,8 +195,8 @@ impl ArchiveError {
             }
             Self::Full { .. } => ErrorKind::StorageFull,
             Self::Unavailable { .. }
-            | Self::Refused { .. }
-            | Self::ListsLag { .. }
+            | Self::Rejected { .. }
+            | Self::InconsistentListing { .. }
             | Self::Gone { .. } => ErrorKind::Unavailable,
             Self::TooLarge { .. } => ErrorKind::TooLarge,
             Self::Newer { .. }
@@ -203,15 +204,15 @@ impl ArchiveError {
             | Self::Damaged { .. }
             | Self::Overlapping { .. }
             | Self::Entry { .. }
-            | Self::Unlike { .. }
+            | Self::Incompatible { .. }
             | Self::Encode { .. } => ErrorKind::Internal,
         }
     }
 
-    pub(crate) fn damaged(path: &str, what: impl std::fmt::Display) -> Self {
+    pub(crate) fn damaged(path: &str, reason: impl std::fmt::Display) -> Self {
         Self::Damaged {
             path: path.to_owned(),
-            what: what.to_string(),
+            reason: reason.to_string(),
         }
     }
 

@@ -1,4 +1,4 @@
-//! Values that many rows share, each kept once, and the Arrow dictionaries made of them.
+//! Interning of values that many rows share, and conversion to Arrow dictionaries.
 
 use std::hash::Hash;
 
@@ -8,12 +8,12 @@ use arrow_array::{
 use bytes::Bytes;
 use hashbrown::HashMap;
 
-/// A position that names nothing.
-const NOTHING: u32 = u32::MAX;
-/// A position that was not looked for yet.
+/// The position of a null value.
+const NULL_POSITION: u32 = u32::MAX;
+/// A position that has not been looked up yet.
 const UNKNOWN: u32 = u32::MAX - 1;
 
-/// One value for each row, equal ones stored once.
+/// A column with one value per row, in which equal values are stored once.
 #[derive(Debug)]
 pub(crate) struct Interned<T> {
     positions: HashMap<T, u32>,
@@ -32,24 +32,24 @@ impl<T> Default for Interned<T> {
 }
 
 impl<T: Clone + Eq + Hash> Interned<T> {
-    /// The value of the next row.
+    /// Adds the value of the next row.
     pub(crate) fn push(&mut self, value: Option<&T>) {
         let position = match value {
-            None => NOTHING,
+            None => NULL_POSITION,
             Some(value) => self.position(value),
         };
         self.rows.push(position);
     }
 
-    /// The value of the next row is the one at a position of a table that many rows share; `known` remembers where the
-    /// table's values stand, so that each is looked for only once.
+    /// Adds the value at `position` of a shared table as the next row. `known` caches the interned positions of the
+    /// table's values, so that each is looked up only once.
     pub(crate) fn push_shared(&mut self, known: &mut Vec<u32>, table: &[T], position: u32) {
         if known.len() != table.len() {
             known.clear();
             known.resize(table.len(), UNKNOWN);
         }
         let row = match known.get_mut(position as usize) {
-            None => NOTHING,
+            None => NULL_POSITION,
             Some(found) => {
                 if *found == UNKNOWN
                     && let Some(value) = table.get(position as usize)
@@ -62,7 +62,7 @@ impl<T: Clone + Eq + Hash> Interned<T> {
         self.rows.push(row);
     }
 
-    /// Where a value stands; it is added when it is new.
+    /// Returns the position of a value, adding the value if it is new.
     fn position(&mut self, value: &T) -> u32 {
         if let Some(position) = self.positions.get(value) {
             return *position;
@@ -73,7 +73,7 @@ impl<T: Clone + Eq + Hash> Interned<T> {
         position
     }
 
-    /// A dictionary column of one text of each value, with the rows in another order.
+    /// Builds a dictionary column from one text field of each value, with the rows in the given order.
     pub(crate) fn column<'a>(
         &'a self,
         order: &[u32],
@@ -105,7 +105,7 @@ impl<T: Clone + Eq + Hash> Interned<T> {
 }
 
 impl Interned<Bytes> {
-    /// The dictionary column of the values themselves.
+    /// Builds the dictionary column of the values themselves.
     pub(crate) fn text_column(&self, order: &[u32]) -> DictionaryArray<Int32Type> {
         self.column(order, |text| text)
     }

@@ -1,32 +1,32 @@
-//! The archive: every event of a group, for ever, in Parquet files in an object store.
+//! The archive, which permanently stores every event of a group in Parquet files in an object store.
 //!
-//! Place in the flow: a group's leader *seals* a range of its log. [`SealBuilder`] turns the entries into at most one
-//! object for each table, [`Archive::put`] stores them, and a log entry (`ArchiveChange`) names them with their hashes:
-//! only then they are read, and only then the log behind them may go. What was sealed comes back by [`Replay`], entry by
-//! entry in the order of the log, exactly as it went in; [`merge()`] and [`rewrite`] make new objects out of old ones,
-//! [`MergePlan`] says which, [`may_hold`] and [`finds`] tell whether an object has rows of a kind, and [`verify`] looks
-//! whether it is what the manifest says. [`Archive::scan`] reads columns for a query engine.
+//! Pipeline stage: a group's leader *archives* a range of its log. [`ArchiveBuilder`] turns the entries into at most
+//! one object per table, [`Archive::put`] stores the objects, and a log entry (`ArchiveChange`) records their paths and
+//! hashes. Only then are the objects read and the log range allowed to be purged. [`Replay`] returns the archived
+//! entries unchanged and in log order. [`merge()`] and [`rewrite`] build new objects from old ones, and [`MergePlan`]
+//! selects the objects to merge. [`may_contain`] and [`contains_row`] test whether an object has certain rows, and
+//! [`verify`] checks an object against the manifest. [`Archive::scan`] reads columns for a query engine.
 //!
-//! | table     | a row is                                       | sorted by                                   |
-//! |-----------|------------------------------------------------|---------------------------------------------|
-//! | `events`  | a stored event with the verdict of apply       | site, time, log index, slice, place in it   |
-//! | `visits`  | a visit's part in one hour; highest index wins | site, hour, log index                       |
-//! | `changes` | a site's command, or a slice that needs a row  | site, stamp, log index, slice               |
+//! | table     | one row per                                     | sorted by                                    |
+//! |-----------|-------------------------------------------------|----------------------------------------------|
+//! | `events`  | stored event, with its verdict                  | site, time, log index, slice, index in slice |
+//! | `visits`  | visit and hour; the highest log index wins      | site, hour, log index                        |
+//! | `changes` | site command, or slice that needs its own row   | site, leader timestamp, log index, slice     |
 //!
-//! Backups of a ring lie in such places, too: [`BackupPlace`].
+//! Backups of a ring are stored in object stores too; see [`BackupStore`].
 //!
-//! What it deliberately does not know: Raft, actors, where the manifest is kept, and the rules by which apply decides.
-//! It is the only crate that names Parquet and the object store.
+//! This crate does not depend on Raft, actors, the manifest's storage or the rules for applying events. It is the only
+//! crate that uses Parquet and the object store directly.
 
 mod archive;
 mod backups;
 mod change;
 mod cluster_file;
-mod contact;
+mod health;
 mod credentials;
 mod error;
 mod event;
-mod glance;
+mod footer;
 mod intern;
 mod loaded_events;
 mod local_files;
@@ -38,39 +38,39 @@ mod object_reader;
 mod object_writer;
 mod orphans;
 mod pruning;
-mod reading;
+mod background_read;
 mod replay;
 mod retry;
 mod rewrite;
 mod scan;
-mod seal;
+mod builder;
 mod selection;
 mod table;
 mod upload;
 mod verify;
 mod visit;
 
-/// For those who bring a store of their own.
+/// Re-exported for callers that provide their own store.
 pub use object_store;
 
 pub use archive::{Archive, ArchiveOptions, ListedObject};
 pub use backups::{
-    BackupPlace, BackupPosition, Catalogue, Deleted, GroupBackup, Lease, Listing, Part,
-    StoredObject, VerifiedBackup,
+    BackupStore, BackupPosition, BackupManifest, DeletedParts, GroupBackup, BackupLease, PartListing, BackupPart,
+    BackedUpObject, VerifiedBackup,
 };
 pub use error::ArchiveError;
-pub use glance::may_hold;
-pub use location::{Keys, Location};
+pub use footer::may_contain;
+pub use location::{StoreCredentials, StoreLocation};
 pub use merge::merge;
-pub use merge_plan::{Merge, MergeOptions, MergePlan};
+pub use merge_plan::{PlannedMerge, MergeOptions, MergePlan};
 pub use object_path::{ObjectPath, received_date};
 pub use object_writer::BuiltObject;
 pub use orphans::OrphanPlan;
 pub use replay::{EventSlice, Replay, ReplayItem, ReplayStep};
-pub use rewrite::{Rewritten, RowView, finds, rewrite};
+pub use rewrite::{RewriteOutcome, RowView, contains_row, rewrite};
 pub use scan::{RowGroup, event_rows};
-pub use seal::{EntryHead, SealBuilder};
-pub use selection::Selection;
-pub use table::{FORMAT, Table};
-pub use verify::{Verified, verify};
+pub use builder::{EntryHead, ArchiveBuilder};
+pub use selection::ArchiveSelection;
+pub use table::{FORMAT, TableKind};
+pub use verify::{VerifiedObject, verify};
 pub use visit::{VisitRow, visit_rows};

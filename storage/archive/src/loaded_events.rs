@@ -8,8 +8,8 @@ use crate::{
     event::{rows::EventRows, slice_builder::SliceBuilder},
     object_reader::ObjectReader,
     replay::EventSlice,
-    seal::EntryHead,
-    selection::Selection,
+    builder::EntryHead,
+    selection::ArchiveSelection,
 };
 
 /// The selected rows of one object.
@@ -17,15 +17,15 @@ use crate::{
 pub(crate) struct LoadedEvents {
     path: String,
     rows: Vec<EventRows>,
-    /// In the order of the log, the next one last.
-    order: Vec<Position>,
+    /// Row positions in reverse log order, so that the next row is the last element.
+    order: Vec<RowPosition>,
     builder: SliceBuilder,
-    /// Held as long as the rows are.
-    _turn: Option<OwnedSemaphorePermit>,
+    /// Held while the rows are in memory.
+    _permit: Option<OwnedSemaphorePermit>,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-struct Position {
+struct RowPosition {
     index: u64,
     slice: u32,
     offset: u32,
@@ -37,19 +37,19 @@ impl LoadedEvents {
     pub(crate) fn read(
         path: &str,
         reader: &ObjectReader,
-        selection: &Selection,
-        turn: Option<OwnedSemaphorePermit>,
+        selection: &ArchiveSelection,
+        permit: Option<OwnedSemaphorePermit>,
     ) -> Result<Self, ArchiveError> {
         let mut loaded = Self {
             path: path.to_owned(),
-            _turn: turn,
+            _permit: permit,
             ..Self::default()
         };
         for batch in reader.select(selection)? {
-            let rows = EventRows::of(&batch?)
+            let rows = EventRows::from_batch(&batch?)
                 .ok_or_else(|| ArchiveError::damaged(path, "columns are missing"))?;
             let number = loaded.rows.len() as u32;
-            loaded.order.extend((0..rows.len()).map(|row| Position {
+            loaded.order.extend((0..rows.len()).map(|row| RowPosition {
                 index: rows.indexes.value(row),
                 slice: rows.slices.value(row),
                 offset: rows.offsets.value(row),
@@ -62,28 +62,28 @@ impl LoadedEvents {
         Ok(loaded)
     }
 
-    /// True when no row is left.
-    pub(crate) const fn is_used_up(&self) -> bool {
+    /// Returns true if no row is left.
+    pub(crate) const fn is_exhausted(&self) -> bool {
         self.order.is_empty()
     }
 
-    /// Entry and slice of the next row.
+    /// Returns the log index and slice of the next row.
     pub(crate) fn next(&self) -> Option<(u64, u32)> {
         self.order.last().map(|at| (at.index, at.slice))
     }
 
-    /// The slice that comes next; its mark comes from the table of changes.
+    /// Returns the next slice. Its import mark comes from the table `changes`.
     pub(crate) fn next_slice(
         &mut self,
         mark: Option<SiteEvents>,
     ) -> Result<EventSlice, ArchiveError> {
-        let broken = || ArchiveError::damaged(&self.path, "a row is not one of ours");
+        let broken = || ArchiveError::damaged(&self.path, "a row is invalid");
         let first = *self.order.last().ok_or_else(broken)?;
         let rows = self.rows.get(first.rows as usize).ok_or_else(broken)?;
         let (row, site) = (first.row as usize, rows.sites.value(first.row as usize));
         let entry = EntryHead {
             index: LogIndex(first.index),
-            stamp: rows.stamps.value(row).into(),
+            leader_time: rows.leader_times.value(row).into(),
             version: rows.rule_versions.value(row),
         };
         let builder = &mut self.builder;

@@ -1,4 +1,4 @@
-//! What a local archive needs beside the store: durable files, and no litter of writes that a crash cut off.
+//! File system support for local archives: syncing files, and removing the leftovers of interrupted writes.
 
 use std::{
     fs::{self, File},
@@ -8,28 +8,28 @@ use std::{
 
 use crate::error::ArchiveError;
 
-/// Waits until a file and all folders between it and the archive's directory are on the disk: the store writes and
-/// renames them but does not wait for that.
+/// Syncs a file and all folders between it and the archive's directory. The object store writes and renames files
+/// without syncing them.
 pub(crate) async fn sync(
     directory: &Path,
     file: &object_store::path::Path,
 ) -> Result<(), ArchiveError> {
     let path: PathBuf = file.parts().map(|part| part.as_ref().to_owned()).collect();
     let root = directory.to_owned();
-    off_thread("sync", file.as_ref(), move || {
+    run_blocking("sync", file.as_ref(), move || {
         path.ancestors()
             .try_for_each(|ancestor| File::open(root.join(ancestor))?.sync_all())
     })
     .await
 }
 
-/// Removes staged files, `name#1`, `name#2`, …: they are renamed when they are complete, and then have another name.
+/// Removes staging files (`name#1`, `name#2`, …). Complete files have been renamed, so these are partial writes.
 ///
-/// Only this process writes into the directory: nobody is staging anything while it opens the archive.
+/// Only this process writes to the directory, so no write is in progress while it opens the archive.
 pub(crate) async fn sweep(directory: &Path) -> Result<(), ArchiveError> {
     let root = directory.to_owned();
     let shown = directory.display().to_string();
-    off_thread("sweep", &shown, move || sweep_folder(&root.join("v1"))).await
+    run_blocking("sweep", &shown, move || sweep_folder(&root.join("v1"))).await
 }
 
 fn sweep_folder(folder: &Path) -> io::Result<()> {
@@ -42,7 +42,7 @@ fn sweep_folder(folder: &Path) -> io::Result<()> {
         if entry.file_type()?.is_dir() {
             sweep_folder(&entry.path())?;
         } else if entry.file_name().to_str().is_some_and(is_staged) {
-            tracing::info!(path = %entry.path().display(), "removing what a crash left half written");
+            tracing::info!(path = %entry.path().display(), "removing a partial file left by a crash");
             fs::remove_file(entry.path())?;
         }
     }
@@ -56,8 +56,8 @@ fn is_staged(name: &str) -> bool {
     })
 }
 
-async fn off_thread(
-    doing: &'static str,
+async fn run_blocking(
+    action: &'static str,
     path: &str,
     work: impl FnOnce() -> io::Result<()> + Send + 'static,
 ) -> Result<(), ArchiveError> {
@@ -69,7 +69,7 @@ async fn off_thread(
             message: error.to_string(),
         },
         _ => ArchiveError::Unavailable {
-            doing,
+            action,
             path: path.to_owned(),
             attempts: 1,
             message: error.to_string(),

@@ -1,4 +1,4 @@
-//! Where an archive is.
+//! The location of an archive or backup store.
 
 use std::{fmt, path::PathBuf, sync::Arc, time::Duration};
 
@@ -9,37 +9,37 @@ use object_store::{
 use url::Url;
 
 use crate::{
-    credentials::{KeySource, check_role, endpoint_of},
+    credentials::{CredentialSource, check_role, endpoint_of},
     error::ArchiveError,
 };
 
 /// A directory of this node, or a bucket that all nodes share.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Location {
-    /// A directory; it is created when it is not there.
+pub enum StoreLocation {
+    /// A directory, which is created if it does not exist.
     Local(PathBuf),
     /// A bucket of an S3-compatible store.
     S3 {
-        /// Its name; it has to exist.
+        /// The name of the bucket, which must exist.
         bucket: String,
         /// Folder in the bucket; may be empty.
         prefix: String,
-        /// Address of the store, with `http:` or `https:`; none for Amazon's own.
+        /// The address of the store, with `http:` or `https:`. `None` means Amazon S3.
         endpoint: Option<String>,
-        /// Region; none for `us-east-1`.
+        /// The region. `None` means `us-east-1`.
         region: Option<String>,
-        /// Who we are there.
-        keys: Keys,
+        /// The credentials.
+        keys: StoreCredentials,
     },
 }
 
 /// Credentials for an object store.
 #[derive(Clone, Default, PartialEq, Eq)]
-pub enum Keys {
-    /// From `AWS_ACCESS_KEY_ID` and the like, else, at Amazon, from the machine's own role.
+pub enum StoreCredentials {
+    /// Read from `AWS_ACCESS_KEY_ID` and related variables or, on AWS, from the instance role.
     #[default]
     Environment,
-    /// Given.
+    /// Explicit credentials.
     Explicit {
         /// The key's id.
         access_key_id: String,
@@ -48,7 +48,7 @@ pub enum Keys {
     },
 }
 
-impl fmt::Debug for Keys {
+impl fmt::Debug for StoreCredentials {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Environment => formatter.write_str("Environment"),
@@ -58,32 +58,31 @@ impl fmt::Debug for Keys {
     }
 }
 
-impl Location {
-    /// Reads `file:///var/lib/archive` or
-    /// `s3://bucket/prefix?endpoint=https://store.example&region=eu-1`.
+impl StoreLocation {
+    /// Parses `file:///var/lib/archive` or `s3://bucket/prefix?endpoint=https://store.example&region=eu-1`.
     ///
     /// # Errors
-    /// When it is neither, or has parameters that are not known.
+    /// Fails if the text has neither form or has unknown parameters.
     pub fn parse(text: &str) -> Result<Self, ArchiveError> {
-        let wrong = |message: &str| ArchiveError::Location {
+        let invalid = |message: &str| ArchiveError::Location {
             url: text.to_owned(),
             message: message.to_owned(),
         };
-        let url = Url::parse(text).map_err(|error| wrong(&error.to_string()))?;
+        let url = Url::parse(text).map_err(|error| invalid(&error.to_string()))?;
         if !url.username().is_empty() || url.password().is_some() {
             return Err(ArchiveError::Location {
                 url: url.scheme().to_owned(),
-                message: "keys do not belong into the address".to_owned(),
+                message: "the address must not contain credentials".to_owned(),
             });
         }
         match url.scheme() {
-            "file" if url.query().is_some() => Err(wrong("a directory has no parameters")),
+            "file" if url.query().is_some() => Err(invalid("a file: address cannot have parameters")),
             "file" => match url.to_file_path() {
                 Ok(path) => Ok(Self::Local(path)),
-                Err(()) => Err(wrong("not an absolute path of this machine")),
+                Err(()) => Err(invalid("the path must be absolute and local")),
             },
-            "s3" => Self::parse_s3(&url).map_err(|message| wrong(&message)),
-            _ => Err(wrong("it begins neither with file: nor with s3:")),
+            "s3" => Self::parse_s3(&url).map_err(|message| invalid(&message)),
+            _ => Err(invalid("the scheme must be file: or s3:")),
         }
     }
 
@@ -100,21 +99,21 @@ impl Location {
                 "allow_http" => {
                     let allowed = value.parse::<bool>();
                     allow_http = Some(
-                        allowed.map_err(|_| "allow_http is neither true nor false".to_owned())?,
+                        allowed.map_err(|_| "allow_http must be true or false".to_owned())?,
                     );
                 }
-                _ => return Err(format!("parameter `{name}` is not known")),
+                _ => return Err(format!("unknown parameter `{name}`")),
             }
         }
         if let Some(endpoint) = &endpoint {
             let endpoint = Url::parse(endpoint);
             match (endpoint.as_ref().map(Url::scheme), allow_http) {
                 (Ok("http"), Some(false)) => {
-                    return Err("the endpoint is http:, and allow_http is false".to_owned());
+                    return Err("the endpoint uses http:, but allow_http is false".to_owned());
                 }
                 (Ok("http" | "https"), _) => {}
                 _ => {
-                    return Err("the endpoint begins neither with http: nor with https:".to_owned());
+                    return Err("the endpoint must begin with http: or https:".to_owned());
                 }
             }
         }
@@ -123,11 +122,11 @@ impl Location {
             prefix: url.path().trim_matches('/').to_owned(),
             endpoint,
             region,
-            keys: Keys::Environment,
+            keys: StoreCredentials::Environment,
         })
     }
 
-    /// The directory of a local archive.
+    /// Returns the directory of a local archive.
     #[must_use]
     pub fn directory(&self) -> Option<&std::path::Path> {
         match self {
@@ -136,37 +135,37 @@ impl Location {
         }
     }
 
-    /// True when all nodes see the same objects, so that nobody has to copy them.
+    /// Returns true if all nodes see the same objects, so that they need not be copied between nodes.
     #[must_use]
     pub const fn is_shared(&self) -> bool {
         matches!(self, Self::S3 { .. })
     }
 
-    /// The store, and the folder in it.
+    /// Connects to the store and returns it with the prefix.
     pub(crate) async fn connect(&self) -> Result<(Arc<dyn ObjectStore>, Path), ArchiveError> {
-        let wrong = |message: String| ArchiveError::Location {
+        let invalid = |message: String| ArchiveError::Location {
             url: self.to_string(),
             message,
         };
         match self {
             Self::Local(path) => {
-                std::fs::create_dir_all(path).map_err(|error| wrong(error.to_string()))?;
+                std::fs::create_dir_all(path).map_err(|error| invalid(error.to_string()))?;
                 let store = LocalFileSystem::new_with_prefix(path)
-                    .map_err(|error| wrong(error.to_string()))?;
+                    .map_err(|error| invalid(error.to_string()))?;
                 Ok((Arc::new(store), Path::default()))
             }
             Self::S3 { prefix, .. } => {
-                let prefix = Path::parse(prefix).map_err(|error| wrong(error.to_string()))?;
+                let prefix = Path::parse(prefix).map_err(|error| invalid(error.to_string()))?;
                 let builder = self.s3();
-                let source = key_source(&builder, &self.to_string())?;
-                let store = builder.build().map_err(|error| wrong(error.to_string()))?;
-                if source == KeySource::Machine {
+                let source = credential_source(&builder, &self.to_string())?;
+                let store = builder.build().map_err(|error| invalid(error.to_string()))?;
+                if source == CredentialSource::InstanceRole {
                     check_role(store.credentials())
                         .await
-                        .map_err(|why| ArchiveError::NoKeys {
+                        .map_err(|reason| ArchiveError::NoKeys {
                             at: self.to_string(),
-                            why: format!(
-                                "the environment has none, and this machine no role ({why})"
+                            reason: format!(
+                                "the environment has none, and this machine has no instance role ({reason})"
                             ),
                         })?;
                 }
@@ -187,15 +186,16 @@ impl Location {
             return AmazonS3Builder::new();
         };
         let mut builder = match keys {
-            Keys::Environment => AmazonS3Builder::from_env(),
-            Keys::Explicit {
+            StoreCredentials::Environment => AmazonS3Builder::from_env(),
+            StoreCredentials::Explicit {
                 access_key_id,
                 secret_access_key,
             } => AmazonS3Builder::new()
                 .with_access_key_id(access_key_id)
                 .with_secret_access_key(secret_access_key),
         };
-        // Retries are ours, so that all stores have the same; this one is for a connection that died in the pool.
+        // This crate retries requests itself, so that all stores behave alike. The single retry here covers a dead
+        // pooled connection.
         let retry = RetryConfig {
             backoff: BackoffConfig::default(),
             max_retries: 1,
@@ -212,7 +212,7 @@ impl Location {
             let scheme = endpoint.get(..5);
             scheme.is_some_and(|scheme| scheme.eq_ignore_ascii_case("http:"))
         });
-        // How long a request may take depends on its size: whoever asks has a limit for each attempt.
+        // The timeout depends on the size of the request, so callers set it for each attempt.
         let client = ClientOptions::new()
             .with_connect_timeout(Duration::from_secs(5))
             .with_timeout_disabled()
@@ -221,18 +221,18 @@ impl Location {
     }
 }
 
-/// Who gives the keys for a place; that nobody does is known without a request.
-fn key_source(builder: &AmazonS3Builder, at: &str) -> Result<KeySource, ArchiveError> {
-    match KeySource::of(builder) {
-        KeySource::Nobody => Err(ArchiveError::NoKeys {
+/// Returns the credential source for a location, or fails without a request if there is none.
+fn credential_source(builder: &AmazonS3Builder, at: &str) -> Result<CredentialSource, ArchiveError> {
+    match CredentialSource::detect(builder) {
+        CredentialSource::Unavailable => Err(ArchiveError::NoKeys {
             at: at.to_owned(),
-            why: "the environment has none".to_owned(),
+            reason: "the environment has none".to_owned(),
         }),
         source => Ok(source),
     }
 }
 
-impl fmt::Display for Location {
+impl fmt::Display for StoreLocation {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Local(path) => write!(formatter, "file://{}", path.display()),
@@ -248,32 +248,32 @@ mod tests {
     use super::*;
 
     #[test]
-    fn addresses_say_where_the_archive_is() {
+    fn addresses_parse_into_locations() {
         assert_eq!(
-            Location::parse("file:///var/lib/archive").unwrap(),
-            Location::Local("/var/lib/archive".into())
+            StoreLocation::parse("file:///var/lib/archive").unwrap(),
+            StoreLocation::Local("/var/lib/archive".into())
         );
         let text = "s3://events/ring/a?endpoint=http://127.0.0.1:9000/&region=eu-1";
         assert_eq!(
-            Location::parse(text).unwrap(),
-            Location::S3 {
+            StoreLocation::parse(text).unwrap(),
+            StoreLocation::S3 {
                 bucket: "events".to_owned(),
                 prefix: "ring/a".to_owned(),
                 endpoint: Some("http://127.0.0.1:9000".to_owned()),
                 region: Some("eu-1".to_owned()),
-                keys: Keys::Environment,
+                keys: StoreCredentials::Environment,
             }
         );
     }
 
     #[test]
-    fn no_request_ends_before_the_patience_of_its_attempt() {
-        let location = Location::S3 {
+    fn the_s3_client_has_no_timeout_of_its_own() {
+        let location = StoreLocation::S3 {
             bucket: "events".to_owned(),
             prefix: String::new(),
             endpoint: Some("http://127.0.0.1:9000".to_owned()),
             region: None,
-            keys: Keys::Explicit {
+            keys: StoreCredentials::Explicit {
                 access_key_id: "id".to_owned(),
                 secret_access_key: "secret".to_owned(),
             },
@@ -287,15 +287,15 @@ mod tests {
     }
 
     #[test]
-    fn missing_keys_are_asked_for_by_name() {
+    fn the_error_for_missing_keys_names_the_variables() {
         let builder = AmazonS3Builder::new().with_endpoint("http://127.0.0.1:9000");
-        let said = key_source(&builder, "events").unwrap_err().to_string();
+        let message = credential_source(&builder, "events").unwrap_err().to_string();
         let expect = "no keys for events: the environment has none; set AWS_ACCESS_KEY_ID and";
-        assert!(said.starts_with(expect), "{said}");
+        assert!(message.starts_with(expect), "{message}");
     }
 
     #[test]
-    fn addresses_that_are_none_are_refused() {
+    fn invalid_addresses_are_rejected() {
         for text in [
             "archive",
             "http://store/bucket",
@@ -307,7 +307,7 @@ mod tests {
             "s3://bucket?endpoint=store.example:9000",
             "s3://bucket?endpoint=http://127.0.0.1:9000&allow_http=false",
         ] {
-            let error = Location::parse(text).unwrap_err();
+            let error = StoreLocation::parse(text).unwrap_err();
             assert!(
                 matches!(error, ArchiveError::Location { .. }),
                 "{text}: {error}"
@@ -317,9 +317,9 @@ mod tests {
 
     #[test]
     fn a_secret_is_neither_accepted_in_an_address_nor_shown() {
-        let error = Location::parse("s3://key:hunter2@bucket").unwrap_err();
+        let error = StoreLocation::parse("s3://key:hunter2@bucket").unwrap_err();
         assert!(!error.to_string().contains("hunter2"), "{error}");
-        let keys = Keys::Explicit {
+        let keys = StoreCredentials::Explicit {
             access_key_id: "id".to_owned(),
             secret_access_key: "hunter2".to_owned(),
         };

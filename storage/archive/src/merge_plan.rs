@@ -1,20 +1,20 @@
-//! Which objects should become one.
+//! Selection of the objects to merge.
 
 use std::{collections::BTreeMap, fmt};
 
 use jiff::civil::Date;
 use ringtail_proto::{GroupId, LogIndex, stored::ArchiveObject};
 
-use crate::{archive::path_of, object_path::ObjectPath, table::Table};
+use crate::{archive::path_of, object_path::ObjectPath, table::TableKind};
 
-/// When merging pays.
+/// Thresholds for merging.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct MergeOptions {
-    /// A merged object has at most so many rows.
+    /// The maximum number of rows in a merged object.
     pub rows_max: u64,
-    /// The objects of a merge have at most so many bytes together.
+    /// The maximum total size of the inputs of a merge in bytes.
     pub bytes_max: u64,
-    /// As long as a day goes on, fewer objects are left alone.
+    /// The minimum number of objects to merge while their day has not ended.
     pub objects_min: usize,
 }
 
@@ -28,60 +28,59 @@ impl Default for MergeOptions {
     }
 }
 
-/// Objects that should become one.
+/// A set of objects to merge into one.
 #[derive(Clone, Debug, PartialEq)]
-pub struct Merge {
-    /// Their table.
-    pub table: Table,
-    /// Their group.
+pub struct PlannedMerge {
+    /// The table of the objects.
+    pub table: TableKind,
+    /// The group of the objects.
     pub group: GroupId,
-    /// Their day.
+    /// The day of the objects.
     pub received: Date,
-    /// At least two, in the order of the log; no other object of the table lies between them.
+    /// At least two objects, in log order and with no other object of the table between them.
     pub objects: Vec<ArchiveObject>,
 }
 
-/// All merges that pay.
+/// All merges that are worthwhile.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct MergePlan {
-    /// By table, group and day.
-    pub merges: Vec<Merge>,
+    /// Sorted by table, group and day.
+    pub merges: Vec<PlannedMerge>,
 }
 
 impl MergePlan {
-    /// Looks at a manifest; `today` is the UTC date on which seals are still coming in.
+    /// Plans the merges for the objects of a manifest. `today` is the UTC date that is still being archived.
     ///
-    /// An object of more than half of what a merged one may have is left alone, so that no row is written again and
-    /// again.
+    /// An object larger than half of a limit is not merged, so that no row is rewritten over and over.
     #[must_use]
     pub fn new<'a>(
         objects: impl IntoIterator<Item = &'a ArchiveObject>,
         today: Date,
         options: MergeOptions,
     ) -> Self {
-        let mut logs: BTreeMap<(Table, GroupId), Vec<Placed<'a>>> = BTreeMap::new();
+        let mut logs: BTreeMap<(TableKind, GroupId), Vec<DatedObject<'a>>> = BTreeMap::new();
         let mut foreign = Vec::new();
         for object in objects {
             let path = path_of(object).ok().and_then(ObjectPath::parse);
-            match (path, Table::from_stored(object.table)) {
+            match (path, TableKind::from_stored(object.table)) {
                 (Some(path), _) => {
                     let log = logs.entry((path.table, path.group)).or_default();
                     log.push((Some(path.received), object));
                 }
-                // What is not named as we name objects is left alone, wherever it lies.
+                // An object with an unrecognized path is never merged, and no merge may span it.
                 (None, Some(table)) => foreign.push((table, object)),
                 (None, None) => {}
             }
         }
         for ((table, _), log) in &mut logs {
-            let of_table = foreign.iter().filter(|(foreign, _)| foreign == table);
-            log.extend(of_table.map(|(_, object)| (None, *object)));
+            let same_table = foreign.iter().filter(|(foreign, _)| foreign == table);
+            log.extend(same_table.map(|(_, object)| (None, *object)));
         }
         let mut merges = Vec::new();
         for ((table, group), mut objects) in logs {
             objects.sort_by_key(|(_, object)| (object.first_index, object.last_index));
-            // A leader whose clock is behind leaves entries of one day among those of another. Neighbours in the log become
-            // one object, and only they: one that spans another's entries could not be read in the order of the log.
+            // A leader whose clock is behind interleaves the entries of two days. Only objects that are adjacent in the
+            // log are merged, because an object that spans another's entries could not be replayed in log order.
             for day in objects.chunk_by(|(one, _), (other, _)| one == other) {
                 let Some(&(Some(received), _)) = day.first() else {
                     continue;
@@ -92,7 +91,7 @@ impl MergePlan {
                 };
                 let runs = runs(day, options).into_iter();
                 let runs = runs.filter(|run| run.len() >= objects_min);
-                merges.extend(runs.map(|objects| Merge {
+                merges.extend(runs.map(|objects| PlannedMerge {
                     table,
                     group,
                     received,
@@ -104,14 +103,14 @@ impl MergePlan {
         Self { merges }
     }
 
-    /// The plan without some objects: no merge spans one of them.
+    /// Removes the matching objects from the plan, splitting merges so that none spans them.
     #[must_use]
-    pub fn sparing(self, is_spared: impl Fn(&ArchiveObject) -> bool) -> Self {
+    pub fn excluding(self, is_excluded: impl Fn(&ArchiveObject) -> bool) -> Self {
         let mut merges = Vec::with_capacity(self.merges.len());
         for merge in self.merges {
-            let runs = merge.objects.split(|object| is_spared(object));
+            let runs = merge.objects.split(|object| is_excluded(object));
             let runs = runs.filter(|run| run.len() > 1);
-            merges.extend(runs.map(|run| Merge {
+            merges.extend(runs.map(|run| PlannedMerge {
                 objects: run.to_vec(),
                 ..merge.clone()
             }));
@@ -120,11 +119,11 @@ impl MergePlan {
     }
 }
 
-/// An object and its day; none when its name does not tell.
-type Placed<'a> = (Option<Date>, &'a ArchiveObject);
+/// An object and its day, which is `None` if its path is unrecognized.
+type DatedObject<'a> = (Option<Date>, &'a ArchiveObject);
 
-/// Neighbours that fit into one object.
-fn runs(objects: &[Placed<'_>], options: MergeOptions) -> Vec<Vec<ArchiveObject>> {
+/// Splits objects into runs of neighbors that fit in one merged object.
+fn runs(objects: &[DatedObject<'_>], options: MergeOptions) -> Vec<Vec<ArchiveObject>> {
     let mut runs = vec![Vec::new()];
     let (mut rows, mut bytes) = (0, 0);
     for (_, object) in objects {
@@ -144,8 +143,8 @@ fn runs(objects: &[Placed<'_>], options: MergeOptions) -> Vec<Vec<ArchiveObject>
     runs
 }
 
-impl Merge {
-    /// The entries that the merged object will span.
+impl PlannedMerge {
+    /// Returns the first and last log index of the merged object.
     #[must_use]
     pub fn indexes(&self) -> (LogIndex, LogIndex) {
         let first = self.objects.iter().map(|object| object.first_index).min();
@@ -157,7 +156,7 @@ impl Merge {
     }
 }
 
-impl fmt::Display for Merge {
+impl fmt::Display for PlannedMerge {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         let (first, last) = self.indexes();
         let rows: u64 = self.objects.iter().map(|object| object.rows).sum();

@@ -1,56 +1,56 @@
-//! The paths of objects: what an object holds shows without reading it, and query engines find partitions in it.
+//! Object paths, which describe an object's content and serve as partition names for query engines.
 
 use std::fmt;
 
 use jiff::{Timestamp, civil::Date, tz::TimeZone};
 use ringtail_proto::{GroupId, LogIndex, UnixMillis, stored::ArchiveObject};
 
-use crate::table::Table;
+use crate::table::TableKind;
 
-/// `v1/table=events/group=7/received=2026-11-22/<first index>-<last index>-<term>-<hash>.parquet`, below the archive's
-/// prefix.
+/// The path of an object below the archive's prefix: `v1/table=events/group=7/received=2026-11-22/<first index>-<last
+/// index>-<term>-<hash>.parquet`.
 ///
-/// The first 16 hexadecimal digits of the BLAKE3 hash make two objects of the same range two paths: nothing is ever
-/// written over something else. The term says which leader prepared it: once a later leader's entries are applied, an
-/// object of an earlier term that the manifest does not name never will be.
+/// The first 16 hexadecimal digits of the BLAKE3 hash give different objects of the same range different paths, so
+/// nothing is ever overwritten. The term identifies the leader that built the object. Once a later leader's entries are
+/// applied, an object of an earlier term that is not in the manifest will never be added to it.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct ObjectPath {
     /// The table.
-    pub table: Table,
+    pub table: TableKind,
     /// The group whose log the rows come from.
     pub group: GroupId,
-    /// UTC date of the stamps of the entries.
+    /// The UTC date of the entries' leader timestamps.
     pub received: Date,
     /// Lowest log index of a row.
     pub first: LogIndex,
     /// Highest log index of a row.
     pub last: LogIndex,
-    /// The term of the leader that prepared it.
+    /// The term of the leader that built the object.
     pub term: u64,
     /// The first bytes of the hash.
     pub hash: [u8; 8],
 }
 
 impl ObjectPath {
-    /// The path of an object that a manifest names; none when it is not one of ours.
+    /// Parses the path of a manifest object. Returns `None` if it is not a valid object path.
     #[must_use]
-    pub fn of(object: &ArchiveObject) -> Option<Self> {
+    pub fn from_object(object: &ArchiveObject) -> Option<Self> {
         Self::parse(std::str::from_utf8(&object.path).ok()?)
     }
 
-    /// True when both may hold rows of the same entries.
+    /// Returns true if both objects may hold rows of the same entries.
     #[must_use]
-    pub fn meets(&self, other: &Self) -> bool {
-        let place = |path: &Self| (path.table, path.group, path.received);
-        place(self) == place(other) && self.first <= other.last && other.first <= self.last
+    pub fn overlaps(&self, other: &Self) -> bool {
+        let partition = |path: &Self| (path.table, path.group, path.received);
+        partition(self) == partition(other) && self.first <= other.last && other.first <= self.last
     }
 
-    /// Reads what `Display` writes; none when it is not such a path.
+    /// Parses the output of `Display`. Returns `None` for any other text.
     #[must_use]
     pub fn parse(path: &str) -> Option<Self> {
         let mut parts = path.split('/');
         let version = parts.next()?;
-        let table = Table::from_name(parts.next()?.strip_prefix("table=")?)?;
+        let table = TableKind::from_name(parts.next()?.strip_prefix("table=")?)?;
         let group = parts.next()?.strip_prefix("group=")?.parse().ok()?;
         let received = parts.next()?.strip_prefix("received=")?.parse().ok()?;
         let mut name = parts.next()?.strip_suffix(".parquet")?.split('-');
@@ -68,9 +68,9 @@ impl ObjectPath {
             term,
             hash,
         };
-        // Only one spelling is ours.
-        let is_ours = version == "v1" && found.to_string() == path;
-        is_ours.then_some(found)
+        // Accept only the canonical spelling.
+        let is_canonical = version == "v1" && found.to_string() == path;
+        is_canonical.then_some(found)
     }
 }
 
@@ -90,10 +90,10 @@ impl fmt::Display for ObjectPath {
     }
 }
 
-/// The UTC date of a stamp; the ends of what a calendar knows stand for what lies beyond.
+/// Returns the UTC date of a leader timestamp, clamped to the supported range of dates.
 #[must_use]
-pub fn received_date(stamp: UnixMillis) -> Date {
-    let instant = Timestamp::from_millisecond(stamp.0).unwrap_or(match stamp.0 {
+pub fn received_date(leader_time: UnixMillis) -> Date {
+    let instant = Timestamp::from_millisecond(leader_time.0).unwrap_or(match leader_time.0 {
         ..0 => Timestamp::MIN,
         _ => Timestamp::MAX,
     });
@@ -105,9 +105,9 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_path_is_read_back_as_what_it_names() {
+    fn a_path_round_trips_through_its_text() {
         let path = ObjectPath {
-            table: Table::Events,
+            table: TableKind::Events,
             group: GroupId(7),
             received: received_date(UnixMillis(1_795_000_000_000)),
             first: LogIndex(12),
@@ -125,7 +125,7 @@ mod tests {
     }
 
     #[test]
-    fn foreign_names_are_no_paths() {
+    fn non_canonical_paths_are_rejected() {
         let good = "v1/table=events/group=7/received=2026-11-18/\
                     00000000000000000012-00000000000000000013-5-00010203fcfdfeff.parquet";
         assert!(ObjectPath::parse(good).is_some());

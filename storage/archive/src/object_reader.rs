@@ -1,4 +1,4 @@
-//! The bytes of one object to the rows that are wanted: row groups and pages without any are not unpacked.
+//! Decoding of the selected rows of an object. Row groups and pages without selected rows are skipped.
 
 use std::sync::Arc;
 
@@ -18,31 +18,31 @@ use parquet::{
 use crate::{
     error::ArchiveError,
     object_writer::{FORMAT_KEY, TABLE_KEY},
-    pruning::Pruning,
-    selection::Selection,
-    table::{FORMAT, SortKey, Table},
+    pruning::Pruner,
+    selection::ArchiveSelection,
+    table::{FORMAT, SortKey, TableKind},
 };
 
-/// Rows that are unpacked at a time.
+/// The number of rows that are decoded at a time.
 pub(crate) const BATCH_ROWS_MAX: usize = 8 << 10;
 
-/// An object whose footer was read and is what this version writes.
+/// A reader of an object whose footer has been parsed and validated.
 pub(crate) struct ObjectReader {
     path: String,
-    table: Table,
+    table: TableKind,
     bytes: Bytes,
     metadata: ArrowReaderMetadata,
 }
 
 impl ObjectReader {
     /// Reads the footer.
-    pub(crate) fn open(path: &str, table: Table, bytes: Bytes) -> Result<Self, ArchiveError> {
+    pub(crate) fn open(path: &str, table: TableKind, bytes: Bytes) -> Result<Self, ArchiveError> {
         let damaged = |error| ArchiveError::damaged(path, error);
         let footer = ParquetMetaDataReader::new()
             .with_page_index_policy(PageIndexPolicy::Required)
             .parse_and_finish(&bytes)
             .map_err(damaged)?;
-        check_marks(path, table, &footer)?;
+        check_file_metadata(path, table, &footer)?;
         let options = ArrowReaderOptions::new().with_schema(table.schema());
         let metadata = ArrowReaderMetadata::try_new(Arc::new(footer), options).map_err(damaged)?;
         Ok(Self {
@@ -53,7 +53,7 @@ impl ObjectReader {
         })
     }
 
-    pub(crate) const fn table(&self) -> Table {
+    pub(crate) const fn table(&self) -> TableKind {
         self.table
     }
 
@@ -61,14 +61,14 @@ impl ObjectReader {
         self.metadata.metadata()
     }
 
-    /// All rows, in their order.
-    pub(crate) fn all(&self, batch_rows_max: usize) -> Result<Batches, ArchiveError> {
+    /// Returns all rows in order.
+    pub(crate) fn all(&self, batch_rows_max: usize) -> Result<BatchIter, ArchiveError> {
         let reader = self.builder().with_batch_size(batch_rows_max).build();
         self.batches(reader.map_err(|error| ArchiveError::damaged(&self.path, error))?)
     }
 
-    /// All rows of one row group, in their order.
-    pub(crate) fn group(&self, group: usize) -> Result<Batches, ArchiveError> {
+    /// Returns all rows of one row group in order.
+    pub(crate) fn group(&self, group: usize) -> Result<BatchIter, ArchiveError> {
         let reader = self
             .builder()
             .with_batch_size(BATCH_ROWS_MAX)
@@ -77,7 +77,7 @@ impl ObjectReader {
         self.batches(reader.map_err(|error| ArchiveError::damaged(&self.path, error))?)
     }
 
-    /// The keys of all rows, in their order.
+    /// Returns the sort keys of all rows in order.
     pub(crate) fn keys(&self) -> Result<Vec<SortKey>, ArchiveError> {
         let schema = self.metadata().file_metadata().schema_descr();
         let columns = ["slice", "slice_offset", "generation"]
@@ -93,15 +93,15 @@ impl ObjectReader {
         Ok(keys)
     }
 
-    /// The keys of the rows of a batch.
+    /// Returns the sort keys of a batch's rows.
     pub(crate) fn keys_of(&self, batch: &RecordBatch) -> Result<Vec<SortKey>, ArchiveError> {
         let keys = self.table.keys(batch);
         keys.ok_or_else(|| ArchiveError::damaged(&self.path, "key columns are missing"))
     }
 
-    /// The wanted rows, in their order.
-    pub(crate) fn select(&self, selection: &Selection) -> Result<Batches, ArchiveError> {
-        let pruning = Pruning {
+    /// Returns the selected rows in order.
+    pub(crate) fn select(&self, selection: &ArchiveSelection) -> Result<BatchIter, ArchiveError> {
+        let pruning = Pruner {
             metadata: self.metadata(),
             table: self.table,
             selection,
@@ -110,9 +110,9 @@ impl ObjectReader {
         let pages = pruning.pages(&groups);
         let schema = self.metadata().file_metadata().schema_descr();
         let mask = ProjectionMask::columns(schema, self.table.key_columns());
-        let (table, wanted) = (self.table, selection.clone());
+        let (table, owned_selection) = (self.table, selection.clone());
         let predicate =
-            ArrowPredicateFn::new(mask, move |batch| Ok(wanted_rows(table, &wanted, &batch)));
+            ArrowPredicateFn::new(mask, move |batch| Ok(selected_rows(table, &owned_selection, &batch)));
         let reader = self
             .builder()
             .with_batch_size(BATCH_ROWS_MAX)
@@ -131,21 +131,21 @@ impl ObjectReader {
         )
     }
 
-    fn batches(&self, reader: ParquetRecordBatchReader) -> Result<Batches, ArchiveError> {
-        Ok(Batches {
+    fn batches(&self, reader: ParquetRecordBatchReader) -> Result<BatchIter, ArchiveError> {
+        Ok(BatchIter {
             path: self.path.clone(),
             reader,
         })
     }
 }
 
-/// Batches of rows.
-pub(crate) struct Batches {
+/// An iterator over record batches.
+pub(crate) struct BatchIter {
     path: String,
     reader: ParquetRecordBatchReader,
 }
 
-impl Iterator for Batches {
+impl Iterator for BatchIter {
     type Item = Result<RecordBatch, ArchiveError>;
 
     fn next(&mut self) -> Option<Self::Item> {
@@ -154,39 +154,39 @@ impl Iterator for Batches {
     }
 }
 
-fn wanted_rows(table: Table, selection: &Selection, batch: &RecordBatch) -> BooleanArray {
+fn selected_rows(table: TableKind, selection: &ArchiveSelection, batch: &RecordBatch) -> BooleanArray {
     use crate::event::columns::{primitive, u64s};
     let columns = (|| {
         let times = primitive::<arrow_array::types::Int64Type>(batch, table.time_column())?;
         Some((u64s(batch, "site")?, times, u64s(batch, "log_index")?))
     })();
-    // Without the key columns nothing is known to be wanted; the reader was opened with a schema that has them.
+    // Without the key columns no row can be selected. This cannot happen, because the reader's schema has them.
     let Some((sites, times, indexes)) = columns else {
         return BooleanArray::from(vec![false; batch.num_rows()]);
     };
     (0..batch.num_rows())
-        .map(|row| Some(selection.holds(sites.value(row), times.value(row), indexes.value(row))))
+        .map(|row| Some(selection.matches(sites.value(row), times.value(row), indexes.value(row))))
         .collect()
 }
 
-pub(crate) fn check_marks(
+pub(crate) fn check_file_metadata(
     path: &str,
-    table: Table,
+    table: TableKind,
     metadata: &ParquetMetaData,
 ) -> Result<(), ArchiveError> {
-    let marks = metadata.file_metadata().key_value_metadata();
-    let mark = |key: &str| marks?.iter().find(|mark| mark.key == key)?.value.as_deref();
-    let format: Option<u32> = mark(FORMAT_KEY).and_then(|format| format.parse().ok());
+    let entries = metadata.file_metadata().key_value_metadata();
+    let entry = |key: &str| entries?.iter().find(|entry| entry.key == key)?.value.as_deref();
+    let format: Option<u32> = entry(FORMAT_KEY).and_then(|format| format.parse().ok());
     match format {
-        None => Err(ArchiveError::damaged(path, "it is not one of our files")),
+        None => Err(ArchiveError::damaged(path, "it is not a Ringtail archive file")),
         Some(found) if found > FORMAT => Err(ArchiveError::Newer {
             path: path.to_owned(),
             found,
             known: FORMAT,
         }),
-        Some(_) if mark(TABLE_KEY) != Some(table.name()) => Err(ArchiveError::damaged(
+        Some(_) if entry(TABLE_KEY) != Some(table.name()) => Err(ArchiveError::damaged(
             path,
-            format!("it is not of table {table}"),
+            format!("it does not belong to table {table}"),
         )),
         Some(_) => Ok(()),
     }

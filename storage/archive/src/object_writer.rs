@@ -1,4 +1,4 @@
-//! Rows to the bytes of one object.
+//! Encoding of rows into one object.
 
 use arrow_array::RecordBatch;
 use bytes::Bytes;
@@ -17,18 +17,19 @@ use ringtail_proto::{GroupId, LogIndex, stored::ArchiveObject};
 use crate::{
     error::ArchiveError,
     object_path::ObjectPath,
-    table::{FORMAT, SortKey, Table},
+    table::{FORMAT, SortKey, TableKind},
 };
 
-/// Rows of a row group: a reader unpacks at least one column of one page, and keeps at most one group in memory.
+/// The maximum rows per row group. A reader decodes at least one page of one column, and holds at most one row group in
+/// memory.
 pub(crate) const ROW_GROUP_ROWS_MAX: usize = 128 << 10;
-/// Rows of a page: what a reader that wants one small site unpacks for nothing.
+/// The maximum rows per page, which bounds the wasted decoding when reading one small site.
 pub(crate) const PAGE_ROWS_MAX: usize = 8 << 10;
 const COMPRESSION_LEVEL: i32 = 3;
 const BLOOM_FALSE_POSITIVES: f64 = 0.02;
-/// The key of the footer's entry that holds the format.
+/// The footer metadata key of the format version.
 pub(crate) const FORMAT_KEY: &str = "ringtail.format";
-/// The key of the footer's entry that holds the table.
+/// The footer metadata key of the table name.
 pub(crate) const TABLE_KEY: &str = "ringtail.table";
 /// Columns by which readers skip pages.
 const PAGE_STATISTICS: [&str; 7] = [
@@ -40,8 +41,8 @@ const PAGE_STATISTICS: [&str; 7] = [
     "visitor",
     "name",
 ];
-/// Columns that grow from row to row or nearly so: their differences are small.
-const DELTAS: [&str; 8] = [
+/// Nearly monotonic columns, which are delta-encoded.
+const DELTA_COLUMNS: [&str; 8] = [
     "time_ms",
     "client_time_ms",
     "stamp_ms",
@@ -55,16 +56,16 @@ const DELTAS: [&str; 8] = [
 /// An object and its bytes, not yet stored.
 #[derive(Clone, Debug, PartialEq)]
 pub struct BuiltObject {
-    /// What the manifest says of it.
+    /// The object's manifest entry.
     pub object: ArchiveObject,
-    /// The bytes.
+    /// The encoded Parquet file.
     pub bytes: Bytes,
 }
 
 impl BuiltObject {
-    /// The same as prepared by the leader of a term, which its path tells; without this it is of term 0.
+    /// Sets the leader term in the object's path. The default is term 0.
     #[must_use]
-    pub fn of_term(mut self, term: u64) -> Self {
+    pub fn with_term(mut self, term: u64) -> Self {
         let path = std::str::from_utf8(&self.object.path).ok();
         if let Some(path) = path.and_then(ObjectPath::parse) {
             self.object.path = ObjectPath { term, ..path }.to_string().into();
@@ -73,9 +74,9 @@ impl BuiltObject {
     }
 }
 
-/// Writes sorted rows; equal rows in equal pieces have equal bytes.
+/// Writes sorted rows. The same rows in the same batches produce the same bytes.
 pub(crate) struct ObjectWriter {
-    table: Table,
+    table: TableKind,
     group: GroupId,
     received: Date,
     parquet: ArrowWriter<Vec<u8>>,
@@ -83,7 +84,7 @@ pub(crate) struct ObjectWriter {
     rows: u64,
 }
 
-/// What the rows so far span, and the last one.
+/// The ranges covered by the rows so far, and the key of the last row.
 #[derive(Clone, Copy)]
 struct Span {
     indexes: (u64, u64),
@@ -93,8 +94,8 @@ struct Span {
 }
 
 impl ObjectWriter {
-    pub(crate) fn new(table: Table, group: GroupId, received: Date) -> Result<Self, ArchiveError> {
-        // Text columns are dictionaries only in memory: no reader has to know.
+    pub(crate) fn new(table: TableKind, group: GroupId, received: Date) -> Result<Self, ArchiveError> {
+        // Omit the Arrow schema: text columns are dictionaries only in memory, and readers need not know that.
         let options = ArrowWriterOptions::new()
             .with_properties(properties(table)?)
             .with_skip_arrow_metadata(true);
@@ -113,16 +114,16 @@ impl ObjectWriter {
     /// Adds rows that come after all rows so far.
     pub(crate) fn write(&mut self, batch: &RecordBatch) -> Result<(), ArchiveError> {
         let keys = self.table.keys(batch).ok_or_else(|| ArchiveError::Encode {
-            message: format!("rows are not of table {}", self.table),
+            message: format!("rows do not match the schema of table {}", self.table),
         })?;
         for key in keys {
-            self.note(key)?;
+            self.record_key(key)?;
         }
         self.rows += batch.num_rows() as u64;
         self.parquet.write(batch).map_err(ArchiveError::encode)
     }
 
-    fn note(&mut self, key: SortKey) -> Result<(), ArchiveError> {
+    fn record_key(&mut self, key: SortKey) -> Result<(), ArchiveError> {
         let (site, time, index, ..) = key;
         let span = self.span.get_or_insert(Span {
             indexes: (index, index),
@@ -141,7 +142,7 @@ impl ObjectWriter {
         Ok(())
     }
 
-    /// The object; none without rows.
+    /// Finishes the object. Returns `None` if it has no rows.
     pub(crate) fn finish(self) -> Result<Option<BuiltObject>, ArchiveError> {
         let Some(span) = self.span else {
             return Ok(None);
@@ -181,7 +182,7 @@ impl ObjectWriter {
     }
 }
 
-fn properties(table: Table) -> Result<WriterProperties, ArchiveError> {
+fn properties(table: TableKind) -> Result<WriterProperties, ArchiveError> {
     let level = ZstdLevel::try_new(COMPRESSION_LEVEL).map_err(ArchiveError::encode)?;
     let schema = table.schema();
     let sorting = table
@@ -212,12 +213,12 @@ fn properties(table: Table) -> Result<WriterProperties, ArchiveError> {
             properties =
                 properties.set_column_statistics_enabled(path.clone(), EnabledStatistics::Page);
         }
-        if DELTAS.contains(&name) {
+        if DELTA_COLUMNS.contains(&name) {
             properties = properties
                 .set_column_dictionary_enabled(path.clone(), false)
                 .set_column_encoding(path.clone(), Encoding::DELTA_BINARY_PACKED);
         }
-        // Ids are random: neither a dictionary nor their span says anything.
+        // Ids are random, so neither a dictionary nor statistics help.
         if name == "event_id" {
             properties = properties
                 .set_column_dictionary_enabled(path.clone(), false)

@@ -1,4 +1,5 @@
-//! Objects that nobody names: of seals that were void, of replaced objects, of uploads whose proposer went away.
+//! Orphans, which are objects that no manifest references. They result from archive entries that were rejected, from
+//! replaced objects, and from uploads whose leader failed.
 
 use std::{collections::BTreeMap, fmt};
 
@@ -11,26 +12,26 @@ use crate::{
     archive::{Archive, ListedObject},
     error::ArchiveError,
     object_path::ObjectPath,
-    table::Table,
+    table::TableKind,
 };
 
-/// What may be deleted.
+/// The objects that may be deleted.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct OrphanPlan {
-    /// By path.
+    /// The orphans, sorted by path.
     pub objects: Vec<ListedObject>,
-    /// Objects of later terms that are not named either: they may be yet.
+    /// The number of unreferenced objects of later terms, which may still be added to the manifest.
     pub undecided: usize,
 }
 
 impl OrphanPlan {
-    /// Lists a group's objects that its manifest does not name and that were prepared in a term up to this one.
+    /// Lists a group's objects that are not in its manifest and were built in `decided_term` or earlier.
     ///
-    /// The manifest must have all that was decided in these terms: then what it does not name never will be named. What
-    /// is not named as we name objects is left alone.
+    /// The manifest must include everything committed in those terms, so that the listed objects can never be
+    /// referenced. Objects with unrecognized paths are ignored.
     ///
     /// # Errors
-    /// When the store cannot list.
+    /// Fails if the store cannot be listed.
     #[boxed]
     pub async fn find(
         archive: &Archive,
@@ -39,7 +40,7 @@ impl OrphanPlan {
         decided_term: u64,
     ) -> Result<Self, ArchiveError> {
         let mut plan = Self::default();
-        for table in Table::ALL {
+        for table in TableKind::ALL {
             let folder = format!("v1/table={table}/group={group}");
             let mut listed = std::pin::pin!(archive.list(&folder));
             while let Some(object) = listed.try_next().await? {
@@ -54,8 +55,8 @@ impl OrphanPlan {
                 }
             }
         }
-        // An empty place has no objects, but that is not what was asked.
-        archive.check_place().await?;
+        // An unmounted disk also lists no objects, but must be reported as an error.
+        archive.check_mounted().await?;
         plan.objects.sort_by(|one, other| one.path.cmp(&other.path));
         Ok(plan)
     }

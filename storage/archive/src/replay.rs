@@ -1,4 +1,4 @@
-//! What was sealed, entry by entry in the order of the log.
+//! Replay of archived entries in log order.
 
 use std::{cmp::Ordering, collections::VecDeque, sync::Arc};
 
@@ -16,22 +16,22 @@ use crate::{
     error::ArchiveError,
     loaded_events::LoadedEvents,
     object_reader::ObjectReader,
-    reading::Reading,
-    seal::EntryHead,
-    selection::Selection,
-    table::Table,
+    background_read::BackgroundRead,
+    builder::EntryHead,
+    selection::ArchiveSelection,
+    table::TableKind,
 };
 
-/// What the log held.
+/// A replayed part of a log entry.
 #[derive(Clone, Debug, PartialEq)]
 pub enum ReplayItem {
     /// Events of one site.
     Events(EventSlice),
     /// A command of one site.
     Command {
-        /// Its entry.
+        /// The header of the command's entry.
         entry: EntryHead,
-        /// As it stood in the log.
+        /// The command exactly as it was in the log.
         command: SiteCommand,
     },
 }
@@ -39,23 +39,23 @@ pub enum ReplayItem {
 /// One site's slice of an entry.
 #[derive(Clone, Debug, PartialEq)]
 pub struct EventSlice {
-    /// Its entry.
+    /// The header of the command's entry.
     pub entry: EntryHead,
     /// The position that the slice had in the entry's batch.
     pub slice: u32,
-    /// A batch with this slice alone. Shared values stand in another order than in the log; a text may stand
-    /// once for each column.
+    /// A batch that holds only this slice. Shared values are ordered differently than in the log, and a text may appear
+    /// once per column.
     pub batch: EventBatch,
-    /// The verdict's code of each event.
+    /// The verdict code of each event.
     pub codes: Vec<u8>,
-    /// The position of each event in the slice of the log: they have gaps where events were erased or not selected.
+    /// The position of each event in the original slice. There are gaps where events were erased or not selected.
     pub offsets: Vec<u32>,
-    /// True when the entry has no further events that are selected.
+    /// True if the entry has no further selected events.
     pub ends_entry: bool,
 }
 
 impl EventSlice {
-    /// The slice itself.
+    /// Returns the site's events.
     #[must_use]
     pub fn events(&self) -> Option<&SiteEvents> {
         self.batch.sites.first()
@@ -63,7 +63,7 @@ impl EventSlice {
 }
 
 impl ReplayItem {
-    /// The entry that held it.
+    /// Returns the header of the item's entry.
     #[must_use]
     pub const fn entry(&self) -> EntryHead {
         match self {
@@ -73,113 +73,113 @@ impl ReplayItem {
     }
 }
 
-/// How a replay goes on.
+/// The result of one replay step.
 #[derive(Clone, Debug, PartialEq)]
 pub enum ReplayStep {
-    /// What the log held.
+    /// The next item.
     Item(ReplayItem),
-    /// An object of events up to this entry has nothing that is selected.
-    Passed(LogIndex),
-    /// That was all.
+    /// An events object that ends at this index had no selected rows.
+    Skipped(LogIndex),
+    /// The replay is complete.
     End,
 }
 
-/// Reads one object of each table at a time; of it, only the selected rows are kept in memory.
+/// A replay of archived entries. It reads one object per table at a time and keeps only the selected rows in memory.
 pub struct Replay {
     archive: Arc<Archive>,
-    selection: Selection,
-    /// Who reads an object of events takes one of these.
-    turns: Option<Arc<Semaphore>>,
-    /// The first one is the next one to be read.
+    selection: ArchiveSelection,
+    /// Limits the number of events objects in memory. Each read takes one permit.
+    permits: Option<Arc<Semaphore>>,
+    /// The objects still to be read, in log order.
     event_objects: VecDeque<ArchiveObject>,
     change_objects: VecDeque<ArchiveObject>,
-    event_reading: Reading<LoadedEvents>,
-    change_reading: Reading<VecDeque<(EntryHead, ChangeRow)>>,
+    event_read: BackgroundRead<LoadedEvents>,
+    change_read: BackgroundRead<VecDeque<(EntryHead, ChangeRow)>>,
     events: LoadedEvents,
     loaded: Option<Instant>,
     changes: VecDeque<(EntryHead, ChangeRow)>,
 }
 
 impl Replay {
-    /// Replays the entries of objects of one group, as its manifest names them.
+    /// Creates a replay of one group's objects, as listed in its manifest.
     ///
     /// # Errors
-    /// When two objects of a table hold the same entries.
+    /// Fails if two objects of a table hold the same entries.
     pub fn new(
         archive: Arc<Archive>,
         objects: &[ArchiveObject],
-        selection: Selection,
+        selection: ArchiveSelection,
     ) -> Result<Self, ArchiveError> {
         let mut replay = Self::events_only(archive, objects, selection)?;
-        // Time selects events; commands and marks count from their entry on.
-        let changes = of_all_times(&replay.selection);
-        replay.change_objects = in_log_order(Table::Changes, objects, &changes)?;
+        // The time range applies only to events. Commands and import marks take effect from their entry on.
+        let changes = without_time_range(&replay.selection);
+        replay.change_objects = in_log_order(TableKind::Changes, objects, &changes)?;
         Ok(replay)
     }
 
-    /// Only the events: neither commands, nor marks of imports, nor slices without events.
+    /// Creates a replay of events only, without commands, import marks or empty slices.
     ///
     /// # Errors
-    /// As [`Self::new`].
+    /// See [`Self::new`].
     pub fn events_only(
         archive: Arc<Archive>,
         objects: &[ArchiveObject],
-        selection: Selection,
+        selection: ArchiveSelection,
     ) -> Result<Self, ArchiveError> {
         Ok(Self {
             archive,
-            event_objects: in_log_order(Table::Events, objects, &selection)?,
+            event_objects: in_log_order(TableKind::Events, objects, &selection)?,
             change_objects: VecDeque::new(),
             selection,
-            turns: None,
-            event_reading: Reading::default(),
-            change_reading: Reading::default(),
+            permits: None,
+            event_read: BackgroundRead::default(),
+            change_read: BackgroundRead::default(),
             events: LoadedEvents::default(),
             loaded: None,
             changes: VecDeque::new(),
         })
     }
 
-    /// Rows of events are in memory only while one of these permits is held: it is given back with the last row of each
-    /// object.
+    /// Makes the replay hold one of these permits while event rows are in memory. It is released after the last row of
+    /// each object.
     #[must_use]
-    pub fn taking_turns(mut self, turns: Arc<Semaphore>) -> Self {
-        self.turns = Some(turns);
+    pub fn with_permits(mut self, permits: Arc<Semaphore>) -> Self {
+        self.permits = Some(permits);
         self
     }
 
-    /// Since when rows of the present object of events have been in memory; none when there are none.
+    /// Returns when the rows of the current events object were loaded, or `None` if no rows are in memory.
     #[must_use]
     pub const fn loaded_since(&self) -> Option<Instant> {
         self.loaded
     }
 
-    /// The next item; none at the end. Nothing is lost when the caller stops waiting.
+    /// Returns the next item, or `None` at the end. This method is cancellation safe.
     ///
     /// # Errors
-    /// When an object is missing, damaged, or cannot be read. Whoever asks again has it read again.
+    /// Fails if an object is missing, damaged or unreadable. The next call reads it again.
     #[boxed]
     pub async fn next(&mut self) -> Result<Option<ReplayItem>, ArchiveError> {
         loop {
             match self.step().await? {
                 ReplayStep::Item(item) => return Ok(Some(item)),
-                ReplayStep::Passed(_) => {}
+                ReplayStep::Skipped(_) => {}
                 ReplayStep::End => return Ok(None),
             }
         }
     }
 
-    /// The next item, or that there is none in the next object of events. Nothing is lost when the caller stops waiting, and
-    /// an object that is being read goes on being read.
+    /// Returns the next item, or reports that the next events object has no selected rows. This method is cancellation
+    /// safe, and a read in progress continues in the background.
     ///
     /// # Errors
-    /// As [`Self::next`].
+    /// See [`Self::next`].
     #[boxed]
     pub async fn step(&mut self) -> Result<ReplayStep, ArchiveError> {
-        if self.events.is_used_up()
-            && let Some(passed) = self.load_events().await?
+        if self.events.is_exhausted()
+            && let Some(skipped) = self.load_events().await?
         {
-            return Ok(ReplayStep::Passed(passed));
+            return Ok(ReplayStep::Skipped(skipped));
         }
         while self.changes.is_empty() && !self.change_objects.is_empty() {
             self.load_changes().await?;
@@ -206,7 +206,7 @@ impl Replay {
             },
         };
         let slice = match (order, mark) {
-            (Ordering::Greater, Some((entry, slice, mark))) => without_events(entry, slice, mark),
+            (Ordering::Greater, Some((entry, slice, mark))) => empty_slice(entry, slice, mark),
             (_, mark) => self.next_slice(mark.map(|(_, _, mark)| mark))?,
         };
         Ok(ReplayStep::Item(ReplayItem::Events(slice)))
@@ -214,14 +214,14 @@ impl Replay {
 
     fn next_slice(&mut self, mark: Option<SiteEvents>) -> Result<EventSlice, ArchiveError> {
         let slice = self.events.next_slice(mark)?;
-        if self.events.is_used_up() {
+        if self.events.is_exhausted() {
             self.events = LoadedEvents::default();
             self.loaded = None;
         }
         Ok(slice)
     }
 
-    /// Reads the next object of events, if there is one; tells its last entry when nothing of it is selected.
+    /// Reads the next events object, if there is one. Returns its last index if it has no selected rows.
     async fn load_events(&mut self) -> Result<Option<LogIndex>, ArchiveError> {
         let Some(object) = self.event_objects.front() else {
             return Ok(None);
@@ -229,21 +229,21 @@ impl Replay {
         let last = LogIndex(object.last_index);
         let path = path_of(object)?.to_owned();
         let (archive, object) = (Arc::clone(&self.archive), object.clone());
-        let (selection, turns) = (self.selection.clone(), self.turns.clone());
+        let (selection, permits) = (self.selection.clone(), self.permits.clone());
         let read = async move {
-            // Nobody closes it.
-            let turn = match turns {
-                Some(turns) => turns.acquire_owned().await.ok(),
+            // The semaphore is never closed.
+            let permit = match permits {
+                Some(permits) => permits.acquire_owned().await.ok(),
                 None => None,
             };
-            read_object(&archive, Table::Events, &object, move |path, reader| {
-                LoadedEvents::read(path, reader, &selection, turn)
+            read_object(&archive, TableKind::Events, &object, move |path, reader| {
+                LoadedEvents::read(path, reader, &selection, permit)
             })
             .await
         };
-        self.events = self.event_reading.go_on(&path, read).await?;
+        self.events = self.event_read.resume_or_start(&path, read).await?;
         self.event_objects.pop_front();
-        if self.events.is_used_up() {
+        if self.events.is_exhausted() {
             self.events = LoadedEvents::default();
             return Ok(Some(last));
         }
@@ -257,23 +257,23 @@ impl Replay {
         };
         let path = path_of(object)?.to_owned();
         let (archive, object) = (Arc::clone(&self.archive), object.clone());
-        let selection = of_all_times(&self.selection);
+        let selection = without_time_range(&self.selection);
         let read = async move {
-            read_object(&archive, Table::Changes, &object, move |path, reader| {
+            read_object(&archive, TableKind::Changes, &object, move |path, reader| {
                 read_changes(path, reader, &selection)
             })
             .await
         };
-        self.changes = self.change_reading.go_on(&path, read).await?;
+        self.changes = self.change_read.resume_or_start(&path, read).await?;
         self.change_objects.pop_front();
         Ok(())
     }
 }
 
-/// Reads an object outside of the threads that serve.
+/// Fetches an object and decodes it on a background thread.
 async fn read_object<T: Send + 'static>(
     archive: &Archive,
-    table: Table,
+    table: TableKind,
     object: &ArchiveObject,
     read: impl FnOnce(&str, &ObjectReader) -> Result<T, ArchiveError> + Send + 'static,
 ) -> Result<T, ArchiveError> {
@@ -292,12 +292,12 @@ async fn read_object<T: Send + 'static>(
 fn read_changes(
     path: &str,
     reader: &ObjectReader,
-    selection: &Selection,
+    selection: &ArchiveSelection,
 ) -> Result<VecDeque<(EntryHead, ChangeRow)>, ArchiveError> {
     let mut rows = Vec::new();
     for batch in reader.select(selection)? {
         let changes = change::read(&batch?)
-            .ok_or_else(|| ArchiveError::damaged(path, "a change is not one of ours"))?;
+            .ok_or_else(|| ArchiveError::damaged(path, "a change row is invalid"))?;
         rows.extend(changes);
     }
     rows.sort_by_key(|(entry, change)| match change {
@@ -307,7 +307,7 @@ fn read_changes(
     Ok(rows.into())
 }
 
-fn without_events(entry: EntryHead, slice: u32, mark: SiteEvents) -> EventSlice {
+fn empty_slice(entry: EntryHead, slice: u32, mark: SiteEvents) -> EventSlice {
     EventSlice {
         entry,
         slice,
@@ -321,26 +321,26 @@ fn without_events(entry: EntryHead, slice: u32, mark: SiteEvents) -> EventSlice 
     }
 }
 
-fn of_all_times(selection: &Selection) -> Selection {
-    Selection {
-        times: Selection::default().times,
+fn without_time_range(selection: &ArchiveSelection) -> ArchiveSelection {
+    ArchiveSelection {
+        times: ArchiveSelection::default().times,
         ..selection.clone()
     }
 }
 
-/// Objects of a table that may hold what is wanted; no two hold the same entries.
+/// Returns the table's objects that may hold selected rows, in log order. Fails if two of them overlap.
 fn in_log_order(
-    table: Table,
+    table: TableKind,
     objects: &[ArchiveObject],
-    selection: &Selection,
+    selection: &ArchiveSelection,
 ) -> Result<VecDeque<ArchiveObject>, ArchiveError> {
-    let mut wanted: Vec<&ArchiveObject> = objects
+    let mut candidates: Vec<&ArchiveObject> = objects
         .iter()
-        .filter(|object| Table::from_stored(object.table) == Some(table))
-        .filter(|object| selection.may_hold(object))
+        .filter(|object| TableKind::from_stored(object.table) == Some(table))
+        .filter(|object| selection.may_match(object))
         .collect();
-    wanted.sort_by_key(|object| object.first_index);
-    for (one, other) in wanted.iter().zip(wanted.iter().skip(1)) {
+    candidates.sort_by_key(|object| object.first_index);
+    for (one, other) in candidates.iter().zip(candidates.iter().skip(1)) {
         if other.first_index <= one.last_index {
             return Err(ArchiveError::Overlapping {
                 one: path_of(one)?.to_owned(),
@@ -348,5 +348,5 @@ fn in_log_order(
             });
         }
     }
-    Ok(wanted.into_iter().cloned().collect())
+    Ok(candidates.into_iter().cloned().collect())
 }

@@ -1,4 +1,4 @@
-//! Which failures of a store pass by themselves, and how long we wait for that.
+//! Classification and retrying of object store failures.
 
 use std::{future::Future, io, time::Duration};
 
@@ -6,85 +6,85 @@ use ringtail_runtime::Backoff;
 use tokio::time::{Instant, sleep, timeout};
 
 use crate::{
-    contact::{Concern, Contact},
+    health::{HealthAspect, StoreHealth},
     error::ArchiveError,
 };
 
-/// Between attempts.
-const PAUSE: Backoff = Backoff::new(Duration::from_millis(50), Duration::from_secs(5));
+/// The delay between attempts.
+const RETRY_BACKOFF: Backoff = Backoff::new(Duration::from_millis(50), Duration::from_secs(5));
 
-/// How patient we are with a store.
+/// The time limits for requests to a store.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Patience {
-    /// No attempt begins later than this after the first.
+pub(crate) struct StoreRetryPolicy {
+    /// No attempt starts later than this after the first.
     pub(crate) retry_ms_max: u64,
-    /// An attempt that takes longer failed.
+    /// The timeout of one attempt.
     pub(crate) attempt_ms_max: u64,
 }
 
-/// Tries until it works, until the failure is one that stays, or until patience ends. The first failure that passes is no
-/// news: stores are busy now and then.
+/// Retries a request until it succeeds, fails permanently or exceeds the retry policy. A first transient failure does
+/// not mark the store as unhealthy, because stores are occasionally busy.
 pub(crate) async fn with_retries<T, Attempt>(
-    patience: Patience,
-    contact: &Contact,
-    doing: &'static str,
+    policy: StoreRetryPolicy,
+    health: &StoreHealth,
+    action: &'static str,
     path: &str,
     attempt: impl Fn() -> Attempt,
 ) -> Result<T, ArchiveError>
 where
     Attempt: Future<Output = object_store::Result<T>>,
 {
-    let concern = Concern::of(doing);
+    let aspect = HealthAspect::for_action(action);
     let started = Instant::now();
     let mut attempts = 0;
     loop {
         attempts += 1;
-        let outcome = timeout(Duration::from_millis(patience.attempt_ms_max), attempt()).await;
+        let outcome = timeout(Duration::from_millis(policy.attempt_ms_max), attempt()).await;
         let message = match outcome {
             Ok(Ok(value)) => {
-                contact.renew(concern);
+                health.record_success(aspect);
                 return Ok(value);
             }
-            Ok(Err(error)) => match lasting(doing, path, &error) {
+            Ok(Err(error)) => match permanent_error(action, path, &error) {
                 Some(error @ ArchiveError::Missing { .. }) => {
-                    contact.renew(concern);
+                    health.record_success(aspect);
                     return Err(error);
                 }
                 Some(error) => {
-                    contact.lose(concern, error.to_string());
+                    health.record_failure(aspect, error.to_string());
                     return Err(error);
                 }
                 None => error.to_string(),
             },
-            Err(_) => format!("no answer within {} ms", patience.attempt_ms_max),
+            Err(_) => format!("no response within {} ms", policy.attempt_ms_max),
         };
         if attempts > 1 {
-            contact.lose(
-                concern,
-                format!("the object store cannot {doing} {path}: {message}"),
+            health.record_failure(
+                aspect,
+                format!("the object store cannot {action} {path}: {message}"),
             );
         }
-        let pause = PAUSE.after(attempts);
-        if started.elapsed() + pause > Duration::from_millis(patience.retry_ms_max) {
+        let pause = RETRY_BACKOFF.after(attempts);
+        if started.elapsed() + pause > Duration::from_millis(policy.retry_ms_max) {
             return Err(ArchiveError::Unavailable {
-                doing,
+                action,
                 path: path.to_owned(),
                 attempts,
                 message,
             });
         }
-        tracing::debug!(doing, path, attempts, %message, "object store failed, trying again");
+        tracing::debug!(action, path, attempts, %message, "object store failed, trying again");
         sleep(pause).await;
     }
 }
 
-/// The error of a failure that another attempt would meet again.
-fn lasting(doing: &'static str, path: &str, error: &object_store::Error) -> Option<ArchiveError> {
+/// Converts a permanent failure. Returns `None` if the failure may be transient.
+fn permanent_error(action: &'static str, path: &str, error: &object_store::Error) -> Option<ArchiveError> {
     use object_store::Error;
     let path = path.to_owned();
     let message = error.to_string();
     match error {
-        Error::NotFound { .. } if doing != "write" => Some(ArchiveError::Missing { path }),
+        Error::NotFound { .. } if action != "write" => Some(ArchiveError::Missing { path }),
         Error::NotFound { .. }
         | Error::InvalidPath { .. }
         | Error::NotSupported { .. }
@@ -94,8 +94,8 @@ fn lasting(doing: &'static str, path: &str, error: &object_store::Error) -> Opti
         | Error::NotImplemented { .. }
         | Error::PermissionDenied { .. }
         | Error::Unauthenticated { .. }
-        | Error::UnknownConfigurationKey { .. } => Some(ArchiveError::Refused {
-            doing,
+        | Error::UnknownConfigurationKey { .. } => Some(ArchiveError::Rejected {
+            action,
             path,
             message,
         }),
@@ -104,8 +104,8 @@ fn lasting(doing: &'static str, path: &str, error: &object_store::Error) -> Opti
                 Some(ArchiveError::Full { path, message })
             }
             io::ErrorKind::PermissionDenied | io::ErrorKind::ReadOnlyFilesystem => {
-                Some(ArchiveError::Refused {
-                    doing,
+                Some(ArchiveError::Rejected {
+                    action,
                     path,
                     message,
                 })
@@ -115,13 +115,13 @@ fn lasting(doing: &'static str, path: &str, error: &object_store::Error) -> Opti
     }
 }
 
-/// True when a store cannot write what is not there yet under that very condition: some S3 stores answer 501, and some file
+/// Returns true if the store does not support create-if-absent writes. Some S3 stores respond with 501, and some file
 /// systems have no hard links.
-pub(crate) fn knows_no_conditions(error: &object_store::Error) -> bool {
+pub(crate) fn lacks_conditional_writes(error: &object_store::Error) -> bool {
     use object_store::Error;
     match error {
         Error::NotImplemented { .. } | Error::NotSupported { .. } => true,
-        // Of a server's answer the client tells nothing but the text.
+        // The client exposes the server's status code only in the error text.
         Error::Generic { source, .. } if source.to_string().contains("status code: 501 ") => true,
         _ => io_error(error).is_some_and(|error| {
             let kind = error.kind();
@@ -133,7 +133,7 @@ pub(crate) fn knows_no_conditions(error: &object_store::Error) -> bool {
     }
 }
 
-/// What the system said, when it was the system.
+/// Returns the underlying I/O error, if there is one.
 fn io_error<'a>(error: &'a (dyn std::error::Error + 'static)) -> Option<&'a io::Error> {
     match error.downcast_ref::<io::Error>() {
         Some(error) => Some(error),

@@ -1,4 +1,4 @@
-//! An object without some of its rows: for retention, for erasure, for deleted sites.
+//! Rewriting an object without some of its rows, for retention, erasure and deleted sites.
 
 use arrow_array::{
     BooleanArray, Int64Array, RecordBatch, UInt32Array, UInt64Array, types::Int64Type,
@@ -10,72 +10,73 @@ use ringtail_proto::{Generation, LogIndex, SiteId, UnixMillis, VisitorId, stored
 use crate::{
     archive::path_of,
     error::ArchiveError,
-    event::columns::{Texts, at, primitive, u32s, u64s},
+    event::columns::{DictionaryColumn, value_at, primitive, u32s, u64s},
     object_path::ObjectPath,
     object_reader::ObjectReader,
     object_writer::{BuiltObject, ObjectWriter},
-    selection::Selection,
-    table::Table,
+    selection::ArchiveSelection,
+    table::TableKind,
 };
 
-/// Rows that are unpacked at a time.
+/// The number of rows that are decoded at a time.
 const BATCH_ROWS_MAX: usize = 32 << 10;
 
-/// What decides whether a row stays.
+/// The columns of a row that a filter can inspect.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct RowView<'a> {
     /// The row's table.
-    pub table: Table,
-    /// Whose it is.
+    pub table: TableKind,
+    /// The row's site.
     pub site: SiteId,
-    /// When the event counted, the visit's hour began, or the command was stamped.
+    /// The event's time, the start of the visit's hour, or the command's leader timestamp.
     pub time: UnixMillis,
-    /// Its entry.
+    /// The log index of the row's entry.
     pub index: LogIndex,
-    /// Who; none in the table of changes and for an hour without visits.
+    /// The visitor. `None` in the table `changes` and for an hour without visits.
     pub visitor: Option<VisitorId>,
     /// The same visitor under the salt of the day before.
     pub visitor_previous: Option<VisitorId>,
     /// The client's own id of a known user.
     pub user_id: Option<&'a str>,
-    /// The rules under which a visit was found; none in other tables.
+    /// The generation of a visit row. `None` in the other tables.
     pub generation: Option<Generation>,
 }
 
-/// What became of an object.
+/// The outcome of rewriting an object.
 #[derive(Clone, Debug, PartialEq)]
-pub enum Rewritten {
-    /// Every row stays: the object is as good as before.
+pub enum RewriteOutcome {
+    /// All rows were kept, so the object stays as it is.
     Unchanged,
-    /// No row stays: there is nothing to store.
+    /// No row was kept, so there is nothing to store.
     Empty {
-        /// Rows that were there.
+        /// The number of removed rows.
         removed: u64,
     },
-    /// Some rows stay, in this object.
+    /// Some rows were kept, in a new object.
     Changed {
-        /// What takes the place of the old object.
+        /// The replacement for the old object.
         built: BuiltObject,
-        /// Rows that are gone.
+        /// The number of removed rows.
         removed: u64,
     },
 }
 
-/// Keeps some rows of an object, in their order. It reads and compresses all of them: not for a thread that serves.
+/// Rewrites an object with only the rows that `keep` accepts, in order. This decodes and compresses all rows, so do not
+/// call it on a thread that serves requests.
 ///
 /// # Errors
-/// When the object is damaged or of a newer version.
+/// Fails if the object is damaged or has a newer format.
 pub fn rewrite(
     object: &ArchiveObject,
     bytes: Bytes,
     keep: &dyn Fn(&RowView<'_>) -> bool,
-) -> Result<Rewritten, ArchiveError> {
+) -> Result<RewriteOutcome, ArchiveError> {
     let (path, reader) = open(object, bytes)?;
     let mut writer = ObjectWriter::new(path.table, path.group, path.received)?;
     let (mut before, mut after) = (0, 0);
     for batch in reader.all(BATCH_ROWS_MAX)? {
         let batch = batch?;
-        let columns = Columns::read(object, path.table, &batch)?;
+        let columns = FilterColumns::read(object, path.table, &batch)?;
         let kept: BooleanArray = (0..batch.num_rows())
             .map(|row| Some(keep(&columns.view(path.table, row))))
             .collect();
@@ -88,31 +89,31 @@ pub fn rewrite(
     }
     let removed = before - after;
     if removed == 0 {
-        return Ok(Rewritten::Unchanged);
+        return Ok(RewriteOutcome::Unchanged);
     }
     Ok(match writer.finish()? {
-        None => Rewritten::Empty { removed },
-        Some(built) => Rewritten::Changed { built, removed },
+        None => RewriteOutcome::Empty { removed },
+        Some(built) => RewriteOutcome::Changed { built, removed },
     })
 }
 
-/// True when one of the selected rows is wanted. Pages without selected rows are not unpacked, so that is quick where few
-/// are selected; not for a thread that serves.
+/// Returns true if any selected row satisfies `predicate`. Pages without selected rows are skipped, so a narrow
+/// selection is fast. Do not call it on a thread that serves requests.
 ///
 /// # Errors
-/// When the object is damaged or of a newer version.
-pub fn finds(
+/// Fails if the object is damaged or has a newer format.
+pub fn contains_row(
     object: &ArchiveObject,
     bytes: Bytes,
-    selection: &Selection,
-    is_wanted: &dyn Fn(&RowView<'_>) -> bool,
+    selection: &ArchiveSelection,
+    predicate: &dyn Fn(&RowView<'_>) -> bool,
 ) -> Result<bool, ArchiveError> {
     let (path, reader) = open(object, bytes)?;
     for batch in reader.select(selection)? {
         let batch = batch?;
-        let columns = Columns::read(object, path.table, &batch)?;
+        let columns = FilterColumns::read(object, path.table, &batch)?;
         let mut rows = 0..batch.num_rows();
-        if rows.any(|row| is_wanted(&columns.view(path.table, row))) {
+        if rows.any(|row| predicate(&columns.view(path.table, row))) {
             return Ok(true);
         }
     }
@@ -122,28 +123,28 @@ pub fn finds(
 fn open(object: &ArchiveObject, bytes: Bytes) -> Result<(ObjectPath, ObjectReader), ArchiveError> {
     let text = path_of(object)?;
     let path = ObjectPath::parse(text)
-        .ok_or_else(|| ArchiveError::damaged(text, "its path is not one of ours"))?;
+        .ok_or_else(|| ArchiveError::damaged(text, "its path is not a valid object path"))?;
     let reader = ObjectReader::open(text, path.table, bytes)?;
     Ok((path, reader))
 }
 
-struct Columns {
+struct FilterColumns {
     sites: UInt64Array,
     times: Int64Array,
     indexes: UInt64Array,
     visitors: Option<UInt64Array>,
     visitors_previous: Option<UInt64Array>,
-    user_ids: Option<Texts>,
+    user_ids: Option<DictionaryColumn>,
     generations: Option<UInt32Array>,
 }
 
-impl Columns {
+impl FilterColumns {
     fn read(
         object: &ArchiveObject,
-        table: Table,
+        table: TableKind,
         batch: &RecordBatch,
     ) -> Result<Self, ArchiveError> {
-        let columns = Self::of(table, batch);
+        let columns = Self::from_batch(table, batch);
         columns.map_or_else(
             || {
                 Err(ArchiveError::damaged(
@@ -155,22 +156,22 @@ impl Columns {
         )
     }
 
-    fn of(table: Table, batch: &RecordBatch) -> Option<Self> {
+    fn from_batch(table: TableKind, batch: &RecordBatch) -> Option<Self> {
         Some(Self {
             sites: u64s(batch, "site")?.clone(),
             times: primitive::<Int64Type>(batch, table.time_column())?.clone(),
             indexes: u64s(batch, "log_index")?.clone(),
             visitors: u64s(batch, "visitor").cloned(),
             visitors_previous: u64s(batch, "visitor_previous").cloned(),
-            user_ids: Texts::of(batch, "user_id"),
+            user_ids: DictionaryColumn::from_batch(batch, "user_id"),
             generations: u32s(batch, "generation").cloned(),
         })
     }
 
-    fn view(&self, table: Table, row: usize) -> RowView<'_> {
+    fn view(&self, table: TableKind, row: usize) -> RowView<'_> {
         let visitor = |column: &Option<UInt64Array>| {
             let column = column.as_ref()?;
-            at(column, row).map(VisitorId)
+            value_at(column, row).map(VisitorId)
         };
         RowView {
             table,

@@ -1,6 +1,6 @@
-//! Some columns of an object, for a query engine: only the pages that may hold wanted rows are fetched.
+//! Column scans for a query engine, which fetch only the pages that may hold selected rows.
 //!
-//! Nothing is compared with the object's hash, which would take all of its bytes. [`crate::verify`] does that.
+//! Scans do not verify the object's hash, because that needs all of its bytes. [`crate::verify`] does.
 
 use std::{fmt::Debug, ops::Range, sync::Arc};
 
@@ -25,23 +25,23 @@ use ringtail_proto::stored::{ArchiveObject, EventBatch, SiteEvents};
 use ringtail_runtime::boxed;
 
 use crate::{
-    Archive, ArchiveError, EntryHead, Selection, Table,
+    Archive, ArchiveError, EntryHead, ArchiveSelection, TableKind,
     archive::path_of,
     event::writer::EventWriter,
-    object_reader::{BATCH_ROWS_MAX, check_marks},
-    pruning::Pruning,
+    object_reader::{BATCH_ROWS_MAX, check_file_metadata},
+    pruning::Pruner,
 };
 
-/// Memory for the footers of objects that were scanned.
+/// The size of the cache of scanned objects' footers.
 const FOOTERS_BYTES_MAX: u64 = 64 << 20;
-/// So few that one part of the cache has room for a large footer.
+/// The expected number of cached footers. It is low enough that a large footer fits in one cache shard.
 const FOOTERS_EXPECTED: usize = 128;
 
-/// The rows of one row group, in their order. Nothing is fetched before the first is asked for.
+/// The rows of one row group, in order. Nothing is fetched until the stream is polled.
 pub type RowGroup = BoxStream<'static, Result<RecordBatch, ArchiveError>>;
 
-/// Footers by the hashes of their objects.
-pub(crate) struct Footers(Cache<Bytes, ArrowReaderMetadata, FooterSize>);
+/// A cache of footers, keyed by object hash.
+pub(crate) struct FooterCache(Cache<Bytes, ArrowReaderMetadata, FooterSize>);
 
 #[derive(Clone)]
 struct FooterSize;
@@ -52,7 +52,7 @@ impl Weighter<Bytes, ArrowReaderMetadata> for FooterSize {
     }
 }
 
-impl Default for Footers {
+impl Default for FooterCache {
     fn default() -> Self {
         Self(Cache::with_weighter(
             FOOTERS_EXPECTED,
@@ -63,28 +63,29 @@ impl Default for Footers {
 }
 
 impl Archive {
-    /// The named columns of the row groups that may hold selected rows. Other rows come with them: the reader filters.
+    /// Returns the named columns of the row groups that may hold selected rows. The streams include other rows too,
+    /// which the caller must filter.
     ///
     /// # Errors
-    /// When the object is missing or damaged, or the store stays unavailable.
+    /// Fails if the object is missing or damaged, or the store stays unavailable.
     #[boxed]
     pub async fn scan(
         self: Arc<Self>,
-        table: Table,
+        table: TableKind,
         object: ArchiveObject,
-        selection: Selection,
+        selection: ArchiveSelection,
         columns: Vec<&'static str>,
     ) -> Result<Vec<RowGroup>, ArchiveError> {
         let path: Arc<str> = path_of(&object)?.into();
         let footer = self.footer(table, &object).await?;
-        let pruning = Pruning {
+        let pruning = Pruner {
             metadata: footer.metadata(),
             table,
             selection: &selection,
         };
         let fields = footer.schema().fields().iter().enumerate();
-        let wanted = fields.filter(|(_, field)| columns.contains(&field.name().as_str()));
-        let mask = ProjectionMask::roots(footer.parquet_schema(), wanted.map(|(at, _)| at));
+        let projected = fields.filter(|(_, field)| columns.contains(&field.name().as_str()));
+        let mask = ProjectionMask::roots(footer.parquet_schema(), projected.map(|(at, _)| at));
         let groups = pruning.row_groups().into_iter().map(|group| {
             let decoder = ParquetPushDecoderBuilder::new_with_metadata(footer.clone())
                 .with_batch_size(BATCH_ROWS_MAX)
@@ -93,8 +94,8 @@ impl Archive {
                 .with_row_selection(pruning.pages(&[group]))
                 .build();
             let decoder = decoder.map_err(|error| ArchiveError::damaged(&path, error))?;
-            let reading = (Arc::clone(&self), Arc::clone(&path), decoder);
-            let batches = stream::try_unfold(reading, |(archive, path, mut decoder)| async {
+            let state = (Arc::clone(&self), Arc::clone(&path), decoder);
+            let batches = stream::try_unfold(state, |(archive, path, mut decoder)| async {
                 let batch = archive.decode(&path, &mut decoder).await?;
                 Ok(batch.map(|batch| (batch, (archive, path, decoder))))
             });
@@ -105,7 +106,7 @@ impl Archive {
 
     async fn footer(
         &self,
-        table: Table,
+        table: TableKind,
         object: &ArchiveObject,
     ) -> Result<ArrowReaderMetadata, ArchiveError> {
         if let Some(footer) = self.footers.0.get(&object.hash) {
@@ -118,14 +119,14 @@ impl Archive {
             .with_page_index_policy(PageIndexPolicy::Required);
         let footer = self.decode(path, &mut decoder).await?;
         let footer = footer.ok_or_else(|| ArchiveError::damaged(path, "it has no footer"))?;
-        check_marks(path, table, &footer)?;
+        check_file_metadata(path, table, &footer)?;
         let options = ArrowReaderOptions::new().with_schema(table.schema());
         let footer = ArrowReaderMetadata::try_new(Arc::new(footer), options).map_err(damaged)?;
         self.footers.0.insert(object.hash.clone(), footer.clone());
         Ok(footer)
     }
 
-    /// Fetches what a decoder asks for until it gives something; none at its end.
+    /// Fetches the ranges that a decoder requests until it yields an item. Returns `None` at the end.
     async fn decode<D: PushDecoder>(
         &self,
         path: &str,
@@ -144,7 +145,7 @@ impl Archive {
     }
 }
 
-/// What the decoders of footers and of rows have in common.
+/// The common interface of the footer decoder and the row decoder.
 trait PushDecoder: Send {
     type Item: Debug + Send;
 
@@ -176,10 +177,10 @@ impl PushDecoder for ParquetPushDecoder {
     }
 }
 
-/// Slices of log entries, each with its verdicts' codes, as the rows that the table `events` would have of them.
+/// Converts slices of log entries, each with its verdict codes, to rows of the table `events`.
 ///
 /// # Errors
-/// When the rows cannot be encoded.
+/// Fails if the rows cannot be encoded.
 pub fn event_rows<'a>(
     slices: impl Iterator<Item = (EntryHead, &'a EventBatch, &'a SiteEvents, &'a [u8])>,
 ) -> Result<RecordBatch, ArchiveError> {

@@ -1,21 +1,21 @@
-//! Which rows a reader wants.
+//! Row filters for reading the archive.
 
 use std::ops::RangeInclusive;
 
 use ringtail_proto::{LogIndex, SiteId, UnixMillis, stored::ArchiveObject};
 
-/// The rows of one site or of all, of some entries, of some time.
+/// A row filter by site, log index range and time range.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Selection {
-    /// Only this site.
+pub struct ArchiveSelection {
+    /// The site to select, or `None` for all sites.
     pub site: Option<SiteId>,
-    /// Entries with these indexes.
+    /// The log indexes to select.
     pub indexes: RangeInclusive<LogIndex>,
-    /// Events whose counted time lies within.
+    /// The range of event times to select.
     pub times: RangeInclusive<UnixMillis>,
 }
 
-impl Default for Selection {
+impl Default for ArchiveSelection {
     fn default() -> Self {
         Self {
             site: None,
@@ -25,10 +25,10 @@ impl Default for Selection {
     }
 }
 
-impl Selection {
-    /// All entries of one site in a range.
+impl ArchiveSelection {
+    /// Selects one site's entries in a range of log indexes.
     #[must_use]
-    pub fn of_site(site: SiteId, indexes: RangeInclusive<LogIndex>) -> Self {
+    pub fn for_site(site: SiteId, indexes: RangeInclusive<LogIndex>) -> Self {
         Self {
             site: Some(site),
             indexes,
@@ -36,30 +36,30 @@ impl Selection {
         }
     }
 
-    /// False when none of the object's rows can be wanted, by what the manifest says of it.
+    /// Returns false if the object's manifest entry shows that it has no selected rows.
     #[must_use]
-    pub fn may_hold(&self, object: &ArchiveObject) -> bool {
-        self.may_hold_sites(object.first_site, object.last_site)
-            && self.may_hold_indexes(object.first_index, object.last_index)
-            && self.may_hold_times(object.first_ms, object.last_ms)
+    pub fn may_match(&self, object: &ArchiveObject) -> bool {
+        self.may_match_sites(object.first_site, object.last_site)
+            && self.may_match_indexes(object.first_index, object.last_index)
+            && self.may_match_times(object.first_ms, object.last_ms)
     }
 
-    pub(crate) fn may_hold_sites(&self, first: u64, last: u64) -> bool {
+    pub(crate) fn may_match_sites(&self, first: u64, last: u64) -> bool {
         self.site
             .is_none_or(|site| first <= site.0 && site.0 <= last)
     }
 
-    pub(crate) fn may_hold_indexes(&self, first: u64, last: u64) -> bool {
+    pub(crate) fn may_match_indexes(&self, first: u64, last: u64) -> bool {
         first <= self.indexes.end().0 && self.indexes.start().0 <= last
     }
 
-    pub(crate) fn may_hold_times(&self, first: i64, last: i64) -> bool {
+    pub(crate) fn may_match_times(&self, first: i64, last: i64) -> bool {
         first <= self.times.end().0 && self.times.start().0 <= last
     }
 
-    pub(crate) fn holds(&self, site: u64, time_ms: i64, index: u64) -> bool {
-        self.may_hold_sites(site, site)
-            && self.may_hold_indexes(index, index)
-            && self.may_hold_times(time_ms, time_ms)
+    pub(crate) fn matches(&self, site: u64, time_ms: i64, index: u64) -> bool {
+        self.may_match_sites(site, site)
+            && self.may_match_indexes(index, index)
+            && self.may_match_times(time_ms, time_ms)
     }
 }

@@ -1,4 +1,4 @@
-//! The tables: their columns, their names, and the key that their rows are sorted by.
+//! The archive's tables: their names, columns and sort keys.
 
 use std::{fmt, sync::Arc};
 
@@ -12,25 +12,26 @@ use crate::event::columns::{primitive, u32s, u64s};
 /// The version of the layout of objects and of the archive's folders.
 pub const FORMAT: u32 = 1;
 
-/// What an object holds.
+/// One of the archive's tables. Each object holds rows of one table.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub enum Table {
+pub enum TableKind {
     /// Stored events with their verdicts.
     Events,
-    /// Parts of visits; rows of the same site, generation and hour with the highest index stand for the hour.
+    /// The activity of visits per hour. Of the rows with the same site, generation and hour, those with the highest
+    /// index are valid.
     Visits,
-    /// Commands of sites, and slices of which events alone do not tell everything.
+    /// Site commands, and slices with data that event rows cannot hold.
     Changes,
 }
 
-/// Site, time, log index, slice (of visits: generation), place in the slice.
+/// Site, time, log index, slice (the generation for visits) and offset in the slice.
 pub(crate) type SortKey = (u64, i64, u64, u32, u32);
 
-impl Table {
+impl TableKind {
     /// Every table.
     pub const ALL: [Self; 3] = [Self::Events, Self::Visits, Self::Changes];
 
-    /// The name in paths.
+    /// Returns the name used in paths.
     #[must_use]
     pub const fn name(self) -> &'static str {
         match self {
@@ -40,13 +41,13 @@ impl Table {
         }
     }
 
-    /// The table with this name.
+    /// Returns the table with this name.
     #[must_use]
     pub fn from_name(name: &str) -> Option<Self> {
         Self::ALL.into_iter().find(|table| table.name() == name)
     }
 
-    /// How a log entry names it.
+    /// Returns the value that identifies the table in log entries.
     #[must_use]
     pub const fn to_stored(self) -> ArchiveTable {
         match self {
@@ -56,7 +57,7 @@ impl Table {
         }
     }
 
-    /// From a log entry; none when a newer version wrote it.
+    /// Converts the value in a log entry. Returns `None` for a table of a newer version.
     #[must_use]
     pub fn from_stored(table: i32) -> Option<Self> {
         Self::ALL
@@ -64,7 +65,7 @@ impl Table {
             .find(|known| known.to_stored() as i32 == table)
     }
 
-    /// The columns, in their order. Texts are dictionaries in memory only: in the files they are plain UTF-8 columns.
+    /// Returns the schema. Text columns are dictionaries only in memory; in the files they are plain UTF-8 columns.
     #[must_use]
     pub fn schema(self) -> SchemaRef {
         let fields = match self {
@@ -75,7 +76,7 @@ impl Table {
         Arc::new(Schema::new(fields))
     }
 
-    /// The column by which rows of a site are sorted first.
+    /// Returns the column by which a site's rows are sorted first.
     pub(crate) const fn time_column(self) -> &'static str {
         match self {
             Self::Events => "time_ms",
@@ -84,12 +85,12 @@ impl Table {
         }
     }
 
-    /// The columns by which readers find what they want.
+    /// Returns the columns that selections filter on.
     pub(crate) const fn key_columns(self) -> [&'static str; 3] {
         ["site", self.time_column(), "log_index"]
     }
 
-    /// The keys of a batch's rows; none when it is not of this table.
+    /// Returns the sort keys of a batch's rows, or `None` if the batch does not belong to this table.
     pub(crate) fn keys(self, batch: &RecordBatch) -> Option<Vec<SortKey>> {
         let sites = u64s(batch, "site")?;
         let times = primitive::<arrow_array::types::Int64Type>(batch, self.time_column())?;
@@ -120,21 +121,21 @@ impl Table {
     }
 }
 
-impl fmt::Display for Table {
+impl fmt::Display for TableKind {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         formatter.write_str(self.name())
     }
 }
 
-/// A text column in memory.
+/// Returns the in-memory type of a text column.
 pub(crate) fn text_type() -> DataType {
     DataType::Dictionary(Box::new(DataType::Int32), Box::new(DataType::Utf8))
 }
 
-/// A text column's name, and what it holds of something that events share.
-pub(crate) type TextOf<T> = (&'static str, fn(&T) -> &Bytes);
+/// The name of a text column, and the accessor for its field in a shared attribute group.
+pub(crate) type TextField<T> = (&'static str, fn(&T) -> &Bytes);
 
-pub(crate) const CLIENT_COLUMNS: [TextOf<stored::Client>; 8] = [
+pub(crate) const CLIENT_COLUMNS: [TextField<stored::Client>; 8] = [
     ("browser", |client| &client.browser),
     ("browser_version", |client| &client.browser_version),
     ("os", |client| &client.os),
@@ -144,12 +145,12 @@ pub(crate) const CLIENT_COLUMNS: [TextOf<stored::Client>; 8] = [
     ("language", |client| &client.language),
     ("raw_user_agent", |client| &client.raw_user_agent),
 ];
-pub(crate) const PLACE_COLUMNS: [TextOf<stored::Place>; 3] = [
+pub(crate) const GEO_COLUMNS: [TextField<stored::Place>; 3] = [
     ("country", |place| &place.country),
     ("region", |place| &place.region),
     ("city", |place| &place.city),
 ];
-pub(crate) const ACQUISITION_COLUMNS: [TextOf<stored::Acquisition>; 9] = [
+pub(crate) const ACQUISITION_COLUMNS: [TextField<stored::Acquisition>; 9] = [
     ("referrer", |acquisition| &acquisition.referrer),
     ("source", |acquisition| &acquisition.source),
     ("channel", |acquisition| &acquisition.channel),
@@ -169,12 +170,12 @@ fn optional(name: &str, kind: DataType) -> Field {
     Field::new(name, kind, true)
 }
 
-/// Text columns that may be null.
-fn texts<T>(columns: &[TextOf<T>]) -> impl Iterator<Item = Field> {
+/// Returns nullable text fields for these columns.
+fn texts<T>(columns: &[TextField<T>]) -> impl Iterator<Item = Field> {
     columns.iter().map(|(name, _)| optional(name, text_type()))
 }
 
-/// The type of the column `props`: keys to values, in the order in which the event has them.
+/// Returns the type of the column `props`: a map from keys to values, in the event's order.
 pub(crate) fn properties_type() -> DataType {
     let entry = Fields::from(vec![
         required("key", DataType::Utf8),
@@ -205,7 +206,7 @@ fn event_fields() -> Vec<Field> {
         optional("hostname", text_type()),
     ];
     fields.extend(texts(&CLIENT_COLUMNS));
-    fields.extend(texts(&PLACE_COLUMNS));
+    fields.extend(texts(&GEO_COLUMNS));
     fields.extend(texts(&ACQUISITION_COLUMNS));
     fields.extend([
         required("interactive", DataType::Boolean),
@@ -234,7 +235,7 @@ fn change_fields() -> Vec<Field> {
     ]
 }
 
-/// The texts of a visit, in the order of their columns.
+/// The text columns of a visit, in order.
 pub(crate) const VISIT_TEXTS: [&str; 20] = [
     "entry_page",
     "exit_page",

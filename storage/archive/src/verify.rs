@@ -1,4 +1,4 @@
-//! Is an object what the manifest says, down to its last row?
+//! Full verification of an object against the manifest.
 
 use std::fmt;
 
@@ -12,23 +12,23 @@ use crate::{
     object_path::ObjectPath,
     object_reader::ObjectReader,
     pruning::bounds,
-    table::{SortKey, Table},
+    table::{SortKey, TableKind},
 };
 
-/// An object of which everything fits.
+/// A summary of an object that passed verification.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Verified {
-    /// What its path says.
+pub struct VerifiedObject {
+    /// The object's parsed path.
     pub path: ObjectPath,
-    /// Its rows, all of them read and in order.
+    /// The number of rows, all of which were read and found in order.
     pub rows: u64,
-    /// Its size.
+    /// The size in bytes.
     pub bytes: u64,
-    /// Its row groups, whose statistics are those of their rows.
+    /// The number of row groups, whose statistics all match their rows.
     pub row_groups: usize,
 }
 
-impl fmt::Display for Verified {
+impl fmt::Display for VerifiedObject {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Self {
             path,
@@ -38,28 +38,29 @@ impl fmt::Display for Verified {
         } = self;
         write!(
             formatter,
-            "{path}: {rows} rows in {row_groups} row groups, {bytes} bytes, as its hash says"
+            "{path}: {rows} rows in {row_groups} row groups, {bytes} bytes, hash verified"
         )
     }
 }
 
-/// Reads all of an object: size, hash, footer, every row, their order, and what statistics and manifest say of them.
+/// Reads a whole object and verifies its size, hash, footer, rows and row order, and that its statistics and manifest
+/// entry match the rows.
 ///
 /// # Errors
-/// [`ArchiveError::Missing`], [`ArchiveError::Damaged`] with what does not fit, [`ArchiveError::Newer`], or when the
-/// store stays unavailable.
+/// Returns [`ArchiveError::Missing`], [`ArchiveError::Damaged`] with the mismatch, or [`ArchiveError::Newer`], or fails
+/// if the store stays unavailable.
 #[boxed]
-pub async fn verify(archive: &Archive, object: &ArchiveObject) -> Result<Verified, ArchiveError> {
+pub async fn verify(archive: &Archive, object: &ArchiveObject) -> Result<VerifiedObject, ArchiveError> {
     let bytes = archive.get(object).await?;
-    let asked = object.clone();
-    let task = ringtail_runtime::spawn_background(move || verify_bytes(&asked, bytes));
+    let owned_object = object.clone();
+    let task = ringtail_runtime::spawn_background(move || verify_bytes(&owned_object, bytes));
     match task.await {
         Ok(outcome) => outcome,
         Err(error) => Err(ArchiveError::damaged(path_of(object)?, error)),
     }
 }
 
-/// What rows say of themselves.
+/// The ranges of sites, times and log indexes that rows cover.
 #[derive(Clone, Copy)]
 struct Span {
     sites: (u64, u64),
@@ -68,7 +69,7 @@ struct Span {
 }
 
 impl Span {
-    const fn of((site, time, index, ..): SortKey) -> Self {
+    const fn from_key((site, time, index, ..): SortKey) -> Self {
         Self {
             sites: (site, site),
             times: (time, time),
@@ -76,27 +77,27 @@ impl Span {
         }
     }
 
-    fn with(self, other: Self) -> Self {
-        fn both<T: Ord>(one: (T, T), other: (T, T)) -> (T, T) {
+    fn merged_with(self, other: Self) -> Self {
+        fn union_bounds<T: Ord>(one: (T, T), other: (T, T)) -> (T, T) {
             (one.0.min(other.0), one.1.max(other.1))
         }
         Self {
-            sites: both(self.sites, other.sites),
-            times: both(self.times, other.times),
-            indexes: both(self.indexes, other.indexes),
+            sites: union_bounds(self.sites, other.sites),
+            times: union_bounds(self.times, other.times),
+            indexes: union_bounds(self.indexes, other.indexes),
         }
     }
 }
 
-fn verify_bytes(object: &ArchiveObject, bytes: Bytes) -> Result<Verified, ArchiveError> {
+fn verify_bytes(object: &ArchiveObject, bytes: Bytes) -> Result<VerifiedObject, ArchiveError> {
     let text = path_of(object)?;
-    let damaged = |what: &str| ArchiveError::damaged(text, what);
-    let path = ObjectPath::parse(text).ok_or_else(|| damaged("its path is not one of ours"))?;
-    if Table::from_stored(object.table) != Some(path.table)
+    let damaged = |message: &str| ArchiveError::damaged(text, message);
+    let path = ObjectPath::parse(text).ok_or_else(|| damaged("its path is not a valid object path"))?;
+    if TableKind::from_stored(object.table) != Some(path.table)
         || (path.first.0, path.last.0) != (object.first_index, object.last_index)
         || !object.hash.starts_with(&path.hash)
     {
-        return Err(damaged("its path says other things than the manifest"));
+        return Err(damaged("its path does not match the manifest"));
     }
     let reader = ObjectReader::open(text, path.table, bytes)?;
     let mut last: Option<SortKey> = None;
@@ -104,20 +105,20 @@ fn verify_bytes(object: &ArchiveObject, bytes: Bytes) -> Result<Verified, Archiv
     let row_groups = reader.metadata().row_groups();
     for position in 0..row_groups.len() {
         let group = verify_group(&reader, position, &mut last, &mut rows, text)?;
-        span = Some(span.map_or(group, |span: Span| span.with(group)));
+        span = Some(span.map_or(group, |span: Span| span.merged_with(group)));
     }
     let span = span.ok_or_else(|| damaged("it has no rows"))?;
-    let said = Span {
+    let declared = Span {
         sites: (object.first_site, object.last_site),
         times: (object.first_ms, object.last_ms),
         indexes: (object.first_index, object.last_index),
     };
-    if rows != object.rows || !is_same(span, said) {
+    if rows != object.rows || !is_same(span, declared) {
         return Err(damaged(
-            "its rows span something else than the manifest says",
+            "its rows do not match the manifest",
         ));
     }
-    Ok(Verified {
+    Ok(VerifiedObject {
         path,
         rows,
         bytes: object.bytes,
@@ -136,25 +137,25 @@ fn verify_group(
     for batch in reader.group(position)? {
         for key in reader.keys_of(&batch?)? {
             if last.is_some_and(|last| key < last) {
-                let what = format!("row {rows} is out of order");
-                return Err(ArchiveError::damaged(path, what));
+                let message = format!("row {rows} is out of order");
+                return Err(ArchiveError::damaged(path, message));
             }
             *last = Some(key);
             *rows += 1;
-            let row = Span::of(key);
-            found = Some(found.map_or(row, |span| span.with(row)));
+            let row = Span::from_key(key);
+            found = Some(found.map_or(row, |span| span.merged_with(row)));
         }
     }
-    let damaged = |what: &str| ArchiveError::damaged(path, format!("row group {position}: {what}"));
+    let damaged = |message: &str| ArchiveError::damaged(path, format!("row group {position}: {message}"));
     let found = found.ok_or_else(|| damaged("it is empty"))?;
-    match said_by_footer(reader, position) {
-        Some(said) if is_same(found, said) => Ok(found),
-        Some(_) => Err(damaged("its statistics are not those of its rows")),
+    match span_from_footer(reader, position) {
+        Some(declared) if is_same(found, declared) => Ok(found),
+        Some(_) => Err(damaged("its statistics do not match its rows")),
         None => Err(damaged("its statistics are missing")),
     }
 }
 
-fn said_by_footer(reader: &ObjectReader, position: usize) -> Option<Span> {
+fn span_from_footer(reader: &ObjectReader, position: usize) -> Option<Span> {
     let group = reader.metadata().row_groups().get(position)?;
     let unsigned = |name| {
         let (low, high) = bounds(reader.metadata(), group, name)?;

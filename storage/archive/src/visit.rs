@@ -14,30 +14,31 @@ use crate::{
     error::ArchiveError,
     event::writer::{optional, required},
     intern::Interned,
-    table::{Table, VISIT_TEXTS},
+    table::{TableKind, VISIT_TEXTS},
 };
 
-/// A visit's part in one hour as of a moment, or the fact that the hour has no visit left.
+/// A visit's activity in one hour as of a log index, or a marker that the hour no longer has any visit.
 ///
-/// The rows of a (site, generation, hour) with the highest index stand for the hour; all others are superseded.
+/// Of the rows with the same site, generation and hour, those with the highest index are valid and all others are
+/// superseded.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct VisitRow {
     /// The site.
     pub site: SiteId,
-    /// The rules under which the visit was found.
+    /// The generation that the visit belongs to.
     pub generation: Generation,
     /// The hour.
     pub hour: HourStart,
-    /// The last entry of the group when the hour was looked at: what is said later has a higher one.
+    /// The group's last log index when the hour was exported. Later exports have higher indexes.
     pub index: LogIndex,
-    /// None says that the hour has no visit as of this index.
+    /// `None` means that the hour has no visit as of this index.
     pub part: Option<VisitPart>,
 }
 
-/// The rows that are not superseded, sorted by site, hour, index, and then by all else that tells visits apart.
+/// Encodes the rows that are not superseded, sorted by site, hour, index and then the fields that identify a visit.
 ///
 /// # Errors
-/// When the rows cannot be encoded.
+/// Fails if the rows cannot be encoded.
 pub fn visit_rows(mut rows: Vec<VisitRow>) -> Result<RecordBatch, ArchiveError> {
     rows.sort_by_key(|row| {
         let part = row.part.as_ref();
@@ -60,22 +61,22 @@ pub fn visit_rows(mut rows: Vec<VisitRow>) -> Result<RecordBatch, ArchiveError> 
         optional::<UInt64Type>(parts().map(|part| part.map(|part| part.engaged_ms))),
     ];
     columns.extend(text_columns(&rows));
-    let is_bounce: BooleanArray = starts().map(|all| all.map(|all| all.is_bounce)).collect();
-    let is_engaged: BooleanArray = starts().map(|all| all.map(|all| all.is_engaged)).collect();
+    let is_bounce: BooleanArray = starts().map(|totals| totals.map(|totals| totals.is_bounce)).collect();
+    let is_engaged: BooleanArray = starts().map(|totals| totals.map(|totals| totals.is_engaged)).collect();
     columns.extend([
-        optional::<UInt32Type>(starts().map(|all| all.map(|all| all.events))),
-        optional::<UInt32Type>(starts().map(|all| all.map(|all| all.pageviews))),
-        optional::<UInt64Type>(starts().map(|all| all.map(|all| all.duration_ms))),
+        optional::<UInt32Type>(starts().map(|totals| totals.map(|totals| totals.events))),
+        optional::<UInt32Type>(starts().map(|totals| totals.map(|totals| totals.pageviews))),
+        optional::<UInt64Type>(starts().map(|totals| totals.map(|totals| totals.duration_ms))),
         Arc::new(is_bounce) as ArrayRef,
         Arc::new(is_engaged),
     ]);
-    RecordBatch::try_new(Table::Visits.schema(), columns).map_err(ArchiveError::encode)
+    RecordBatch::try_new(TableKind::Visits.schema(), columns).map_err(ArchiveError::encode)
 }
 
-/// Of each hour and generation keeps the rows with the highest index; the rows are sorted.
+/// Keeps only the rows with the highest index of each hour and generation. The rows must be sorted.
 fn drop_superseded(rows: &mut Vec<VisitRow>) {
     let hour = |row: &VisitRow| (row.site, row.hour, row.generation);
-    // Rows come by index, so that what is inserted last is the highest.
+    // Rows are sorted by index, so the last insert for each key is the highest.
     let newest: HashMap<_, _> = rows.iter().map(|row| (hour(row), row.index)).collect();
     rows.retain(|row| newest.get(&hour(row)) == Some(&row.index));
 }
@@ -96,13 +97,13 @@ fn text_columns(rows: &[VisitRow]) -> Vec<ArrayRef> {
         .collect()
 }
 
-/// In the order of [`VISIT_TEXTS`].
+/// Returns a visit's texts in the order of [`VISIT_TEXTS`].
 fn texts(visit: &VisitAttributes) -> [Option<&Text>; VISIT_TEXTS.len()] {
     let VisitAttributes {
         entry_page,
         exit_page,
         client,
-        geo: place,
+        geo,
         acquisition,
     } = visit;
     [
@@ -116,9 +117,9 @@ fn texts(visit: &VisitAttributes) -> [Option<&Text>; VISIT_TEXTS.len()] {
         Some(&acquisition.utm_campaign),
         Some(&acquisition.utm_content),
         Some(&acquisition.utm_term),
-        Some(&place.country),
-        Some(&place.region),
-        Some(&place.city),
+        Some(&geo.country),
+        Some(&geo.region),
+        Some(&geo.city),
         Some(&client.browser),
         Some(&client.browser_version),
         Some(&client.os),

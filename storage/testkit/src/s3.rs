@@ -6,7 +6,7 @@ use hyper_util::{
     rt::{TokioExecutor, TokioIo},
     server::conn::auto::Builder,
 };
-use ringtail_archive::{Keys, Location};
+use ringtail_archive::{StoreCredentials, StoreLocation};
 use s3s::{
     S3Result,
     access::{S3Access, S3AccessContext},
@@ -83,18 +83,18 @@ impl S3Server {
         }
     }
 
-    pub fn location(&self, prefix: &str, secret: &str) -> Location {
+    pub fn location(&self, prefix: &str, secret: &str) -> StoreLocation {
         Self::location_at(self.port, prefix, secret)
     }
 
     /// The same, reached through another port.
-    pub fn location_at(port: u16, prefix: &str, secret: &str) -> Location {
-        Location::S3 {
+    pub fn location_at(port: u16, prefix: &str, secret: &str) -> StoreLocation {
+        StoreLocation::S3 {
             bucket: BUCKET.to_owned(),
             prefix: prefix.to_owned(),
             endpoint: Some(format!("http://127.0.0.1:{port}")),
             region: Some("us-east-1".to_owned()),
-            keys: Keys::Explicit {
+            keys: StoreCredentials::Explicit {
                 access_key_id: "key".to_owned(),
                 secret_access_key: secret.to_owned(),
             },

@@ -9,7 +9,7 @@ use std::{
 };
 
 use reqwest::{Method, StatusCode};
-use ringtail_archive::{BackupPlace, Location, Part};
+use ringtail_archive::{BackupStore, StoreLocation, BackupPart};
 use serde_json::{Value, json};
 use tempfile::TempDir;
 use tokio::{
@@ -323,10 +323,10 @@ fn refused(from: &str, more: &[&str], why: &str, exit: i32) {
 }
 
 /// Parts of a backup: a list, rows of the metadata and of a partition, log, and an object of the archive.
-async fn one_of_each_kind(place: &Path, name: &str) -> Vec<Part> {
-    let place = BackupPlace::open(Location::Local(place.to_owned())).await;
+async fn one_of_each_kind(place: &Path, name: &str) -> Vec<BackupPart> {
+    let place = BackupStore::open(StoreLocation::Local(place.to_owned())).await;
     let place = place.unwrap();
-    let groups = place.catalogue(name).await.unwrap().groups;
+    let groups = place.manifest(name).await.unwrap().groups;
     let metadata = place.listing(&groups[0]).await.unwrap();
     for group in &groups {
         let listing = place.listing(group).await.unwrap();

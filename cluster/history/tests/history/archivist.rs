@@ -2,7 +2,7 @@
 
 use std::{fs, sync::atomic::Ordering};
 
-use ringtail_archive::{Archive, ArchiveError, ArchiveOptions, Location, verify};
+use ringtail_archive::{Archive, ArchiveError, ArchiveOptions, StoreLocation, verify};
 use ringtail_history::{Archivist, HistoryOptions};
 use ringtail_proto::{
     GroupId,
@@ -18,7 +18,7 @@ use crate::support::{
 fn bucket() -> ArchiveOptions {
     ArchiveOptions {
         retry_ms_max: 200,
-        ..ArchiveOptions::new(Location::parse("s3://bucket").unwrap())
+        ..ArchiveOptions::new(StoreLocation::parse("s3://bucket").unwrap())
     }
 }
 
@@ -345,7 +345,7 @@ async fn what_a_leader_left_behind_is_cleaned_up_by_the_next_one_and_what_is_nam
             object: named.clone(),
             bytes,
         };
-        node.archive.put(&left.of_term(term)).await.unwrap();
+        node.archive.put(&left.with_term(term)).await.unwrap();
     }
     assert_eq!(node.listed().await.len(), 3);
     until("it is cleaned up", async || {

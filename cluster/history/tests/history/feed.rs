@@ -8,7 +8,7 @@ use std::{
     time::{Duration, SystemTime},
 };
 
-use ringtail_archive::{Archive, ArchiveOptions, Location, Replay, ReplayItem, Selection};
+use ringtail_archive::{Archive, ArchiveOptions, StoreLocation, Replay, ReplayItem, ArchiveSelection};
 use ringtail_history::{EventFeed, EventPosition, Fed, FeedSource, HistoryError};
 use ringtail_partition::PartitionError;
 use ringtail_proto::{LogIndex, SiteId, stored::ArchiveObject};
@@ -74,7 +74,7 @@ fn some_time() -> Instant {
 
 /// An archive of which nothing is in memory.
 async fn archive_in(store: &FaultStore) -> Archive {
-    let options = ArchiveOptions::new(Location::parse("s3://memory").unwrap());
+    let options = ArchiveOptions::new(StoreLocation::parse("s3://memory").unwrap());
     let store = Arc::new(store.clone());
     Archive::open_store(store, options, "ring").await.unwrap()
 }
@@ -140,9 +140,9 @@ async fn take(
 /// All that the archive holds of the group, or of a site of it.
 async fn archived(node: &RingNode, site: Option<u64>) -> Vec<Seen> {
     let objects: Vec<ArchiveObject> = node.objects().into_values().collect();
-    let selection = Selection {
+    let selection = ArchiveSelection {
         site: site.map(SiteId),
-        ..Selection::default()
+        ..ArchiveSelection::default()
     };
     let mut replay = Replay::events_only(node.archive.clone(), &objects, selection).unwrap();
     let mut all = Vec::new();

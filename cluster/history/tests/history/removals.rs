@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
-use ringtail_archive::{Archive, ArchiveOptions, Location};
+use ringtail_archive::{Archive, ArchiveOptions, StoreLocation};
 use ringtail_history::{Removal, RemovedRows};
 use ringtail_proto::{LogIndex, SiteId, UnixMillis, VisitorId};
 
@@ -98,7 +98,7 @@ async fn a_visitor_goes_from_all_nodes_at_once_and_later_events_follow_under_ano
 async fn what_is_too_old_goes_by_and_by_and_nothing_is_read_twice_for_it() {
     let ring = Ring::new(eager());
     let store = FaultStore::new();
-    let options = ArchiveOptions::new(Location::parse("s3://bucket").unwrap());
+    let options = ArchiveOptions::new(StoreLocation::parse("s3://bucket").unwrap());
     let archive = Archive::open_store(Arc::new(store.clone()), options, "ring");
     let node = ring.start_over(1, &[GROUP], archive.await.unwrap()).await;
     node.initialize().await;

@@ -2,7 +2,7 @@
 
 use std::{cell::RefCell, collections::BTreeMap};
 
-use ringtail_archive::{Rewritten, Table, rewrite};
+use ringtail_archive::{RewriteOutcome, TableKind, rewrite};
 use ringtail_history::HistoryOptions;
 use ringtail_proto::{LogIndex, stored::ArchiveObject};
 
@@ -11,7 +11,7 @@ use crate::support::{GROUP, Ring, RingNode, eager, until};
 fn objects(node: &RingNode) -> Vec<ArchiveObject> {
     let objects = node.objects().into_values();
     let of_visits =
-        |object: &ArchiveObject| Table::from_stored(object.table) == Some(Table::Visits);
+        |object: &ArchiveObject| TableKind::from_stored(object.table) == Some(TableKind::Visits);
     objects.filter(of_visits).collect()
 }
 
@@ -26,7 +26,7 @@ async fn newest(node: &RingNode) -> BTreeMap<u64, LogIndex> {
             *newest = row.index.max(*newest);
             true
         });
-        assert_eq!(seen.unwrap(), Rewritten::Unchanged);
+        assert_eq!(seen.unwrap(), RewriteOutcome::Unchanged);
     }
     found.into_inner()
 }

@@ -1,6 +1,6 @@
 //! Translates the `archive` setting into the options of the archive.
 
-use ringtail_archive::{ArchiveOptions, Location};
+use ringtail_archive::{ArchiveOptions, StoreLocation};
 use ringtail_history::HistoryOptions;
 use ringtail_membership::data_directory::DataDirectory;
 use ringtail_services::archive::Past;
@@ -20,8 +20,8 @@ pub(crate) fn options(
 ) -> Result<Option<ArchiveOptions>, ExitError> {
     let location = match config.archive.as_str() {
         NONE | "" => return Ok(None),
-        OWN => Location::Local(data.archive()),
-        url => Location::parse(url)
+        OWN => StoreLocation::Local(data.archive()),
+        url => StoreLocation::parse(url)
             .map_err(|error| ExitError::new(Exit::Usage, format!("configuration: {error}")))?,
     };
     Ok(Some(ArchiveOptions::new(location)))

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use ringtail_analytics::{LeftOut, Subject, Without};
-use ringtail_archive::{RowView, Table};
+use ringtail_archive::{RowView, TableKind};
 use ringtail_history::{Removal, RemovedRows};
 use ringtail_metadata::{Erasure, ErasureStage, ErasureSubject};
 use ringtail_proto::{Generation, UnixMillis};
@@ -49,13 +49,13 @@ fn chosen(erasure: &Erasure) -> Option<RemovedRows> {
     let left_out = LeftOut::new(&withouts(erasure)).ok()?;
     let first = Generation(erasure.generation);
     let is_chosen = move |row: &RowView<'_>| match row.table {
-        Table::Events => row.visitor.is_some_and(|visitor| {
+        TableKind::Events => row.visitor.is_some_and(|visitor| {
             let (previous, user) = (row.visitor_previous, row.user_id);
             left_out.contains(visitor, previous, user, row.time)
         }),
         // Nobody asks generations that have ended, and those since know nothing of the subject.
-        Table::Visits => row.generation.is_some_and(|generation| generation < first),
-        Table::Changes => false,
+        TableKind::Visits => row.generation.is_some_and(|generation| generation < first),
+        TableKind::Changes => false,
     };
     Some(RemovedRows::Chosen(Arc::new(is_chosen)))
 }

@@ -301,7 +301,7 @@ impl Past {
 async fn look_on(archive: &Archive) {
     loop {
         tokio::time::sleep(LOOK_INTERVAL).await;
-        archive.look().await;
+        archive.check_health().await;
     }
 }
 

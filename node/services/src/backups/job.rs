@@ -3,7 +3,7 @@
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
 use futures::{StreamExt as _, TryStreamExt as _, stream};
-use ringtail_archive::{BackupPlace, Catalogue, GroupBackup, Lease, Location};
+use ringtail_archive::{BackupStore, BackupManifest, GroupBackup, BackupLease, StoreLocation};
 use ringtail_backup::{Progress, Uploader, Written};
 use ringtail_metadata::{Actor, Command, METADATA_GROUP, MetadataError, SitePast};
 use ringtail_proto::{
@@ -40,7 +40,7 @@ pub(super) struct Job {
     pub(super) backups: Backups,
     /// Where it goes, as the operator named it.
     pub(super) to: String,
-    pub(super) location: Location,
+    pub(super) location: StoreLocation,
     pub(super) actor: Actor,
     pub(super) running: Arc<Running>,
 }
@@ -63,9 +63,9 @@ impl Job {
         }
     }
 
-    async fn make(&self) -> Result<Catalogue, ApiError> {
+    async fn make(&self) -> Result<BackupManifest, ApiError> {
         let cluster = &self.backups.uploads.cluster;
-        let place = BackupPlace::open_for(self.location.clone(), cluster).await?;
+        let place = BackupStore::open_for(self.location.clone(), cluster).await?;
         let lease = place.begin_writing(&self.running.name).await?;
         self.note().await;
         let made = self.fill(&place, &lease).await;
@@ -86,7 +86,7 @@ impl Job {
         }
     }
 
-    async fn fill(&self, place: &BackupPlace, lease: &Lease) -> Result<Catalogue, ApiError> {
+    async fn fill(&self, place: &BackupStore, lease: &BackupLease) -> Result<BackupManifest, ApiError> {
         let directory = self.backups.metadata.directory();
         let cluster = directory.cluster().ok_or(MetadataError::NotInitialised)?;
         self.running.expect_groups(cluster.groups as usize + 1);
@@ -115,7 +115,7 @@ impl Job {
         };
         let partitions = stored.into_values().map(|(_, backup)| backup);
         let groups = std::iter::once(metadata).chain(partitions).collect();
-        let catalogue = Catalogue {
+        let catalogue = BackupManifest {
             name: self.running.name.clone(),
             cluster: self.backups.uploads.cluster.to_string(),
             began_ms: self.running.began.0,
@@ -134,7 +134,7 @@ impl Job {
         of_group.collect()
     }
 
-    async fn metadata(&self, place: &BackupPlace) -> Result<GroupBackup, ApiError> {
+    async fn metadata(&self, place: &BackupStore) -> Result<GroupBackup, ApiError> {
         let (cut, source) = self.backups.metadata.cut().await?;
         let uploader = Uploader {
             place: place.clone(),

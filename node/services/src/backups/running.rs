@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use parking_lot::Mutex;
 use ringtail_api_model::{BackupDocument, BackupPhase, GroupBackupDocument};
-use ringtail_archive::{Catalogue, GroupBackup};
+use ringtail_archive::{BackupManifest, GroupBackup};
 use ringtail_backup::Written;
 use ringtail_proto::{GroupId, UnixMillis};
 
@@ -70,7 +70,7 @@ impl Running {
         group.backup = Some(backup.clone());
     }
 
-    pub(super) fn end(&self, outcome: Result<&Catalogue, ApiError>) {
+    pub(super) fn end(&self, outcome: Result<&BackupManifest, ApiError>) {
         let finished = outcome.map(|catalogue| UnixMillis(catalogue.finished_ms));
         self.state.lock().outcome = Some(finished);
     }

@@ -7,7 +7,7 @@ use futures::{
     future::BoxFuture,
     stream::{self, BoxStream},
 };
-use ringtail_archive::{ArchiveError, BackupPlace, GroupBackup, Location};
+use ringtail_archive::{ArchiveError, BackupStore, GroupBackup, StoreLocation};
 use ringtail_backup::{BackupError, Progress, Uploader, Written};
 use ringtail_partition::Partitions;
 use ringtail_proto::{ErrorKind, GroupId};
@@ -83,8 +83,8 @@ impl Uploads {
         wanted: Wanted,
         progress: Arc<Progress>,
     ) -> Result<GroupBackup, BackupError> {
-        let location = Location::parse(&wanted.to)?;
-        let place = BackupPlace::open_for(location, &self.cluster).await?;
+        let location = StoreLocation::parse(&wanted.to)?;
+        let place = BackupStore::open_for(location, &self.cluster).await?;
         // A directory may be another one on each node.
         place.check_writing(&wanted.name).await?;
         let cut = self.partitions.cut(wanted.group).await?;

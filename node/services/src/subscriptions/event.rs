@@ -20,7 +20,7 @@ pub(super) fn subscribed(
     let batch = &*slice.batch;
     let event = slice.events()?.events.get(place)?;
     let (verdict, drop_reason) = words(*slice.codes.get(place)?);
-    let received_unix_ms = slice.entry.stamp.0;
+    let received_unix_ms = slice.entry.leader_time.0;
     let client = batch.clients.get(event.client as usize);
     let from = batch.places.get(event.place as usize);
     let acquisition = batch.acquisitions.get(event.acquisition as usize);

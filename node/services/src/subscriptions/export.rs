@@ -6,7 +6,7 @@ use futures::{
     StreamExt,
     stream::{self, BoxStream},
 };
-use ringtail_archive::{Selection, Table};
+use ringtail_archive::{ArchiveSelection, TableKind};
 use ringtail_history::EventPosition;
 use ringtail_metadata::Scope;
 use ringtail_proto::{ErrorKind, GroupId, LogIndex, SiteId, UnixMillis, wire::v1};
@@ -65,13 +65,13 @@ impl Subscriptions {
         let Ok(manifest) = self.partitions.archive_manifest(group) else {
             return Beginning::First;
         };
-        let selection = Selection {
+        let selection = ArchiveSelection {
             site: Some(site),
             times: times.start..=UnixMillis(times.end.0 - 1),
-            ..Selection::default()
+            ..ArchiveSelection::default()
         };
         let objects = manifest.objects.values().filter(|object| {
-            Table::from_stored(object.table) == Some(Table::Events) && selection.may_hold(object)
+            TableKind::from_stored(object.table) == Some(TableKind::Events) && selection.may_match(object)
         });
         let first = objects.map(|object| object.first_index).min();
         let before = first.map(|first| LogIndex(first.saturating_sub(1)));

@@ -12,7 +12,7 @@ use std::{
 use datafusion::arrow::{array::RecordBatch, buffer::BooleanBuffer};
 use futures::{StreamExt as _, TryStreamExt as _, stream};
 use ringtail_analytics::Rules;
-use ringtail_archive::{Archive, EntryHead, Table, event_rows};
+use ringtail_archive::{Archive, EntryHead, TableKind, event_rows};
 use ringtail_history::{EventFeed, EventPosition, Fed, FedSlice, FeedSource};
 use ringtail_partition::ArchiveManifest;
 use ringtail_proto::{DropReason, LogIndex, SiteId, Verdict, stored::EventBatch};
@@ -45,7 +45,7 @@ pub(super) fn pieces(scan: &Arc<GroupScan>) -> Result<Pieces> {
     }
     let tail = feed(scan, &archive, scan.only_site(), manifest.sealed);
     fed.push(Ok(Following::piece(scan, tail, as_they_came.clone(), None)));
-    let objects = scan.objects(&manifest, Table::Events, scan.times.0);
+    let objects = scan.objects(&manifest, TableKind::Events, scan.times.0);
     let archived = objects.pieces(&archive, &scan.archive_columns(&DECIDING));
     let (scan, sites) = (Arc::clone(scan), Arc::new(as_they_came));
     let archived = archived.map_ok(move |piece| {
@@ -68,7 +68,7 @@ fn rules_of(scan: &GroupScan, site: SiteId) -> Result<Option<Rules>> {
 
 /// The last entry before the objects that may have events of the scan's time.
 fn before_first(scan: &GroupScan, manifest: &ArchiveManifest) -> Option<LogIndex> {
-    let objects = scan.objects(manifest, Table::Events, scan.times.0).objects;
+    let objects = scan.objects(manifest, TableKind::Events, scan.times.0).objects;
     let first = objects.iter().map(|object| object.first_index).min();
     let before = first.map(|first| LogIndex(first.saturating_sub(1)));
     before.or(manifest.sealed)
@@ -173,7 +173,7 @@ impl Following {
         slice: &FedSlice,
     ) -> Option<(EntryHead, EventBatch, Vec<u8>)> {
         let came = slice.events()?;
-        let ruled = rules.events(slice.entry.stamp, &slice.batch, came);
+        let ruled = rules.events(slice.entry.leader_time, &slice.batch, came);
         let kept = came.events.iter().zip(&slice.codes).enumerate();
         let kept = kept.filter(|(at, _)| ruled.left_out().binary_search(at).is_err());
         let codes = kept

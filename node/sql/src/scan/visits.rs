@@ -17,7 +17,7 @@ use datafusion::arrow::{
 use futures::{StreamExt as _, TryStreamExt as _, stream};
 use parking_lot::Mutex;
 use ringtail_analytics::{HOUR_MS, SiteView, archived_visits};
-use ringtail_archive::{Table, VisitRow, visit_rows};
+use ringtail_archive::{TableKind, VisitRow, visit_rows};
 use ringtail_partition::{ViewAt, hours_changed_since};
 use ringtail_proto::{
     HourStart, LogIndex, RowReader as _, SiteGeneration, SiteId, SiteRow, VisitPart,
@@ -158,7 +158,7 @@ async fn of_archive(scan: Arc<GroupScan>, fresh: HashMap<SiteId, Fresh>) -> Resu
     if manifest.visits.is_none() {
         return Err(unavailable("visits are being archived anew: ask again"));
     }
-    let objects = scan.objects(&manifest, Table::Visits, first_hour(&scan).0);
+    let objects = scan.objects(&manifest, TableKind::Visits, first_hour(&scan).0);
     let mut newest = Newest::new();
     let mut versions = objects.pieces(&archive, &VERSION).try_flatten();
     while let Some(batch) = versions.try_next().await? {

@@ -1,10 +1,10 @@
-//! Who writes or deletes here now.
+//! Leases that make writing and deleting backups mutually exclusive.
 //!
-//! A backup counts on parts that are there already, and a deletion takes parts away that no catalogue names yet: so
-//! neither begins while the other is under way. Each leaves a small file first and then looks for those of others, so of
-//! two that begin at once at least one sees the other. That takes a store whose lists show what was written: one that does not
-//! show one's own file is refused. A holder renews its file; one that was not renewed for an hour, by
-//! the store's own clock, belongs to a process that died. A holder that merely slept finds its file gone.
+//! A backup reuses existing parts, and a deletion removes parts that no manifest references yet, so the two must not
+//! overlap. Each first writes a small lease file and then lists the others, so at least one of two concurrent
+//! operations sees the other. This requires list-after-write consistency, and a store that does not list the process's
+//! own file is rejected. A holder renews its file periodically. A file that was not renewed for an hour, by the store's
+//! clock, is considered abandoned and is deleted. A holder that was only suspended then finds its file missing.
 
 use std::{
     hash::{BuildHasher as _, Hasher as _, RandomState},
@@ -17,21 +17,21 @@ use futures::TryStreamExt as _;
 use ringtail_runtime::boxed;
 use tokio::task::AbortHandle;
 
-use super::BackupPlace;
+use super::BackupStore;
 use crate::{archive::Archive, error::ArchiveError};
 
 const LEASES: &str = "backups/v1/leases";
 const RENEWAL_INTERVAL: Duration = Duration::from_secs(60);
-const DEAD_AFTER_MS: i64 = 3_600_000;
+const EXPIRY_MS: i64 = 3_600_000;
 
-/// What somebody does here.
+/// The operation that a lease protects.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Deed {
+enum LeaseKind {
     Write,
     Delete,
 }
 
-impl Deed {
+impl LeaseKind {
     const fn prefix(self) -> &'static str {
         match self {
             Self::Write => "write-",
@@ -39,45 +39,45 @@ impl Deed {
         }
     }
 
-    /// Several may write at once; who deletes is alone.
+    /// Returns true unless both operations are writes. Deletion is exclusive.
     const fn excludes(self, other: Self) -> bool {
         !matches!((self, other), (Self::Write, Self::Write))
     }
 
-    fn of(path: &str) -> Option<Self> {
+    fn from_path(path: &str) -> Option<Self> {
         let (_, name) = path.rsplit_once('/')?;
-        let mut deeds = [Self::Write, Self::Delete].into_iter();
-        deeds.find(|deed| name.starts_with(deed.prefix()))
+        let mut kinds = [Self::Write, Self::Delete].into_iter();
+        kinds.find(|kind| name.starts_with(kind.prefix()))
     }
 }
 
-/// While it lives no part is deleted, or no other one is written. Give it back with [`Lease::release`]; one that is only
-/// dropped ends after an hour.
+/// A lease for writing, which blocks deletions, or for deleting, which blocks all other operations. Release it with
+/// [`BackupLease::release`]; if it is only dropped, it expires after an hour.
 #[derive(Debug)]
-pub struct Lease {
+pub struct BackupLease {
     store: Arc<Archive>,
     path: String,
-    renewing: AbortHandle,
+    renewal_task: AbortHandle,
 }
 
-impl BackupPlace {
-    /// Begins to write a backup of this name.
+impl BackupStore {
+    /// Acquires the lease for writing a backup with this name.
     ///
     /// # Errors
-    /// [`ArchiveError::Busy`] while backups are being deleted, or when the store stays unavailable.
+    /// Returns [`ArchiveError::Busy`] while backups are being deleted, or fails if the store stays unavailable.
     #[boxed]
-    pub async fn begin_writing(&self, name: &str) -> Result<Lease, ArchiveError> {
-        let path = format!("{LEASES}/{}{name}", Deed::Write.prefix());
-        self.take(Deed::Write, path).await
+    pub async fn begin_writing(&self, name: &str) -> Result<BackupLease, ArchiveError> {
+        let path = format!("{LEASES}/{}{name}", LeaseKind::Write.prefix());
+        self.acquire_lease(LeaseKind::Write, path).await
     }
 
-    /// Makes sure that a backup of this name is being written here, as another process said.
+    /// Checks that another process's write lease for this backup is visible in this store.
     ///
     /// # Errors
-    /// [`ArchiveError::NotShared`] when it is not, or when the store stays unavailable.
+    /// Returns [`ArchiveError::NotShared`] if it is not, or fails if the store stays unavailable.
     #[boxed]
     pub async fn check_writing(&self, name: &str) -> Result<(), ArchiveError> {
-        let path = format!("{LEASES}/{}{name}", Deed::Write.prefix());
+        let path = format!("{LEASES}/{}{name}", LeaseKind::Write.prefix());
         match self.store.size(&path).await {
             Ok(_) => Ok(()),
             Err(ArchiveError::Missing { .. }) => Err(ArchiveError::NotShared {
@@ -87,18 +87,18 @@ impl BackupPlace {
         }
     }
 
-    /// Begins to delete.
-    pub(super) async fn begin_deleting(&self, name: &str) -> Result<Lease, ArchiveError> {
-        // Of two that delete the same backup each has a file of its own.
+    /// Acquires the lease for deleting.
+    pub(super) async fn begin_deleting(&self, name: &str) -> Result<BackupLease, ArchiveError> {
+        // A random suffix gives concurrent deletions of the same backup separate files.
         let own = RandomState::new().build_hasher().finish();
-        let path = format!("{LEASES}/{}{name}-{own:016x}", Deed::Delete.prefix());
-        self.take(Deed::Delete, path).await
+        let path = format!("{LEASES}/{}{name}-{own:016x}", LeaseKind::Delete.prefix());
+        self.acquire_lease(LeaseKind::Delete, path).await
     }
 
-    async fn take(&self, deed: Deed, path: String) -> Result<Lease, ArchiveError> {
+    async fn acquire_lease(&self, kind: LeaseKind, path: String) -> Result<BackupLease, ArchiveError> {
         self.store.write(&path, &Bytes::from_static(b"\n")).await?;
-        let lease = Lease::new(Arc::clone(&self.store), path);
-        match self.find_other(deed, &lease.path).await {
+        let lease = BackupLease::new(Arc::clone(&self.store), path);
+        match self.find_conflicting_lease(kind, &lease.path).await {
             Ok(None) => Ok(lease),
             Ok(Some(by)) => {
                 lease.release().await;
@@ -112,20 +112,20 @@ impl BackupPlace {
         }
     }
 
-    /// Somebody who has to be waited for. What the dead left is removed.
-    async fn find_other(&self, deed: Deed, own: &str) -> Result<Option<String>, ArchiveError> {
+    /// Returns the name of a conflicting lease, if any, and deletes expired leases.
+    async fn find_conflicting_lease(&self, kind: LeaseKind, own: &str) -> Result<Option<String>, ArchiveError> {
         let leases: Vec<_> = self.store.list(LEASES).try_collect().await?;
         if !leases.iter().any(|lease| lease.path == own) {
             let at = self.location().to_string();
-            return Err(ArchiveError::ListsLag { at });
+            return Err(ArchiveError::InconsistentListing { at });
         }
         let now = leases.iter().map(|lease| lease.modified.0).max();
         for lease in leases.iter().filter(|lease| lease.path != own) {
-            if now.is_some_and(|now| now - lease.modified.0 > DEAD_AFTER_MS) {
+            if now.is_some_and(|now| now - lease.modified.0 > EXPIRY_MS) {
                 self.store.delete(&lease.path).await?;
                 continue;
             }
-            if Deed::of(&lease.path).is_some_and(|other| deed.excludes(other)) {
+            if LeaseKind::from_path(&lease.path).is_some_and(|other| kind.excludes(other)) {
                 let by = lease.path.rsplit('/').next().unwrap_or_default();
                 return Ok(Some(by.to_owned()));
             }
@@ -134,45 +134,45 @@ impl BackupPlace {
     }
 }
 
-impl Lease {
+impl BackupLease {
     fn new(store: Arc<Archive>, path: String) -> Self {
         let (renewed, at) = (Arc::clone(&store), path.clone());
-        let renewing = tokio::spawn(async move {
+        let renewal_task = tokio::spawn(async move {
             loop {
                 tokio::time::sleep(RENEWAL_INTERVAL).await;
                 match renew(&renewed, &at).await {
                     Ok(()) => {}
-                    // Who holds it learns that at the end.
+                    // The holder detects the loss when it finishes.
                     Err(ArchiveError::LeaseLost { .. }) => return,
-                    Err(error) => tracing::warn!(%error, "backup: a lease is not renewed"),
+                    Err(error) => tracing::warn!(%error, "backup: cannot renew a lease"),
                 }
             }
         });
         Self {
             store,
             path,
-            renewing: renewing.abort_handle(),
+            renewal_task: renewal_task.abort_handle(),
         }
     }
 
-    /// Makes sure that it still holds.
+    /// Renews the lease, or fails if it was lost.
     pub(super) async fn renew(&self) -> Result<(), ArchiveError> {
         renew(&self.store, &self.path).await
     }
 
-    /// Lets others begin at once.
+    /// Releases the lease, so that other operations can start immediately.
     #[boxed]
     pub async fn release(self) {
-        self.renewing.abort();
+        self.renewal_task.abort();
         if let Err(error) = self.store.delete(&self.path).await {
-            tracing::warn!(%error, "backup: a lease stays for an hour");
+            tracing::warn!(%error, "backup: cannot release a lease; it expires in an hour");
         }
     }
 }
 
-impl Drop for Lease {
+impl Drop for BackupLease {
     fn drop(&mut self) {
-        self.renewing.abort();
+        self.renewal_task.abort();
     }
 }
 

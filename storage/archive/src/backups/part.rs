@@ -1,30 +1,30 @@
-//! Bytes that are named by their hash.
+//! Content-addressed parts of a backup.
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de::Error as _};
 
 pub(super) const PARTS: &str = "backups/v1/parts";
 
-/// Some bytes of a backup, named by what they are.
+/// A reference to a blob in a backup, addressed by its hash.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
-pub struct Part {
+pub struct BackupPart {
     /// BLAKE3 of the bytes.
     #[serde(serialize_with = "to_hex", deserialize_with = "from_hex")]
     pub hash: [u8; 32],
-    /// How many they are.
+    /// The size in bytes.
     pub bytes: u64,
 }
 
-impl Part {
-    /// The one that these bytes are.
+impl BackupPart {
+    /// Returns the part that addresses these bytes.
     #[must_use]
-    pub fn of(bytes: &[u8]) -> Self {
+    pub fn for_bytes(bytes: &[u8]) -> Self {
         Self {
             hash: *blake3::hash(bytes).as_bytes(),
             bytes: bytes.len() as u64,
         }
     }
 
-    /// Where it lies below the place's prefix.
+    /// Returns the part's path relative to the store's prefix.
     #[must_use]
     pub fn path(&self) -> String {
         let name = hex::encode(self.hash);
@@ -33,8 +33,8 @@ impl Part {
     }
 }
 
-/// The hash in a part's path; none when it is no such path.
-pub(super) fn hash_of(path: &str) -> Option<[u8; 32]> {
+/// Returns the hash in a part's path, or `None` for any other path.
+pub(super) fn hash_from_path(path: &str) -> Option<[u8; 32]> {
     let (_, name) = path.rsplit_once('/')?;
     let mut hash = [0; 32];
     hex::decode_to_slice(name, &mut hash).ok()?;
@@ -57,15 +57,15 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_part_is_found_by_what_it_holds() {
-        let part = Part::of(b"rows");
+    fn a_part_is_addressed_by_its_content() {
+        let part = BackupPart::for_bytes(b"rows");
         let path = part.path();
         let hash = blake3::hash(b"rows").to_string();
         assert_eq!(path, format!("backups/v1/parts/{}/{hash}", &hash[..2]));
-        assert_eq!(hash_of(&path), Some(part.hash));
-        assert_eq!(hash_of("backups/v1/parts/ab/abc"), None);
+        assert_eq!(hash_from_path(&path), Some(part.hash));
+        assert_eq!(hash_from_path("backups/v1/parts/ab/abc"), None);
         let text = serde_json::to_string(&part).unwrap();
-        assert_eq!(serde_json::from_str::<Part>(&text).unwrap(), part);
-        assert!(serde_json::from_str::<Part>(r#"{"hash":"ab","bytes":1}"#).is_err());
+        assert_eq!(serde_json::from_str::<BackupPart>(&text).unwrap(), part);
+        assert!(serde_json::from_str::<BackupPart>(r#"{"hash":"ab","bytes":1}"#).is_err());
     }
 }

@@ -1,66 +1,66 @@
-//! Is a backup what was written, down to its last part?
+//! Verification of every part of a backup.
 
 use futures::{StreamExt as _, stream};
 use ringtail_runtime::boxed;
 
-use super::{BackupPlace, Part};
+use super::{BackupStore, BackupPart};
 use crate::error::ArchiveError;
 
-/// Parts that are read at once: each is in memory for a while.
-const AT_ONCE: usize = 4;
+/// The number of parts that are read concurrently. Each is held in memory.
+const CONCURRENCY: usize = 4;
 
-/// What was found of a backup.
+/// The result of verifying a backup.
 #[derive(Debug, Default)]
 pub struct VerifiedBackup {
-    /// Parts that were read.
+    /// The number of parts that were checked.
     pub parts: u64,
-    /// Those that are missing or something else than was written.
-    pub errors: Vec<(Part, ArchiveError)>,
+    /// The parts that are missing or damaged.
+    pub errors: Vec<(BackupPart, ArchiveError)>,
 }
 
-impl BackupPlace {
-    /// Reads every part of a backup.
+impl BackupStore {
+    /// Reads and verifies every part of a backup.
     ///
     /// # Errors
-    /// When its catalogue cannot be read, or the store stays unavailable.
+    /// Fails if the manifest cannot be read or the store stays unavailable.
     #[boxed]
     pub async fn verify(&self, name: &str) -> Result<VerifiedBackup, ArchiveError> {
         let mut verified = VerifiedBackup::default();
-        for group in self.catalogue(name).await?.groups {
+        for group in self.manifest(name).await?.groups {
             let listing = match self.listing(&group).await {
                 Ok(listing) => listing,
                 Err(error) => {
-                    verified.note(group.listing, Err(error))?;
+                    verified.record(group.listing, Err(error))?;
                     continue;
                 }
             };
-            let parts: Vec<Part> = listing.parts().copied().collect();
-            let reading = stream::iter(parts).map(|part| async move {
+            let parts: Vec<BackupPart> = listing.parts().copied().collect();
+            let reads = stream::iter(parts).map(|part| async move {
                 let read = self.get(&part).await;
                 (part, read.map(drop))
             });
-            let mut reading = std::pin::pin!(reading.buffer_unordered(AT_ONCE));
-            while let Some((part, read)) = reading.next().await {
-                verified.note(part, read)?;
+            let mut reads = std::pin::pin!(reads.buffer_unordered(CONCURRENCY));
+            while let Some((part, read)) = reads.next().await {
+                verified.record(part, read)?;
             }
         }
         Ok(verified)
     }
 
-    /// Takes away what lies in the place of these parts and is something else, so that the next backup writes them again.
+    /// Deletes those of the parts that are damaged, so that the next backup writes them again.
     ///
     /// # Errors
-    /// [`ArchiveError::Busy`] while a backup is being written, which may count on them; or when the store stays unavailable
-    /// or refuses.
+    /// Returns [`ArchiveError::Busy`] while a backup is being written, because it may reuse them. Also fails if the
+    /// store stays unavailable or rejects the request.
     #[boxed]
-    pub async fn remove_damaged(&self, parts: &[Part]) -> Result<(), ArchiveError> {
+    pub async fn remove_damaged(&self, parts: &[BackupPart]) -> Result<(), ArchiveError> {
         let lease = self.begin_deleting("damaged").await?;
-        let removed = self.remove_alone(parts).await;
+        let removed = self.remove_with_lease(parts).await;
         lease.release().await;
         removed
     }
 
-    async fn remove_alone(&self, parts: &[Part]) -> Result<(), ArchiveError> {
+    async fn remove_with_lease(&self, parts: &[BackupPart]) -> Result<(), ArchiveError> {
         for part in parts {
             match self.get(part).await {
                 Err(ArchiveError::Damaged { .. }) => self.store.delete(&part.path()).await?,
@@ -73,7 +73,7 @@ impl BackupPlace {
 }
 
 impl VerifiedBackup {
-    fn note(&mut self, part: Part, read: Result<(), ArchiveError>) -> Result<(), ArchiveError> {
+    fn record(&mut self, part: BackupPart, read: Result<(), ArchiveError>) -> Result<(), ArchiveError> {
         self.parts += 1;
         match read {
             Ok(()) => {}

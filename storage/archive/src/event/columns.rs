@@ -1,4 +1,4 @@
-//! Columns of a batch by name and type; none when there is no such column.
+//! Typed access to the columns of a batch by name. Lookups return `None` if there is no such column.
 
 use arrow_array::{
     Array, ArrowPrimitiveType, DictionaryArray, Int32Array, PrimitiveArray, RecordBatch,
@@ -26,13 +26,13 @@ pub(crate) fn u32s<'a>(batch: &'a RecordBatch, name: &str) -> Option<&'a UInt32A
 
 /// A dictionary column.
 #[derive(Clone, Debug)]
-pub(crate) struct Texts {
+pub(crate) struct DictionaryColumn {
     keys: Int32Array,
     values: StringArray,
 }
 
-impl Texts {
-    pub(crate) fn of(batch: &RecordBatch, name: &str) -> Option<Self> {
+impl DictionaryColumn {
+    pub(crate) fn from_batch(batch: &RecordBatch, name: &str) -> Option<Self> {
         let column: &DictionaryArray<Int32Type> =
             batch.column_by_name(name)?.as_dictionary_opt()?;
         Some(Self {
@@ -41,9 +41,9 @@ impl Texts {
         })
     }
 
-    /// The row's position among the values.
+    /// Returns the row's index in the dictionary.
     pub(crate) fn key(&self, row: usize) -> Option<usize> {
-        at(&self.keys, row).and_then(|key| usize::try_from(key).ok())
+        value_at(&self.keys, row).and_then(|key| usize::try_from(key).ok())
     }
 
     pub(crate) fn get(&self, row: usize) -> Option<&str> {
@@ -55,7 +55,7 @@ impl Texts {
     }
 }
 
-/// Texts that share the memory of their array.
+/// Returns the strings of an array as `Bytes` that share its memory.
 pub(crate) fn shared_texts(texts: &StringArray) -> impl Iterator<Item = Bytes> {
     let all = Bytes::from_owner(SharedMemory(texts.values().clone()));
     let offsets = texts.value_offsets().to_vec();
@@ -65,7 +65,7 @@ pub(crate) fn shared_texts(texts: &StringArray) -> impl Iterator<Item = Bytes> {
     })
 }
 
-/// Memory of a column as plain bytes.
+/// An Arrow buffer viewed as plain bytes.
 struct SharedMemory(Buffer);
 
 impl AsRef<[u8]> for SharedMemory {
@@ -74,8 +74,8 @@ impl AsRef<[u8]> for SharedMemory {
     }
 }
 
-/// The value of a row, unless it is null.
-pub(crate) fn at<T: ArrowPrimitiveType>(
+/// Returns the value of a row, or `None` if it is null.
+pub(crate) fn value_at<T: ArrowPrimitiveType>(
     array: &PrimitiveArray<T>,
     row: usize,
 ) -> Option<T::Native> {

@@ -1,4 +1,4 @@
-//! The table `events`: a stored event becomes a row, and a row an event again.
+//! The table `events`, with conversion between stored events and rows.
 
 pub(crate) mod columns;
 pub(crate) mod rows;

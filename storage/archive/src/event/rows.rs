@@ -1,4 +1,4 @@
-//! Rows of the table `events`, to be turned into stored events again.
+//! Decoded columns of the table `events`, from which stored events are rebuilt.
 
 use arrow_array::{
     Array, FixedSizeBinaryArray, Int64Array, MapArray, RecordBatch, UInt8Array, UInt32Array,
@@ -9,16 +9,16 @@ use arrow_array::{
 use bytes::Bytes;
 
 use super::{
-    columns::{Texts, at, primitive, shared_texts, u32s, u64s},
+    columns::{DictionaryColumn, value_at, primitive, shared_texts, u32s, u64s},
     verdict,
 };
-use crate::table::{ACQUISITION_COLUMNS, CLIENT_COLUMNS, PLACE_COLUMNS, TextOf};
+use crate::table::{ACQUISITION_COLUMNS, CLIENT_COLUMNS, GEO_COLUMNS, TextField};
 
 /// The columns of one batch.
 #[derive(Debug)]
 pub(crate) struct EventRows {
     pub(crate) sites: UInt64Array,
-    pub(crate) stamps: Int64Array,
+    pub(crate) leader_times: Int64Array,
     pub(crate) indexes: UInt64Array,
     pub(crate) slices: UInt32Array,
     pub(crate) offsets: UInt32Array,
@@ -40,33 +40,33 @@ pub(crate) struct EventRows {
     pub(crate) clients: [SharedTexts; 8],
     pub(crate) places: [SharedTexts; 3],
     pub(crate) acquisitions: [SharedTexts; 9],
-    verdicts: Texts,
-    drop_reasons: Texts,
-    stored_drop_reasons: Texts,
+    verdicts: DictionaryColumn,
+    drop_reasons: DictionaryColumn,
+    stored_drop_reasons: DictionaryColumn,
     properties: Properties,
 }
 
 /// A dictionary column whose values are shared bytes.
 #[derive(Debug)]
 pub(crate) struct SharedTexts {
-    column: Texts,
+    column: DictionaryColumn,
     values: Vec<Bytes>,
 }
 
 #[derive(Debug)]
 struct Properties {
     map: MapArray,
-    /// Of all rows, one after the other; a value is none when it is null.
+    /// The pairs of all rows, concatenated. A null value is `None`.
     pairs: Vec<(Bytes, Option<Bytes>)>,
 }
 
 impl EventRows {
-    /// None when the batch is not of this table.
-    pub(crate) fn of(batch: &RecordBatch) -> Option<Self> {
+    /// Returns `None` if the batch lacks the columns of this table.
+    pub(crate) fn from_batch(batch: &RecordBatch) -> Option<Self> {
         let map = batch.column_by_name("props")?.as_map_opt()?;
         Some(Self {
             sites: u64s(batch, "site")?.clone(),
-            stamps: primitive::<Int64Type>(batch, "stamp_ms")?.clone(),
+            leader_times: primitive::<Int64Type>(batch, "stamp_ms")?.clone(),
             indexes: u64s(batch, "log_index")?.clone(),
             slices: u32s(batch, "slice")?.clone(),
             offsets: u32s(batch, "slice_offset")?.clone(),
@@ -83,18 +83,18 @@ impl EventRows {
             engaged_ms: u32s(batch, "engaged_ms")?.clone(),
             revenues: primitive::<Int64Type>(batch, "revenue_micros")?.clone(),
             import_lines: u64s(batch, "import_line")?.clone(),
-            names: SharedTexts::of(batch, "name")?,
-            pages: SharedTexts::of(batch, "page")?,
-            hostnames: SharedTexts::of(batch, "hostname")?,
-            currencies: SharedTexts::of(batch, "currency")?,
-            user_ids: SharedTexts::of(batch, "user_id")?,
-            clients: shared(batch, CLIENT_COLUMNS)?,
-            places: shared(batch, PLACE_COLUMNS)?,
-            acquisitions: shared(batch, ACQUISITION_COLUMNS)?,
-            verdicts: Texts::of(batch, "verdict")?,
-            drop_reasons: Texts::of(batch, "drop_reason")?,
-            stored_drop_reasons: Texts::of(batch, "stored_drop_reason")?,
-            properties: Properties::of(map)?,
+            names: SharedTexts::from_batch(batch, "name")?,
+            pages: SharedTexts::from_batch(batch, "page")?,
+            hostnames: SharedTexts::from_batch(batch, "hostname")?,
+            currencies: SharedTexts::from_batch(batch, "currency")?,
+            user_ids: SharedTexts::from_batch(batch, "user_id")?,
+            clients: shared_columns(batch, CLIENT_COLUMNS)?,
+            places: shared_columns(batch, GEO_COLUMNS)?,
+            acquisitions: shared_columns(batch, ACQUISITION_COLUMNS)?,
+            verdicts: DictionaryColumn::from_batch(batch, "verdict")?,
+            drop_reasons: DictionaryColumn::from_batch(batch, "drop_reason")?,
+            stored_drop_reasons: DictionaryColumn::from_batch(batch, "stored_drop_reason")?,
+            properties: Properties::from_map(map)?,
         })
     }
 
@@ -102,20 +102,20 @@ impl EventRows {
         self.sites.len()
     }
 
-    /// The code of the verdict; none when its words are not ours.
+    /// Returns the verdict code, or `None` if the stored names are unknown.
     pub(crate) fn code(&self, row: usize) -> Option<u8> {
-        verdict::from_words(self.verdicts.get(row)?, self.drop_reasons.get(row))
+        verdict::from_names(self.verdicts.get(row)?, self.drop_reasons.get(row))
     }
 
-    /// The code of the reason for which the pipeline dropped the event, 0 for none; none when the word is not ours.
+    /// Returns the code of the pipeline's drop reason (0 if not dropped), or `None` if the stored name is unknown.
     pub(crate) fn stored_drop(&self, row: usize) -> Option<u32> {
         match self.stored_drop_reasons.get(row) {
             None => Some(0),
-            Some(word) => verdict::reason_code(word),
+            Some(name) => verdict::reason_code(name),
         }
     }
 
-    /// Keys and values; a value is none when key or value pointed nowhere.
+    /// Returns a row's properties. A value is `None` if the original key or value index was invalid.
     pub(crate) fn properties(
         &self,
         row: usize,
@@ -123,13 +123,13 @@ impl EventRows {
         let Properties { map, pairs } = &self.properties;
         let offsets = map.value_offsets();
         let end = |row: usize| offsets.get(row).map_or(0, |offset| *offset as usize);
-        let of_row = pairs.get(end(row)..end(row + 1)).unwrap_or_default();
-        of_row.iter().cloned()
+        let row_pairs = pairs.get(end(row)..end(row + 1)).unwrap_or_default();
+        row_pairs.iter().cloned()
     }
 }
 
 impl Properties {
-    fn of(map: &MapArray) -> Option<Self> {
+    fn from_map(map: &MapArray) -> Option<Self> {
         let keys = map.keys().as_string_opt::<i32>()?;
         let values = map.values().as_string_opt::<i32>()?;
         let pairs = shared_texts(keys)
@@ -145,13 +145,13 @@ impl Properties {
 }
 
 impl SharedTexts {
-    fn of(batch: &RecordBatch, name: &str) -> Option<Self> {
-        let column = Texts::of(batch, name)?;
+    fn from_batch(batch: &RecordBatch, name: &str) -> Option<Self> {
+        let column = DictionaryColumn::from_batch(batch, name)?;
         let values = shared_texts(column.values()).collect();
         Some(Self { column, values })
     }
 
-    /// The row's position among the values; `u32::MAX` when it is null.
+    /// Returns the row's index in the dictionary, or `u32::MAX` if it is null.
     pub(crate) fn key(&self, row: usize) -> u32 {
         self.column.key(row).map_or(u32::MAX, |key| key as u32)
     }
@@ -160,27 +160,27 @@ impl SharedTexts {
         self.values.get(self.column.key(row)?)
     }
 
-    /// The row's text; empty when it is null.
+    /// Returns the row's text, which is empty if it is null.
     pub(crate) fn text(&self, row: usize) -> Bytes {
         self.get(row).cloned().unwrap_or_default()
     }
 }
 
-fn shared<T, const N: usize>(
+fn shared_columns<T, const N: usize>(
     batch: &RecordBatch,
-    columns: [TextOf<T>; N],
+    columns: [TextField<T>; N],
 ) -> Option<[SharedTexts; N]> {
     let columns: Option<Vec<SharedTexts>> = columns
         .iter()
-        .map(|(name, _)| SharedTexts::of(batch, name))
+        .map(|(name, _)| SharedTexts::from_batch(batch, name))
         .collect();
     columns?.try_into().ok()
 }
 
-/// The value of a row, or 0 when it is null.
+/// Returns the value of a row, or 0 if it is null.
 pub(crate) fn or_zero<T: arrow_array::ArrowPrimitiveType>(
     array: &arrow_array::PrimitiveArray<T>,
     row: usize,
 ) -> T::Native {
-    at(array, row).unwrap_or_default()
+    value_at(array, row).unwrap_or_default()
 }

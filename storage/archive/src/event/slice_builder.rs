@@ -1,4 +1,4 @@
-//! From rows back to the slice of a batch that they were.
+//! Reconstruction of a batch's slice from rows.
 
 use std::hash::Hash;
 
@@ -9,26 +9,26 @@ use ringtail_proto::stored::{
 };
 
 use super::{
-    columns::at,
+    columns::value_at,
     rows::{EventRows, SharedTexts, or_zero},
 };
 
-/// A position that names nothing, as it was in the event.
-const NOWHERE: u32 = u32::MAX;
+/// An invalid table index, which reproduces an invalid index in the original event.
+const INVALID_INDEX: u32 = u32::MAX;
 
-/// Collects the events of one slice after the other; attribute groups stand once in a slice.
+/// Collects the events of one slice at a time. Each attribute group is stored once per slice.
 #[derive(Default)]
 pub(crate) struct SliceBuilder {
     batch: EventBatch,
     events: Vec<StoredEvent>,
     lines: Vec<u64>,
-    known: Known,
+    indexes: TableIndexes,
 }
 
-/// Where values stand in the batch. They are known by the number of their batch of rows and their keys in its
-/// dictionaries: no text is compared.
+/// The indexes of values in the batch's tables, keyed by record batch number and dictionary keys so that no text is
+/// compared.
 #[derive(Default)]
-struct Known {
+struct TableIndexes {
     texts: HashMap<(usize, TextColumn, u32), u32>,
     properties: HashMap<Bytes, u32>,
     clients: HashMap<(usize, [u32; 8]), u32>,
@@ -45,10 +45,10 @@ enum TextColumn {
 }
 
 impl SliceBuilder {
-    /// Adds the event of a row; none when the row is not what we write.
+    /// Adds the event of a row. Returns `None` if the row is invalid.
     pub(crate) fn push(&mut self, rows: &EventRows, number: usize, row: usize) -> Option<()> {
         let id = u128::from_be_bytes(rows.ids.value(row).try_into().ok()?);
-        self.lines.extend(at(&rows.import_lines, row));
+        self.lines.extend(value_at(&rows.import_lines, row));
         let event = StoredEvent {
             id_high: (id >> 64) as u64,
             id_low: id as u64,
@@ -62,15 +62,15 @@ impl SliceBuilder {
             place: self.place(rows, number, row),
             acquisition: self.acquisition(rows, number, row),
             flags: rows.flags.value(row),
-            scroll_depth_plus_one: at(&rows.scroll_depths, row)
+            scroll_depth_plus_one: value_at(&rows.scroll_depths, row)
                 .map_or(0, |depth| depth.saturating_add(1)),
             engaged_ms: rows.engaged_ms.value(row),
             properties: self.properties(rows, row),
-            revenue: at(&rows.revenues, row).map(|amount_micros| Revenue {
+            revenue: value_at(&rows.revenues, row).map(|amount_micros| Revenue {
                 amount_micros,
                 currency: rows.currencies.text(row),
             }),
-            // Nowhere plus one is none.
+            // `INVALID_INDEX` plus one wraps to 0, which means no user id.
             user_id_plus_one: self
                 .text(TextColumn::User, &rows.user_ids, number, row)
                 .wrapping_add(1),
@@ -80,11 +80,11 @@ impl SliceBuilder {
         Some(())
     }
 
-    /// The batch with its one slice; the mark of an import is completed with the lines of the events. The next slice
-    /// begins empty.
+    /// Returns the batch with its single slice and resets the builder. The lines of an import mark are restored from
+    /// the events.
     pub(crate) fn finish(&mut self, site: u64, without_events: Option<SiteEvents>) -> EventBatch {
         let mut import = without_events.and_then(|slice| slice.import);
-        // A mark with lines of its own had others than its events when it was sealed.
+        // A mark that still has lines did not match its events when it was archived.
         if let Some(mark) = &mut import
             && mark.lines.is_empty()
         {
@@ -93,7 +93,7 @@ impl SliceBuilder {
             mark.lines = lines.map(|line| line.wrapping_sub(first) as u32).collect();
         }
         self.lines.clear();
-        self.known.clear();
+        self.indexes.clear();
         let mut batch = std::mem::take(&mut self.batch);
         batch.sites.push(SiteEvents {
             site,
@@ -105,32 +105,32 @@ impl SliceBuilder {
 
     fn text(&mut self, column: TextColumn, texts: &SharedTexts, number: usize, row: usize) -> u32 {
         let Some(text) = texts.get(row) else {
-            return NOWHERE;
+            return INVALID_INDEX;
         };
         let key = (number, column, texts.key(row));
-        known_or(&mut self.known.texts, key, &mut self.batch.texts, || {
+        index_or_insert(&mut self.indexes.texts, key, &mut self.batch.texts, || {
             text.clone()
         })
     }
 
     fn properties(&mut self, rows: &EventRows, row: usize) -> Vec<Property> {
-        let (known, texts) = (&mut self.known.properties, &mut self.batch.texts);
-        let mut position = |text: Bytes| known_or(known, text.clone(), texts, || text);
+        let (indexes, texts) = (&mut self.indexes.properties, &mut self.batch.texts);
+        let mut position = |text: Bytes| index_or_insert(indexes, text.clone(), texts, || text);
         rows.properties(row)
             .map(|(key, value)| Property {
                 key: position(key),
-                value: value.map_or(NOWHERE, &mut position),
+                value: value.map_or(INVALID_INDEX, &mut position),
             })
             .collect()
     }
 
     fn client(&mut self, rows: &EventRows, number: usize, row: usize) -> u32 {
         let keys = rows.clients.each_ref().map(|column| column.key(row));
-        if keys.contains(&NOWHERE) {
-            return NOWHERE;
+        if keys.contains(&INVALID_INDEX) {
+            return INVALID_INDEX;
         }
         let clients = &mut self.batch.clients;
-        known_or(&mut self.known.clients, (number, keys), clients, || {
+        index_or_insert(&mut self.indexes.clients, (number, keys), clients, || {
             let [
                 browser,
                 browser_version,
@@ -156,11 +156,11 @@ impl SliceBuilder {
 
     fn place(&mut self, rows: &EventRows, number: usize, row: usize) -> u32 {
         let keys = rows.places.each_ref().map(|column| column.key(row));
-        if keys.contains(&NOWHERE) {
-            return NOWHERE;
+        if keys.contains(&INVALID_INDEX) {
+            return INVALID_INDEX;
         }
         let places = &mut self.batch.places;
-        known_or(&mut self.known.places, (number, keys), places, || {
+        index_or_insert(&mut self.indexes.places, (number, keys), places, || {
             let [country, region, city] = rows.places.each_ref().map(|column| column.text(row));
             Place {
                 country,
@@ -172,11 +172,11 @@ impl SliceBuilder {
 
     fn acquisition(&mut self, rows: &EventRows, number: usize, row: usize) -> u32 {
         let keys = rows.acquisitions.each_ref().map(|column| column.key(row));
-        if keys.contains(&NOWHERE) {
-            return NOWHERE;
+        if keys.contains(&INVALID_INDEX) {
+            return INVALID_INDEX;
         }
-        let (known, table) = (&mut self.known.acquisitions, &mut self.batch.acquisitions);
-        known_or(known, (number, keys), table, || {
+        let (indexes, table) = (&mut self.indexes.acquisitions, &mut self.batch.acquisitions);
+        index_or_insert(indexes, (number, keys), table, || {
             let [
                 referrer,
                 source,
@@ -203,8 +203,8 @@ impl SliceBuilder {
     }
 }
 
-impl Known {
-    /// Forgets everything and keeps the room.
+impl TableIndexes {
+    /// Clears the maps but keeps their capacity.
     fn clear(&mut self) {
         self.texts.clear();
         self.properties.clear();
@@ -214,14 +214,14 @@ impl Known {
     }
 }
 
-/// Where a value stands in a table; it is added when it is new.
-fn known_or<K: Eq + Hash, T>(
-    known: &mut HashMap<K, u32>,
+/// Returns the index of a value in a table, adding the value if it is new.
+fn index_or_insert<K: Eq + Hash, T>(
+    indexes: &mut HashMap<K, u32>,
     key: K,
     table: &mut Vec<T>,
     value: impl FnOnce() -> T,
 ) -> u32 {
-    *known.entry(key).or_insert_with(|| {
+    *indexes.entry(key).or_insert_with(|| {
         table.push(value());
         table.len() as u32 - 1
     })

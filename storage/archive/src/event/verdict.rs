@@ -1,13 +1,14 @@
-//! Verdicts and drop reasons as the words of their columns; codes of newer versions stay numbers and come back as such.
+//! The names of verdicts and drop reasons in their columns. Unknown codes from newer versions are stored as numbers and
+//! round-trip.
 
 use bytes::Bytes;
 use ringtail_proto::{DropReason, Verdict};
 
-/// The code of a verdict that drops for no reason: reasons are added to it.
+/// The base code of dropped verdicts, to which the reason's code is added.
 const DROPPED: u8 = 16;
 
-/// A verdict's code as (verdict, drop reason).
-pub(crate) fn to_words(code: u8) -> (Bytes, Option<Bytes>) {
+/// Returns the verdict name and drop reason name of a verdict code.
+pub(crate) fn to_names(code: u8) -> (Bytes, Option<Bytes>) {
     let verdict = match Verdict::from_code(code) {
         Some(Verdict::Accepted) => "accepted",
         Some(Verdict::Late) => "late",
@@ -18,44 +19,44 @@ pub(crate) fn to_words(code: u8) -> (Bytes, Option<Bytes>) {
     };
     let reason = code
         .checked_sub(DROPPED)
-        .map(|code| reason_word(u32::from(code)));
+        .map(|code| reason_name(u32::from(code)));
     (Bytes::from_static(verdict.as_bytes()), reason)
 }
 
-/// The code of (verdict, drop reason); none when the words are not ours.
-pub(crate) fn from_words(verdict: &str, reason: Option<&str>) -> Option<u8> {
+/// Returns the code for a verdict name and drop reason name, or `None` if they are unknown.
+pub(crate) fn from_names(verdict: &str, reason: Option<&str>) -> Option<u8> {
     match verdict {
         "accepted" => Some(Verdict::Accepted.code()),
         "late" => Some(Verdict::Late.code()),
         "duplicate" => Some(Verdict::Duplicate.code()),
         "dropped" => DROPPED.checked_add(u8::try_from(reason_code(reason?)?).ok()?),
-        other => u8::try_from(named_code(other)?).ok(),
+        other => u8::try_from(parse_code_name(other)?).ok(),
     }
 }
 
-/// The word for a reason's code.
-pub(crate) fn reason_word(code: u32) -> Bytes {
+/// Returns the name of a reason code.
+pub(crate) fn reason_name(code: u32) -> Bytes {
     match u8::try_from(code).ok().and_then(DropReason::from_code) {
         Some(reason) => Bytes::from_static(reason.name().as_bytes()),
         None => code_name(code),
     }
 }
 
-/// The code for a reason's word.
-pub(crate) fn reason_code(word: &str) -> Option<u32> {
+/// Returns the code of a reason name.
+pub(crate) fn reason_code(name: &str) -> Option<u32> {
     DropReason::ALL
         .iter()
-        .find(|reason| reason.name() == word)
+        .find(|reason| reason.name() == name)
         .map(|reason| u32::from(reason.code()))
-        .or_else(|| named_code(word))
+        .or_else(|| parse_code_name(name))
 }
 
 fn code_name(code: u32) -> Bytes {
     format!("code_{code}").into()
 }
 
-fn named_code(word: &str) -> Option<u32> {
-    word.strip_prefix("code_")?.parse().ok()
+fn parse_code_name(name: &str) -> Option<u32> {
+    name.strip_prefix("code_")?.parse().ok()
 }
 
 #[cfg(test)]
@@ -63,25 +64,25 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_code_survives_its_words() {
+    fn every_code_round_trips_through_its_names() {
         for code in 0..=u8::MAX {
-            let (verdict, reason) = to_words(code);
-            let text = |bytes: &Bytes| String::from_utf8(bytes.to_vec()).expect("words are text");
+            let (verdict, reason) = to_names(code);
+            let text = |bytes: &Bytes| String::from_utf8(bytes.to_vec()).expect("names are UTF-8");
             let reason = reason.as_ref().map(text);
             assert_eq!(
-                from_words(&text(&verdict), reason.as_deref()),
+                from_names(&text(&verdict), reason.as_deref()),
                 Some(code),
                 "{verdict:?} {reason:?}"
             );
         }
-        assert_eq!(from_words("accepted?", None), None);
-        assert_eq!(from_words("dropped", None), None);
+        assert_eq!(from_names("accepted?", None), None);
+        assert_eq!(from_names("dropped", None), None);
     }
 
     #[test]
-    fn a_reason_is_the_word_that_answers_and_metrics_use() {
+    fn reason_names_match_those_in_responses_and_metrics() {
         assert_eq!(
-            to_words(Verdict::Dropped(DropReason::Bot).code()),
+            to_names(Verdict::Dropped(DropReason::Bot).code()),
             ("dropped".into(), Some("bot".into()))
         );
     }

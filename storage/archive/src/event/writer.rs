@@ -1,4 +1,4 @@
-//! Stored events as columns.
+//! Conversion of stored events to columns.
 
 use std::sync::Arc;
 
@@ -18,13 +18,13 @@ use super::verdict;
 use crate::{
     error::ArchiveError,
     intern::Interned,
-    seal::EntryHead,
-    table::{ACQUISITION_COLUMNS, CLIENT_COLUMNS, PLACE_COLUMNS, SortKey, Table},
+    builder::EntryHead,
+    table::{ACQUISITION_COLUMNS, CLIENT_COLUMNS, GEO_COLUMNS, SortKey, TableKind},
 };
 
-/// A client's time further ahead of the stamp does not count; the stamp does.
+/// A client time further ahead of the leader timestamp than this is replaced by the leader timestamp.
 const AHEAD_MS_MAX: i64 = 60_000;
-/// The verdict on events of somebody who was erased before they came.
+/// The verdict for events of a visitor who was erased before they arrived.
 const ERASED: u8 = Verdict::Dropped(DropReason::Erased).code();
 
 /// Collects events in any order.
@@ -32,7 +32,7 @@ const ERASED: u8 = Verdict::Dropped(DropReason::Erased).code();
 pub(crate) struct EventWriter {
     keys: Vec<SortKey>,
     client_times: Vec<Option<i64>>,
-    stamps: Vec<i64>,
+    leader_times: Vec<i64>,
     verdicts: Interned<Bytes>,
     drop_reasons: Interned<Bytes>,
     stored_drop_reasons: Interned<Bytes>,
@@ -55,13 +55,13 @@ pub(crate) struct EventWriter {
     properties: Properties,
     import_sources: Interned<Bytes>,
     import_lines: Vec<Option<u64>>,
-    shared: Shared,
+    batch_positions: BatchPositions,
 }
 
-/// Where the values of one batch stand: the slices of an entry share their batch's tables.
+/// The interned positions of one batch's table values. All slices of an entry share these tables.
 #[derive(Default)]
-struct Shared {
-    /// The entry, and the address of its batch: an entry that is read a second time has the same tables.
+struct BatchPositions {
+    /// The entry's index and the address of its batch. An entry that is read again has the same tables.
     batch: (u64, usize),
     names: Vec<u32>,
     pages: Vec<u32>,
@@ -71,16 +71,16 @@ struct Shared {
     acquisitions: Vec<u32>,
 }
 
-/// Keys and values of all rows, one after the other.
+/// The keys and values of all rows, concatenated.
 #[derive(Default)]
 struct Properties {
-    /// Where each row's begin; the next row's beginning is its end.
+    /// The offset of each row's first pair. A row ends where the next one starts.
     starts: Vec<usize>,
     pairs: Vec<(Bytes, Option<Bytes>)>,
 }
 
 impl EventWriter {
-    /// Adds the events of one slice; there is one code for each.
+    /// Adds the events of one slice. `codes` has one verdict code per event.
     pub(crate) fn push_slice(
         &mut self,
         entry: EntryHead,
@@ -90,10 +90,10 @@ impl EventWriter {
         codes: &[u8],
     ) {
         let batch_now = (entry.index.0, std::ptr::from_ref(batch).addr());
-        if self.shared.batch != batch_now {
-            self.shared = Shared {
+        if self.batch_positions.batch != batch_now {
+            self.batch_positions = BatchPositions {
                 batch: batch_now,
-                ..Shared::default()
+                ..BatchPositions::default()
             };
         }
         let lines = events
@@ -101,15 +101,15 @@ impl EventWriter {
             .as_ref()
             .filter(|mark| mark.lines.len() == events.events.len());
         for (offset, (event, code)) in events.events.iter().zip(codes).enumerate() {
-            // Who is erased has no rows; the offsets of the others stay.
+            // Erased events get no rows, and the other events keep their offsets.
             if *code == ERASED {
                 continue;
             }
-            let time_ms = counted_time_ms(event, entry.stamp.0);
+            let time_ms = counted_time_ms(event, entry.leader_time.0);
             let offset = offset as u32;
             self.keys
                 .push((events.site, time_ms, entry.index.0, slice, offset));
-            self.stamps.push(entry.stamp.0);
+            self.leader_times.push(entry.leader_time.0);
             self.rule_versions.push(entry.version);
             self.push_verdict(event, *code);
             self.push_event(event, batch);
@@ -123,10 +123,10 @@ impl EventWriter {
     }
 
     fn push_verdict(&mut self, event: &StoredEvent, code: u8) {
-        let (word, reason) = verdict::to_words(code);
-        self.verdicts.push(Some(&word));
+        let (name, reason) = verdict::to_names(code);
+        self.verdicts.push(Some(&name));
         self.drop_reasons.push(reason.as_ref());
-        let stored = (event.dropped != 0).then(|| verdict::reason_word(event.dropped));
+        let stored = (event.dropped != 0).then(|| verdict::reason_name(event.dropped));
         self.stored_drop_reasons.push(stored.as_ref());
     }
 
@@ -139,17 +139,17 @@ impl EventWriter {
         self.visitors.push(event.visitor);
         self.visitors_previous
             .push((event.visitor_previous != 0).then_some(event.visitor_previous));
-        let (texts, shared) = (&batch.texts, &mut self.shared);
-        self.names.push_shared(&mut shared.names, texts, event.name);
-        self.pages.push_shared(&mut shared.pages, texts, event.page);
+        let (texts, positions) = (&batch.texts, &mut self.batch_positions);
+        self.names.push_shared(&mut positions.names, texts, event.name);
+        self.pages.push_shared(&mut positions.pages, texts, event.page);
         self.hostnames
-            .push_shared(&mut shared.hostnames, texts, event.hostname);
+            .push_shared(&mut positions.hostnames, texts, event.hostname);
         self.clients
-            .push_shared(&mut shared.clients, &batch.clients, event.client);
+            .push_shared(&mut positions.clients, &batch.clients, event.client);
         self.places
-            .push_shared(&mut shared.places, &batch.places, event.place);
+            .push_shared(&mut positions.places, &batch.places, event.place);
         self.acquisitions.push_shared(
-            &mut shared.acquisitions,
+            &mut positions.acquisitions,
             &batch.acquisitions,
             event.acquisition,
         );
@@ -167,13 +167,13 @@ impl EventWriter {
         self.properties.starts.push(self.properties.pairs.len());
         for property in &event.properties {
             let key = text(property.key).cloned();
-            // A key that points nowhere makes the event as broken as a value that does.
+            // An invalid key index is recorded in the same way as an invalid value index.
             let value = key.as_ref().and_then(|_| text(property.value).cloned());
             self.properties.pairs.push((key.unwrap_or_default(), value));
         }
     }
 
-    /// The rows in the order of their keys.
+    /// Returns the rows sorted by key.
     pub(crate) fn finish(self) -> Result<RecordBatch, ArchiveError> {
         let mut order: Vec<u32> = (0..self.keys.len() as u32).collect();
         order.sort_unstable_by_key(|row| self.keys.get(*row as usize));
@@ -188,7 +188,7 @@ impl EventWriter {
             required::<UInt64Type>(keys.iter().map(|key| key.0)),
             required::<Int64Type>(keys.iter().map(|key| key.1)),
             optional::<Int64Type>(in_order(&self.client_times, order)),
-            required::<Int64Type>(in_order(&self.stamps, order)),
+            required::<Int64Type>(in_order(&self.leader_times, order)),
             required::<UInt64Type>(keys.iter().map(|key| key.2)),
             required::<UInt32Type>(keys.iter().map(|key| key.3)),
             required::<UInt32Type>(keys.iter().map(|key| key.4)),
@@ -206,7 +206,7 @@ impl EventWriter {
         for (_, text) in CLIENT_COLUMNS {
             columns.push(Arc::new(self.clients.column(order, text)));
         }
-        for (_, text) in PLACE_COLUMNS {
+        for (_, text) in GEO_COLUMNS {
             columns.push(Arc::new(self.places.column(order, text)));
         }
         for (_, text) in ACQUISITION_COLUMNS {
@@ -224,7 +224,7 @@ impl EventWriter {
             Arc::new(self.import_sources.text_column(order)),
             optional::<UInt64Type>(in_order(&self.import_lines, order)),
         ]);
-        RecordBatch::try_new(Table::Events.schema(), columns).map_err(ArchiveError::encode)
+        RecordBatch::try_new(TableKind::Events.schema(), columns).map_err(ArchiveError::encode)
     }
 }
 
@@ -252,11 +252,11 @@ impl Properties {
     }
 }
 
-/// The time by which reports count the event, as far as its archive row is concerned: what apply made of it is the verdict.
-fn counted_time_ms(event: &StoredEvent, stamp_ms: i64) -> i64 {
+/// Returns the time of the event's archive row, which is the time that reports use if the verdict accepts the event.
+fn counted_time_ms(event: &StoredEvent, leader_time_ms: i64) -> i64 {
     match event.time_ms {
-        0 => stamp_ms,
-        time_ms if time_ms > stamp_ms.saturating_add(AHEAD_MS_MAX) => stamp_ms,
+        0 => leader_time_ms,
+        time_ms if time_ms > leader_time_ms.saturating_add(AHEAD_MS_MAX) => leader_time_ms,
         time_ms => time_ms,
     }
 }

@@ -1,4 +1,4 @@
-//! DuckDB, which knows nothing of us, finds in the files what was written.
+//! A test that DuckDB, as an independent reader, finds the written data in the files.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -6,7 +6,7 @@ use std::{
     process::Command,
 };
 
-use ringtail_archive::{Archive, ArchiveOptions, Location, SealBuilder, Table, VisitRow, merge};
+use ringtail_archive::{Archive, ArchiveOptions, StoreLocation, ArchiveBuilder, TableKind, VisitRow, merge};
 use ringtail_proto::{
     Generation, GroupId, HourStart, LogIndex, SiteId, UnixMillis, VisitAttributes, VisitPart,
     VisitTotals, VisitorId,
@@ -14,11 +14,11 @@ use ringtail_proto::{
 };
 use serde_json::{Value, json};
 
-use crate::common::log::{Entry, LogMaker, NOON_MS, add};
+use crate::common::log::{TestEntry, LogGenerator, NOON_MS, add};
 
 const SITES: u64 = 3;
 
-/// What one site's events sum up to.
+/// The totals of one site's events.
 #[derive(Default)]
 struct Sums {
     events: u64,
@@ -32,11 +32,11 @@ struct Sums {
     client_times: u64,
 }
 
-fn events(log: &[Entry]) -> impl Iterator<Item = (i64, &EventBatch, u64, &StoredEvent, u8)> {
+fn events(log: &[TestEntry]) -> impl Iterator<Item = (i64, &EventBatch, u64, &StoredEvent, u8)> {
     log.iter().flat_map(|entry| {
         let (head, batch, codes) = match entry {
-            Entry::Events { head, batch, codes } => (head, batch, codes),
-            Entry::Command { .. } => return Vec::new(),
+            TestEntry::Events { head, batch, codes } => (head, batch, codes),
+            TestEntry::Command { .. } => return Vec::new(),
         };
         let slices = batch.sites.iter().zip(codes);
         slices
@@ -45,15 +45,15 @@ fn events(log: &[Entry]) -> impl Iterator<Item = (i64, &EventBatch, u64, &Stored
                     .events
                     .iter()
                     .zip(codes)
-                    .map(|(event, code)| (head.stamp.0, batch, slice.site, event, *code))
+                    .map(|(event, code)| (head.leader_time.0, batch, slice.site, event, *code))
             })
             .collect()
     })
 }
 
-fn by_site(log: &[Entry]) -> Value {
+fn by_site(log: &[TestEntry]) -> Value {
     let mut sites: BTreeMap<u64, Sums> = BTreeMap::new();
-    for (stamp_ms, batch, site, event, code) in events(log) {
+    for (leader_time_ms, batch, site, event, code) in events(log) {
         let sums = sites.entry(site).or_default();
         sums.events += 1;
         sums.accepted += u64::from(code == 0);
@@ -67,8 +67,8 @@ fn by_site(log: &[Entry]) -> Value {
         sums.users += u64::from(user.is_some_and(|user| (user as usize) < batch.texts.len()));
         sums.client_times += u64::from(event.time_ms != 0);
         sums.times.push(match event.time_ms {
-            0 => stamp_ms,
-            time_ms if time_ms > stamp_ms + 60_000 => stamp_ms,
+            0 => leader_time_ms,
+            time_ms if time_ms > leader_time_ms + 60_000 => leader_time_ms,
             time_ms => time_ms,
         });
     }
@@ -92,7 +92,7 @@ fn by_site(log: &[Entry]) -> Value {
         .collect()
 }
 
-fn by_page(log: &[Entry]) -> Value {
+fn by_page(log: &[TestEntry]) -> Value {
     let mut pages: BTreeMap<Option<String>, u64> = BTreeMap::new();
     for (_, batch, _, event, _) in events(log) {
         let page = batch.texts.get(event.page as usize);
@@ -105,7 +105,7 @@ fn by_page(log: &[Entry]) -> Value {
         .collect()
 }
 
-fn first_ids(log: &[Entry]) -> Value {
+fn first_ids(log: &[TestEntry]) -> Value {
     let mut ids: Vec<String> = events(log)
         .map(|(_, _, _, event, _)| format!("{:016x}{:016x}", event.id_high, event.id_low))
         .collect();
@@ -113,11 +113,11 @@ fn first_ids(log: &[Entry]) -> Value {
     ids.iter().take(3).map(|id| json!([id])).collect()
 }
 
-fn changes(log: &[Entry]) -> Value {
+fn changes(log: &[TestEntry]) -> Value {
     let mut kinds: BTreeMap<&str, u64> = BTreeMap::new();
     for entry in log {
         match entry {
-            Entry::Command { command, .. } => {
+            TestEntry::Command { command, .. } => {
                 let kind = match command.change {
                     Some(Change::Settings(_)) => "settings",
                     Some(Change::ImportFinished(_)) => "import_finished",
@@ -125,7 +125,7 @@ fn changes(log: &[Entry]) -> Value {
                 };
                 *kinds.entry(kind).or_default() += 1;
             }
-            Entry::Events { batch, .. } => {
+            TestEntry::Events { batch, .. } => {
                 let is_kept =
                     |slice: &&SiteEvents| slice.import.is_some() || slice.events.is_empty();
                 let kept = batch.sites.iter().filter(is_kept).count();
@@ -140,7 +140,7 @@ fn changes(log: &[Entry]) -> Value {
         .collect()
 }
 
-/// Of site 1: three visits at index 1, of which two are left at index 2. Of site 2: one, of which none is left.
+/// Site 1 has three visits at index 1 and two at index 2. Site 2 has one at index 1 and none at index 2.
 fn visits() -> Vec<VisitRow> {
     let part = |visitor| VisitPart {
         visitor: VisitorId(visitor),
@@ -173,19 +173,19 @@ fn visits() -> Vec<VisitRow> {
     ]
 }
 
-async fn write_archive(directory: &Path, log: &[Entry]) {
-    let options = ArchiveOptions::new(Location::Local(directory.into()));
+async fn write_archive(directory: &Path, log: &[TestEntry]) {
+    let options = ArchiveOptions::new(StoreLocation::Local(directory.into()));
     let archive = Archive::open(options, "ring").await.unwrap();
     let mut to_merge = Vec::new();
     for (number, part) in log.chunks(40).enumerate() {
-        let mut builder = SealBuilder::new(GroupId(7));
+        let mut builder = ArchiveBuilder::new(GroupId(7));
         add(&mut builder, part);
         if number == 0 {
             visits().into_iter().for_each(|row| builder.visit(row));
         }
         for built in builder.finish().unwrap() {
-            // Some objects are as they were sealed, others are merged.
-            if number >= 2 && built.object.table == Table::Events.to_stored() as i32 {
+            // Store some objects as they were built, and merge the others.
+            if number >= 2 && built.object.table == TableKind::Events.to_stored() as i32 {
                 to_merge.push((built.object, built.bytes));
             } else {
                 archive.put(&built).await.unwrap();
@@ -199,7 +199,7 @@ async fn write_archive(directory: &Path, log: &[Entry]) {
 #[tokio::test]
 async fn duckdb_finds_the_sums_that_were_written() {
     let directory = tempfile::tempdir().unwrap();
-    let log = LogMaker::new(2026, SITES).entries(300);
+    let log = LogGenerator::new(2026, SITES).entries(300);
     write_archive(directory.path(), &log).await;
     let script = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/duckdb/totals.py");
     let environment = concat!(env!("CARGO_TARGET_TMPDIR"), "/duckdb");

@@ -1,13 +1,13 @@
-//! Object stores fail in every way that they do: nothing that was acknowledged is lost, and nothing wrong is ever read.
+//! Tests with injected object store faults: no acknowledged data is lost, and no wrong data is returned.
 //!
-//! Time stands still while nobody works, so that an hour of waiting takes none.
+//! The tests use tokio's paused clock, so that waiting takes no real time.
 
 use std::{sync::Arc, time::Duration};
 
 use bytes::Bytes;
 use futures::TryStreamExt;
 use ringtail_archive::{
-    Archive, ArchiveError, ArchiveOptions, BuiltObject, Location, Replay, Selection,
+    Archive, ArchiveError, ArchiveOptions, BuiltObject, StoreLocation, Replay, ArchiveSelection,
 };
 use ringtail_proto::{LogIndex, SiteId, stored::ArchiveObject};
 use tokio::time::{Instant, sleep, timeout};
@@ -15,7 +15,7 @@ use tokio::time::{Instant, sleep, timeout};
 use crate::{
     common::{
         faults::{ALWAYS, Fault, FaultStore},
-        log::{Entry, LogMaker, PlainItem, items_of_site, plain_item, seal},
+        log::{TestEntry, LogGenerator, ResolvedItem, items_of_site, resolve_item, build_objects},
     },
     stores::large,
 };
@@ -23,9 +23,9 @@ use crate::{
 fn options() -> ArchiveOptions {
     ArchiveOptions {
         part_bytes_max: 1 << 10,
-        // Each read asks the store.
+        // Disable the cache, so that every read reaches the store.
         cached_bytes_max: 0,
-        ..ArchiveOptions::new(Location::parse("s3://memory").unwrap())
+        ..ArchiveOptions::new(StoreLocation::parse("s3://memory").unwrap())
     }
 }
 
@@ -34,9 +34,9 @@ async fn open(store: &FaultStore) -> Arc<Archive> {
     Arc::new(Archive::open_store(store, options(), "ring").await.unwrap())
 }
 
-fn sealed(seed: u64) -> (Vec<Entry>, Vec<BuiltObject>) {
-    let log = LogMaker::new(seed, 2).entries(50);
-    let built = log.chunks(10).flat_map(|part| seal(1, part)).collect();
+fn log_and_objects(seed: u64) -> (Vec<TestEntry>, Vec<BuiltObject>) {
+    let log = LogGenerator::new(seed, 2).entries(50);
+    let built = log.chunks(10).flat_map(|part| build_objects(1, part)).collect();
     (log, built)
 }
 
@@ -44,17 +44,17 @@ fn objects(built: &[BuiltObject]) -> Vec<ArchiveObject> {
     built.iter().map(|built| built.object.clone()).collect()
 }
 
-/// Items up to the first error, and the error.
+/// Returns the items up to the first error, and that error.
 async fn replay(
     archive: &Arc<Archive>,
     objects: &[ArchiveObject],
-) -> (Vec<PlainItem>, Option<ArchiveError>) {
-    let selection = Selection::of_site(SiteId(1), LogIndex(0)..=LogIndex(u64::MAX));
+) -> (Vec<ResolvedItem>, Option<ArchiveError>) {
+    let selection = ArchiveSelection::for_site(SiteId(1), LogIndex(0)..=LogIndex(u64::MAX));
     let mut replay = Replay::new(archive.clone(), objects, selection).unwrap();
     let mut items = Vec::new();
     loop {
         match replay.next().await {
-            Ok(Some(item)) => items.push(plain_item(&item)),
+            Ok(Some(item)) => items.push(resolve_item(&item)),
             Ok(None) => return (items, None),
             Err(error) => return (items, Some(error)),
         }
@@ -62,20 +62,20 @@ async fn replay(
 }
 
 #[tokio::test(start_paused = true)]
-async fn passing_faults_are_not_noticed() {
-    let passing = [
+async fn transient_faults_are_retried_transparently() {
+    let transient = [
         Fault::Unavailable,
         Fault::AnswerLost,
         Fault::Hang,
         Fault::HalfWritten,
         Fault::CutRead,
     ];
-    for fault in passing {
+    for fault in transient {
         let store = FaultStore::new();
-        // A name that was written by halves is an error for a person to look at, not one that passes.
+        // A truncated cluster file is a permanent error that needs an operator, so skip that fault while opening.
         store.set(fault, if fault == Fault::HalfWritten { 0 } else { 2 });
         let archive = open(&store).await;
-        let (log, built) = sealed(1);
+        let (log, built) = log_and_objects(1);
         for object in &built {
             store.set(fault, 3);
             archive.put(object).await.unwrap();
@@ -88,31 +88,31 @@ async fn passing_faults_are_not_noticed() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_store_that_stays_away_is_given_up_in_time() {
+async fn a_persistent_outage_fails_within_the_retry_limit() {
     for fault in [Fault::Unavailable, Fault::AnswerLost, Fault::HalfWritten] {
         let store = FaultStore::new();
         let archive = open(&store).await;
-        let (_, built) = sealed(2);
+        let (_, built) = log_and_objects(2);
         store.set(fault, ALWAYS);
         let began = Instant::now();
         // Small enough for one request.
         let small = built.iter().min_by_key(|built| built.bytes.len()).unwrap();
-        let whole = ArchiveOptions {
+        let single_part_options = ArchiveOptions {
             part_bytes_max: 1 << 20,
             ..options()
         };
-        let archive_of_wholes = {
+        let single_part_archive = {
             store.set(fault, 0);
-            let archive = Archive::open_store(Arc::new(store.clone()), whole, "ring").await;
+            let archive = Archive::open_store(Arc::new(store.clone()), single_part_options, "ring").await;
             store.set(fault, ALWAYS);
             archive.unwrap()
         };
-        let error = archive_of_wholes.put(small).await.unwrap_err();
+        let error = single_part_archive.put(small).await.unwrap_err();
         assert!(matches!(error, ArchiveError::Unavailable { .. }), "{error}");
         let waited_ms = began.elapsed().as_millis() as u64;
         assert!(waited_ms <= options().retry_ms_max, "{waited_ms} ms");
         store.set(fault, 0);
-        // Whatever the failed write left is not taken for the object.
+        // The leftovers of the failed write are never returned as the object.
         match archive.get(&small.object).await {
             Ok(bytes) => assert_eq!(bytes, small.bytes),
             Err(ArchiveError::Missing { .. } | ArchiveError::Damaged { .. }) => {}
@@ -124,10 +124,10 @@ async fn a_store_that_stays_away_is_given_up_in_time() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn an_upload_that_breaks_in_the_middle_shows_nothing() {
+async fn an_interrupted_upload_leaves_no_object() {
     let store = FaultStore::new();
     let archive = open(&store).await;
-    let (_, built) = sealed(3);
+    let (_, built) = log_and_objects(3);
     let large = built.iter().max_by_key(|built| built.bytes.len()).unwrap();
     assert!(large.bytes.len() > 4 << 10, "several parts");
     store.set(Fault::Unavailable, ALWAYS);
@@ -136,7 +136,7 @@ async fn an_upload_that_breaks_in_the_middle_shows_nothing() {
     store.set(Fault::Unavailable, 0);
     let error = archive.get(&large.object).await.unwrap_err();
     assert!(matches!(error, ArchiveError::Missing { .. }), "{error}");
-    assert!(!archive.holds(&large.object).await.unwrap());
+    assert!(!archive.contains(&large.object).await.unwrap());
     archive.put(large).await.unwrap();
     assert_eq!(archive.get(&large.object).await.unwrap(), large.bytes);
 }
@@ -161,7 +161,7 @@ async fn an_upload_that_fails_or_hangs_is_aborted() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_few_parts_of_an_upload_share_the_line() {
+async fn an_upload_limits_its_concurrent_parts() {
     let store = FaultStore::new();
     let archive = open(&store).await;
     let object = large(20 << 10);
@@ -171,7 +171,7 @@ async fn a_few_parts_of_an_upload_share_the_line() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_file_system_without_hard_links_has_an_archive() {
+async fn an_archive_works_on_a_file_system_without_hard_links() {
     let store = FaultStore::new();
     store.set(Fault::NoLinks, ALWAYS);
     open(&store).await;
@@ -188,21 +188,21 @@ async fn a_file_system_without_hard_links_has_an_archive() {
 async fn an_hour_without_the_store_loses_nothing() {
     let store = FaultStore::new();
     let archive = open(&store).await;
-    let (log, built) = sealed(4);
+    let (log, built) = log_and_objects(4);
     store.set(Fault::Unavailable, ALWAYS);
     let (mut waiting, began) = (built.clone(), Instant::now());
-    let mut refusals = 0;
+    let mut failures = 0;
     while let Some(next) = waiting.first() {
         match archive.put(next).await {
             Ok(()) => drop(waiting.remove(0)),
-            Err(ArchiveError::Unavailable { .. }) => refusals += 1,
+            Err(ArchiveError::Unavailable { .. }) => failures += 1,
             Err(error) => panic!("{error}"),
         }
         if began.elapsed().as_secs() > 3_600 {
             store.set(Fault::Unavailable, 0);
         }
     }
-    assert!(refusals > 20, "{refusals}");
+    assert!(failures > 20, "{failures}");
     let (items, error) = replay(&archive, &objects(&built)).await;
     assert!(error.is_none(), "{error:?}");
     assert_eq!(items, items_of_site(&log, 1));
@@ -212,7 +212,7 @@ async fn an_hour_without_the_store_loses_nothing() {
 async fn lists_that_lag_hide_nothing_from_readers() {
     let store = FaultStore::new();
     let archive = open(&store).await;
-    let (log, built) = sealed(5);
+    let (log, built) = log_and_objects(5);
     let count = || async {
         archive
             .list("v1")
@@ -223,7 +223,7 @@ async fn lists_that_lag_hide_nothing_from_readers() {
     for object in &built {
         archive.put(object).await.unwrap();
     }
-    assert_eq!(count().await.unwrap(), 1, "only whose archive it is");
+    assert_eq!(count().await.unwrap(), 1, "only the cluster file is listed");
     let (items, error) = replay(&archive, &objects(&built)).await;
     assert!(error.is_none(), "{error:?}");
     assert_eq!(items, items_of_site(&log, 1));
@@ -236,10 +236,10 @@ async fn lists_that_lag_hide_nothing_from_readers() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_wrong_bit_is_read_again_and_never_believed() {
+async fn a_flipped_bit_causes_a_reread_and_is_never_returned() {
     let store = FaultStore::new();
     let archive = open(&store).await;
-    let (log, built) = sealed(6);
+    let (log, built) = log_and_objects(6);
     for object in &built {
         archive.put(object).await.unwrap();
     }
@@ -260,11 +260,11 @@ async fn a_wrong_bit_is_read_again_and_never_believed() {
 async fn a_missing_object_ends_a_replay_at_its_entries() {
     let store = FaultStore::new();
     let archive = open(&store).await;
-    let (log, built) = sealed(7);
+    let (log, built) = log_and_objects(7);
     for object in &built {
         archive.put(object).await.unwrap();
     }
-    let wanted = items_of_site(&log, 1);
+    let expected = items_of_site(&log, 1);
     for lost in &built {
         let path = std::str::from_utf8(&lost.object.path).unwrap();
         archive.delete(path).await.unwrap();
@@ -273,40 +273,40 @@ async fn a_missing_object_ends_a_replay_at_its_entries() {
             matches!(error, Some(ArchiveError::Missing { .. })),
             "{error:?}"
         );
-        assert_eq!(items, wanted[..items.len()]);
-        assert!(items.len() < wanted.len());
+        assert_eq!(items, expected[..items.len()]);
+        assert!(items.len() < expected.len());
         archive.put(lost).await.unwrap();
     }
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_full_store_is_named_at_once() {
+async fn a_full_store_fails_without_retries() {
     let store = FaultStore::new();
     let archive = open(&store).await;
-    let (_, built) = sealed(8);
-    let whole = ArchiveOptions {
+    let (_, built) = log_and_objects(8);
+    let single_part_options = ArchiveOptions {
         part_bytes_max: 1 << 20,
         ..options()
     };
-    let archive_of_wholes = Archive::open_store(Arc::new(store.clone()), whole, "ring")
+    let single_part_archive = Archive::open_store(Arc::new(store.clone()), single_part_options, "ring")
         .await
         .unwrap();
     let before = store.writes();
     store.set(Fault::Full, ALWAYS);
-    let error = archive_of_wholes.put(&built[0]).await.unwrap_err();
+    let error = single_part_archive.put(&built[0]).await.unwrap_err();
     assert!(matches!(error, ArchiveError::Full { .. }), "{error}");
     assert_eq!(error.kind(), ringtail_proto::ErrorKind::StorageFull);
     assert_eq!(store.writes(), before + 1);
     store.set(Fault::Full, 0);
-    archive_of_wholes.put(&built[0]).await.unwrap();
+    single_part_archive.put(&built[0]).await.unwrap();
     assert_eq!(archive.get(&built[0].object).await.unwrap(), built[0].bytes);
 }
 
 #[tokio::test(start_paused = true)]
-async fn deleting_is_tried_again_too() {
+async fn deletes_are_retried() {
     let store = FaultStore::new();
     let archive = open(&store).await;
-    let (_, built) = sealed(9);
+    let (_, built) = log_and_objects(9);
     archive.put(&built[0]).await.unwrap();
     store.set(Fault::Unavailable, 3);
     let path = Bytes::clone(&built[0].object.path);
@@ -314,5 +314,5 @@ async fn deleting_is_tried_again_too() {
         .delete(std::str::from_utf8(&path).unwrap())
         .await
         .unwrap();
-    assert!(!archive.holds(&built[0].object).await.unwrap());
+    assert!(!archive.contains(&built[0].object).await.unwrap());
 }

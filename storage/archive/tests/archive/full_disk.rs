@@ -1,14 +1,14 @@
-//! A local archive on a disk that is really full.
+//! Tests of a local archive on a real full disk.
 
 use std::{fs, path::Path};
 
 use bytes::Bytes;
 use futures::TryStreamExt;
-use ringtail_archive::{Archive, ArchiveError, ArchiveOptions, BuiltObject, Location};
+use ringtail_archive::{Archive, ArchiveError, ArchiveOptions, BuiltObject, StoreLocation};
 use ringtail_proto::stored::ArchiveObject;
 use ringtail_testkit::SmallDisk;
 
-use crate::common::{log::LogMaker, options};
+use crate::common::{log::LogGenerator, options};
 
 fn object(bytes: usize) -> BuiltObject {
     let bytes: Vec<u8> = (0..bytes).map(|n| (n % 251) as u8).collect();
@@ -41,15 +41,15 @@ fn files(directory: &Path) -> Vec<String> {
 }
 
 #[tokio::test]
-async fn a_full_disk_keeps_what_it_has_and_goes_on_when_there_is_room() {
+async fn a_full_disk_keeps_its_objects_and_recovers_when_space_is_freed() {
     let Some(disk) = SmallDisk::mount_kilobytes(256) else {
-        // The same error from a store that says so is tested among the faults.
+        // The fault tests cover the same error with a simulated store.
         return;
     };
     for part_bytes_max in [64 << 10, 1 << 20] {
         let options = ArchiveOptions {
             part_bytes_max,
-            ..options(Location::Local(
+            ..options(StoreLocation::Local(
                 disk.path().join(part_bytes_max.to_string()),
             ))
         };
@@ -61,7 +61,7 @@ async fn a_full_disk_keeps_what_it_has_and_goes_on_when_there_is_room() {
         assert_eq!(archive.get(&small.object).await.unwrap(), small.bytes);
         let error = archive.get(&large.object).await.unwrap_err();
         assert!(matches!(error, ArchiveError::Missing { .. }), "{error}");
-        // Nothing half written stays to fill the disk.
+        // No partial file is left to fill the disk.
         let listed: Vec<_> = archive.list("v1").try_collect().await.unwrap();
         assert_eq!(listed.len(), 2);
         archive.delete(&listed_path(&small)).await.unwrap();
@@ -78,11 +78,11 @@ fn listed_path(built: &BuiltObject) -> String {
 }
 
 #[tokio::test]
-async fn what_a_crash_left_half_written_is_swept_when_the_archive_is_opened() {
+async fn opening_the_archive_removes_partial_files_left_by_a_crash() {
     let directory = tempfile::tempdir().unwrap();
-    let location = || options(Location::Local(directory.path().into()));
+    let location = || options(StoreLocation::Local(directory.path().into()));
     let archive = Archive::open(location(), "ring").await.unwrap();
-    let built = crate::common::log::seal(1, &LogMaker::new(1, 1).entries(5)).swap_remove(0);
+    let built = crate::common::log::build_objects(1, &LogGenerator::new(1, 1).entries(5)).swap_remove(0);
     archive.put(&built).await.unwrap();
     let file = directory.path().join(listed_path(&built));
     fs::write(format!("{}#1", file.display()), "half").unwrap();

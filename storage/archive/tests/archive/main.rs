@@ -1,4 +1,4 @@
-//! The archive over directories, buckets and wires, some of which break.
+//! Tests of the archive on directories and S3 buckets, with store and network faults.
 
 #![allow(clippy::indexing_slicing, clippy::print_stderr, clippy::unwrap_used)]
 
@@ -10,5 +10,5 @@ mod full_disk;
 mod replay;
 mod schema;
 mod stores;
-mod upkeep;
-mod wire;
+mod maintenance;
+mod network_faults;

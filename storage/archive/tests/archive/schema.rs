@@ -1,4 +1,4 @@
-//! The columns in the files are a promise to everybody who reads them with tools of their own.
+//! Tests of the Parquet schema, which is a contract with external tools that read the files.
 
 use std::fmt::Write;
 
@@ -13,15 +13,15 @@ use parquet::{
     record::Field,
     schema::types::Type,
 };
-use ringtail_archive::{SealBuilder, Table, VisitRow};
+use ringtail_archive::{ArchiveBuilder, TableKind, VisitRow};
 use ringtail_proto::{
     Generation, GroupId, HourStart, LogIndex, SiteId, UnixMillis, VisitAttributes, VisitPart,
     VisitTotals, VisitorId,
 };
 
-use crate::common::log::{LogMaker, seal};
+use crate::common::log::{LogGenerator, build_objects};
 
-/// One visit, and an hour that has none left.
+/// Returns one visit and a marker for an hour without visits.
 fn visits() -> [VisitRow; 2] {
     let hour = HourStart(crate::common::log::NOON_MS);
     let part = VisitPart {
@@ -47,23 +47,23 @@ fn visits() -> [VisitRow; 2] {
 }
 
 #[test]
-fn columns_in_the_files_are_the_golden_ones() {
+fn columns_match_the_golden_file() {
     let mut text = String::new();
-    let mut builder = SealBuilder::new(GroupId(1));
-    crate::common::log::add(&mut builder, &LogMaker::new(1, 3).entries(40));
+    let mut builder = ArchiveBuilder::new(GroupId(1));
+    crate::common::log::add(&mut builder, &LogGenerator::new(1, 3).entries(40));
     for row in visits() {
         builder.visit(row);
     }
     let built = builder.finish().unwrap();
-    let tables: Vec<Option<Table>> = built
+    let tables: Vec<Option<TableKind>> = built
         .iter()
-        .map(|built| Table::from_stored(built.object.table))
+        .map(|built| TableKind::from_stored(built.object.table))
         .collect();
-    assert_eq!(tables, Table::ALL.map(Some));
+    assert_eq!(tables, TableKind::ALL.map(Some));
     for built in built {
         let file = SerializedFileReader::new(built.bytes).unwrap();
         let metadata = file.metadata().file_metadata();
-        let table = Table::from_stored(built.object.table).unwrap();
+        let table = TableKind::from_stored(built.object.table).unwrap();
         writeln!(text, "table {table}").unwrap();
         for column in metadata.schema_descr().columns() {
             let logical = column
@@ -84,21 +84,21 @@ fn columns_in_the_files_are_the_golden_ones() {
     assert_eq!(text, std::fs::read_to_string(golden).unwrap());
 }
 
-/// What these columns say, row by row as they stand in the file.
+/// Returns the values of these columns, row by row in file order.
 fn rows(bytes: Bytes, columns: &[&str]) -> Vec<Vec<Option<i128>>> {
     let file = SerializedFileReader::new(bytes).unwrap();
     let schema = file.metadata().file_metadata().schema();
     let fields = schema.get_fields().iter();
-    let wanted = fields.filter(|field| columns.contains(&field.name()));
-    let wanted = Type::group_type_builder(schema.name()).with_fields(wanted.cloned().collect());
+    let projection = fields.filter(|field| columns.contains(&field.name()));
+    let projection = Type::group_type_builder(schema.name()).with_fields(projection.cloned().collect());
     let number = |field: &Field| match field {
         Field::Null => None,
         Field::UInt(number) => Some(i128::from(*number)),
         Field::ULong(number) => Some(i128::from(*number)),
         Field::Long(number) => Some(i128::from(*number)),
-        other => panic!("{other} is no number"),
+        other => panic!("{other} is not a number"),
     };
-    let rows = file.get_row_iter(Some(wanted.build().unwrap())).unwrap();
+    let rows = file.get_row_iter(Some(projection.build().unwrap())).unwrap();
     rows.map(|row| {
         let row = row.unwrap();
         row.get_column_iter()
@@ -109,9 +109,9 @@ fn rows(bytes: Bytes, columns: &[&str]) -> Vec<Vec<Option<i128>>> {
 }
 
 #[test]
-fn rows_are_sorted_by_site_then_by_time_then_by_their_place_in_the_log() {
-    let mut builder = SealBuilder::new(GroupId(1));
-    crate::common::log::add(&mut builder, &LogMaker::new(1, 3).entries(40));
+fn rows_are_sorted_by_site_then_time_then_log_position() {
+    let mut builder = ArchiveBuilder::new(GroupId(1));
+    crate::common::log::add(&mut builder, &LogGenerator::new(1, 3).entries(40));
     let [visit, _] = visits();
     for (site, hour) in [(2, 3), (2, 1), (1, 4), (1, 2)] {
         builder.visit(VisitRow {
@@ -121,14 +121,14 @@ fn rows_are_sorted_by_site_then_by_time_then_by_their_place_in_the_log() {
         });
     }
     let built = builder.finish().unwrap();
-    assert_eq!(built.len(), Table::ALL.len());
+    assert_eq!(built.len(), TableKind::ALL.len());
     for built in built {
-        let table = Table::from_stored(built.object.table).unwrap();
-        // In the order in which they are columns, too.
+        let table = TableKind::from_stored(built.object.table).unwrap();
+        // The keys are listed in the order of their columns.
         let keys: &[&str] = match table {
-            Table::Events => &["site", "time_ms", "log_index", "slice", "slice_offset"],
-            Table::Visits => &["site", "hour_ms", "log_index"],
-            Table::Changes => &["site", "stamp_ms", "log_index", "slice"],
+            TableKind::Events => &["site", "time_ms", "log_index", "slice", "slice_offset"],
+            TableKind::Visits => &["site", "hour_ms", "log_index"],
+            TableKind::Changes => &["site", "stamp_ms", "log_index", "slice"],
         };
         let rows = rows(built.bytes, keys);
         assert_eq!(rows.len() as u64, built.object.rows);
@@ -138,9 +138,9 @@ fn rows_are_sorted_by_site_then_by_time_then_by_their_place_in_the_log() {
 }
 
 #[test]
-fn an_object_says_what_its_rows_span() {
-    let entries = LogMaker::new(1, 3).entries(40);
-    for built in seal(9, &entries) {
+fn object_metadata_matches_its_rows() {
+    let entries = LogGenerator::new(1, 3).entries(40);
+    for built in build_objects(9, &entries) {
         let path = std::str::from_utf8(&built.object.path).unwrap();
         let path = ringtail_archive::ObjectPath::parse(path).unwrap();
         assert_eq!(path.group, GroupId(9));
@@ -159,8 +159,8 @@ fn an_object_says_what_its_rows_span() {
 }
 
 #[test]
-fn visitors_have_bloom_filters_and_key_columns_have_bounds_of_pages() {
-    let built = seal(9, &LogMaker::new(1, 3).entries(40));
+fn visitors_have_bloom_filters_and_key_columns_have_page_statistics() {
+    let built = build_objects(9, &LogGenerator::new(1, 3).entries(40));
     let reader = ParquetMetaDataReader::new()
         .with_page_index_policy(PageIndexPolicy::Required)
         .parse_and_finish(&built[0].bytes)

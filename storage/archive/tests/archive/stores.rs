@@ -1,40 +1,40 @@
-//! One suite for every kind of store: a local directory and a real S3 server.
+//! A conformance suite that runs against a local directory and a real S3 server.
 
 use std::{collections::BTreeSet, fs};
 
 use bytes::Bytes;
 use futures::{TryStreamExt, stream};
-use ringtail_archive::{Archive, ArchiveError, ArchiveOptions, BackupPlace, BuiltObject, Location};
+use ringtail_archive::{Archive, ArchiveError, ArchiveOptions, BackupStore, BuiltObject, StoreLocation};
 use ringtail_proto::stored::ArchiveObject;
 
 use crate::common::{
-    log::{LogMaker, seal},
+    log::{LogGenerator, build_objects},
     options,
     s3::S3Server,
 };
 
-async fn conformance(location: &Location, other: &Location) {
+async fn conformance(location: &StoreLocation, other: &StoreLocation) {
     let archive = Archive::open(options(location.clone()), "ring-a")
         .await
         .unwrap();
-    what_is_put_is_got_back(&archive).await;
-    large_objects_go_in_parts(location).await;
-    what_is_missing_or_different_is_an_error(&archive).await;
-    copies_are_taken_only_when_they_are_right(&archive).await;
-    lists_name_what_is_there(&archive).await;
-    a_place_belongs_to_one_cluster(location, other).await;
+    stored_objects_are_read_back(&archive).await;
+    large_objects_are_uploaded_in_parts(location).await;
+    mismatching_objects_are_errors(&archive).await;
+    copies_are_verified_before_they_are_stored(&archive).await;
+    lists_return_the_stored_objects(&archive).await;
+    a_location_belongs_to_one_cluster(location, other).await;
 }
 
 fn objects(seed: u64) -> Vec<BuiltObject> {
-    seal(3, &LogMaker::new(seed, 3).entries(30))
+    build_objects(3, &LogGenerator::new(seed, 3).entries(30))
 }
 
-async fn what_is_put_is_got_back(archive: &Archive) {
+async fn stored_objects_are_read_back(archive: &Archive) {
     for built in objects(1) {
-        assert!(!archive.holds(&built.object).await.unwrap());
+        assert!(!archive.contains(&built.object).await.unwrap());
         archive.put(&built).await.unwrap();
         archive.put(&built).await.unwrap();
-        assert!(archive.holds(&built.object).await.unwrap());
+        assert!(archive.contains(&built.object).await.unwrap());
         assert_eq!(archive.get(&built.object).await.unwrap(), built.bytes);
         let path = String::from_utf8(built.object.path.to_vec()).unwrap();
         archive.delete(&path).await.unwrap();
@@ -44,7 +44,7 @@ async fn what_is_put_is_got_back(archive: &Archive) {
     }
 }
 
-/// So many bytes that go in parts.
+/// Returns an object of the given size, for testing multipart uploads.
 pub(crate) fn large(size: usize) -> BuiltObject {
     let bytes: Vec<u8> = (0..size).map(|n| (n * 7) as u8).collect();
     let path = format!("v1/table=events/group=1/received=2026-11-22/large-{size}.parquet");
@@ -59,7 +59,7 @@ pub(crate) fn large(size: usize) -> BuiltObject {
     }
 }
 
-async fn large_objects_go_in_parts(location: &Location) {
+async fn large_objects_are_uploaded_in_parts(location: &StoreLocation) {
     let options = ArchiveOptions {
         part_bytes_max: 5 << 20,
         ..options(location.clone())
@@ -74,7 +74,7 @@ async fn large_objects_go_in_parts(location: &Location) {
         .unwrap();
 }
 
-async fn what_is_missing_or_different_is_an_error(archive: &Archive) {
+async fn mismatching_objects_are_errors(archive: &Archive) {
     let built = objects(2).swap_remove(0);
     archive.put(&built).await.unwrap();
     let mut other = built.object.clone();
@@ -85,7 +85,7 @@ async fn what_is_missing_or_different_is_an_error(archive: &Archive) {
         other.bytes = bytes;
         let error = archive.get(&other).await.unwrap_err();
         assert!(matches!(error, ArchiveError::Damaged { .. }), "{error}");
-        assert!(!archive.holds(&other).await.unwrap());
+        assert!(!archive.contains(&other).await.unwrap());
     }
     other.bytes = archive.options().object_bytes_max + 1;
     let error = archive.get(&other).await.unwrap_err();
@@ -98,50 +98,50 @@ async fn what_is_missing_or_different_is_an_error(archive: &Archive) {
     assert!(matches!(error, ArchiveError::Damaged { .. }), "{error}");
 }
 
-async fn copies_are_taken_only_when_they_are_right(archive: &Archive) {
+async fn copies_are_verified_before_they_are_stored(archive: &Archive) {
     let built = objects(3).swap_remove(0);
-    let pieces = |bytes: &Bytes| {
-        let pieces: Vec<Result<Bytes, String>> = bytes
+    let chunks = |bytes: &Bytes| {
+        let chunks: Vec<Result<Bytes, String>> = bytes
             .chunks(1000)
-            .map(|piece| Ok(Bytes::copy_from_slice(piece)))
+            .map(|chunk| Ok(Bytes::copy_from_slice(chunk)))
             .collect();
-        pieces
+        chunks
     };
-    let mut cut = pieces(&built.bytes);
-    cut.pop();
-    let mut broken = cut.clone();
+    let mut truncated = chunks(&built.bytes);
+    truncated.pop();
+    let mut broken = truncated.clone();
     broken.push(Err("the peer hung up".to_owned()));
-    let mut long = pieces(&built.bytes);
+    let mut long = chunks(&built.bytes);
     long.push(Ok(Bytes::from_static(b"x")));
     let mut altered = built.bytes.to_vec();
     altered[50] ^= 1;
-    for wrong in [cut, broken, long, pieces(&altered.into())] {
+    for wrong in [truncated, broken, long, chunks(&altered.into())] {
         let copied = archive.copy_in(&built.object, stream::iter(wrong)).await;
         assert!(matches!(copied, Err(ArchiveError::Damaged { .. })));
-        assert!(!archive.holds(&built.object).await.unwrap());
+        assert!(!archive.contains(&built.object).await.unwrap());
     }
     archive
-        .copy_in(&built.object, stream::iter(pieces(&built.bytes)))
+        .copy_in(&built.object, stream::iter(chunks(&built.bytes)))
         .await
         .unwrap();
     assert_eq!(archive.get(&built.object).await.unwrap(), built.bytes);
 }
 
-async fn lists_name_what_is_there(archive: &Archive) {
+async fn lists_return_the_stored_objects(archive: &Archive) {
     let before = names(archive, "v1").await;
     let built = objects(4);
     for object in &built {
         archive.put(object).await.unwrap();
     }
-    let mut wanted = before.clone();
+    let mut expected = before.clone();
     for object in &built {
-        wanted.insert(String::from_utf8(object.object.path.to_vec()).unwrap());
+        expected.insert(String::from_utf8(object.object.path.to_vec()).unwrap());
     }
-    assert_eq!(names(archive, "v1").await, wanted);
-    assert!(wanted.contains("v1/cluster.json"));
-    wanted.retain(|path| path.starts_with("v1/table=changes/"));
-    assert!(!wanted.is_empty());
-    assert_eq!(names(archive, "v1/table=changes").await, wanted);
+    assert_eq!(names(archive, "v1").await, expected);
+    assert!(expected.contains("v1/cluster.json"));
+    expected.retain(|path| path.starts_with("v1/table=changes/"));
+    assert!(!expected.is_empty());
+    assert_eq!(names(archive, "v1/table=changes").await, expected);
     assert_eq!(names(archive, "v1/table=nothing").await, BTreeSet::new());
 }
 
@@ -157,7 +157,7 @@ async fn names(archive: &Archive, folder: &str) -> BTreeSet<String> {
         .collect()
 }
 
-async fn a_place_belongs_to_one_cluster(location: &Location, other: &Location) {
+async fn a_location_belongs_to_one_cluster(location: &StoreLocation, other: &StoreLocation) {
     Archive::open(options(location.clone()), "ring-a")
         .await
         .unwrap();
@@ -174,16 +174,16 @@ async fn a_place_belongs_to_one_cluster(location: &Location, other: &Location) {
 }
 
 #[tokio::test]
-async fn a_local_directory_is_an_archive() {
+async fn a_local_directory_conforms() {
     let directory = tempfile::tempdir().unwrap();
-    let location = |name: &str| Location::Local(directory.path().join(name));
+    let location = |name: &str| StoreLocation::Local(directory.path().join(name));
     conformance(&location("a/deep/one"), &location("b")).await;
 }
 
 #[tokio::test]
-async fn a_disk_that_is_not_mounted_is_noticed_and_takes_nothing() {
+async fn an_unmounted_disk_is_detected_and_not_written_to() {
     let directory = tempfile::tempdir().unwrap();
-    let location = Location::Local(directory.path().join("archive"));
+    let location = StoreLocation::Local(directory.path().join("archive"));
     let (mounted, away) = (
         directory.path().join("archive/v1"),
         directory.path().join("away"),
@@ -193,31 +193,31 @@ async fn a_disk_that_is_not_mounted_is_noticed_and_takes_nothing() {
         .unwrap();
     let failure = archive.failure();
     let [first, second, ..] = &objects(1)[..] else {
-        panic!("a seal has several objects");
+        panic!("the builder produces several objects");
     };
     archive.put(first).await.unwrap();
     fs::rename(&mounted, &away).unwrap();
     let is_gone = |error: &ArchiveError| matches!(error, ArchiveError::Gone { .. });
-    let refused = archive.put(second).await.unwrap_err();
-    assert!(is_gone(&refused), "{refused}");
-    assert!(!mounted.exists(), "nothing is written beside the disk");
+    let put_error = archive.put(second).await.unwrap_err();
+    assert!(is_gone(&put_error), "{put_error}");
+    assert!(!mounted.exists(), "nothing is written to the mount point");
     let again = Archive::reopen(options(location.clone()), "ring").await;
     assert!(is_gone(&again.err().unwrap()));
-    archive.look().await;
-    // Other reads go well, as far as the store knows.
-    assert!(!archive.holds(&first.object).await.unwrap());
-    let told = failure.borrow().clone();
-    assert_eq!(told, Some(refused.to_string()));
+    archive.check_health().await;
+    // A read that succeeds does not clear the failure.
+    assert!(!archive.contains(&first.object).await.unwrap());
+    let reported = failure.borrow().clone();
+    assert_eq!(reported, Some(put_error.to_string()));
     fs::rename(&away, &mounted).unwrap();
-    archive.look().await;
+    archive.check_health().await;
     assert_eq!(*failure.borrow(), None);
     archive.put(second).await.unwrap();
     let again = Archive::reopen(options(location), "ring").await.unwrap();
-    assert!(again.holds(&first.object).await.unwrap());
+    assert!(again.contains(&first.object).await.unwrap());
 }
 
 #[tokio::test]
-async fn a_bucket_is_an_archive() {
+async fn an_s3_bucket_conforms() {
     let server = S3Server::start().await;
     conformance(
         &server.location("some/prefix", crate::common::s3::SECRET),
@@ -227,15 +227,15 @@ async fn a_bucket_is_an_archive() {
 }
 
 #[tokio::test]
-async fn a_bucket_without_conditional_writes_takes_archive_and_backups() {
+async fn a_bucket_without_conditional_writes_supports_archive_and_backups() {
     let server = S3Server::start_without_conditions().await;
-    let place = server.location("some/prefix", crate::common::s3::SECRET);
+    let location = server.location("some/prefix", crate::common::s3::SECRET);
     let other = server.location("", crate::common::s3::SECRET);
-    conformance(&place, &other).await;
-    BackupPlace::open_for(place.clone(), "ring-a")
+    conformance(&location, &other).await;
+    BackupStore::open_for(location.clone(), "ring-a")
         .await
         .unwrap();
-    let error = BackupPlace::open_for(place, "ring-b").await.unwrap_err();
+    let error = BackupStore::open_for(location, "ring-b").await.unwrap_err();
     assert!(
         matches!(error, ArchiveError::OtherCluster { .. }),
         "{error}"
@@ -243,20 +243,20 @@ async fn a_bucket_without_conditional_writes_takes_archive_and_backups() {
 }
 
 #[tokio::test]
-async fn a_wrong_key_is_refused_without_waiting() {
+async fn a_wrong_key_is_rejected_without_retries() {
     let server = S3Server::start().await;
     let location = server.location("a", "guessed");
     let error = Archive::open(options(location), "ring").await.unwrap_err();
-    assert!(matches!(error, ArchiveError::Refused { .. }), "{error}");
+    assert!(matches!(error, ArchiveError::Rejected { .. }), "{error}");
 }
 
 #[tokio::test]
-async fn a_newer_archive_is_refused() {
+async fn a_newer_archive_is_rejected() {
     let directory = tempfile::tempdir().unwrap();
     let file = directory.path().join("v1/cluster.json");
     std::fs::create_dir(directory.path().join("v1")).unwrap();
     let open = || {
-        let location = Location::Local(directory.path().into());
+        let location = StoreLocation::Local(directory.path().into());
         Archive::open(options(location), "ring")
     };
     std::fs::write(&file, r#"{"format":2,"cluster":"ring"}"#).unwrap();
@@ -270,12 +270,12 @@ async fn a_newer_archive_is_refused() {
 }
 
 #[tokio::test]
-async fn of_clusters_that_come_at_once_one_has_the_place() {
+async fn only_one_of_several_concurrent_clusters_claims_a_location() {
     let directory = tempfile::tempdir().unwrap();
     let open = async |number: u32| {
         let cluster = format!("ring-{}", number % 4);
-        let place = Location::Local(directory.path().into());
-        Archive::open(options(place), &cluster).await
+        let location = StoreLocation::Local(directory.path().into());
+        Archive::open(options(location), &cluster).await
     };
     let opened = futures::future::join_all((0..16).map(open)).await;
     let winners: BTreeSet<usize> = opened

@@ -17,7 +17,7 @@ use bytes::Bytes;
 use futures::{StreamExt as _, TryStreamExt as _, stream::BoxStream};
 use parking_lot::Mutex;
 use ringtail_archive::{
-    Archive, ArchiveOptions, Location, MergeOptions, Replay, ReplayItem, Selection, verify,
+    Archive, ArchiveOptions, StoreLocation, MergeOptions, Replay, ReplayItem, ArchiveSelection, verify,
 };
 use ringtail_checkpoint::FreeSpace;
 use ringtail_cluster_testkit::{NodeChannels, PartitionNode, SITES};
@@ -173,7 +173,7 @@ impl Ring {
 
     /// A node with an archive of its own.
     pub(crate) async fn start(&self, id: u64, hosted: &[GroupId]) -> RingNode {
-        let location = Location::Local(self.path(id).join("archive"));
+        let location = StoreLocation::Local(self.path(id).join("archive"));
         let archive = Archive::open(ArchiveOptions::new(location), "ring").await;
         self.start_over(id, hosted, archive.unwrap()).await
     }
@@ -402,7 +402,7 @@ impl RingNode {
     /// How many events of each site and visitor the archive tells of.
     pub(crate) async fn archived(&self) -> BTreeMap<(u64, u64), usize> {
         let objects: Vec<ArchiveObject> = self.objects().into_values().collect();
-        let mut replay = Replay::new(self.archive.clone(), &objects, Selection::default()).unwrap();
+        let mut replay = Replay::new(self.archive.clone(), &objects, ArchiveSelection::default()).unwrap();
         let mut counts = BTreeMap::new();
         let mut last = LogIndex(0);
         while let Some(item) = replay.next().await.unwrap() {

@@ -1,9 +1,9 @@
-//! A made-up log, with everything in it that a log may hold, and its comparison with what comes back.
+//! A generator of random logs that cover everything a log may hold, and comparable forms of their contents.
 
 use bytes::Bytes;
 use rand::{Rng, SeedableRng, seq::IndexedRandom};
 use rand_chacha::ChaCha8Rng;
-use ringtail_archive::{BuiltObject, EntryHead, ReplayItem, SealBuilder};
+use ringtail_archive::{BuiltObject, EntryHead, ReplayItem, ArchiveBuilder};
 use ringtail_proto::{
     GroupId, LogIndex, UnixMillis, Verdict,
     stored::{
@@ -17,7 +17,7 @@ pub const NOON_MS: i64 = 1_795_348_800_000;
 
 /// One entry of the log.
 #[derive(Clone, Debug)]
-pub enum Entry {
+pub enum TestEntry {
     Events {
         head: EntryHead,
         batch: EventBatch,
@@ -30,7 +30,7 @@ pub enum Entry {
     },
 }
 
-impl Entry {
+impl TestEntry {
     pub const fn head(&self) -> EntryHead {
         match self {
             Self::Events { head, .. } | Self::Command { head, .. } => *head,
@@ -38,10 +38,11 @@ impl Entry {
     }
 }
 
-/// What an event says, whatever the tables of its batch look like. None stands for a position that names nothing.
+/// An event with its table indexes resolved, so that it can be compared across batches. `None` stands for an invalid
+/// index.
 #[derive(Clone, Debug, PartialEq)]
-pub struct Plain {
-    rest: StoredEvent,
+pub struct ResolvedEvent {
+    other_fields: StoredEvent,
     name: Option<Bytes>,
     page: Option<Bytes>,
     hostname: Option<Bytes>,
@@ -52,33 +53,33 @@ pub struct Plain {
     properties: Vec<Option<(Bytes, Bytes)>>,
 }
 
-impl Plain {
+impl ResolvedEvent {
     pub const fn visitor(&self) -> u64 {
-        self.rest.visitor
+        self.other_fields.visitor
     }
 
     pub const fn visitor_previous(&self) -> u64 {
-        self.rest.visitor_previous
+        self.other_fields.visitor_previous
     }
 }
 
-/// One slice or command in comparable shape.
+/// One slice or command in comparable form.
 #[derive(Clone, Debug, PartialEq)]
-pub enum PlainItem {
+pub enum ResolvedItem {
     Slice {
         entry: EntryHead,
         slice: u32,
         site: u64,
         import: Option<ImportMark>,
-        events: Vec<Plain>,
+        events: Vec<ResolvedEvent>,
         codes: Vec<u8>,
     },
     Command(EntryHead, SiteCommand),
 }
 
-pub fn plain(batch: &EventBatch, event: &StoredEvent) -> Plain {
+pub fn resolve_event(batch: &EventBatch, event: &StoredEvent) -> ResolvedEvent {
     let text = |position: u32| batch.texts.get(position as usize).cloned();
-    Plain {
+    ResolvedEvent {
         name: text(event.name),
         page: text(event.page),
         hostname: text(event.hostname),
@@ -91,7 +92,7 @@ pub fn plain(batch: &EventBatch, event: &StoredEvent) -> Plain {
             .iter()
             .map(|property| text(property.key).zip(text(property.value)))
             .collect(),
-        rest: StoredEvent {
+        other_fields: StoredEvent {
             name: 0,
             page: 0,
             hostname: 0,
@@ -105,20 +106,20 @@ pub fn plain(batch: &EventBatch, event: &StoredEvent) -> Plain {
     }
 }
 
-/// What a replay of one site should bring.
-pub fn items_of_site(log: &[Entry], site: u64) -> Vec<PlainItem> {
+/// Returns the items that a replay of one site should yield.
+pub fn items_of_site(log: &[TestEntry], site: u64) -> Vec<ResolvedItem> {
     let mut items = Vec::new();
     for entry in log {
         match entry {
-            Entry::Command { head, command } if command.site == site => {
-                items.push(PlainItem::Command(*head, command.clone()));
+            TestEntry::Command { head, command } if command.site == site => {
+                items.push(ResolvedItem::Command(*head, command.clone()));
             }
-            Entry::Command { .. } => {}
-            Entry::Events { head, batch, codes } => {
+            TestEntry::Command { .. } => {}
+            TestEntry::Events { head, batch, codes } => {
                 for (slice, events) in batch.sites.iter().enumerate() {
                     if events.site == site {
                         let codes = codes[slice].clone();
-                        items.push(plain_slice(*head, slice as u32, batch, events, codes));
+                        items.push(resolve_slice(*head, slice as u32, batch, events, codes));
                     }
                 }
             }
@@ -127,27 +128,27 @@ pub fn items_of_site(log: &[Entry], site: u64) -> Vec<PlainItem> {
     items
 }
 
-pub fn plain_item(item: &ReplayItem) -> PlainItem {
+pub fn resolve_item(item: &ReplayItem) -> ResolvedItem {
     match item {
-        ReplayItem::Command { entry, command } => PlainItem::Command(*entry, command.clone()),
+        ReplayItem::Command { entry, command } => ResolvedItem::Command(*entry, command.clone()),
         ReplayItem::Events(slice) => {
             assert_eq!(slice.batch.sites.len(), 1);
             let events = slice.events().unwrap();
             assert_eq!(events.events.len(), slice.offsets.len());
             let codes = slice.codes.clone();
-            plain_slice(slice.entry, slice.slice, &slice.batch, events, codes)
+            resolve_slice(slice.entry, slice.slice, &slice.batch, events, codes)
         }
     }
 }
 
-fn plain_slice(
+fn resolve_slice(
     entry: EntryHead,
     slice: u32,
     batch: &EventBatch,
     events: &SiteEvents,
     codes: Vec<u8>,
-) -> PlainItem {
-    PlainItem::Slice {
+) -> ResolvedItem {
+    ResolvedItem::Slice {
         entry,
         slice,
         site: events.site,
@@ -155,46 +156,46 @@ fn plain_slice(
         events: events
             .events
             .iter()
-            .map(|event| plain(batch, event))
+            .map(|event| resolve_event(batch, event))
             .collect(),
         codes,
     }
 }
 
-/// A log from a seed: the same seed, the same log.
-pub struct LogMaker {
+/// Generates a log deterministically from a seed.
+pub struct LogGenerator {
     random: ChaCha8Rng,
     pub sites: u64,
     index: u64,
-    stamp_ms: i64,
+    leader_time_ms: i64,
 }
 
-impl LogMaker {
+impl LogGenerator {
     pub fn new(seed: u64, sites: u64) -> Self {
         Self {
             random: ChaCha8Rng::seed_from_u64(seed),
             sites,
             index: 100,
-            stamp_ms: NOON_MS,
+            leader_time_ms: NOON_MS,
         }
     }
 
-    pub fn entries(&mut self, count: usize) -> Vec<Entry> {
+    pub fn entries(&mut self, count: usize) -> Vec<TestEntry> {
         (0..count).map(|_| self.entry()).collect()
     }
 
-    pub fn entry(&mut self) -> Entry {
-        // Gaps are entries of no site: of the leader, of the archive itself.
+    pub fn entry(&mut self) -> TestEntry {
+        // Gaps stand for entries that belong to no site, such as those of the leader or the archive.
         self.index += self.random.random_range(1..4);
-        self.stamp_ms += self.random.random_range(0..50);
+        self.leader_time_ms += self.random.random_range(0..50);
         let head = EntryHead {
             index: LogIndex(self.index),
-            stamp: UnixMillis(self.stamp_ms),
+            leader_time: UnixMillis(self.leader_time_ms),
             version: self.random.random_range(1..3),
         };
         if self.random.random_ratio(1, 8) {
             let command = self.command();
-            return Entry::Command { head, command };
+            return TestEntry::Command { head, command };
         }
         let batch = self.batch();
         let codes = batch
@@ -202,7 +203,7 @@ impl LogMaker {
             .iter()
             .map(|slice| slice.events.iter().map(|_| self.code()).collect())
             .collect();
-        Entry::Events { head, batch, codes }
+        TestEntry::Events { head, batch, codes }
     }
 
     fn code(&mut self) -> u8 {
@@ -210,7 +211,7 @@ impl LogMaker {
             0 => Verdict::Late.code(),
             1 => Verdict::Duplicate.code(),
             2 => 16 + self.random.random_range(1..14),
-            // Of a newer version.
+            // A code from a newer version.
             3 => 61,
             _ => Verdict::Accepted.code(),
         }
@@ -265,7 +266,7 @@ impl LogMaker {
 
     fn mark(&mut self, events: usize) -> ImportMark {
         let first_line = self.random.random_range(0..1 << 40);
-        // Sometimes a broken mark, which apply refused and must refuse again.
+        // Sometimes generate an invalid mark, which was rejected when applied and must be rejected again on replay.
         let lines = match self.random.random_range(0..6) {
             0 => 0,
             1 => events + 2,
@@ -335,7 +336,7 @@ impl LogMaker {
         }
     }
 
-    /// A position in a table, or now and then one that names nothing.
+    /// Returns an index into a table, or occasionally an invalid one.
     fn position(&mut self, len: usize) -> u32 {
         match self.random.random_ratio(1, 50) {
             true => u32::MAX,
@@ -347,9 +348,9 @@ impl LogMaker {
         let texts = batch.texts.len();
         let time_ms = match self.random.random_range(0..4) {
             0 => 0,
-            1 => self.stamp_ms + self.random.random_range(0..200_000),
+            1 => self.leader_time_ms + self.random.random_range(0..200_000),
             2 => self.random.random(),
-            _ => self.stamp_ms - self.random.random_range(0..10_000_000),
+            _ => self.leader_time_ms - self.random.random_range(0..10_000_000),
         };
         StoredEvent {
             id_high: self.random.random(),
@@ -385,18 +386,18 @@ impl LogMaker {
     }
 }
 
-/// Seals entries of one day.
-pub fn seal(group: u32, entries: &[Entry]) -> Vec<BuiltObject> {
-    let mut builder = SealBuilder::new(GroupId(group));
+/// Builds the archive objects for entries of one day.
+pub fn build_objects(group: u32, entries: &[TestEntry]) -> Vec<BuiltObject> {
+    let mut builder = ArchiveBuilder::new(GroupId(group));
     add(&mut builder, entries);
     builder.finish().unwrap()
 }
 
-pub fn add(builder: &mut SealBuilder, entries: &[Entry]) {
+pub fn add(builder: &mut ArchiveBuilder, entries: &[TestEntry]) {
     for entry in entries {
         match entry {
-            Entry::Command { head, command } => builder.command(*head, command).unwrap(),
-            Entry::Events { head, batch, codes } => {
+            TestEntry::Command { head, command } => builder.command(*head, command).unwrap(),
+            TestEntry::Events { head, batch, codes } => {
                 for (slice, (events, codes)) in batch.sites.iter().zip(codes).enumerate() {
                     builder
                         .events(*head, slice as u32, batch, events, codes)

@@ -1,14 +1,14 @@
-//! What the tests of the archive share.
+//! Helpers shared by the archive's tests.
 
 #![allow(unreachable_pub)]
 
 pub mod log;
 
-use ringtail_archive::{ArchiveOptions, Location};
+use ringtail_archive::{ArchiveOptions, StoreLocation};
 pub use ringtail_testkit::{faults, s3, wire};
 
-/// Options that fail fast where waiting is not what a test is about.
-pub fn options(location: Location) -> ArchiveOptions {
+/// Returns options with short retries, for tests that are not about retrying.
+pub fn options(location: StoreLocation) -> ArchiveOptions {
     ArchiveOptions {
         retry_ms_max: 300,
         ..ArchiveOptions::new(location)

@@ -1,21 +1,21 @@
-//! An object that is being read.
+//! Cancellation-safe reading of an object.
 
 use tokio::task::JoinSet;
 
 use crate::error::ArchiveError;
 
-/// An object that is being read: that goes on while nobody waits for it, and ends when it is dropped.
-pub(crate) struct Reading<T>(JoinSet<Result<T, ArchiveError>>);
+/// A read that runs as a task. It continues while it is not awaited, and is aborted on drop.
+pub(crate) struct BackgroundRead<T>(JoinSet<Result<T, ArchiveError>>);
 
-impl<T> Default for Reading<T> {
+impl<T> Default for BackgroundRead<T> {
     fn default() -> Self {
         Self(JoinSet::new())
     }
 }
 
-impl<T: Send + 'static> Reading<T> {
-    /// What is being read; begins to read when nothing is.
-    pub(crate) async fn go_on(
+impl<T: Send + 'static> BackgroundRead<T> {
+    /// Waits for the read in progress, first starting `read` if there is none.
+    pub(crate) async fn resume_or_start(
         &mut self,
         path: &str,
         read: impl Future<Output = Result<T, ArchiveError>> + Send + 'static,
@@ -26,7 +26,7 @@ impl<T: Send + 'static> Reading<T> {
         match self.0.join_next().await {
             Some(Ok(read)) => read,
             Some(Err(error)) => Err(ArchiveError::damaged(path, error)),
-            None => Err(ArchiveError::damaged(path, "nobody reads it")),
+            None => Err(ArchiveError::damaged(path, "the read task is missing")),
         }
     }
 }

@@ -1,4 +1,4 @@
-//! A range of a group's log becomes objects.
+//! Conversion of a range of a group's log into archive objects.
 
 use jiff::civil::Date;
 use ringtail_proto::{
@@ -12,23 +12,23 @@ use crate::{
     event::writer::EventWriter,
     object_path::received_date,
     object_writer::{BuiltObject, ObjectWriter},
-    table::Table,
+    table::TableKind,
     visit::{self, VisitRow},
 };
 
-/// What a row says about its log entry.
+/// The attributes of a log entry that each of its rows stores.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct EntryHead {
-    /// Where it stands in the log.
+    /// The entry's log index.
     pub index: LogIndex,
-    /// The leader's stamp.
-    pub stamp: UnixMillis,
-    /// The version byte in front of it: which rules apply followed.
+    /// The leader timestamp.
+    pub leader_time: UnixMillis,
+    /// The entry's version byte, which identifies the rules that applied it.
     pub version: u8,
 }
 
-/// Collects entries of one group and one UTC day; equal input makes equal bytes.
-pub struct SealBuilder {
+/// Builds the archive objects for entries of one group and one UTC day. Equal input produces equal bytes.
+pub struct ArchiveBuilder {
     group: GroupId,
     received: Option<Date>,
     events: EventWriter,
@@ -36,8 +36,8 @@ pub struct SealBuilder {
     visits: Vec<VisitRow>,
 }
 
-impl SealBuilder {
-    /// An empty seal.
+impl ArchiveBuilder {
+    /// Creates an empty builder.
     #[must_use]
     pub fn new(group: GroupId) -> Self {
         Self {
@@ -49,18 +49,19 @@ impl SealBuilder {
         }
     }
 
-    /// Of the day of this stamp, even without an entry.
+    /// Sets the day from a leader timestamp, so that it is known even without an entry.
     #[must_use]
-    pub fn of_day(mut self, stamp: UnixMillis) -> Self {
-        self.received = Some(received_date(stamp));
+    pub fn with_day(mut self, leader_time: UnixMillis) -> Self {
+        self.received = Some(received_date(leader_time));
         self
     }
 
-    /// Adds one site's slice of an entry; `slice` is its position in the batch, and there is a verdict's code for each
-    /// event, as the partition replied.
+    /// Adds one site's slice of an entry. `slice` is its position in the batch, and `codes` holds the partition's
+    /// verdict code for each event.
     ///
     /// # Errors
-    /// When the entry is of another day or the codes are not as many as the events; nothing was added.
+    /// Fails without adding anything if the entry belongs to another day or the number of codes differs from the number
+    /// of events.
     pub fn events(
         &mut self,
         entry: EntryHead,
@@ -69,7 +70,7 @@ impl SealBuilder {
         events: &SiteEvents,
         codes: &[u8],
     ) -> Result<(), ArchiveError> {
-        self.enter(entry)?;
+        self.check_day(entry)?;
         if codes.len() != events.events.len() {
             return Err(ArchiveError::Entry {
                 index: entry.index.0,
@@ -85,45 +86,45 @@ impl SealBuilder {
         Ok(())
     }
 
-    /// Adds a command of a site.
+    /// Adds a site command.
     ///
     /// # Errors
-    /// When the entry is of another day; nothing was added.
+    /// Fails without adding anything if the entry belongs to another day.
     pub fn command(&mut self, entry: EntryHead, command: &SiteCommand) -> Result<(), ArchiveError> {
-        self.enter(entry)?;
+        self.check_day(entry)?;
         self.changes.push_command(entry, command);
         Ok(())
     }
 
-    /// Adds a row of the table of visits; it may be of any hour. It is left out when a row of the same site, generation
-    /// and hour with a higher index is added too.
+    /// Adds a row of the table `visits`, of any hour. It is omitted if a row with the same site, generation and hour
+    /// and a higher index is also added.
     pub fn visit(&mut self, row: VisitRow) {
         self.visits.push(row);
     }
 
-    fn enter(&mut self, entry: EntryHead) -> Result<(), ArchiveError> {
-        let date = received_date(entry.stamp);
+    fn check_day(&mut self, entry: EntryHead) -> Result<(), ArchiveError> {
+        let date = received_date(entry.leader_time);
         let received = *self.received.get_or_insert(date);
         if received == date {
             return Ok(());
         }
         Err(ArchiveError::Entry {
             index: entry.index.0,
-            message: format!("it is of {date}, the seal of {received}"),
+            message: format!("its date is {date}, but the range being archived is of {received}"),
         })
     }
 
-    /// At most one object for each table; none for a table without rows.
+    /// Builds one object for each table that has rows.
     ///
     /// # Errors
-    /// When there are visits but no entry, so that no date is known, or when rows cannot be encoded.
+    /// Fails if rows cannot be encoded, or if there are visits but no entry to determine the day.
     pub fn finish(self) -> Result<Vec<BuiltObject>, ArchiveError> {
         let Some(received) = self.received else {
             return match self.visits.first() {
                 None => Ok(Vec::new()),
                 Some(row) => Err(ArchiveError::Entry {
                     index: row.index.0,
-                    message: "of visits alone no day is known".to_owned(),
+                    message: "the day cannot be determined from visits alone".to_owned(),
                 }),
             };
         };
@@ -134,9 +135,9 @@ impl SealBuilder {
             objects.extend(writer.finish()?);
             Ok(())
         };
-        build(Table::Events, self.events.finish()?)?;
-        build(Table::Visits, visit::visit_rows(self.visits)?)?;
-        build(Table::Changes, self.changes.finish()?)?;
+        build(TableKind::Events, self.events.finish()?)?;
+        build(TableKind::Visits, visit::visit_rows(self.visits)?)?;
+        build(TableKind::Changes, self.changes.finish()?)?;
         Ok(objects)
     }
 }

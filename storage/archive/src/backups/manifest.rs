@@ -1,29 +1,29 @@
-//! What a backup is.
+//! The manifest of a backup.
 
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 
-use super::Part;
+use super::BackupPart;
 use crate::error::ArchiveError;
 
 /// The format that this binary reads and writes.
 const FORMAT: u32 = 1;
 const NAME_BYTES_MAX: usize = 64;
-/// In front of the hash in the last line.
-const SEAL: &str = "\nblake3 ";
+/// The prefix of the last line, which holds the checksum.
+const CHECKSUM_PREFIX: &str = "\nblake3 ";
 
-/// A backup: every group of a ring at one entry each.
+/// The manifest of a backup, which holds every group of a ring at one log position each.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Catalogue {
-    /// Its name; later ones sort behind earlier ones.
+pub struct BackupManifest {
+    /// The name of the backup. Names sort chronologically.
     pub name: String,
-    /// The ring that it is of.
+    /// The id of the ring that was backed up.
     pub cluster: String,
-    /// When it was begun, in milliseconds since the Unix epoch.
+    /// The start time, in milliseconds since the Unix epoch.
     pub began_ms: i64,
-    /// When it was finished.
+    /// The completion time, in milliseconds since the Unix epoch.
     pub finished_ms: i64,
-    /// The groups by number, the metadata first.
+    /// The groups in order of id, starting with the metadata group.
     pub groups: Vec<GroupBackup>,
 }
 
@@ -32,92 +32,93 @@ pub struct Catalogue {
 pub struct GroupBackup {
     /// The group.
     pub group: u32,
-    /// The rows hold every entry up to here, for some sites later ones, too.
+    /// The durable index: the rows include every entry up to this position, and for some sites later ones.
     pub floor: BackupPosition,
-    /// The last entry that the backup holds: the log behind the floor reaches up to here.
+    /// The last entry in the backup. The stored log covers the entries from the durable index to this one.
     pub through: BackupPosition,
-    /// The highest stamp up to there, in milliseconds since the Unix epoch.
+    /// The highest leader timestamp up to `through`, in milliseconds since the Unix epoch.
     pub stamp_ms: i64,
-    /// The part that names all others, a [`Listing`].
-    pub listing: Part,
-    /// How many parts it names.
+    /// The part that lists all other parts, a [`PartListing`].
+    pub listing: BackupPart,
+    /// The number of listed parts.
     pub parts: u64,
-    /// Their size.
+    /// The total size of the listed parts in bytes.
     pub bytes: u64,
 }
 
-/// An entry of a group's log.
+/// The position of an entry in a group's log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct BackupPosition {
-    /// The term of the leader that proposed it.
+    /// The term of the leader that proposed the entry.
     pub term: u64,
-    /// That leader.
+    /// The leader that proposed the entry.
     pub node: u64,
-    /// Its index.
+    /// The log index of the entry.
     pub index: u64,
 }
 
 /// The parts of one group, in the order in which they are read.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Listing {
+pub struct PartListing {
     /// Rows of the store.
-    pub rows: Vec<Part>,
+    pub rows: Vec<BackupPart>,
     /// Entries of the log.
-    pub log: Vec<Part>,
+    pub log: Vec<BackupPart>,
     /// Objects of the archive.
-    pub objects: Vec<StoredObject>,
+    pub objects: Vec<BackedUpObject>,
 }
 
 /// An object of the archive in a backup.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct StoredObject {
-    /// Where it lies in the archive, below the archive's prefix.
+pub struct BackedUpObject {
+    /// The object's path relative to the archive's prefix.
     pub path: String,
-    /// Its bytes.
-    pub part: Part,
+    /// The part that holds the object's content.
+    pub part: BackupPart,
 }
 
-impl Listing {
-    /// All parts.
-    pub fn parts(&self) -> impl Iterator<Item = &Part> {
+impl PartListing {
+    /// Returns all parts.
+    pub fn parts(&self) -> impl Iterator<Item = &BackupPart> {
         let objects = self.objects.iter().map(|object| &object.part);
         self.rows.iter().chain(&self.log).chain(objects)
     }
 }
 
 #[derive(Serialize)]
-struct Written<'a> {
+struct VersionedManifest<'a> {
     format: u32,
     #[serde(flatten)]
-    catalogue: &'a Catalogue,
+    manifest: &'a BackupManifest,
 }
 
 #[derive(Deserialize)]
-struct Format {
+struct FormatHeader {
     format: u32,
 }
 
-impl Catalogue {
-    /// One line of JSON, and one with its hash: the catalogue is the only thing of a backup that nothing else vouches for.
+impl BackupManifest {
+    /// Encodes the manifest as one line of JSON and one line with its hash. The manifest needs its own checksum,
+    /// because nothing else in a backup covers it.
     pub(super) fn encode(&self) -> Result<Bytes, ArchiveError> {
-        let written = Written {
+        let written = VersionedManifest {
             format: FORMAT,
-            catalogue: self,
+            manifest: self,
         };
         let text = serde_json::to_string(&written).map_err(ArchiveError::encode)?;
         let hash = blake3::hash(text.as_bytes());
-        Ok(format!("{text}{SEAL}{hash}\n").into())
+        Ok(format!("{text}{CHECKSUM_PREFIX}{hash}\n").into())
     }
 
-    /// Reads what [`Self::encode`] gave.
+    /// Decodes the output of [`Self::encode`].
     pub(super) fn decode(path: &str, bytes: &[u8]) -> Result<Self, ArchiveError> {
-        let damaged = |what: &str| ArchiveError::damaged(path, what);
-        let text = std::str::from_utf8(bytes).map_err(|_| damaged("it is no text"))?;
+        let damaged = |message: &str| ArchiveError::damaged(path, message);
+        let text = std::str::from_utf8(bytes).map_err(|_| damaged("it is not valid UTF-8"))?;
         let (text, hash) = text
-            .rsplit_once(SEAL)
-            .ok_or_else(|| damaged("it has no end"))?;
+            .rsplit_once(CHECKSUM_PREFIX)
+            .ok_or_else(|| damaged("its checksum line is missing"))?;
         let read = |error: serde_json::Error| ArchiveError::damaged(path, error);
-        let Format { format } = serde_json::from_str(text).map_err(read)?;
+        let FormatHeader { format } = serde_json::from_str(text).map_err(read)?;
         if format > FORMAT {
             return Err(ArchiveError::Newer {
                 path: path.to_owned(),
@@ -126,14 +127,14 @@ impl Catalogue {
             });
         }
         if blake3::hash(text.as_bytes()).to_string() != hash.trim_end() {
-            return Err(damaged("it was altered"));
+            return Err(damaged("it was altered: its checksum does not match"));
         }
         serde_json::from_str(text).map_err(read)
     }
 }
 
-/// True for what may be the name of a backup.
-pub(super) fn is_name(name: &str) -> bool {
+/// Returns true if `name` is a valid backup name.
+pub(super) fn is_valid_name(name: &str) -> bool {
     let is_plain = |byte: u8| byte.is_ascii_alphanumeric() || byte == b'-';
     (1..=NAME_BYTES_MAX).contains(&name.len()) && name.bytes().all(is_plain)
 }
@@ -142,13 +143,13 @@ pub(super) fn is_name(name: &str) -> bool {
 mod tests {
     use super::*;
 
-    fn catalogue() -> Catalogue {
+    fn manifest() -> BackupManifest {
         let position = |index| BackupPosition {
             term: 2,
             node: 3,
             index,
         };
-        Catalogue {
+        BackupManifest {
             name: "2026-12-18-145609-9f3c".to_owned(),
             cluster: "ring".to_owned(),
             began_ms: 1,
@@ -158,7 +159,7 @@ mod tests {
                 floor: position(4),
                 through: position(9),
                 stamp_ms: 5,
-                listing: Part {
+                listing: BackupPart {
                     hash: [0xab; 32],
                     bytes: 6,
                 },
@@ -169,28 +170,28 @@ mod tests {
     }
 
     #[test]
-    fn the_encoding_is_the_golden_one() {
-        let written = catalogue().encode().unwrap();
+    fn the_encoding_matches_the_golden_file() {
+        let written = manifest().encode().unwrap();
         let golden = include_str!("../../tests/golden/catalogue.txt");
         assert_eq!(std::str::from_utf8(&written).unwrap(), golden);
         assert_eq!(
-            Catalogue::decode("c", golden.as_bytes()).unwrap(),
-            catalogue()
+            BackupManifest::decode("c", golden.as_bytes()).unwrap(),
+            manifest()
         );
     }
 
     #[test]
-    fn altered_cut_and_newer_ones_are_refused() {
-        let written = catalogue().encode().unwrap();
+    fn altered_truncated_and_newer_manifests_are_rejected() {
+        let written = manifest().encode().unwrap();
         let good = std::str::from_utf8(&written).unwrap();
         for (text, expect) in [
-            (good.replace("\"index\":9", "\"index\":8"), "it was altered"),
+            (good.replace("\"index\":9", "\"index\":8"), "it was altered: its checksum does not match"),
             (good.replace("\"format\":1", "\"format\":2"), "has format 2"),
-            (good[..good.len() / 2].to_owned(), "it has no end"),
-            (good[..good.len() - 9].to_owned(), "it was altered"),
-            (String::new(), "it has no end"),
+            (good[..good.len() / 2].to_owned(), "its checksum line is missing"),
+            (good[..good.len() - 9].to_owned(), "it was altered: its checksum does not match"),
+            (String::new(), "its checksum line is missing"),
         ] {
-            let error = Catalogue::decode("c", text.as_bytes()).unwrap_err();
+            let error = BackupManifest::decode("c", text.as_bytes()).unwrap_err();
             assert!(error.to_string().contains(expect), "{error}");
         }
     }
@@ -204,7 +205,7 @@ mod tests {
             ("a/b", false),
             (&"a".repeat(65), false),
         ] {
-            assert_eq!(is_name(name), expect, "{name}");
+            assert_eq!(is_valid_name(name), expect, "{name}");
         }
     }
 }

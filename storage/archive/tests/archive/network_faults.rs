@@ -1,5 +1,5 @@
-//! A real S3 client and a real S3 server with a wire between them that breaks: what was put is there and right, what cannot be put
-//! says so, and nothing wrong is ever read.
+//! Tests with a real S3 client and server connected through a faulty proxy: successful writes are stored correctly,
+//! failed writes return errors, and no wrong data is read.
 
 use std::{fs, time::Duration};
 
@@ -9,7 +9,7 @@ use tokio::time::{sleep, timeout};
 
 use crate::{
     common::{
-        log::{LogMaker, seal},
+        log::{LogGenerator, build_objects},
         s3::{S3Server, SECRET},
         wire::{Proxy, Wire},
     },
@@ -19,12 +19,12 @@ use crate::{
 struct Setup {
     proxy: Proxy,
     archive: Archive,
-    /// The same, past the broken wire.
+    /// The same archive, bypassing the proxy.
     direct: Archive,
     server: S3Server,
 }
 
-/// Both archives try for so long.
+/// Creates both archives with this retry limit.
 async fn setup(retry_ms_max: u64) -> Setup {
     let server = S3Server::start().await;
     let proxy = Proxy::start(server.port).await;
@@ -46,12 +46,12 @@ async fn setup(retry_ms_max: u64) -> Setup {
 }
 
 fn objects() -> Vec<BuiltObject> {
-    let log = LogMaker::new(5, 3).entries(120);
-    log.chunks(40).flat_map(|part| seal(1, part)).collect()
+    let log = LogGenerator::new(5, 3).entries(120);
+    log.chunks(40).flat_map(|part| build_objects(1, part)).collect()
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_wire_that_breaks_now_and_then_loses_nothing() {
+async fn intermittent_network_faults_lose_nothing() {
     let setup = setup(120_000).await;
     let pause = Duration::from_millis(1);
     let broken = [
@@ -74,13 +74,13 @@ async fn a_wire_that_breaks_now_and_then_loses_nothing() {
         ],
         vec![Wire::Slow(pause); 4],
     ];
-    for (object, wires) in objects().iter().zip(broken.iter().cycle()) {
-        setup.proxy.plan(wires);
+    for (object, behaviors) in objects().iter().zip(broken.iter().cycle()) {
+        setup.proxy.plan(behaviors);
         setup.archive.put(object).await.unwrap();
-        let is_slow = wires.iter().all(|wire| matches!(wire, Wire::Slow(_)));
+        let is_slow = behaviors.iter().all(|behavior| matches!(behavior, Wire::Slow(_)));
         assert!(
             is_slow || setup.proxy.is_through(),
-            "all of {wires:?} was met"
+            "all of {behaviors:?} were used"
         );
         assert_eq!(
             setup.archive.get(&object.object).await.unwrap(),
@@ -93,20 +93,20 @@ async fn a_wire_that_breaks_now_and_then_loses_nothing() {
     let parquet = listed
         .iter()
         .filter(|listed| listed.path.ends_with("parquet"));
-    assert_eq!(parquet.count(), objects().len(), "and nothing by halves");
+    assert_eq!(parquet.count(), objects().len(), "no partial object is left");
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_wire_that_stays_broken_is_told_and_the_same_write_works_later() {
+async fn a_persistent_network_fault_is_reported_and_the_write_succeeds_later() {
     let setup = setup(1_500).await;
     let object = objects().swap_remove(0);
-    for wire in [
+    for behavior in [
         Wire::Busy,
         Wire::CutRequest(900),
         Wire::CutAnswer(20),
         Wire::Refused,
     ] {
-        setup.proxy.always(wire);
+        setup.proxy.always(behavior);
         for _ in 0..3 {
             let error = setup.archive.put(&object).await.unwrap_err();
             assert!(matches!(error, ArchiveError::Unavailable { .. }), "{error}");
@@ -124,24 +124,24 @@ async fn a_wire_that_stays_broken_is_told_and_the_same_write_works_later() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_line_of_five_megabits_takes_large_objects_both_ways() {
+async fn large_objects_transfer_both_ways_at_five_megabits() {
     let setup = setup(0).await;
-    let patient_for_little = ArchiveOptions {
+    let short_timeout = ArchiveOptions {
         attempt_ms_max: 500,
         ..setup.archive.options().clone()
     };
-    let archive = Archive::open(patient_for_little, "ring").await.unwrap();
-    // A kibibyte in 1.6 milliseconds, which the timer makes two at least.
+    let archive = Archive::open(short_timeout, "ring").await.unwrap();
+    // One KiB per 1.6 ms, which the timer rounds up to at least 2 ms.
     setup.proxy.always(Wire::Slow(Duration::from_micros(1_600)));
     archive.put(&large(2 << 20)).await.unwrap();
-    // Over 30 seconds, after which the client would give up by its own rule.
+    // This takes over 30 seconds, the S3 client's default timeout.
     let object = large(16 << 20);
     setup.direct.put(&object).await.unwrap();
     assert_eq!(archive.get(&object.object).await.unwrap(), object.bytes);
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn parts_of_an_upload_that_fails_do_not_stay() {
+async fn parts_of_a_failed_upload_are_removed() {
     let setup = setup(1_000).await;
     let parts = || {
         let files = fs::read_dir(setup.server.directory.path()).unwrap();

@@ -1,4 +1,4 @@
-//! What the end of an object tells, without its rows.
+//! Queries that read only an object's footer and page index.
 
 use bytes::Bytes;
 use parquet::{
@@ -9,53 +9,54 @@ use ringtail_proto::stored::ArchiveObject;
 use ringtail_runtime::boxed;
 
 use crate::{
-    archive::Archive, error::ArchiveError, pruning::Pruning, selection::Selection, table::Table,
+    archive::Archive, error::ArchiveError, pruning::Pruner, selection::ArchiveSelection, table::TableKind,
 };
 
-/// What is read first: footer and page index of most objects.
+/// The size of the first read, which covers the footer and page index of most objects.
 const END_BYTES: u64 = 64 << 10;
-/// Footer and page index need at most two more reads: one tells where the other begins.
+/// The maximum number of reads. Footer and page index need at most two further reads, because the footer locates the
+/// index.
 const READS_MAX: usize = 4;
 
-/// For each selection whether the object may have selected rows. It reads statistics only, so that true may be a false alarm;
-/// what cannot be understood may hold anything.
+/// Returns, for each selection, whether the object may contain selected rows. Only statistics are read, so true may be
+/// a false positive. An object whose footer cannot be parsed yields true.
 ///
 /// # Errors
-/// When the object is missing or the store stays unavailable.
+/// Fails if the object is missing or the store stays unavailable.
 #[boxed]
-pub async fn may_hold(
+pub async fn may_contain(
     archive: &Archive,
     object: &ArchiveObject,
-    selections: &[Selection],
+    selections: &[ArchiveSelection],
 ) -> Result<Vec<bool>, ArchiveError> {
     let metadata = metadata(archive, object).await?;
-    let known = Table::from_stored(object.table).zip(metadata.as_ref());
-    let may_hold = selections.iter().map(|selection| {
+    let known = TableKind::from_stored(object.table).zip(metadata.as_ref());
+    let matches = selections.iter().map(|selection| {
         let Some((table, metadata)) = known else {
             return true;
         };
-        let pruning = Pruning {
+        let pruning = Pruner {
             metadata,
             table,
             selection,
         };
         pruning.pages(&pruning.row_groups()).row_count() > 0
     });
-    Ok(may_hold.collect())
+    Ok(matches.collect())
 }
 
-/// None when it cannot be understood: whoever reads all of the object learns why.
+/// Reads the Parquet metadata. Returns `None` if it cannot be parsed; a full read of the object reports the cause.
 async fn metadata(
     archive: &Archive,
     object: &ArchiveObject,
 ) -> Result<Option<ParquetMetaData>, ArchiveError> {
-    let mut wanted = END_BYTES;
+    let mut read_bytes = END_BYTES;
     for _ in 0..READS_MAX {
-        let end = archive.read_end(object, wanted).await?;
+        let end = archive.read_end(object, read_bytes).await?;
         match parse(&end, object.bytes) {
             Ok(metadata) => return Ok(Some(metadata)),
-            Err(ParquetError::NeedMoreData(needed)) if needed as u64 > wanted => {
-                wanted = needed as u64;
+            Err(ParquetError::NeedMoreData(needed)) if needed as u64 > read_bytes => {
+                read_bytes = needed as u64;
             }
             Err(_) => return Ok(None),
         }

@@ -1,12 +1,12 @@
-//! Merging, rewriting and verifying: rows are neither lost nor made.
+//! Tests of merging, rewriting and verifying objects, which must neither lose nor add rows.
 
 use std::{collections::BTreeMap, sync::Arc};
 
 use bytes::Bytes;
 use object_store::{ObjectStoreExt, memory::InMemory, path::Path};
 use ringtail_archive::{
-    Archive, ArchiveError, BuiltObject, Location, MergeOptions, MergePlan, OrphanPlan, Replay,
-    Rewritten, RowView, SealBuilder, Selection, Table, VisitRow, merge, rewrite, verify,
+    Archive, ArchiveError, BuiltObject, StoreLocation, MergeOptions, MergePlan, OrphanPlan, Replay,
+    RewriteOutcome, RowView, ArchiveBuilder, ArchiveSelection, TableKind, VisitRow, merge, rewrite, verify,
 };
 use ringtail_proto::{
     Generation, GroupId, HourStart, LogIndex, SiteId, UnixMillis, VisitAttributes, VisitPart,
@@ -14,7 +14,7 @@ use ringtail_proto::{
     stored::{ArchiveObject, ImportMark},
 };
 
-use crate::common::log::{Entry, LogMaker, NOON_MS, PlainItem, items_of_site, plain_item, seal};
+use crate::common::log::{TestEntry, LogGenerator, NOON_MS, ResolvedItem, items_of_site, resolve_item, build_objects};
 
 struct Setup {
     store: Arc<InMemory>,
@@ -24,7 +24,7 @@ struct Setup {
 impl Setup {
     async fn new() -> Self {
         let store = Arc::new(InMemory::new());
-        let options = crate::common::options(Location::parse("s3://memory").unwrap());
+        let options = crate::common::options(StoreLocation::parse("s3://memory").unwrap());
         let archive = Archive::open_store(store.clone(), options, "ring")
             .await
             .unwrap();
@@ -41,12 +41,12 @@ impl Setup {
         built.iter().map(|built| built.object.clone()).collect()
     }
 
-    async fn replay(&self, objects: &[ArchiveObject], site: u64) -> Vec<PlainItem> {
-        let selection = Selection::of_site(SiteId(site), LogIndex(0)..=LogIndex(u64::MAX));
+    async fn replay(&self, objects: &[ArchiveObject], site: u64) -> Vec<ResolvedItem> {
+        let selection = ArchiveSelection::for_site(SiteId(site), LogIndex(0)..=LogIndex(u64::MAX));
         let mut replay = Replay::new(self.archive.clone(), objects, selection).unwrap();
         let mut items = Vec::new();
         while let Some(item) = replay.next().await.unwrap() {
-            items.push(plain_item(&item));
+            items.push(resolve_item(&item));
         }
         items
     }
@@ -56,23 +56,23 @@ fn pair(built: &BuiltObject) -> (ArchiveObject, Bytes) {
     (built.object.clone(), built.bytes.clone())
 }
 
-fn of_table(built: &[BuiltObject], table: Table) -> Vec<(ArchiveObject, Bytes)> {
+fn objects_of_table(built: &[BuiltObject], table: TableKind) -> Vec<(ArchiveObject, Bytes)> {
     built
         .iter()
-        .filter(|built| Table::from_stored(built.object.table) == Some(table))
+        .filter(|built| TableKind::from_stored(built.object.table) == Some(table))
         .map(pair)
         .collect()
 }
 
 #[tokio::test]
-async fn merged_objects_replay_as_their_parts_did() {
+async fn merged_objects_replay_like_their_inputs() {
     for seed in 0..6 {
         let setup = Setup::new().await;
-        let log = LogMaker::new(seed, 4).entries(80);
-        let parts: Vec<BuiltObject> = log.chunks(9).flat_map(|part| seal(2, part)).collect();
+        let log = LogGenerator::new(seed, 4).entries(80);
+        let parts: Vec<BuiltObject> = log.chunks(9).flat_map(|part| build_objects(2, part)).collect();
         let mut objects = Vec::new();
-        for table in [Table::Events, Table::Changes] {
-            let parts = of_table(&parts, table);
+        for table in [TableKind::Events, TableKind::Changes] {
+            let parts = objects_of_table(&parts, table);
             let rows: u64 = parts.iter().map(|(object, _)| object.rows).sum();
             let merged = merge(&parts).unwrap();
             assert_eq!(merged.object.rows, rows);
@@ -90,30 +90,30 @@ async fn merged_objects_replay_as_their_parts_did() {
 }
 
 #[test]
-fn objects_that_do_not_belong_together_are_not_merged() {
-    let log = LogMaker::new(1, 3).entries(60);
-    let one = of_table(&seal(2, &log[..30]), Table::Events);
-    let unlike = [
-        of_table(&seal(2, &log[30..]), Table::Changes),
-        of_table(&seal(3, &log[30..]), Table::Events),
+fn incompatible_objects_are_not_merged() {
+    let log = LogGenerator::new(1, 3).entries(60);
+    let one = objects_of_table(&build_objects(2, &log[..30]), TableKind::Events);
+    let incompatible = [
+        objects_of_table(&build_objects(2, &log[30..]), TableKind::Changes),
+        objects_of_table(&build_objects(3, &log[30..]), TableKind::Events),
     ];
-    for other in unlike {
+    for other in incompatible {
         let error = merge(&[one.clone(), other].concat()).unwrap_err();
-        assert!(matches!(error, ArchiveError::Unlike { .. }), "{error}");
+        assert!(matches!(error, ArchiveError::Incompatible { .. }), "{error}");
     }
     let error = merge(&[]).unwrap_err();
-    assert!(matches!(error, ArchiveError::Unlike { .. }), "{error}");
-    let again = of_table(&seal(2, &log[20..]), Table::Events);
+    assert!(matches!(error, ArchiveError::Incompatible { .. }), "{error}");
+    let again = objects_of_table(&build_objects(2, &log[20..]), TableKind::Events);
     let error = merge(&[one, again].concat()).unwrap_err();
     assert!(matches!(error, ArchiveError::Overlapping { .. }), "{error}");
 }
 
-/// What stays of a log when events of a visitor, or of its user id, are erased from one site.
-fn without_visitor(items: Vec<PlainItem>, keep: &dyn Fn(u64, u64) -> bool) -> Vec<PlainItem> {
+/// Returns the items that remain after erasing the events that `keep` rejects.
+fn without_visitor(items: Vec<ResolvedItem>, keep: &dyn Fn(u64, u64) -> bool) -> Vec<ResolvedItem> {
     items
         .into_iter()
         .filter_map(|item| match item {
-            PlainItem::Slice {
+            ResolvedItem::Slice {
                 entry,
                 slice,
                 site,
@@ -143,7 +143,7 @@ fn without_visitor(items: Vec<PlainItem>, keep: &dyn Fn(u64, u64) -> bool) -> Ve
                         ..mark
                     },
                 });
-                Some(PlainItem::Slice {
+                Some(ResolvedItem::Slice {
                     entry,
                     slice,
                     site,
@@ -158,16 +158,16 @@ fn without_visitor(items: Vec<PlainItem>, keep: &dyn Fn(u64, u64) -> bool) -> Ve
                         .collect(),
                 })
             }
-            command @ PlainItem::Command(..) => Some(command),
+            command @ ResolvedItem::Command(..) => Some(command),
         })
         .collect()
 }
 
 #[tokio::test]
-async fn an_erased_visitor_is_gone_and_the_rest_is_as_before() {
+async fn erasing_a_visitor_leaves_other_rows_unchanged() {
     let setup = Setup::new().await;
-    let log = LogMaker::new(11, 3).entries(80);
-    let built = seal(2, &log);
+    let log = LogGenerator::new(11, 3).entries(80);
+    let built = build_objects(2, &log);
     let erased = 5 * 0x1234_5678_9abc;
     let keep = |row: &RowView<'_>| {
         row.site != SiteId(1)
@@ -178,7 +178,7 @@ async fn an_erased_visitor_is_gone_and_the_rest_is_as_before() {
     let mut removed_in_all = 0;
     for built in &built {
         match rewrite(&built.object, built.bytes.clone(), &keep).unwrap() {
-            Rewritten::Changed {
+            RewriteOutcome::Changed {
                 built: rewritten,
                 removed,
             } => {
@@ -189,8 +189,8 @@ async fn an_erased_visitor_is_gone_and_the_rest_is_as_before() {
                     .await
                     .unwrap();
             }
-            Rewritten::Unchanged => objects.extend(setup.put(std::slice::from_ref(built)).await),
-            Rewritten::Empty { .. } => panic!("other visitors stay"),
+            RewriteOutcome::Unchanged => objects.extend(setup.put(std::slice::from_ref(built)).await),
+            RewriteOutcome::Empty { .. } => panic!("other visitors stay"),
         }
     }
     assert!(removed_in_all > 0);
@@ -200,32 +200,32 @@ async fn an_erased_visitor_is_gone_and_the_rest_is_as_before() {
             items_of_site(&log, site)
         );
     }
-    let wanted = without_visitor(items_of_site(&log, 1), &|visitor, previous| {
+    let expected = without_visitor(items_of_site(&log, 1), &|visitor, previous| {
         visitor != erased && previous != erased
     });
-    assert_eq!(setup.replay(&objects, 1).await, wanted);
+    assert_eq!(setup.replay(&objects, 1).await, expected);
 }
 
 #[test]
-fn retention_and_deleted_sites_leave_nothing_of_what_is_old_or_theirs() {
-    let log = LogMaker::new(12, 2).entries(60);
-    let built = seal(2, &log);
+fn rewriting_removes_expired_rows_and_rows_of_deleted_sites() {
+    let log = LogGenerator::new(12, 2).entries(60);
+    let built = build_objects(2, &log);
     let all = built.len();
     for built in &built {
         let bytes = || built.bytes.clone();
         let none = rewrite(&built.object, bytes(), &|_| false).unwrap();
         let removed = built.object.rows;
-        assert_eq!(none, Rewritten::Empty { removed });
+        assert_eq!(none, RewriteOutcome::Empty { removed });
         let every = rewrite(&built.object, bytes(), &|_| true).unwrap();
-        assert_eq!(every, Rewritten::Unchanged);
-        let young = rewrite(&built.object, bytes(), &|row| row.time.0 >= NOON_MS).unwrap();
-        match young {
-            Rewritten::Changed { built, .. } => assert!(built.object.first_ms >= NOON_MS),
-            Rewritten::Unchanged => assert!(built.object.first_ms >= NOON_MS),
-            Rewritten::Empty { .. } => panic!("some rows are young"),
+        assert_eq!(every, RewriteOutcome::Unchanged);
+        let recent = rewrite(&built.object, bytes(), &|row| row.time.0 >= NOON_MS).unwrap();
+        match recent {
+            RewriteOutcome::Changed { built, .. } => assert!(built.object.first_ms >= NOON_MS),
+            RewriteOutcome::Unchanged => assert!(built.object.first_ms >= NOON_MS),
+            RewriteOutcome::Empty { .. } => panic!("some rows are recent"),
         }
         let other = rewrite(&built.object, bytes(), &|row| row.site != SiteId(0)).unwrap();
-        let Rewritten::Changed { built, .. } = other else {
+        let RewriteOutcome::Changed { built, .. } = other else {
             panic!("both sites have rows");
         };
         assert_eq!((built.object.first_site, built.object.last_site), (1, 1));
@@ -233,13 +233,13 @@ fn retention_and_deleted_sites_leave_nothing_of_what_is_old_or_theirs() {
     assert_eq!(all, 2);
 }
 
-/// Seals of one entry each, with rows of visits.
-fn seals_with_visits(rows: impl IntoIterator<Item = Vec<VisitRow>>) -> Vec<BuiltObject> {
-    let mut maker = LogMaker::new(1, 1);
+/// Builds the objects for ranges of one entry each, with the given visit rows.
+fn objects_with_visits(rows: impl IntoIterator<Item = Vec<VisitRow>>) -> Vec<BuiltObject> {
+    let mut generator = LogGenerator::new(1, 1);
     rows.into_iter()
         .flat_map(|rows| {
-            let mut builder = SealBuilder::new(GroupId(1));
-            crate::common::log::add(&mut builder, &maker.entries(1));
+            let mut builder = ArchiveBuilder::new(GroupId(1));
+            crate::common::log::add(&mut builder, &generator.entries(1));
             for row in rows {
                 builder.visit(row);
             }
@@ -249,19 +249,19 @@ fn seals_with_visits(rows: impl IntoIterator<Item = Vec<VisitRow>>) -> Vec<Built
 }
 
 #[tokio::test]
-async fn of_an_hour_only_the_latest_visits_stay_when_objects_are_merged() {
+async fn merging_keeps_only_the_latest_visits_of_an_hour() {
     let rows = |generation, index, visitors: std::ops::Range<u64>| {
         let rows = visitors.map(move |visitor| visit(generation, index, Some(visitor)));
         rows.collect::<Vec<_>>()
     };
     let none_left = vec![visit(2, 9, None)];
-    let seals = seals_with_visits([
+    let objects = objects_with_visits([
         [rows(0, 3, 0..40), rows(1, 3, 0..7)].concat(),
         [rows(0, 5, 0..50), rows(2, 5, 0..9)].concat(),
         [rows(0, 4, 0..99), none_left].concat(),
     ]);
-    let merged = merge(&of_table(&seals, Table::Visits)).unwrap();
-    // 50 of generation 0 at 5, 7 of generation 1 at 3, and the row that says that generation 2 has none.
+    let merged = merge(&objects_of_table(&objects, TableKind::Visits)).unwrap();
+    // 50 rows of generation 0 at index 5, 7 of generation 1 at index 3, and the marker that generation 2 has none.
     assert_eq!(merged.object.rows, 58);
     let setup = Setup::new().await;
     let object = setup.put(std::slice::from_ref(&merged)).await.remove(0);
@@ -281,13 +281,13 @@ async fn of_an_hour_only_the_latest_visits_stay_when_objects_are_merged() {
 }
 
 #[test]
-fn rows_of_visits_are_erased_like_events() {
+fn visit_rows_are_erased_like_events() {
     let rows = (0..40).map(|visitor| visit(0, 1, Some(visitor))).collect();
-    let built = seals_with_visits([rows]);
-    let (object, bytes) = of_table(&built, Table::Visits).remove(0);
+    let built = objects_with_visits([rows]);
+    let (object, bytes) = objects_of_table(&built, TableKind::Visits).remove(0);
     let keep = |row: &RowView<'_>| row.visitor != Some(VisitorId(7));
     let rewritten = rewrite(&object, bytes, &keep).unwrap();
-    assert!(matches!(rewritten, Rewritten::Changed { removed: 1, .. }));
+    assert!(matches!(rewritten, RewriteOutcome::Changed { removed: 1, .. }));
 }
 
 fn visit(generation: u32, index: u64, visitor: Option<u64>) -> VisitRow {
@@ -311,14 +311,14 @@ fn visit(generation: u32, index: u64, visitor: Option<u64>) -> VisitRow {
 }
 
 #[tokio::test]
-async fn what_does_not_fit_is_named() {
+async fn verification_detects_every_mismatch() {
     let setup = Setup::new().await;
-    let built = seal(2, &LogMaker::new(3, 3).entries(40)).swap_remove(0);
+    let built = build_objects(2, &LogGenerator::new(3, 3).entries(40)).swap_remove(0);
     setup.put(std::slice::from_ref(&built)).await;
     let verified = verify(&setup.archive, &built.object).await.unwrap();
     assert_eq!(verified.rows, built.object.rows);
     let object = &built.object;
-    let said = [
+    let mismatches = [
         ArchiveObject {
             rows: object.rows + 1,
             ..object.clone()
@@ -332,7 +332,7 @@ async fn what_does_not_fit_is_named() {
             ..object.clone()
         },
         ArchiveObject {
-            table: Table::Changes.to_stored() as i32,
+            table: TableKind::Changes.to_stored() as i32,
             ..object.clone()
         },
         ArchiveObject {
@@ -340,7 +340,7 @@ async fn what_does_not_fit_is_named() {
             ..object.clone()
         },
     ];
-    for wrong in said {
+    for wrong in mismatches {
         let error = verify(&setup.archive, &wrong).await.unwrap_err();
         assert!(matches!(error, ArchiveError::Damaged { .. }), "{error}");
     }
@@ -362,13 +362,13 @@ async fn what_does_not_fit_is_named() {
 }
 
 #[tokio::test]
-async fn bytes_that_are_no_file_of_ours_are_refused_even_when_their_hash_is_right() {
+async fn invalid_files_are_rejected_even_if_their_hash_matches() {
     let setup = Setup::new().await;
-    let real = seal(2, &LogMaker::new(3, 3).entries(40)).swap_remove(0);
-    let mut footless = real.bytes.to_vec();
-    let end = footless.len() - 20;
-    footless[end..].fill(0);
-    for bytes in [Vec::new(), b"PAR1".to_vec(), vec![7; 5000], footless] {
+    let real = build_objects(2, &LogGenerator::new(3, 3).entries(40)).swap_remove(0);
+    let mut without_footer = real.bytes.to_vec();
+    let end = without_footer.len() - 20;
+    without_footer[end..].fill(0);
+    for bytes in [Vec::new(), b"PAR1".to_vec(), vec![7; 5000], without_footer] {
         let hash = blake3::hash(&bytes);
         let start = real.object.path.len() - ".parquet".len() - 16;
         let mut path = real.object.path.to_vec();
@@ -386,14 +386,14 @@ async fn bytes_that_are_no_file_of_ours_are_refused_even_when_their_hash_is_righ
         let error = verify(&setup.archive, &fake.object).await.unwrap_err();
         assert!(matches!(error, ArchiveError::Damaged { .. }), "{error}");
         let mut replay =
-            Replay::new(setup.archive.clone(), &[fake.object], Selection::default()).unwrap();
+            Replay::new(setup.archive.clone(), &[fake.object], ArchiveSelection::default()).unwrap();
         let error = replay.next().await.unwrap_err();
         assert!(matches!(error, ArchiveError::Damaged { .. }), "{error}");
     }
 }
 
 #[test]
-fn a_plan_names_neighbours_and_leaves_large_objects_alone() {
+fn a_plan_merges_neighbors_and_skips_large_objects() {
     let object = |first: u64, rows: u64| {
         ArchiveObject {
         path: format!(
@@ -405,7 +405,7 @@ fn a_plan_names_neighbours_and_leaves_large_objects_alone() {
         bytes: rows * 30,
         first_index: first,
         last_index: first + 9,
-        table: Table::Events.to_stored() as i32,
+        table: TableKind::Events.to_stored() as i32,
         ..ArchiveObject::default()
     }
     };
@@ -464,20 +464,20 @@ fn a_merged_object_spans_no_entries_of_another_one() {
         bytes: 300,
         first_index: first,
         last_index: first + 9,
-        table: Table::Events.to_stored() as i32,
+        table: TableKind::Events.to_stored() as i32,
         ..ArchiveObject::default()
     };
-    let of_day = |day: u64| {
+    let path_for_day = |day: u64| {
         format!("v1/table=events/group=4/received=2026-11-2{day}/FIRST-1-0123456789abcdef.parquet")
     };
-    // A leader whose clock was behind went on with the day before.
+    // A leader whose clock was behind continued with the previous day.
     let days = [1, 1, 2, 1, 1, 2, 2];
     let mut objects: Vec<ArchiveObject> = (0..)
         .zip(days)
-        .map(|(number, day)| object(&of_day(day), 10 * number))
+        .map(|(number, day)| object(&path_for_day(day), 10 * number))
         .collect();
     objects.push(object("v1/named/otherwise/FIRST", 70));
-    objects.extend([80, 90].map(|first| object(&of_day(2), first)));
+    objects.extend([80, 90].map(|first| object(&path_for_day(2), first)));
     let options = MergeOptions {
         objects_min: 2,
         ..MergeOptions::default()
@@ -491,36 +491,36 @@ fn a_merged_object_spans_no_entries_of_another_one() {
     );
     let long = MergePlan::new(&objects[8..], "2026-11-23".parse().unwrap(), options);
     assert_eq!(long.merges.len(), 1);
-    let spared = long.sparing(|object| object.first_index == 80);
-    assert_eq!(spared, MergePlan::default(), "one alone is not merged");
+    let remaining = long.excluding(|object| object.first_index == 80);
+    assert_eq!(remaining, MergePlan::default(), "a single object is not merged");
 }
 
 #[test]
 fn entries_without_rows_make_no_objects() {
-    assert_eq!(seal(1, &[]), Vec::new());
-    let commands: Vec<Entry> = LogMaker::new(2, 1)
+    assert_eq!(build_objects(1, &[]), Vec::new());
+    let commands: Vec<TestEntry> = LogGenerator::new(2, 1)
         .entries(60)
         .into_iter()
-        .filter(|entry| matches!(entry, Entry::Command { .. }))
+        .filter(|entry| matches!(entry, TestEntry::Command { .. }))
         .collect();
-    assert_eq!(seal(1, &commands).len(), 1);
+    assert_eq!(build_objects(1, &commands).len(), 1);
 }
 
 #[tokio::test]
-async fn objects_that_nobody_names_are_found_once_their_term_is_decided() {
+async fn unreferenced_objects_are_orphans_once_their_term_is_decided() {
     let setup = Setup::new().await;
-    let log = LogMaker::new(8, 2).entries(60);
+    let log = LogGenerator::new(8, 2).entries(60);
     let put = async |objects: Vec<BuiltObject>, term: u64| {
-        let objects = objects.into_iter().map(|built| built.of_term(term));
+        let objects = objects.into_iter().map(|built| built.with_term(term));
         setup.put(&objects.collect::<Vec<_>>()).await
     };
-    let named = put(seal(7, &log[..30]), 3).await;
-    let lost = put(seal(7, &log[30..]), 5).await;
-    // Another group's, and something that is not ours.
-    put(seal(70, &log), 3).await;
+    let referenced = put(build_objects(7, &log[..30]), 3).await;
+    let lost = put(build_objects(7, &log[30..]), 5).await;
+    // Add objects of another group and a foreign file.
+    put(build_objects(70, &log), 3).await;
     let foreign = Path::from("v1/table=events/group=7/notes.txt");
     setup.store.put(&foreign, "x".into()).await.unwrap();
-    let manifest: BTreeMap<Bytes, ArchiveObject> = named
+    let manifest: BTreeMap<Bytes, ArchiveObject> = referenced
         .iter()
         .map(|object| (object.path.clone(), object.clone()))
         .collect();
@@ -551,7 +551,7 @@ async fn objects_that_nobody_names_are_found_once_their_term_is_decided() {
         setup.archive.delete(&object.path).await.unwrap();
     }
     assert_eq!(find(5).await, OrphanPlan::default());
-    for object in &named {
+    for object in &referenced {
         verify(&setup.archive, object).await.unwrap();
     }
 }
