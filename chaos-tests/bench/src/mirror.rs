@@ -14,7 +14,7 @@ use anyhow::{Context, ensure};
 use hdrhistogram::Histogram;
 use reqwest::Method;
 use ringtail_proto::wire::v1::CollectRequest;
-use ringtail_testkit::cassandra::{LocalCassandra, Options};
+use ringtail_testkit::cassandra::{LocalCassandra, LocalCassandraOptions};
 use serde_json::{Value, json};
 use tokio::{process::Command, task::spawn_blocking};
 
@@ -48,9 +48,9 @@ pub(super) async fn measure() -> anyhow::Result<Vec<Figure>> {
     let alone = load.run(&stand, size.seconds).await?;
     stand.end().await?;
 
-    let options = Options {
+    let options = LocalCassandraOptions {
         heap_megabytes: Some(HEAP_MEGABYTES),
-        ..Options::default()
+        ..LocalCassandraOptions::default()
     };
     let mut cassandra = spawn_blocking(move || LocalCassandra::start(&options)).await??;
     let nodes: Vec<String> = cassandra

@@ -1,17 +1,17 @@
 //! A real Apache Cassandra 5 on loopback, started from its Maven packages.
 //!
-//! The one way in which this repository starts Cassandra: `cargo xtask cassandra` runs the program of this crate, the
-//! tests of the store and the chaos tests use the library. Nothing of it is part of the product.
+//! This is the only way the repository starts Cassandra: `cargo xtask cassandra` runs this crate's binary, and the
+//! store's tests and the chaos tests use the library. The crate is not part of the product.
 //!
-//! It deliberately speaks no CQL beyond asking whether a node answers: what is written and read is the callers' matter.
+//! It uses CQL only to check that a node responds. Reading and writing data is up to the callers.
 
 mod configuration;
 mod jars;
 mod node;
 mod ring;
 
-pub use node::Node;
-pub use ring::{LocalCassandra, Options};
+pub use node::CassandraNode;
+pub use ring::{LocalCassandra, LocalCassandraOptions};
 
-/// The version that is started; the newest of its line when this was written.
+/// The Cassandra version that is started; the latest 5.0 release at the time of writing.
 pub const VERSION: &str = "5.0.9";

@@ -1,4 +1,4 @@
-//! A store that fails as stores do: on command, and counted.
+//! An object store that injects a given number of faults on demand.
 
 use std::{
     collections::HashMap,
@@ -19,61 +19,61 @@ use ringtail_archive::object_store::{
     Result, UploadPart, memory::InMemory, path::Path,
 };
 
-/// What goes wrong.
+/// A fault to inject.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub enum Fault {
-    /// 503: nothing was done.
+pub enum StoreFault {
+    /// The operation fails with 503 and has no effect.
     Unavailable,
-    /// It is done, but the answer is lost.
-    AnswerLost,
-    /// No answer within any patience.
+    /// The operation succeeds, but the response is lost.
+    ResponseLost,
+    /// The operation never responds.
     Hang,
-    /// A write that says that it worked and kept only half.
+    /// A write reports success but stores only half of the data.
     HalfWritten,
-    /// A read that brings a wrong bit.
+    /// A read returns data with a flipped bit.
     Altered,
-    /// A read that brings half and then nothing more.
-    CutRead,
-    /// No room.
+    /// A read returns half of the data and then fails.
+    TruncatedRead,
+    /// The store has no free space.
     Full,
-    /// A file system without hard links, by which what is not there yet is written.
+    /// The file system lacks hard links, which create-if-absent writes need.
     NoLinks,
     /// 503 for a part of an upload.
-    PartRefused,
-    /// No answer to a part of an upload.
+    PartRejected,
+    /// The upload of a part never responds.
     PartHangs,
 }
 
-/// Memory with faults in front.
+/// An in-memory object store with fault injection.
 #[derive(Clone)]
 pub struct FaultStore {
     inner: Arc<InMemory>,
-    /// How many of the next operations each fault hits.
-    faults: Arc<Mutex<HashMap<Fault, u64>>>,
+    /// The number of upcoming operations that each fault affects.
+    faults: Arc<Mutex<HashMap<StoreFault, u64>>>,
     /// Objects that lists do not show yet.
     unlisted: Arc<Mutex<Vec<Path>>>,
     lists_lag: Arc<AtomicU64>,
     writes: Arc<AtomicU64>,
-    /// Writes wait as long as somebody else holds it.
+    /// Writes wait while a test holds the write lock.
     gate: Arc<tokio::sync::RwLock<()>>,
-    /// Reads likewise.
+    /// Reads wait while a test holds the write lock.
     read_gate: Arc<tokio::sync::RwLock<()>>,
     uploads: Arc<Uploads>,
 }
 
-/// Uploads in parts.
+/// Counters of multipart uploads.
 #[derive(Default)]
 struct Uploads {
     /// Neither completed nor aborted.
     open: AtomicU64,
-    /// Parts that are being sent, and the most that ever were.
+    /// The number of parts in flight; `parts_peak` is its maximum so far.
     parts: AtomicU64,
-    parts_most: AtomicU64,
+    parts_peak: AtomicU64,
 }
 
-/// Longer than any patience.
+/// Longer than any timeout.
 const HANGING: Duration = Duration::from_secs(1 << 30);
-/// Every operation from now on.
+/// An operation count that makes a fault permanent.
 pub const ALWAYS: u64 = u64::MAX;
 
 impl FaultStore {
@@ -90,23 +90,23 @@ impl FaultStore {
         }
     }
 
-    /// Uploads whose parts stay, and are paid for.
+    /// Returns the number of uploads that were neither completed nor aborted.
     pub fn open_uploads(&self) -> u64 {
         self.uploads.open.load(Ordering::Relaxed)
     }
 
-    /// The most parts that were ever sent at once.
-    pub fn parts_at_once(&self) -> u64 {
-        self.uploads.parts_most.load(Ordering::Relaxed)
+    /// Returns the highest number of parts that were in flight at once.
+    pub fn peak_concurrent_parts(&self) -> u64 {
+        self.uploads.parts_peak.load(Ordering::Relaxed)
     }
 
-    /// The next so many operations that it can hit meet the fault.
-    pub fn set(&self, fault: Fault, operations: u64) {
+    /// Injects the fault into the next `operations` operations that it applies to.
+    pub fn set(&self, fault: StoreFault, operations: u64) {
         self.faults.lock().unwrap().insert(fault, operations);
     }
 
-    /// Lists leave out what is written from now on; or show all again.
-    pub fn let_lists_lag(&self, is_lagging: bool) {
+    /// Hides later writes from lists, or shows all objects again.
+    pub fn set_lists_lag(&self, is_lagging: bool) {
         self.lists_lag
             .store(u64::from(is_lagging), Ordering::Relaxed);
         if !is_lagging {
@@ -114,22 +114,22 @@ impl FaultStore {
         }
     }
 
-    /// Attempts to write.
+    /// Returns the number of write attempts.
     pub fn writes(&self) -> u64 {
         self.writes.load(Ordering::Relaxed)
     }
 
-    /// Writes that begin from now on wait until what this returns is dropped; they are counted before.
+    /// Blocks new writes until the returned guard is dropped. They are counted before they block.
     pub async fn hold_writes(&self) -> tokio::sync::OwnedRwLockWriteGuard<()> {
         self.gate.clone().write_owned().await
     }
 
-    /// Reads that begin from now on wait until what this returns is dropped.
+    /// Blocks new reads until the returned guard is dropped.
     pub async fn hold_reads(&self) -> tokio::sync::OwnedRwLockWriteGuard<()> {
         self.read_gate.clone().write_owned().await
     }
 
-    fn meets(&self, fault: Fault) -> bool {
+    fn take_fault(&self, fault: StoreFault) -> bool {
         let mut faults = self.faults.lock().unwrap();
         match faults.get_mut(&fault) {
             None | Some(0) => false,
@@ -141,25 +141,25 @@ impl FaultStore {
         }
     }
 
-    /// A list that lags does not show it yet.
-    fn note_written(&self, location: &Path) {
+    /// Hides the object from lists while they lag.
+    fn record_written(&self, location: &Path) {
         if self.lists_lag.load(Ordering::Relaxed) > 0 {
             self.unlisted.lock().unwrap().push(location.clone());
         }
     }
 
     async fn before(&self) -> Result<()> {
-        if self.meets(Fault::Hang) {
+        if self.take_fault(StoreFault::Hang) {
             tokio::time::sleep(HANGING).await;
         }
-        match self.meets(Fault::Unavailable) {
+        match self.take_fault(StoreFault::Unavailable) {
             true => Err(failure("503 Service Unavailable: slow down".into())),
             false => Ok(()),
         }
     }
 
     fn after(&self) -> Result<()> {
-        match self.meets(Fault::AnswerLost) {
+        match self.take_fault(StoreFault::ResponseLost) {
             true => Err(failure("connection reset by peer".into())),
             false => Ok(()),
         }
@@ -196,19 +196,19 @@ impl ObjectStore for FaultStore {
         self.writes.fetch_add(1, Ordering::Relaxed);
         drop(self.gate.read().await);
         self.before().await?;
-        if self.meets(Fault::Full) {
+        if self.take_fault(StoreFault::Full) {
             return Err(failure(io::Error::from(io::ErrorKind::StorageFull).into()));
         }
-        if options.mode == PutMode::Create && self.meets(Fault::NoLinks) {
+        if options.mode == PutMode::Create && self.take_fault(StoreFault::NoLinks) {
             return Err(failure(
                 io::Error::from(io::ErrorKind::PermissionDenied).into(),
             ));
         }
         let mut bytes = Bytes::from(payload);
-        if self.meets(Fault::HalfWritten) {
+        if self.take_fault(StoreFault::HalfWritten) {
             bytes.truncate(bytes.len() / 2);
         }
-        self.note_written(location);
+        self.record_written(location);
         let put = self.inner.put_opts(location, bytes.into(), options).await?;
         self.after().map(|()| put)
     }
@@ -238,28 +238,28 @@ impl ObjectStore for FaultStore {
         if is_head {
             return Ok(result);
         }
-        if self.meets(Fault::CutRead) {
+        if self.take_fault(StoreFault::TruncatedRead) {
             let (meta, range) = (result.meta.clone(), result.range.clone());
             let bytes = result.bytes().await?;
-            let pieces = [
+            let chunks = [
                 Ok(bytes.slice(..bytes.len() / 2)),
                 Err(failure("connection closed before message completed".into())),
             ];
             return Ok(GetResult {
-                payload: GetResultPayload::Stream(futures::stream::iter(pieces).boxed()),
+                payload: GetResultPayload::Stream(futures::stream::iter(chunks).boxed()),
                 meta,
                 range,
                 attributes: Default::default(),
             });
         }
-        if self.meets(Fault::Altered) {
+        if self.take_fault(StoreFault::Altered) {
             let (meta, range) = (result.meta.clone(), result.range.clone());
             let mut bytes = result.bytes().await?.to_vec();
             let middle = bytes.len() / 2;
             bytes[middle] ^= 1;
-            let piece = futures::stream::iter([Ok(bytes.into())]);
+            let chunk = futures::stream::iter([Ok(bytes.into())]);
             result = GetResult {
-                payload: GetResultPayload::Stream(piece.boxed()),
+                payload: GetResultPayload::Stream(chunk.boxed()),
                 meta,
                 range,
                 attributes: Default::default(),
@@ -285,8 +285,8 @@ impl ObjectStore for FaultStore {
 
     fn list(&self, prefix: Option<&Path>) -> BoxStream<'static, Result<ObjectMeta>> {
         let unlisted = self.unlisted.lock().unwrap().clone();
-        let is_down = self.meets(Fault::Unavailable);
-        let hanging = match self.meets(Fault::Hang) {
+        let is_down = self.take_fault(StoreFault::Unavailable);
+        let hanging = match self.take_fault(StoreFault::Hang) {
             true => HANGING,
             false => Duration::ZERO,
         };
@@ -342,16 +342,16 @@ impl MultipartUpload for FaultyUpload {
         let part = self.upload.put_part(data);
         Box::pin(async move {
             let uploads = &store.uploads;
-            let under_way = uploads.parts.fetch_add(1, Ordering::Relaxed) + 1;
-            uploads.parts_most.fetch_max(under_way, Ordering::Relaxed);
-            // The others begin, if they may.
+            let in_flight = uploads.parts.fetch_add(1, Ordering::Relaxed) + 1;
+            uploads.parts_peak.fetch_max(in_flight, Ordering::Relaxed);
+            // Let the other parts start.
             tokio::task::yield_now().await;
             let sent = async {
                 store.before().await?;
-                if store.meets(Fault::PartHangs) {
+                if store.take_fault(StoreFault::PartHangs) {
                     tokio::time::sleep(HANGING).await;
                 }
-                if store.meets(Fault::PartRefused) {
+                if store.take_fault(StoreFault::PartRejected) {
                     return Err(failure("503 Service Unavailable".into()));
                 }
                 part.await?;
@@ -365,7 +365,7 @@ impl MultipartUpload for FaultyUpload {
 
     async fn complete(&mut self) -> Result<PutResult> {
         self.store.before().await?;
-        self.store.note_written(&self.location);
+        self.store.record_written(&self.location);
         let done = self.upload.complete().await?;
         self.close();
         self.store.after().map(|()| done)

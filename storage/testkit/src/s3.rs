@@ -22,14 +22,14 @@ pub const BUCKET: &str = "archive";
 /// The secret of its one key.
 pub const SECRET: &str = "secret";
 
-/// Serves until it is dropped.
+/// An S3 server that runs until it is dropped.
 pub struct S3Server {
     pub port: u16,
     pub directory: Arc<TempDir>,
     tasks: JoinSet<()>,
 }
 
-/// Answers 501 to `If-None-Match`, as Backblaze B2 does.
+/// Responds with 501 to `If-None-Match`, as Backblaze B2 does.
 struct NoConditions;
 
 #[async_trait::async_trait]
@@ -47,7 +47,7 @@ impl S3Server {
         Self::start_with(None).await
     }
 
-    /// One that cannot write what is not there yet under that condition.
+    /// Starts a server that does not support conditional writes.
     pub async fn start_without_conditions() -> Self {
         Self::start_with(Some(NoConditions)).await
     }
@@ -71,7 +71,7 @@ impl S3Server {
                 let service = service.clone();
                 connections.spawn(async move {
                     let server = Builder::new(TokioExecutor::new());
-                    // A client that hangs up is no news.
+                    // Ignore client disconnects.
                     let _ = server.serve_connection(TokioIo::new(socket), service).await;
                 });
             }
@@ -87,7 +87,7 @@ impl S3Server {
         Self::location_at(self.port, prefix, secret)
     }
 
-    /// The same, reached through another port.
+    /// Returns the location of the bucket as reached through another port.
     pub fn location_at(port: u16, prefix: &str, secret: &str) -> StoreLocation {
         StoreLocation::S3 {
             bucket: BUCKET.to_owned(),

@@ -56,7 +56,7 @@ impl SmallDisk {
         stat.f_bavail * stat.f_frsize
     }
 
-    /// Leaves at most so many bytes free.
+    /// Fills the disk until at most `free_bytes` are free.
     pub fn fill(&self, free_bytes: u64) {
         let ballast = fs::OpenOptions::new()
             .create(true)
@@ -64,7 +64,7 @@ impl SmallDisk {
             .open(self.path().join("ballast"))
             .unwrap();
         let mut length = ballast.metadata().unwrap().len();
-        // What others write meanwhile may not leave room for all of it.
+        // Retry, because concurrent writes may make the allocation fail.
         loop {
             let missing = self.free_bytes().saturating_sub(free_bytes);
             if missing == 0 {
@@ -83,7 +83,7 @@ impl SmallDisk {
 
 impl Drop for SmallDisk {
     fn drop(&mut self) {
-        // At once, or as soon as nobody uses it any more.
+        // A lazy unmount completes as soon as the disk is no longer in use.
         let _ = Command::new("umount")
             .arg("--lazy")
             .arg(self.path())

@@ -7,7 +7,7 @@ use std::{
 };
 
 use ringtail_cassandra::{CassandraOptions, Mirror};
-use ringtail_testkit::cassandra::{LocalCassandra, Options};
+use ringtail_testkit::cassandra::{LocalCassandra, LocalCassandraOptions};
 use scylla::{client::session_builder::SessionBuilder, response::query_result::QueryResult};
 use serde_json::Value;
 use tokio::runtime::Runtime;
@@ -30,7 +30,7 @@ pub(crate) type Environment = Vec<(&'static str, String)>;
 
 impl Shared {
     pub(crate) fn start() -> anyhow::Result<Self> {
-        let options = Options::default().with("auto_snapshot", "false");
+        let options = LocalCassandraOptions::default().with("auto_snapshot", "false");
         Ok(Self {
             cassandra: LocalCassandra::start(&options)?,
             runtime: Runtime::new()?,

@@ -11,7 +11,7 @@ use crate::support::{
     ring::{LOOK, PATIENCE, SITE, ring_of_three_with, send, until_counted},
 };
 use ringtail_testkit::s3::{BUCKET, S3Server, SECRET};
-use ringtail_testkit::wire::{Proxy, Wire};
+use ringtail_testkit::wire::{FaultProxy, LinkBehavior};
 
 /// Each node archives into its own directory, and is soon ready to.
 const OWN: &[(&str, &str)] = &[
@@ -310,15 +310,15 @@ async fn the_nodes_of_a_ring_may_share_a_bucket() {
 #[tokio::test(flavor = "multi_thread")]
 async fn an_archive_that_goes_away_after_the_start_is_told_until_it_is_back() {
     let server = S3Server::start().await;
-    let wire = Proxy::start(server.port).await;
+    let wire = FaultProxy::start(server.port).await;
     let bucket = bucket_at(wire.port);
     let environment = in_bucket(&bucket);
     let data = tempfile::tempdir().unwrap();
     let node = tokio::task::block_in_place(|| TestNode::start_with(data, &[], &environment));
     for (fault, is_reached) in [
-        (Wire::Whole, true),
-        (Wire::Refused, false),
-        (Wire::Whole, true),
+        (LinkBehavior::Healthy, true),
+        (LinkBehavior::Refused, false),
+        (LinkBehavior::Healthy, true),
     ] {
         wire.always(fault);
         until_archive(&node, is_reached).await;

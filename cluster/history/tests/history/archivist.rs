@@ -11,7 +11,7 @@ use ringtail_proto::{
 
 use crate::support::{
     GROUP, Ring, eager,
-    faults::{ALWAYS, Fault, FaultStore},
+    faults::{ALWAYS, StoreFault, FaultStore},
     three_of, tidy, until,
 };
 
@@ -367,23 +367,23 @@ async fn a_bucket_that_is_away_holds_up_seals_and_loses_nothing() {
     node.initialize().await;
     node.submit(1..2).await;
     node.seal().await;
-    store.set(Fault::Unavailable, ALWAYS);
+    store.set(StoreFault::Unavailable, ALWAYS);
     for visitor in 2..5 {
         node.submit(visitor..visitor + 1).await;
         node.settle().await;
         let round = node.archivist.run_once(true).await;
         assert_eq!((round.seals, round.failures), (0, 1));
     }
-    store.set(Fault::Unavailable, 0);
-    store.set(Fault::AnswerLost, 3);
-    store.set(Fault::HalfWritten, 2);
+    store.set(StoreFault::Unavailable, 0);
+    store.set(StoreFault::ResponseLost, 3);
+    store.set(StoreFault::HalfWritten, 2);
     // Nobody asks lists what there is: they do not show this seal yet.
     let listed = node.listed().await;
-    store.let_lists_lag(true);
+    store.set_lists_lag(true);
     node.seal().await;
     assert_eq!(node.listed().await, listed);
     node.assert_archived(1..5).await;
-    store.let_lists_lag(false);
+    store.set_lists_lag(false);
     assert!(node.listed().await.len() > listed.len());
 }
 
@@ -396,10 +396,10 @@ async fn a_full_archive_holds_up_seals_and_loses_nothing() {
     node.initialize().await;
     node.submit(1..3).await;
     node.settle().await;
-    store.set(Fault::Full, ALWAYS);
+    store.set(StoreFault::Full, ALWAYS);
     let round = node.archivist.run_once(true).await;
     assert_eq!((round.seals, round.failures), (0, 1));
-    store.set(Fault::Full, 0);
+    store.set(StoreFault::Full, 0);
     node.seal().await;
     node.assert_archived(1..3).await;
 }

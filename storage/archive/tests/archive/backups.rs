@@ -205,13 +205,13 @@ async fn a_store_without_list_after_write_consistency_is_rejected() {
     let backups = BackupStore::open_store(Arc::new(store.clone()), location, RING).await;
     let backups = backups.unwrap();
     back_up(&backups, "1", &["one"]).await;
-    store.let_lists_lag(true);
+    store.set_lists_lag(true);
     for error in [
         backups.begin_writing("2").await.map(drop).unwrap_err(),
         backups.delete_backup("1").await.map(drop).unwrap_err(),
     ] {
         assert!(matches!(error, ArchiveError::InconsistentListing { .. }), "{error}");
     }
-    store.let_lists_lag(false);
+    store.set_lists_lag(false);
     assert!(backups.verify("1").await.unwrap().errors.is_empty());
 }

@@ -14,7 +14,7 @@ use tokio::time::{Instant, sleep, timeout};
 
 use crate::{
     common::{
-        faults::{ALWAYS, Fault, FaultStore},
+        faults::{ALWAYS, StoreFault, FaultStore},
         log::{TestEntry, LogGenerator, ResolvedItem, items_of_site, resolve_item, build_objects},
     },
     stores::large,
@@ -64,16 +64,16 @@ async fn replay(
 #[tokio::test(start_paused = true)]
 async fn transient_faults_are_retried_transparently() {
     let transient = [
-        Fault::Unavailable,
-        Fault::AnswerLost,
-        Fault::Hang,
-        Fault::HalfWritten,
-        Fault::CutRead,
+        StoreFault::Unavailable,
+        StoreFault::ResponseLost,
+        StoreFault::Hang,
+        StoreFault::HalfWritten,
+        StoreFault::TruncatedRead,
     ];
     for fault in transient {
         let store = FaultStore::new();
         // A truncated cluster file is a permanent error that needs an operator, so skip that fault while opening.
-        store.set(fault, if fault == Fault::HalfWritten { 0 } else { 2 });
+        store.set(fault, if fault == StoreFault::HalfWritten { 0 } else { 2 });
         let archive = open(&store).await;
         let (log, built) = log_and_objects(1);
         for object in &built {
@@ -89,7 +89,7 @@ async fn transient_faults_are_retried_transparently() {
 
 #[tokio::test(start_paused = true)]
 async fn a_persistent_outage_fails_within_the_retry_limit() {
-    for fault in [Fault::Unavailable, Fault::AnswerLost, Fault::HalfWritten] {
+    for fault in [StoreFault::Unavailable, StoreFault::ResponseLost, StoreFault::HalfWritten] {
         let store = FaultStore::new();
         let archive = open(&store).await;
         let (_, built) = log_and_objects(2);
@@ -130,10 +130,10 @@ async fn an_interrupted_upload_leaves_no_object() {
     let (_, built) = log_and_objects(3);
     let large = built.iter().max_by_key(|built| built.bytes.len()).unwrap();
     assert!(large.bytes.len() > 4 << 10, "several parts");
-    store.set(Fault::Unavailable, ALWAYS);
+    store.set(StoreFault::Unavailable, ALWAYS);
     let error = archive.put(large).await.unwrap_err();
     assert!(matches!(error, ArchiveError::Unavailable { .. }), "{error}");
-    store.set(Fault::Unavailable, 0);
+    store.set(StoreFault::Unavailable, 0);
     let error = archive.get(&large.object).await.unwrap_err();
     assert!(matches!(error, ArchiveError::Missing { .. }), "{error}");
     assert!(!archive.contains(&large.object).await.unwrap());
@@ -144,7 +144,7 @@ async fn an_interrupted_upload_leaves_no_object() {
 #[tokio::test(start_paused = true)]
 async fn an_upload_that_fails_or_hangs_is_aborted() {
     let object = large(20 << 10);
-    for fault in [Fault::PartRefused, Fault::PartHangs, Fault::AnswerLost] {
+    for fault in [StoreFault::PartRejected, StoreFault::PartHangs, StoreFault::ResponseLost] {
         let store = FaultStore::new();
         let archive = open(&store).await;
         store.set(fault, ALWAYS);
@@ -167,13 +167,13 @@ async fn an_upload_limits_its_concurrent_parts() {
     let object = large(20 << 10);
     archive.put(&object).await.unwrap();
     assert_eq!(archive.get(&object.object).await.unwrap(), object.bytes);
-    assert_eq!(store.parts_at_once(), 4, "of 20");
+    assert_eq!(store.peak_concurrent_parts(), 4, "of 20");
 }
 
 #[tokio::test(start_paused = true)]
 async fn an_archive_works_on_a_file_system_without_hard_links() {
     let store = FaultStore::new();
-    store.set(Fault::NoLinks, ALWAYS);
+    store.set(StoreFault::NoLinks, ALWAYS);
     open(&store).await;
     let store = Arc::new(store);
     let other = Archive::open_store(store, options(), "another ring").await;
@@ -189,7 +189,7 @@ async fn an_hour_without_the_store_loses_nothing() {
     let store = FaultStore::new();
     let archive = open(&store).await;
     let (log, built) = log_and_objects(4);
-    store.set(Fault::Unavailable, ALWAYS);
+    store.set(StoreFault::Unavailable, ALWAYS);
     let (mut waiting, began) = (built.clone(), Instant::now());
     let mut failures = 0;
     while let Some(next) = waiting.first() {
@@ -199,7 +199,7 @@ async fn an_hour_without_the_store_loses_nothing() {
             Err(error) => panic!("{error}"),
         }
         if began.elapsed().as_secs() > 3_600 {
-            store.set(Fault::Unavailable, 0);
+            store.set(StoreFault::Unavailable, 0);
         }
     }
     assert!(failures > 20, "{failures}");
@@ -219,7 +219,7 @@ async fn lists_that_lag_hide_nothing_from_readers() {
             .try_fold(0, |n, _| async move { Ok(n + 1) })
             .await
     };
-    store.let_lists_lag(true);
+    store.set_lists_lag(true);
     for object in &built {
         archive.put(object).await.unwrap();
     }
@@ -227,9 +227,9 @@ async fn lists_that_lag_hide_nothing_from_readers() {
     let (items, error) = replay(&archive, &objects(&built)).await;
     assert!(error.is_none(), "{error:?}");
     assert_eq!(items, items_of_site(&log, 1));
-    store.let_lists_lag(false);
+    store.set_lists_lag(false);
     assert_eq!(count().await.unwrap(), built.len() + 1);
-    for fault in [Fault::Unavailable, Fault::Hang] {
+    for fault in [StoreFault::Unavailable, StoreFault::Hang] {
         store.set(fault, 1);
         assert!(count().await.is_err(), "{fault:?}");
     }
@@ -243,11 +243,11 @@ async fn a_flipped_bit_causes_a_reread_and_is_never_returned() {
     for object in &built {
         archive.put(object).await.unwrap();
     }
-    store.set(Fault::Altered, 1);
+    store.set(StoreFault::Altered, 1);
     let (items, error) = replay(&archive, &objects(&built)).await;
     assert!(error.is_none(), "{error:?}");
     assert_eq!(items, items_of_site(&log, 1));
-    store.set(Fault::Altered, ALWAYS);
+    store.set(StoreFault::Altered, ALWAYS);
     let (items, error) = replay(&archive, &objects(&built)).await;
     assert!(
         matches!(error, Some(ArchiveError::Damaged { .. })),
@@ -292,12 +292,12 @@ async fn a_full_store_fails_without_retries() {
         .await
         .unwrap();
     let before = store.writes();
-    store.set(Fault::Full, ALWAYS);
+    store.set(StoreFault::Full, ALWAYS);
     let error = single_part_archive.put(&built[0]).await.unwrap_err();
     assert!(matches!(error, ArchiveError::Full { .. }), "{error}");
     assert_eq!(error.kind(), ringtail_proto::ErrorKind::StorageFull);
     assert_eq!(store.writes(), before + 1);
-    store.set(Fault::Full, 0);
+    store.set(StoreFault::Full, 0);
     single_part_archive.put(&built[0]).await.unwrap();
     assert_eq!(archive.get(&built[0].object).await.unwrap(), built[0].bytes);
 }
@@ -308,7 +308,7 @@ async fn deletes_are_retried() {
     let archive = open(&store).await;
     let (_, built) = log_and_objects(9);
     archive.put(&built[0]).await.unwrap();
-    store.set(Fault::Unavailable, 3);
+    store.set(StoreFault::Unavailable, 3);
     let path = Bytes::clone(&built[0].object.path);
     archive
         .delete(std::str::from_utf8(&path).unwrap())

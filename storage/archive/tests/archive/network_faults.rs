@@ -11,13 +11,13 @@ use crate::{
     common::{
         log::{LogGenerator, build_objects},
         s3::{S3Server, SECRET},
-        wire::{Proxy, Wire},
+        wire::{FaultProxy, LinkBehavior},
     },
     stores::large,
 };
 
 struct Setup {
-    proxy: Proxy,
+    proxy: FaultProxy,
     archive: Archive,
     /// The same archive, bypassing the proxy.
     direct: Archive,
@@ -27,7 +27,7 @@ struct Setup {
 /// Creates both archives with this retry limit.
 async fn setup(retry_ms_max: u64) -> Setup {
     let server = S3Server::start().await;
-    let proxy = Proxy::start(server.port).await;
+    let proxy = FaultProxy::start(server.port).await;
     let options = |port| ArchiveOptions {
         retry_ms_max,
         attempt_ms_max: 20_000,
@@ -55,31 +55,31 @@ async fn intermittent_network_faults_lose_nothing() {
     let setup = setup(120_000).await;
     let pause = Duration::from_millis(1);
     let broken = [
-        vec![Wire::Busy; 3],
+        vec![LinkBehavior::Busy; 3],
         vec![
-            Wire::CutRequest(0),
-            Wire::CutRequest(700),
-            Wire::CutRequest(2_000),
+            LinkBehavior::TruncateRequest(0),
+            LinkBehavior::TruncateRequest(700),
+            LinkBehavior::TruncateRequest(2_000),
         ],
         vec![
-            Wire::CutAnswer(0),
-            Wire::CutAnswer(10),
-            Wire::CutAnswer(100),
+            LinkBehavior::TruncateResponse(0),
+            LinkBehavior::TruncateResponse(10),
+            LinkBehavior::TruncateResponse(100),
         ],
         vec![
-            Wire::Refused,
-            Wire::Busy,
-            Wire::CutRequest(1_500),
-            Wire::Refused,
+            LinkBehavior::Refused,
+            LinkBehavior::Busy,
+            LinkBehavior::TruncateRequest(1_500),
+            LinkBehavior::Refused,
         ],
-        vec![Wire::Slow(pause); 4],
+        vec![LinkBehavior::Slow(pause); 4],
     ];
     for (object, behaviors) in objects().iter().zip(broken.iter().cycle()) {
         setup.proxy.plan(behaviors);
         setup.archive.put(object).await.unwrap();
-        let is_slow = behaviors.iter().all(|behavior| matches!(behavior, Wire::Slow(_)));
+        let is_slow = behaviors.iter().all(|behavior| matches!(behavior, LinkBehavior::Slow(_)));
         assert!(
-            is_slow || setup.proxy.is_through(),
+            is_slow || setup.proxy.is_plan_done(),
             "all of {behaviors:?} were used"
         );
         assert_eq!(
@@ -101,10 +101,10 @@ async fn a_persistent_network_fault_is_reported_and_the_write_succeeds_later() {
     let setup = setup(1_500).await;
     let object = objects().swap_remove(0);
     for behavior in [
-        Wire::Busy,
-        Wire::CutRequest(900),
-        Wire::CutAnswer(20),
-        Wire::Refused,
+        LinkBehavior::Busy,
+        LinkBehavior::TruncateRequest(900),
+        LinkBehavior::TruncateResponse(20),
+        LinkBehavior::Refused,
     ] {
         setup.proxy.always(behavior);
         for _ in 0..3 {
@@ -115,7 +115,7 @@ async fn a_persistent_network_fault_is_reported_and_the_write_succeeds_later() {
                 Err(error) => assert!(matches!(error, ArchiveError::Missing { .. }), "{error}"),
             }
         }
-        setup.proxy.always(Wire::Whole);
+        setup.proxy.always(LinkBehavior::Healthy);
         setup.archive.put(&object).await.unwrap();
         verify(&setup.archive, &object.object).await.unwrap();
         let path = std::str::from_utf8(&object.object.path).unwrap();
@@ -132,7 +132,7 @@ async fn large_objects_transfer_both_ways_at_five_megabits() {
     };
     let archive = Archive::open(short_timeout, "ring").await.unwrap();
     // One KiB per 1.6 ms, which the timer rounds up to at least 2 ms.
-    setup.proxy.always(Wire::Slow(Duration::from_micros(1_600)));
+    setup.proxy.always(LinkBehavior::Slow(Duration::from_micros(1_600)));
     archive.put(&large(2 << 20)).await.unwrap();
     // This takes over 30 seconds, the S3 client's default timeout.
     let object = large(16 << 20);
@@ -149,11 +149,11 @@ async fn parts_of_a_failed_upload_are_removed() {
         names.filter(|name| name.starts_with(".upload")).count()
     };
     // The last part arrives, the others do not.
-    setup.proxy.always(Wire::CutRequest(4 << 20));
+    setup.proxy.always(LinkBehavior::TruncateRequest(4 << 20));
     let object = large(13 << 20);
     let error = setup.archive.put(&object).await.unwrap_err();
     assert!(matches!(error, ArchiveError::Unavailable { .. }), "{error}");
-    setup.proxy.always(Wire::Whole);
+    setup.proxy.always(LinkBehavior::Healthy);
     let removed = async {
         while parts() > 0 {
             sleep(Duration::from_millis(20)).await;

@@ -9,7 +9,7 @@ use bytes::Bytes;
 use futures::TryStreamExt;
 use ringtail_cassandra::{CassandraOptions, Mirror, MirrorError, MirroredRow, Replication, init};
 use ringtail_proto::{HourStart, LogIndex, SiteGeneration, SiteId, SiteRow};
-use ringtail_testkit::cassandra::{LocalCassandra, Options};
+use ringtail_testkit::cassandra::{LocalCassandra, LocalCassandraOptions};
 use scylla::client::{session::Session, session_builder::SessionBuilder};
 use tokio::runtime::Runtime;
 use uuid::Uuid;
@@ -31,9 +31,9 @@ pub(crate) struct Server {
 impl Server {
     /// Starts the servers and initializes a keyspace for the cluster.
     pub(crate) fn start(nodes: u8) -> anyhow::Result<Self> {
-        let options = Options {
+        let options = LocalCassandraOptions {
             nodes: nodes.into(),
-            ..Options::default()
+            ..LocalCassandraOptions::default()
         };
         let server = Self {
             cassandra: LocalCassandra::start(&options.with("auto_snapshot", "false"))?,

@@ -3,25 +3,26 @@
 #![allow(
     clippy::print_stdout,
     clippy::print_stderr,
-    reason = "a command line tool speaks to its terminal"
+    reason = "a command line tool prints to its terminal"
 )]
 
 use std::{net::SocketAddr, path::PathBuf, process::ExitCode, time::Duration};
 
 use anyhow::bail;
 use clap::Parser;
-use ringtail_testkit::cassandra::{LocalCassandra, Options, VERSION};
+use ringtail_testkit::cassandra::{LocalCassandra, LocalCassandraOptions, VERSION};
 
 /// Runs a real Apache Cassandra on loopback until ctrl-C.
 #[derive(Parser)]
 struct Arguments {
-    /// 1 or 3.
+    /// The number of nodes: 1 or 3.
     #[arg(long, default_value_t = 1)]
     nodes: usize,
-    /// Where the nodes keep their data; it stays. Removed at the end when not given.
+    /// The directory for the nodes' data, which is kept. By default a temporary directory is used and removed on exit.
     #[arg(long)]
     dir: Option<PathBuf>,
-    /// The first node's address for CQL; the others' follow it, and the next port is theirs, too.
+    /// The CQL address of the first node. The other nodes use the following IP addresses, and all nodes also use the
+    /// next port.
     #[arg(long, default_value = "127.0.0.1:9042")]
     address: SocketAddr,
 }
@@ -37,16 +38,16 @@ fn main() -> ExitCode {
 }
 
 fn run(arguments: Arguments) -> anyhow::Result<()> {
-    let options = Options {
+    let options = LocalCassandraOptions {
         nodes: arguments.nodes,
         folder: arguments.dir,
         first_address: Some(arguments.address),
-        ..Options::default()
+        ..LocalCassandraOptions::default()
     };
     let runtime = tokio::runtime::Builder::new_current_thread()
         .enable_all()
         .build()?;
-    eprintln!("Cassandra {VERSION} starts …");
+    eprintln!("Starting Cassandra {VERSION} …");
     let mut cassandra = LocalCassandra::start(&options)?;
     for address in cassandra.addresses() {
         println!("{address}");
@@ -69,9 +70,9 @@ async fn serve(cassandra: &mut LocalCassandra, nodes: usize) -> anyhow::Result<(
         }
         for number in 0..nodes {
             let node = cassandra.node(number);
-            if let Some(status) = node.ended()? {
+            if let Some(status) = node.exit_status()? {
                 bail!(
-                    "{} ended by itself: {status}; see {}",
+                    "{} exited unexpectedly: {status}; see {}",
                     node.address(),
                     node.log_file().display()
                 );

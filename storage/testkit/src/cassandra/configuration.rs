@@ -1,4 +1,4 @@
-//! What a node reads and is told when it starts.
+//! The configuration files and JVM arguments of a node.
 
 use std::{
     collections::BTreeMap,
@@ -6,7 +6,7 @@ use std::{
     path::Path,
 };
 
-/// Modules that Cassandra reaches into beyond what Java 17 allows by itself. Without them it ends at once.
+/// JDK internals that Cassandra needs and Java 17 hides by default. Without them it exits immediately.
 const EXPORTS: [&str; 3] = ["sun.nio.ch", "jdk.internal.misc", "jdk.internal.ref"];
 const OPENS: [&str; 8] = [
     "java.lang",
@@ -19,29 +19,29 @@ const OPENS: [&str; 8] = [
     "jdk.internal.misc",
 ];
 
-/// Console only: the node's output goes into a file of its folder.
+/// Logs to the console only, which is redirected to a file in the node's folder.
 pub(crate) const LOGBACK: &str = "<configuration>\
     <appender name=\"OUT\" class=\"ch.qos.logback.core.ConsoleAppender\">\
     <encoder><pattern>%date %-5level %logger{0} %msg%n</pattern></encoder></appender>\
     <root level=\"INFO\"><appender-ref ref=\"OUT\"/></root></configuration>\n";
 
-/// A node's place in its cluster.
+/// A node's addresses and token.
 #[derive(Clone, Debug)]
-pub(crate) struct Place {
-    /// Its own address, where it answers CQL.
+pub(crate) struct NodeTopology {
+    /// The node's CQL address.
     pub(crate) native: SocketAddr,
-    /// Where the nodes talk to each other: one port on all addresses.
+    /// The port for communication between nodes, the same on all addresses.
     pub(crate) storage_port: u16,
     /// The address of the first node.
     pub(crate) seed: IpAddr,
-    /// Its token when all nodes start at once.
+    /// The node's initial token, set when all nodes start concurrently.
     pub(crate) token: Option<i64>,
 }
 
-/// The node's `cassandra.yaml`. Later settings are added, or take the place of these by their name.
-pub(crate) fn yaml(folder: &Path, place: &Place, settings: &BTreeMap<String, String>) -> String {
+/// Returns the node's `cassandra.yaml`. Entries in `settings` are added, or override the defaults of the same name.
+pub(crate) fn yaml(folder: &Path, topology: &NodeTopology, settings: &BTreeMap<String, String>) -> String {
     let folder = folder.display();
-    let own = place.native.ip();
+    let own = topology.native.ip();
     let mut lines: BTreeMap<String, String> = BTreeMap::new();
     let mut set = |name: &str, value: String| lines.insert(name.to_owned(), value);
     set("cluster_name", "ringtail-local".to_owned());
@@ -59,18 +59,18 @@ pub(crate) fn yaml(folder: &Path, place: &Place, settings: &BTreeMap<String, Str
     set("commitlog_sync", "batch".to_owned());
     set("listen_address", own.to_string());
     set("rpc_address", own.to_string());
-    set("storage_port", place.storage_port.to_string());
-    set("native_transport_port", place.native.port().to_string());
+    set("storage_port", topology.storage_port.to_string());
+    set("native_transport_port", topology.native.port().to_string());
     set("start_native_transport", "true".to_owned());
     set("endpoint_snitch", "SimpleSnitch".to_owned());
     set(
         "seed_provider",
         format!(
             "[ {{ class_name: org.apache.cassandra.locator.SimpleSeedProvider, parameters: [ {{ seeds: \"{}:{}\" }} ] }} ]",
-            place.seed, place.storage_port
+            topology.seed, topology.storage_port
         ),
     );
-    if let Some(token) = place.token {
+    if let Some(token) = topology.token {
         set("initial_token", token.to_string());
         set("auto_bootstrap", "false".to_owned());
     }
@@ -81,7 +81,7 @@ pub(crate) fn yaml(folder: &Path, place: &Place, settings: &BTreeMap<String, Str
         .collect()
 }
 
-/// The arguments of `java`.
+/// Returns the arguments of `java`.
 pub(crate) fn arguments(folder: &Path, jars: &Path, heap_megabytes: Option<u32>) -> Vec<String> {
     let mut arguments = Vec::new();
     let mut module = |option: &str, name: &str| {
@@ -92,7 +92,7 @@ pub(crate) fn arguments(folder: &Path, jars: &Path, heap_megabytes: Option<u32>)
     OPENS.iter().for_each(|name| module("add-opens", name));
     let folder = folder.display();
     arguments.extend([
-        // As root, Cassandra pins its memory: a small start keeps it small.
+        // When run as root, Cassandra locks its memory, so start with a small heap.
         format!("-Xms{}m", heap_megabytes.unwrap_or(64)),
         format!("-Xmx{}m", heap_megabytes.unwrap_or(512)),
         "-XX:+UseSerialGC".to_owned(),
@@ -100,7 +100,7 @@ pub(crate) fn arguments(folder: &Path, jars: &Path, heap_megabytes: Option<u32>)
         format!("-Dcassandra.config=file://{folder}/cassandra.yaml"),
         format!("-Dcassandra.storagedir={folder}"),
         format!("-Dlogback.configurationFile={folder}/logback.xml"),
-        // Nodes of one machine need not wait for news to get around.
+        // Nodes on one machine need not wait for gossip to spread.
         "-Dcassandra.ring_delay_ms=1000".to_owned(),
         "-Dcassandra.skip_wait_for_gossip_to_settle=0".to_owned(),
         "-Dcassandra.consistent.rangemovement=false".to_owned(),
@@ -119,9 +119,9 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_setting_takes_the_place_of_the_one_of_its_name() {
+    fn a_setting_overrides_the_default_of_the_same_name() {
         let address = IpAddr::V4(Ipv4Addr::LOCALHOST);
-        let place = Place {
+        let topology = NodeTopology {
             native: SocketAddr::new(address, 9042),
             storage_port: 9043,
             seed: address,
@@ -129,7 +129,7 @@ mod tests {
         };
         let settings = [("commitlog_sync", "periodic"), ("new_setting", "1ms")]
             .map(|(name, value)| (name.to_owned(), value.to_owned()));
-        let text = yaml(Path::new("/d"), &place, &settings.into());
+        let text = yaml(Path::new("/d"), &topology, &settings.into());
         assert_eq!(text.matches("commitlog_sync:").count(), 1);
         assert!(text.contains("commitlog_sync: periodic\n"));
         assert!(text.contains("new_setting: 1ms\n"));

@@ -1,4 +1,4 @@
-//! Cassandra's jars: fetched once by Maven, kept outside of any clone.
+//! Cassandra's jars, fetched once by Maven and cached outside the repository.
 
 use std::{
     env, fs,
@@ -10,20 +10,20 @@ use anyhow::{Context, bail, ensure};
 
 use super::VERSION;
 
-/// The plug-in that fetches; pinned, so that tomorrow's fetch is today's.
+/// The Maven plugin that fetches the jars, pinned for reproducibility.
 const PLUGIN: &str = "org.apache.maven.plugins:maven-dependency-plugin:3.6.1:copy-dependencies";
 
-/// The folder with all jars, fetched when it is not there yet.
+/// Returns the folder with all jars, fetching them first if necessary.
 ///
 /// # Errors
-/// When Java 17 or Maven is missing, or the packages cannot be fetched.
+/// Fails if Java 17 or Maven is missing, or the packages cannot be fetched.
 pub(crate) fn folder() -> anyhow::Result<PathBuf> {
     check_java()?;
-    let home = env::var_os("HOME").context("HOME is not set: there is no place for the jars")?;
-    let kept = PathBuf::from(home).join(".cache/ringtail/cassandra");
-    let folder = kept.join(VERSION);
+    let home = env::var_os("HOME").context("cannot locate the jar cache: HOME is not set")?;
+    let cache = PathBuf::from(home).join(".cache/ringtail/cassandra");
+    let folder = cache.join(VERSION);
     if !has_jars(&folder) {
-        fetch(&kept, &folder)?;
+        fetch(&cache, &folder)?;
     }
     Ok(folder)
 }
@@ -34,16 +34,17 @@ fn has_jars(folder: &Path) -> bool {
         .is_file()
 }
 
-/// Fetches beside the folder and renames: a fetch that was cut off, or two at once, never leave half a folder.
-fn fetch(kept: &Path, folder: &Path) -> anyhow::Result<()> {
-    let partial = kept.join(format!("{VERSION}.{}", process::id()));
+/// Fetches into a temporary folder and renames it, so that interrupted or concurrent fetches never leave a partial
+/// folder.
+fn fetch(cache: &Path, folder: &Path) -> anyhow::Result<()> {
+    let partial = cache.join(format!("{VERSION}.{}", process::id()));
     fs::create_dir_all(&partial).with_context(|| partial.display().to_string())?;
     let fetched = run_maven(&partial);
     let renamed = fetched.and_then(|()| match fs::rename(partial.join("jars"), folder) {
         Err(error) if !has_jars(folder) => Err(error).with_context(|| folder.display().to_string()),
         _ => Ok(()),
     });
-    // What is left of a failure is of no use to anybody.
+    // Remove the temporary folder even after a failure.
     let removed = fs::remove_dir_all(&partial).context("cannot remove the unfinished fetch");
     renamed.and(removed)
 }
@@ -88,18 +89,18 @@ fn check_java() -> anyhow::Result<()> {
         .stdin(Stdio::null())
         .output()
         .context("Java 17 is missing; on Debian: apt-get install openjdk-17-jre-headless")?;
-    let said = String::from_utf8_lossy(&output.stderr);
-    if !is_java_17(&said) {
+    let version_output = String::from_utf8_lossy(&output.stderr);
+    if !is_java_17(&version_output) {
         bail!(
-            "Cassandra is started with Java 17; `java -version` says {}",
-            said.lines().next().unwrap_or_default()
+            "Cassandra requires Java 17, but `java -version` reports {}",
+            version_output.lines().next().unwrap_or_default()
         );
     }
     Ok(())
 }
 
-fn is_java_17(said: &str) -> bool {
-    said.contains("version \"17.") || said.contains("version \"17\"")
+fn is_java_17(version_output: &str) -> bool {
+    version_output.contains("version \"17.") || version_output.contains("version \"17\"")
 }
 
 #[cfg(test)]
@@ -107,8 +108,8 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_java_17_will_do() {
-        let check = |said, expect| assert_eq!(is_java_17(said), expect, "{said}");
+    fn only_java_17_is_accepted() {
+        let check = |version_output, expect| assert_eq!(is_java_17(version_output), expect, "{version_output}");
         check("openjdk version \"17.0.15\" 2025-04-15", true);
         check("openjdk version \"17\" 2021-09-14", true);
         check("openjdk version \"21.0.1\" 2023-10-17", false);

@@ -1,4 +1,4 @@
-//! One node: a process, its folder, and what can be done to it.
+//! One Cassandra node: its process, its folder and operations on it.
 
 use std::{
     collections::BTreeMap,
@@ -15,74 +15,75 @@ use std::{
 use anyhow::{Context, bail};
 use rustix::process::{Pid, Signal, kill_process};
 
-use super::configuration::{self, LOGBACK, Place};
+use super::configuration::{self, LOGBACK, NodeTopology};
 
-/// A start takes 6 s on a quiet machine, 18 s with a long log to replay.
-const READY_AFTER_MAX: Duration = Duration::from_secs(240);
-/// A node that was asked to stop needs 4 to 8 s.
-const STOPPED_AFTER_MAX: Duration = Duration::from_secs(60);
-const LOOK: Duration = Duration::from_millis(50);
-const ANSWER_MAX: Duration = Duration::from_secs(2);
+/// Startup takes 6 s on an idle machine, or 18 s with a long commit log to replay.
+const START_TIMEOUT: Duration = Duration::from_secs(240);
+/// A graceful stop takes 4 to 8 s.
+const STOP_TIMEOUT: Duration = Duration::from_secs(60);
+const POLL_INTERVAL: Duration = Duration::from_millis(50);
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// CQL version 4, request OPTIONS without a body.
 const OPTIONS: [u8; 9] = [4, 0, 0, 0, 5, 0, 0, 0, 0];
-/// The code of the answer to it.
+/// The opcode of the response to `OPTIONS`.
 const SUPPORTED: u8 = 6;
 
 /// One node of a local Cassandra. It is killed when this is dropped, or when this process ends in any way.
-pub struct Node {
+pub struct CassandraNode {
     folder: PathBuf,
     jars: PathBuf,
-    place: Place,
+    topology: NodeTopology,
     settings: BTreeMap<String, String>,
     heap_megabytes: Option<u32>,
-    running: Option<Running>,
+    running: Option<RunningProcess>,
 }
 
 /// The process and the thread that started it.
-struct Running {
+struct RunningProcess {
     child: Child,
-    /// The kernel kills the process when the thread that started it ends: so that thread waits until this is dropped.
+    /// The kernel kills the process when the thread that started it exits, so that thread waits until this sender is
+    /// dropped.
     _starter: mpsc::Sender<()>,
 }
 
-impl Node {
+impl CassandraNode {
     pub(crate) fn new(
         folder: PathBuf,
         jars: PathBuf,
-        place: Place,
+        topology: NodeTopology,
         settings: BTreeMap<String, String>,
         heap_megabytes: Option<u32>,
     ) -> Self {
         Self {
             folder,
             jars,
-            place,
+            topology,
             settings,
             heap_megabytes,
             running: None,
         }
     }
 
-    /// Where it answers CQL.
+    /// Returns the node's CQL address.
     #[must_use]
     pub const fn address(&self) -> SocketAddr {
-        self.place.native
+        self.topology.native
     }
 
-    /// What the node wrote about itself since its last start.
+    /// Returns the path of the node's log since its last start.
     #[must_use]
     pub fn log_file(&self) -> PathBuf {
         self.folder.join("output.log")
     }
 
-    /// Where the files of its tables are, in a folder for each keyspace.
+    /// Returns the folder of the node's table files, which has a subfolder for each keyspace.
     #[must_use]
     pub fn data_folder(&self) -> PathBuf {
         self.folder.join("data")
     }
 
-    /// Sets a line of `cassandra.yaml` for the next start; none goes back to what is usual.
+    /// Sets an entry of `cassandra.yaml` for the next start. `None` restores the default.
     pub fn set(&mut self, name: &str, value: Option<&str>) {
         match value {
             Some(value) => self.settings.insert(name.to_owned(), value.to_owned()),
@@ -90,25 +91,26 @@ impl Node {
         };
     }
 
-    /// Starts it, on the data that it left, and returns when it answers CQL.
+    /// Starts the node on its existing data and waits until it responds to CQL.
     ///
     /// # Errors
-    /// When it runs already, cannot be started, or does not answer; with the end of what it wrote.
+    /// Fails if the node is already running, cannot be started or does not respond. The error includes the end of its
+    /// log.
     pub fn start(&mut self) -> anyhow::Result<()> {
         self.spawn()?;
         self.wait_until_ready()
     }
 
-    /// Starts it without waiting.
+    /// Starts the node without waiting.
     ///
     /// # Errors
-    /// When it runs already, or there is no Java.
+    /// Fails if the node is already running or Java is missing.
     pub(crate) fn spawn(&mut self) -> anyhow::Result<()> {
         if self.running.is_some() {
-            bail!("Cassandra at {} runs already", self.address());
+            bail!("Cassandra at {} is already running", self.address());
         }
         fs::create_dir_all(&self.folder).with_context(|| self.folder.display().to_string())?;
-        let yaml = configuration::yaml(&self.folder, &self.place, &self.settings);
+        let yaml = configuration::yaml(&self.folder, &self.topology, &self.settings);
         fs::write(self.folder.join("cassandra.yaml"), yaml)?;
         fs::write(self.folder.join("logback.xml"), LOGBACK)?;
         let output = File::create(self.log_file())?;
@@ -123,96 +125,96 @@ impl Node {
             .stdin(Stdio::null())
             .stdout(output.try_clone()?)
             .stderr(output);
-        self.running = Some(Running::start(command)?);
+        self.running = Some(RunningProcess::start(command)?);
         Ok(())
     }
 
-    /// Returns when it answers CQL.
+    /// Waits until the node responds to CQL.
     ///
     /// # Errors
-    /// When it ended, or does not answer in minutes; with the end of what it wrote.
+    /// Fails if the node exits or does not respond within minutes. The error includes the end of its log.
     pub fn wait_until_ready(&mut self) -> anyhow::Result<()> {
         let started = Instant::now();
-        while !self.answers() {
-            let ended = self.ended()?;
-            if ended.is_some() || started.elapsed() > READY_AFTER_MAX {
+        while !self.is_responding() {
+            let ended = self.exit_status()?;
+            if ended.is_some() || started.elapsed() > START_TIMEOUT {
                 bail!(
-                    "Cassandra at {} does not answer ({}): {}",
+                    "Cassandra at {} does not respond ({}): {}",
                     self.address(),
                     ended.map_or_else(|| "running".to_owned(), |status| status.to_string()),
-                    self.last_words()
+                    self.log_tail()
                 );
             }
-            thread::sleep(LOOK);
+            thread::sleep(POLL_INTERVAL);
         }
         Ok(())
     }
 
-    /// True when it answers a question that needs no rights.
-    fn answers(&self) -> bool {
-        self.ask().is_ok_and(|code| code == SUPPORTED)
+    /// Returns true if the node responds to a request that needs no authentication.
+    fn is_responding(&self) -> bool {
+        self.request_options().is_ok_and(|code| code == SUPPORTED)
     }
 
-    /// How it ended, if it runs no more although nobody stopped it.
+    /// Returns the exit status if the node has exited unexpectedly.
     ///
     /// # Errors
-    /// When the system does not tell.
-    pub fn ended(&mut self) -> anyhow::Result<Option<ExitStatus>> {
+    /// Fails if the node was not started or its status cannot be read.
+    pub fn exit_status(&mut self) -> anyhow::Result<Option<ExitStatus>> {
         match &mut self.running {
             Some(running) => Ok(running.child.try_wait()?),
             None => bail!("Cassandra at {} was not started", self.address()),
         }
     }
 
-    /// Asks it to stop and waits; kills it when it does not.
+    /// Stops the node gracefully, and kills it after a timeout.
     ///
     /// # Errors
-    /// When the system refuses to send or to tell.
+    /// Fails if the signal cannot be sent or the status cannot be read.
     pub fn stop(&mut self) -> anyhow::Result<()> {
         let Some(mut running) = self.running.take() else {
             return Ok(());
         };
-        let asked = Instant::now();
+        let stop_started = Instant::now();
         running.send(Signal::TERM)?;
         while running.child.try_wait()?.is_none() {
-            if asked.elapsed() > STOPPED_AFTER_MAX {
+            if stop_started.elapsed() > STOP_TIMEOUT {
                 break;
             }
-            thread::sleep(LOOK);
+            thread::sleep(POLL_INTERVAL);
         }
-        // Dropping kills what is left.
+        // Dropping `running` kills the process if it is still alive.
         Ok(())
     }
 
-    /// Kills it where it stands, as `kill -9` does.
+    /// Kills the node immediately, like `kill -9`.
     pub fn kill(&mut self) {
         self.running = None;
     }
 
-    /// Freezes it: its connections stay, nothing moves.
+    /// Suspends the node. Its connections stay open, but it does not respond.
     ///
     /// # Errors
-    /// When it does not run.
+    /// Fails if the node is not running.
     pub fn freeze(&mut self) -> anyhow::Result<()> {
         self.send(Signal::STOP)
     }
 
-    /// Lets a frozen node go on.
+    /// Resumes a frozen node.
     ///
     /// # Errors
-    /// When it does not run.
+    /// Fails if the node is not running.
     pub fn thaw(&mut self) -> anyhow::Result<()> {
         self.send(Signal::CONT)
     }
 
     fn send(&mut self, signal: Signal) -> anyhow::Result<()> {
-        let running = self.running.as_mut().context("the node does not run")?;
+        let running = self.running.as_mut().context("the node is not running")?;
         running.send(signal)
     }
 
-    fn ask(&self) -> std::io::Result<u8> {
-        let mut stream = TcpStream::connect_timeout(&self.address(), ANSWER_MAX)?;
-        stream.set_read_timeout(Some(ANSWER_MAX))?;
+    fn request_options(&self) -> std::io::Result<u8> {
+        let mut stream = TcpStream::connect_timeout(&self.address(), RESPONSE_TIMEOUT)?;
+        stream.set_read_timeout(Some(RESPONSE_TIMEOUT))?;
         stream.write_all(&OPTIONS)?;
         let mut header = [0; 9];
         stream.read_exact(&mut header)?;
@@ -220,7 +222,7 @@ impl Node {
         Ok(code)
     }
 
-    fn last_words(&self) -> String {
+    fn log_tail(&self) -> String {
         let text = fs::read_to_string(self.log_file()).unwrap_or_default();
         let lines: Vec<&str> = text.lines().collect();
         let first = lines.len().saturating_sub(30);
@@ -228,7 +230,7 @@ impl Node {
     }
 }
 
-impl Running {
+impl RunningProcess {
     fn start(mut command: Command) -> anyhow::Result<Self> {
         let (report, reported) = mpsc::channel();
         let (starter, until_dropped) = mpsc::channel::<()>();
@@ -248,19 +250,20 @@ impl Running {
 
     fn send(&mut self, signal: Signal) -> anyhow::Result<()> {
         let pid = i32::try_from(self.child.id()).ok().and_then(Pid::from_raw);
-        kill_process(pid.context("a child has an id")?, signal).context("the process is gone")
+        kill_process(pid.context("the child's process id is invalid")?, signal).context("the process is gone")
     }
 }
 
-impl Drop for Running {
+impl Drop for RunningProcess {
     fn drop(&mut self) {
-        // Both fail only when it has ended and was collected already.
+        // Both calls fail only if the process has already exited and been reaped.
         let _ = self.child.kill();
         let _ = self.child.wait();
     }
 }
 
-/// Java, through util-linux's `setpriv` where there is one: then the kernel ends it with us, however we end.
+/// Returns a `java` command. It runs through util-linux's `setpriv` if available, so that the kernel kills it when this
+/// process exits.
 fn java() -> Command {
     let has_setpriv = Command::new("setpriv")
         .args(["--pdeathsig", "KILL", "true"])

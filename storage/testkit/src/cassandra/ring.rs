@@ -1,4 +1,4 @@
-//! One node, or three that form a cluster.
+//! A local Cassandra cluster of one or three nodes.
 
 use std::{
     collections::BTreeMap,
@@ -12,31 +12,31 @@ use anyhow::{Context, bail, ensure};
 use rand::Rng;
 use tempfile::TempDir;
 
-use super::{configuration::Place, jars, node::Node};
+use super::{configuration::NodeTopology, jars, node::CassandraNode};
 
-/// The usual port of CQL. Each local Cassandra has addresses of its own, so the port need not differ.
+/// The default CQL port. Each local cluster has its own IP addresses, so all can use it.
 const NATIVE_PORT: u16 = 9042;
 /// The tokens of three nodes: thirds of the ring, so that all can start at once.
 const THIRDS: [i64; 3] = [-6_148_914_691_236_517_204, 0, 6_148_914_691_236_517_204];
-/// Tries to find addresses that nobody uses.
+/// The maximum number of attempts to find unused addresses.
 const ADDRESS_ATTEMPTS_MAX: usize = 100;
 
-/// What is to be started.
+/// Options for starting a local Cassandra.
 #[derive(Clone, Debug)]
-pub struct Options {
-    /// 1 or 3.
+pub struct LocalCassandraOptions {
+    /// The number of nodes: 1 or 3.
     pub nodes: usize,
-    /// Where the nodes keep their data; a folder that is removed at the end when absent.
+    /// The folder for the nodes' data. Defaults to a temporary folder that is removed on drop.
     pub folder: Option<PathBuf>,
-    /// The address of the first node, the others' follow; three of the loopback network that nobody uses when absent.
+    /// The address of the first node; the others use the following IP addresses. Defaults to unused loopback addresses.
     pub first_address: Option<SocketAddr>,
-    /// Lines of `cassandra.yaml` beside the usual ones.
+    /// Additional entries of `cassandra.yaml`.
     pub settings: BTreeMap<String, String>,
-    /// The heap that each node has from its start; as little as it needs, up to 512 MiB, when absent.
+    /// The fixed heap size of each node. By default the heap grows as needed, up to 512 MiB.
     pub heap_megabytes: Option<u32>,
 }
 
-impl Default for Options {
+impl Default for LocalCassandraOptions {
     fn default() -> Self {
         Self {
             nodes: 1,
@@ -48,8 +48,8 @@ impl Default for Options {
     }
 }
 
-impl Options {
-    /// With one more line of `cassandra.yaml`.
+impl LocalCassandraOptions {
+    /// Adds an entry of `cassandra.yaml`.
     #[must_use]
     pub fn with(mut self, name: &str, value: &str) -> Self {
         self.settings.insert(name.to_owned(), value.to_owned());
@@ -57,18 +57,19 @@ impl Options {
     }
 }
 
-/// A Cassandra of one or three nodes. All end when this is dropped; a folder that it made itself is removed.
+/// A Cassandra cluster of one or three nodes. Dropping it kills all nodes and removes its temporary folder, if it has
+/// one.
 pub struct LocalCassandra {
-    nodes: Vec<Node>,
+    nodes: Vec<CassandraNode>,
     _temporary: Option<TempDir>,
 }
 
 impl LocalCassandra {
-    /// Starts all nodes and returns when each answers CQL.
+    /// Starts all nodes and waits until each responds to CQL.
     ///
     /// # Errors
-    /// When Java or Maven is missing, the packages cannot be fetched, or a node does not answer.
-    pub fn start(options: &Options) -> anyhow::Result<Self> {
+    /// Fails if Java or Maven is missing, the packages cannot be fetched, or a node does not respond.
+    pub fn start(options: &LocalCassandraOptions) -> anyhow::Result<Self> {
         ensure!(
             matches!(options.nodes, 1 | 3),
             "a local Cassandra has 1 or 3 nodes, not {}",
@@ -91,10 +92,10 @@ impl LocalCassandra {
             None => free_address(options.nodes)?,
         };
         let node = |number: usize| {
-            Node::new(
+            CassandraNode::new(
                 folder.join(format!("node{}", number + 1)),
                 jars.clone(),
-                place(first, number, options.nodes),
+                topology(first, number, options.nodes),
                 options.settings.clone(),
                 options.heap_megabytes,
             )
@@ -117,29 +118,29 @@ impl LocalCassandra {
         Ok(())
     }
 
-    /// Where the nodes answer CQL.
+    /// Returns the CQL addresses of the nodes.
     #[must_use]
     pub fn addresses(&self) -> Vec<SocketAddr> {
-        self.nodes.iter().map(Node::address).collect()
+        self.nodes.iter().map(CassandraNode::address).collect()
     }
 
-    /// One of the nodes, from 0 on.
+    /// Returns a node by its zero-based index.
     ///
     /// # Panics
-    /// When there are fewer nodes.
-    pub fn node(&mut self, number: usize) -> &mut Node {
+    /// Panics if the index is out of range.
+    pub fn node(&mut self, number: usize) -> &mut CassandraNode {
         let nodes = self.nodes.len();
         let node = self.nodes.get_mut(number);
-        node.unwrap_or_else(|| panic!("there are {nodes} nodes, none has the number {number}"))
+        node.unwrap_or_else(|| panic!("node index {number} is out of range for {nodes} nodes"))
     }
 
-    /// Stops all nodes at once, each in order.
+    /// Stops all nodes gracefully and concurrently.
     ///
     /// # Errors
-    /// When one cannot be asked.
+    /// Fails if a node cannot be signaled.
     pub fn stop(mut self) -> anyhow::Result<()> {
         thread::scope(|scope| {
-            let stop = |node| scope.spawn(move || Node::stop(node));
+            let stop = |node| scope.spawn(move || CassandraNode::stop(node));
             let stopping: Vec<_> = self.nodes.iter_mut().map(stop).collect();
             stopping
                 .into_iter()
@@ -148,8 +149,8 @@ impl LocalCassandra {
     }
 }
 
-fn place(first: SocketAddr, number: usize, nodes: usize) -> Place {
-    Place {
+fn topology(first: SocketAddr, number: usize, nodes: usize) -> NodeTopology {
+    NodeTopology {
         native: nth_address(first, number),
         storage_port: first.port().wrapping_add(1),
         seed: first.ip(),
@@ -168,18 +169,18 @@ fn nth_address(first: SocketAddr, number: usize) -> SocketAddr {
     SocketAddr::new(ip, first.port())
 }
 
-/// Addresses in 127/8 at which the ports are free, so that many local Cassandras live side by side.
+/// Finds addresses in 127/8 whose ports are free, so that many local clusters can run concurrently.
 fn free_address(nodes: usize) -> anyhow::Result<SocketAddr> {
     let mut random = rand::rng();
     for _ in 0..ADDRESS_ATTEMPTS_MAX {
         let ip = Ipv4Addr::new(127, random.random_range(1..=254), random.random(), 1);
         let first = SocketAddr::new(IpAddr::V4(ip), NATIVE_PORT);
         let is_free = (0..nodes).all(|number| {
-            let Place {
+            let NodeTopology {
                 native,
                 storage_port,
                 ..
-            } = place(first, number, nodes);
+            } = topology(first, number, nodes);
             TcpListener::bind(native).is_ok()
                 && TcpListener::bind((native.ip(), storage_port)).is_ok()
         });
@@ -195,13 +196,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn nodes_have_addresses_side_by_side() {
+    fn nodes_have_consecutive_addresses() {
         let first: SocketAddr = "127.3.4.1:9042".parse().expect("an address");
-        let third = place(first, 2, 3);
+        let third = topology(first, 2, 3);
         assert_eq!(third.native.to_string(), "127.3.4.3:9042");
         assert_eq!(third.storage_port, 9043);
         assert_eq!(third.seed.to_string(), "127.3.4.1");
         assert_eq!(third.token, Some(THIRDS[2]));
-        assert_eq!(place(first, 0, 1).token, None);
+        assert_eq!(topology(first, 0, 1).token, None);
     }
 }
