@@ -1,7 +1,8 @@
-//! Which group a site belongs to, and which nodes hold a group: pure arithmetic, alike on every node.
+//! The mapping from sites to groups and from groups to nodes. It consists of pure functions that give the same result
+//! on every node.
 //!
-//! Place in the flow: *route* (site → slot → group) and the metadata leader's reconciler (groups → nodes). It
-//! deliberately knows nothing of Raft, of what nodes do, or of how a plan is carried out.
+//! Pipeline stage: *route* (site → slot → group) and the metadata leader's reconciler (groups → nodes). This crate does
+//! not depend on Raft, the nodes' behavior or how a plan is executed.
 
 mod node;
 mod placement;

@@ -1,18 +1,19 @@
-//! A node as placement sees it.
+//! The description of a node for placement.
 
 use ringtail_proto::NodeId;
 
 /// A node that can hold replicas.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct RingNode {
-    /// The node.
+    /// The node id.
     pub id: NodeId,
-    /// Where it stands; replicas of a group avoid sharing a zone. Empty: a zone of its own name.
+    /// The node's failure zone. Replicas of a group avoid sharing a zone. A node with an empty zone shares it with no
+    /// other.
     pub zone: String,
 }
 
 impl RingNode {
-    /// A node without a zone.
+    /// Creates a node without a zone.
     #[must_use]
     pub const fn new(id: NodeId) -> Self {
         Self {
@@ -21,14 +22,14 @@ impl RingNode {
         }
     }
 
-    /// The same node in a zone.
+    /// Sets the node's zone.
     #[must_use]
     pub fn in_zone(mut self, zone: &str) -> Self {
         self.zone = zone.to_owned();
         self
     }
 
-    /// True when one event could take both nodes away.
+    /// Returns true if both nodes are in the same named zone and could therefore fail together.
     pub(crate) fn shares_zone_with(&self, other: &Self) -> bool {
         !self.zone.is_empty() && self.zone == other.zone
     }

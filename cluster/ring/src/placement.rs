@@ -1,4 +1,4 @@
-//! Which nodes should hold which group.
+//! The placement of groups on nodes.
 
 use std::{
     collections::BTreeMap,
@@ -11,14 +11,16 @@ use xxhash_rust::xxh3::Xxh3;
 
 use crate::RingNode;
 
-/// How groups are placed.
+/// Options for placing groups.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct PlacementOptions {
-    /// The most replicas of a group. Default 3.
+    /// The maximum number of replicas of a group. Default 3.
     pub replicas_max: usize,
-    /// Points of a node on the ring. Default 128: the spread of load falls with their root.
+    /// The number of virtual points of a node on the hash ring. Default 128. The load imbalance falls with the square
+    /// root of this number.
     pub points_per_node: usize,
-    /// The most replicas on a node, in percent of the mean. Default 125 (consistent hashing with bounded loads).
+    /// The maximum number of replicas on a node, in percent of the mean. Default 125 (consistent hashing with bounded
+    /// loads).
     pub load_percent_max: usize,
 }
 
@@ -40,10 +42,10 @@ pub struct Placement {
 }
 
 impl Placement {
-    /// Places groups on nodes: each group takes the nodes that follow it on the ring, passing those that are full and,
-    /// while other zones are left, those of a zone it has already. A function of its arguments alone.
+    /// Places groups on nodes. Each group takes the nodes that follow it on the hash ring, skipping full nodes and,
+    /// while other zones remain, nodes in a zone it already uses. The result depends only on the arguments.
     ///
-    /// The number of replicas is the largest odd number up to `replicas_max` and the number of nodes.
+    /// The number of replicas is the largest odd number that exceeds neither `replicas_max` nor the number of nodes.
     #[must_use]
     pub fn compute(groups: &[GroupId], nodes: &[RingNode], options: &PlacementOptions) -> Self {
         let mut nodes = nodes.to_vec();
@@ -65,7 +67,7 @@ impl Placement {
         groups.dedup();
         let total = groups.len() * replicas;
         let load_max = (total * options.load_percent_max.max(100)).div_ceil(100 * nodes.len());
-        let mut chooser = Chooser {
+        let mut chooser = ReplicaChooser {
             loads: BTreeMap::new(),
             load_max,
             replicas,
@@ -84,7 +86,7 @@ impl Placement {
         placement
     }
 
-    /// The number of groups that each node is to lead.
+    /// Returns the number of groups for which each node is the preferred leader.
     #[must_use]
     pub fn leaders(&self) -> BTreeMap<NodeId, usize> {
         let mut leaders = BTreeMap::new();
@@ -94,14 +96,14 @@ impl Placement {
         leaders
     }
 
-    /// Hands groups from leaders of many to replicas that lead few, until no such change helps. Each makes the sum of
-    /// squares smaller, so that it ends.
+    /// Moves leadership from nodes that lead many groups to replicas that lead few, until no move helps. Each move
+    /// reduces the sum of squared counts, so the loop terminates.
     fn balance_leaders(&mut self) {
         let mut leaders = self.leaders();
         loop {
             let mut has_changed = false;
             for nodes in self.groups.values_mut() {
-                has_changed |= hand_over(nodes, &mut leaders);
+                has_changed |= move_leadership(nodes, &mut leaders);
             }
             if !has_changed {
                 return;
@@ -109,7 +111,7 @@ impl Placement {
         }
     }
 
-    /// The number of replicas on each node.
+    /// Returns the number of replicas on each node.
     #[must_use]
     pub fn loads(&self) -> BTreeMap<NodeId, usize> {
         let mut loads = BTreeMap::new();
@@ -120,8 +122,8 @@ impl Placement {
     }
 }
 
-/// Puts the replica that leads least in front, if that brings the two closer to each other.
-fn hand_over(nodes: &mut [NodeId], leaders: &mut BTreeMap<NodeId, usize>) -> bool {
+/// Makes the replica that leads the fewest groups the preferred leader, if that improves the balance.
+fn move_leadership(nodes: &mut [NodeId], leaders: &mut BTreeMap<NodeId, usize>) -> bool {
     let leads = |node: &NodeId| leaders.get(node).copied().unwrap_or_default();
     let Some(first) = nodes.first().copied() else {
         return false;
@@ -138,7 +140,8 @@ fn hand_over(nodes: &mut [NodeId], leaders: &mut BTreeMap<NodeId, usize>) -> boo
     true
 }
 
-/// The largest odd number up to both: an even number of voters bears no more failures than one less.
+/// Returns the largest odd number that exceeds neither argument. An even number of voters tolerates no more failures
+/// than one voter fewer.
 #[must_use]
 pub const fn replication_factor(nodes: usize, replicas_max: usize) -> usize {
     let most = if nodes < replicas_max {
@@ -152,17 +155,18 @@ pub const fn replication_factor(nodes: usize, replicas_max: usize) -> usize {
     most - 1 + most % 2
 }
 
-struct Chooser {
+struct ReplicaChooser {
     loads: BTreeMap<NodeId, usize>,
     load_max: usize,
     replicas: usize,
 }
 
-impl Chooser {
-    /// Takes the first candidates that fit. Each pass asks for less: a new zone and room, then room, then a node.
+impl ReplicaChooser {
+    /// Chooses the first suitable candidates. Each pass relaxes the requirements: a new zone and free capacity, then
+    /// only free capacity, then any node.
     fn choose(&mut self, candidates: &[&RingNode]) -> Vec<NodeId> {
         let mut chosen: Vec<&RingNode> = Vec::with_capacity(self.replicas);
-        for (needs_zone, needs_room) in [(true, true), (false, true), (false, false)] {
+        for (needs_zone, needs_capacity) in [(true, true), (false, true), (false, false)] {
             for candidate in candidates {
                 if chosen.len() == self.replicas {
                     break;
@@ -170,8 +174,8 @@ impl Chooser {
                 let is_taken = chosen.iter().any(|other| other.id == candidate.id);
                 let shares_zone = chosen.iter().any(|other| other.shares_zone_with(candidate));
                 let is_full = self.load(candidate.id) >= self.load_max;
-                let is_passed = is_taken || (needs_zone && shares_zone) || (needs_room && is_full);
-                if !is_passed {
+                let is_skipped = is_taken || (needs_zone && shares_zone) || (needs_capacity && is_full);
+                if !is_skipped {
                     chosen.push(candidate);
                 }
             }
@@ -187,7 +191,7 @@ impl Chooser {
     }
 }
 
-/// Positions on the ring by xxh3: the same on every node and in every version.
+/// Computes ring positions with xxh3, which is stable across nodes and versions.
 struct Xxh3Ring;
 
 impl RingHash for Xxh3Ring {

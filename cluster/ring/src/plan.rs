@@ -1,4 +1,4 @@
-//! The way from one placement to another.
+//! The difference between two placements.
 
 use std::fmt;
 
@@ -6,7 +6,7 @@ use ringtail_proto::{GroupId, NodeId};
 
 use crate::Placement;
 
-/// What has to change so that one placement becomes another; computed and shown before anything is done.
+/// The changes that turn one placement into another. A plan can be shown before it is executed.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct PlacementPlan {
     /// Groups whose nodes change, by group.
@@ -20,48 +20,48 @@ pub struct GroupMove {
     pub group: GroupId,
     /// Nodes that get a replica.
     pub add: Vec<NodeId>,
-    /// Nodes that lose theirs, after the new ones have caught up.
+    /// Nodes that lose their replica, after the new replicas have caught up.
     pub remove: Vec<NodeId>,
     /// Nodes that hold the group when the move is done, the preferred leader first.
     pub target: Vec<NodeId>,
 }
 
 impl PlacementPlan {
-    /// The changes from `current` to `target`: of nodes, or of the leader alone. Groups that only `current` has stay as
-    /// they are.
+    /// Computes the changes of replicas or preferred leader from `current` to `target`. Groups that are only in
+    /// `current` stay unchanged.
     #[must_use]
     pub fn between(current: &Placement, target: &Placement) -> Self {
         let mut moves = Vec::new();
-        for (group, wanted) in &target.groups {
-            let held = current.groups.get(group).map_or(&[][..], Vec::as_slice);
-            let add = without(wanted, held);
-            let remove = without(held, wanted);
-            if !add.is_empty() || !remove.is_empty() || held.first() != wanted.first() {
+        for (group, desired) in &target.groups {
+            let existing = current.groups.get(group).map_or(&[][..], Vec::as_slice);
+            let add = difference(desired, existing);
+            let remove = difference(existing, desired);
+            if !add.is_empty() || !remove.is_empty() || existing.first() != desired.first() {
                 moves.push(GroupMove {
                     group: *group,
                     add,
                     remove,
-                    target: wanted.clone(),
+                    target: desired.clone(),
                 });
             }
         }
         Self { moves }
     }
 
-    /// True when everything is in its place.
+    /// Returns true if the plan has no changes.
     #[must_use]
     pub fn is_empty(&self) -> bool {
         self.moves.is_empty()
     }
 
-    /// Replicas that have to be copied.
+    /// Returns the number of replicas that must be copied.
     #[must_use]
     pub fn copies(&self) -> usize {
         self.moves.iter().map(|change| change.add.len()).sum()
     }
 }
 
-fn without(nodes: &[NodeId], others: &[NodeId]) -> Vec<NodeId> {
+fn difference(nodes: &[NodeId], others: &[NodeId]) -> Vec<NodeId> {
     nodes
         .iter()
         .filter(|node| !others.contains(node))

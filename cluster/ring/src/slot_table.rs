@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 use ringtail_proto::{GroupId, SiteId, Slot};
 use serde::{Deserialize, Serialize};
 
-/// Which group each of the 4,096 slots belongs to. A table and not a formula, so that one group can be split later
-/// without moving the sites of the others.
+/// The group of each of the 4,096 slots. Using a table instead of a formula lets one group be split later without
+/// moving the sites of the others.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(try_from = "Vec<GroupId>", into = "Vec<GroupId>")]
 pub struct SlotTable {
@@ -14,10 +14,10 @@ pub struct SlotTable {
     groups: Vec<GroupId>,
 }
 
-/// A table that cannot be one.
+/// An error creating a slot table.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum SlotTableError {
-    /// Not one group for each slot.
+    /// The table does not have one group per slot.
     #[error("slot table has {found} slots, {expected} are needed")]
     Length {
         /// Slots found.
@@ -25,19 +25,19 @@ pub enum SlotTableError {
         /// Slots needed.
         expected: usize,
     },
-    /// Group 0 holds the metadata.
+    /// A slot is assigned to group 0, which holds the metadata.
     #[error("slot {0} belongs to the metadata group")]
     Metadata(Slot),
-    /// No partition, or more than there are slots.
-    #[error("{0} partitions, 1 to {max} are possible", max = SiteId::SLOTS)]
+    /// The number of partitions is zero or exceeds the number of slots.
+    #[error("invalid number of partitions {0}: must be between 1 and {max}", max = SiteId::SLOTS)]
     Groups(u32),
 }
 
 impl SlotTable {
-    /// Spreads the slots evenly over partitions `1..=groups`, neighbours to different groups.
+    /// Spreads the slots evenly over partitions `1..=groups`, assigning adjacent slots to different groups.
     ///
     /// # Errors
-    /// Without a partition, or with more than there are slots.
+    /// Fails if `groups` is zero or exceeds the number of slots.
     pub fn even(groups: u32) -> Result<Self, SlotTableError> {
         if groups == 0 || groups > u32::from(SiteId::SLOTS) {
             return Err(SlotTableError::Groups(groups));
@@ -48,13 +48,13 @@ impl SlotTable {
         })
     }
 
-    /// The group of a site.
+    /// Returns the group of a site.
     #[must_use]
     pub fn group_of(&self, site: SiteId) -> GroupId {
         self.group_of_slot(site.slot())
     }
 
-    /// The group of a slot.
+    /// Returns the group of a slot.
     #[must_use]
     pub fn group_of_slot(&self, slot: Slot) -> GroupId {
         *self
@@ -63,7 +63,7 @@ impl SlotTable {
             .expect("a table has every slot and slots come from sites")
     }
 
-    /// All partitions that have slots, with their number of slots, by group.
+    /// Returns the number of slots of each partition that has any.
     #[must_use]
     pub fn partitions(&self) -> BTreeMap<GroupId, usize> {
         let mut partitions = BTreeMap::new();
@@ -117,15 +117,15 @@ mod tests {
     }
 
     #[test]
-    fn sites_find_the_same_group_as_ever() {
+    fn the_mapping_from_sites_to_groups_is_stable() {
         let table = SlotTable::even(16).expect("possible");
         let groups = [1, 2, 3, u64::MAX].map(|site| table.group_of(SiteId(site)).0);
-        // Written down once: a site that changes its group loses its state.
+        // These values must never change, because a site that moves to another group loses its state.
         assert_eq!(groups, [15, 4, 14, 4]);
     }
 
     #[test]
-    fn a_table_of_the_wrong_shape_is_refused() {
+    fn an_invalid_table_is_rejected() {
         let right: Vec<GroupId> = SlotTable::even(4).expect("possible").into();
         let mut metadata = right.clone();
         metadata.splice(7..8, [GroupId(0)]);

@@ -1,4 +1,4 @@
-//! Placement: its bounds, its stability, and its printed plan.
+//! Tests of placement: load bounds, stability and the printed plan.
 #![allow(clippy::unwrap_used, clippy::indexing_slicing)]
 
 use std::collections::BTreeSet;
@@ -37,7 +37,7 @@ fn replicas_are_the_largest_odd_number_up_to_three() {
 }
 
 #[test]
-fn five_replicas_are_a_setting() {
+fn five_replicas_can_be_configured() {
     let options = PlacementOptions {
         replicas_max: 5,
         ..PlacementOptions::default()
@@ -47,7 +47,7 @@ fn five_replicas_are_a_setting() {
 }
 
 #[test]
-fn replicas_stand_in_different_zones_while_there_are_enough() {
+fn replicas_are_in_different_zones_if_there_are_enough() {
     let nodes: Vec<RingNode> = (1..=9)
         .map(|id| RingNode::new(NodeId(id)).in_zone(["a", "b", "c"][id as usize % 3]))
         .collect();
@@ -64,7 +64,7 @@ fn replicas_stand_in_different_zones_while_there_are_enough() {
 }
 
 #[test]
-fn a_plan_prints_what_it_will_do() {
+fn a_plan_prints_its_changes() {
     let one = place(3, &nodes([1]));
     let three = place(3, &nodes([1, 2, 3]));
     let plan = PlacementPlan::between(&one, &three);
@@ -112,7 +112,7 @@ fn a_plan_prints_what_it_will_do() {
 }
 
 #[test]
-fn the_placement_of_four_nodes_is_the_golden_one() {
+fn the_placement_on_four_nodes_is_stable() {
     let placement = place(6, &nodes([1, 2, 3, 4]));
     let text: Vec<String> = placement
         .groups
@@ -147,7 +147,7 @@ proptest! {
     }
 
     #[test]
-    fn a_node_that_leaves_moves_what_it_held_and_little_else(
+    fn removing_a_node_copies_at_most_twice_its_replicas(
         node_count in 5_u64..12,
         offset in 0_u64..1000,
         leaving in 0_u64..12,
@@ -161,7 +161,8 @@ proptest! {
         let held = before.loads()[&NodeId(leaving)];
         let copies = PlacementPlan::between(&before, &after).copies();
         prop_assert!(copies >= held, "{} copies of {}", copies, held);
-        // As when a node comes: bounded loads push some groups on, twice what it held is the price we accept.
+        // As when a node is added, bounded loads displace some other groups. Up to twice the node's replicas is
+        // acceptable.
         prop_assert!(copies <= 2 * held, "{} copies, it held {}", copies, held);
     }
 
@@ -211,7 +212,7 @@ proptest! {
     }
 
     #[test]
-    fn the_nth_node_moves_about_one_nth(
+    fn adding_the_nth_node_moves_about_one_nth_of_the_replicas(
         node_count in 4_u64..12,
         offset in 0_u64..1000,
     ) {
@@ -221,7 +222,7 @@ proptest! {
         let plan = PlacementPlan::between(&before, &after);
         let replicas = group_count as usize * 3;
         let ideal = replicas / node_count as usize;
-        // Bounded loads push some groups on to the next node; twice the ideal is the price we accept.
+        // Bounded loads displace some groups to the next node. Up to twice the ideal number is acceptable.
         prop_assert!(plan.copies() <= 2 * ideal, "{} copies, ideal {}", plan.copies(), ideal);
         let gained = after.loads().get(&NodeId(offset + node_count)).copied().unwrap_or_default();
         prop_assert!(gained * 2 >= ideal, "the new node holds {}, ideal {}", gained, ideal);
