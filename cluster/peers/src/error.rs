@@ -1,31 +1,31 @@
-//! What can be wrong with certificates and connections.
+//! Errors of certificates and peer connections.
 
 use std::{io, path::PathBuf};
 
-/// What can be wrong with certificates and connections.
+/// An error with certificates or peer connections.
 #[derive(Debug, thiserror::Error)]
 pub enum PeerError {
-    /// A file of certificates or keys.
+    /// A certificate or key file cannot be read or written.
     #[error("{path}: {source}")]
     File {
         /// The file.
         path: PathBuf,
-        /// What the system said.
+        /// The operating system's error.
         source: io::Error,
     },
-    /// A certificate or a key cannot be made or used.
+    /// A certificate or key cannot be created or used.
     #[error("certificate of this node: {0}")]
     Certificate(String),
-    /// Nobody of the ring is reached at an address.
-    #[error("no node of the ring answers at {address:?}: {reason}")]
+    /// No node of the ring is reachable at an address.
+    #[error("no node of the ring responds at {address:?}: {reason}")]
     Address {
-        /// What was given.
+        /// The address that was tried.
         address: String,
-        /// Why not.
+        /// The reason the connection failed.
         reason: String,
     },
 }
 
-pub(crate) fn certificate(error: impl ToString) -> PeerError {
+pub(crate) fn certificate_error(error: impl ToString) -> PeerError {
     PeerError::Certificate(error.to_string())
 }

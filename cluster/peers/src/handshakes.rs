@@ -1,4 +1,4 @@
-//! Connections that have not said yet who they are.
+//! Limits on concurrent TLS handshakes.
 
 use std::{
     collections::VecDeque,
@@ -12,16 +12,16 @@ use std::{
 use parking_lot::Mutex;
 use tokio::task::AbortHandle;
 
-/// Handshakes at once of one address, and of all. Whoever only connects and stays silent loses its place to whoever comes
-/// later: an honest handshake takes milliseconds, so that silence never keeps a node of the ring out.
-const OF_ADDRESS_MAX: usize = 32;
-const OF_ALL_MAX: usize = 256;
+/// The maximum number of concurrent handshakes per address and in total. Beyond that, the oldest handshake is aborted.
+/// A real handshake takes milliseconds, so idle connections cannot lock a node of the ring out.
+const HANDSHAKES_PER_ADDRESS_MAX: usize = 32;
+const HANDSHAKES_MAX: usize = 256;
 
-/// The handshakes under way, the oldest first.
+/// The handshakes in progress, oldest first.
 #[derive(Default)]
 pub(crate) struct Handshakes {
-    under_way: Mutex<VecDeque<Handshake>>,
-    last: AtomicU64,
+    in_progress: Mutex<VecDeque<Handshake>>,
+    next_number: AtomicU64,
 }
 
 struct Handshake {
@@ -30,51 +30,51 @@ struct Handshake {
     task: AbortHandle,
 }
 
-/// A place among the handshakes; it is free again once this is dropped.
-pub(crate) struct Place {
+/// The registration of one handshake, which is removed on drop.
+pub(crate) struct HandshakePermit {
     number: u64,
     handshakes: Arc<Handshakes>,
 }
 
 impl Handshakes {
-    /// A place for one more.
-    pub(crate) fn place(self: &Arc<Self>) -> Place {
-        Place {
-            number: self.last.fetch_add(1, Ordering::Relaxed),
+    /// Creates a permit for a new handshake.
+    pub(crate) fn permit(self: &Arc<Self>) -> HandshakePermit {
+        HandshakePermit {
+            number: self.next_number.fetch_add(1, Ordering::Relaxed),
             handshakes: Arc::clone(self),
         }
     }
 
-    /// Notes who does the handshake of a place; the oldest one gives way when there are too many. One that has ended
-    /// already is not noted.
+    /// Registers the task of a handshake, and aborts the oldest one if there are too many. Finished tasks are not
+    /// counted.
     pub(crate) fn begin(&self, number: u64, from: IpAddr, task: AbortHandle) {
-        let mut under_way = self.under_way.lock();
-        under_way.retain(|handshake| !handshake.task.is_finished());
-        under_way.push_back(Handshake { number, from, task });
-        let of_address = under_way.iter().filter(|other| other.from == from);
-        let oldest = if of_address.count() > OF_ADDRESS_MAX {
-            under_way.iter().position(|other| other.from == from)
-        } else if under_way.len() > OF_ALL_MAX {
+        let mut in_progress = self.in_progress.lock();
+        in_progress.retain(|handshake| !handshake.task.is_finished());
+        in_progress.push_back(Handshake { number, from, task });
+        let same_address = in_progress.iter().filter(|other| other.from == from);
+        let oldest = if same_address.count() > HANDSHAKES_PER_ADDRESS_MAX {
+            in_progress.iter().position(|other| other.from == from)
+        } else if in_progress.len() > HANDSHAKES_MAX {
             Some(0)
         } else {
             None
         };
-        if let Some(given_up) = oldest.and_then(|oldest| under_way.remove(oldest)) {
-            given_up.task.abort();
+        if let Some(evicted) = oldest.and_then(|oldest| in_progress.remove(oldest)) {
+            evicted.task.abort();
             metrics::counter!("ringtail_replicate_handshakes_given_up_total").increment(1);
         }
     }
 }
 
-impl Place {
+impl HandshakePermit {
     pub(crate) const fn number(&self) -> u64 {
         self.number
     }
 }
 
-impl Drop for Place {
+impl Drop for HandshakePermit {
     fn drop(&mut self) {
-        let mut under_way = self.handshakes.under_way.lock();
-        under_way.retain(|handshake| handshake.number != self.number);
+        let mut in_progress = self.handshakes.in_progress.lock();
+        in_progress.retain(|handshake| handshake.number != self.number);
     }
 }

@@ -15,14 +15,14 @@ use ringtail_proto::NodeId;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use time::{Duration, OffsetDateTime};
 
-use crate::{PeerError, error::certificate, stated::Stated};
+use crate::{PeerError, error::certificate_error, certificate_info::CertificateInfo};
 
-/// Clocks of nodes may differ by less than this.
+/// The tolerated clock skew between nodes.
 const CLOCK_SKEW_MAX: Duration = Duration::hours(24);
-/// How long a node's certificate is good; a node renews it at a start in the second half.
-const NODE_LASTING: Duration = Duration::days(365);
-const AUTHORITY_LASTING: Duration = Duration::days(3_650);
-/// A name that every node of every ring answers to, for those who do not know which node they call.
+/// The validity of a node's certificate. A node that starts in the second half of this period renews it.
+const NODE_VALIDITY: Duration = Duration::days(365);
+const AUTHORITY_VALIDITY: Duration = Duration::days(3_650);
+/// A name in the certificate of every node of every ring, for clients that do not know which node they are calling.
 pub(crate) const ANY_NODE: &str = "node.ringtail";
 
 const AUTHORITY_FILE: &str = "authority.der";
@@ -30,7 +30,7 @@ const AUTHORITY_KEY_FILE: &str = "authority.key";
 const NODE_FILE: &str = "node.der";
 const NODE_KEY_FILE: &str = "node.key";
 
-/// Which node of which ring a certificate names.
+/// The ring and node that a certificate names.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct PeerIdentity {
     /// The ring.
@@ -40,18 +40,18 @@ pub struct PeerIdentity {
 }
 
 impl PeerIdentity {
-    /// The name in the certificate.
+    /// Returns the DNS name used in the certificate.
     #[must_use]
     pub fn name(&self) -> String {
         format!("node-{}.{:032x}.ringtail", self.node, self.cluster)
     }
 
-    /// In words.
-    fn described(&self) -> String {
+    /// Returns a description for messages.
+    fn description(&self) -> String {
         format!("node {} of cluster {:032x}", self.node, self.cluster)
     }
 
-    /// Reads what [`Self::name`] gives.
+    /// Parses the output of [`Self::name`].
     #[must_use]
     pub fn parse(name: &str) -> Option<Self> {
         let rest = name.strip_prefix("node-")?.strip_suffix(".ringtail")?;
@@ -64,33 +64,33 @@ impl PeerIdentity {
     }
 }
 
-/// Makes certificates for nodes. Every node of the ring holds it, so that each can admit others.
+/// The certificate authority of a ring. Every node holds it, so that any node can admit others.
 pub struct RingAuthority {
     certificate: CertificateDer<'static>,
     key: KeyPair,
 }
 
 impl RingAuthority {
-    /// The authority of a new ring.
+    /// Creates the authority of a new ring.
     ///
     /// # Errors
-    /// When the system has no randomness.
+    /// Fails if the system's random number generator is unavailable.
     pub fn create(cluster: u128) -> Result<Self, PeerError> {
-        let key = KeyPair::generate().map_err(certificate)?;
+        let key = KeyPair::generate().map_err(certificate_error)?;
         let params = authority_params(format!("ringtail {cluster:032x}"))?;
-        let made = params.self_signed(&key).map_err(certificate)?;
+        let issued = params.self_signed(&key).map_err(certificate_error)?;
         Ok(Self {
-            certificate: made.der().clone(),
+            certificate: issued.der().clone(),
             key,
         })
     }
 
-    /// From a certificate and its PKCS#8 key.
+    /// Loads an authority from its certificate and PKCS#8 key.
     ///
     /// # Errors
-    /// When they do not belong together or cannot be read.
+    /// Fails if the certificate or the key cannot be parsed.
     pub fn from_der(certificate_der: Vec<u8>, key_der: &[u8]) -> Result<Self, PeerError> {
-        let key = KeyPair::try_from(key_der).map_err(certificate)?;
+        let key = KeyPair::try_from(key_der).map_err(certificate_error)?;
         let authority = Self {
             certificate: certificate_der.into(),
             key,
@@ -99,39 +99,40 @@ impl RingAuthority {
         Ok(authority)
     }
 
-    /// The certificate, DER.
+    /// Returns the certificate in DER format.
     #[must_use]
     pub fn certificate(&self) -> &CertificateDer<'static> {
         &self.certificate
     }
 
-    /// The key, PKCS#8 DER. Whoever has it can become any node.
+    /// Returns the private key in PKCS#8 DER format. It allows impersonating any node.
     #[must_use]
     pub fn key(&self) -> Vec<u8> {
         self.key.serialize_der()
     }
 
-    /// What a join token carries, so that a new node knows the ring before the ring knows it: BLAKE3 of the certificate.
+    /// Returns the BLAKE3 hash of the certificate. Join tokens carry it, so that a new node can authenticate the ring
+    /// before it has a certificate itself.
     #[must_use]
     pub fn fingerprint(&self) -> [u8; 32] {
         *blake3::hash(&self.certificate).as_bytes()
     }
 
-    /// A certificate with a key of its own.
-    fn issue(&self, node: PeerIdentity, lasting: Duration) -> Result<NodeCertificate, PeerError> {
-        let key = KeyPair::generate().map_err(certificate)?;
-        let made = node_params(node, lasting)?
+    /// Issues a certificate with a new key.
+    fn issue(&self, node: PeerIdentity, validity: Duration) -> Result<NodeCertificate, PeerError> {
+        let key = KeyPair::generate().map_err(certificate_error)?;
+        let issued = node_params(node, validity)?
             .signed_by(&key, &self.issuer()?)
-            .map_err(certificate)?;
+            .map_err(certificate_error)?;
         Ok(NodeCertificate {
-            certificate: made.der().clone(),
+            certificate: issued.der().clone(),
             key: key.serialize_der(),
         })
     }
 
     fn issuer(&self) -> Result<Issuer<'_, &KeyPair>, PeerError> {
-        let name = Stated::read(&self.certificate).and_then(|stated| stated.subject);
-        let name = name.ok_or_else(|| certificate("the authority's cannot be read"))?;
+        let name = CertificateInfo::parse(&self.certificate).and_then(|info| info.subject);
+        let name = name.ok_or_else(|| certificate_error("the authority's certificate cannot be parsed"))?;
         Ok(Issuer::new(authority_params(name)?, &self.key))
     }
 }
@@ -142,7 +143,7 @@ struct NodeCertificate {
     key: Vec<u8>,
 }
 
-/// What a node shows to others, and by what it knows them.
+/// A node's certificate and key, and the authority with which it verifies other nodes.
 pub struct NodeCredentials {
     identity: PeerIdentity,
     authority: RingAuthority,
@@ -150,12 +151,12 @@ pub struct NodeCredentials {
 }
 
 impl NodeCredentials {
-    /// A certificate for a node of the ring whose authority this is.
+    /// Issues credentials for a node of the authority's ring.
     ///
     /// # Errors
-    /// When the system has no randomness.
+    /// Fails if the system's random number generator is unavailable.
     pub fn issue(identity: PeerIdentity, authority: RingAuthority) -> Result<Self, PeerError> {
-        let own = authority.issue(identity, NODE_LASTING)?;
+        let own = authority.issue(identity, NODE_VALIDITY)?;
         Ok(Self {
             identity,
             authority,
@@ -163,10 +164,10 @@ impl NodeCredentials {
         })
     }
 
-    /// A certificate that is good until then: renewal is tested with it.
+    /// Issues credentials that are valid for the given number of seconds, for testing renewal.
     ///
     /// # Errors
-    /// When the system has no randomness.
+    /// Fails if the system's random number generator is unavailable.
     pub fn issue_for(
         identity: PeerIdentity,
         authority: RingAuthority,
@@ -180,10 +181,11 @@ impl NodeCredentials {
         })
     }
 
-    /// Reads a directory; `None` when it holds nothing. A certificate in the second half of its life is renewed.
+    /// Loads credentials from a directory, or returns `None` if it has none. A certificate in the second half of its
+    /// validity is renewed.
     ///
     /// # Errors
-    /// When a file cannot be read, or is not what was written.
+    /// Fails if a file cannot be read or is invalid.
     pub fn load(directory: &Path, identity: PeerIdentity) -> Result<Option<Self>, PeerError> {
         let read = |name: &str| {
             let path = directory.join(name);
@@ -212,7 +214,7 @@ impl NodeCredentials {
         let own = match own.filter(|own| is_in_first_half(&own.certificate)) {
             Some(own) => own,
             None => {
-                let renewed = authority.issue(identity, NODE_LASTING)?;
+                let renewed = authority.issue(identity, NODE_VALIDITY)?;
                 write_node(directory, &renewed)?;
                 tracing::info!(name = identity.name(), "certificate renewed");
                 renewed
@@ -225,10 +227,10 @@ impl NodeCredentials {
         }))
     }
 
-    /// Writes a directory; keys are readable by their owner alone.
+    /// Saves the credentials to a directory. Keys are readable only by their owner.
     ///
     /// # Errors
-    /// When a file cannot be written.
+    /// Fails if a file cannot be written.
     pub fn save(&self, directory: &Path) -> Result<(), PeerError> {
         fs::create_dir_all(directory).map_err(|source| PeerError::File {
             path: directory.to_owned(),
@@ -244,27 +246,27 @@ impl NodeCredentials {
         write_node(directory, &self.own)
     }
 
-    /// Which node this is.
+    /// Returns this node's identity.
     #[must_use]
     pub const fn identity(&self) -> PeerIdentity {
         self.identity
     }
 
-    /// The ring's authority.
+    /// Returns the ring's authority.
     #[must_use]
     pub const fn authority(&self) -> &RingAuthority {
         &self.authority
     }
 
-    /// From when on other nodes refuse this node, unless it has another certificate by then: a start in the second half
-    /// of a certificate's life makes one. Seconds since the Unix epoch.
+    /// Returns the certificate's expiry in seconds since the Unix epoch. Other nodes reject this node from then on,
+    /// unless a restart in the second half of the validity has renewed the certificate.
     #[must_use]
     pub fn expires_unix_seconds(&self) -> i64 {
-        let stated = Stated::read(&self.own.certificate);
-        stated.map_or(0, |stated| stated.until.unix_timestamp())
+        let info = CertificateInfo::parse(&self.own.certificate);
+        info.map_or(0, |info| info.until.unix_timestamp())
     }
 
-    /// This node's certificate and the authority's.
+    /// Returns this node's certificate followed by the authority's.
     pub(crate) fn chain(&self) -> Vec<CertificateDer<'static>> {
         vec![
             self.own.certificate.clone(),
@@ -273,20 +275,20 @@ impl NodeCredentials {
     }
 
     pub(crate) fn private_key(&self) -> Result<PrivateKeyDer<'static>, PeerError> {
-        PrivateKeyDer::try_from(self.own.key.clone()).map_err(certificate)
+        PrivateKeyDer::try_from(self.own.key.clone()).map_err(certificate_error)
     }
 }
 
-fn params(names: Vec<String>, lasting: Duration) -> Result<CertificateParams, PeerError> {
+fn params(names: Vec<String>, validity: Duration) -> Result<CertificateParams, PeerError> {
     let now = OffsetDateTime::now_utc();
-    let mut params = CertificateParams::new(names).map_err(certificate)?;
+    let mut params = CertificateParams::new(names).map_err(certificate_error)?;
     params.not_before = now - CLOCK_SKEW_MAX;
-    params.not_after = now + lasting;
+    params.not_after = now + validity;
     Ok(params)
 }
 
 fn authority_params(name: String) -> Result<CertificateParams, PeerError> {
-    let mut params = params(Vec::new(), AUTHORITY_LASTING)?;
+    let mut params = params(Vec::new(), AUTHORITY_VALIDITY)?;
     params.is_ca = IsCa::Ca(BasicConstraints::Constrained(0));
     params.key_usages = vec![KeyUsagePurpose::KeyCertSign, KeyUsagePurpose::CrlSign];
     params.distinguished_name = DistinguishedName::new();
@@ -294,8 +296,8 @@ fn authority_params(name: String) -> Result<CertificateParams, PeerError> {
     Ok(params)
 }
 
-fn node_params(node: PeerIdentity, lasting: Duration) -> Result<CertificateParams, PeerError> {
-    let mut params = params(vec![node.name(), ANY_NODE.to_owned()], lasting)?;
+fn node_params(node: PeerIdentity, validity: Duration) -> Result<CertificateParams, PeerError> {
+    let mut params = params(vec![node.name(), ANY_NODE.to_owned()], validity)?;
     params.extended_key_usages = vec![
         ExtendedKeyUsagePurpose::ServerAuth,
         ExtendedKeyUsagePurpose::ClientAuth,
@@ -304,24 +306,24 @@ fn node_params(node: PeerIdentity, lasting: Duration) -> Result<CertificateParam
     Ok(params)
 }
 
-/// Files of another node, or of another ring, are not taken for this one's.
+/// Fails if the certificate belongs to another node or ring.
 fn check_owner(own: &CertificateDer<'_>, identity: PeerIdentity) -> Result<(), PeerError> {
     match crate::tls::identity_of(own) {
         Some(named) if named == identity => Ok(()),
         named => {
-            let named = named.map_or("nobody".to_owned(), |named| named.described());
+            let named = named.map_or("nobody".to_owned(), |named| named.description());
             let text = format!(
-                "it names {named}, this is {}: parts of two data directories were mixed",
-                identity.described()
+                "it names {named}, but this is {}: files of two data directories were mixed",
+                identity.description()
             );
-            Err(certificate(text))
+            Err(certificate_error(text))
         }
     }
 }
 
 fn is_in_first_half(certificate: &CertificateDer<'_>) -> bool {
-    let stated = Stated::read(certificate);
-    stated.is_some_and(|Stated { from, until, .. }| {
+    let info = CertificateInfo::parse(certificate);
+    info.is_some_and(|CertificateInfo { from, until, .. }| {
         OffsetDateTime::now_utc() < from + (until - from) / 2
     })
 }
@@ -331,20 +333,20 @@ fn write_node(directory: &Path, own: &NodeCertificate) -> Result<(), PeerError> 
     write(directory, NODE_FILE, &own.certificate, 0o644)
 }
 
-/// Whole or not at all.
+/// Writes a file atomically.
 fn write(directory: &Path, name: &str, bytes: &[u8], mode: u32) -> Result<(), PeerError> {
     let path = directory.join(name);
-    let draft = directory.join(format!("{name}.new"));
+    let temporary = directory.join(format!("{name}.new"));
     let write = || {
         let mut file = OpenOptions::new()
             .write(true)
             .create(true)
             .truncate(true)
             .mode(mode)
-            .open(&draft)?;
+            .open(&temporary)?;
         file.write_all(bytes)?;
         file.sync_all()?;
-        fs::rename(&draft, &path)?;
+        fs::rename(&temporary, &path)?;
         fs::File::open(directory)?.sync_all()
     };
     write().map_err(|source| PeerError::File { path, source })

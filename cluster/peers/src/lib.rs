@@ -1,16 +1,16 @@
-//! Who the nodes of a ring are to each other, and the connections between them.
+//! Node identities and the mutually authenticated connections between the nodes of a ring.
 //!
-//! Every node has a certificate of the ring's own authority that names ring and node; a connection is made only when
-//! both ends have one, and each end knows by it which node the other is. One connection to each node carries everything
-//! that the two have to say.
+//! Every node has a certificate from the ring's own authority that names the ring and the node. Both ends of a
+//! connection present one, which identifies them to each other. One connection to each node carries all traffic between
+//! the two.
 //!
-//! Place in the flow: under *route*, *replicate* and *query*, whenever they leave the node. It deliberately does not know
-//! what is said, nor who should be in the ring: it is told addresses, and gives a channel for each node.
+//! Pipeline stage: the transport for *route*, *replicate* and *query* whenever they leave the node. This crate does not
+//! interpret messages or decide ring membership: it is given addresses and provides a channel for each node.
 //!
-//! Promises:
-//! - Nobody without a certificate of this ring is heard, except by the one service that admits new nodes.
-//! - Whoever connects and says nothing keeps nobody else out.
-//! - A node is called by its id: whoever answers at its address with another certificate is not connected to.
+//! Guarantees:
+//! - A client without a certificate of this ring can use only the service that admits new nodes.
+//! - Idle connections that never complete a handshake do not block other clients.
+//! - A node is addressed by its id: the connection fails if the server at its address has another certificate.
 
 mod error;
 mod handshakes;
@@ -18,7 +18,7 @@ mod identity;
 mod listener;
 mod peer_stream;
 mod peers;
-mod stated;
+mod certificate_info;
 mod tls;
 
 pub use error::PeerError;

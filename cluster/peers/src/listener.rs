@@ -1,4 +1,4 @@
-//! Where other nodes come in.
+//! The listener for connections from other nodes.
 
 use std::{io, net::SocketAddr, sync::Arc, time::Duration};
 
@@ -16,118 +16,119 @@ use tonic::{Extensions, Request, Status};
 
 use crate::{
     NodeCredentials, PeerError, PeerInfo, PeerStream,
-    error::certificate,
-    handshakes::{Handshakes, Place},
-    peer_stream::Stay,
+    error::certificate_error,
+    handshakes::{Handshakes, HandshakePermit},
+    peer_stream::ConnectionLifetime,
     tls,
 };
 
-/// Time for a handshake.
-const HANDSHAKE_WAIT_MAX: Duration = Duration::from_secs(5);
-/// Connections without a certificate at once; each serves to join, and no longer than that takes.
-const STRANGERS_MAX: usize = 16;
-const STRANGER_LASTING_MAX: Duration = Duration::from_secs(60);
-/// Connections that wait for the server.
+/// The timeout of a TLS handshake.
+const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(5);
+/// The maximum number of concurrent connections without a certificate. They serve only to join, and are closed after a
+/// time limit.
+const UNAUTHENTICATED_PEERS_MAX: usize = 16;
+const UNAUTHENTICATED_LIFETIME_MAX: Duration = Duration::from_secs(60);
+/// The maximum number of accepted connections queued for the server.
 const CONNECTIONS_WAITING_MAX: usize = 64;
-/// Pause after the system could not give a connection, e.g. for want of files.
+/// The delay after `accept` fails, for example at the open-file limit.
 const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
 
-/// Accepts connections and finds out who calls.
+/// Accepts connections and authenticates the clients.
 pub struct PeerListener {
     address: SocketAddr,
     streams: mpsc::Receiver<io::Result<PeerStream>>,
-    accepting: Accepting,
+    accept_task: AcceptTask,
 }
 
 impl PeerListener {
-    /// Starts to accept. Must be called within a tokio runtime.
+    /// Starts accepting connections. Must be called within a tokio runtime.
     ///
     /// # Errors
-    /// When the socket or the certificate cannot be used.
+    /// Fails if the socket or the certificate cannot be used.
     pub fn start(
         socket: std::net::TcpListener,
         credentials: &NodeCredentials,
     ) -> Result<Self, PeerError> {
-        socket.set_nonblocking(true).map_err(certificate)?;
-        let listener = TcpListener::from_std(socket).map_err(certificate)?;
-        let address = listener.local_addr().map_err(certificate)?;
+        socket.set_nonblocking(true).map_err(certificate_error)?;
+        let listener = TcpListener::from_std(socket).map_err(certificate_error)?;
+        let address = listener.local_addr().map_err(certificate_error)?;
         let (alive, listening) = watch::channel(());
-        let door = Door {
+        let acceptor = PeerAcceptor {
             listening,
-            acceptor: TlsAcceptor::from(tls::server(credentials)?),
+            tls: TlsAcceptor::from(tls::server(credentials)?),
             cluster: credentials.identity().cluster,
-            strangers: Arc::new(Semaphore::new(STRANGERS_MAX)),
+            unauthenticated_permits: Arc::new(Semaphore::new(UNAUTHENTICATED_PEERS_MAX)),
         };
-        // A series that begins with its first failure hides it.
+        // Initialize the counters, because a series that starts with its first failure shows no increase.
         metrics::counter!("ringtail_replicate_connections_refused_total").increment(0);
         metrics::counter!("ringtail_replicate_handshakes_given_up_total").increment(0);
         let (accepted, streams) = mpsc::channel(CONNECTIONS_WAITING_MAX);
-        let task = tokio::spawn(accept(listener, Arc::new(door), accepted));
-        let accepting = Accepting {
+        let task = tokio::spawn(accept(listener, Arc::new(acceptor), accepted));
+        let accept_task = AcceptTask {
             task,
             _alive: alive,
         };
         Ok(Self {
             address,
             streams,
-            accepting,
+            accept_task,
         })
     }
 
-    /// Where it listens.
+    /// Returns the listening address.
     #[must_use]
     pub const fn address(&self) -> SocketAddr {
         self.address
     }
 
-    /// The connections, for a server; all of them end when this is dropped.
+    /// Returns the stream of connections for a server. Dropping it closes all of them.
     pub fn into_stream(self) -> impl Stream<Item = io::Result<PeerStream>> {
-        let accepting = self.accepting;
+        let accept_task = self.accept_task;
         futures::StreamExt::map(ReceiverStream::new(self.streams), move |stream| {
-            let _accepting = &accepting;
+            let _accept_task = &accept_task;
             stream
         })
     }
 }
 
-/// Accepts for as long as it is kept.
-struct Accepting {
+/// Aborts the accept task on drop.
+struct AcceptTask {
     task: JoinHandle<()>,
     _alive: watch::Sender<()>,
 }
 
-impl Drop for Accepting {
+impl Drop for AcceptTask {
     fn drop(&mut self) {
         self.task.abort();
     }
 }
 
-/// The calling node.
+/// Returns the id of the calling node.
 ///
 /// # Errors
-/// When the caller showed no certificate of the ring.
+/// Fails if the caller presented no certificate of the ring.
 pub fn caller<T>(request: &Request<T>) -> Result<NodeId, Status> {
-    caller_in(request.extensions())
+    caller_from_extensions(request.extensions())
 }
 
-fn caller_in(extensions: &Extensions) -> Result<NodeId, Status> {
+fn caller_from_extensions(extensions: &Extensions) -> Result<NodeId, Status> {
     let info = extensions.get::<PeerInfo>();
     let identity = info.and_then(|info| info.identity);
     identity
         .map(|identity| identity.node)
-        .ok_or_else(|| Status::unauthenticated("a certificate of the ring is needed"))
+        .ok_or_else(|| Status::unauthenticated("a certificate of the ring is required"))
 }
 
-struct Door {
+struct PeerAcceptor {
     listening: watch::Receiver<()>,
-    acceptor: TlsAcceptor,
+    tls: TlsAcceptor,
     cluster: u128,
-    strangers: Arc<Semaphore>,
+    unauthenticated_permits: Arc<Semaphore>,
 }
 
 async fn accept(
     listener: TcpListener,
-    door: Arc<Door>,
+    acceptor: Arc<PeerAcceptor>,
     accepted: mpsc::Sender<io::Result<PeerStream>>,
 ) {
     let handshakes = Arc::new(Handshakes::default());
@@ -135,39 +136,39 @@ async fn accept(
         let (socket, from) = match listener.accept().await {
             Ok(connection) => connection,
             Err(error) => {
-                tracing::warn!(%error, "no connection from a peer");
+                tracing::warn!(%error, "cannot accept a peer connection");
                 tokio::time::sleep(ACCEPT_PAUSE).await;
                 continue;
             }
         };
-        let place = handshakes.place();
-        let number = place.number();
-        let letting_in = let_in(Arc::clone(&door), socket, place, accepted.clone());
+        let permit = handshakes.permit();
+        let number = permit.number();
+        let letting_in = handle_connection(Arc::clone(&acceptor), socket, permit, accepted.clone());
         let task = tokio::spawn(letting_in).abort_handle();
         handshakes.begin(number, from.ip(), task);
     }
 }
 
-async fn let_in(
-    door: Arc<Door>,
+async fn handle_connection(
+    acceptor: Arc<PeerAcceptor>,
     socket: TcpStream,
-    place: Place,
+    permit: HandshakePermit,
     accepted: mpsc::Sender<io::Result<PeerStream>>,
 ) {
-    let let_in = door.let_in(socket).await;
-    drop(place);
-    match let_in {
-        // The server has gone when nobody takes it.
+    let authenticated = acceptor.authenticate(socket).await;
+    drop(permit);
+    match authenticated {
+        // The send fails only if the server has stopped.
         Ok(stream) => drop(accepted.send(Ok(stream)).await),
         Err(reason) => {
             metrics::counter!("ringtail_replicate_connections_refused_total").increment(1);
-            tracing::warn!(reason, "connection refused");
+            tracing::warn!(reason, "connection rejected");
         }
     }
 }
 
-impl Door {
-    async fn let_in(&self, socket: TcpStream) -> Result<PeerStream, String> {
+impl PeerAcceptor {
+    async fn authenticate(&self, socket: TcpStream) -> Result<PeerStream, String> {
         let addresses = (socket.peer_addr(), socket.local_addr());
         let (from, at) = match addresses {
             (Ok(from), Ok(at)) => (from, at),
@@ -176,11 +177,11 @@ impl Door {
         socket
             .set_nodelay(true)
             .map_err(|error| error.to_string())?;
-        let shaken = timeout(HANDSHAKE_WAIT_MAX, self.acceptor.accept(socket)).await;
-        let stream = match shaken {
+        let handshake = timeout(HANDSHAKE_TIMEOUT, self.tls.accept(socket)).await;
+        let stream = match handshake {
             Ok(Ok(stream)) => stream,
             Ok(Err(error)) => return Err(format!("{from}: {error}")),
-            Err(_elapsed) => return Err(format!("{from}: no handshake in time")),
+            Err(_elapsed) => return Err(format!("{from}: the handshake timed out")),
         };
         let (_, session) = stream.get_ref();
         let presented = session.peer_certificates().and_then(<[_]>::first);
@@ -190,22 +191,22 @@ impl Door {
                 let identity = tls::identity_of(presented)
                     .ok_or_else(|| format!("{from}: its certificate names no node"))?;
                 if identity.cluster != self.cluster {
-                    return Err(format!("{from} is {}, of another ring", identity.name()));
+                    return Err(format!("{from} is {}, which belongs to another ring", identity.name()));
                 }
                 Some(identity)
             }
         };
-        let stay = match identity {
-            Some(_) => Stay::with(self.listening.clone()),
+        let lifetime = match identity {
+            Some(_) => ConnectionLifetime::until_listener_stops(self.listening.clone()),
             None => {
-                let permit = Arc::clone(&self.strangers).try_acquire_owned();
+                let permit = Arc::clone(&self.unauthenticated_permits).try_acquire_owned();
                 let permit = permit.map_err(|_| {
-                    format!("{from}: {STRANGERS_MAX} connections without a certificate are open")
+                    format!("{from}: {UNAUTHENTICATED_PEERS_MAX} connections without a certificate are open")
                 })?;
-                Stay::with(self.listening.clone()).no_longer_than(STRANGER_LASTING_MAX, permit)
+                ConnectionLifetime::until_listener_stops(self.listening.clone()).limit_to(UNAUTHENTICATED_LIFETIME_MAX, permit)
             }
         };
         let info = PeerInfo { identity, from, at };
-        Ok(PeerStream::new(stream, info, stay))
+        Ok(PeerStream::new(stream, info, lifetime))
     }
 }

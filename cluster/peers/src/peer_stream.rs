@@ -1,4 +1,4 @@
-//! A connection from another node, as the server sees it.
+//! The server side of a connection from another node.
 
 use std::{
     io,
@@ -19,39 +19,39 @@ use tonic::transport::server::Connected;
 
 use crate::PeerIdentity;
 
-/// Who is at the other end.
+/// The identity and addresses of a connection's client.
 #[derive(Clone, Copy, Debug)]
 pub struct PeerInfo {
-    /// The node that its certificate names; none of somebody who wants to become one.
+    /// The node that the client's certificate names. `None` for a node that is joining.
     pub identity: Option<PeerIdentity>,
-    /// Where it calls from.
+    /// The client's address.
     pub from: SocketAddr,
-    /// Where it called.
+    /// The local address that the client connected to.
     pub at: SocketAddr,
 }
 
 impl PeerInfo {
-    /// True when the other end is on another machine, as far as addresses tell.
+    /// Returns true if the addresses indicate that the client is on another machine.
     #[must_use]
     pub fn is_remote(&self) -> bool {
         !self.from.ip().is_loopback() && self.from.ip() != self.at.ip()
     }
 }
 
-/// How long a connection may stay.
-pub(crate) struct Stay(Pin<Box<dyn Future<Output = &'static str> + Send>>);
+/// A future that resolves, with the reason, when a connection must be closed.
+pub(crate) struct ConnectionLifetime(Pin<Box<dyn Future<Output = &'static str> + Send>>);
 
-impl Stay {
-    /// As long as the listener.
-    pub(crate) fn with(mut listener: watch::Receiver<()>) -> Self {
+impl ConnectionLifetime {
+    /// Creates a lifetime that ends with the listener.
+    pub(crate) fn until_listener_stops(mut listener: watch::Receiver<()>) -> Self {
         Self(Box::pin(async move {
             while listener.changed().await.is_ok() {}
-            "the listener has ended"
+            "the listener has stopped"
         }))
     }
 
-    /// And no longer than this, with a permit that is given back then.
-    pub(crate) fn no_longer_than(self, longest: Duration, permit: OwnedSemaphorePermit) -> Self {
+    /// Additionally limits the lifetime to `longest`, and holds the permit until it ends.
+    pub(crate) fn limit_to(self, longest: Duration, permit: OwnedSemaphorePermit) -> Self {
         Self(Box::pin(async move {
             let _permit = permit;
             tokio::select! {
@@ -62,16 +62,17 @@ impl Stay {
     }
 }
 
-/// A connection whose other end is known. It ends with its listener: streams between nodes have no end of their own.
+/// A connection that has completed its handshake. It is closed with its listener, because streams between nodes never
+/// end by themselves.
 pub struct PeerStream {
     stream: TlsStream<TcpStream>,
     info: PeerInfo,
-    stay: Stay,
+    lifetime: ConnectionLifetime,
 }
 
 impl PeerStream {
-    pub(crate) fn new(stream: TlsStream<TcpStream>, info: PeerInfo, stay: Stay) -> Self {
-        Self { stream, info, stay }
+    pub(crate) fn new(stream: TlsStream<TcpStream>, info: PeerInfo, lifetime: ConnectionLifetime) -> Self {
+        Self { stream, info, lifetime }
     }
 }
 
@@ -89,7 +90,7 @@ impl AsyncRead for PeerStream {
         context: &mut Context<'_>,
         buffer: &mut ReadBuf<'_>,
     ) -> Poll<io::Result<()>> {
-        if let Poll::Ready(text) = self.stay.0.as_mut().poll(context) {
+        if let Poll::Ready(text) = self.lifetime.0.as_mut().poll(context) {
             return Poll::Ready(Err(io::Error::new(io::ErrorKind::ConnectionAborted, text)));
         }
         Pin::new(&mut self.stream).poll_read(context, buffer)

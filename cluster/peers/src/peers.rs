@@ -23,22 +23,22 @@ use tower::service_fn;
 
 use crate::{NodeCredentials, PeerError, tls};
 
-/// Time for a connection, handshake included.
-const CONNECT_WAIT_MAX: Duration = Duration::from_millis(1_000);
-/// A silent connection is asked whether it lives, and given up when it does not say so.
+/// The timeout for connecting, including the handshake.
+const CONNECT_TIMEOUT: Duration = Duration::from_millis(1_000);
+/// An idle connection is pinged at this interval, and closed if the ping times out.
 const KEEP_ALIVE_INTERVAL: Duration = Duration::from_secs(2);
-const KEEP_ALIVE_WAIT_MAX: Duration = Duration::from_secs(2);
+const KEEP_ALIVE_TIMEOUT: Duration = Duration::from_secs(2);
 const STREAM_WINDOW_BYTES: u32 = 8 << 20;
 const CONNECTION_WINDOW_BYTES: u32 = 32 << 20;
-const SEPARATE_KEEP_ALIVE_WAIT_MAX: Duration = Duration::from_secs(15);
-/// Stalled streams never fill a separate connection.
+const SEPARATE_KEEP_ALIVE_TIMEOUT: Duration = Duration::from_secs(15);
+/// The stream window is much smaller than the connection window, so stalled streams never block a separate connection.
 const SEPARATE_STREAM_WINDOW_BYTES: u32 = 1 << 20;
 const SEPARATE_CONNECTION_WINDOW_BYTES: u32 = 1 << 30;
 
-/// Whether a node can be reached, as far as its last connection tells.
+/// The reachability of a node, according to the last connection attempt.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum PeerState {
-    /// Nobody has tried yet.
+    /// No connection has been attempted yet.
     Unknown,
     /// The last attempt to connect succeeded.
     Reached,
@@ -46,7 +46,7 @@ pub enum PeerState {
     Unreachable,
 }
 
-/// The connections to the nodes of the ring. Clones are the same.
+/// The connections to the nodes of the ring. Clones share the connections.
 #[derive(Clone)]
 pub struct Peers {
     inner: Arc<Inner>,
@@ -63,15 +63,15 @@ struct Peer {
     address: watch::Sender<String>,
     state: Arc<watch::Sender<PeerState>>,
     reached_since: watch::Receiver<Option<Instant>>,
-    link: Arc<Link>,
+    link: Arc<PeerLink>,
     channel: Channel,
 }
 
 impl Peers {
-    /// Nobody is known yet.
+    /// Creates a set without any known nodes.
     ///
     /// # Errors
-    /// When the certificate cannot be used.
+    /// Fails if the certificate cannot be used.
     pub fn new(credentials: &NodeCredentials) -> Result<Self, PeerError> {
         let identity = credentials.identity();
         Ok(Self {
@@ -84,11 +84,11 @@ impl Peers {
         })
     }
 
-    /// Takes the addresses (`host:port`) of all nodes. A node that moved is reached at its new address from the next
-    /// connection on; one that is not named is known no more. Must be called within a tokio runtime.
+    /// Sets the addresses (`host:port`) of all nodes. A changed address is used from the next connection on, and nodes
+    /// that are not listed are removed. Must be called within a tokio runtime.
     ///
     /// # Errors
-    /// When a node's id makes no name.
+    /// Fails if a node's id does not form a valid server name.
     pub fn set_addresses(&self, addresses: &BTreeMap<NodeId, String>) -> Result<(), PeerError> {
         let mut peers = self.inner.peers.write();
         peers.retain(|node, _| addresses.contains_key(node));
@@ -107,11 +107,11 @@ impl Peers {
                     });
                 }
                 None => {
-                    let name = tls::name_of(self.inner.cluster, *node)?;
+                    let name = tls::server_name(self.inner.cluster, *node)?;
                     let (sender, receiver) = watch::channel(address.clone());
                     let state = Arc::new(watch::Sender::new(PeerState::Unknown));
                     let (since, reached_since) = watch::channel(None);
-                    let link = Link {
+                    let link = PeerLink {
                         connector: TlsConnector::from(self.inner.config.clone()),
                         name,
                         address: receiver,
@@ -133,20 +133,20 @@ impl Peers {
         Ok(())
     }
 
-    /// The connection to a node that is known; it connects when it is used.
+    /// Returns the channel to a known node. It connects on first use.
     #[must_use]
     pub fn channel(&self, node: NodeId) -> Option<Channel> {
         let peers = self.inner.peers.read();
         peers.get(&node).map(|peer| peer.channel.clone())
     }
 
-    /// A further connection, for streams whose readers may stall: on the shared one they would use up the window that Raft
-    /// needs. It ends with its last clone.
+    /// Returns a separate channel for streams whose readers may stall. On the shared channel they would use up the flow
+    /// control window that Raft needs. The connection closes when its last clone is dropped.
     #[must_use]
     pub fn separate_channel(&self, node: NodeId) -> Option<Channel> {
         let shared = Arc::clone(&self.inner.peers.read().get(&node)?.link);
-        // Its threads may be slow: what happens to it says nothing of the node.
-        let link = Arc::new(Link {
+        // This channel's threads may be slow, so its failures must not affect the node's state.
+        let link = Arc::new(PeerLink {
             connector: shared.connector.clone(),
             name: shared.name.clone(),
             address: shared.address.clone(),
@@ -154,13 +154,13 @@ impl Peers {
             reached_since: watch::Sender::new(None),
         });
         let endpoint = endpoint()
-            .keep_alive_timeout(SEPARATE_KEEP_ALIVE_WAIT_MAX)
+            .keep_alive_timeout(SEPARATE_KEEP_ALIVE_TIMEOUT)
             .initial_stream_window_size(SEPARATE_STREAM_WINDOW_BYTES)
             .initial_connection_window_size(SEPARATE_CONNECTION_WINDOW_BYTES);
         Some(channel(endpoint, link))
     }
 
-    /// How the last attempt to connect to a node went.
+    /// Returns the result of the last attempt to connect to a node.
     #[must_use]
     pub fn state(&self, node: NodeId) -> PeerState {
         let peers = self.inner.peers.read();
@@ -169,7 +169,7 @@ impl Peers {
             .map_or(PeerState::Unknown, |peer| *peer.state.borrow())
     }
 
-    /// For how long there has been a connection to a node, as far as the last attempt tells; none while there is none.
+    /// Returns the time since a node was connected, or `None` unless the last attempt succeeded.
     #[must_use]
     pub fn reached_for(&self, node: NodeId) -> Option<Duration> {
         let peers = self.inner.peers.read();
@@ -177,15 +177,15 @@ impl Peers {
         since.map(|since| since.elapsed())
     }
 
-    /// The nodes that are known.
+    /// Returns the known nodes.
     #[must_use]
     pub fn nodes(&self) -> BTreeSet<NodeId> {
         self.inner.peers.read().keys().copied().collect()
     }
 }
 
-/// One node's side of its channel.
-struct Link {
+/// The connector and connection state of one node's channel.
+struct PeerLink {
     connector: TlsConnector,
     name: ServerName<'static>,
     address: watch::Receiver<String>,
@@ -193,30 +193,30 @@ struct Link {
     reached_since: watch::Sender<Option<Instant>>,
 }
 
-impl Link {
-    fn note(&self, address: &str, error: Option<&std::io::Error>) {
+impl PeerLink {
+    fn record_attempt(&self, address: &str, error: Option<&std::io::Error>) {
         let (state, since) = match error {
             None => (PeerState::Reached, Some(Instant::now())),
             Some(_) => (PeerState::Unreachable, None),
         };
         self.reached_since.send_replace(since);
-        let is_news = self
+        let has_changed = self
             .state
             .send_if_modified(|known| std::mem::replace(known, state) != state);
-        if let (true, Some(error)) = (is_news, error) {
+        if let (true, Some(error)) = (has_changed, error) {
             let node = self.name.to_str();
             tracing::warn!(%node, address, %error, "a node cannot be reached");
         }
     }
 }
 
-fn channel(endpoint: Endpoint, link: Arc<Link>) -> Channel {
+fn channel(endpoint: Endpoint, link: Arc<PeerLink>) -> Channel {
     let connect = service_fn(move |_uri: Uri| {
         let link = link.clone();
         async move {
             let address = link.address.borrow().clone();
             let connected = connect(&link.connector, link.name.clone(), &address).await;
-            link.note(&address, connected.as_ref().err());
+            link.record_attempt(&address, connected.as_ref().err());
             connected.map(TokioIo::new)
         }
     });
@@ -233,31 +233,31 @@ async fn connect(
         stream.set_nodelay(true)?;
         connector.connect(name, stream).await
     };
-    let connected = timeout(CONNECT_WAIT_MAX, connecting).await;
+    let connected = timeout(CONNECT_TIMEOUT, connecting).await;
     connected.unwrap_or_else(|_elapsed| {
-        let text = format!("{address} does not answer");
+        let text = format!("{address} does not respond");
         Err(std::io::Error::new(std::io::ErrorKind::TimedOut, text))
     })
 }
 
 fn endpoint() -> Endpoint {
-    // The connector knows where to go; the name is only for the requests' authority.
+    // The connector chooses the address. This URI only sets the authority of requests.
     Endpoint::from_static("http://node.ringtail")
         .initial_stream_window_size(STREAM_WINDOW_BYTES)
         .initial_connection_window_size(CONNECTION_WINDOW_BYTES)
         .http2_keep_alive_interval(KEEP_ALIVE_INTERVAL)
-        .keep_alive_timeout(KEEP_ALIVE_WAIT_MAX)
+        .keep_alive_timeout(KEEP_ALIVE_TIMEOUT)
         .keep_alive_while_idle(true)
 }
 
-/// A connection for a node that has no certificate yet, to a node of the ring whose authority has this fingerprint.
+/// Connects a node that has no certificate yet to a node of the ring whose authority has this fingerprint.
 ///
 /// # Errors
-/// When the address is none, or nobody of that ring answers there.
+/// Fails if the address is invalid or no node of that ring responds there.
 #[boxed]
 pub async fn admission_channel(address: &str, fingerprint: [u8; 32]) -> Result<Channel, PeerError> {
     let connector = TlsConnector::from(tls::pinned_client(fingerprint)?);
-    let name = tls::name_of_any()?;
+    let name = tls::any_node_server_name()?;
     let target = address.to_owned();
     let connect = service_fn(move |_uri: Uri| {
         let (connector, name, target) = (connector.clone(), name.clone(), target.clone());
@@ -268,15 +268,15 @@ pub async fn admission_channel(address: &str, fingerprint: [u8; 32]) -> Result<C
         .await
         .map_err(|error| PeerError::Address {
             address: address.to_owned(),
-            reason: causes(&error),
+            reason: error_chain(&error),
         })
 }
 
-/// A connection to a node as its peers make it, without anything said on it yet: what a peer may say, however wrong, is
-/// tested with it.
+/// Opens an authenticated TLS connection to a node without sending anything, so that tests can send arbitrary data as a
+/// peer.
 ///
 /// # Errors
-/// When the certificates cannot be used, or either end refuses the other.
+/// Fails if the certificates cannot be used or either end rejects the other.
 #[boxed]
 pub async fn connect_raw(
     credentials: &NodeCredentials,
@@ -284,7 +284,7 @@ pub async fn connect_raw(
     address: &str,
 ) -> Result<impl AsyncRead + AsyncWrite + Unpin, PeerError> {
     let connector = TlsConnector::from(tls::client(credentials)?);
-    let name = tls::name_of(credentials.identity().cluster, node)?;
+    let name = tls::server_name(credentials.identity().cluster, node)?;
     connect(&connector, name, address)
         .await
         .map_err(|error| PeerError::Address {
@@ -293,8 +293,8 @@ pub async fn connect_raw(
         })
 }
 
-/// An error with what caused it: the transport's own says only that it failed.
-fn causes(error: &dyn std::error::Error) -> String {
+/// Formats an error with its causes, because the transport's own message has no details.
+fn error_chain(error: &dyn std::error::Error) -> String {
     let mut text = error.to_string();
     let mut cause = error.source();
     while let Some(error) = cause {

@@ -1,4 +1,4 @@
-//! Who is let in, who is called, and who is not.
+//! Tests of mutual TLS authentication between nodes.
 #![allow(clippy::unwrap_used, clippy::indexing_slicing)]
 
 use std::{collections::BTreeMap, net::TcpListener};
@@ -25,16 +25,16 @@ fn identity(node: u64) -> PeerIdentity {
     }
 }
 
-/// Another handle on the same authority, as every node has one.
-fn share(authority: &RingAuthority) -> RingAuthority {
+/// Returns a copy of the authority, as every node holds one.
+fn copy_authority(authority: &RingAuthority) -> RingAuthority {
     RingAuthority::from_der(authority.certificate().to_vec(), &authority.key()).unwrap()
 }
 
-/// Answers with the id of the caller.
-struct WhoCalls;
+/// A service that responds with the caller's node id.
+struct CallerEcho;
 
 #[tonic::async_trait]
-impl Health for WhoCalls {
+impl Health for CallerEcho {
     async fn check(
         &self,
         request: Request<HealthCheckRequest>,
@@ -50,104 +50,104 @@ impl Health for WhoCalls {
         &self,
         request: Request<HealthCheckRequest>,
     ) -> Result<Response<Self::WatchStream>, Status> {
-        // Open to whoever was let in.
+        // This method is open to every connected client.
         assert!(request.extensions().get::<PeerInfo>().is_some());
         Ok(Response::new(tokio_stream::empty()))
     }
 }
 
-struct Running {
+struct RunningServer {
     address: String,
     task: JoinHandle<()>,
 }
 
-impl Drop for Running {
+impl Drop for RunningServer {
     fn drop(&mut self) {
         self.task.abort();
     }
 }
 
-fn serve(credentials: &NodeCredentials) -> Running {
+fn serve(credentials: &NodeCredentials) -> RunningServer {
     let socket = TcpListener::bind("127.0.0.1:0").unwrap();
     let listener = PeerListener::start(socket, credentials).unwrap();
     let address = listener.address().to_string();
-    let server = Server::builder().add_service(HealthServer::new(WhoCalls));
+    let server = Server::builder().add_service(HealthServer::new(CallerEcho));
     let task = tokio::spawn(async move {
         server
             .serve_with_incoming(listener.into_stream())
             .await
             .unwrap();
     });
-    Running { address, task }
+    RunningServer { address, task }
 }
 
-fn knowing(credentials: &NodeCredentials, node: u64, address: &str) -> Peers {
+fn peers_with(credentials: &NodeCredentials, node: u64, address: &str) -> Peers {
     let peers = Peers::new(credentials).unwrap();
     let addresses = BTreeMap::from([(NodeId(node), address.to_owned())]);
     peers.set_addresses(&addresses).unwrap();
     peers
 }
 
-async fn who_am_i(peers: &Peers, node: u64) -> Result<i32, Status> {
+async fn echoed_node_id(peers: &Peers, node: u64) -> Result<i32, Status> {
     let channel = peers.channel(NodeId(node)).unwrap();
-    let answer = HealthClient::new(channel)
+    let response = HealthClient::new(channel)
         .check(HealthCheckRequest::default())
         .await?;
-    Ok(answer.into_inner().status)
+    Ok(response.into_inner().status)
 }
 
 #[tokio::test]
-async fn nodes_of_a_ring_know_each_other_by_their_certificates() {
+async fn nodes_of_a_ring_identify_each_other_by_their_certificates() {
     let authority = RingAuthority::create(CLUSTER).unwrap();
-    let second = NodeCredentials::issue(identity(2), share(&authority)).unwrap();
+    let second = NodeCredentials::issue(identity(2), copy_authority(&authority)).unwrap();
     let first = NodeCredentials::issue(identity(1), authority).unwrap();
     let running = serve(&first);
-    let peers = knowing(&second, 1, &running.address);
+    let peers = peers_with(&second, 1, &running.address);
     assert_eq!(peers.state(NodeId(1)), PeerState::Unknown);
-    assert_eq!(who_am_i(&peers, 1).await.unwrap(), 2);
+    assert_eq!(echoed_node_id(&peers, 1).await.unwrap(), 2);
     assert_eq!(peers.state(NodeId(1)), PeerState::Reached);
-    assert!(peers.channel(NodeId(2)).is_none(), "nobody calls itself");
+    assert!(peers.channel(NodeId(2)).is_none(), "a node has no channel to itself");
 }
 
 #[tokio::test]
-async fn another_node_at_the_address_is_not_taken_for_the_one_that_was_called() {
+async fn connecting_fails_if_another_node_is_at_the_address() {
     let authority = RingAuthority::create(CLUSTER).unwrap();
-    let caller = NodeCredentials::issue(identity(2), share(&authority)).unwrap();
+    let caller = NodeCredentials::issue(identity(2), copy_authority(&authority)).unwrap();
     let first = NodeCredentials::issue(identity(1), authority).unwrap();
     let running = serve(&first);
-    let peers = knowing(&caller, 3, &running.address);
+    let peers = peers_with(&caller, 3, &running.address);
     assert_eq!(
-        who_am_i(&peers, 3).await.unwrap_err().code(),
+        echoed_node_id(&peers, 3).await.unwrap_err().code(),
         Code::Unavailable
     );
     assert_eq!(peers.state(NodeId(3)), PeerState::Unreachable);
 }
 
 #[tokio::test]
-async fn a_node_of_another_ring_is_refused_by_both_ends() {
+async fn a_node_of_another_ring_is_rejected() {
     let first = NodeCredentials::issue(identity(1), RingAuthority::create(CLUSTER).unwrap());
     let running = serve(&first.unwrap());
-    let stranger = NodeCredentials::issue(identity(2), RingAuthority::create(CLUSTER).unwrap());
-    let peers = knowing(&stranger.unwrap(), 1, &running.address);
-    assert!(who_am_i(&peers, 1).await.is_err());
+    let foreign = NodeCredentials::issue(identity(2), RingAuthority::create(CLUSTER).unwrap());
+    let peers = peers_with(&foreign.unwrap(), 1, &running.address);
+    assert!(echoed_node_id(&peers, 1).await.is_err());
 }
 
 #[tokio::test]
-async fn an_expired_certificate_is_refused() {
+async fn an_expired_certificate_is_rejected() {
     let authority = RingAuthority::create(CLUSTER).unwrap();
-    let expired = NodeCredentials::issue_for(identity(2), share(&authority), -60).unwrap();
+    let expired = NodeCredentials::issue_for(identity(2), copy_authority(&authority), -60).unwrap();
     let first = NodeCredentials::issue(identity(1), authority).unwrap();
     let running = serve(&first);
-    let peers = knowing(&expired, 1, &running.address);
-    assert!(who_am_i(&peers, 1).await.is_err());
-    let healthy = NodeCredentials::issue(identity(3), share(first.authority())).unwrap();
+    let peers = peers_with(&expired, 1, &running.address);
+    assert!(echoed_node_id(&peers, 1).await.is_err());
+    let healthy = NodeCredentials::issue(identity(3), copy_authority(first.authority())).unwrap();
     let expired_server = serve(&expired);
-    let peers = knowing(&healthy, 2, &expired_server.address);
-    assert!(who_am_i(&peers, 2).await.is_err());
+    let peers = peers_with(&healthy, 2, &expired_server.address);
+    assert!(echoed_node_id(&peers, 2).await.is_err());
 }
 
 #[tokio::test]
-async fn a_joining_node_reaches_the_ring_of_its_token_and_no_service_for_members() {
+async fn a_joining_node_reaches_the_ring_of_its_token_but_no_member_service() {
     let authority = RingAuthority::create(CLUSTER).unwrap();
     let fingerprint = authority.fingerprint();
     let first = NodeCredentials::issue(identity(1), authority).unwrap();
@@ -157,55 +157,55 @@ async fn a_joining_node_reaches_the_ring_of_its_token_and_no_service_for_members
         .unwrap();
     let mut client = HealthClient::new(channel);
     client.watch(HealthCheckRequest::default()).await.unwrap();
-    let refused = client
+    let rejected = client
         .check(HealthCheckRequest::default())
         .await
         .unwrap_err();
-    assert_eq!(refused.code(), Code::Unauthenticated);
+    assert_eq!(rejected.code(), Code::Unauthenticated);
     let other = admission_channel(&running.address, [9; 32])
         .await
         .unwrap_err();
     assert!(other.to_string().contains("UnknownIssuer"), "{other}");
-    let nobody = admission_channel("127.0.0.1:1", fingerprint)
+    let unreachable = admission_channel("127.0.0.1:1", fingerprint)
         .await
         .unwrap_err();
-    assert!(nobody.to_string().contains("127.0.0.1:1"), "{nobody}");
+    assert!(unreachable.to_string().contains("127.0.0.1:1"), "{unreachable}");
 }
 
 #[tokio::test]
 async fn connections_end_with_their_listener() {
     let authority = RingAuthority::create(CLUSTER).unwrap();
-    let second = NodeCredentials::issue(identity(2), share(&authority)).unwrap();
+    let second = NodeCredentials::issue(identity(2), copy_authority(&authority)).unwrap();
     let running = serve(&NodeCredentials::issue(identity(1), authority).unwrap());
-    let peers = knowing(&second, 1, &running.address);
-    assert_eq!(who_am_i(&peers, 1).await.unwrap(), 2);
+    let peers = peers_with(&second, 1, &running.address);
+    assert_eq!(echoed_node_id(&peers, 1).await.unwrap(), 2);
     drop(running);
-    let refused = async {
+    let rejected = async {
         while peers.state(NodeId(1)) != PeerState::Unreachable {
-            drop(who_am_i(&peers, 1).await);
+            drop(echoed_node_id(&peers, 1).await);
             tokio::task::yield_now().await;
         }
     };
-    let patience = std::time::Duration::from_secs(10);
-    tokio::time::timeout(patience, refused).await.unwrap();
-    assert!(who_am_i(&peers, 1).await.is_err());
+    let timeout = std::time::Duration::from_secs(10);
+    tokio::time::timeout(timeout, rejected).await.unwrap();
+    assert!(echoed_node_id(&peers, 1).await.is_err());
 }
 
 #[tokio::test]
-async fn garbage_at_the_door_harms_nobody() {
+async fn garbage_sent_to_the_listener_does_not_affect_other_peers() {
     use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
     let authority = RingAuthority::create(CLUSTER).unwrap();
-    let second = NodeCredentials::issue(identity(2), share(&authority)).unwrap();
+    let second = NodeCredentials::issue(identity(2), copy_authority(&authority)).unwrap();
     let running = serve(&NodeCredentials::issue(identity(1), authority).unwrap());
     let mut socket = tokio::net::TcpStream::connect(&running.address)
         .await
         .unwrap();
     socket.write_all(&[0x41; 4096]).await.unwrap();
     let mut rest = Vec::new();
-    // The other end says that it does not understand, and hangs up.
+    // The server sends a TLS alert and closes the connection.
     drop(socket.read_to_end(&mut rest).await);
     assert_eq!(
-        who_am_i(&knowing(&second, 1, &running.address), 1)
+        echoed_node_id(&peers_with(&second, 1, &running.address), 1)
             .await
             .unwrap(),
         2
@@ -213,7 +213,7 @@ async fn garbage_at_the_door_harms_nobody() {
 }
 
 #[test]
-fn credentials_survive_their_files_and_are_renewed_in_time() {
+fn credentials_round_trip_through_files_and_are_renewed_in_time() {
     let directory = tempfile::tempdir().unwrap();
     assert!(
         NodeCredentials::load(directory.path(), identity(1))
@@ -221,7 +221,7 @@ fn credentials_survive_their_files_and_are_renewed_in_time() {
             .is_none()
     );
     let authority = RingAuthority::create(CLUSTER).unwrap();
-    let made = NodeCredentials::issue(identity(1), share(&authority)).unwrap();
+    let made = NodeCredentials::issue(identity(1), copy_authority(&authority)).unwrap();
     made.save(directory.path()).unwrap();
     let certificate = std::fs::read(directory.path().join("node.der")).unwrap();
     let loaded = NodeCredentials::load(directory.path(), identity(1))
@@ -244,7 +244,7 @@ fn credentials_survive_their_files_and_are_renewed_in_time() {
     );
     assert!(
         NodeCredentials::load(directory.path(), identity(2)).is_err(),
-        "another node's"
+        "the certificate belongs to another node"
     );
     std::fs::write(directory.path().join("authority.key"), b"junk").unwrap();
     assert!(NodeCredentials::load(directory.path(), identity(1)).is_err());
@@ -265,9 +265,9 @@ fn keys_are_readable_by_their_owner_alone() {
 }
 
 #[tokio::test]
-async fn silent_connections_keep_no_node_out() {
+async fn idle_connections_do_not_lock_nodes_out() {
     let authority = RingAuthority::create(CLUSTER).unwrap();
-    let second = NodeCredentials::issue(identity(2), share(&authority)).unwrap();
+    let second = NodeCredentials::issue(identity(2), copy_authority(&authority)).unwrap();
     let running = serve(&NodeCredentials::issue(identity(1), authority).unwrap());
     let mut silent = Vec::new();
     for _ in 0..300 {
@@ -278,12 +278,12 @@ async fn silent_connections_keep_no_node_out() {
         );
     }
     assert_eq!(
-        who_am_i(&knowing(&second, 1, &running.address), 1)
+        echoed_node_id(&peers_with(&second, 1, &running.address), 1)
             .await
             .unwrap(),
         2
     );
-    // The oldest of them have given way.
+    // The oldest idle connection has been closed.
     let mut rest = Vec::new();
     let oldest = silent.first_mut().unwrap();
     drop(tokio::io::AsyncReadExt::read_to_end(oldest, &mut rest).await);
@@ -291,10 +291,10 @@ async fn silent_connections_keep_no_node_out() {
 }
 
 #[tokio::test]
-async fn only_so_many_strangers_are_connected_at_once() {
+async fn unauthenticated_connections_are_limited() {
     let authority = RingAuthority::create(CLUSTER).unwrap();
     let fingerprint = authority.fingerprint();
-    let second = NodeCredentials::issue(identity(2), share(&authority)).unwrap();
+    let second = NodeCredentials::issue(identity(2), copy_authority(&authority)).unwrap();
     let running = serve(&NodeCredentials::issue(identity(1), authority).unwrap());
     let mut connected = Vec::new();
     for _ in 0..40 {
@@ -308,7 +308,7 @@ async fn only_so_many_strangers_are_connected_at_once() {
     }
     assert_eq!(connected.len(), 16);
     assert_eq!(
-        who_am_i(&knowing(&second, 1, &running.address), 1)
+        echoed_node_id(&peers_with(&second, 1, &running.address), 1)
             .await
             .unwrap(),
         2

@@ -1,4 +1,4 @@
-//! A client that knows a ring only by the fingerprint of its authority.
+//! A TLS client that authenticates a ring by the fingerprint of its authority.
 
 use std::sync::Arc;
 
@@ -13,18 +13,18 @@ use rustls::{
 };
 
 use super::provider;
-use crate::{PeerError, error::certificate};
+use crate::{PeerError, error::certificate_error};
 
-/// For the one call of a node that wants to join: it shows no certificate, and accepts one of the authority that the
-/// join token names.
+/// Returns the client configuration of a joining node. It presents no certificate, and accepts only certificates from
+/// the authority in the join token.
 pub(crate) fn pinned_client(fingerprint: [u8; 32]) -> Result<Arc<ClientConfig>, PeerError> {
-    let verifier = Pinned {
+    let verifier = PinnedVerifier {
         fingerprint,
         provider: provider(),
     };
     let mut config = ClientConfig::builder_with_provider(provider())
         .with_safe_default_protocol_versions()
-        .map_err(certificate)?
+        .map_err(certificate_error)?
         .dangerous()
         .with_custom_certificate_verifier(Arc::new(verifier))
         .with_no_client_auth();
@@ -32,14 +32,14 @@ pub(crate) fn pinned_client(fingerprint: [u8; 32]) -> Result<Arc<ClientConfig>, 
     Ok(Arc::new(config))
 }
 
-/// Verifies as usual, with the authority that comes with the certificate, once it is the one that is expected.
+/// Performs the usual verification, using the presented authority as the root if its fingerprint matches.
 #[derive(Debug)]
-struct Pinned {
+struct PinnedVerifier {
     fingerprint: [u8; 32],
     provider: Arc<CryptoProvider>,
 }
 
-impl ServerCertVerifier for Pinned {
+impl ServerCertVerifier for PinnedVerifier {
     fn verify_server_cert(
         &self,
         end_entity: &CertificateDer<'_>,

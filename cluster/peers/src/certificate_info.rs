@@ -1,23 +1,23 @@
-//! What stands in a certificate that TLS has no question about (RFC 5280, 4.1): its dates, and the name of an authority.
+//! Parsing of a certificate's validity period and subject (RFC 5280, 4.1).
 
 use rustls::pki_types::CertificateDer;
 use time::OffsetDateTime;
 use x509_parser::parse_x509_certificate;
 
-/// Read from a certificate; nothing of it is verified.
+/// Fields parsed from a certificate, without any verification.
 #[derive(Debug, PartialEq, Eq)]
-pub(crate) struct Stated {
-    /// Good from then on.
+pub(crate) struct CertificateInfo {
+    /// The start of the validity period.
     pub(crate) from: OffsetDateTime,
-    /// Good until then.
+    /// The end of the validity period.
     pub(crate) until: OffsetDateTime,
-    /// The first name of its subject; nodes have none there.
+    /// The first name of the subject. Node certificates have none.
     pub(crate) subject: Option<String>,
 }
 
-impl Stated {
-    /// None when it is no certificate, or one that this crate does not make.
-    pub(crate) fn read(certificate: &CertificateDer<'_>) -> Option<Self> {
+impl CertificateInfo {
+    /// Parses a certificate. Returns `None` if it is invalid or not in the form that this crate issues.
+    pub(crate) fn parse(certificate: &CertificateDer<'_>) -> Option<Self> {
         let (rest, parsed) = parse_x509_certificate(certificate).ok()?;
         let subject = match parsed.subject().iter_attributes().next() {
             Some(name) => Some(name.as_str().ok()?.to_owned()),
@@ -37,9 +37,9 @@ mod tests {
     use rcgen::{CertificateParams, DistinguishedName, DnType, KeyPair};
 
     #[test]
-    fn dates_and_name_are_those_that_were_written() {
+    fn validity_and_subject_are_parsed() {
         let at = |seconds| OffsetDateTime::from_unix_timestamp(seconds).unwrap();
-        // In 2030 and in 2051: the two ways to write a date.
+        // Dates in 2030 and 2051 cover both encodings.
         for until in [at(1_900_000_001), at(2_556_144_000)] {
             for subject in [None, Some("ringtail 1".to_owned())] {
                 let from = at(1_767_323_045);
@@ -50,25 +50,25 @@ mod tests {
                     params.distinguished_name.push(DnType::CommonName, name);
                 }
                 let made = params.self_signed(&KeyPair::generate().unwrap()).unwrap();
-                let expected = Stated {
+                let expected = CertificateInfo {
                     from,
                     until,
                     subject,
                 };
-                assert_eq!(Stated::read(made.der()), Some(expected));
+                assert_eq!(CertificateInfo::parse(made.der()), Some(expected));
             }
         }
     }
 
     #[test]
-    fn what_is_no_certificate_states_nothing() {
+    fn invalid_certificates_are_not_parsed() {
         for bytes in [
             &b""[..],
             b"no",
             &[0x30, 0x80],
             &[0x30, 0x03, 0x02, 0x01, 0x01],
         ] {
-            assert_eq!(Stated::read(&CertificateDer::from(bytes)), None);
+            assert_eq!(CertificateInfo::parse(&CertificateDer::from(bytes)), None);
         }
     }
 }
