@@ -132,7 +132,7 @@ pub(crate) async fn follow_addresses(metadata: Metadata, peers: SimPeers, raft: 
         changes.mark_unchanged();
         let known = directory.peer_addresses();
         peers.set_addresses(&known);
-        raft.forget_nodes(|node| !known.contains_key(&node));
+        raft.disconnect_nodes(|node| !known.contains_key(&node));
         let silent = peers.nodes().into_iter();
         let silent = silent.filter(|node| peers.reached_for(*node).is_none());
         let calls = join_all(silent.map(|node| call(&peers, node)));

@@ -8,7 +8,7 @@ use std::{
 };
 
 use ringtail_proto::{GroupId, LogIndex, NodeId};
-use ringtail_raft::{Body, Committed, read_entries};
+use ringtail_raft::{EntryBody, CommittedEntry, read_entries};
 use tokio::time::sleep;
 
 use super::ring::Ring;
@@ -99,7 +99,7 @@ impl Logs {
         }
     }
 
-    fn compare(&mut self, host: u64, group: GroupId, entry: &Committed) {
+    fn compare(&mut self, host: u64, group: GroupId, entry: &CommittedEntry) {
         let position = entry.position;
         let seen = Seen {
             term: position.term,
@@ -133,10 +133,10 @@ impl Logs {
     }
 }
 
-fn hash_of(body: &Body) -> blake3::Hash {
+fn hash_of(body: &EntryBody) -> blake3::Hash {
     match body {
-        Body::Blank => blake3::hash(b"blank"),
-        Body::Command(bytes) => blake3::hash(bytes),
-        Body::Membership(bytes) => blake3::hash(bytes),
+        EntryBody::Blank => blake3::hash(b"blank"),
+        EntryBody::Command(bytes) => blake3::hash(bytes),
+        EntryBody::Membership(bytes) => blake3::hash(bytes),
     }
 }

@@ -4,15 +4,15 @@
 use bytes::{Buf as _, BufMut as _, Bytes, BytesMut};
 use ringtail_checkpoint::RawRow;
 use ringtail_proto::{LogIndex, NodeId};
-use ringtail_raft::{Body, Committed, LogPosition};
+use ringtail_raft::{EntryBody, CommittedEntry, LogPosition};
 
 const BLANK: u8 = 0;
 const COMMAND: u8 = 1;
 
-pub(crate) fn to_record(entry: Committed) -> RawRow {
+pub(crate) fn to_record(entry: CommittedEntry) -> RawRow {
     let (kind, value) = match entry.body {
-        Body::Command(command) => (COMMAND, command),
-        Body::Blank | Body::Membership(_) => (BLANK, Bytes::new()),
+        EntryBody::Command(command) => (COMMAND, command),
+        EntryBody::Blank | EntryBody::Membership(_) => (BLANK, Bytes::new()),
     };
     let mut key = BytesMut::with_capacity(25);
     key.put_u64(entry.position.index.0);
@@ -23,18 +23,18 @@ pub(crate) fn to_record(entry: Committed) -> RawRow {
 }
 
 /// None when it is no such record.
-pub(crate) fn from_record((key, value): RawRow) -> Option<Committed> {
+pub(crate) fn from_record((key, value): RawRow) -> Option<CommittedEntry> {
     let mut key = key;
     let index = LogIndex(key.try_get_u64().ok()?);
     let term = key.try_get_u64().ok()?;
     let node = NodeId(key.try_get_u64().ok()?);
     let body = match (key.try_get_u8().ok()?, key.is_empty()) {
-        (BLANK, true) => Body::Blank,
-        (COMMAND, true) => Body::Command(value),
+        (BLANK, true) => EntryBody::Blank,
+        (COMMAND, true) => EntryBody::Command(value),
         _ => return None,
     };
     let position = LogPosition { term, node, index };
-    Some(Committed { position, body })
+    Some(CommittedEntry { position, body })
 }
 
 #[cfg(test)]
@@ -50,14 +50,14 @@ mod tests {
             node: NodeId(3),
             index: LogIndex(0x0104),
         };
-        let of = |body| Committed { position, body };
-        let command = Body::Command(Bytes::from_static(b"say"));
+        let of = |body| CommittedEntry { position, body };
+        let command = EntryBody::Command(Bytes::from_static(b"say"));
         let (key, value) = to_record(of(command.clone()));
         let golden = b"\0\0\0\0\0\0\x01\x04\0\0\0\0\0\0\0\x02\0\0\0\0\0\0\0\x03\x01";
         assert_eq!((&key[..], &value[..]), (&golden[..], &b"say"[..]));
         assert_eq!(from_record((key, value)).unwrap(), of(command));
-        for body in [Body::Blank, Body::Membership(Bytes::from_static(b"old"))] {
-            assert_eq!(from_record(to_record(of(body))).unwrap(), of(Body::Blank));
+        for body in [EntryBody::Blank, EntryBody::Membership(Bytes::from_static(b"old"))] {
+            assert_eq!(from_record(to_record(of(body))).unwrap(), of(EntryBody::Blank));
         }
         let (key, value) = (Bytes::from_static(b"short"), Bytes::new());
         assert_eq!(from_record((key, value)), None);

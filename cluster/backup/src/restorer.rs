@@ -10,7 +10,7 @@ use ringtail_checkpoint::{CheckpointStore, RawRow};
 use ringtail_log::SegmentLog;
 use ringtail_metadata::{ClusterId, METADATA_GROUP, NewRing, begin_new_ring};
 use ringtail_proto::{GroupId, LogIndex, NodeId, UnixMillis, stored::ArchiveObject};
-use ringtail_raft::{Committed, Continuation, LogPosition, sole_membership};
+use ringtail_raft::{CommittedEntry, RestoredLog, LogPosition, sole_membership};
 use ringtail_runtime::{boxed, spawn_blocking};
 
 use crate::{BackupError, log_record::from_record, packing::unpack};
@@ -104,7 +104,7 @@ impl Restorer {
 
     async fn log(&self, backup: &GroupBackup, listing: &PartListing) -> Result<(), BackupError> {
         let (group, floor) = (GroupId(backup.group), position(backup.floor));
-        let mut log = Continuation::begin(&self.log, group, self.node, floor).await?;
+        let mut log = RestoredLog::begin(&self.log, group, self.node, floor).await?;
         for part in &listing.log {
             let packed = self.place.get(part).await?;
             log.add(entries(part, &packed)?).await?;
@@ -142,9 +142,9 @@ impl Restorer {
     }
 }
 
-fn entries(part: &BackupPart, packed: &[u8]) -> Result<Vec<Committed>, BackupError> {
+fn entries(part: &BackupPart, packed: &[u8]) -> Result<Vec<CommittedEntry>, BackupError> {
     let records = unpack(part, packed)?.into_iter();
-    let entries: Option<Vec<Committed>> = records.map(from_record).collect();
+    let entries: Option<Vec<CommittedEntry>> = records.map(from_record).collect();
     entries.ok_or_else(|| BackupError::Damaged {
         path: part.path(),
         what: "it holds no log".to_owned(),

@@ -31,7 +31,7 @@ pub async fn follow_addresses(
         if let Err(error) = peers.set_addresses(&known) {
             tracing::error!(%error, "addresses of the ring");
         }
-        raft.forget_nodes(|node| !known.contains_key(&node));
+        raft.disconnect_nodes(|node| !known.contains_key(&node));
         let silent = peers.nodes().into_iter();
         let silent = silent.filter(|node| peers.state(*node) != PeerState::Reached);
         let calls = join_all(silent.map(|node| standing.ask(&peers, node)));

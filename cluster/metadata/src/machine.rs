@@ -20,7 +20,7 @@ use parking_lot::Mutex;
 use ringtail_checkpoint::{CheckpointStore, GroupBatch, GroupSnapshot, GroupStore};
 use ringtail_proto::{GroupId, LogIndex, UnixMillis};
 use ringtail_raft::{
-    Body, Committed, Floor, LogPosition, Machine, MachineError, SnapshotSink, SnapshotSource,
+    EntryBody, CommittedEntry, DurableIndex, LogPosition, Machine, MachineError, SnapshotSink, SnapshotSource,
 };
 use tokio::sync::watch;
 
@@ -106,8 +106,8 @@ impl Applying {
     }
 
     /// The position up to which the rows hold everything.
-    pub(crate) fn floor(&self) -> Floor {
-        Floor {
+    pub(crate) fn floor(&self) -> DurableIndex {
+        DurableIndex {
             position: self.head.position.map(LogPosition::from),
             membership: self.membership.clone(),
         }
@@ -151,7 +151,7 @@ impl MetadataMachine {
 
     /// The position up to which the store holds everything, durable once the store is persisted.
     #[must_use]
-    pub fn floor_now(&self) -> Floor {
+    pub fn floor_now(&self) -> DurableIndex {
         self.shared.applying.lock().floor()
     }
 
@@ -181,7 +181,7 @@ impl MetadataMachine {
     }
 
     /// Applies a run of entries and commits what they change.
-    fn apply_all(&self, entries: Vec<Committed>) -> Result<Vec<Bytes>, MetadataError> {
+    fn apply_all(&self, entries: Vec<CommittedEntry>) -> Result<Vec<Bytes>, MetadataError> {
         let mut applying = self.shared.applying.lock();
         let applied = applying
             .head
@@ -196,13 +196,13 @@ impl MetadataMachine {
                 continue;
             }
             let reply = match entry.body {
-                Body::Blank => Bytes::new(),
-                Body::Membership(membership) => {
+                EntryBody::Blank => Bytes::new(),
+                EntryBody::Membership(membership) => {
                     batch.put(&rows::MEMBERSHIP, rows::membership_to_row(&membership));
                     applying.membership = Some(membership);
                     Bytes::new()
                 }
-                Body::Command(bytes) => {
+                EntryBody::Command(bytes) => {
                     let entry_read = Entry::from_log(&bytes)?;
                     let index = entry.position.index;
                     encode(&self.apply_one(&mut applying.head, &mut batch, index, entry_read))
@@ -379,11 +379,11 @@ impl MetadataMachine {
 
 #[async_trait]
 impl Machine for MetadataMachine {
-    async fn floor(&self) -> Result<Floor, MachineError> {
+    async fn durable_index(&self) -> Result<DurableIndex, MachineError> {
         Ok(self.floor_now())
     }
 
-    async fn apply(&self, entries: Vec<Committed>) -> Result<Vec<Bytes>, MachineError> {
+    async fn apply(&self, entries: Vec<CommittedEntry>) -> Result<Vec<Bytes>, MachineError> {
         let count = entries.len() as u64;
         let replies = self
             .apply_all(entries)
@@ -394,7 +394,7 @@ impl Machine for MetadataMachine {
         Ok(replies)
     }
 
-    async fn snapshot(&self) -> Result<(Floor, Box<dyn SnapshotSource>), MachineError> {
+    async fn snapshot(&self) -> Result<(DurableIndex, Box<dyn SnapshotSource>), MachineError> {
         let (floor, source) = self.rows_now();
         Ok((floor, Box::new(source)))
     }

@@ -8,7 +8,7 @@ use futures::{
 use ringtail_cassandra::{Mirror, MirrorError, MirrorReader};
 use ringtail_checkpoint::GroupKey;
 use ringtail_proto::{GroupId, SiteGeneration};
-use ringtail_raft::{MachineError, RowsElsewhere};
+use ringtail_raft::{MachineError, SnapshotPrefetch};
 
 use crate::group_state::GroupState;
 
@@ -34,8 +34,8 @@ impl MirroredRows {
     }
 }
 
-impl RowsElsewhere for MirroredRows {
-    fn knows(&self, group: GroupId) -> bool {
+impl SnapshotPrefetch for MirroredRows {
+    fn may_contain(&self, group: GroupId) -> bool {
         group != METADATA
     }
 

@@ -15,7 +15,7 @@ use ringtail_metadata::{
 };
 use ringtail_partition::{rows_without_past, rules_of_generations};
 use ringtail_proto::{GroupId, LogIndex, NodeId, SiteGeneration, UnixMillis};
-use ringtail_raft::{Continuation, LogPosition, sole_membership};
+use ringtail_raft::{RestoredLog, LogPosition, sole_membership};
 use ringtail_runtime::{boxed, spawn_blocking};
 
 use crate::{RestoreError, group_state::GroupState};
@@ -217,7 +217,7 @@ impl Restorer {
 
     /// A log that has ended there.
     async fn log(&self, group: GroupId, through: LogPosition) -> Result<(), RestoreError> {
-        let log = Continuation::begin(&self.log, group, self.node, through).await?;
+        let log = RestoredLog::begin(&self.log, group, self.node, through).await?;
         Ok(log.finish().await?)
     }
 }

@@ -10,7 +10,7 @@ use async_trait::async_trait;
 use bytes::{Bytes, BytesMut};
 use hashbrown::HashMap;
 use ringtail_proto::{DropReason, LogIndex, SiteGeneration, Verdict};
-use ringtail_raft::{Body, Committed, Floor, Machine, MachineError, SnapshotSink, SnapshotSource};
+use ringtail_raft::{EntryBody, CommittedEntry, DurableIndex, Machine, MachineError, SnapshotSink, SnapshotSource};
 use ringtail_runtime::Backoff;
 use tracing::Instrument as _;
 
@@ -41,7 +41,7 @@ impl PartitionMachine {
         Self { partition }
     }
 
-    async fn apply_entries(&self, entries: Vec<Committed>) -> Result<Vec<Bytes>, PartitionError> {
+    async fn apply_entries(&self, entries: Vec<CommittedEntry>) -> Result<Vec<Bytes>, PartitionError> {
         let _entrance = self.partition.enter().await?;
         let _applying = self.partition.applying.lock().await;
         self.partition.check_next(&entries)?;
@@ -141,11 +141,11 @@ impl PartitionMachine {
 
 #[async_trait]
 impl Machine for PartitionMachine {
-    async fn floor(&self) -> Result<Floor, MachineError> {
-        Ok(self.partition.floor().map(Floor::from).unwrap_or_default())
+    async fn durable_index(&self) -> Result<DurableIndex, MachineError> {
+        Ok(self.partition.floor().map(DurableIndex::from).unwrap_or_default())
     }
 
-    async fn apply(&self, entries: Vec<Committed>) -> Result<Vec<Bytes>, MachineError> {
+    async fn apply(&self, entries: Vec<CommittedEntry>) -> Result<Vec<Bytes>, MachineError> {
         if let Some(failure) = self.partition.failure() {
             return Err(MachineError::new(failure));
         }
@@ -162,7 +162,7 @@ impl Machine for PartitionMachine {
         })
     }
 
-    async fn snapshot(&self) -> Result<(Floor, Box<dyn SnapshotSource>), MachineError> {
+    async fn snapshot(&self) -> Result<(DurableIndex, Box<dyn SnapshotSource>), MachineError> {
         let (floor, source) = self.partition.snapshot().await?;
         Ok((floor, Box::new(source)))
     }
@@ -205,7 +205,7 @@ impl Plan {
     /// fed may be another matter behind it.
     fn of(
         partition: &Partition,
-        entries: &mut VecDeque<Committed>,
+        entries: &mut VecDeque<CommittedEntry>,
     ) -> Result<Self, PartitionError> {
         let mut plan = Self {
             sites: Vec::new(),
@@ -219,9 +219,9 @@ impl Plan {
             plan.step.positions.push(committed.position);
             let mut reply = BytesMut::new();
             match committed.body {
-                Body::Blank => {}
-                Body::Membership(membership) => plan.step.memberships.push((index, membership)),
-                Body::Command(command) => {
+                EntryBody::Blank => {}
+                EntryBody::Membership(membership) => plan.step.memberships.push((index, membership)),
+                EntryBody::Command(command) => {
                     plan.step.log_bytes += command.len() as u64;
                     if let Some(entry) = Entry::decode(partition.group, index, command)? {
                         plan.step.stamp = plan.step.stamp.max(entry.at.stamp);

@@ -200,6 +200,6 @@ impl PartitionError {
 
 impl From<PartitionError> for MachineError {
     fn from(error: PartitionError) -> Self {
-        Self::of_kind(error.kind(), error)
+        Self::with_kind(error.kind(), error)
     }
 }

@@ -17,7 +17,7 @@ use ringtail_proto::{
     GroupId, LogIndex, SiteId, Verdict,
     stored::{ArchiveChange, GenerationCommand, PartitionEntry, Seal, SiteEvents, partition_entry},
 };
-use ringtail_raft::{Body, Committed};
+use ringtail_raft::{EntryBody, CommittedEntry};
 use ringtail_runtime::{boxed, spawn_blocking};
 
 use crate::{
@@ -175,7 +175,7 @@ impl Partitions {
             body: Some(body),
         };
         // It is by these that the log shrinks: a full disk must not stop them.
-        let proposal = replica.raft.propose_vital(entry.to_log()).await?;
+        let proposal = replica.raft.propose_even_if_full(entry.to_log()).await?;
         let applied = proposal.applied().await?;
         Ok(applied.reply.first() == Some(&Verdict::Accepted.code()))
     }
@@ -267,7 +267,7 @@ impl Partition {
             }
             for committed in read {
                 next = LogIndex(committed.position.index.0 + 1);
-                let Body::Command(command) = committed.body else {
+                let EntryBody::Command(command) = committed.body else {
                     continue;
                 };
                 let size = command.len() as u64;
@@ -318,7 +318,7 @@ impl Partition {
         &self,
         from: LogIndex,
         to: LogIndex,
-    ) -> Result<Vec<Committed>, PartitionError> {
+    ) -> Result<Vec<CommittedEntry>, PartitionError> {
         self.read_log_of(from, to, self.options.rebuild_bytes_max)
             .await
     }
@@ -329,7 +329,7 @@ impl Partition {
         from: LogIndex,
         to: LogIndex,
         bytes_max: u64,
-    ) -> Result<Vec<Committed>, PartitionError> {
+    ) -> Result<Vec<CommittedEntry>, PartitionError> {
         let read = self.seams.log.read(self.group, from, to, bytes_max).await;
         read.map_err(|error| PartitionError::Log {
             group: self.group,

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use async_trait::async_trait;
 use ringtail_log::SegmentLog;
 use ringtail_proto::{GroupId, LogIndex};
-use ringtail_raft::{Committed, Group, LogPosition, MachineError, read_entries};
+use ringtail_raft::{CommittedEntry, Group, LogPosition, MachineError, read_entries};
 
 /// Reads committed entries again, to rebuild a site whose state in memory was lost.
 #[async_trait]
@@ -21,7 +21,7 @@ pub trait LogSource: Send + Sync + 'static {
         from: LogIndex,
         to: LogIndex,
         bytes_max: u64,
-    ) -> Result<Vec<Committed>, MachineError>;
+    ) -> Result<Vec<CommittedEntry>, MachineError>;
 }
 
 /// The node's log, which holds the entries of every group.
@@ -35,7 +35,7 @@ impl LogSource for SharedLog {
         from: LogIndex,
         to: LogIndex,
         bytes_max: u64,
-    ) -> Result<Vec<Committed>, MachineError> {
+    ) -> Result<Vec<CommittedEntry>, MachineError> {
         let entries = read_entries(&self.0, group, from, to, bytes_max)
             .await
             .map_err(MachineError::new)?;
@@ -62,7 +62,7 @@ pub trait FloorSink: Send + Sync + 'static {
 #[async_trait]
 impl FloorSink for Group {
     async fn raise_floor(&self, floor: LogPosition) -> Result<(), MachineError> {
-        Self::raise_floor(self, floor)
+        Self::advance_durable_index(self, floor)
             .await
             .map_err(MachineError::new)
     }

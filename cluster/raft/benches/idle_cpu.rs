@@ -1,7 +1,7 @@
-//! CPU that a node's groups cost while nothing happens: one line of JSON.
+//! A benchmark of the CPU cost of idle groups. Prints one line of JSON.
 //!
-//! Usage: `cargo bench -p ringtail-raft --bench idle_cpu -- [--seconds N]`; Cargo's own `--bench` is ignored. Needs
-//! Linux: the time is what `/proc/self/schedstat` counts for each thread, in nanoseconds.
+//! Usage: `cargo bench -p ringtail-raft --bench idle_cpu -- [--seconds N]`; Cargo's own `--bench` is ignored. Requires
+//! Linux, because it reads each thread's CPU time in nanoseconds from its `schedstat` file in `/proc`.
 #![allow(clippy::print_stdout, clippy::unwrap_used)]
 
 use std::sync::Arc;
@@ -12,7 +12,7 @@ use bytes::Bytes;
 use ringtail_log::{LocalDisk, LogOptions, SegmentLog};
 use ringtail_proto::{GroupId, NodeId};
 use ringtail_raft::{
-    Committed, Floor, Machine, MachineError, Peering, RaftNode, RaftOptions, SnapshotSink,
+    CommittedEntry, DurableIndex, Machine, MachineError, PeerTransport, RaftNode, RaftOptions, SnapshotSink,
     SnapshotSource,
 };
 
@@ -23,20 +23,20 @@ struct NoMachine;
 
 #[async_trait]
 impl Machine for NoMachine {
-    async fn floor(&self) -> Result<Floor, MachineError> {
-        Ok(Floor::default())
+    async fn durable_index(&self) -> Result<DurableIndex, MachineError> {
+        Ok(DurableIndex::default())
     }
 
-    async fn apply(&self, entries: Vec<Committed>) -> Result<Vec<Bytes>, MachineError> {
+    async fn apply(&self, entries: Vec<CommittedEntry>) -> Result<Vec<Bytes>, MachineError> {
         Ok(vec![Bytes::new(); entries.len()])
     }
 
-    async fn snapshot(&self) -> Result<(Floor, Box<dyn SnapshotSource>), MachineError> {
-        Err(MachineError::new("it has no rows"))
+    async fn snapshot(&self) -> Result<(DurableIndex, Box<dyn SnapshotSource>), MachineError> {
+        Err(MachineError::new("the benchmark machine has no rows"))
     }
 
     async fn receive_snapshot(&self) -> Result<Box<dyn SnapshotSink>, MachineError> {
-        Err(MachineError::new("it keeps no rows"))
+        Err(MachineError::new("the benchmark machine does not store rows"))
     }
 }
 
@@ -47,7 +47,7 @@ async fn main() {
     let start = Instant::now();
     let (log, _) =
         SegmentLog::open(Arc::new(LocalDisk), scratch.path(), LogOptions::default()).unwrap();
-    let node = RaftNode::start(RaftOptions::new(NodeId(1)), log, Peering::none()).unwrap();
+    let node = RaftNode::start(RaftOptions::new(NodeId(1)), log, PeerTransport::none()).unwrap();
     for number in 0..GROUPS {
         let group = node
             .open_group(GroupId(number), Arc::new(NoMachine))
@@ -76,7 +76,7 @@ fn seconds() -> u64 {
         .map_or(10, |seconds| seconds.parse().unwrap())
 }
 
-/// CPU time of all threads of this process so far.
+/// Returns the total CPU time of all threads of this process.
 fn cpu_nanoseconds() -> u64 {
     let threads = std::fs::read_dir("/proc/self/task").unwrap();
     threads

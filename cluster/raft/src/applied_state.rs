@@ -1,4 +1,4 @@
-//! How far a machine has come, how far it is durable, and who was in the group at both points.
+//! The applied index and durable index of a state machine, and the group membership at both.
 
 use std::collections::VecDeque;
 
@@ -8,25 +8,25 @@ use crate::convert;
 use crate::machine::LogPosition;
 use crate::types::{LogId, SnapshotMeta, StoredMembership};
 
-/// Positions of one machine. Floor ≤ applied ≤ handed over.
+/// The log positions of one state machine. Invariant: durable ≤ applied ≤ submitted.
 pub(crate) struct AppliedState {
-    /// Last entry that the machine was given; it may be applying it now.
-    handed_over: Option<LogId>,
+    /// The last entry submitted to the state machine, which may still be applying it.
+    submitted: Option<LogId>,
     applied: Option<LogId>,
     applied_watch: watch::Sender<Option<LogPosition>>,
-    floor: Option<LogId>,
-    /// The last membership at or below the floor, then all later ones.
+    durable_index: Option<LogId>,
+    /// The last membership at or below the durable index, followed by all later ones.
     memberships: VecDeque<StoredMembership>,
 }
 
 impl AppliedState {
-    /// What the machine had on disk. Its membership may be of a later entry than the floor.
-    pub(crate) fn new(floor: Option<LogId>, membership: Option<StoredMembership>) -> Self {
+    /// Creates the state from the values on disk. The membership may belong to an entry after the durable index.
+    pub(crate) fn new(durable_index: Option<LogId>, membership: Option<StoredMembership>) -> Self {
         Self {
-            handed_over: floor,
-            applied: floor,
-            applied_watch: watch::Sender::new(floor.as_ref().map(convert::position)),
-            floor,
+            submitted: durable_index,
+            applied: durable_index,
+            applied_watch: watch::Sender::new(durable_index.as_ref().map(convert::position)),
+            durable_index,
             memberships: membership.into_iter().collect(),
         }
     }
@@ -39,27 +39,27 @@ impl AppliedState {
         self.applied_watch.subscribe()
     }
 
-    pub(crate) fn floor(&self) -> Option<LogId> {
-        self.floor
+    pub(crate) fn durable_index(&self) -> Option<LogId> {
+        self.durable_index
     }
 
-    /// The last membership that was applied.
+    /// Returns the last applied membership.
     pub(crate) fn membership(&self) -> StoredMembership {
         self.memberships.back().cloned().unwrap_or_default()
     }
 
-    /// True when the machine was given this entry, so that it may speak of it before its answer arrives here.
-    pub(crate) fn has_handed_over(&self, entry: LogId) -> bool {
-        self.handed_over >= Some(entry)
+    /// Returns true if the entry was submitted to the state machine, which may then refer to it before `apply` returns.
+    pub(crate) fn is_submitted(&self, entry: LogId) -> bool {
+        self.submitted >= Some(entry)
     }
 
-    pub(crate) fn hand_over(&mut self, last: LogId) {
-        self.handed_over = Some(last);
+    pub(crate) fn mark_submitted(&mut self, last: LogId) {
+        self.submitted = Some(last);
     }
 
-    /// The machine will not answer for what it was given. Whoever waits for the answer looks again.
-    pub(crate) fn take_back(&mut self) {
-        self.handed_over = self.applied;
+    /// Resets the submitted position after a failed or cancelled apply, and wakes up waiters so that they check again.
+    pub(crate) fn cancel_submitted(&mut self) {
+        self.submitted = self.applied;
         self.applied_watch.send_modify(|_unchanged| {});
     }
 
@@ -69,8 +69,8 @@ impl AppliedState {
             .send_replace(Some(convert::position(&applied)));
     }
 
-    /// Replayed memberships that the machine had stored already are the same again.
-    pub(crate) fn note_membership(&mut self, membership: StoredMembership) {
+    /// Records a membership. Ignores replayed memberships that the state machine had already stored.
+    pub(crate) fn record_membership(&mut self, membership: StoredMembership) {
         let is_newer = self
             .memberships
             .back()
@@ -80,34 +80,35 @@ impl AppliedState {
         }
     }
 
-    /// Raises the floor; false when it is not above the old one. The caller has checked it against what was applied.
-    pub(crate) fn raise_floor(&mut self, floor: LogId) -> bool {
-        if self.floor >= Some(floor) {
+    /// Advances the durable index. Returns false if the new value is not greater than the old one. The caller must have
+    /// checked that the entry is applied.
+    pub(crate) fn advance_durable_index(&mut self, durable_index: LogId) -> bool {
+        if self.durable_index >= Some(durable_index) {
             return false;
         }
-        self.floor = Some(floor);
+        self.durable_index = Some(durable_index);
         while self
             .memberships
             .get(1)
-            .is_some_and(|next| *next.log_id() <= Some(floor))
+            .is_some_and(|next| *next.log_id() <= Some(durable_index))
         {
             self.memberships.pop_front();
         }
         true
     }
 
-    /// The machine has taken over a peer's state.
-    pub(crate) fn replace(&mut self, floor: LogId, membership: StoredMembership) {
-        self.floor = Some(floor);
+    /// Resets all positions after the state machine has installed a peer's snapshot.
+    pub(crate) fn replace(&mut self, durable_index: LogId, membership: StoredMembership) {
+        self.durable_index = Some(durable_index);
         self.memberships = VecDeque::from([membership]);
-        self.handed_over = Some(floor);
-        self.advance(floor);
+        self.submitted = Some(durable_index);
+        self.advance(durable_index);
     }
 
-    /// The virtual snapshot: everything up to the floor.
-    pub(crate) fn floor_meta(&self) -> Option<SnapshotMeta> {
+    /// Returns the metadata of the virtual snapshot, which covers all entries up to the durable index.
+    pub(crate) fn durable_snapshot_meta(&self) -> Option<SnapshotMeta> {
         Some(SnapshotMeta {
-            last_log_id: Some(self.floor?),
+            last_log_id: Some(self.durable_index?),
             last_membership: self.memberships.front().cloned().unwrap_or_default(),
         })
     }

@@ -1,8 +1,8 @@
-//! Whether this node stands for election in its groups.
+//! A flag that controls whether this node stands for election in its groups.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 
-/// One that is about to stop leads nothing more than it does; its vote counts until its end.
+/// A node that is shutting down does not become the leader of further groups, but keeps voting until it exits.
 #[derive(Debug, Default)]
 pub(crate) struct Candidacy {
     is_withdrawn: AtomicBool,
@@ -13,7 +13,7 @@ impl Candidacy {
         self.is_withdrawn.load(Ordering::Acquire)
     }
 
-    /// For good: a node that stops does not come back but as a new process.
+    /// Withdraws the candidacy for the remaining lifetime of the process.
     pub(crate) fn withdraw(&self) {
         self.is_withdrawn.store(true, Ordering::Release);
     }

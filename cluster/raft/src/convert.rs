@@ -1,4 +1,4 @@
-//! Between openraft's types, the log's and our own; and the bytes of memberships.
+//! Conversions between the types of openraft, the log and this crate, and the encoding of memberships.
 
 use bytes::Bytes;
 use openraft::EntryPayload;
@@ -8,7 +8,7 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 
 use crate::error::RaftError;
-use crate::machine::{Body, LogPosition};
+use crate::machine::{EntryBody, LogPosition};
 use crate::types::{
     Command, CommittedLeaderId, Entry, LeaderId, LogId, Membership, SnapshotMeta, StoredMembership,
     Vote,
@@ -17,7 +17,7 @@ use crate::types::{
 /// Version byte of a stored membership.
 const MEMBERSHIP_VERSION: u8 = 1;
 
-/// What a log entry's payload is.
+/// The tags that identify the payload type of a log entry.
 const TAG_BLANK: u8 = 0;
 const TAG_COMMAND: u8 = 1;
 const TAG_MEMBERSHIP: u8 = 2;
@@ -95,7 +95,7 @@ pub(crate) fn entry(stored: log::GroupLogEntry) -> Result<Entry, RaftError> {
         TAG_MEMBERSHIP => EntryPayload::Membership(decode::<Membership>(&stored.payload)?),
         tag => {
             return Err(RaftError::Format {
-                what: "log entry",
+                subject: "log entry",
                 reason: format!("unknown tag {tag}"),
             });
         }
@@ -106,34 +106,34 @@ pub(crate) fn entry(stored: log::GroupLogEntry) -> Result<Entry, RaftError> {
     })
 }
 
-/// What a machine gets of an entry, and the membership if it is one.
-pub(crate) fn body(entry: Entry) -> Result<(Body, Option<StoredMembership>), RaftError> {
+/// Returns the entry's body for the state machine, and the membership if it is a membership entry.
+pub(crate) fn body(entry: Entry) -> Result<(EntryBody, Option<StoredMembership>), RaftError> {
     Ok(match entry.payload {
-        EntryPayload::Blank => (Body::Blank, None),
-        EntryPayload::Normal(Command(bytes)) => (Body::Command(bytes), None),
+        EntryPayload::Blank => (EntryBody::Blank, None),
+        EntryPayload::Normal(Command(bytes)) => (EntryBody::Command(bytes), None),
         EntryPayload::Membership(membership) => {
             let stored = StoredMembership::new(Some(entry.log_id), membership);
-            (Body::Membership(membership_bytes(&stored)?), Some(stored))
+            (EntryBody::Membership(membership_bytes(&stored)?), Some(stored))
         }
     })
 }
 
-/// What a machine keeps of a membership.
+/// Encodes a membership for storage by the state machine.
 pub(crate) fn membership_bytes(membership: &StoredMembership) -> Result<Bytes, RaftError> {
     encode(membership)
 }
 
-/// Reads what [`membership_bytes`] gave.
+/// Decodes the output of [`membership_bytes`].
 pub(crate) fn membership(bytes: &[u8]) -> Result<StoredMembership, RaftError> {
     decode(bytes)
 }
 
-/// The bytes by which a receiver knows a snapshot.
+/// Encodes the metadata that identifies a snapshot to its receiver.
 pub(crate) fn snapshot_meta_bytes(meta: &SnapshotMeta) -> Result<Bytes, RaftError> {
     encode(&(&meta.last_log_id, &meta.last_membership))
 }
 
-/// Reads what [`snapshot_meta_bytes`] wrote.
+/// Decodes the output of [`snapshot_meta_bytes`].
 pub(crate) fn snapshot_meta(bytes: &[u8]) -> Result<SnapshotMeta, RaftError> {
     let (last_log_id, last_membership) = decode(bytes)?;
     Ok(SnapshotMeta {
@@ -143,21 +143,21 @@ pub(crate) fn snapshot_meta(bytes: &[u8]) -> Result<SnapshotMeta, RaftError> {
 }
 
 fn encode(value: &impl Serialize) -> Result<Bytes, RaftError> {
-    let bytes = postcard::to_extend(value, vec![MEMBERSHIP_VERSION]).map_err(unreadable)?;
+    let bytes = postcard::to_extend(value, vec![MEMBERSHIP_VERSION]).map_err(format_error)?;
     Ok(Bytes::from(bytes))
 }
 
 fn decode<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, RaftError> {
     match bytes.split_first() {
-        Some((&MEMBERSHIP_VERSION, fields)) => postcard::from_bytes(fields).map_err(unreadable),
-        Some((version, _)) => Err(unreadable(format!("unknown version {version}"))),
-        None => Err(unreadable("it is empty")),
+        Some((&MEMBERSHIP_VERSION, fields)) => postcard::from_bytes(fields).map_err(format_error),
+        Some((version, _)) => Err(format_error(format!("unknown version {version}"))),
+        None => Err(format_error("the value is empty")),
     }
 }
 
-fn unreadable(reason: impl ToString) -> RaftError {
+fn format_error(reason: impl ToString) -> RaftError {
     RaftError::Format {
-        what: "membership",
+        subject: "membership",
         reason: reason.to_string(),
     }
 }

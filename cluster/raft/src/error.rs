@@ -1,116 +1,102 @@
-//! What can go wrong with a group.
+//! Errors of Raft groups.
 
 use ringtail_log::LogError;
 use ringtail_proto::{ErrorKind, GroupId, NodeId};
 
 use crate::machine::{LogPosition, MachineError};
 
-/// Why a group could not do what it was asked. [`RaftError::may_commit`] says whether a failed proposal may yet commit.
+/// An error from an operation on a group. [`RaftError::may_commit`] reports whether a failed proposal may still commit.
 #[derive(Clone, Debug, thiserror::Error)]
+#[allow(missing_docs)]
 pub enum RaftError {
-    /// Another node leads the group, or nobody does. Nothing was written.
-    #[error("not the leader of group {group}{}", leader.map(|node| format!(", node {node} is")).unwrap_or_default())]
+    /// Another node leads the group, or there is no leader. Nothing was written.
+    #[error("not the leader of group {group}{}", leader.map(|node| format!("; the leader is node {node}")).unwrap_or_default())]
     NotLeader {
-        /// The group.
         group: GroupId,
         /// The leader, if it is known.
         leader: Option<NodeId>,
     },
-    /// The command is over the limit. Nothing was written.
+    /// The command exceeds the size limit. Nothing was written.
     #[error("command of {bytes} bytes is over the limit of {bytes_max}")]
     CommandTooLarge {
-        /// Its size.
+        /// The size of the command.
         bytes: usize,
-        /// The limit.
+        /// The maximum size.
         bytes_max: usize,
     },
     /// The disk is full. Nothing was written.
-    #[error("disk is full, the log takes nothing now")]
+    #[error("the disk is full; the log cannot accept writes")]
     StorageFull,
     /// The group has stopped. Nothing was written.
     #[error("group {group} has stopped: {cause}")]
     Stopped {
-        /// The group.
         group: GroupId,
-        /// Why.
         cause: String,
     },
-    /// The outcome is unknown: the command may have committed, or may yet.
+    /// The outcome is unknown: the command may have committed or may still commit.
     #[error("outcome in group {group} is unknown: {cause}")]
     InDoubt {
-        /// The group.
         group: GroupId,
-        /// Why.
         cause: String,
     },
-    /// This node leads, but cannot reach a quorum.
+    /// This node is the leader but cannot reach a quorum.
     #[error("group {group} has no quorum: {cause}")]
     NoQuorum {
-        /// The group.
         group: GroupId,
-        /// Why.
         cause: String,
     },
-    /// The members could not be changed now.
-    #[error("members of group {group} are not changed: {cause}")]
+    /// The membership cannot be changed at the moment.
+    #[error("cannot change the members of group {group}: {cause}")]
     Membership {
-        /// The group.
         group: GroupId,
-        /// Why.
         cause: String,
     },
-    /// The floor would be above what was applied.
-    #[error("floor {floor} of group {group} is above what was applied")]
-    FloorNotApplied {
-        /// The group.
+    /// The requested durable index is greater than the applied index.
+    #[error("durable index {durable_index} of group {group} is greater than the applied index")]
+    DurableIndexNotApplied {
         group: GroupId,
-        /// The floor.
-        floor: LogPosition,
+        /// The requested durable index.
+        durable_index: LogPosition,
     },
-    /// The log gave up entries that the machine no longer has: its store was lost or replaced by an older one.
+    /// The log has purged entries that the state machine lacks: its store was lost or replaced by an older copy.
     #[error("state of group {group} is missing: log starts after {purged}, state ends at {}",
         floor.map_or("nothing".to_owned(), |floor| floor.to_string()))]
     StateMissing {
-        /// The group.
         group: GroupId,
-        /// What the machine has.
-        floor: Option<LogPosition>,
-        /// Up to where the log was given up.
+        /// The durable index of the state machine.
+        durable_index: Option<LogPosition>,
+        /// The last purged entry of the log.
         purged: LogPosition,
     },
-    /// The machine has a group of which the log never heard: it is lost, or another node's.
-    #[error("log of group {group} is missing: state goes up to {floor}")]
+    /// The state machine has state for a group that the log does not know: the log was lost or belongs to another node.
+    #[error("log of group {group} is missing: state goes up to {durable_index}")]
     LogMissing {
-        /// The group.
         group: GroupId,
-        /// What the machine has.
-        floor: LogPosition,
+        /// The durable index of the state machine.
+        durable_index: LogPosition,
     },
-    /// The group is open already.
-    #[error("group {0} is open already")]
+    /// The group is already open.
+    #[error("group {0} is already open")]
     AlreadyOpen(GroupId),
-    /// A limit in the options makes no sense.
+    /// An option has an invalid value.
     #[error("raft option {option} is invalid: {reason}")]
     InvalidOption {
         /// Name of the option.
         option: &'static str,
-        /// What is wrong.
+        /// The reason why the value is invalid.
         reason: String,
     },
-    /// Stored bytes of this crate cannot be read.
-    #[error("stored {what} cannot be read: {reason}")]
+    /// Data encoded by this crate cannot be decoded.
+    #[error("stored {subject} cannot be read: {reason}")]
     Format {
-        /// Which bytes.
-        what: &'static str,
-        /// Why not.
+        /// The kind of data.
+        subject: &'static str,
         reason: String,
     },
-    /// The machine failed.
-    #[error("machine of group {group}: {source}")]
+    /// The state machine failed.
+    #[error("state machine of group {group} failed: {source}")]
     Machine {
-        /// The group.
         group: GroupId,
-        /// Its error.
         source: MachineError,
     },
     /// The log failed.
@@ -119,13 +105,14 @@ pub enum RaftError {
 }
 
 impl RaftError {
-    /// True when a proposal that got this error may have committed or may yet; retry only with the same ids.
+    /// Returns true if the failed proposal may have committed or may still commit. In that case, retry only with the
+    /// same ids.
     #[must_use]
     pub fn may_commit(&self) -> bool {
         matches!(self, Self::InDoubt { .. })
     }
 
-    /// The kind that crosses interfaces.
+    /// Returns the error kind that is reported across API boundaries.
     #[must_use]
     pub fn kind(&self) -> ErrorKind {
         match self {
@@ -136,7 +123,7 @@ impl RaftError {
             Self::CommandTooLarge { .. } => ErrorKind::TooLarge,
             Self::StorageFull | Self::Log(LogError::NoSpace(_)) => ErrorKind::StorageFull,
             Self::InDoubt { .. } => ErrorKind::InDoubt,
-            Self::FloorNotApplied { .. }
+            Self::DurableIndexNotApplied { .. }
             | Self::StateMissing { .. }
             | Self::LogMissing { .. }
             | Self::AlreadyOpen(_)

@@ -18,23 +18,23 @@ use tokio::time::timeout;
 
 use crate::applied_state::AppliedState;
 use crate::candidacy::Candidacy;
-use crate::contact::Contact;
+use crate::leader_liveness::LeaderLiveness;
 use crate::convert;
 use crate::error::RaftError;
 use crate::leadership::LeadershipWatch;
 use crate::machine::LogPosition;
 use crate::options::RaftOptions;
 use crate::proposal::Proposal;
-use crate::replaying;
+use crate::replay_progress;
 use crate::types::{Command, Raft};
 
-/// A snapshot request that came while another one ran is lost; it is repeated after this time.
+/// The retry interval for snapshot requests. openraft drops a request that arrives while it is building a snapshot.
 const SNAPSHOT_RETRY_INTERVAL: Duration = Duration::from_millis(100);
 
-/// The group of the metadata.
+/// The id of the metadata group.
 const METADATA: GroupId = GroupId(0);
 
-/// One Raft group on this node. Clones are the same group.
+/// A handle to one Raft group on this node. Clones refer to the same group.
 #[derive(Clone)]
 pub struct Group {
     inner: Arc<Inner>,
@@ -46,24 +46,25 @@ struct Inner {
     log: Arc<SegmentLog>,
     state: Arc<Mutex<AppliedState>>,
     options: Arc<RaftOptions>,
-    contact: Contact,
+    leader_liveness: LeaderLiveness,
     candidacy: Arc<Candidacy>,
-    /// Room for proposals of this group.
+    /// Limits the number of this group's in-flight proposals.
     proposals: Arc<Semaphore>,
-    /// Room for the bytes of this group's proposals: a group that is slow to apply leaves room to the others.
+    /// Limits the bytes of this group's in-flight proposals, so that a slow group leaves capacity for the others.
     group_bytes: Arc<Semaphore>,
-    /// Room for the bytes of all groups' proposals; none for the metadata, which must not wait for the others.
+    /// Limits the bytes of all groups' in-flight proposals. `None` for the metadata group, which must not wait for the
+    /// others.
     node_bytes: Option<Arc<Semaphore>>,
 }
 
-/// A group in numbers, at one moment.
+/// The metrics of a group at one point in time.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct GroupMetrics {
     /// Current term.
     pub term: u64,
     /// The leader, if it is known.
     pub leader: Option<NodeId>,
-    /// True when this node leads.
+    /// True if this node is the leader.
     pub is_leader: bool,
     /// Index of the last entry in the log.
     pub last: Option<LogIndex>,
@@ -71,9 +72,9 @@ pub struct GroupMetrics {
     pub committed: Option<LogPosition>,
     /// Last entry applied here.
     pub applied: Option<LogPosition>,
-    /// Up to where the machine is durable.
-    pub floor: Option<LogPosition>,
-    /// Up to where the log was given up.
+    /// The last entry that is durable in the state machine.
+    pub durable_index: Option<LogPosition>,
+    /// The last entry that was purged from the log.
     pub purged: Option<LogPosition>,
     /// Voters, in order.
     pub voters: Vec<NodeId>,
@@ -98,7 +99,7 @@ impl Group {
                 log,
                 state,
                 options,
-                contact: Contact::default(),
+                leader_liveness: LeaderLiveness::default(),
                 candidacy,
                 proposals,
                 group_bytes,
@@ -107,7 +108,7 @@ impl Group {
         }
     }
 
-    /// The group's id.
+    /// Returns the group's id.
     #[must_use]
     pub fn id(&self) -> GroupId {
         self.inner.group
@@ -120,57 +121,58 @@ impl Group {
         let members = BTreeMap::from([(node, EmptyNode::default())]);
         match self.inner.raft.initialize(members).await {
             Ok(()) | Err(OpenraftError::APIError(InitializeError::NotAllowed(_))) => Ok(()),
-            Err(error) => Err(self.stopped(error)),
+            Err(error) => Err(self.stopped_error(error)),
         }
     }
 
-    /// Waits for room and hands the command to the group. Commands of one caller keep their order.
+    /// Waits for capacity and submits the command to the group. The commands of one caller keep their order.
     ///
-    /// An error here means that nothing was written; what becomes of the command is for the [`Proposal`] to tell.
+    /// An error from this function means that nothing was written. The returned [`Proposal`] reports the command's
+    /// outcome.
     #[boxed]
     pub async fn propose(&self, command: Bytes) -> Result<Proposal, RaftError> {
         if self.inner.log.is_full() {
             return Err(RaftError::StorageFull);
         }
-        self.propose_vital(command).await
+        self.propose_even_if_full(command).await
     }
 
-    /// As [`Self::propose`], but also while the disk is full: for small commands by which the log comes to give up what it
-    /// holds. They wait until there is room.
+    /// Like [`Self::propose`], but accepts the command even if the disk is full. This is intended for small commands
+    /// that allow the log to be purged. They wait until there is free space.
     #[boxed]
-    pub async fn propose_vital(&self, command: Bytes) -> Result<Proposal, RaftError> {
+    pub async fn propose_even_if_full(&self, command: Bytes) -> Result<Proposal, RaftError> {
         let inner = &self.inner;
         let (bytes, bytes_max) = (command.len(), inner.options.command_bytes_max);
         if bytes > bytes_max {
             return Err(RaftError::CommandTooLarge { bytes, bytes_max });
         }
         let permits = u32::try_from(bytes.max(1)).expect("options keep commands below 4 GiB");
-        // The node's room comes last: whoever waits for the group's must not hold any of it.
+        // Acquire the node's permits last: a task that waits for the group's permits must not hold any of them.
         let proposal = inner.proposals.clone().acquire_owned().await;
-        let of_group = inner.group_bytes.clone().acquire_many_owned(permits).await;
-        let of_node = match &inner.node_bytes {
+        let group_permit = inner.group_bytes.clone().acquire_many_owned(permits).await;
+        let node_permit = match &inner.node_bytes {
             Some(bytes) => Some(bytes.clone().acquire_many_owned(permits).await),
             None => None,
         };
-        let room = (proposal, of_group, of_node);
-        let (proposal, responder) = Proposal::new(inner.group, room);
+        let acquired_permits = (proposal, group_permit, node_permit);
+        let (proposal, responder) = Proposal::new(inner.group, acquired_permits);
         inner
             .raft
             .client_write_ff(Command(command), Some(responder))
             .await
-            .map_err(|error| self.stopped(error))?;
+            .map_err(|error| self.stopped_error(error))?;
         Ok(proposal)
     }
 
-    /// Says that the machine is durable up to and including this entry: the log gives up what is before.
+    /// Declares that the state machine is durable up to and including this entry, which allows the log to be purged.
     ///
-    /// Returns once the group knows; the log follows on its own. A floor at or below the old one changes nothing. One
-    /// at an entry that the machine is about to answer for waits for that answer.
+    /// Returns once the group has recorded the index; the log is purged in the background. An index at or below the
+    /// current one has no effect. If the state machine is still applying the entry, this waits until it has finished.
     #[boxed]
-    pub async fn raise_floor(&self, floor: LogPosition) -> Result<(), RaftError> {
-        let log_id = convert::position_log_id(floor);
-        self.until_applied(floor).await?;
-        if !self.inner.state.lock().raise_floor(log_id) {
+    pub async fn advance_durable_index(&self, durable_index: LogPosition) -> Result<(), RaftError> {
+        let log_id = convert::position_log_id(durable_index);
+        self.wait_until_applied(durable_index).await?;
+        if !self.inner.state.lock().advance_durable_index(log_id) {
             return Ok(());
         }
         let target = Some(log_id);
@@ -180,56 +182,56 @@ impl Group {
             trigger
                 .snapshot()
                 .await
-                .map_err(|error| self.stopped(error))?;
+                .map_err(|error| self.stopped_error(error))?;
             let reached = snapshots.wait_until_ge(&target);
             match timeout(SNAPSHOT_RETRY_INTERVAL, reached).await {
                 Ok(Ok(_)) => return Ok(()),
-                Ok(Err(error)) => return Err(self.stopped(error)),
+                Ok(Err(error)) => return Err(self.stopped_error(error)),
                 Err(_elapsed) => {}
             }
         }
     }
 
-    /// Waits until the machine has answered for this entry, which it must have been given.
-    async fn until_applied(&self, position: LogPosition) -> Result<(), RaftError> {
+    /// Waits until the state machine has applied the entry. Fails if the entry was not submitted to it.
+    async fn wait_until_applied(&self, position: LogPosition) -> Result<(), RaftError> {
         let entry = convert::position_log_id(position);
-        let mut answers = self.watch_applied();
+        let mut applied_watch = self.watch_applied();
         loop {
             {
                 let state = self.inner.state.lock();
                 if state.applied() >= Some(entry) {
                     return Ok(());
                 }
-                if !state.has_handed_over(entry) {
-                    return Err(RaftError::FloorNotApplied {
+                if !state.is_submitted(entry) {
+                    return Err(RaftError::DurableIndexNotApplied {
                         group: self.inner.group,
-                        floor: position,
+                        durable_index: position,
                     });
                 }
             }
-            let answered = answers.changed().await;
-            answered.map_err(|error| self.stopped(error))?;
+            let changed = applied_watch.changed().await;
+            changed.map_err(|error| self.stopped_error(error))?;
         }
     }
 
-    /// Waits until the group has a leader and this node has applied everything that was committed before.
+    /// Waits until the group has a leader and this node has applied all previously committed entries.
     #[boxed]
     pub async fn ready(&self) -> Result<(), RaftError> {
         let inner = &self.inner;
         let recovering = inner.raft.wait_for_recovery(None);
-        let recovered = replaying::told(&self.log(), &inner.state, recovering).await;
-        recovered.map_err(|error| self.stopped(error))?;
+        let recovered = replay_progress::log_progress_until(&self.log(), &inner.state, recovering).await;
+        recovered.map_err(|error| self.stopped_error(error))?;
         let mut leadership = self.watch_leadership();
         while let Some(current) = leadership.changed().await {
             if current.leader.is_some() {
                 return Ok(());
             }
         }
-        Err(self.stopped("it was shut down"))
+        Err(self.stopped_error("the group was shut down"))
     }
 
-    /// A position such that state up to it includes everything that was acknowledged before this call; it is applied
-    /// here on return. Only the leader can tell.
+    /// Returns a position that covers every write acknowledged before this call, once it is applied on this node. Fails
+    /// if this node is not the leader.
     #[boxed]
     pub async fn read_index(&self) -> Result<LogPosition, RaftError> {
         let group = self.inner.group;
@@ -252,29 +254,29 @@ impl Group {
                     cause: error.to_string(),
                 })
             }
-            Err(OpenraftError::Fatal(error)) => Err(self.stopped(error)),
+            Err(OpenraftError::Fatal(error)) => Err(self.stopped_error(error)),
         }
     }
 
-    /// True when this node leads the group, as far as it knows.
+    /// Returns true if this node considers itself the group's leader.
     #[must_use]
     pub fn is_leader(&self) -> bool {
         self.watch_leadership().current().is_leader
     }
 
-    /// The group's leader, as far as this node knows.
+    /// Returns the group's leader, as known to this node.
     #[must_use]
     pub fn leader(&self) -> Option<NodeId> {
         self.watch_leadership().current().leader
     }
 
-    /// Follows who leads.
+    /// Returns a watcher for leadership changes.
     #[must_use]
     pub fn watch_leadership(&self) -> LeadershipWatch {
         LeadershipWatch::new(self.inner.raft.server_metrics())
     }
 
-    /// The last entry that the machine has applied.
+    /// Returns the last entry that the state machine has applied.
     #[must_use]
     pub fn applied(&self) -> Option<LogPosition> {
         self.inner
@@ -285,20 +287,20 @@ impl Group {
             .map(convert::position)
     }
 
-    /// Follows the last entry that the machine has applied.
+    /// Returns a watcher for the last applied entry.
     #[must_use]
     pub fn watch_applied(&self) -> watch::Receiver<Option<LogPosition>> {
         self.inner.state.lock().watch_applied()
     }
 
-    /// How long ago this replica last knew that the group had not left it behind: a follower heard its leader, a leader
-    /// was acknowledged by a quorum. None when it never was.
+    /// Returns the time since this replica last confirmed that it is current: since the last heartbeat on a follower,
+    /// or since the last quorum acknowledgement on a leader. Returns `None` if there has been none.
     #[must_use]
-    pub fn contact_age(&self) -> Option<Duration> {
+    pub fn leader_contact_age(&self) -> Option<Duration> {
         if !self.is_leader() {
-            return self.inner.contact.age();
+            return self.inner.leader_liveness.age();
         }
-        if self.is_alone() {
+        if self.has_single_voter_in_metrics() {
             return Some(Duration::ZERO);
         }
         let receiver = self.inner.raft.data_metrics();
@@ -306,12 +308,12 @@ impl Group {
         acked.map(|acked| acked.elapsed())
     }
 
-    /// The leader was heard and agreed with.
-    pub(crate) fn renew_contact(&self) {
-        self.inner.contact.renew();
+    /// Records that a heartbeat from the leader was accepted.
+    pub(crate) fn record_leader_contact(&self) {
+        self.inner.leader_liveness.renew();
     }
 
-    /// The last entry that the group has committed, as far as this node was told; its log may not reach that far yet.
+    /// Returns the last entry that this node knows to be committed. The local log may not contain it yet.
     #[must_use]
     pub fn committed(&self) -> Option<LogPosition> {
         let receiver = self.inner.raft.data_metrics();
@@ -320,13 +322,13 @@ impl Group {
         known.as_ref().map(convert::position)
     }
 
-    /// The group in numbers.
+    /// Returns the group's current metrics.
     #[must_use]
     pub fn metrics(&self) -> GroupMetrics {
         let leadership = self.watch_leadership().current();
-        let (applied, floor) = {
+        let (applied, durable_index) = {
             let state = self.inner.state.lock();
-            (state.applied(), state.floor())
+            (state.applied(), state.durable_index())
         };
         let receiver = self.inner.raft.metrics();
         let metrics = receiver.borrow_watched();
@@ -337,26 +339,26 @@ impl Group {
             last: metrics.last_log_index.map(LogIndex),
             committed: metrics.local_committed.as_ref().map(convert::position),
             applied: applied.as_ref().map(convert::position),
-            floor: floor.as_ref().map(convert::position),
+            durable_index: durable_index.as_ref().map(convert::position),
             purged: metrics.purged.as_ref().map(convert::position),
             voters: metrics.membership_config.voter_ids().map(NodeId).collect(),
         }
     }
 
-    /// True when this node alone is the group, so that it can elect itself at once.
+    /// Returns true if this node is the only voter and can therefore elect itself immediately.
     ///
-    /// Asks the group itself: right after its start the metrics do not know the members yet.
+    /// Queries the Raft state directly, because the metrics do not contain the membership right after startup.
     pub(crate) async fn is_single_voter(&self) -> Result<bool, RaftError> {
         let node = self.inner.options.node.0;
-        let asked = self.inner.raft.with_raft_state(move |state| {
+        let result = self.inner.raft.with_raft_state(move |state| {
             let members = state.membership_state.effective();
             members.voter_ids().eq([node])
         });
-        asked.await.map_err(|error| self.stopped(error))
+        result.await.map_err(|error| self.stopped_error(error))
     }
 
-    /// True when this node is the group's only voter, as far as the metrics know.
-    pub(crate) fn is_alone(&self) -> bool {
+    /// Returns true if this node is the group's only voter according to the metrics.
+    pub(crate) fn has_single_voter_in_metrics(&self) -> bool {
         let receiver = self.inner.raft.metrics();
         let metrics = receiver.borrow_watched();
         let mut voters = metrics.membership_config.voter_ids();
@@ -371,55 +373,56 @@ impl Group {
         self.inner.log.group(self.inner.group)
     }
 
-    /// This node.
+    /// Returns the id of this node.
     #[must_use]
     pub fn node(&self) -> NodeId {
         self.inner.options.node
     }
 
-    /// True when this node comes to lead the group no more, whoever asks it to.
+    /// Returns true if this node has withdrawn its candidacy and will not become the leader, even by a transfer.
     pub(crate) fn has_withdrawn(&self) -> bool {
         self.inner.candidacy.is_withdrawn()
     }
 
-    /// True when this node may come to lead the group: it is not about to stop, and after a return to the group it has
-    /// again what it had acknowledged. Before that its own vote is worth nothing, as its votes for others are.
+    /// Returns true if this node is allowed to become the leader: it is not shutting down and, if it has rejoined the
+    /// group, it has recovered all entries that it had acknowledged. Until then, its log is no valid basis for a vote,
+    /// for itself or for others.
     pub(crate) fn may_lead(&self) -> bool {
         let log = self.log();
         !self.has_withdrawn() && log.last() >= log.forgotten()
     }
 
-    /// The group's own timeout makes this node stand, as long as it may lead.
-    pub(crate) fn follow_candidacy(&self) {
+    /// Enables openraft's election timeout if this node is allowed to lead, and disables it otherwise.
+    pub(crate) fn update_election_timer(&self) {
         self.inner.raft.runtime_config().elect(self.may_lead());
     }
 
-    /// Asks the others whether they would vote for this node, and stands if a majority would.
+    /// Runs a pre-vote and starts an election if a majority would vote for this node.
     pub(crate) async fn stand_for_election(&self) -> Result<(), RaftError> {
         if !self.may_lead() {
             return Ok(());
         }
-        let stood = self.inner.raft.trigger().elect(true).await;
-        stood.map_err(|error| self.stopped(error))
+        let result = self.inner.raft.trigger().elect(true).await;
+        result.map_err(|error| self.stopped_error(error))
     }
 
     pub(crate) async fn elect(&self) -> Result<(), RaftError> {
         let elected = self.inner.raft.trigger().elect(false).await;
-        elected.map_err(|error| self.stopped(error))
+        elected.map_err(|error| self.stopped_error(error))
     }
 
     pub(crate) async fn send_heartbeat(&self) -> Result<(), RaftError> {
         let sent = self.inner.raft.trigger().heartbeat().await;
-        sent.map_err(|error| self.stopped(error))
+        sent.map_err(|error| self.stopped_error(error))
     }
 
     pub(crate) async fn shut_down(&self) -> Result<(), RaftError> {
         let stopped = self.inner.raft.shutdown().await;
-        stopped.map_err(|error| self.stopped(error))
+        stopped.map_err(|error| self.stopped_error(error))
     }
 
-    /// The log's own error says more than what openraft makes of it.
-    pub(crate) fn stopped(&self, cause: impl ToString) -> RaftError {
+    /// Builds a `Stopped` error. Prefers the log's own error, which is more specific than openraft's.
+    pub(crate) fn stopped_error(&self, cause: impl ToString) -> RaftError {
         let cause = match self.inner.log.failure() {
             Some(error) => error.to_string(),
             None => cause.to_string(),

@@ -1,8 +1,8 @@
-//! One timer for the heartbeats of all groups, and for the streams by whose end their followers learn of a loss.
+//! A single timer that sends the heartbeats of all groups and keeps followers connected to their leaders.
 //!
-//! Groups that beat on their own tick at random phases, which costs a frame per group and peer. Beating together puts
-//! all groups' heartbeats to a peer into one frame. A leader that stops beating loses its lease and refuses writes, so
-//! groups of one member beat too.
+//! Groups with their own timers tick at random phases, which costs one frame per group and peer. A shared timer puts
+//! all heartbeats to a peer into one frame. A leader that stops sending heartbeats loses its lease and rejects writes,
+//! so single-member groups need them too.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -12,33 +12,33 @@ use tokio::time::{MissedTickBehavior, interval};
 use crate::raft_node::{Groups, open_groups};
 use crate::transport::Links;
 
-/// Nobody waits for the heartbeats of a group of one: it only has to renew its lease, which lasts four beats.
-const BEATS_PER_LONE_BEAT: u32 = 2;
+/// A single-member group needs heartbeats only to renew its lease, which lasts four ticks, so it sends them less often.
+const SINGLE_VOTER_HEARTBEAT_TICKS: u32 = 2;
 
-/// Beats for ever.
-pub(crate) async fn run(groups: Arc<Groups>, links: Arc<Links>, every: Duration) {
-    let mut beats = interval(every);
-    beats.set_missed_tick_behavior(MissedTickBehavior::Delay);
-    let mut beat: u32 = 0;
+/// Sends heartbeats until the task is aborted.
+pub(crate) async fn run(groups: Arc<Groups>, links: Arc<Links>, period: Duration) {
+    let mut ticks = interval(period);
+    ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
+    let mut tick: u32 = 0;
     loop {
-        beats.tick().await;
-        beat = beat.wrapping_add(1);
+        ticks.tick().await;
+        tick = tick.wrapping_add(1);
         for group in open_groups(&groups) {
             let leadership = group.watch_leadership().current();
             if !leadership.is_leader {
-                group.follow_candidacy();
-                // A follower has nothing to say on it, but learns by its end that the leader is gone.
+                group.update_election_timer();
+                // A follower sends nothing on this stream, but detects the loss of the leader when the stream breaks.
                 if let Some(leader) = leadership.leader {
-                    links.keep(leader);
+                    links.ensure_open(leader);
                 }
                 continue;
             }
-            if !beat.is_multiple_of(BEATS_PER_LONE_BEAT) && group.is_alone() {
+            if !tick.is_multiple_of(SINGLE_VOTER_HEARTBEAT_TICKS) && group.has_single_voter_in_metrics() {
                 continue;
             }
             if let Err(error) = group.send_heartbeat().await {
-                // A stopped group says so to everyone who uses it; here it only has no heartbeat.
-                tracing::debug!(%error, "no heartbeat");
+                // A stopped group reports its error to every caller, so a debug message is enough here.
+                tracing::debug!(%error, "cannot send a heartbeat");
             }
         }
     }

@@ -1,4 +1,4 @@
-//! Who leads a group, as this node knows it.
+//! The leadership of a group, as known to this node.
 
 use openraft::ServerState;
 use openraft::async_runtime::watch::WatchReceiver;
@@ -9,18 +9,18 @@ use ringtail_runtime::boxed;
 
 use crate::types::TypeConfig;
 
-/// Who leads a group, as this node knows it.
+/// The leadership of a group, as known to this node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Leadership {
-    /// The term in which that is so.
+    /// The term that these values refer to.
     pub term: u64,
     /// The leader, if there is one.
     pub leader: Option<NodeId>,
-    /// True when it is this node.
+    /// True if this node is the leader.
     pub is_leader: bool,
 }
 
-/// Follows who leads a group.
+/// A watcher for the leadership changes of a group.
 pub struct LeadershipWatch {
     metrics: WatchReceiverOf<TypeConfig, RaftServerMetrics<TypeConfig>>,
     seen: Option<Leadership>,
@@ -34,7 +34,7 @@ impl LeadershipWatch {
         }
     }
 
-    /// Who leads now.
+    /// Returns the current leadership.
     #[must_use]
     pub fn current(&self) -> Leadership {
         let metrics = self.metrics.borrow_watched();
@@ -47,8 +47,8 @@ impl LeadershipWatch {
         }
     }
 
-    /// Waits until it is not what the last call returned; the first call returns at once. `None` once the group has
-    /// stopped.
+    /// Waits until the leadership differs from the value last returned; the first call returns immediately. Returns
+    /// `None` once the group has stopped.
     #[boxed]
     pub async fn changed(&mut self) -> Option<Leadership> {
         loop {

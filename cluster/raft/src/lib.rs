@@ -1,23 +1,24 @@
-//! Raft groups over the node's shared log: the only crate that knows openraft.
+//! Raft groups on top of the node's shared log. This is the only crate that depends on openraft.
 //!
-//! Place in the flow: *replicate*. A command goes in through [`Group::propose`], is appended to `ringtail-log`, is
-//! committed once a quorum has it on disk, and comes out at the group's [`Machine`], on every replica in the same
-//! order.
+//! Pipeline stage: *replicate*. A command is submitted with [`Group::propose`], appended to `ringtail-log`, and
+//! committed once a quorum has it on disk. It is then applied to the group's state machine ([`Machine`]), in the same
+//! order on every replica.
 //!
-//! Promises:
-//! - A committed proposal is on disk at a quorum. One that failed says whether it may yet commit
+//! Guarantees:
+//! - A committed proposal is on disk at a quorum. A failed proposal reports whether it may still commit
 //!   ([`RaftError::may_commit`]).
-//! - A machine sees every committed entry after its floor exactly once and in order, also over restarts.
-//! - The log is given up only below a floor that the machine has declared durable.
+//! - A state machine sees every committed entry after its durable index exactly once and in order, even across
+//!   restarts.
+//! - The log is purged only up to an index that the state machine has declared durable.
 //! - Leaders are never restored without an election; see `options`.
 //!
-//! What it does not know: what a command means, who should be a member, and where a node lives: it is given a channel
-//! to each.
+//! This crate does not interpret commands, choose group members or resolve node addresses. The caller provides a
+//! channel to each node.
 
 mod applied_state;
 mod candidacy;
-mod contact;
-mod continuation;
+mod leader_liveness;
+mod restored_log;
 mod convert;
 mod error;
 mod failure;
@@ -32,7 +33,7 @@ mod options;
 mod proposal;
 mod raft_node;
 mod read_entries;
-mod replaying;
+mod replay_progress;
 mod responder;
 mod runtime;
 mod snapshot;
@@ -41,18 +42,18 @@ mod store_suite;
 mod transport;
 mod types;
 
-pub use continuation::{Continuation, sole_membership};
+pub use restored_log::{RestoredLog, sole_membership};
 pub use error::RaftError;
 pub use group::{Group, GroupMetrics};
 pub use leadership::{Leadership, LeadershipWatch};
-pub use machine::{Body, Committed, Floor, LogPosition, Machine, MachineError};
+pub use machine::{EntryBody, CommittedEntry, DurableIndex, LogPosition, Machine, MachineError};
 pub use membership::Members;
 pub use options::RaftOptions;
-pub use proposal::{Applied, Proposal};
-pub use raft_node::{Peering, RaftNode};
+pub use proposal::{AppliedCommand, Proposal};
+pub use raft_node::{PeerTransport, RaftNode};
 pub use read_entries::read_entries;
 pub use runtime::seed_timeouts_on_this_thread;
 pub use snapshot::{
-    RowsElsewhere, SNAPSHOT_PART_BYTES_MAX, SnapshotPart, SnapshotSink, SnapshotSource, Staging,
+    SnapshotPrefetch, SNAPSHOT_PART_BYTES_MAX, SnapshotPart, SnapshotSink, SnapshotSource, SnapshotStaging,
 };
 pub use transport::{Channels, no_channels};

@@ -17,10 +17,10 @@ use crate::convert;
 use crate::error::RaftError;
 use crate::types::{Entry, LogId, TypeConfig, Vote};
 
-/// Payload bytes of one read while entries are streamed.
+/// The maximum payload bytes of one read when entries are streamed.
 const READ_BYTES_MAX: u64 = 1 << 20;
 
-/// One group's log as openraft sees it: both the storage and its readers.
+/// One group's log, which serves as both openraft's log storage and its log reader.
 #[derive(Clone, Debug)]
 pub(crate) struct LogStore {
     log: GroupLog,
@@ -48,19 +48,19 @@ impl LogStore {
     }
 }
 
-/// Asks the log for something, and waits until it is on disk.
+/// Starts a log operation and waits until it is durable.
 pub(crate) async fn durably(
-    ask: impl FnOnce(OnDurable) -> Result<(), LogError>,
+    operation: impl FnOnce(OnDurable) -> Result<(), LogError>,
 ) -> Result<(), LogError> {
     let (done, is_durable) = oneshot::channel();
-    ask(Box::new(move |result| {
-        // Nobody waits when the group was closed meanwhile.
+    operation(Box::new(move |result| {
+        // The receiver is gone if the group was closed in the meantime.
         let _ = done.send(result);
     }))?;
     is_durable.await.unwrap_or(Err(LogError::Closed))
 }
 
-/// The half-open range of indexes.
+/// Converts a range of indexes to half-open bounds.
 fn bounds(range: &impl RangeBounds<u64>) -> (u64, u64) {
     let from = match range.start_bound() {
         Bound::Included(index) => *index,
@@ -80,7 +80,7 @@ impl RaftLogReader<TypeConfig> for LogStore {
         &mut self,
         range: RB,
     ) -> io::Result<Vec<Entry>> {
-        // The caller needs all of them, and asks for at most 64 at a time.
+        // The caller needs the whole range and requests at most 64 entries at a time.
         let (from, to) = bounds(&range);
         self.read(from, to, u64::MAX).await
     }
@@ -89,7 +89,7 @@ impl RaftLogReader<TypeConfig> for LogStore {
         self.read(start, end, READ_BYTES_MAX).await
     }
 
-    /// Reads piece by piece: a long backlog never lies in memory as a whole.
+    /// Reads in batches, so that a long backlog is never in memory all at once.
     async fn entries_stream<RB>(
         &mut self,
         range: RB,
@@ -99,23 +99,23 @@ impl RaftLogReader<TypeConfig> for LogStore {
     {
         let (from, to) = bounds(&range);
         let store = self.clone();
-        let pieces = stream::unfold(Some(from), move |from| {
+        let batches = stream::unfold(Some(from), move |from| {
             let store = store.clone();
             async move {
                 let from = from.filter(|from| *from < to)?;
-                let piece = store.read(from, to, READ_BYTES_MAX).await;
-                let next = match &piece {
+                let batch = store.read(from, to, READ_BYTES_MAX).await;
+                let next = match &batch {
                     Ok(entries) => entries.last().map(|entry| entry.log_id.index + 1),
                     Err(_) => None,
                 };
-                let items: Vec<io::Result<Entry>> = match piece {
+                let items: Vec<io::Result<Entry>> = match batch {
                     Ok(entries) => entries.into_iter().map(Ok).collect(),
                     Err(error) => vec![Err(error)],
                 };
                 Some((stream::iter(items), next))
             }
         });
-        futures::StreamExt::flatten(pieces)
+        futures::StreamExt::flatten(batches)
     }
 
     async fn read_vote(&mut self) -> io::Result<Option<Vote>> {

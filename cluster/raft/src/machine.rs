@@ -1,4 +1,4 @@
-//! The seam between a group's log and the state that is built from it.
+//! The interface between a group's log and the state machine that is built from it.
 
 use std::cmp::Ordering;
 use std::fmt;
@@ -10,14 +10,14 @@ use serde::{Deserialize, Serialize};
 
 use crate::snapshot::{SnapshotSink, SnapshotSource};
 
-/// Where an entry stands in its group's log, and under which leader it was proposed. Ordered by index.
+/// The position of an entry in its group's log, with the leader that proposed it. Positions are ordered by index.
 ///
-/// Of two committed entries the one with the higher index has the higher or equal term, so index order is log order.
+/// Of two committed entries, the one with the higher index has a higher or equal term, so index order is log order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct LogPosition {
     /// Term of the leader that proposed the entry.
     pub term: u64,
-    /// That leader.
+    /// The leader that proposed the entry.
     pub node: NodeId,
     /// Index of the entry.
     pub index: LogIndex,
@@ -42,38 +42,38 @@ impl fmt::Display for LogPosition {
     }
 }
 
-/// What a machine has on disk.
+/// The position up to which a state machine is durable, with the membership stored alongside it.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Floor {
-    /// State up to and including this entry is durable; `None` when there is none.
+pub struct DurableIndex {
+    /// The state up to and including this entry is durable. `None` if nothing is durable.
     pub position: Option<LogPosition>,
-    /// The bytes of the last [`Body::Membership`] that was applied, as they came. They may be of a later entry than
-    /// `position`, never of an earlier one if there was one in between.
+    /// The unmodified bytes of the last applied [`EntryBody::Membership`]. They may belong to an entry after
+    /// `position`, but are never older than the membership in effect at `position`.
     pub membership: Option<Bytes>,
 }
 
-/// An entry that a quorum holds on disk.
+/// An entry that a quorum has on disk.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Committed {
-    /// Where it stands.
+#[allow(missing_docs)]
+pub struct CommittedEntry {
     pub position: LogPosition,
-    /// What it says.
-    pub body: Body,
+    pub body: EntryBody,
 }
 
-/// What an entry says.
+/// The content of a log entry.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Body {
-    /// Nothing; a new leader starts with one.
+pub enum EntryBody {
+    /// An empty entry. A new leader appends one at the start of its term.
     Blank,
     /// A command, as it was proposed.
     Command(Bytes),
-    /// Who is in the group from here on. Opaque; a machine stores the last one beside its floor.
+    /// The group's membership from this entry on. The bytes are opaque; a state machine stores the latest ones with its
+    /// durable index.
     Membership(Bytes),
 }
 
-impl Body {
-    /// Size of what it carries, in bytes.
+impl EntryBody {
+    /// Returns the size of the payload in bytes.
     pub(crate) fn bytes(&self) -> usize {
         match self {
             Self::Blank => 0,
@@ -82,7 +82,7 @@ impl Body {
     }
 }
 
-/// Why a machine could not go on. The group stops then: what comes next would be applied to a wrong state.
+/// A fatal error of a state machine. The group stops, because later entries would be applied to an incorrect state.
 #[derive(Clone, Debug, thiserror::Error)]
 #[error("{text}")]
 pub struct MachineError {
@@ -91,15 +91,16 @@ pub struct MachineError {
 }
 
 impl MachineError {
-    /// An error with this text.
+    /// Creates an internal error with the given message.
     #[must_use]
     pub fn new(text: impl fmt::Display) -> Self {
-        Self::of_kind(ErrorKind::Internal, text)
+        Self::with_kind(ErrorKind::Internal, text)
     }
 
-    /// An error of this kind. A snapshot that meets [`ErrorKind::StorageFull`] is taken over when there is room.
+    /// Creates an error of the given kind. A snapshot installation that fails with [`ErrorKind::StorageFull`] is
+    /// retried until there is free space.
     #[must_use]
-    pub fn of_kind(kind: ErrorKind, text: impl fmt::Display) -> Self {
+    pub fn with_kind(kind: ErrorKind, text: impl fmt::Display) -> Self {
         let text = text.to_string();
         Self { text, kind }
     }
@@ -109,26 +110,27 @@ impl MachineError {
     }
 }
 
-/// Builds state from a group's committed entries.
+/// A state machine that builds state from a group's committed entries.
 ///
-/// Calls never overlap, except that [`Machine::floor`] is only called before the first [`Machine::apply`].
+/// Calls never overlap, and [`Machine::durable_index`] is called only before the first [`Machine::apply`].
 #[async_trait]
 pub trait Machine: Send + Sync + 'static {
-    /// What is on disk when the group is opened. Entries after it that are known to be committed are applied before
-    /// [`RaftNode::open_group`](crate::RaftNode::open_group) returns, the others once a leader is elected.
-    async fn floor(&self) -> Result<Floor, MachineError>;
+    /// Returns the durable index at the time the group is opened. Later entries that are known to be committed are
+    /// applied before [`RaftNode::open_group`](crate::RaftNode::open_group) returns, and the others once a leader is
+    /// elected.
+    async fn durable_index(&self) -> Result<DurableIndex, MachineError>;
 
-    /// Applies entries in log order, each exactly once since the floor. The effect need not be durable on return;
-    /// [`Group::raise_floor`](crate::Group::raise_floor) says when it is.
+    /// Applies entries in log order, each entry after the durable index exactly once. The effect need not be durable on
+    /// return; call [`Group::advance_durable_index`](crate::Group::advance_durable_index) when it is.
     ///
-    /// Returns one reply for each entry, empty for blanks and memberships.
-    async fn apply(&self, entries: Vec<Committed>) -> Result<Vec<Bytes>, MachineError>;
+    /// Returns one reply for each entry. The replies to blank and membership entries are empty.
+    async fn apply(&self, entries: Vec<CommittedEntry>) -> Result<Vec<Bytes>, MachineError>;
 
-    /// A consistent view of what is durable, for a replica that has fallen behind the log, and how far it goes. Single
-    /// rows may be ahead of that, if applying the entries in between to them again changes nothing.
-    async fn snapshot(&self) -> Result<(Floor, Box<dyn SnapshotSource>), MachineError>;
+    /// Returns a consistent view of the durable rows and its durable index, for a replica that has fallen behind the
+    /// log. Individual rows may be ahead of that index if reapplying the entries in between does not change them.
+    async fn snapshot(&self) -> Result<(DurableIndex, Box<dyn SnapshotSource>), MachineError>;
 
-    /// Takes the place of everything the machine holds, in memory and on disk. Nothing is applied until the sink is
-    /// finished or dropped.
+    /// Returns a sink whose rows replace the entire state, in memory and on disk. No entries are applied until the sink
+    /// is finished or dropped.
     async fn receive_snapshot(&self) -> Result<Box<dyn SnapshotSink>, MachineError>;
 }

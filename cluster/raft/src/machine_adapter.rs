@@ -1,7 +1,7 @@
-//! A machine as openraft's state machine.
+//! An adapter from [`Machine`] to openraft's state machine trait.
 //!
-//! The machine's data lives in the node's own store, so a snapshot here is virtual: it says up to where the machine is
-//! durable, and carries no data. The rows go straight from one machine to the other; see `snapshot`.
+//! The state machine's data is in the node's own store, so snapshots are virtual: they record the durable index and
+//! contain no data. Rows are transferred directly from one state machine to the other; see `snapshot`.
 
 use std::io;
 use std::sync::Arc;
@@ -18,62 +18,64 @@ use tokio::time::sleep;
 use crate::applied_state::AppliedState;
 use crate::convert;
 use crate::error::RaftError;
-use crate::machine::{Committed, Machine, MachineError};
+use crate::machine::{CommittedEntry, Machine, MachineError};
 use crate::snapshot::{
-    SnapshotData, StagedFile, Staging, follow_at_start, follow_rows, purge_durably,
+    SnapshotData, StagedFile, SnapshotStaging, align_log_with_snapshot, align_log_with_rows, purge_durably,
 };
 use crate::types::{LogId, Reply, Snapshot, SnapshotMeta, StoredMembership, TypeConfig};
 
-/// Entries handed to the machine at once.
+/// The maximum number of entries in one batch for the state machine.
 const APPLY_ENTRIES_MAX: usize = 256;
-/// No further entry is added to a batch of this many bytes: what lies in memory while a long log is replayed.
+/// The size at which a batch is closed. This bounds memory use while a long log is replayed.
 const APPLY_BYTES_MAX: usize = 8 << 20;
-/// Time until a snapshot that met a full disk is tried again, at first.
-const ROOM_PAUSE_MIN: Duration = Duration::from_millis(500);
-/// The same after many tries: each writes rows until the disk refuses them.
-const ROOM_PAUSE_MAX: Duration = Duration::from_secs(30);
+/// The initial delay before a snapshot installation is retried after a full disk.
+const DISK_FULL_BACKOFF_MIN: Duration = Duration::from_millis(500);
+/// The maximum delay between such retries, each of which writes rows until the disk is full.
+const DISK_FULL_BACKOFF_MAX: Duration = Duration::from_secs(30);
 
-/// A machine as openraft's state machine. Clones share the machine.
+/// Implements openraft's state machine trait for a [`Machine`]. Clones share the state machine.
 #[derive(Clone)]
 pub(crate) struct MachineAdapter {
     log: GroupLog,
     machine: Arc<dyn Machine>,
     state: Arc<Mutex<AppliedState>>,
-    staging: Option<Staging>,
+    staging: Option<SnapshotStaging>,
 }
 
-type Batch = (Vec<Committed>, Vec<Option<ApplyResponder<TypeConfig>>>);
+type Batch = (Vec<CommittedEntry>, Vec<Option<ApplyResponder<TypeConfig>>>);
 
 impl MachineAdapter {
-    /// Asks the machine for its floor. A snapshot that had arrived when the process ended is taken over first.
+    /// Reads the state machine's durable index, and installs any snapshot that was fully received before the process
+    /// exited.
     pub(crate) async fn open(
         log: GroupLog,
         machine: Arc<dyn Machine>,
-        staging: Option<Staging>,
+        staging: Option<SnapshotStaging>,
     ) -> Result<Self, RaftError> {
         let group = log.group();
-        let failed = |source| RaftError::Machine { group, source };
-        let floor = machine.floor().await.map_err(failed)?;
-        let membership = match &floor.membership {
+        let machine_error = |source| RaftError::Machine { group, source };
+        let durable_index = machine.durable_index().await.map_err(machine_error)?;
+        let membership = match &durable_index.membership {
             Some(bytes) => Some(convert::membership(bytes)?),
             None => None,
         };
-        let state = AppliedState::new(floor.position.map(convert::position_log_id), membership);
+        let state = AppliedState::new(durable_index.position.map(convert::position_log_id), membership);
         let adapter = Self {
             log,
             machine,
             state: Arc::new(Mutex::new(state)),
             staging,
         };
-        adapter.install_leftover().await.map_err(failed)?;
-        let floor = adapter.state.lock().floor();
-        if let Some(floor) = floor {
-            follow_rows(&adapter.log, floor).await?;
+        adapter.install_leftover().await.map_err(machine_error)?;
+        let durable_index = adapter.state.lock().durable_index();
+        if let Some(durable_index) = durable_index {
+            align_log_with_rows(&adapter.log, durable_index).await?;
         }
         Ok(adapter)
     }
 
-    /// The process may have ended before the rows were all replaced, or before the log had taken note of it.
+    /// Completes an interrupted snapshot installation. The process may have exited before all rows were replaced, or
+    /// before the log recorded the snapshot.
     async fn install_leftover(&self) -> Result<(), MachineError> {
         let Some(staging) = &self.staging else {
             return Ok(());
@@ -85,32 +87,32 @@ impl MachineAdapter {
         let meta = convert::snapshot_meta(file.meta()).map_err(MachineError::new)?;
         let applied = self.state.lock().applied();
         if meta.last_log_id > applied {
-            tracing::info!(group = %self.log.group(), %meta, "a snapshot that arrived before the restart is taken over");
+            tracing::info!(group = %self.log.group(), %meta, "installing a snapshot that was received before the restart");
             self.install(&meta, &file).await?;
         }
         if let Some(last) = meta.last_log_id
             && Some(last) >= applied
         {
-            let followed = follow_at_start(&self.log, last).await;
-            followed.map_err(MachineError::new)?;
+            let aligned = align_log_with_snapshot(&self.log, last).await;
+            aligned.map_err(MachineError::new)?;
         }
-        staging.forget(&file).await.map_err(MachineError::new)
+        staging.delete(&file).await.map_err(MachineError::new)
     }
 
-    /// Puts the rows of a file in the place of the machine's, as soon as the disk has room for them.
+    /// Replaces the state machine's rows with those in the file, retrying while the disk is full.
     async fn install(
         &self,
         meta: &SnapshotMeta,
         file: &Arc<StagedFile>,
     ) -> Result<(), MachineError> {
-        let mut pause = ROOM_PAUSE_MIN;
+        let mut pause = DISK_FULL_BACKOFF_MIN;
         loop {
             match self.try_to_install(meta, file).await {
                 Err(error) if error.is_storage_full() => {
                     let group = self.log.group();
-                    tracing::warn!(%group, %error, "a snapshot that has arrived waits for room");
+                    tracing::warn!(%group, %error, "waiting for free disk space to install a snapshot");
                     sleep(pause).await;
-                    pause = ROOM_PAUSE_MAX.min(2 * pause);
+                    pause = DISK_FULL_BACKOFF_MAX.min(2 * pause);
                 }
                 installed => return installed,
             }
@@ -123,12 +125,12 @@ impl MachineAdapter {
         file: &Arc<StagedFile>,
     ) -> Result<(), MachineError> {
         let last = meta.last_log_id;
-        let last = last.ok_or_else(|| MachineError::new("the snapshot is of nothing"))?;
+        let last = last.ok_or_else(|| MachineError::new("the snapshot has no log position"))?;
         let mut sink = self.machine.receive_snapshot().await?;
-        let mut offset = file.parts_at();
+        let mut offset = file.parts_offset();
         loop {
-            let reading = file.clone();
-            let read = spawn_blocking(move || reading.part_at(offset)).await;
+            let staged_file = file.clone();
+            let read = spawn_blocking(move || staged_file.part_at(offset)).await;
             match read
                 .map_err(MachineError::new)?
                 .map_err(MachineError::new)?
@@ -140,11 +142,11 @@ impl MachineAdapter {
                 None => break,
             }
         }
-        let floor = sink.finish().await?;
-        if floor.position.map(convert::position_log_id) != Some(last) {
+        let durable_index = sink.finish().await?;
+        if durable_index.position.map(convert::position_log_id) != Some(last) {
             let text = format!(
-                "the snapshot says {last}, its rows say {:?}",
-                floor.position
+                "the snapshot's metadata is at {last}, but its rows are at {:?}",
+                durable_index.position
             );
             return Err(MachineError::new(text));
         }
@@ -165,18 +167,18 @@ impl MachineAdapter {
         };
         let expected = entries.len();
         let group = self.log.group();
-        let handed_over = HandedOver::new(&self.state, convert::position_log_id(last));
+        let submission = SubmissionGuard::new(&self.state, convert::position_log_id(last));
         let replies = self
             .machine
             .apply(entries)
             .await
             .map_err(|source| RaftError::Machine { group, source })?;
         if replies.len() != expected {
-            let text = format!("gave {} replies to {expected} entries", replies.len());
+            let text = format!("returned {} replies for {expected} entries", replies.len());
             let source = crate::machine::MachineError::new(text);
             return Err(RaftError::Machine { group, source });
         }
-        handed_over.advance();
+        submission.advance();
         for (responder, reply) in responders.into_iter().zip(replies) {
             if let Some(responder) = responder {
                 responder.send(Reply(reply));
@@ -188,7 +190,7 @@ impl MachineAdapter {
 
 impl RaftStateMachine<TypeConfig> for MachineAdapter {
     type SnapshotData = SnapshotData;
-    type SnapshotBuilder = FloorSnapshot;
+    type SnapshotBuilder = DurableSnapshotBuilder;
 
     async fn applied_state(&mut self) -> io::Result<(Option<LogId>, StoredMembership)> {
         let state = self.state.lock();
@@ -205,10 +207,10 @@ impl RaftStateMachine<TypeConfig> for MachineAdapter {
             let position = convert::position(&entry.log_id);
             let (body, membership) = convert::body(entry).map_err(io::Error::other)?;
             if let Some(membership) = membership {
-                self.state.lock().note_membership(membership);
+                self.state.lock().record_membership(membership);
             }
             batch_bytes += body.bytes();
-            batch.0.push(Committed { position, body });
+            batch.0.push(CommittedEntry { position, body });
             batch.1.push(responder);
             if batch.0.len() >= APPLY_ENTRIES_MAX || batch_bytes >= APPLY_BYTES_MAX {
                 batch_bytes = 0;
@@ -219,17 +221,17 @@ impl RaftStateMachine<TypeConfig> for MachineAdapter {
         self.apply_batch(batch).await.map_err(io::Error::other)
     }
 
-    /// `None` while the machine has nothing durable: there is nothing to snapshot then, and nothing to purge.
-    async fn try_create_snapshot_builder(&mut self, force: bool) -> Option<FloorSnapshot> {
-        let has_floor = self.state.lock().floor().is_some();
-        (has_floor || force).then(|| self.builder())
+    /// Returns `None` while the state machine has no durable state, because there is nothing to snapshot or purge.
+    async fn try_create_snapshot_builder(&mut self, force: bool) -> Option<DurableSnapshotBuilder> {
+        let has_durable_index = self.state.lock().durable_index().is_some();
+        (has_durable_index || force).then(|| self.builder())
     }
 
-    async fn get_snapshot_builder(&mut self) -> FloorSnapshot {
+    async fn get_snapshot_builder(&mut self) -> DurableSnapshotBuilder {
         self.builder()
     }
 
-    /// A snapshot at or below what is applied changes nothing.
+    /// Installs a received snapshot. A snapshot at or below the applied index has no effect.
     async fn install_snapshot(
         &mut self,
         meta: &SnapshotMeta,
@@ -237,51 +239,51 @@ impl RaftStateMachine<TypeConfig> for MachineAdapter {
     ) -> io::Result<()> {
         let SnapshotData::Received(file) = snapshot else {
             return Err(io::Error::other(
-                "only a received snapshot can be taken over",
+                "only a received snapshot can be installed",
             ));
         };
         if let Some(last) = meta.last_log_id
             && Some(last) > self.state.lock().applied()
         {
             self.install(meta, &file).await.map_err(io::Error::other)?;
-            let noted = purge_durably(&self.log, last).await;
-            noted.map_err(io::Error::other)?;
+            let purged = purge_durably(&self.log, last).await;
+            purged.map_err(io::Error::other)?;
             let group = self.log.group();
-            tracing::info!(%group, %meta, "snapshot taken over");
+            tracing::info!(%group, %meta, "snapshot installed");
         }
         match &self.staging {
-            Some(staging) => staging.forget(&file).await,
+            Some(staging) => staging.delete(&file).await,
             None => Ok(()),
         }
     }
 
     async fn get_current_snapshot(&mut self) -> io::Result<Option<Snapshot>> {
-        let meta = self.state.lock().floor_meta();
+        let meta = self.state.lock().durable_snapshot_meta();
         Ok(meta.map(|meta| Snapshot {
             meta,
-            snapshot: SnapshotData::Here(self.machine.clone()),
+            snapshot: SnapshotData::Local(self.machine.clone()),
         }))
     }
 }
 
 impl MachineAdapter {
-    fn builder(&self) -> FloorSnapshot {
-        FloorSnapshot {
+    fn builder(&self) -> DurableSnapshotBuilder {
+        DurableSnapshotBuilder {
             state: self.state.clone(),
             machine: self.machine.clone(),
         }
     }
 }
 
-/// Entries that the machine is applying; taken back unless it has answered, whether it failed or was given up.
-struct HandedOver<'a> {
+/// A guard for the entries being applied. Cancels their submission if the apply fails or is dropped.
+struct SubmissionGuard<'a> {
     state: &'a Mutex<AppliedState>,
     last: LogId,
 }
 
-impl<'a> HandedOver<'a> {
+impl<'a> SubmissionGuard<'a> {
     fn new(state: &'a Mutex<AppliedState>, last: LogId) -> Self {
-        state.lock().hand_over(last);
+        state.lock().mark_submitted(last);
         Self { state, last }
     }
 
@@ -290,30 +292,30 @@ impl<'a> HandedOver<'a> {
     }
 }
 
-impl Drop for HandedOver<'_> {
+impl Drop for SubmissionGuard<'_> {
     fn drop(&mut self) {
         let mut state = self.state.lock();
         if state.applied() < Some(self.last) {
-            state.take_back();
+            state.cancel_submitted();
         }
     }
 }
 
-/// Builds the virtual snapshot at the floor.
-pub(crate) struct FloorSnapshot {
+/// Builds the virtual snapshot at the durable index.
+pub(crate) struct DurableSnapshotBuilder {
     state: Arc<Mutex<AppliedState>>,
     machine: Arc<dyn Machine>,
 }
 
-impl RaftSnapshotBuilder<TypeConfig> for FloorSnapshot {
+impl RaftSnapshotBuilder<TypeConfig> for DurableSnapshotBuilder {
     type SnapshotData = SnapshotData;
 
     async fn build_snapshot(&mut self) -> io::Result<Snapshot> {
-        let meta = self.state.lock().floor_meta();
-        let meta = meta.ok_or_else(|| io::Error::other("nothing is durable yet"))?;
+        let meta = self.state.lock().durable_snapshot_meta();
+        let meta = meta.ok_or_else(|| io::Error::other("the state machine has no durable state yet"))?;
         Ok(Snapshot {
             meta,
-            snapshot: SnapshotData::Here(self.machine.clone()),
+            snapshot: SnapshotData::Local(self.machine.clone()),
         })
     }
 }

@@ -1,4 +1,4 @@
-//! Who is in a group: asked of any member, changed by its leader.
+//! Group membership, which any member can read and only the leader can change.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -16,21 +16,21 @@ use crate::types::TypeConfig;
 /// The members of a group as this node knows them.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Members {
-    /// Those whose acknowledgement counts; while a change is under way, those of before and after.
+    /// The nodes that count towards a quorum. During a change, this includes both the old and the new voters.
     pub voters: BTreeSet<NodeId>,
-    /// Those that only receive.
+    /// The nodes that receive entries but do not vote.
     pub learners: BTreeSet<NodeId>,
-    /// True while a change of voters is under way.
+    /// True while a change of voters is in progress.
     pub is_changing: bool,
 }
 
-type Changed = Result<
+type MembershipChangeResult = Result<
     ClientWriteResponse<TypeConfig>,
     OpenraftError<TypeConfig, ClientWriteError<TypeConfig>>,
 >;
 
 impl Group {
-    /// The members as this node knows them; uncommitted ones count.
+    /// Returns the members known to this node, including uncommitted changes.
     #[must_use]
     pub fn members(&self) -> Members {
         let receiver = self.raft().server_metrics();
@@ -45,13 +45,13 @@ impl Group {
         }
     }
 
-    /// True when this node's acknowledgement counts.
+    /// Returns true if this node is a voter.
     #[must_use]
     pub fn is_voter(&self) -> bool {
         self.members().voters.contains(&self.node())
     }
 
-    /// How far each member's log matches this one's; `None` unless this node leads.
+    /// Returns each member's last matching log index, or `None` if this node is not the leader.
     #[must_use]
     pub fn replication(&self) -> Option<BTreeMap<NodeId, Option<LogIndex>>> {
         let receiver = self.raft().metrics();
@@ -64,17 +64,17 @@ impl Group {
         Some(progress.collect())
     }
 
-    /// Adds a node that only receives; returns once the group has agreed, not once the node has caught up.
+    /// Adds a learner. Returns once the change is committed, without waiting for the node to catch up.
     ///
     /// # Errors
-    /// When this node does not lead, or another change is under way.
+    /// Fails if this node is not the leader or another change is in progress.
     #[boxed]
     pub async fn add_learner(&self, node: NodeId) -> Result<(), RaftError> {
         let added = self.raft().add_learner(node.0, EmptyNode::default(), false);
         self.membership_result(added.await)
     }
 
-    /// Takes a node that only receives out of the group.
+    /// Removes a learner from the group.
     ///
     /// # Errors
     /// See [`Self::add_learner`].
@@ -84,8 +84,8 @@ impl Group {
         self.membership_result(self.raft().change_membership(change, false).await)
     }
 
-    /// Makes these nodes, all of them members by now, the voters. Former voters leave the group, or stay to receive
-    /// when `keep_learners`.
+    /// Replaces the voters with the given nodes, which must already be members. Former voters leave the group, or
+    /// become learners if `keep_learners` is true.
     ///
     /// # Errors
     /// See [`Self::add_learner`].
@@ -100,17 +100,17 @@ impl Group {
         self.membership_result(self.raft().change_membership(change, keep_learners).await)
     }
 
-    /// Asks a voter to lead instead of this node; that it does shows in the leadership.
+    /// Starts a leadership transfer to a voter. Watch the leadership to see whether it succeeds.
     ///
     /// # Errors
-    /// When the group has stopped.
+    /// Fails if the group has stopped.
     #[boxed]
     pub async fn transfer_leader(&self, to: NodeId) -> Result<(), RaftError> {
-        let asked = self.raft().trigger().transfer_leader(to.0).await;
-        asked.map_err(|error| self.stopped(error))
+        let result = self.raft().trigger().transfer_leader(to.0).await;
+        result.map_err(|error| self.stopped_error(error))
     }
 
-    fn membership_result(&self, changed: Changed) -> Result<(), RaftError> {
+    fn membership_result(&self, changed: MembershipChangeResult) -> Result<(), RaftError> {
         let group = self.id();
         match changed {
             Ok(_) => Ok(()),
@@ -124,7 +124,7 @@ impl Group {
                 group,
                 cause: error.to_string(),
             }),
-            Err(OpenraftError::Fatal(error)) => Err(self.stopped(error)),
+            Err(OpenraftError::Fatal(error)) => Err(self.stopped_error(error)),
         }
     }
 }

@@ -8,31 +8,31 @@ use ringtail_proto::NodeId;
 
 use crate::error::RaftError;
 
-/// Timings and limits of a node's groups. The defaults are those that RAFT measurements of failover and idle cost chose.
+/// Timings and limits of a node's groups. The defaults are based on measurements of failover time and idle cost.
 #[derive(Clone, Debug)]
 pub struct RaftOptions {
-    /// This node; never the id of a node that lost its disk.
+    /// The id of this node. The id of a node that lost its disk must never be reused.
     pub node: NodeId,
-    /// How often this node tells the members of all groups it leads that it lives. Default 200 ms.
+    /// The interval between heartbeats in all groups that this node leads. Default 200 ms.
     pub heartbeat_interval: Duration,
-    /// A follower stands for election after a silence between this and the next. Default 600 ms.
+    /// The minimum time without a heartbeat before a follower starts an election. Default 600 ms.
     pub election_timeout_min: Duration,
-    /// Default 800 ms.
+    /// The maximum time without a heartbeat before a follower starts an election. Default 800 ms.
     pub election_timeout_max: Duration,
-    /// Largest command, in bytes. Default 16 MiB.
+    /// The maximum size of a command, in bytes. Default 16 MiB.
     pub command_bytes_max: usize,
-    /// Proposals of one group between acceptance and reply; further ones wait. Default 1,024.
+    /// The maximum number of in-flight proposals per group; further proposals wait. Default 1,024.
     pub group_proposals_max: usize,
-    /// Bytes of the proposals of all groups between acceptance and reply; further ones wait. One group may take a
-    /// quarter of it. The metadata's group has a quarter of its own beside it. Default 64 MiB.
+    /// The maximum bytes of in-flight proposals across all groups; further proposals wait. One group can use a quarter
+    /// of this. The metadata group has an additional quarter of its own. Default 64 MiB.
     pub node_proposal_bytes_max: usize,
-    /// A leader that restarts leads on in its old term: a fault that loses acknowledged entries, for the tests of
-    /// checkers alone. Default false.
+    /// Lets a restarted leader continue in its old term. This injected fault loses acknowledged entries and exists only
+    /// to test the checkers. Default false.
     pub restores_leaders: bool,
 }
 
 impl RaftOptions {
-    /// The defaults for this node.
+    /// Returns the default options for the given node.
     #[must_use]
     pub fn new(node: NodeId) -> Self {
         Self {
@@ -53,31 +53,32 @@ impl RaftOptions {
             reason: reason.to_owned(),
         };
         if self.group_proposals_max == 0 {
-            return Err(invalid("group_proposals_max", "it is zero"));
+            return Err(invalid("group_proposals_max", "must not be zero"));
         }
         if self.command_bytes_max == 0 {
-            return Err(invalid("command_bytes_max", "it is zero"));
+            return Err(invalid("command_bytes_max", "must not be zero"));
         }
         if self.node_proposal_bytes_max < self.command_bytes_max {
-            let reason = "it is below command_bytes_max";
+            let reason = "must be at least command_bytes_max";
             return Err(invalid("node_proposal_bytes_max", reason));
         }
         if u32::try_from(self.node_proposal_bytes_max).is_err() {
-            return Err(invalid("node_proposal_bytes_max", "it is over 4 GiB"));
+            return Err(invalid("node_proposal_bytes_max", "must not be over 4 GiB"));
         }
         if self.heartbeat_interval.is_zero() {
-            return Err(invalid("heartbeat_interval", "it is zero"));
+            return Err(invalid("heartbeat_interval", "must not be zero"));
         }
         Ok(())
     }
 
-    /// Bytes of one group's proposals: at least one command fits, whatever the node's limit.
+    /// Returns the maximum bytes of one group's in-flight proposals. At least one command always fits, regardless of
+    /// the node's limit.
     pub(crate) fn group_proposal_bytes_max(&self) -> usize {
         (self.node_proposal_bytes_max / 4).max(self.command_bytes_max)
     }
 
-    /// How long an append may take, and the base of the groups' ticks, which are most of what an idle node costs: longer
-    /// is calmer, and it has to stay below the shortest election timeout.
+    /// Returns the timeout of an append. It also determines the groups' tick interval, and ticks are most of an idle
+    /// node's CPU cost, so it is as long as possible while staying below the minimum election timeout.
     fn append_timeout(&self) -> Duration {
         self.election_timeout_min * 29 / 30
     }
@@ -85,21 +86,23 @@ impl RaftOptions {
     pub(crate) fn openraft_config(&self) -> Result<Arc<Config>, RaftError> {
         let config = Config {
             cluster_name: "ringtail".to_owned(),
-            // A restored leader reuses log ids whose entries its followers hold with other content: measured loss.
+            // A restored leader reuses log ids that its followers hold with different content. This was observed to
+            // lose data.
             enable_leader_restore: Some(self.restores_leaders),
             enable_pre_vote: Some(true),
-            // An open group stands once it may lead: see `Group::follow_candidacy`.
+            // Elections are enabled once the node is allowed to lead; see `Group::update_election_timer`.
             enable_elect: false,
             // One timer per node sends the heartbeats of all groups together; see `heartbeat`.
             enable_heartbeat: false,
             heartbeat_interval: milliseconds(self.append_timeout()),
             election_timeout_min: milliseconds(self.election_timeout_min),
             election_timeout_max: milliseconds(self.election_timeout_max),
-            // A snapshot is built when a floor is raised, and the log is purged up to it at once.
+            // A snapshot is built when the durable index advances, and the log is purged up to it immediately.
             snapshot_policy: SnapshotPolicy::Never,
             max_in_snapshot_log_to_keep: 0,
             purge_batch_size: 1,
-            // A follower that has lost what it acknowledged, for example an old copy of a disk, must not end its leader.
+            // A follower that has lost acknowledged entries, for example by starting from an old disk copy, must not
+            // crash its leader.
             allow_log_reversion: Some(true),
             install_snapshot_timeout: 10_000,
             api_channel_size: Some(4096),
@@ -135,7 +138,7 @@ mod tests {
     }
 
     #[test]
-    fn limits_that_cannot_work_are_refused() {
+    fn invalid_limits_are_rejected() {
         let check = |change: fn(&mut RaftOptions), expect: &str| {
             let mut options = RaftOptions::new(NodeId(1));
             change(&mut options);

@@ -1,4 +1,4 @@
-//! A command on its way through the log.
+//! An in-flight command.
 
 use bytes::Bytes;
 use openraft::errors::ClientWriteError;
@@ -13,45 +13,45 @@ use crate::machine::LogPosition;
 use crate::responder::CallbackResponder;
 use crate::types::TypeConfig;
 
-/// What applying a command gave.
+/// The result of applying a command.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Applied {
-    /// Where the command stands.
+pub struct AppliedCommand {
+    /// The command's position in the log.
     pub position: LogPosition,
-    /// The machine's reply.
+    /// The state machine's reply.
     pub reply: Bytes,
 }
 
-/// A command that was handed to its group. Dropping it does not take the command back.
+/// A command that was submitted to its group. Dropping the proposal does not cancel the command.
 ///
-/// Both stages can be awaited, in this order or only the last.
+/// Await the commit and then the apply, or only the apply.
 #[derive(Debug)]
 pub struct Proposal {
     group: GroupId,
     committed: oneshot::Receiver<Result<LogPosition, RaftError>>,
-    applied: oneshot::Receiver<Result<Applied, RaftError>>,
+    applied: oneshot::Receiver<Result<AppliedCommand, RaftError>>,
 }
 
 type WriteResponder = CallbackResponder<ClientWriteResult<TypeConfig>>;
 
 impl Proposal {
-    /// A proposal, and what completes it. `room` is given back when the command is done.
-    pub(crate) fn new(group: GroupId, room: impl Send + 'static) -> (Self, WriteResponder) {
+    /// Returns a proposal and the responder that completes it. `permits` is released when the command completes.
+    pub(crate) fn new(group: GroupId, permits: impl Send + 'static) -> (Self, WriteResponder) {
         let (committed_sender, committed) = oneshot::channel();
         let (applied_sender, applied) = oneshot::channel();
-        // Whoever learns first that the command failed tells both waiters; the lock is never contended.
+        // Both callbacks need this sender, because a failure is reported to both waiters. The lock is never contended.
         let committed_sender = std::sync::Arc::new(parking_lot::Mutex::new(Some(committed_sender)));
         let failed_sender = committed_sender.clone();
         let responder = CallbackResponder::new(
             move |log_id| {
                 if let Some(sender) = committed_sender.lock().take() {
-                    // Only an error when nobody waits for this stage.
+                    // Sending fails only if no task is waiting for this stage.
                     let _ = sender.send(Ok(convert::position(&log_id)));
                 }
             },
             move |result: ClientWriteResult<TypeConfig>| {
                 let result = result
-                    .map(|response| Applied {
+                    .map(|response| AppliedCommand {
                         position: convert::position(&response.log_id),
                         reply: response.data.0,
                     })
@@ -60,7 +60,7 @@ impl Proposal {
                     let _ = sender.send(Err(error.clone()));
                 }
                 let _ = applied_sender.send(result);
-                drop(room);
+                drop(permits);
             },
         );
         let proposal = Self {
@@ -71,27 +71,27 @@ impl Proposal {
         (proposal, responder)
     }
 
-    /// Waits until a quorum holds the command on disk; it is applied some time later.
+    /// Waits until a quorum has the command on disk. The command is applied later.
     ///
-    /// May be awaited once; [`RaftError::may_commit`] tells of an error whether the command may yet commit.
+    /// Call this at most once. After an error, [`RaftError::may_commit`] reports whether the command may still commit.
     #[boxed]
     pub async fn committed(&mut self) -> Result<LogPosition, RaftError> {
         let group = self.group;
         (&mut self.committed)
             .await
-            .unwrap_or_else(|_| Err(stopped(group)))
+            .unwrap_or_else(|_| Err(stopped_error(group)))
     }
 
-    /// Waits until the command is applied on this node, and returns the machine's reply.
+    /// Waits until the command is applied on this node, and returns the state machine's reply.
     #[boxed]
-    pub async fn applied(self) -> Result<Applied, RaftError> {
+    pub async fn applied(self) -> Result<AppliedCommand, RaftError> {
         let group = self.group;
-        self.applied.await.unwrap_or_else(|_| Err(stopped(group)))
+        self.applied.await.unwrap_or_else(|_| Err(stopped_error(group)))
     }
 }
 
-/// A group that stops drops its proposals; each may be on disk here or elsewhere.
-fn stopped(group: GroupId) -> RaftError {
+/// Returns the error for a proposal that a stopping group dropped. The command may be on disk on any replica.
+fn stopped_error(group: GroupId) -> RaftError {
     RaftError::InDoubt {
         group,
         cause: "the group stopped".to_owned(),
@@ -104,7 +104,7 @@ fn proposal_error(group: GroupId, error: &ClientWriteError<TypeConfig>) -> RaftE
             group,
             leader: forward.leader_id.map(NodeId),
         },
-        // Discarded entries may have reached a quorum; the others do not happen to commands.
+        // Discarded entries may have reached a quorum. The other two errors do not occur for commands.
         ClientWriteError::LogEntryDiscarded(_)
         | ClientWriteError::ChangeMembershipError(_)
         | ClientWriteError::PreconditionFailed(_) => RaftError::InDoubt {

@@ -17,16 +17,16 @@ use tokio::task::JoinHandle;
 use crate::applied_state::AppliedState;
 use crate::convert;
 use crate::error::RaftError;
-use crate::failure::{self, Failure};
+use crate::failure::{self, FirstFailure};
 use crate::group::Group;
 use crate::heartbeat;
 use crate::log_store::{LogStore, durably};
 use crate::machine::Machine;
 use crate::machine_adapter::MachineAdapter;
 use crate::options::RaftOptions;
-use crate::replaying;
-use crate::snapshot::{RowsElsewhere, Staging};
-use crate::transport::{self, Channels, IsBacked, Links, Network, RaftService, no_channels};
+use crate::replay_progress;
+use crate::snapshot::{SnapshotPrefetch, SnapshotStaging};
+use crate::transport::{self, Channels, HasQuorum, Links, Network, RaftService, no_channels};
 use crate::types::Raft;
 
 /// All Raft groups of this process: one log, one heartbeat timer, one connection to each other node.
@@ -37,23 +37,23 @@ pub struct RaftNode {
     groups: Arc<Groups>,
     candidacy: Arc<Candidacy>,
     links: Arc<Links>,
-    staging: Option<Staging>,
+    staging: Option<SnapshotStaging>,
     proposal_bytes: Arc<Semaphore>,
     tasks: Vec<JoinHandle<()>>,
     stopped: watch::Sender<bool>,
-    failure: Failure,
+    failure: FirstFailure,
 }
 
-/// What the groups need to have members on other nodes.
-pub struct Peering {
-    /// The connections.
+/// The resources that groups need to replicate to other nodes.
+pub struct PeerTransport {
+    /// The connections to other nodes.
     pub channels: Channels,
-    /// Where snapshots arrive; a node without takes none.
-    pub staging: Option<Staging>,
+    /// The directory for incoming snapshots. Without one, the node rejects snapshots.
+    pub staging: Option<SnapshotStaging>,
 }
 
-impl Peering {
-    /// For a ring that stays one node.
+impl PeerTransport {
+    /// Returns a transport without peers, for a single-node ring.
     #[must_use]
     pub fn none() -> Self {
         Self {
@@ -71,61 +71,63 @@ impl RaftNode {
     pub fn start(
         options: RaftOptions,
         log: Arc<SegmentLog>,
-        peering: Peering,
+        peer_transport: PeerTransport,
     ) -> Result<Self, RaftError> {
         options.validate()?;
         let config = options.openraft_config()?;
         let groups = Arc::new(Groups::default());
-        let (links, opened) = Links::new(peering.channels);
-        let beats = heartbeat::run(groups.clone(), links.clone(), options.heartbeat_interval);
-        // Twice the longest time that a lease and an election take.
-        let lasting = 4 * options.election_timeout_max;
-        let detector = transport::detect_failures(options.node, groups.clone(), opened, lasting);
+        let (links, opened) = Links::new(peer_transport.channels);
+        let heartbeats = heartbeat::run(groups.clone(), links.clone(), options.heartbeat_interval);
+        // Twice the maximum duration of a lease plus an election.
+        let failover_timeout = 4 * options.election_timeout_max;
+        let detector = transport::detect_failures(options.node, groups.clone(), opened, failover_timeout);
         Ok(Self {
             proposal_bytes: Arc::new(Semaphore::new(options.node_proposal_bytes_max)),
             options: Arc::new(options),
             config,
             log,
-            tasks: vec![tokio::spawn(beats), tokio::spawn(detector)],
+            tasks: vec![tokio::spawn(heartbeats), tokio::spawn(detector)],
             groups,
             candidacy: Arc::default(),
             links,
-            staging: peering.staging,
+            staging: peer_transport.staging,
             stopped: watch::Sender::new(false),
             failure: Arc::default(),
         })
     }
 
-    /// The service through which other nodes reach this node's groups. Serve it to nodes of the ring only.
+    /// Returns the gRPC service through which other nodes reach this node's groups. Expose it only to nodes of the
+    /// ring.
     #[must_use]
     pub fn service(&self) -> RaftServer<impl RaftRpc> {
         let stopped = self.stopped.subscribe();
         RaftService::server(self.groups.clone(), self.staging.clone(), stopped)
     }
 
-    /// From now on rows of new replicas are read there first, and peers send the others; only the first one counts.
-    pub fn read_elsewhere(&self, elsewhere: Arc<dyn RowsElsewhere>) {
+    /// Sets a source from which new replicas prefetch rows, so that peers send only the remaining ones. Only the first
+    /// call has an effect.
+    pub fn set_snapshot_prefetch(&self, prefetch: Arc<dyn SnapshotPrefetch>) {
         if let Some(staging) = &self.staging {
-            staging.set_elsewhere(elsewhere);
+            staging.set_prefetch_source(prefetch);
         }
     }
 
-    /// From now on this node comes to lead no group: it stands for no election and takes over from nobody. What it leads
-    /// it leads on, until somebody else does.
+    /// Prevents this node from becoming a leader, by election or by transfer. It continues to lead its current groups
+    /// until another node takes over.
     pub fn withdraw_candidacy(&self) {
         self.candidacy.withdraw();
-        self.groups().iter().for_each(Group::follow_candidacy);
+        self.groups().iter().for_each(Group::update_election_timer);
     }
 
-    /// Ends the streams to nodes that are in the ring no more.
-    pub fn forget_nodes(&self, is_gone: impl Fn(NodeId) -> bool) {
-        self.links.forget(is_gone);
+    /// Closes the streams to nodes that have left the ring.
+    pub fn disconnect_nodes(&self, is_gone: impl Fn(NodeId) -> bool) {
+        self.links.disconnect(is_gone);
     }
 
-    /// Stops a group on this node; what its log holds stays. Proposals that are not done end in doubt.
+    /// Stops a group on this node and keeps its log. Pending proposals fail with an unknown outcome.
     ///
     /// # Errors
-    /// When the group had failed before.
+    /// Fails if the group had already failed.
     #[boxed]
     pub async fn close_group(&self, group: GroupId) -> Result<(), RaftError> {
         let closed = self.groups.lock().remove(&group).flatten();
@@ -134,18 +136,20 @@ impl RaftNode {
         };
         closed.shut_down().await?;
         if let Some(staging) = &self.staging
-            && let Err(error) = staging.drop_group(group).await
+            && let Err(error) = staging.delete_partial_files(group).await
         {
-            tracing::warn!(%group, %error, "what is left of a snapshot stays on the disk");
+            tracing::warn!(%group, %error, "cannot delete the partial snapshot files");
         }
         Ok(())
     }
 
-    /// Gives up the log of a group that is not open and has left this node. Its vote and last position stay: a node that
-    /// comes back must neither vote twice in a term, nor for a candidate that lacks what this node helped to commit.
+    /// Discards the log of a closed group that was removed from this node. The vote and the last position are kept: a
+    /// node that rejoins must not vote twice in a term, or for a candidate that lacks entries this node helped to
+    /// commit.
     ///
     /// # Errors
-    /// [`RaftError::AlreadyOpen`], or when the log takes nothing any more.
+    /// Fails with [`RaftError::AlreadyOpen`] if the group is open, or with a log error if the log no longer accepts
+    /// writes.
     #[boxed]
     pub async fn forget_group(&self, group: GroupId) -> Result<(), RaftError> {
         if self.groups.lock().contains_key(&group) {
@@ -155,10 +159,11 @@ impl RaftNode {
         Ok(durably(|on_durable| log.forget(on_durable)).await?)
     }
 
-    /// Opens a group: applies what is known to be committed and not yet in the machine, then takes part in the group.
+    /// Opens a group: applies the committed entries that the state machine lacks, then starts participating in the
+    /// group.
     ///
-    /// A group without members waits for [`Group::initialize_single`]; a group whose only member is this node elects
-    /// it at once. [`Group::ready`] waits until the group can serve.
+    /// A group without members waits for [`Group::initialize_single`]. If this node is the only member, it elects
+    /// itself immediately. [`Group::ready`] waits until the group can serve requests.
     #[boxed]
     pub async fn open_group(
         &self,
@@ -179,7 +184,7 @@ impl RaftNode {
         };
         let opened = self.open_reserved(group, machine).await?;
         self.groups.lock().insert(group, Some(opened.clone()));
-        opened.follow_candidacy();
+        opened.update_election_timer();
         reservation.is_used = true;
         tokio::spawn(failure::watch(
             opened.clone(),
@@ -198,7 +203,7 @@ impl RaftNode {
         let log = self.log.group(group);
         let adapter = MachineAdapter::open(log.clone(), machine, self.staging.clone()).await?;
         let state = adapter.state().clone();
-        check_floor(&log, &state)?;
+        check_log_matches_state(&log, &state)?;
         let opening = Raft::new(
             self.options.node.0,
             self.config.clone(),
@@ -206,12 +211,12 @@ impl RaftNode {
                 self.options.node,
                 group,
                 self.links.clone(),
-                self.is_backed(),
+                self.quorum_check(),
             ),
             LogStore::new(log.clone()),
             adapter,
         );
-        let raft = replaying::told(&log, &state, opening).await;
+        let raft = replay_progress::log_progress_until(&log, &state, opening).await;
         let raft = raft.map_err(|error| RaftError::Stopped {
             group,
             cause: error.to_string(),
@@ -231,29 +236,29 @@ impl RaftNode {
         Ok(opened)
     }
 
-    /// A leader counts as backed for as long as its lease would last.
-    fn is_backed(&self) -> IsBacked {
+    /// Returns a check for whether a quorum has acknowledged this node's leadership within the lease duration.
+    fn quorum_check(&self) -> HasQuorum {
         let (groups, lease) = (self.groups.clone(), self.options.election_timeout_max);
         Arc::new(move |group| {
-            let age = find_group(&groups, group).and_then(|group| group.contact_age());
+            let age = find_group(&groups, group).and_then(|group| group.leader_contact_age());
             age.is_some_and(|age| age < lease)
         })
     }
 
-    /// The open group with this id.
+    /// Returns the open group with the given id.
     #[must_use]
     pub fn group(&self, group: GroupId) -> Option<Group> {
         find_group(&self.groups, group)
     }
 
-    /// All open groups, by id.
+    /// Returns all open groups, ordered by id.
     #[must_use]
     pub fn groups(&self) -> Vec<Group> {
         open_groups(&self.groups)
     }
 
-    /// Resolves when a group has ended that nobody closed: this node is no good member of it any more, and only a restart
-    /// helps. While all is well it never does.
+    /// Waits until a group stops unexpectedly. The node then no longer participates in that group and must be
+    /// restarted. Never returns while all groups are healthy.
     #[boxed]
     pub async fn failed(&self) -> RaftError {
         let mut failure = self.failure.subscribe();
@@ -267,30 +272,31 @@ impl RaftNode {
         }
     }
 
-    /// The log that the groups share.
+    /// Returns the log that the groups share.
     #[must_use]
     pub fn log(&self) -> &Arc<SegmentLog> {
         &self.log
     }
 
-    /// Drops what transfers of snapshots that broke have left of a group: the next one begins anew.
+    /// Deletes the files left by a group's interrupted snapshot transfers, so that the next transfer starts from
+    /// scratch.
     ///
     /// # Errors
-    /// When a snapshot of the group is arriving, or the disk does not do it.
+    /// Fails if a snapshot of the group is being received, or on a disk error.
     #[boxed]
-    pub async fn drop_broken_snapshots(&self, group: GroupId) -> io::Result<()> {
+    pub async fn delete_partial_snapshots(&self, group: GroupId) -> io::Result<()> {
         match &self.staging {
-            Some(staging) => staging.drop_group(group).await,
+            Some(staging) => staging.delete_partial_files(group).await,
             None => Ok(()),
         }
     }
 
-    /// Stops all groups, then closes the log. Proposals that are not done end in doubt.
+    /// Stops all groups, then closes the log. Pending proposals fail with an unknown outcome.
     #[boxed]
     pub async fn shutdown(&self) -> Result<(), RaftError> {
         self.tasks.iter().for_each(JoinHandle::abort);
         self.stopped.send_replace(true);
-        self.links.forget(|_| true);
+        self.links.disconnect(|_| true);
         let mut result = Ok(());
         for group in self.groups() {
             result = result.and(group.shut_down().await);
@@ -308,27 +314,28 @@ impl Drop for RaftNode {
     }
 }
 
-/// Log and machine have to meet: the log may not begin after the machine's state, nor be another one's.
-fn check_floor(log: &GroupLog, state: &Mutex<AppliedState>) -> Result<(), RaftError> {
+/// Fails if the log starts after the state machine's durable index, or if it belongs to another node.
+fn check_log_matches_state(log: &GroupLog, state: &Mutex<AppliedState>) -> Result<(), RaftError> {
     let group = log.group();
-    let floor = state.lock().floor();
+    let durable_index = state.lock().durable_index();
     let purged = log.purged().map(convert::log_id);
     if let Some(purged) = purged
-        && floor < Some(purged)
+        && durable_index < Some(purged)
     {
         return Err(RaftError::StateMissing {
             group,
-            floor: floor.as_ref().map(convert::position),
+            durable_index: durable_index.as_ref().map(convert::position),
             purged: convert::position(&purged),
         });
     }
-    // Rows may be on the disk before the entries that they come from, which others have committed, and after the log was
-    // forgotten. They are whole, so the log begins after them. Only one that never heard of the group is not theirs.
+    // Rows can be ahead of the log: they can reach the disk before entries that other nodes have committed, and they
+    // can outlive a discarded log. Such rows are complete, so the log starts after them. Only a log with no record of
+    // the group is rejected.
     let is_known = log.last().is_some() || log.vote().is_some();
-    match floor {
-        Some(floor) if !is_known => Err(RaftError::LogMissing {
+    match durable_index {
+        Some(durable_index) if !is_known => Err(RaftError::LogMissing {
             group,
-            floor: convert::position(&floor),
+            durable_index: convert::position(&durable_index),
         }),
         _ => Ok(()),
     }
@@ -338,12 +345,12 @@ pub(crate) fn open_groups(groups: &Groups) -> Vec<Group> {
     groups.lock().values().flatten().cloned().collect()
 }
 
-/// An open group.
+/// Returns the group if it is open.
 pub(crate) fn find_group(groups: &Groups, group: GroupId) -> Option<Group> {
     groups.lock().get(&group).cloned().flatten()
 }
 
-/// Frees the id of a group that could not be opened.
+/// A guard that releases the group's id if opening fails.
 struct Reservation<'a> {
     groups: &'a Groups,
     group: GroupId,

@@ -1,4 +1,4 @@
-//! Reads a group's entries again, beside apply.
+//! Direct reads of a group's log entries, independent of apply.
 
 use ringtail_log::SegmentLog;
 use ringtail_proto::{GroupId, LogIndex};
@@ -7,16 +7,16 @@ use std::sync::Arc;
 
 use crate::convert;
 use crate::error::RaftError;
-use crate::machine::{Committed, LogPosition};
+use crate::machine::{CommittedEntry, LogPosition};
 use ringtail_log::LogError;
 
-/// The entries `from..=to` of a group, as its machine was given them; fewer when some are purged or not there yet, or
-/// when they have more than `bytes_max` bytes. At least one if there is any.
+/// Returns the entries `from..=to` of a group in the form that its state machine received. Returns fewer if some are
+/// purged or not yet written, or if they exceed `bytes_max` bytes, but at least one if any exists.
 ///
-/// Ask only for entries that are committed: others may be replaced.
+/// Request only committed entries, because others may be replaced.
 ///
 /// # Errors
-/// When the log cannot be read, or holds what this binary does not understand.
+/// Fails if the log cannot be read or contains an entry that this binary cannot decode.
 #[boxed]
 pub async fn read_entries(
     log: &Arc<SegmentLog>,
@@ -24,7 +24,7 @@ pub async fn read_entries(
     from: LogIndex,
     to: LogIndex,
     bytes_max: u64,
-) -> Result<Vec<Committed>, RaftError> {
+) -> Result<Vec<CommittedEntry>, RaftError> {
     let log = log.group(group);
     let end = LogIndex(to.0.saturating_add(1));
     let stored = spawn_blocking(move || log.read(from, end, bytes_max))
@@ -36,7 +36,7 @@ pub async fn read_entries(
             let entry = convert::entry(stored)?;
             let position: LogPosition = convert::position(&entry.log_id);
             let (body, _) = convert::body(entry)?;
-            Ok(Committed { position, body })
+            Ok(CommittedEntry { position, body })
         })
         .collect()
 }

@@ -1,10 +1,11 @@
-//! How openraft tells a proposal what became of it.
+//! The responder through which openraft reports the outcome of a proposal.
 
 use openraft::raft::responder::Responder;
 
 use crate::types::{LogId, TypeConfig};
 
-/// Calls back when the proposal is committed and when it is done. Dropped uncalled when the group stops first.
+/// Runs one callback when the proposal commits and another when it completes. If the group stops first, the callbacks
+/// are dropped without being called.
 pub(crate) struct CallbackResponder<T> {
     on_commit: Option<Box<dyn FnOnce(LogId) + Send>>,
     on_complete: Box<dyn FnOnce(T) + Send>,

@@ -1,4 +1,5 @@
-//! Tokio as openraft sees it, with its randomness as a seam: election timeouts are all that it draws.
+//! The Tokio runtime for openraft, with a seedable random number generator. openraft uses randomness only for election
+//! timeouts.
 
 use std::cell::Cell;
 use std::future::Future;
@@ -13,12 +14,12 @@ thread_local! {
     static SEED: Cell<Option<u64>> = const { Cell::new(None) };
 }
 
-/// From now on what the groups draw on this thread follows from the seed. For simulators.
+/// Seeds the random election timeouts of all groups on this thread. Intended for simulators.
 pub fn seed_timeouts_on_this_thread(seed: u64) {
     SEED.set(Some(seed));
 }
 
-/// Tokio.
+/// Delegates to Tokio, except for random number generation.
 #[derive(Debug)]
 pub(crate) struct Runtime(TokioRuntime);
 
@@ -98,7 +99,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_a_thread_with_a_seed_draws_the_same_again() {
+    fn only_seeded_threads_generate_repeatable_numbers() {
         let draw = |seed: Option<u64>| {
             let drawn = thread::spawn(move || {
                 if let Some(seed) = seed {
@@ -106,7 +107,7 @@ mod tests {
                 }
                 [(); 4].map(|()| Runtime::thread_rng().next_u64())
             });
-            drawn.join().expect("it ends")
+            drawn.join().expect("the thread does not panic")
         };
         assert_eq!(draw(Some(3)), draw(Some(3)));
         assert_ne!(draw(Some(3)), draw(Some(30)));

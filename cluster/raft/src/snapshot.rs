@@ -1,17 +1,17 @@
-//! How a replica that has fallen behind the log gets a peer's state.
+//! Snapshot transfer to a replica that has fallen behind the log.
 //!
-//! The sender streams the durable rows of its machine. The receiver writes them to a file of its own first and checks
-//! them there; only what has arrived whole replaces the machine's rows. So a transfer that breaks changes nothing, and a
-//! crash while the rows are replaced is made good from the file at the next start.
+//! The sender streams the durable rows of its state machine. The receiver first writes them to a staging file and
+//! verifies them; only a complete snapshot replaces the state machine's rows. An interrupted transfer therefore changes
+//! nothing, and after a crash during installation the file is installed again at the next start.
 //!
-//! What had arrived when a transfer broke is not sent again: the receiver tells the hashes of the parts that it holds, and
-//! the sender names those that are still the same. Rows that changed meanwhile are in other parts. Rows that the receiver
-//! could read elsewhere are left out in the same way, one by one.
+//! Interrupted transfers resume: the receiver reports the hashes of the parts that it has, and the sender sends only
+//! the hash of each unchanged part. Rows that changed in the meantime produce different parts. Rows that the receiver
+//! has prefetched from another source are skipped in the same way, row by row.
 
-mod cutter;
+mod splitter;
 mod data;
-mod elsewhere;
-mod follow;
+mod prefetch;
+mod log_alignment;
 mod part;
 mod receive;
 mod send;
@@ -19,14 +19,14 @@ mod staged_file;
 mod staging;
 
 pub(crate) use data::SnapshotData;
-pub use elsewhere::RowsElsewhere;
-pub(crate) use follow::{follow_at_start, follow_rows, purge_durably};
+pub use prefetch::SnapshotPrefetch;
+pub(crate) use log_alignment::{align_log_with_snapshot, align_log_with_rows, purge_durably};
 pub use part::{SNAPSHOT_PART_BYTES_MAX, SnapshotPart, SnapshotSink, SnapshotSource};
 pub(crate) use receive::receive_snapshot;
 pub(crate) use send::send_snapshot;
 pub(crate) use staged_file::StagedFile;
-pub(crate) use staging::Held;
-pub use staging::Staging;
+pub(crate) use staging::HeldParts;
+pub use staging::SnapshotStaging;
 
 #[cfg(test)]
 mod resume_tests;

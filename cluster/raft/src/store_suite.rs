@@ -1,4 +1,4 @@
-//! openraft's own suite, run over the log store and the machine adapter.
+//! openraft's storage test suite, run against the log store and the state machine adapter.
 
 use std::io;
 use std::path::Path;
@@ -14,7 +14,7 @@ use ringtail_log::{FaultDisk, LogOptions, SegmentLog};
 use ringtail_proto::GroupId;
 
 use crate::log_store::LogStore;
-use crate::machine::{Committed, Floor, Machine, MachineError};
+use crate::machine::{CommittedEntry, DurableIndex, Machine, MachineError};
 use crate::machine_adapter::MachineAdapter;
 use crate::snapshot::{SnapshotData, SnapshotSink, SnapshotSource};
 use crate::types::{LogId, Snapshot, SnapshotMeta, StoredMembership, TypeConfig};
@@ -23,28 +23,28 @@ struct NoMachine;
 
 #[async_trait]
 impl Machine for NoMachine {
-    async fn floor(&self) -> Result<Floor, MachineError> {
-        Ok(Floor::default())
+    async fn durable_index(&self) -> Result<DurableIndex, MachineError> {
+        Ok(DurableIndex::default())
     }
 
-    async fn apply(&self, entries: Vec<Committed>) -> Result<Vec<Bytes>, MachineError> {
+    async fn apply(&self, entries: Vec<CommittedEntry>) -> Result<Vec<Bytes>, MachineError> {
         Ok(vec![Bytes::new(); entries.len()])
     }
 
-    async fn snapshot(&self) -> Result<(Floor, Box<dyn SnapshotSource>), MachineError> {
-        Err(MachineError::new("it has no rows"))
+    async fn snapshot(&self) -> Result<(DurableIndex, Box<dyn SnapshotSource>), MachineError> {
+        Err(MachineError::new("the test machine has no rows"))
     }
 
     async fn receive_snapshot(&self) -> Result<Box<dyn SnapshotSink>, MachineError> {
-        Err(MachineError::new("it keeps no rows"))
+        Err(MachineError::new("the test machine does not store rows"))
     }
 }
 
 fn no_rows() -> SnapshotData {
-    SnapshotData::Here(Arc::new(NoMachine))
+    SnapshotData::Local(Arc::new(NoMachine))
 }
 
-/// A snapshot of whatever there is, even nothing: the suite purges logs that were never applied.
+/// A snapshot builder that also works without durable state, because the suite purges logs that were never applied.
 struct SuiteSnapshot(SnapshotMeta);
 
 impl RaftSnapshotBuilder<TypeConfig> for SuiteSnapshot {
@@ -58,8 +58,8 @@ impl RaftSnapshotBuilder<TypeConfig> for SuiteSnapshot {
     }
 }
 
-/// The adapter of a machine that is durable as soon as it has applied, and that can take over another's state: what
-/// the suite expects of any state machine.
+/// An adapter that is durable as soon as it has applied an entry and can install any snapshot, as the suite expects of
+/// a state machine.
 struct DurableAdapter {
     adapter: MachineAdapter,
     installed: Option<SnapshotMeta>,
@@ -86,9 +86,9 @@ impl RaftStateMachine<TypeConfig> for DurableAdapter {
     async fn get_snapshot_builder(&mut self) -> SuiteSnapshot {
         let mut state = self.adapter.state().lock();
         if let Some(applied) = state.applied() {
-            state.raise_floor(applied);
+            state.advance_durable_index(applied);
         }
-        SuiteSnapshot(state.floor_meta().unwrap_or_default())
+        SuiteSnapshot(state.durable_snapshot_meta().unwrap_or_default())
     }
 
     async fn install_snapshot(&mut self, meta: &SnapshotMeta, _: SnapshotData) -> io::Result<()> {
@@ -118,7 +118,7 @@ impl StoreBuilder<TypeConfig, LogStore, DurableAdapter, Arc<SegmentLog>> for Bui
         let group = GroupId(7);
         let adapter = MachineAdapter::open(log.group(group), Arc::new(NoMachine), None)
             .await
-            .expect("it has no floor to fail on");
+            .expect("the machine has no durable state to recover");
         let store = LogStore::new(log.group(group));
         let machine = DurableAdapter {
             adapter,
@@ -129,7 +129,7 @@ impl StoreBuilder<TypeConfig, LogStore, DurableAdapter, Arc<SegmentLog>> for Bui
 }
 
 #[tokio::test]
-async fn log_store_and_adapter_pass_the_suite_of_openraft() {
+async fn log_store_and_adapter_pass_the_openraft_suite() {
     if let Err(error) = Suite::test_all(Builder).await {
         panic!("{error}");
     }

@@ -1,9 +1,8 @@
-//! How the groups of one node reach their replicas on other nodes.
+//! The transport between a node's groups and their replicas on other nodes.
 //!
-//! All groups share one connection to each node. On it one stream carries the appends of all groups and another their
-//! heartbeats, so that a long append never keeps a leader's sign of life waiting; votes and transfers of leadership are
-//! calls of their own. What lies in memory for a slow node is bounded, and a node that does not answer costs only
-//! the appends to it.
+//! All groups share one connection to each node. One stream on it carries the appends of all groups and another their
+//! heartbeats, so that a large append never delays a heartbeat. Votes and leadership transfers are separate calls. The
+//! memory buffered for a slow node is bounded, and an unresponsive node delays only the appends sent to it.
 
 mod connection;
 mod failure_detector;
@@ -18,16 +17,17 @@ use std::sync::Arc;
 use ringtail_proto::NodeId;
 use tonic::transport::Channel;
 
-pub(crate) use connection::{IsBacked, Network};
+pub(crate) use connection::{HasQuorum, Network};
 pub(crate) use failure_detector::run as detect_failures;
 pub(crate) use links::Links;
 pub(crate) use service::RaftService;
 pub(crate) use wire::{MESSAGE_BYTES_MAX, from_log_id, from_vote, to_log_id, to_vote};
 
-/// The connection to a node, when it is known. Connecting and reconnecting are the channel's business.
+/// A function that returns the channel to a node, if the node is known. The channel handles connecting and
+/// reconnecting.
 pub type Channels = Arc<dyn Fn(NodeId) -> Option<Channel> + Send + Sync>;
 
-/// The connections of a ring of one.
+/// Returns the channels of a single-node ring, which has no peers.
 #[must_use]
 pub fn no_channels() -> Channels {
     Arc::new(|_node| None)

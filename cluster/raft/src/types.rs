@@ -11,7 +11,7 @@ use crate::responder::CallbackResponder;
 use crate::runtime::Runtime;
 use crate::snapshot::SnapshotData;
 
-/// A proposed command; this crate never looks inside.
+/// A proposed command, which is opaque to this crate.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Command(pub(crate) Bytes);
 
@@ -21,7 +21,7 @@ impl fmt::Display for Command {
     }
 }
 
-/// A machine's reply to a command.
+/// A state machine's reply to a command.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Reply(pub(crate) Bytes);
 
@@ -31,7 +31,7 @@ impl fmt::Display for Reply {
     }
 }
 
-/// Node ids only: where a node lives is metadata, not membership.
+/// The openraft type configuration. Memberships contain only node ids; addresses are stored in the metadata group.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct TypeConfig;
 

@@ -27,7 +27,7 @@ use ringtail_proto::{
     UnixMillis, Verdict, VisitAttributes, VisitPart, VisitorId,
     stored::{EventBatch, PartitionEntry, SiteEvents, StoredEvent, partition_entry::Body},
 };
-use ringtail_raft::{Channels, Peering, RaftError, RaftNode, RaftOptions, Staging};
+use ringtail_raft::{Channels, PeerTransport, RaftError, RaftNode, RaftOptions, SnapshotStaging};
 use ringtail_ring::SlotTable;
 use ringtail_runtime::SystemClock;
 use tokio::{
@@ -187,8 +187,8 @@ impl PartitionNode {
             SegmentLog::open(Arc::new(LocalDisk), &directory.join("log"), log_options).unwrap();
         let others = nodes.clone();
         let channels: Channels = Arc::new(move |node| others.lock().get(&node).cloned());
-        let staging = Staging::open(Arc::new(LocalDisk), &directory.join("snapshots")).unwrap();
-        let peering = Peering {
+        let staging = SnapshotStaging::open(Arc::new(LocalDisk), &directory.join("snapshots")).unwrap();
+        let peering = PeerTransport {
             channels,
             staging: Some(staging),
         };

@@ -13,7 +13,7 @@ use ringtail_proto::{
     stored::{EventBatch, PartitionEntry, StoredEvent, partition_entry::Body},
     wire::peer,
 };
-use ringtail_raft::Body as RaftBody;
+use ringtail_raft::EntryBody as RaftBody;
 use tokio::{task::spawn_blocking, time::Instant};
 use uuid::Uuid;
 

@@ -63,7 +63,7 @@ impl Mirroring {
     pub fn fill_replicas(&self, raft: &RaftNode) {
         if let Some(place) = self.place.as_ref().filter(|place| place.fills_replicas) {
             let rows = MirroredRows::new(place.mirror.clone());
-            raft.read_elsewhere(Arc::new(rows));
+            raft.set_snapshot_prefetch(Arc::new(rows));
         }
     }
 

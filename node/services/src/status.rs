@@ -150,7 +150,7 @@ fn raft_document(raft: &GroupMetrics) -> MetadataReplicaDocument {
         term: raft.term,
         leader: raft.leader.map(|node| node.0),
         applied: raft.applied.map(|position| position.index.0),
-        floor: raft.floor.map(|position| position.index.0),
+        floor: raft.durable_index.map(|position| position.index.0),
         purged: raft.purged.map(|position| position.index.0),
         voters: node_ids(&raft.voters),
     }

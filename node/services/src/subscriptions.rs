@@ -162,7 +162,7 @@ impl Subscriptions {
     /// True when the replica here may be behind its group without knowing it.
     fn is_cut_off(&self, group: GroupId) -> bool {
         let replica = self.partitions.group(group);
-        let age = replica.ok().and_then(|replica| replica.contact_age());
+        let age = replica.ok().and_then(|replica| replica.leader_contact_age());
         age.is_none_or(|age| age >= CONTACT_AGE_MAX)
     }
 

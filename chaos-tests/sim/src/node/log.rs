@@ -5,7 +5,7 @@ use std::{path::Path, sync::Arc, time::Duration};
 use anyhow::Context as _;
 use ringtail_log::{LogDriver, LogOptions, SegmentLog};
 use ringtail_proto::NodeId;
-use ringtail_raft::{Peering, RaftNode, RaftOptions, Staging};
+use ringtail_raft::{PeerTransport, RaftNode, RaftOptions, SnapshotStaging};
 use tokio::{task::JoinHandle, time::sleep};
 
 use crate::{host::Host, peers::SimPeers, ring::Ring};
@@ -31,9 +31,9 @@ pub(super) fn start_raft(
         ring.note(format!("node {node} cuts a torn tail"));
     }
     let writing = tokio::spawn(drive(driver, Arc::clone(host)));
-    let peering = Peering {
+    let peering = PeerTransport {
         channels: peers.channels(),
-        staging: Some(Staging::open(disk, Path::new("/snapshots"))?),
+        staging: Some(SnapshotStaging::open(disk, Path::new("/snapshots"))?),
     };
     let options = ring.bug.fault().raft_options(RaftOptions::new(node));
     let raft = RaftNode::start(options, log, peering)?;

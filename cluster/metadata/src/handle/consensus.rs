@@ -62,7 +62,7 @@ impl Consensus for Group {
     }
 
     fn contact_age(&self) -> Option<Duration> {
-        Self::contact_age(self)
+        Self::leader_contact_age(self)
     }
 
     async fn leader_changed(&self, from: Option<NodeId>) {
@@ -82,7 +82,7 @@ impl Consensus for Group {
     }
 
     async fn raise_floor(&self, floor: LogPosition) -> Result<(), RaftError> {
-        Self::raise_floor(self, floor).await
+        Self::advance_durable_index(self, floor).await
     }
 }
 

@@ -7,7 +7,7 @@ use bytes::Bytes;
 use ringtail_checkpoint::{GroupReplacement, GroupSnapshot, StoreError};
 use ringtail_proto::{ErrorKind, UnixMillis};
 use ringtail_raft::{
-    Floor, MachineError, SNAPSHOT_PART_BYTES_MAX, SnapshotPart, SnapshotSink, SnapshotSource,
+    DurableIndex, MachineError, SNAPSHOT_PART_BYTES_MAX, SnapshotPart, SnapshotSink, SnapshotSource,
 };
 use ringtail_runtime::spawn_blocking;
 
@@ -32,13 +32,13 @@ pub(crate) struct Sink {
 
 impl MetadataMachine {
     /// The rows as they are now, and the position that they hold: both change together, under one lock.
-    pub(crate) fn rows_now(&self) -> (Floor, Source) {
+    pub(crate) fn rows_now(&self) -> (DurableIndex, Source) {
         let (floor, _, source) = self.rows_and_time();
         (floor, source)
     }
 
     /// The same, and the time of that position.
-    pub(crate) fn rows_and_time(&self) -> (Floor, UnixMillis, Source) {
+    pub(crate) fn rows_and_time(&self) -> (DurableIndex, UnixMillis, Source) {
         let applying = self.shared.applying.lock();
         let source = Source {
             rows: applying.rows.snapshot(),
@@ -92,7 +92,7 @@ impl SnapshotSink for Sink {
     }
 
     /// Puts the rows in place, then shows readers the state that they hold, whole.
-    async fn finish(mut self: Box<Self>) -> Result<Floor, MachineError> {
+    async fn finish(mut self: Box<Self>) -> Result<DurableIndex, MachineError> {
         let replacement = self.replacement.take().ok_or_else(given_up)?;
         let shared = Arc::clone(&self.shared);
         let finish = move || {
@@ -125,7 +125,7 @@ async fn blocking<T: Send + 'static>(
     work: impl FnOnce() -> Result<T, MetadataError> + Send + 'static,
 ) -> Result<T, MachineError> {
     match spawn_blocking(work).await {
-        Ok(result) => result.map_err(|error| MachineError::of_kind(error.kind(), error)),
+        Ok(result) => result.map_err(|error| MachineError::with_kind(error.kind(), error)),
         Err(error) => Err(MachineError::new(error)),
     }
 }

@@ -16,7 +16,7 @@ use ringtail_metadata::{
     Seams, Written,
 };
 use ringtail_proto::{ErrorKind, GroupId, LogIndex, NodeId, SiteId, UnixMillis};
-use ringtail_raft::{Body, Committed, LogPosition, Machine as _, RaftError};
+use ringtail_raft::{EntryBody, CommittedEntry, LogPosition, Machine as _, RaftError};
 use tokio::sync::watch;
 use tonic::transport::Endpoint;
 
@@ -25,7 +25,7 @@ use crate::support::peer_service::ring_server;
 /// Group 0 of a few nodes in one place: what its leader writes, all nodes apply, some of them later.
 pub(crate) struct Ring {
     leader: watch::Sender<Option<NodeId>>,
-    log: Mutex<Vec<Committed>>,
+    log: Mutex<Vec<CommittedEntry>>,
     machines: Vec<Arc<MetadataMachine>>,
     /// A node that applies nothing for now.
     lagging: Mutex<Option<NodeId>>,
@@ -60,8 +60,8 @@ impl Ring {
             node: leader,
             index,
         };
-        let body = Body::Command(entry);
-        self.log.lock().unwrap().push(Committed { position, body });
+        let body = EntryBody::Command(entry);
+        self.log.lock().unwrap().push(CommittedEntry { position, body });
         let mut reply = None;
         for node in (1..=self.machines.len() as u64).map(NodeId) {
             let is_lagging = *self.lagging.lock().unwrap() == Some(node);

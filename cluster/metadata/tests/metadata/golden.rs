@@ -13,7 +13,7 @@ use ringtail_metadata::{
     OptionsChange, Scope,
 };
 use ringtail_proto::{GroupId, NodeId, SiteId, UnixMillis};
-use ringtail_raft::Body;
+use ringtail_raft::EntryBody;
 
 use crate::support::{GROUP, Replica, add_site, domain, entry, hash, rename};
 
@@ -286,8 +286,8 @@ fn entries_of_the_log_keep_their_bytes() {
 fn rows_of_the_store_keep_their_bytes() {
     let mut replica = Replica::new();
     replica.apply(vec![
-        Body::Blank,
-        Body::Membership(Bytes::from_static(b"members")),
+        EntryBody::Blank,
+        EntryBody::Membership(Bytes::from_static(b"members")),
     ]);
     for command in commands() {
         replica

@@ -15,7 +15,7 @@ use ringtail_metadata::{
     MetadataMachine, NewKey, Outcome, Scope, Seams,
 };
 use ringtail_proto::{ErrorKind, GroupId, NodeId, SiteId, UnixMillis};
-use ringtail_raft::{Group, Peering, RaftNode, RaftOptions};
+use ringtail_raft::{Group, PeerTransport, RaftNode, RaftOptions};
 
 struct FixedSeams(AtomicU8);
 
@@ -44,7 +44,7 @@ impl Node {
         std::fs::create_dir_all(&log_directory).unwrap();
         let options = LogOptions::default();
         let (log, _) = SegmentLog::open(Arc::new(LocalDisk), &log_directory, options).unwrap();
-        let raft = RaftNode::start(RaftOptions::new(NodeId(1)), log, Peering::none()).unwrap();
+        let raft = RaftNode::start(RaftOptions::new(NodeId(1)), log, PeerTransport::none()).unwrap();
         let machine = MetadataMachine::open(store.clone()).unwrap();
         let machine = Arc::new(machine);
         let group = raft.open_group(GroupId(0), machine.clone()).await.unwrap();
@@ -139,7 +139,7 @@ async fn a_raised_floor_reaches_what_was_applied_and_keeps_the_state() {
             .unwrap();
     }
     node.metadata.raise_floor(node.store.clone()).await.unwrap();
-    assert_eq!(node.group.metrics().floor, node.group.applied());
+    assert_eq!(node.group.metrics().durable_index, node.group.applied());
     // A second time there is nothing to do.
     node.metadata.raise_floor(node.store.clone()).await.unwrap();
     node.stop().await;

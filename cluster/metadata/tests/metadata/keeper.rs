@@ -18,7 +18,7 @@ use ringtail_metadata::{
     },
 };
 use ringtail_proto::{GroupId, LogIndex, NodeId, UnixMillis};
-use ringtail_raft::{Body, Committed, LogPosition, Machine as _, RaftError};
+use ringtail_raft::{EntryBody, CommittedEntry, LogPosition, Machine as _, RaftError};
 use tokio::{
     task::JoinHandle,
     time::{Instant, sleep},
@@ -40,8 +40,8 @@ impl Consensus for Alone {
             node: ME,
             index,
         };
-        let body = Body::Command(entry);
-        let applied = self.0.apply(vec![Committed { position, body }]).await;
+        let body = EntryBody::Command(entry);
+        let applied = self.0.apply(vec![CommittedEntry { position, body }]).await;
         let reply = applied.unwrap().remove(0);
         Ok(Written { reply, index })
     }

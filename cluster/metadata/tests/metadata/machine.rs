@@ -5,7 +5,7 @@ use ringtail_metadata::{
     NodeAddresses, OptionsChange, Outcome, Scope, Secret,
 };
 use ringtail_proto::{ErrorKind, NodeId, SiteId, UnixMillis};
-use ringtail_raft::{Body, Machine as _};
+use ringtail_raft::{EntryBody, Machine as _};
 
 use crate::support::{Replica, add_site, domain, entry, hash, rename};
 
@@ -641,7 +641,7 @@ fn one_more_site_writes_three_rows_however_many_there_are() {
     let batch: Vec<_> = (0..100_000)
         .map(|number| {
             let command = add_site(&format!("site-{number}.example"));
-            Body::Command(entry(UnixMillis(1), command).to_log())
+            EntryBody::Command(entry(UnixMillis(1), command).to_log())
         })
         .collect();
     replica.apply(batch);
@@ -677,13 +677,13 @@ async fn what_a_newer_binary_wrote_stops_the_group_and_changes_nothing() {
     let group = ringtail_checkpoint::CheckpointStore::group(&store, crate::support::GROUP).unwrap();
     let machine =
         ringtail_metadata::MetadataMachine::open(std::sync::Arc::new(store.clone())).unwrap();
-    let committed = |bytes: &'static [u8]| ringtail_raft::Committed {
+    let committed = |bytes: &'static [u8]| ringtail_raft::CommittedEntry {
         position: ringtail_raft::LogPosition {
             term: 1,
             node: NodeId(1),
             index: 1.into(),
         },
-        body: Body::Command(bytes::Bytes::from_static(bytes)),
+        body: EntryBody::Command(bytes::Bytes::from_static(bytes)),
     };
     for (bytes, expect) in [
         (&b"\x02rest"[..], "version 2, this binary knows 1"),

@@ -8,7 +8,7 @@ use ringtail_metadata::{
     NodeAddresses, NodeState, OptionsChange, Scope,
 };
 use ringtail_proto::{GroupId, NodeId, SiteId, UnixMillis};
-use ringtail_raft::Body;
+use ringtail_raft::EntryBody;
 
 use crate::support::{Replica, add_site, domain, entry, hash, rename};
 
@@ -133,13 +133,13 @@ fn init() -> Command {
 }
 
 /// A body of each kind now and then.
-fn bodies() -> impl Strategy<Value = Vec<Body>> {
+fn bodies() -> impl Strategy<Value = Vec<EntryBody>> {
     let command = (0..50i64, commands())
-        .prop_map(|(at, command)| Body::Command(entry(UnixMillis(at), command).to_log()));
+        .prop_map(|(at, command)| EntryBody::Command(entry(UnixMillis(at), command).to_log()));
     let body = prop_oneof![
         20 => command,
-        1 => Just(Body::Blank),
-        1 => any::<u8>().prop_map(|byte| Body::Membership(Bytes::from(vec![byte; 3]))),
+        1 => Just(EntryBody::Blank),
+        1 => any::<u8>().prop_map(|byte| EntryBody::Membership(Bytes::from(vec![byte; 3]))),
     ];
     vec(body, 1..60)
 }

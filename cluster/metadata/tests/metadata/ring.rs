@@ -23,7 +23,7 @@ use ringtail_metadata::{
     },
 };
 use ringtail_proto::{GroupId, NodeId, UnixMillis};
-use ringtail_raft::{Peering, RaftNode, RaftOptions, Staging};
+use ringtail_raft::{PeerTransport, RaftNode, RaftOptions, SnapshotStaging};
 use tokio::{net::TcpListener, task::JoinHandle, time::timeout};
 use tokio_stream::wrappers::TcpListenerStream;
 use tonic::transport::{Channel, Endpoint, Server};
@@ -72,8 +72,8 @@ impl Node {
         let disk = FaultDisk::new();
         let known = Arc::clone(connections);
         let channels: Channels = Arc::new(move |node| known.lock().get(&node).cloned());
-        let staging = Staging::open(Arc::new(disk.clone()), Path::new("/snapshots")).unwrap();
-        let peering = Peering {
+        let staging = SnapshotStaging::open(Arc::new(disk.clone()), Path::new("/snapshots")).unwrap();
+        let peering = PeerTransport {
             channels: Arc::clone(&channels),
             staging: Some(staging),
         };

@@ -3,14 +3,14 @@
 use bytes::Bytes;
 use ringtail_metadata::{Command, JoinTokenId, KeyId, Limits, NodeAddresses, Scope};
 use ringtail_proto::{LogIndex, NodeId, SiteId, UnixMillis};
-use ringtail_raft::{Body, Floor, Machine as _, SnapshotPart};
+use ringtail_raft::{EntryBody, DurableIndex, Machine as _, SnapshotPart};
 
 use crate::support::{Replica, add_site, hash};
 
 /// A ring with something of everything.
 fn sender() -> Replica {
     let mut replica = Replica::initialised(Limits::default());
-    replica.apply(vec![Body::Membership(Bytes::from_static(b"members"))]);
+    replica.apply(vec![EntryBody::Membership(Bytes::from_static(b"members"))]);
     let register = Command::RegisterNode {
         node: NodeId(1),
         addresses: NodeAddresses::default(),
@@ -45,7 +45,7 @@ fn receiver() -> Replica {
     replica
 }
 
-async fn parts(replica: &Replica) -> (Floor, Vec<SnapshotPart>) {
+async fn parts(replica: &Replica) -> (DurableIndex, Vec<SnapshotPart>) {
     let (floor, mut source) = replica.machine.snapshot().await.unwrap();
     let mut parts = Vec::new();
     while let Some(part) = source.next().await.unwrap() {

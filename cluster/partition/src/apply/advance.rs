@@ -4,7 +4,7 @@ use std::sync::atomic::Ordering;
 
 use bytes::Bytes;
 use ringtail_proto::{LogIndex, UnixMillis};
-use ringtail_raft::{Committed, LogPosition};
+use ringtail_raft::{CommittedEntry, LogPosition};
 
 use crate::{error::PartitionError, partition::Partition, rows::group_history::HistoryCommand};
 
@@ -24,7 +24,7 @@ pub(crate) struct Step {
 
 impl Partition {
     /// Refuses entries that do not follow on what was applied: state with a gap would be wrong for good.
-    pub(crate) fn check_next(&self, entries: &[Committed]) -> Result<(), PartitionError> {
+    pub(crate) fn check_next(&self, entries: &[CommittedEntry]) -> Result<(), PartitionError> {
         let mut applied = self.progress.lock().applied.map(|position| position.index);
         for entry in entries {
             let index = entry.position.index;

@@ -10,7 +10,7 @@ use ringtail_checkpoint::{GroupKey, GroupSnapshot, RawRow, StoreError};
 use ringtail_proto::{
     GroupId, LogIndex, SiteGeneration, SiteId, UnixMillis, stored::ArchiveObject,
 };
-use ringtail_raft::{Committed, LogPosition};
+use ringtail_raft::{CommittedEntry, LogPosition};
 use ringtail_runtime::{Clock, boxed, spawn_blocking};
 
 use crate::{
@@ -119,7 +119,7 @@ impl GroupCut {
         &self,
         after: LogIndex,
         bytes_max: u64,
-    ) -> Result<Vec<Committed>, PartitionError> {
+    ) -> Result<Vec<CommittedEntry>, PartitionError> {
         let through = self.through.index;
         if after >= through {
             return Ok(Vec::new());

@@ -4,7 +4,7 @@ use ringtail_proto::{
     GroupId, LogIndex, UnixMillis, Verdict,
     stored::{EventBatch, partition_entry},
 };
-use ringtail_raft::{Body, LogPosition};
+use ringtail_raft::{EntryBody, LogPosition};
 use ringtail_runtime::{boxed, spawn_blocking};
 use tokio::sync::watch;
 
@@ -116,7 +116,7 @@ impl Partition {
         }
         let mut entries = Vec::new();
         for committed in read {
-            let Body::Command(command) = committed.body else {
+            let EntryBody::Command(command) = committed.body else {
                 continue;
             };
             let index = committed.position.index;

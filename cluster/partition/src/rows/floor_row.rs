@@ -3,7 +3,7 @@
 use bytes::{Buf, BufMut, Bytes, BytesMut};
 use ringtail_checkpoint::GroupKey;
 use ringtail_proto::{GroupId, LogIndex, NodeId, UnixMillis};
-use ringtail_raft::{Floor, LogPosition};
+use ringtail_raft::{DurableIndex, LogPosition};
 
 use crate::error::PartitionError;
 
@@ -51,7 +51,7 @@ impl FloorRow {
     }
 }
 
-impl From<FloorRow> for Floor {
+impl From<FloorRow> for DurableIndex {
     fn from(row: FloorRow) -> Self {
         Self {
             position: Some(row.position),

@@ -10,7 +10,7 @@ use ringtail_proto::{
         partition_entry::{self, Body as EntryBody},
     },
 };
-use ringtail_raft::{Body, Committed};
+use ringtail_raft::{EntryBody, CommittedEntry};
 
 use crate::{
     error::PartitionError,
@@ -140,11 +140,11 @@ impl Slice {
 pub(crate) fn slices_of(
     group: GroupId,
     site: SiteId,
-    entries: Vec<Committed>,
+    entries: Vec<CommittedEntry>,
 ) -> Result<Vec<Slice>, PartitionError> {
     let mut slices = Vec::new();
     for committed in entries {
-        let Body::Command(command) = committed.body else {
+        let EntryBody::Command(command) = committed.body else {
             continue;
         };
         if let Some(entry) = Entry::decode(group, committed.position.index, command)? {

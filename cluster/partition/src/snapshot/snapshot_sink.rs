@@ -8,7 +8,7 @@ use std::sync::{
 use async_trait::async_trait;
 use bytes::{Bytes, BytesMut};
 use ringtail_checkpoint::{GroupKey, GroupReplacement, RawRow, VALUE_BYTES_MAX};
-use ringtail_raft::{Floor, MachineError, SNAPSHOT_PART_BYTES_MAX, SnapshotPart, SnapshotSink};
+use ringtail_raft::{DurableIndex, MachineError, SNAPSHOT_PART_BYTES_MAX, SnapshotPart, SnapshotSink};
 use ringtail_runtime::spawn_blocking;
 
 use crate::{
@@ -135,7 +135,7 @@ impl StoreSink {
         Ok(())
     }
 
-    async fn complete(mut self) -> Result<Floor, PartitionError> {
+    async fn complete(mut self) -> Result<DurableIndex, PartitionError> {
         if let Some(row) = self.open.take() {
             let row = self.close(row)?;
             self.write(vec![row]).await?;
@@ -172,7 +172,7 @@ impl SnapshotSink for StoreSink {
         })
     }
 
-    async fn finish(self: Box<Self>) -> Result<Floor, MachineError> {
+    async fn finish(self: Box<Self>) -> Result<DurableIndex, MachineError> {
         let partition = self.partition.clone();
         // Once begun it comes to its end, whether or not somebody waits: the partition must know what the store holds.
         let completed = tokio::spawn(self.complete()).await;

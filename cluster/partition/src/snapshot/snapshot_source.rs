@@ -87,7 +87,7 @@ impl SnapshotSource for StoreSource {
         Ok(Some(SnapshotPart { rows }))
     }
 
-    fn note_held(&mut self, bytes: u64) {
+    fn record_skipped_bytes(&mut self, bytes: u64) {
         if bytes > 0 {
             self.pause = self.node.pace.give_back(self.clock.monotonic_ms(), bytes);
         }

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use ringtail_checkpoint::GroupSnapshot;
-use ringtail_raft::Floor;
+use ringtail_raft::DurableIndex;
 use ringtail_runtime::spawn_blocking;
 
 use crate::{
@@ -14,7 +14,7 @@ use crate::{
 impl Partition {
     /// The rows of one moment, and the floor that is among them. Single sites may be ahead of the floor; whoever applies
     /// the log from there on skips what they hold already.
-    pub(crate) async fn snapshot(self: &Arc<Self>) -> Result<(Floor, StoreSource), PartitionError> {
+    pub(crate) async fn snapshot(self: &Arc<Self>) -> Result<(DurableIndex, StoreSource), PartitionError> {
         let _entrance = self.enter().await?;
         self.check_whole()?;
         self.ensure_floor().await?;

@@ -12,7 +12,7 @@ use ringtail_proto::{
         partition_entry::Body as EntryBody,
     },
 };
-use ringtail_raft::Body;
+use ringtail_raft::EntryBody;
 
 use super::{
     adding_machine::LATE,
@@ -63,7 +63,7 @@ fn the_log_is_kept_until_the_archive_has_it() {
     run(async {
         let world = archived();
         let process = world.start().await;
-        process.apply(world.log.append(Body::Blank)).await;
+        process.apply(world.log.append(EntryBody::Blank)).await;
         process.apply(world.log.append_events(&[add(1, 1)])).await;
         process.apply(world.log.append_events(&[add(2, 2)])).await;
         checkpointed(&world, &process).await;
@@ -93,7 +93,7 @@ fn entries_that_say_nothing_to_sites_need_no_seal() {
         let found = unsealed(&process).await.unwrap();
         let change = world.log.append_change(seal_of(&found));
         process.apply(change).await;
-        process.apply(world.log.append(Body::Blank)).await;
+        process.apply(world.log.append(EntryBody::Blank)).await;
         checkpointed(&world, &process).await;
         assert_eq!(floor(&world), 3, "the seal itself and the blank entry");
         assert_eq!(unsealed(&process).await, None);
@@ -125,7 +125,7 @@ fn a_seal_of_another_leader_s_term_is_void() {
         let found = unsealed(&process).await.unwrap();
         // The term is 1 up to entry 6.
         while process.partition.applied().0.unwrap().index < LogIndex(6) {
-            process.apply(world.log.append(Body::Blank)).await;
+            process.apply(world.log.append(EntryBody::Blank)).await;
         }
         let late = ArchiveChange {
             term: 1,
@@ -135,7 +135,7 @@ fn a_seal_of_another_leader_s_term_is_void() {
             stamp_ms: 0,
             body: Some(EntryBody::Archive(late)),
         };
-        let entry = world.log.append(Body::Command(entry.to_log()));
+        let entry = world.log.append(EntryBody::Command(entry.to_log()));
         assert_eq!(process.apply(entry).await, [Duplicate]);
         let now = world.log.append_change(seal_of(&found));
         assert_eq!(process.apply(now).await, [Accepted]);

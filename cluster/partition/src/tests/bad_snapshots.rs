@@ -2,7 +2,7 @@
 
 use bytes::Bytes;
 use futures::FutureExt as _;
-use ringtail_raft::{Floor, Machine as _, SNAPSHOT_PART_BYTES_MAX, SnapshotPart};
+use ringtail_raft::{DurableIndex, Machine as _, SNAPSHOT_PART_BYTES_MAX, SnapshotPart};
 
 use super::{
     snapshots::{joiner, receive, rows_of, sent},
@@ -43,7 +43,7 @@ fn what_cannot_be_a_snapshot_is_refused_and_harms_nothing() {
                 assert!(error.contains(expect), "{error}");
             }
             assert!(!joined.partition.is_whole());
-            assert_eq!(joined.raft.floor().await.unwrap(), Floor::default());
+            assert_eq!(joined.raft.durable_index().await.unwrap(), DurableIndex::default());
             assert_eq!(rows_of(&*joined.partition.rows()), []);
             assert_eq!(lagging.sum(1).await.sum, 7);
         };

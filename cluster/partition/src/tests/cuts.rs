@@ -11,8 +11,8 @@ use super::{
 };
 use crate::history::cut::{GroupCut, row_of_new_ring};
 
-async fn entries(cut: &GroupCut) -> Vec<ringtail_raft::Committed> {
-    let mut entries: Vec<ringtail_raft::Committed> = Vec::new();
+async fn entries(cut: &GroupCut) -> Vec<ringtail_raft::CommittedEntry> {
+    let mut entries: Vec<ringtail_raft::CommittedEntry> = Vec::new();
     loop {
         let last = entries.last().map(|entry| entry.position.index);
         let read = cut.entries_after(last.unwrap_or(cut.floor.index), 1).await;
@@ -44,7 +44,7 @@ async fn reborn(cut: &GroupCut, world: &World) -> Process {
     }
     rows.finish().unwrap();
     let process = other.start_unapplied().await;
-    let floor = process.raft.floor().await.unwrap();
+    let floor = process.raft.durable_index().await.unwrap();
     assert_eq!(floor.position, Some(cut.floor));
     assert_eq!(floor.membership, Some(membership));
     process
@@ -91,7 +91,7 @@ fn rows_and_log_of_a_cut_are_the_group_at_its_entry() {
         process.apply(world.log.append_events(&[add(1, 16)])).await;
         world.pass(60);
         assert!(process.duties().await.has_raised_floor);
-        let gone: Result<_, MachineError> = process.raft.floor().await;
+        let gone: Result<_, MachineError> = process.raft.durable_index().await;
         assert!(gone.unwrap().position > Some(cut.through));
 
         let reborn = reborn(&cut, &world).await;

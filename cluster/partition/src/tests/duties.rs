@@ -4,7 +4,7 @@ use std::sync::atomic::Ordering;
 
 use bytes::Bytes;
 use ringtail_proto::{LogIndex, SiteGeneration, SiteId, UnixMillis};
-use ringtail_raft::{Body, Machine as _};
+use ringtail_raft::{EntryBody, Machine as _};
 
 use super::{
     adding_machine::{LATE, WANT_CHECKPOINT, pages, rolled_up_pages},
@@ -49,8 +49,8 @@ fn the_floor_carries_stamp_and_membership() {
         let replies = process
             .raft
             .apply(vec![
-                world.log.append(Body::Blank),
-                world.log.append(Body::Membership(members.clone())),
+                world.log.append(EntryBody::Blank),
+                world.log.append(EntryBody::Membership(members.clone())),
             ])
             .await
             .unwrap();
@@ -60,7 +60,7 @@ fn the_floor_carries_stamp_and_membership() {
         process.kill().await;
         world.memory.crash(0);
         let process = world.start().await;
-        let floor = process.raft.floor().await.unwrap();
+        let floor = process.raft.durable_index().await.unwrap();
         assert_eq!(floor.membership, Some(members));
         assert_eq!(floor.position.unwrap().index, LogIndex(3));
         assert_eq!(process.partition.applied().1, UnixMillis(1_002));

@@ -8,7 +8,7 @@ use ringtail_proto::{
     Verdict::{Accepted, Dropped, Duplicate},
     stored::{GenerationBegin, generation_command::Change},
 };
-use ringtail_raft::Body;
+use ringtail_raft::EntryBody;
 
 use super::{
     adding_machine::PANIC,
@@ -212,7 +212,7 @@ fn a_build_ends_although_the_log_behind_it_went_in_a_quiet_time() {
         let mut build = begun(&process).await.unwrap();
         build.take_from_log(LogIndex(1), LogIndex(3)).await.unwrap();
         for _ in 0..3 {
-            process.apply(world.log.append(Body::Blank)).await;
+            process.apply(world.log.append(EntryBody::Blank)).await;
         }
         world.pass(10);
         process.duties().await;

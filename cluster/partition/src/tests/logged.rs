@@ -5,7 +5,7 @@ use ringtail_proto::{
     Verdict::{Accepted, Duplicate, Late},
     stored::ArchiveChange,
 };
-use ringtail_raft::Body;
+use ringtail_raft::EntryBody;
 
 use super::{
     adding_machine::LATE,
@@ -153,10 +153,10 @@ fn who_heard_everything_before_a_quiet_time_misses_nothing_when_the_log_has_gone
         process.apply(world.log.append_events(&[add(1, 1)])).await;
         process.apply(world.log.append_events(&[add(1, 2)])).await;
         for _ in 0..3 {
-            process.apply(world.log.append(Body::Blank)).await;
+            process.apply(world.log.append(EntryBody::Blank)).await;
         }
         checkpointed(&world, &process).await;
-        process.apply(world.log.append(Body::Blank)).await;
+        process.apply(world.log.append(EntryBody::Blank)).await;
         let mut process = process;
         for _ in 0..2 {
             let nothing = Logged::Entries {

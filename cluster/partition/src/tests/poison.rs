@@ -6,7 +6,7 @@ use bytes::Bytes;
 use futures::FutureExt as _;
 use ringtail_checkpoint::StoreError;
 use ringtail_proto::Verdict::{Accepted, Duplicate};
-use ringtail_raft::{Body, Machine as _};
+use ringtail_raft::{EntryBody, Machine as _};
 
 use super::{
     adding_machine::{PANIC, POISONED, REFUSE},
@@ -208,12 +208,12 @@ fn broken_entries_are_skipped_and_newer_ones_stop_the_partition() {
         let world = World::new();
         let process = world.start().await;
         for bytes in [&b""[..], b"\x01\xff\xff\xff", b"\x01"] {
-            let entry = world.log.append(Body::Command(Bytes::from_static(bytes)));
+            let entry = world.log.append(EntryBody::Command(Bytes::from_static(bytes)));
             assert_eq!(process.apply(entry).await, []);
         }
         process.apply(world.log.append_events(&[add(1, 1)])).await;
         assert_eq!(process.sum(1).await.sum, 1);
-        let newer = world.log.append(Body::Command(Bytes::from_static(b"\x63")));
+        let newer = world.log.append(EntryBody::Command(Bytes::from_static(b"\x63")));
         let error = process.raft.apply(vec![newer]).await.unwrap_err();
         assert!(error.to_string().contains("version 99"), "{error}");
         let failure = process.node.failure.wait().await;

@@ -6,7 +6,7 @@ use bytes::Bytes;
 use futures::{FutureExt as _, future::join3};
 use ringtail_checkpoint::{GroupBatch, GroupKey, GroupStore, StoreError};
 use ringtail_proto::{GroupId, HourStart, LogIndex, SiteGeneration, SiteId, SiteRow};
-use ringtail_raft::{Body, Floor, Machine as _, SNAPSHOT_PART_BYTES_MAX, SnapshotPart};
+use ringtail_raft::{EntryBody, DurableIndex, Machine as _, SNAPSHOT_PART_BYTES_MAX, SnapshotPart};
 
 use super::{
     adding_machine::{PANIC, REFUSE, stored_ids},
@@ -18,7 +18,7 @@ use crate::{
 };
 
 /// All parts that a replica sends, and the floor that it names.
-pub(super) async fn sent(from: &Process) -> (Floor, Vec<SnapshotPart>) {
+pub(super) async fn sent(from: &Process) -> (DurableIndex, Vec<SnapshotPart>) {
     let (floor, mut source) = from.raft.snapshot().await.unwrap();
     let mut parts = Vec::new();
     while let Some(part) = source.next().await.unwrap() {
@@ -27,7 +27,7 @@ pub(super) async fn sent(from: &Process) -> (Floor, Vec<SnapshotPart>) {
     (floor, parts)
 }
 
-pub(super) async fn receive(to: &Process, parts: Vec<SnapshotPart>) -> Result<Floor, String> {
+pub(super) async fn receive(to: &Process, parts: Vec<SnapshotPart>) -> Result<DurableIndex, String> {
     let sink = to.raft.receive_snapshot().await;
     let mut sink = sink.map_err(|error| error.to_string())?;
     for part in parts {
@@ -42,7 +42,7 @@ pub(super) async fn transfer(from: &Process, to: &Process) -> u64 {
     let (floor, parts) = sent(from).await;
     let received = receive(to, parts).await.unwrap();
     assert_eq!(received, floor);
-    assert_eq!(to.raft.floor().await.unwrap(), floor);
+    assert_eq!(to.raft.durable_index().await.unwrap(), floor);
     floor.position.unwrap().index.0
 }
 
@@ -140,7 +140,7 @@ fn a_received_snapshot_survives_a_crash_and_an_unfinished_one_leaves_nothing() {
         joined.kill().await;
         other.memory.crash(0);
         let joined = other.start().await;
-        assert_eq!(joined.raft.floor().await.unwrap(), Floor::default());
+        assert_eq!(joined.raft.durable_index().await.unwrap(), DurableIndex::default());
         assert_eq!(rows_of(&*joined.partition.rows()), []);
         assert_eq!(joined.partition.received_bytes(), None);
 
@@ -148,7 +148,7 @@ fn a_received_snapshot_survives_a_crash_and_an_unfinished_one_leaves_nothing() {
         joined.kill().await;
         other.memory.crash(0);
         let joined = other.start().await;
-        assert_eq!(joined.raft.floor().await.unwrap(), floor);
+        assert_eq!(joined.raft.durable_index().await.unwrap(), floor);
         assert_eq!(joined.hash(1).await, process.hash(1).await);
         assert_eq!(joined.sum(2).await.sum, 2);
     });
@@ -297,7 +297,7 @@ fn the_floors_membership_is_never_of_a_later_entry() {
     run(async {
         let world = World::new();
         let process = world.start().await;
-        let membership = |name: &'static str| Body::Membership(Bytes::from_static(name.as_bytes()));
+        let membership = |name: &'static str| EntryBody::Membership(Bytes::from_static(name.as_bytes()));
         let entries = vec![
             world.log.append(membership("first")),
             world.log.append_events(&[add(1, 1)]),

@@ -23,7 +23,7 @@ use ringtail_proto::{
         partition_entry::Body as EntryBody,
     },
 };
-use ringtail_raft::{Body, Committed, LogPosition, Machine as _, MachineError};
+use ringtail_raft::{EntryBody, CommittedEntry, LogPosition, Machine as _, MachineError};
 use ringtail_ring::SlotTable;
 use ringtail_runtime::Clock;
 
@@ -68,7 +68,7 @@ pub(super) fn add(site: u64, id: u64) -> TestEvent {
 /// A log in memory. Below the floor it keeps nothing, so that a floor that claims too much shows.
 #[derive(Default)]
 pub(super) struct TestLog {
-    entries: Mutex<BTreeMap<u64, Committed>>,
+    entries: Mutex<BTreeMap<u64, CommittedEntry>>,
     last: AtomicU64,
     pub(super) floor: AtomicU64,
     pub(super) reads: AtomicU64,
@@ -84,7 +84,7 @@ impl LogSource for TestLog {
         from: LogIndex,
         to: LogIndex,
         bytes_max: u64,
-    ) -> Result<Vec<Committed>, MachineError> {
+    ) -> Result<Vec<CommittedEntry>, MachineError> {
         assert_eq!(group, GROUP);
         self.reads.fetch_add(1, Ordering::Relaxed);
         if take_one(&self.failing_reads) {
@@ -95,7 +95,7 @@ impl LogSource for TestLog {
         for index in from.0..=to.0 {
             let entry = entries.get(&index).cloned();
             let entry = entry.ok_or_else(|| MachineError::new(format!("entry {index} is gone")))?;
-            if let Body::Command(command) = &entry.body {
+            if let EntryBody::Command(command) = &entry.body {
                 bytes += command.len() as u64;
             }
             if bytes > bytes_max && !read.is_empty() {
@@ -132,20 +132,20 @@ fn term_of(index: u64) -> u64 {
 }
 
 impl TestLog {
-    pub(super) fn append(&self, body: Body) -> Committed {
+    pub(super) fn append(&self, body: EntryBody) -> CommittedEntry {
         let index = self.last.fetch_add(1, Ordering::Relaxed) + 1;
         let position = LogPosition {
             term: term_of(index),
             node: NodeId(1),
             index: LogIndex(index),
         };
-        let entry = Committed { position, body };
+        let entry = CommittedEntry { position, body };
         self.entries.lock().insert(index, entry.clone());
         entry
     }
 
     /// One entry; events of one site that stand together become one slice.
-    pub(super) fn append_events(&self, events: &[TestEvent]) -> Committed {
+    pub(super) fn append_events(&self, events: &[TestEvent]) -> CommittedEntry {
         let slices = events.chunk_by(|left, right| left.0 == right.0);
         let sites = slices
             .map(|slice| SiteEvents {
@@ -161,35 +161,35 @@ impl TestLog {
         self.append_entry(EntryBody::Events(batch))
     }
 
-    pub(super) fn append_command(&self, site: u64) -> Committed {
+    pub(super) fn append_command(&self, site: u64) -> CommittedEntry {
         self.append_entry(EntryBody::Site(SiteCommand { site, change: None }))
     }
 
     /// A change of the archive by whoever leads when the entry is appended.
-    pub(super) fn append_change(&self, change: ArchiveChange) -> Committed {
+    pub(super) fn append_change(&self, change: ArchiveChange) -> CommittedEntry {
         let term = term_of(self.last.load(Ordering::Relaxed) + 1);
         self.append_entry(EntryBody::Archive(ArchiveChange { term, ..change }))
     }
 
-    pub(super) fn append_generation(&self, site: u64, change: GenerationChange) -> Committed {
+    pub(super) fn append_generation(&self, site: u64, change: GenerationChange) -> CommittedEntry {
         let change = Some(change);
         self.append_entry(EntryBody::Generation(GenerationCommand { site, change }))
     }
 
     /// The mirror has what entries up to this one changed.
-    pub(super) fn append_mirrored(&self, index: u64) -> Committed {
+    pub(super) fn append_mirrored(&self, index: u64) -> CommittedEntry {
         self.append_entry(EntryBody::Mirrored(Mirrored {
             index,
             is_plain: true,
         }))
     }
 
-    fn append_entry(&self, body: EntryBody) -> Committed {
+    fn append_entry(&self, body: EntryBody) -> CommittedEntry {
         let entry = PartitionEntry {
             stamp_ms: 1_000 + self.last.load(Ordering::Relaxed) as i64,
             body: Some(body),
         };
-        self.append(Body::Command(entry.to_log()))
+        self.append(EntryBody::Command(entry.to_log()))
     }
 
     /// Takes over what the other log keeps.
@@ -200,7 +200,7 @@ impl TestLog {
             .store(other.last.load(Ordering::Relaxed), Ordering::Relaxed);
     }
 
-    pub(super) fn after(&self, index: u64) -> Vec<Committed> {
+    pub(super) fn after(&self, index: u64) -> Vec<CommittedEntry> {
         let entries = self.entries.lock();
         entries
             .range(index + 1..)
@@ -284,7 +284,7 @@ impl World {
         store: Arc<dyn CheckpointStore>,
     ) -> Result<Process, PartitionError> {
         let process = self.open(store).await?;
-        let floor = process.raft.floor().await.unwrap().position;
+        let floor = process.raft.durable_index().await.unwrap().position;
         let floor = floor.map_or(0, |position| position.index.0);
         for run in self.log.after(floor).chunks(5) {
             process.raft.apply(run.to_vec()).await.unwrap();
@@ -322,7 +322,7 @@ impl World {
             partition,
             node,
         };
-        let floor = process.raft.floor().await.unwrap().position;
+        let floor = process.raft.durable_index().await.unwrap().position;
         let floor = floor.map_or(0, |position| position.index.0);
         assert!(
             floor >= self.log.floor.load(Ordering::Relaxed),
@@ -343,7 +343,7 @@ pub(super) struct Process {
 
 impl Process {
     /// Applies one entry; the verdicts of its events.
-    pub(super) async fn apply(&self, entry: Committed) -> Vec<Verdict> {
+    pub(super) async fn apply(&self, entry: CommittedEntry) -> Vec<Verdict> {
         let replies = self.raft.apply(vec![entry]).await.unwrap();
         verdicts(&replies[0])
     }

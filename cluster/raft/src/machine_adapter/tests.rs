@@ -1,4 +1,4 @@
-//! What the machine is given at once, and what is made good at a start.
+//! Tests of apply batch sizes and of snapshot recovery at startup.
 #![allow(clippy::unwrap_used, clippy::indexing_slicing)]
 
 use std::path::Path;
@@ -10,53 +10,54 @@ use ringtail_log::{FaultDisk, LogOptions, SegmentLog};
 use ringtail_proto::{ErrorKind, GroupId, LogIndex};
 
 use super::*;
-use crate::machine::{Floor, LogPosition, MachineError};
+use crate::machine::{DurableIndex, LogPosition, MachineError};
 use crate::snapshot::{SnapshotPart, SnapshotSink, SnapshotSource};
 use crate::types::{Command, LeaderId};
 
 const GROUP: GroupId = GroupId(1);
 
-/// Remembers how many entries came at once, and the floor that a snapshot gave it; refuses so many snapshots before that.
+/// A state machine whose fields are the batch sizes it saw, the durable index set by a snapshot, and the number of
+/// snapshots left to reject.
 #[derive(Default)]
-struct Batches(Mutex<Vec<usize>>, Arc<Mutex<Floor>>, Mutex<usize>);
+struct RecordingMachine(Mutex<Vec<usize>>, Arc<Mutex<DurableIndex>>, Mutex<usize>);
 
 #[async_trait]
-impl Machine for Batches {
-    async fn floor(&self) -> Result<Floor, MachineError> {
+impl Machine for RecordingMachine {
+    async fn durable_index(&self) -> Result<DurableIndex, MachineError> {
         Ok(self.1.lock().clone())
     }
 
-    async fn apply(&self, entries: Vec<Committed>) -> Result<Vec<Bytes>, MachineError> {
+    async fn apply(&self, entries: Vec<CommittedEntry>) -> Result<Vec<Bytes>, MachineError> {
         self.0.lock().push(entries.len());
         Ok(vec![Bytes::new(); entries.len()])
     }
 
-    async fn snapshot(&self) -> Result<(Floor, Box<dyn SnapshotSource>), MachineError> {
-        Err(MachineError::new("it has nothing durable"))
+    async fn snapshot(&self) -> Result<(DurableIndex, Box<dyn SnapshotSource>), MachineError> {
+        Err(MachineError::new("the test machine has no durable state"))
     }
 
     async fn receive_snapshot(&self) -> Result<Box<dyn SnapshotSink>, MachineError> {
-        let mut refusals = self.2.lock();
-        if *refusals > 0 {
-            *refusals -= 1;
-            return Err(MachineError::of_kind(ErrorKind::StorageFull, "no room"));
+        let mut rejections = self.2.lock();
+        if *rejections > 0 {
+            *rejections -= 1;
+            return Err(MachineError::with_kind(ErrorKind::StorageFull, "no free space"));
         }
-        Ok(Box::new(FloorSink(self.1.clone())))
+        Ok(Box::new(DurableIndexSink(self.1.clone())))
     }
 }
 
-/// Of rows it takes the last one's key as the index that they are at.
-struct FloorSink(Arc<Mutex<Floor>>);
+/// A sink that uses the key of the last row as the durable index.
+struct DurableIndexSink(Arc<Mutex<DurableIndex>>);
 
 #[async_trait]
-impl SnapshotSink for FloorSink {
+impl SnapshotSink for DurableIndexSink {
     async fn put(&mut self, part: SnapshotPart) -> Result<(), MachineError> {
         let (key, _) = part.rows.last().unwrap();
         self.0.lock().position = Some(position(u64::from(key[0])));
         Ok(())
     }
 
-    async fn finish(self: Box<Self>) -> Result<Floor, MachineError> {
+    async fn finish(self: Box<Self>) -> Result<DurableIndex, MachineError> {
         Ok(self.0.lock().clone())
     }
 }
@@ -80,16 +81,16 @@ fn log_on(disk: &FaultDisk) -> Arc<SegmentLog> {
         .0
 }
 
-fn staging_on(disk: &FaultDisk) -> Staging {
-    Staging::open(Arc::new(disk.clone()), Path::new("/snapshots")).unwrap()
+fn staging_on(disk: &FaultDisk) -> SnapshotStaging {
+    SnapshotStaging::open(Arc::new(disk.clone()), Path::new("/snapshots")).unwrap()
 }
 
-async fn batches_of(sizes: Vec<usize>) -> Vec<usize> {
-    let machine = Arc::new(Batches::default());
+async fn batch_sizes(sizes: Vec<usize>) -> Vec<usize> {
+    let machine = Arc::new(RecordingMachine::default());
     let log = log_on(&FaultDisk::new());
     let mut adapter = MachineAdapter::open(log.group(GROUP), machine.clone(), None)
         .await
-        .expect("it has no floor");
+        .expect("the machine has no durable state to recover");
     let entries = (1..).zip(sizes).map(|(index, size)| {
         let entry = Entry {
             log_id: log_id(index),
@@ -98,20 +99,20 @@ async fn batches_of(sizes: Vec<usize>) -> Vec<usize> {
         Ok((entry, None))
     });
     let applied = adapter.apply(futures::stream::iter(entries)).await;
-    applied.expect("the machine takes everything");
+    applied.expect("the machine accepts all entries");
     let batches = machine.0.lock();
     batches.clone()
 }
 
 #[tokio::test]
-async fn a_batch_ends_after_so_many_entries_or_so_many_bytes() {
-    assert_eq!(batches_of(vec![1; 600]).await, [256, 256, 88]);
+async fn batches_are_limited_by_entry_count_and_bytes() {
+    assert_eq!(batch_sizes(vec![1; 600]).await, [256, 256, 88]);
     let large = APPLY_BYTES_MAX / 4;
-    assert_eq!(batches_of(vec![large; 10]).await, [4, 4, 2]);
-    assert_eq!(batches_of(vec![1, APPLY_BYTES_MAX, 1]).await, [2, 1]);
+    assert_eq!(batch_sizes(vec![large; 10]).await, [4, 4, 2]);
+    assert_eq!(batch_sizes(vec![1, APPLY_BYTES_MAX, 1]).await, [2, 1]);
 }
 
-/// A disk on which a snapshot at index 7 had arrived whole when the power went.
+/// Returns a disk that had fully received a snapshot at index 7 before a power loss.
 async fn disk_with_snapshot() -> FaultDisk {
     let disk = FaultDisk::new();
     let meta = SnapshotMeta {
@@ -127,18 +128,18 @@ async fn disk_with_snapshot() -> FaultDisk {
 }
 
 #[tokio::test]
-async fn a_log_that_lost_its_note_of_a_snapshot_gets_it_again() {
-    // The rows were replaced before the end in one case, and not in the other.
-    for floor in [None, Some(position(7))] {
+async fn snapshot_missing_from_the_log_is_recorded_at_startup() {
+    // In one case the rows were replaced before the crash; in the other they were not.
+    for durable_index in [None, Some(position(7))] {
         let disk = disk_with_snapshot().await;
-        let machine = Arc::new(Batches::default());
-        machine.1.lock().position = floor;
+        let machine = Arc::new(RecordingMachine::default());
+        machine.1.lock().position = durable_index;
         let log = log_on(&disk);
         let adapter =
             MachineAdapter::open(log.group(GROUP), machine.clone(), Some(staging_on(&disk)));
         adapter.await.unwrap();
         assert_eq!(machine.1.lock().position, Some(position(7)));
-        // Durable by now, as the file is gone.
+        // The purge must be durable by now, because the file is gone.
         let disk = disk.lose_power_and_everything_unsynced();
         assert!(staging_on(&disk).leftover(GROUP).await.unwrap().is_none());
         let purged = log_on(&disk).group(GROUP).purged().unwrap();
@@ -147,9 +148,9 @@ async fn a_log_that_lost_its_note_of_a_snapshot_gets_it_again() {
 }
 
 #[tokio::test]
-async fn a_snapshot_waits_for_room() {
+async fn snapshot_installation_waits_for_free_space() {
     let disk = disk_with_snapshot().await;
-    let machine = Arc::new(Batches::default());
+    let machine = Arc::new(RecordingMachine::default());
     *machine.2.lock() = 2;
     let log = log_on(&disk);
     let opened = MachineAdapter::open(log.group(GROUP), machine.clone(), Some(staging_on(&disk)));
@@ -159,11 +160,11 @@ async fn a_snapshot_waits_for_room() {
 }
 
 #[tokio::test]
-async fn a_snapshot_stays_until_the_log_has_taken_note_of_it() {
+async fn snapshot_file_is_kept_until_the_log_records_it() {
     let disk = disk_with_snapshot().await;
     let log = log_on(&disk);
     disk.fail_syncs();
-    let machine = Arc::new(Batches::default());
+    let machine = Arc::new(RecordingMachine::default());
     let failed = MachineAdapter::open(log.group(GROUP), machine, Some(staging_on(&disk))).await;
     assert!(failed.is_err());
     let disk = disk.lose_power_and_everything_unsynced();
@@ -173,7 +174,7 @@ async fn a_snapshot_stays_until_the_log_has_taken_note_of_it() {
 #[tokio::test]
 async fn an_older_snapshot_changes_nothing() {
     let disk = disk_with_snapshot().await;
-    let machine = Arc::new(Batches::default());
+    let machine = Arc::new(RecordingMachine::default());
     machine.1.lock().position = Some(position(9));
     let log = log_on(&disk);
     let opened = MachineAdapter::open(log.group(GROUP), machine.clone(), Some(staging_on(&disk)));

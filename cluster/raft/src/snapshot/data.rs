@@ -1,4 +1,4 @@
-//! What openraft hands around as a snapshot: never the rows themselves.
+//! The snapshot handle that openraft passes around in place of the rows.
 
 use std::fmt;
 use std::sync::Arc;
@@ -6,20 +6,20 @@ use std::sync::Arc;
 use super::StagedFile;
 use crate::machine::Machine;
 
-/// A snapshot's rows: still in the machine that has them, or received into a file.
+/// The location of a snapshot's rows: the local state machine or a received file.
 #[derive(Clone)]
 pub(crate) enum SnapshotData {
-    /// The sender's side: read from the machine when it is sent.
-    Here(Arc<dyn Machine>),
-    /// The receiver's side: complete and checked.
+    /// On the sender: the rows are read from the state machine when the snapshot is sent.
+    Local(Arc<dyn Machine>),
+    /// On the receiver: a complete and verified file.
     Received(Arc<StagedFile>),
 }
 
 impl fmt::Debug for SnapshotData {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         formatter.write_str(match self {
-            Self::Here(_) => "rows of this machine",
-            Self::Received(_) => "rows received",
+            Self::Local(_) => "local rows",
+            Self::Received(_) => "received rows",
         })
     }
 }

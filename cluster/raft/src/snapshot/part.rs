@@ -1,37 +1,37 @@
-//! The pieces in which a machine hands its state out and takes it in.
+//! The parts in which a state machine exports and imports its rows.
 
 use async_trait::async_trait;
 use bytes::Bytes;
 
-use crate::machine::{Floor, MachineError};
+use crate::machine::{DurableIndex, MachineError};
 
-/// Most bytes of keys and values in one part; a single larger row stands alone.
+/// The maximum bytes of keys and values in one part. A larger row forms a part of its own.
 pub const SNAPSHOT_PART_BYTES_MAX: usize = 1 << 20;
 
-/// Some of a machine's durable rows, by ascending key.
+/// A chunk of a state machine's durable rows, in ascending key order.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct SnapshotPart {
     /// Keys and values.
     pub rows: Vec<(Bytes, Bytes)>,
 }
 
-/// A consistent view of a machine's durable rows.
+/// A consistent view of a state machine's durable rows.
 #[async_trait]
 pub trait SnapshotSource: Send {
-    /// The next rows; `None` after the last. May wait, to spare the disk and the network for others.
+    /// Returns the next rows, or `None` after the last. May wait in order to throttle disk and network use.
     async fn next(&mut self) -> Result<Option<SnapshotPart>, MachineError>;
 
-    /// So many bytes of what was given last were not sent: the receiver has them.
-    fn note_held(&mut self, _bytes: u64) {}
+    /// Reports that this many bytes of the last part were not sent because the receiver already has them.
+    fn record_skipped_bytes(&mut self, _bytes: u64) {}
 }
 
-/// Takes the place of a machine's rows, once it is complete.
+/// A destination for snapshot rows, which replace the state machine's rows once the snapshot is complete.
 #[async_trait]
 pub trait SnapshotSink: Send {
-    /// Takes rows, by ascending key over all parts.
+    /// Adds rows. Keys are ascending across all parts.
     async fn put(&mut self, part: SnapshotPart) -> Result<(), MachineError>;
 
-    /// Everything is there: the rows are durable and the machine goes on from them. Dropped before, the machine goes on
-    /// from what it held.
-    async fn finish(self: Box<Self>) -> Result<Floor, MachineError>;
+    /// Makes the rows durable and switches the state machine to them. If the sink is dropped before this call, the
+    /// state machine keeps its previous state.
+    async fn finish(self: Box<Self>) -> Result<DurableIndex, MachineError>;
 }

@@ -12,62 +12,63 @@ use tonic::Status;
 
 use super::send::hash_rows;
 use super::staged_file::PartHash;
-use super::staging::Arriving;
-use super::{SNAPSHOT_PART_BYTES_MAX, SnapshotPart, StagedFile, Staging};
+use super::staging::IncomingSnapshot;
+use super::{SNAPSHOT_PART_BYTES_MAX, SnapshotPart, StagedFile, SnapshotStaging};
 
-/// A sender that says nothing for so long is gone, or cannot read its rows. Longer than any pause that spares the disk.
+/// The maximum wait for the next chunk. After that, the sender is gone or cannot read its rows. This is longer than any
+/// throttling pause.
 const CHUNK_WAIT_MAX: Duration = Duration::from_secs(60);
 
-/// Takes the rows of a snapshot whose head was read, until they are whole in a file.
+/// Receives the rows that follow a snapshot's header and returns the complete file.
 pub(crate) async fn receive_snapshot(
-    staging: &Staging,
+    staging: &SnapshotStaging,
     head: &peer::SnapshotHead,
     mut chunks: impl Stream<Item = Result<peer::SnapshotChunk, Status>> + Unpin,
 ) -> Result<Arc<StagedFile>, Status> {
     let group = ringtail_proto::GroupId(head.group);
-    let begun = staging.begin(group, head.meta.to_vec()).await;
-    let mut arriving: Arriving = begun.map_err(internal)?;
+    let started = staging.begin(group, head.meta.to_vec()).await;
+    let mut incoming: IncomingSnapshot = started.map_err(io_error_status)?;
     let (mut rows, mut hasher) = (0, blake3::Hasher::new());
     let mut last_key = None;
     loop {
         let message = timeout(CHUNK_WAIT_MAX, chunks.try_next()).await;
-        let chunk = message.map_err(|_| Status::deadline_exceeded("no rows for too long"))??;
+        let chunk = message.map_err(|_| Status::deadline_exceeded("timed out waiting for snapshot rows"))??;
         let part = match chunk.and_then(|chunk| chunk.part) {
-            Some(Part::Rows(part)) => paired(part)?,
+            Some(Part::Rows(part)) => pair_rows(part)?,
             Some(Part::Held(hashes)) => {
-                let (back, part) = arriving.held(hashes_of(&hashes)?).await.map_err(internal)?;
-                arriving = back;
-                part.ok_or_else(|| Status::failed_precondition("that part is not held here"))?
+                let (returned, part) = incoming.load_held_parts(parse_hashes(&hashes)?).await.map_err(io_error_status)?;
+                incoming = returned;
+                part.ok_or_else(|| Status::failed_precondition("the referenced part is not held by this node"))?
             }
             Some(Part::End(end)) => {
                 if end.rows != rows || end.hash != hasher.finalize().as_bytes()[..] {
                     return Err(Status::data_loss(
-                        "the rows that arrived are not those sent",
+                        "the received rows do not match the sender's count or hash",
                     ));
                 }
-                return arriving.finish().await.map_err(internal);
+                return incoming.finish().await.map_err(io_error_status);
             }
-            Some(Part::Head(_)) => return Err(Status::invalid_argument("a second head")),
+            Some(Part::Head(_)) => return Err(Status::invalid_argument("the snapshot has a second header")),
             None => return Err(Status::data_loss("the snapshot ended early")),
         };
         check_order(&part, &mut last_key)?;
         hash_rows(&mut hasher, &part);
         rows += part.rows.len() as u64;
-        arriving = arriving.put(part).await.map_err(internal)?;
+        incoming = incoming.put(part).await.map_err(io_error_status)?;
     }
 }
 
-fn hashes_of(bytes: &[u8]) -> Result<Vec<PartHash>, Status> {
+fn parse_hashes(bytes: &[u8]) -> Result<Vec<PartHash>, Status> {
     match bytes.as_chunks() {
         (hashes, []) if !hashes.is_empty() => Ok(hashes.to_vec()),
-        _ => Err(Status::invalid_argument("the hash of a part has 16 bytes")),
+        _ => Err(Status::invalid_argument("a part hash must be 16 bytes long")),
     }
 }
 
-/// Rows have to come in pairs, in parts of a bounded size.
-fn paired(part: peer::SnapshotRows) -> Result<SnapshotPart, Status> {
+/// Pairs keys with values. Fails if their counts differ or the part is too large.
+fn pair_rows(part: peer::SnapshotRows) -> Result<SnapshotPart, Status> {
     if part.keys.len() != part.values.len() {
-        return Err(Status::invalid_argument("keys and values do not pair"));
+        return Err(Status::invalid_argument("the numbers of keys and values differ"));
     }
     let bytes = part.keys.iter().chain(&part.values).map(Bytes::len);
     if part.keys.len() > 1 && bytes.sum::<usize>() > 2 * SNAPSHOT_PART_BYTES_MAX {
@@ -77,7 +78,7 @@ fn paired(part: peer::SnapshotRows) -> Result<SnapshotPart, Status> {
     Ok(SnapshotPart { rows })
 }
 
-/// Rows have to come by ascending key, over all parts.
+/// Fails unless the keys are ascending across all parts.
 fn check_order(part: &SnapshotPart, last_key: &mut Option<Bytes>) -> Result<(), Status> {
     for (key, _) in &part.rows {
         if last_key.as_ref().is_some_and(|last| last >= key) {
@@ -88,7 +89,7 @@ fn check_order(part: &SnapshotPart, last_key: &mut Option<Bytes>) -> Result<(), 
     Ok(())
 }
 
-fn internal(error: io::Error) -> Status {
+fn io_error_status(error: io::Error) -> Status {
     match error.kind() {
         io::ErrorKind::ResourceBusy => Status::aborted(error.to_string()),
         io::ErrorKind::StorageFull => Status::resource_exhausted(error.to_string()),

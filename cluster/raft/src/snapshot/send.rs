@@ -12,8 +12,8 @@ use tokio_stream::wrappers::ReceiverStream;
 use tonic::Status;
 use tonic::transport::Channel;
 
-use super::cutter::PartCutter;
-use super::elsewhere::row_hash;
+use super::splitter::PartSplitter;
+use super::prefetch::row_hash;
 use super::staged_file::{PartHash, part_bytes, part_hash};
 use super::{SnapshotData, SnapshotPart, SnapshotSource};
 use crate::convert;
@@ -22,83 +22,85 @@ use crate::machine::{Machine, MachineError};
 use crate::transport::{from_vote, to_vote};
 use crate::types::{Snapshot, SnapshotMeta, Vote};
 
-/// Parts read ahead of the network.
+/// The maximum number of parts that are read ahead of the network.
 const PARTS_AHEAD_MAX: usize = 2;
 
-/// How long the receiver may read what it holds; sending all of it again takes longer.
+/// The time that the receiver has to list the parts it holds. Resending all of them would take longer.
 const HELD_PARTS_WAIT_MAX: Duration = Duration::from_secs(30);
 
-/// How long it may read rows elsewhere. It gives that up by itself much earlier when it is not worth it.
-const GATHERING_MAX: Duration = Duration::from_secs(3_600);
+/// The maximum wait for the receiver's prefetch. The receiver stops much earlier if its source is too slow.
+const PREFETCH_WAIT_MAX: Duration = Duration::from_secs(3_600);
 
-/// Sends a snapshot of this node's machine; returns the receiver's vote once it is installed there.
+/// Sends a snapshot of this node's state machine, and returns the receiver's vote once the snapshot is installed.
 pub(crate) async fn send_snapshot(
     mut client: RaftClient<Channel>,
     group: GroupId,
     vote: Vote,
     snapshot: Snapshot,
 ) -> Result<Vote, RaftError> {
-    let failed = |source| RaftError::Machine { group, source };
-    let SnapshotData::Here(machine) = snapshot.snapshot else {
-        return Err(failed(MachineError::new(
-            "a received snapshot is not sent on",
+    let machine_error = |source| RaftError::Machine { group, source };
+    let SnapshotData::Local(machine) = snapshot.snapshot else {
+        return Err(machine_error(MachineError::new(
+            "a received snapshot cannot be forwarded",
         )));
     };
-    // Asked first: the rows should be those of now when they are sent.
+    // Request the hashes first, so that the rows are current when they are sent.
     let held = held_parts(&mut client, group).await;
     let (meta, source) = open_source(&*machine, snapshot.meta)
         .await
-        .map_err(failed)?;
+        .map_err(machine_error)?;
     let head = peer::SnapshotHead {
         group: group.0,
         vote: Some(from_vote(&vote)),
         meta: convert::snapshot_meta_bytes(&meta)?,
     };
     let (chunks, outgoing) = mpsc::channel(PARTS_AHEAD_MAX);
-    let reading = tokio::spawn(stream_rows(head, source, held, chunks));
+    let reader_task = tokio::spawn(stream_rows(head, source, held, chunks));
     let sent = client.install_snapshot(ReceiverStream::new(outgoing)).await;
-    // Why the rows could not be read says more than that the stream ended early.
-    if let Ok(Err(error)) = reading.await {
-        return Err(failed(error));
+    // A read error is more informative than the resulting early end of the stream.
+    if let Ok(Err(error)) = reader_task.await {
+        return Err(machine_error(error));
     }
-    let reply = sent.map_err(|status| failed(MachineError::new(status)))?;
+    let reply = sent.map_err(|status| machine_error(MachineError::new(status)))?;
     to_vote(reply.into_inner().vote)
 }
 
-/// What the receiver holds of a transfer that broke, or could read elsewhere. Without an answer everything is sent.
+/// Returns the hashes of the parts that the receiver has from an interrupted transfer or a prefetch. Returns an empty
+/// set if the request fails, so that all rows are sent.
 async fn held_parts(client: &mut RaftClient<Channel>, group: GroupId) -> HashSet<PartHash> {
-    let begun = Instant::now();
+    let started = Instant::now();
     loop {
-        let asked = client.held_parts(peer::HeldPartsRequest { group: group.0 });
-        let answer = timeout(HELD_PARTS_WAIT_MAX, asked).await;
-        match answer.unwrap_or_else(|_| Err(Status::deadline_exceeded("it takes too long"))) {
+        let request = client.held_parts(peer::HeldPartsRequest { group: group.0 });
+        let response = timeout(HELD_PARTS_WAIT_MAX, request).await;
+        match response.unwrap_or_else(|_| Err(Status::deadline_exceeded("the request timed out"))) {
             Ok(reply) => {
                 let reply = reply.into_inner();
-                if reply.is_gathering && begun.elapsed() < GATHERING_MAX {
+                if reply.is_gathering && started.elapsed() < PREFETCH_WAIT_MAX {
                     continue;
                 }
                 return reply.hashes.as_chunks().0.iter().copied().collect();
             }
             Err(status) => {
-                tracing::debug!(%group, %status, "it is not known what is held");
+                tracing::debug!(%group, %status, "cannot list the receiver's snapshot parts; sending all rows");
                 return HashSet::new();
             }
         }
     }
 }
 
-/// The rows of now, and what they are: the machine may be durable further than when openraft asked.
+/// Opens the current rows and returns them with their metadata. The durable index may have advanced since openraft
+/// requested the snapshot.
 async fn open_source(
     machine: &dyn Machine,
-    asked: SnapshotMeta,
+    request: SnapshotMeta,
 ) -> Result<(SnapshotMeta, Box<dyn SnapshotSource>), MachineError> {
-    let (floor, source) = machine.snapshot().await?;
-    let position = floor
+    let (durable_index, source) = machine.snapshot().await?;
+    let position = durable_index
         .position
-        .ok_or_else(|| MachineError::new("nothing is durable yet"))?;
-    let membership = match &floor.membership {
+        .ok_or_else(|| MachineError::new("the state machine has no durable state yet"))?;
+    let membership = match &durable_index.membership {
         Some(bytes) => convert::membership(bytes).map_err(MachineError::new)?,
-        None => asked.last_membership,
+        None => request.last_membership,
     };
     let meta = SnapshotMeta {
         last_log_id: Some(convert::position_log_id(position)),
@@ -107,59 +109,59 @@ async fn open_source(
     Ok((meta, source))
 }
 
-/// Ends early, without an error of its own, when the receiver takes no more.
+/// Streams the snapshot's chunks. Returns early without an error if the receiver closes the stream.
 pub(super) async fn stream_rows(
     head: peer::SnapshotHead,
     mut source: Box<dyn SnapshotSource>,
     held: HashSet<PartHash>,
     chunks: mpsc::Sender<peer::SnapshotChunk>,
 ) -> Result<(), MachineError> {
-    let mut outgoing = Outgoing {
+    let mut outgoing = SnapshotSender {
         chunks,
         held,
-        held_bytes: 0,
+        skipped_bytes: 0,
         rows: 0,
         hasher: blake3::Hasher::new(),
     };
-    let mut cutter = PartCutter::default();
-    let mut is_taken = outgoing.send(Part::Head(head)).await;
-    while is_taken && let Some(part) = source.next().await? {
+    let mut splitter = PartSplitter::default();
+    let mut is_open = outgoing.send(Part::Head(head)).await;
+    while is_open && let Some(part) = source.next().await? {
         for (key, value) in part.rows {
-            for part in cutter.push(key, value) {
-                is_taken = is_taken && outgoing.send_part(part).await?;
+            for part in splitter.push(key, value) {
+                is_open = is_open && outgoing.send_part(part).await?;
             }
         }
-        source.note_held(std::mem::take(&mut outgoing.held_bytes));
+        source.record_skipped_bytes(std::mem::take(&mut outgoing.skipped_bytes));
     }
-    if let Some(part) = cutter.rest() {
-        is_taken = is_taken && outgoing.send_part(part).await?;
+    if let Some(part) = splitter.flush() {
+        is_open = is_open && outgoing.send_part(part).await?;
     }
-    if is_taken {
+    if is_open {
         outgoing.send_end().await;
     }
     Ok(())
 }
 
-/// Hashes of what is not sent, one after the other, and its bytes.
+/// The concatenated hashes of skipped rows or parts, and their total size.
 #[derive(Default)]
-struct Known {
+struct SkippedRows {
     hashes: Vec<u8>,
     bytes: u64,
 }
 
-/// A snapshot on its way out.
-struct Outgoing {
+/// The state of an outgoing snapshot.
+struct SnapshotSender {
     chunks: mpsc::Sender<peer::SnapshotChunk>,
-    /// What need not be sent.
+    /// The hashes of the parts and rows that the receiver already has.
     held: HashSet<PartHash>,
-    /// Bytes that were not sent since the source was told.
-    held_bytes: u64,
+    /// The bytes skipped since the last report to the source.
+    skipped_bytes: u64,
     rows: u64,
     hasher: blake3::Hasher,
 }
 
-impl Outgoing {
-    /// False when the receiver takes no more.
+impl SnapshotSender {
+    /// Sends one chunk. Returns false if the receiver has closed the stream.
     async fn send(&self, part: Part) -> bool {
         let chunk = peer::SnapshotChunk { part: Some(part) };
         self.chunks.send(chunk).await.is_ok()
@@ -171,46 +173,46 @@ impl Outgoing {
         let hash = part_hash(&part_bytes(&part).map_err(MachineError::new)?);
         if self.held.contains(&hash) {
             metrics::counter!("ringtail_replicate_snapshot_parts_held_total").increment(1);
-            let known = Known {
+            let skipped = SkippedRows {
                 hashes: hash.to_vec(),
-                bytes: bytes_of(&part),
+                bytes: payload_bytes(&part),
             };
-            return Ok(self.send_known(known).await);
+            return Ok(self.send_skipped(skipped).await);
         }
         metrics::counter!("ringtail_replicate_snapshot_parts_sent_total").increment(1);
         if self.held.is_empty() {
             return Ok(self.send_rows(part).await);
         }
-        // Rows that the receiver has one by one, and others, in the order of their keys.
-        let (mut known, mut others) = (Known::default(), SnapshotPart::default());
+        // Alternate between runs of rows that the receiver has and runs that it lacks, preserving key order.
+        let (mut skipped, mut missing) = (SkippedRows::default(), SnapshotPart::default());
         for (key, value) in part.rows {
             let hash = row_hash(&key, &value).map_err(MachineError::new)?;
             let held = hash.filter(|hash| self.held.contains(hash));
-            let is_taken = match held {
+            let is_open = match held {
                 Some(hash) => {
-                    known.hashes.extend_from_slice(&hash);
-                    known.bytes += (key.len() + value.len()) as u64;
-                    self.send_rows(std::mem::take(&mut others)).await
+                    skipped.hashes.extend_from_slice(&hash);
+                    skipped.bytes += (key.len() + value.len()) as u64;
+                    self.send_rows(std::mem::take(&mut missing)).await
                 }
                 None => {
-                    others.rows.push((key, value));
-                    self.send_known(std::mem::take(&mut known)).await
+                    missing.rows.push((key, value));
+                    self.send_skipped(std::mem::take(&mut skipped)).await
                 }
             };
-            if !is_taken {
+            if !is_open {
                 return Ok(false);
             }
         }
-        Ok(self.send_known(known).await && self.send_rows(others).await)
+        Ok(self.send_skipped(skipped).await && self.send_rows(missing).await)
     }
 
-    async fn send_known(&mut self, known: Known) -> bool {
-        if known.hashes.is_empty() {
+    async fn send_skipped(&mut self, skipped: SkippedRows) -> bool {
+        if skipped.hashes.is_empty() {
             return true;
         }
-        metrics::counter!("ringtail_replicate_snapshot_held_bytes_total").increment(known.bytes);
-        self.held_bytes += known.bytes;
-        self.send(Part::Held(known.hashes.into())).await
+        metrics::counter!("ringtail_replicate_snapshot_held_bytes_total").increment(skipped.bytes);
+        self.skipped_bytes += skipped.bytes;
+        self.send(Part::Held(skipped.hashes.into())).await
     }
 
     async fn send_rows(&self, part: SnapshotPart) -> bool {
@@ -218,13 +220,13 @@ impl Outgoing {
             return true;
         }
         metrics::counter!("ringtail_replicate_snapshot_sent_bytes_total")
-            .increment(bytes_of(&part));
+            .increment(payload_bytes(&part));
         let (keys, values) = part.rows.into_iter().unzip();
         self.send(Part::Rows(peer::SnapshotRows { keys, values }))
             .await
     }
 
-    /// The receiver's answer says whether it arrived.
+    /// Sends the final chunk. The receiver's response reports whether it arrived.
     async fn send_end(&self) {
         let end = peer::SnapshotEnd {
             rows: self.rows,
@@ -234,12 +236,12 @@ impl Outgoing {
     }
 }
 
-fn bytes_of(part: &SnapshotPart) -> u64 {
+fn payload_bytes(part: &SnapshotPart) -> u64 {
     let bytes = part.rows.iter().map(|(key, value)| key.len() + value.len());
     bytes.sum::<usize>() as u64
 }
 
-/// Lengths are hashed too, so that bytes cannot move between rows.
+/// Hashes the rows, including their lengths, so that moving bytes between rows changes the hash.
 pub(super) fn hash_rows(hasher: &mut blake3::Hasher, part: &SnapshotPart) {
     for field in part.rows.iter().flat_map(|(key, value)| [key, value]) {
         hasher.update(&(field.len() as u64).to_le_bytes());

@@ -1,14 +1,14 @@
-//! A received snapshot in a file.
+//! The file format of a received snapshot.
 //!
 //! | bytes | content |
 //! |---|---|
-//! | 8 | `RTSNAP` and a version of two bytes |
-//! | frame | what the snapshot is (the adapter's bytes) |
-//! | frames | parts: for each row the length of its key, the key, the length of its value, the value |
-//! | frame | of no bytes: the end |
-//! | 32 | BLAKE3 of everything before |
+//! | 8 | `RTSNAP` and a two-byte version |
+//! | frame | the snapshot's metadata, as encoded by the adapter |
+//! | frames | parts: for each row, the key length, the key, the value length and the value |
+//! | frame | an empty frame that marks the end |
+//! | 32 | BLAKE3 hash of all preceding bytes |
 //!
-//! A frame is its length in four bytes, little-endian, and its bytes.
+//! A frame is a four-byte little-endian length followed by that many bytes.
 
 use std::collections::HashMap;
 use std::io::{self, IoSlice};
@@ -19,36 +19,36 @@ use bytes::{Buf, BufMut, Bytes, BytesMut};
 use ringtail_log::{Disk, DiskFile};
 
 use super::SnapshotPart;
-use super::staging::Turn;
+use super::staging::ReceivePermit;
 
 const MAGIC: &[u8; 8] = b"RTSNAP\0\x01";
-/// Largest frame; a part holds one row at least, whatever its size.
+/// The maximum size of a frame. A part holds at least one row, regardless of the row's size.
 const FRAME_BYTES_MAX: u32 = 64 << 20;
 const HASH_BYTES: usize = 32;
-/// Parts of a broken transfer that are offered.
+/// The maximum number of parts of an interrupted transfer that are offered for reuse.
 const HELD_PARTS_MAX: usize = 65_536;
 
-/// What a part is known by: the first half of its BLAKE3.
+/// The identifier of a part: the first half of its BLAKE3 hash.
 pub(crate) type PartHash = [u8; 16];
 
-/// A complete and checked snapshot on disk.
+/// A complete and verified snapshot on disk.
 pub(crate) struct StagedFile {
     file: Arc<dyn DiskFile>,
     path: PathBuf,
     meta: Bytes,
-    /// Where the first part begins.
-    parts_at: u64,
-    /// Until it is used no other one of its group may take its place.
-    _turn: Option<Turn>,
+    /// The offset of the first part.
+    parts_offset: u64,
+    /// Prevents another snapshot of the group from replacing this file while it is in use.
+    _permit: Option<ReceivePermit>,
 }
 
 impl StagedFile {
-    /// Opens a file and checks all of it. Blocks.
+    /// Opens a file and verifies all of it. Blocks.
     pub(crate) fn open(disk: &dyn Disk, path: PathBuf) -> io::Result<Self> {
         let file = disk.open(&path)?;
-        let mut reader = Reader::new(&*file)?;
-        let meta = reader.frame()?.ok_or_else(|| damaged("it is empty"))?;
-        let parts_at = reader.offset;
+        let mut reader = FrameReader::new(&*file)?;
+        let meta = reader.frame()?.ok_or_else(|| damaged("the file is empty"))?;
+        let parts_offset = reader.offset;
         while let Some(frame) = reader.frame()? {
             parse_part(frame)?;
         }
@@ -57,21 +57,21 @@ impl StagedFile {
             file,
             path,
             meta,
-            parts_at,
-            _turn: None,
+            parts_offset,
+            _permit: None,
         })
     }
 
-    /// The same file, at the path of those that have arrived whole.
-    pub(super) fn arrived(self, path: PathBuf, turn: Turn) -> Self {
+    /// Updates the path after the file was renamed to its final name, and attaches the permit.
+    pub(super) fn with_final_path(self, path: PathBuf, permit: ReceivePermit) -> Self {
         Self {
             path,
-            _turn: Some(turn),
+            _permit: Some(permit),
             ..self
         }
     }
 
-    /// What the snapshot is.
+    /// Returns the snapshot's encoded metadata.
     pub(crate) fn meta(&self) -> &Bytes {
         &self.meta
     }
@@ -80,7 +80,8 @@ impl StagedFile {
         &self.path
     }
 
-    /// The part at an offset and where the next one is; `None` at the end. Begin at [`Self::parts_at`]. Blocks.
+    /// Returns the part at `offset` and the offset of the next part, or `None` at the end. Start at
+    /// [`Self::parts_offset`]. Blocks.
     pub(crate) fn part_at(&self, offset: u64) -> io::Result<Option<(SnapshotPart, u64)>> {
         match read_frame(&*self.file, offset)? {
             Some(frame) => {
@@ -91,12 +92,12 @@ impl StagedFile {
         }
     }
 
-    pub(crate) fn parts_at(&self) -> u64 {
-        self.parts_at
+    pub(crate) fn parts_offset(&self) -> u64 {
+        self.parts_offset
     }
 }
 
-/// Writes such a file.
+/// A writer for a staged snapshot file.
 pub(crate) struct StagedWriter {
     file: Arc<dyn DiskFile>,
     offset: u64,
@@ -104,7 +105,7 @@ pub(crate) struct StagedWriter {
 }
 
 impl StagedWriter {
-    /// Blocks.
+    /// Creates the file and writes its header. Blocks.
     pub(crate) fn create(disk: &dyn Disk, path: &std::path::Path, meta: &[u8]) -> io::Result<Self> {
         let mut writer = Self {
             file: disk.create(path)?,
@@ -116,7 +117,7 @@ impl StagedWriter {
         Ok(writer)
     }
 
-    /// Blocks.
+    /// Appends a part. Blocks.
     pub(crate) fn put(&mut self, part: &SnapshotPart) -> io::Result<()> {
         let bytes = part_bytes(part)?;
         if bytes.is_empty() {
@@ -125,7 +126,7 @@ impl StagedWriter {
         self.frame(&bytes)
     }
 
-    /// Ends the file; it is on disk on return. Blocks.
+    /// Writes the end marker and the hash, and syncs the file. Blocks.
     pub(crate) fn finish(mut self) -> io::Result<()> {
         self.frame(&[])?;
         let hash = *self.hasher.finalize().as_bytes();
@@ -151,7 +152,7 @@ impl StagedWriter {
     }
 }
 
-/// A part as a frame holds it.
+/// Encodes a part as the content of a frame.
 pub(super) fn part_bytes(part: &SnapshotPart) -> io::Result<Bytes> {
     let mut bytes = BytesMut::new();
     for (key, value) in &part.rows {
@@ -160,7 +161,7 @@ pub(super) fn part_bytes(part: &SnapshotPart) -> io::Result<Bytes> {
     Ok(bytes.freeze())
 }
 
-/// A row as a part holds it.
+/// Appends the encoding of a row to `bytes`.
 pub(super) fn put_row(bytes: &mut BytesMut, key: &[u8], value: &[u8]) -> io::Result<()> {
     for field in [key, value] {
         let length = u32::try_from(field.len()).map_err(|_| damaged("a row is too large"))?;
@@ -170,30 +171,30 @@ pub(super) fn put_row(bytes: &mut BytesMut, key: &[u8], value: &[u8]) -> io::Res
     Ok(())
 }
 
-/// What a part is known by.
+/// Returns the identifier of an encoded part.
 pub(super) fn part_hash(frame: &[u8]) -> PartHash {
     let mut hash = PartHash::default();
-    let whole = blake3::hash(frame);
-    for (byte, found) in hash.iter_mut().zip(whole.as_bytes()) {
+    let full = blake3::hash(frame);
+    for (byte, found) in hash.iter_mut().zip(full.as_bytes()) {
         *byte = *found;
     }
     hash
 }
 
-/// The parts of a file whose transfer broke, by their hashes.
+/// The parts in the file of an interrupted transfer, indexed by hash.
 #[derive(Default)]
-pub(super) struct BrokenFile {
+pub(super) struct PartialFile {
     file: Option<Arc<dyn DiskFile>>,
     offsets: HashMap<PartHash, u64>,
 }
 
-impl BrokenFile {
-    /// Reads what is there, up to where it is cut. Blocks.
+impl PartialFile {
+    /// Indexes the parts up to the point where the file is truncated. Blocks.
     pub(super) fn read(disk: &dyn Disk, path: &std::path::Path) -> io::Result<Self> {
         let file = disk.open(path)?;
         let mut offsets = HashMap::new();
         {
-            let mut reader = Reader::new(&*file)?;
+            let mut reader = FrameReader::new(&*file)?;
             reader.frame()?;
             let mut offset = reader.offset;
             while let Ok(Some(frame)) = reader.frame() {
@@ -212,7 +213,7 @@ impl BrokenFile {
         self.offsets.keys()
     }
 
-    /// A part, checked against its hash; none when it is not held. Blocks.
+    /// Returns a part after verifying its hash, or `None` if the hash is unknown. Blocks.
     pub(super) fn part(&self, hash: &PartHash) -> io::Result<Option<SnapshotPart>> {
         let (Some(file), Some(offset)) = (&self.file, self.offsets.get(hash)) else {
             return Ok(None);
@@ -220,24 +221,24 @@ impl BrokenFile {
         let frame = read_frame(&**file, *offset)?.unwrap_or_default();
         match part_hash(&frame) == *hash {
             true => parse_part(frame).map(Some),
-            false => Err(damaged("a part is no longer what it was")),
+            false => Err(damaged("a part does not match its hash")),
         }
     }
 }
 
-/// Reads frames in order and hashes what it reads.
-struct Reader<'a> {
+/// Reads frames in order and hashes their bytes.
+struct FrameReader<'a> {
     file: &'a dyn DiskFile,
     offset: u64,
     hasher: blake3::Hasher,
 }
 
-impl<'a> Reader<'a> {
+impl<'a> FrameReader<'a> {
     fn new(file: &'a dyn DiskFile) -> io::Result<Self> {
         let mut magic = [0; MAGIC.len()];
         file.read_exact_at(&mut magic, 0)?;
         if magic != *MAGIC {
-            return Err(damaged(format!("it begins with {magic:?}")));
+            return Err(damaged(format!("invalid magic bytes {magic:?}")));
         }
         let mut hasher = blake3::Hasher::new();
         hasher.update(&magic);
@@ -261,7 +262,7 @@ impl<'a> Reader<'a> {
         let mut found = [0; HASH_BYTES];
         self.file.read_exact_at(&mut found, self.offset)?;
         if self.hasher.finalize() != found {
-            return Err(damaged("its hash is another"));
+            return Err(damaged("hash mismatch"));
         }
         Ok(())
     }
@@ -295,9 +296,9 @@ pub(super) fn parse_part(mut bytes: Bytes) -> io::Result<SnapshotPart> {
 fn take_field(bytes: &mut Bytes) -> io::Result<Bytes> {
     let length = bytes
         .try_get_u32_le()
-        .map_err(|_| damaged("a row is cut short"))? as usize;
+        .map_err(|_| damaged("a row is truncated"))? as usize;
     if length > bytes.len() {
-        return Err(damaged("a row is cut short"));
+        return Err(damaged("a row is truncated"));
     }
     Ok(bytes.split_to(length))
 }
@@ -340,12 +341,12 @@ mod tests {
     }
 
     #[test]
-    fn what_was_written_is_read_back() {
+    fn written_parts_are_read_back() {
         let disk = FaultDisk::new();
         let parts = [part(&[("a", "1"), ("b", "")]), part(&[("c", "3")])];
         let file = StagedFile::open(&disk, write(&disk, &parts)).expect("just written");
         assert_eq!(file.meta(), "meta");
-        let mut offset = file.parts_at();
+        let mut offset = file.parts_offset();
         for expect in parts {
             let (found, next) = file.part_at(offset).expect("checked").expect("one more");
             assert_eq!(found, expect);
@@ -355,56 +356,56 @@ mod tests {
     }
 
     #[test]
-    fn what_arrived_before_a_break_is_held_and_what_is_torn_is_not() {
+    fn partial_file_offers_complete_parts_but_not_a_torn_one() {
         let disk = FaultDisk::new();
         let parts = [part(&[("a", "1"), ("b", "")]), part(&[("c", "3")])];
         let path = write(&disk, &parts);
         let file = disk.open(&path).expect("just written");
-        let whole = BrokenFile::read(&disk, &path).expect("a healthy disk");
-        assert_eq!(whole.hashes().count(), 2);
-        // The end, its hash, and the last byte of the second part.
-        let cut = file.bytes().expect("just written") - 4 - HASH_BYTES as u64 - 1;
-        file.truncate(cut).expect("a healthy disk");
-        let broken = BrokenFile::read(&disk, &path).expect("a healthy disk");
-        let held: Vec<_> = broken.hashes().copied().collect();
+        let full = PartialFile::read(&disk, &path).expect("a healthy disk");
+        assert_eq!(full.hashes().count(), 2);
+        // Remove the end marker, the hash and the last byte of the second part.
+        let truncated_length = file.bytes().expect("just written") - 4 - HASH_BYTES as u64 - 1;
+        file.truncate(truncated_length).expect("a healthy disk");
+        let partial = PartialFile::read(&disk, &path).expect("a healthy disk");
+        let held: Vec<_> = partial.hashes().copied().collect();
         let [first, second] = &parts;
         let hash_of = |part| part_hash(&part_bytes(part).expect("small rows"));
         assert_eq!(held, [hash_of(first)]);
-        let part = broken.part(&hash_of(first)).expect("a healthy disk");
+        let part = partial.part(&hash_of(first)).expect("a healthy disk");
         assert_eq!(part.as_ref(), Some(first));
-        assert_eq!(broken.part(&hash_of(second)).expect("it is not held"), None);
+        assert_eq!(partial.part(&hash_of(second)).expect("an unknown hash is not an error"), None);
     }
 
     #[test]
-    fn no_flipped_byte_and_no_cut_passes() {
+    fn every_bit_flip_and_truncation_is_detected() {
         let disk = FaultDisk::new();
         let path = write(&disk, &[part(&[("key", "value")])]);
         let file = disk.open(&path).expect("just written");
         let length = file.bytes().expect("just written");
-        let mut whole = vec![0; length as usize];
-        file.read_exact_at(&mut whole, 0).expect("just written");
-        for position in 0..whole.len() {
-            let mut bent = whole.clone();
-            if let Some(byte) = bent.get_mut(position) {
+        let mut full = vec![0; length as usize];
+        file.read_exact_at(&mut full, 0).expect("just written");
+        for position in 0..full.len() {
+            let mut corrupted = full.clone();
+            if let Some(byte) = corrupted.get_mut(position) {
                 *byte ^= 1;
             }
-            file.write_all_at(&mut [IoSlice::new(&bent)], 0)
+            file.write_all_at(&mut [IoSlice::new(&corrupted)], 0)
                 .expect("a healthy disk");
             assert!(
                 StagedFile::open(&disk, path.clone()).is_err(),
                 "byte {position}"
             );
         }
-        file.write_all_at(&mut [IoSlice::new(&whole)], 0)
+        file.write_all_at(&mut [IoSlice::new(&full)], 0)
             .expect("a healthy disk");
         assert!(StagedFile::open(&disk, path.clone()).is_ok());
-        for cut in 0..length {
-            file.truncate(cut).expect("a healthy disk");
+        for truncated_length in 0..length {
+            file.truncate(truncated_length).expect("a healthy disk");
             assert!(
                 StagedFile::open(&disk, path.clone()).is_err(),
-                "cut at {cut}"
+                "truncated at {truncated_length}"
             );
-            file.write_all_at(&mut [IoSlice::new(&whole)], 0)
+            file.write_all_at(&mut [IoSlice::new(&full)], 0)
                 .expect("a healthy disk");
         }
     }

@@ -1,4 +1,4 @@
-//! Where snapshots wait until they are whole, and until they are in their machine.
+//! The staging directory, which holds incoming snapshots until they are complete and installed.
 
 use std::collections::{HashMap, HashSet};
 use std::io;
@@ -11,157 +11,160 @@ use ringtail_runtime::spawn_blocking;
 
 use parking_lot::Mutex;
 
-use super::elsewhere::{GatheredRows, Gatherings};
-use super::staged_file::{BrokenFile, PartHash, StagedWriter};
-use super::{RowsElsewhere, SNAPSHOT_PART_BYTES_MAX, SnapshotPart, StagedFile};
+use super::prefetch::{PrefetchedRows, Prefetcher};
+use super::staged_file::{PartialFile, PartHash, StagedWriter};
+use super::{SnapshotPrefetch, SNAPSHOT_PART_BYTES_MAX, SnapshotPart, StagedFile};
 
-/// A directory for snapshots on their way in.
+/// A directory for incoming snapshots.
 #[derive(Clone)]
-pub struct Staging {
+pub struct SnapshotStaging {
     disk: Arc<dyn Disk>,
     directory: PathBuf,
-    /// Groups whose snapshot is on its way: one at a time, as all have the same file.
-    arriving: Arc<Mutex<HashSet<GroupId>>>,
-    /// What is held of a group, between the question for it and the transfer that follows.
-    read: Arc<Mutex<HashMap<GroupId, BrokenFile>>>,
-    gatherings: Arc<Gatherings>,
+    /// The groups that are receiving a snapshot. Each receives only one at a time, because the file name depends only
+    /// on the group.
+    receiving: Arc<Mutex<HashSet<GroupId>>>,
+    /// The partial file of each group, cached between the `held_parts` request and the transfer that follows.
+    partial_files: Arc<Mutex<HashMap<GroupId, PartialFile>>>,
+    prefetcher: Arc<Prefetcher>,
 }
 
-/// What need not be sent of a group.
-pub(crate) enum Held {
-    /// These parts.
-    Parts(Vec<PartHash>),
-    /// It is still being read elsewhere; it is worth asking again.
-    Gathering,
+/// The parts of a group's snapshot that the sender can skip.
+pub(crate) enum HeldParts {
+    /// The hashes of the parts.
+    Hashes(Vec<PartHash>),
+    /// The prefetch is still running, so the sender should repeat the request.
+    Prefetching,
 }
 
-impl Staging {
-    /// Makes the directory. Blocks.
+impl SnapshotStaging {
+    /// Creates the directory. Blocks.
     ///
     /// # Errors
-    /// When it cannot be made.
+    /// Fails if the directory cannot be created.
     pub fn open(disk: Arc<dyn Disk>, directory: &Path) -> io::Result<Self> {
         disk.create_directory(directory)?;
         Ok(Self {
-            gatherings: Gatherings::new(Arc::clone(&disk), directory.to_owned()),
+            prefetcher: Prefetcher::new(Arc::clone(&disk), directory.to_owned()),
             disk,
             directory: directory.to_owned(),
-            arriving: Arc::default(),
-            read: Arc::default(),
+            receiving: Arc::default(),
+            partial_files: Arc::default(),
         })
     }
 
-    /// From now on rows are read there first, and peers send the others; only the first one counts.
-    pub(crate) fn set_elsewhere(&self, elsewhere: Arc<dyn RowsElsewhere>) {
-        self.gatherings.set_elsewhere(elsewhere);
+    /// Sets a source from which rows are prefetched, so that peers send only the remaining ones. Only the first call
+    /// has an effect.
+    pub(crate) fn set_prefetch_source(&self, source: Arc<dyn SnapshotPrefetch>) {
+        self.prefetcher.set_source(source);
     }
 
-    /// The parts that a broken transfer has left of a group, and rows that were read elsewhere. Nothing is held of a group
-    /// whose snapshot is arriving.
-    pub(crate) async fn held_parts(&self, group: GroupId) -> io::Result<Held> {
-        if self.arriving.lock().contains(&group) {
-            return Ok(Held::Parts(Vec::new()));
+    /// Returns the hashes of the parts left by an interrupted transfer and of the prefetched rows. Returns no hashes
+    /// while the group is receiving a snapshot.
+    pub(crate) async fn held_parts(&self, group: GroupId) -> io::Result<HeldParts> {
+        if self.receiving.lock().contains(&group) {
+            return Ok(HeldParts::Hashes(Vec::new()));
         }
-        let Some(gathered) = self.gatherings.rows(group).await else {
-            return Ok(Held::Gathering);
+        let Some(prefetched) = self.prefetcher.rows(group).await else {
+            return Ok(HeldParts::Prefetching);
         };
-        let Ok(turn) = Turn::take(self.clone(), group) else {
-            return Ok(Held::Parts(Vec::new()));
+        let Ok(permit) = ReceivePermit::acquire(self.clone(), group) else {
+            return Ok(HeldParts::Hashes(Vec::new()));
         };
         spawn_blocking(move || {
-            let staging = &turn.staging;
-            staging.keep_broken(group)?;
-            let broken = staging.broken(group)?;
-            let hashes = broken.hashes().chain(gathered.hashes());
+            let staging = &permit.staging;
+            staging.keep_partial_file(group)?;
+            let partial = staging.read_partial_file(group)?;
+            let hashes = partial.hashes().chain(prefetched.hashes());
             let hashes = hashes.copied().collect();
-            staging.read.lock().insert(group, broken);
-            Ok(Held::Parts(hashes))
+            staging.partial_files.lock().insert(group, partial);
+            Ok(HeldParts::Hashes(hashes))
         })
         .await?
     }
 
-    /// Drops what is left of transfers of a group that is no longer here.
-    pub(crate) async fn drop_group(&self, group: GroupId) -> io::Result<()> {
-        self.gatherings.forget(group);
-        let turn = Turn::take(self.clone(), group)?;
+    /// Deletes the partial transfers of a group that was removed from this node.
+    pub(crate) async fn delete_partial_files(&self, group: GroupId) -> io::Result<()> {
+        self.prefetcher.discard(group);
+        let permit = ReceivePermit::acquire(self.clone(), group)?;
         spawn_blocking(move || {
-            let staging = &turn.staging;
-            staging.read.lock().remove(&group);
-            for path in [staging.arriving_path(group), staging.broken_path(group)] {
-                staging.remove_if_there(&path)?;
+            let staging = &permit.staging;
+            staging.partial_files.lock().remove(&group);
+            for path in [staging.incoming_path(group), staging.partial_path(group)] {
+                staging.remove_if_exists(&path)?;
             }
             Ok(())
         })
         .await?
     }
 
-    /// Blocks.
-    fn remove_if_there(&self, path: &Path) -> io::Result<()> {
+    /// Removes a file if it exists. Blocks.
+    fn remove_if_exists(&self, path: &Path) -> io::Result<()> {
         match self.disk.remove(path) {
             Err(error) if error.kind() != io::ErrorKind::NotFound => Err(error),
             _ => Ok(()),
         }
     }
 
-    /// What is left of a transfer that broke is kept for the next one: of two, the larger. Blocks.
-    fn keep_broken(&self, group: GroupId) -> io::Result<()> {
+    /// Keeps the file of an interrupted transfer for the next transfer. If there are two such files, keeps the larger.
+    /// Blocks.
+    fn keep_partial_file(&self, group: GroupId) -> io::Result<()> {
         let bytes = |path: &Path| match self.disk.open(path) {
             Ok(file) => file.bytes(),
             Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(0),
             Err(error) => Err(error),
         };
-        let (arriving, broken) = (self.arriving_path(group), self.broken_path(group));
-        match bytes(&arriving)? {
+        let (incoming, partial) = (self.incoming_path(group), self.partial_path(group));
+        match bytes(&incoming)? {
             0 => Ok(()),
-            new if new >= bytes(&broken)? => self.disk.rename(&arriving, &broken),
-            _ => self.disk.remove(&arriving),
+            new if new >= bytes(&partial)? => self.disk.rename(&incoming, &partial),
+            _ => self.disk.remove(&incoming),
         }
     }
 
-    /// Blocks.
-    fn broken(&self, group: GroupId) -> io::Result<BrokenFile> {
-        let path = self.broken_path(group);
-        match BrokenFile::read(&*self.disk, &path) {
-            Ok(broken) => Ok(broken),
-            Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(BrokenFile::default()),
-            Err(error) if is_damage(&error) => {
-                self.disk.remove(&path).map(|()| BrokenFile::default())
+    /// Reads the group's partial file, and deletes it if it is corrupt. Blocks.
+    fn read_partial_file(&self, group: GroupId) -> io::Result<PartialFile> {
+        let path = self.partial_path(group);
+        match PartialFile::read(&*self.disk, &path) {
+            Ok(partial) => Ok(partial),
+            Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(PartialFile::default()),
+            Err(error) if is_corruption(&error) => {
+                self.disk.remove(&path).map(|()| PartialFile::default())
             }
             Err(error) => Err(error),
         }
     }
 
-    /// Begins a file of a group; parts of a transfer that broke can be taken over.
-    pub(crate) async fn begin(&self, group: GroupId, meta: Vec<u8>) -> io::Result<Arriving> {
-        let turn = Turn::take(self.clone(), group)?;
-        let gathered = self.gatherings.take(group);
+    /// Starts receiving a group's snapshot. Parts of an interrupted transfer can be reused.
+    pub(crate) async fn begin(&self, group: GroupId, meta: Vec<u8>) -> io::Result<IncomingSnapshot> {
+        let permit = ReceivePermit::acquire(self.clone(), group)?;
+        let prefetched = self.prefetcher.take(group);
         spawn_blocking(move || {
-            let staging = &turn.staging;
-            let read = staging.read.lock().remove(&group);
-            let broken = match read {
-                Some(broken) => broken,
+            let staging = &permit.staging;
+            let cached = staging.partial_files.lock().remove(&group);
+            let partial = match cached {
+                Some(partial) => partial,
                 None => {
-                    staging.keep_broken(group)?;
-                    staging.broken(group)?
+                    staging.keep_partial_file(group)?;
+                    staging.read_partial_file(group)?
                 }
             };
-            let path = staging.arriving_path(group);
+            let path = staging.incoming_path(group);
             let writer = StagedWriter::create(&*staging.disk, &path, &meta)?;
-            Ok(Arriving {
+            Ok(IncomingSnapshot {
                 writer,
-                broken,
-                gathered,
-                turn,
+                partial,
+                prefetched,
+                permit,
             })
         })
         .await?
     }
 
-    /// The snapshot that had arrived whole when the process ended.
+    /// Returns the snapshot that was fully received before the process exited, if any.
     pub(crate) async fn leftover(&self, group: GroupId) -> io::Result<Option<Arc<StagedFile>>> {
         let staging = self.clone();
         spawn_blocking(move || {
-            let name = whole_name(group);
+            let name = complete_file_name(group);
             let names = staging.disk.list_files(&staging.directory)?;
             if !names.contains(&name) {
                 return Ok(None);
@@ -169,9 +172,9 @@ impl Staging {
             let path = staging.directory.join(name);
             match StagedFile::open(&*staging.disk, path.clone()) {
                 Ok(file) => Ok(Some(Arc::new(file))),
-                // The machine is as it was before, or says itself that it is not whole.
-                Err(error) if is_damage(&error) => {
-                    tracing::error!(%error, ?path, "what is left of a snapshot is dropped");
+                // The state machine is either unchanged or reports by itself that it is not initialized.
+                Err(error) if is_corruption(&error) => {
+                    tracing::error!(%error, ?path, "deleting a corrupt staged snapshot");
                     staging.disk.remove(&path).map(|()| None)
                 }
                 Err(error) => Err(error),
@@ -180,90 +183,90 @@ impl Staging {
         .await?
     }
 
-    /// The snapshot is in its machine, or will never be.
-    pub(crate) async fn forget(&self, file: &StagedFile) -> io::Result<()> {
+    /// Deletes a snapshot file that is installed or no longer needed.
+    pub(crate) async fn delete(&self, file: &StagedFile) -> io::Result<()> {
         let (staging, path) = (self.clone(), file.path().clone());
         spawn_blocking(move || {
-            staging.remove_if_there(&path)?;
+            staging.remove_if_exists(&path)?;
             staging.disk.sync_directory(&staging.directory)
         })
         .await?
     }
 
-    fn arriving_path(&self, group: GroupId) -> PathBuf {
+    fn incoming_path(&self, group: GroupId) -> PathBuf {
         self.directory.join(format!("{group}.arriving"))
     }
 
-    fn broken_path(&self, group: GroupId) -> PathBuf {
+    fn partial_path(&self, group: GroupId) -> PathBuf {
         self.directory.join(format!("{group}.broken"))
     }
 }
 
-/// The right to receive a group's snapshot, and to take it over.
-pub(super) struct Turn {
-    staging: Staging,
+/// The exclusive right to receive and install a group's snapshot.
+pub(super) struct ReceivePermit {
+    staging: SnapshotStaging,
     group: GroupId,
 }
 
-impl Turn {
-    fn take(staging: Staging, group: GroupId) -> io::Result<Self> {
-        let is_free = staging.arriving.lock().insert(group);
+impl ReceivePermit {
+    fn acquire(staging: SnapshotStaging, group: GroupId) -> io::Result<Self> {
+        let is_free = staging.receiving.lock().insert(group);
         match is_free {
             true => Ok(Self { staging, group }),
             false => Err(io::Error::new(
                 io::ErrorKind::ResourceBusy,
-                format!("a snapshot of group {group} is arriving already"),
+                format!("a snapshot of group {group} is already being received"),
             )),
         }
     }
 }
 
-impl Drop for Turn {
+impl Drop for ReceivePermit {
     fn drop(&mut self) {
-        self.staging.arriving.lock().remove(&self.group);
+        self.staging.receiving.lock().remove(&self.group);
     }
 }
 
-fn is_damage(error: &io::Error) -> bool {
+fn is_corruption(error: &io::Error) -> bool {
     matches!(
         error.kind(),
         io::ErrorKind::InvalidData | io::ErrorKind::UnexpectedEof
     )
 }
 
-fn whole_name(group: GroupId) -> String {
+fn complete_file_name(group: GroupId) -> String {
     format!("{group}.whole")
 }
 
-/// A snapshot on its way in.
-pub(crate) struct Arriving {
+/// A snapshot that is being received.
+pub(crate) struct IncomingSnapshot {
     writer: StagedWriter,
-    broken: BrokenFile,
-    gathered: Arc<GatheredRows>,
-    turn: Turn,
+    partial: PartialFile,
+    prefetched: Arc<PrefetchedRows>,
+    permit: ReceivePermit,
 }
 
-impl Arriving {
+impl IncomingSnapshot {
     pub(crate) async fn put(mut self, part: SnapshotPart) -> io::Result<Self> {
         spawn_blocking(move || {
             let written = self.writer.put(&part);
-            self.without_gathered_after(written)?;
+            self.discard_prefetch_on_error(written)?;
             Ok(self)
         })
         .await?
     }
 
-    /// Parts that a broken transfer has left, or rows from elsewhere, as one part; none when one of them is not held, or
-    /// together they are larger than parts are.
-    pub(crate) async fn held(
+    /// Loads parts of an interrupted transfer or prefetched rows and combines them into one part. Returns `None` if a
+    /// hash is unknown or the combined part exceeds the size limit.
+    pub(crate) async fn load_held_parts(
         self,
         hashes: Vec<PartHash>,
     ) -> io::Result<(Self, Option<SnapshotPart>)> {
         spawn_blocking(move || {
-            let (mut whole, mut bytes) = (SnapshotPart::default(), 0);
+            let (mut complete, mut bytes) = (SnapshotPart::default(), 0);
             for hash in &hashes {
-                let part = match self.broken.part(hash)? {
-                    None => self.without_gathered_after(self.gathered.part(hash))?,
+                let part = match self.partial.part(hash)? {
+                    None => self.discard_prefetch_on_error(self.prefetched.part(hash))?,
                     part => part,
                 };
                 let Some(part) = part else {
@@ -276,39 +279,40 @@ impl Arriving {
                 if hashes.len() > 1 && bytes > SNAPSHOT_PART_BYTES_MAX {
                     return Ok((self, None));
                 }
-                whole.rows.extend(part.rows);
+                complete.rows.extend(part.rows);
             }
-            Ok((self, Some(whole)))
+            Ok((self, Some(complete)))
         })
         .await?
     }
 
-    /// After a failure the next transfer does without rows from elsewhere: they may be damaged, or take the room that it needs.
-    fn without_gathered_after<T>(&self, outcome: io::Result<T>) -> io::Result<T> {
-        outcome.inspect_err(|_| self.turn.staging.gatherings.forget(self.turn.group))
+    /// Discards the prefetched rows if `outcome` is an error. They may be corrupt or occupy disk space that the next
+    /// transfer needs.
+    fn discard_prefetch_on_error<T>(&self, outcome: io::Result<T>) -> io::Result<T> {
+        outcome.inspect_err(|_| self.permit.staging.prefetcher.discard(self.permit.group))
     }
 
-    /// Everything has arrived: it is durable under its final name, and read back once.
+    /// Syncs the complete file, verifies it by reading it back, and gives it its final name.
     pub(crate) async fn finish(self) -> io::Result<Arc<StagedFile>> {
         spawn_blocking(move || {
             let Self {
                 writer,
-                broken,
-                gathered,
-                turn,
+                partial,
+                prefetched,
+                permit,
             } = self;
-            let (staging, group) = (turn.staging.clone(), turn.group);
-            drop(gathered);
-            staging.gatherings.forget(group);
+            let (staging, group) = (permit.staging.clone(), permit.group);
+            drop(prefetched);
+            staging.prefetcher.discard(group);
             writer.finish()?;
-            let arrived = staging.arriving_path(group);
-            let file = StagedFile::open(&*staging.disk, arrived.clone())?;
-            let whole = staging.directory.join(whole_name(group));
-            staging.disk.rename(&arrived, &whole)?;
-            drop(broken);
-            staging.remove_if_there(&staging.broken_path(group))?;
+            let incoming_path = staging.incoming_path(group);
+            let file = StagedFile::open(&*staging.disk, incoming_path.clone())?;
+            let complete = staging.directory.join(complete_file_name(group));
+            staging.disk.rename(&incoming_path, &complete)?;
+            drop(partial);
+            staging.remove_if_exists(&staging.partial_path(group))?;
             staging.disk.sync_directory(&staging.directory)?;
-            Ok(Arc::new(file.arrived(whole, turn)))
+            Ok(Arc::new(file.with_final_path(complete, permit)))
         })
         .await?
     }

@@ -1,4 +1,4 @@
-//! One group's replica on another node, as openraft reaches it.
+//! openraft's network traits for one group's replica on another node.
 
 use std::future::Future;
 use std::iter;
@@ -24,9 +24,9 @@ use ringtail_proto::{GroupId, NodeId};
 use tonic::transport::Channel;
 
 use super::links::Links;
-use super::pipe::{AnswerReceiver, Pipe, Session};
+use super::pipe::{ResponseReceiver, Pipe, AppendSession};
 use super::wire::{
-    Answer, MESSAGE_BYTES_MAX, from_append, from_log_id, from_vote, to_log_id, to_vote,
+    SessionResponse, MESSAGE_BYTES_MAX, from_append, from_log_id, from_vote, to_log_id, to_vote,
 };
 use crate::snapshot::{SnapshotData, send_snapshot};
 use crate::types::{Snapshot, TypeConfig, Vote};
@@ -36,15 +36,15 @@ const BACKOFF: Duration = Duration::from_millis(50);
 
 type RpcError = RPCError<TypeConfig>;
 
-/// Whether a majority has acknowledged this node as the leader of a group a short time ago.
-pub(crate) type IsBacked = Arc<dyn Fn(GroupId) -> bool + Send + Sync>;
+/// A function that returns true if a quorum has recently acknowledged this node as the group's leader.
+pub(crate) type HasQuorum = Arc<dyn Fn(GroupId) -> bool + Send + Sync>;
 
-/// Makes the connections of one group.
+/// The connection factory of one group.
 pub(crate) struct Network {
     node: NodeId,
     group: GroupId,
     links: Arc<Links>,
-    is_backed: IsBacked,
+    has_quorum: HasQuorum,
 }
 
 impl Network {
@@ -52,13 +52,13 @@ impl Network {
         node: NodeId,
         group: GroupId,
         links: Arc<Links>,
-        is_backed: IsBacked,
+        has_quorum: HasQuorum,
     ) -> Self {
         Self {
             node,
             group,
             links,
-            is_backed,
+            has_quorum,
         }
     }
 
@@ -68,9 +68,9 @@ impl Network {
             group: self.group,
             target: NodeId(target),
             links: self.links.clone(),
-            is_backed: self.is_backed.clone(),
+            has_quorum: self.has_quorum.clone(),
             is_for_heartbeats,
-            is_failure_told: false,
+            is_failure_logged: false,
         }
     }
 }
@@ -87,22 +87,23 @@ impl RaftNetworkFactory<TypeConfig> for Network {
     }
 }
 
-/// One group's way to one node.
+/// One group's connection to one node.
 pub(crate) struct Connection {
     node: NodeId,
     group: GroupId,
     target: NodeId,
     links: Arc<Links>,
-    is_backed: IsBacked,
+    has_quorum: HasQuorum,
     is_for_heartbeats: bool,
-    /// A snapshot for a peer that is away is tried twenty times a second: one line in the log is enough.
-    is_failure_told: bool,
+    /// A snapshot for an unreachable peer is retried twenty times per second, so only the first failure is logged as a
+    /// warning.
+    is_failure_logged: bool,
 }
 
 impl Connection {
     fn client(&self) -> Result<RaftClient<Channel>, Unreachable<TypeConfig>> {
         let channel = (self.links.channels())(self.target);
-        let channel = channel.ok_or_else(|| self.unreachable("it is not known"))?;
+        let channel = channel.ok_or_else(|| self.unreachable("the node is unknown"))?;
         Ok(RaftClient::new(channel)
             .max_decoding_message_size(MESSAGE_BYTES_MAX)
             .max_encoding_message_size(MESSAGE_BYTES_MAX))
@@ -114,10 +115,10 @@ impl Connection {
         Unreachable::new(&AnyError::error(text))
     }
 
-    async fn ask_for_vote(
+    async fn request_vote(
         &self,
         request: VoteRequest<TypeConfig>,
-        is_trial: bool,
+        is_pre_vote: bool,
         option: RPCOption,
     ) -> Result<VoteResponse<TypeConfig>, RpcError> {
         let mut client = self.client()?;
@@ -126,10 +127,10 @@ impl Connection {
             vote: Some(from_vote(&request.vote)),
             last: request.last_log_id.as_ref().map(from_log_id),
             is_leadership_transfer: request.leadership_transfer,
-            is_trial,
+            is_trial: is_pre_vote,
         };
-        let asked = tokio::time::timeout(option.hard_ttl(), client.vote(message));
-        let reply = match asked.await {
+        let call = tokio::time::timeout(option.hard_ttl(), client.vote(message));
+        let reply = match call.await {
             Ok(Ok(reply)) => reply.into_inner(),
             Ok(Err(status)) => return Err(self.unreachable(status).into()),
             Err(_elapsed) => return Err(self.timeout(option.hard_ttl()).into()),
@@ -172,20 +173,20 @@ impl NetStreamAppend<TypeConfig> for Connection {
         let link = self.links.link(self.target);
         Box::pin(async move {
             if self.is_for_heartbeats {
-                return self.one_append(&link.heartbeats, input).await;
+                return self.send_heartbeat(&link.heartbeats, input).await;
             }
-            // openraft pauses after an error only when it is asked for the next append, which a missing stream never
-            // does: without this pause a leader would spin for as long as a peer is away.
+            // openraft backs off after an error only when the next append is requested, which never happens without a
+            // stream. Without this pause, a leader would spin while a peer is unreachable.
             let mut is_up = link.appends.watch();
             let _ = tokio::time::timeout(BACKOFF, is_up.wait_for(|is_up| *is_up)).await;
-            self.many_appends(&link.appends, input)
+            self.pipeline_appends(&link.appends, input)
         })
     }
 }
 
 impl Connection {
-    /// A heartbeat: one append, one answer.
-    async fn one_append<'s, S>(
+    /// Sends a single append, a heartbeat, and returns its response.
+    async fn send_heartbeat<'s, S>(
         &self,
         pipe: &Pipe,
         mut input: S,
@@ -194,70 +195,70 @@ impl Connection {
         S: Stream<Item = AppendEntriesRequest<TypeConfig>> + OptionalSend + Unpin + 'static,
     {
         let opened = pipe.open(self.group.0);
-        let (session, mut answers) = opened.ok_or_else(|| self.unreachable("no stream"))?;
+        let (session, mut responses) = opened.ok_or_else(|| self.unreachable("the stream is not connected"))?;
         let Some(request) = input.next().await else {
             return Ok(Box::pin(stream::empty()));
         };
         let append = from_append(request).map_err(network_error)?;
-        let is_backed = (self.is_backed)(self.group);
-        if !session.send_heartbeat(append, is_backed).await {
+        let has_quorum = (self.has_quorum)(self.group);
+        if !session.send_heartbeat(append, has_quorum).await {
             return Err(self.unreachable("the stream broke").into());
         }
-        let answer = stream::once(async move {
-            let answer = answers.recv().await;
+        let response = stream::once(async move {
+            let response = responses.recv().await;
             drop(session);
-            answer_of(answer)
+            append_result(response)
         });
-        Ok(Box::pin(answer.filter_map(std::future::ready)))
+        Ok(Box::pin(response.filter_map(std::future::ready)))
     }
 
-    /// Appends in order, answered in order, as many ahead as the receiver takes.
-    fn many_appends<'s, S>(&self, pipe: &Pipe, input: S) -> Result<AppendResults<'s>, RpcError>
+    /// Pipelines appends as fast as the receiver accepts them, and returns the responses in order.
+    fn pipeline_appends<'s, S>(&self, pipe: &Pipe, input: S) -> Result<AppendResults<'s>, RpcError>
     where
         S: Stream<Item = AppendEntriesRequest<TypeConfig>> + OptionalSend + Unpin + 'static,
     {
         let opened = pipe.open(self.group.0);
-        let (session, answers) = opened.ok_or_else(|| self.unreachable("no stream"))?;
-        let run = Run {
+        let (session, responses) = opened.ok_or_else(|| self.unreachable("the stream is not connected"))?;
+        let run = AppendRun {
             session,
-            answers,
+            responses,
             input: Some(input),
             has_sent: false,
         };
         let results = stream::unfold(Some(run), |run| async move {
             let mut run = run?;
-            let answer = run.next().await?;
-            let is_over = !matches!(answer, Ok(Ok(_)));
-            Some((answer, (!is_over).then_some(run)))
+            let response = run.next().await?;
+            let is_over = !matches!(response, Ok(Ok(_)));
+            Some((response, (!is_over).then_some(run)))
         });
         Ok(Box::pin(results))
     }
 }
 
-/// A run of appends under way. All of it ends when it is dropped: what takes from the input must not live on beside the
-/// next run, whose first append it would take.
-struct Run<S> {
-    session: Session,
-    answers: AnswerReceiver,
-    /// None once it has ended.
+/// An active sequence of appends. Dropping it also drops the input; a surviving reader would steal the first append of
+/// the next run.
+struct AppendRun<S> {
+    session: AppendSession,
+    responses: ResponseReceiver,
+    /// `None` once the input has ended.
     input: Option<S>,
     has_sent: bool,
 }
 
-impl<S> Run<S>
+impl<S> AppendRun<S>
 where
     S: Stream<Item = AppendEntriesRequest<TypeConfig>> + Unpin,
 {
-    /// Sends what there is to send until an answer comes; none at an orderly end.
+    /// Sends pending appends until a response arrives. Returns `None` when the run ends normally.
     async fn next(&mut self) -> Option<Result<StreamAppendResult<TypeConfig>, RpcError>> {
         loop {
             let Some(input) = &mut self.input else {
-                return answer_of(self.answers.recv().await);
+                return append_result(self.responses.recv().await);
             };
             let request = tokio::select! {
-                // In this order, not in a drawn one, so that simulated runs repeat.
+                // Poll in a fixed order instead of a random one, so that simulations are reproducible.
                 biased;
-                answer = self.answers.recv() => return answer_of(answer),
+                response = self.responses.recv() => return append_result(response),
                 request = input.next() => request,
             };
             match request.map(from_append) {
@@ -269,7 +270,7 @@ where
                     tracing::error!(%error, "an entry cannot be sent");
                     return Some(Err(network_error(error)));
                 }
-                // Nobody knows of a run without appends, so nobody would answer its end.
+                // The peer does not know about a run without appends, so it would not acknowledge its end.
                 None if !self.has_sent => return None,
                 None => {
                     self.session.end().await;
@@ -280,12 +281,12 @@ where
     }
 }
 
-/// `None` at an orderly end.
-fn answer_of(answer: Option<Answer>) -> Option<Result<StreamAppendResult<TypeConfig>, RpcError>> {
-    match answer {
-        Some(Answer::Append(result)) => Some(Ok(result)),
-        Some(Answer::Ended) => None,
-        Some(Answer::Broken(reason)) => Some(Err(network_error(reason))),
+/// Converts a response into openraft's result. Returns `None` when the run ends normally.
+fn append_result(response: Option<SessionResponse>) -> Option<Result<StreamAppendResult<TypeConfig>, RpcError>> {
+    match response {
+        Some(SessionResponse::Append(result)) => Some(Ok(result)),
+        Some(SessionResponse::Ended) => None,
+        Some(SessionResponse::Broken(reason)) => Some(Err(network_error(reason))),
         None => Some(Err(network_error("the stream broke"))),
     }
 }
@@ -301,16 +302,16 @@ impl NetVote<TypeConfig> for Connection {
         request: VoteRequest<TypeConfig>,
         option: RPCOption,
     ) -> Result<VoteResponse<TypeConfig>, RpcError> {
-        self.ask_for_vote(request, false, option).await
+        self.request_vote(request, false, option).await
     }
 
-    /// Asked for real, because openraft takes a missing implementation for a granted vote.
+    /// Sends a real pre-vote request, because openraft's default implementation treats the vote as granted.
     async fn pre_vote(
         &mut self,
         request: VoteRequest<TypeConfig>,
         option: RPCOption,
     ) -> Result<VoteResponse<TypeConfig>, RpcError> {
-        self.ask_for_vote(request, true, option).await
+        self.request_vote(request, true, option).await
     }
 }
 
@@ -331,11 +332,11 @@ impl NetSnapshot<TypeConfig> for Connection {
                 Ok(vote) => Ok(SnapshotResponse::new(vote)),
                 Err(error) => {
                     let (group, target) = (self.group, self.target);
-                    if self.is_failure_told {
-                        tracing::debug!(%group, %target, %error, "snapshot did not arrive");
+                    if self.is_failure_logged {
+                        tracing::debug!(%group, %target, %error, "snapshot transfer failed");
                     } else {
-                        tracing::warn!(%group, %target, %error, "snapshot did not arrive; attempts go on");
-                        self.is_failure_told = true;
+                        tracing::warn!(%group, %target, %error, "snapshot transfer failed; retrying");
+                        self.is_failure_logged = true;
                     }
                     Err(StreamingError::Unreachable(self.unreachable(error)))
                 }
@@ -357,8 +358,8 @@ impl NetTransferLeader<TypeConfig> for Connection {
             to: *request.to_node_id(),
             last: request.last_log_id().map(from_log_id),
         };
-        let asked = tokio::time::timeout(option.hard_ttl(), client.transfer_leader(message));
-        match asked.await {
+        let call = tokio::time::timeout(option.hard_ttl(), client.transfer_leader(message));
+        match call.await {
             Ok(Ok(reply)) => {
                 let reply = reply.into_inner();
                 if !reply.is_accepted {
@@ -383,20 +384,20 @@ mod tests {
 
     #[tokio::test]
     async fn a_run_without_appends_ends_by_itself() {
-        let pipe = Pipe::to_nowhere();
-        let results = connection().many_appends(&pipe, stream::empty());
-        let next = async { results.expect("it stands").next().await };
+        let pipe = Pipe::fake_connected();
+        let results = connection().pipeline_appends(&pipe, stream::empty());
+        let next = async { results.expect("the pipe is connected").next().await };
         let next = tokio::time::timeout(Duration::from_secs(10), next).await;
-        assert!(next.expect("nobody is waited for").is_none());
+        assert!(next.expect("the run does not wait for the peer").is_none());
     }
 
     #[tokio::test]
-    async fn nothing_takes_from_the_input_of_a_run_that_was_dropped() {
-        let pipe = Pipe::to_nowhere();
+    async fn dropping_a_run_closes_its_input() {
+        let pipe = Pipe::fake_connected();
         let (appends, input) = futures::channel::mpsc::unbounded();
-        let results = connection().many_appends(&pipe, input);
-        let mut results = results.expect("it stands");
-        // The run has begun to wait for its first append.
+        let results = connection().pipeline_appends(&pipe, input);
+        let mut results = results.expect("the pipe is connected");
+        // The run is now waiting for its first append.
         assert!(futures::poll!(results.next()).is_pending());
         assert!(!appends.is_closed());
         drop(results);

@@ -16,23 +16,23 @@ use crate::group::Group;
 use crate::raft_node::{Groups, find_group};
 use crate::types::{Raft, TypeConfig};
 
-/// Appends of one group that wait for it; beyond that the whole stream waits.
+/// The maximum number of queued appends per group. Beyond that, the whole stream waits.
 const APPENDS_WAITING_MAX: usize = 64;
-/// Heartbeats being answered at once; further ones are dropped, as a lost packet would be.
+/// The maximum number of heartbeats handled concurrently. Further ones are dropped, like lost packets.
 const HEARTBEATS_MAX: usize = 4096;
-/// Answers in one message.
+/// The maximum number of replies in one message.
 const REPLIES_MAX: usize = 1024;
 
-/// Hands appends to their groups, and the groups' answers to the stream.
+/// Dispatches appends to their groups and sends the groups' replies to the stream.
 pub(super) struct Inbound {
     groups: Arc<Groups>,
     replies: mpsc::Sender<peer::AppendReply>,
-    /// The run of appends of each group: a later one takes the place of an earlier one.
-    runs: HashMap<u32, Run>,
+    /// The current run of appends of each group. A newer run replaces an older one.
+    runs: HashMap<u32, InboundRun>,
     heartbeats: Arc<Semaphore>,
 }
 
-struct Run {
+struct InboundRun {
     session: u64,
     appends: mpsc::Sender<AppendEntriesRequest<TypeConfig>>,
 }
@@ -47,7 +47,7 @@ impl Inbound {
         }
     }
 
-    /// Reads until the stream or the node ends.
+    /// Reads frames until the stream ends or the node stops.
     pub(super) async fn run(
         mut self,
         mut frames: Streaming<peer::AppendFrames>,
@@ -61,19 +61,19 @@ impl Inbound {
             match message {
                 Ok(Some(message)) => {
                     for frame in message.frames {
-                        self.take(frame).await;
+                        self.handle_frame(frame).await;
                     }
                 }
                 Ok(None) => return,
                 Err(status) => {
-                    tracing::debug!(%status, "stream of a peer broke");
+                    tracing::debug!(%status, "the stream from a peer broke");
                     return;
                 }
             }
         }
     }
 
-    async fn take(&mut self, frame: peer::AppendFrame) {
+    async fn handle_frame(&mut self, frame: peer::AppendFrame) {
         let (session, group) = (frame.session, frame.group);
         let Some(append) = frame.append else {
             self.end_run(group, session);
@@ -83,19 +83,19 @@ impl Inbound {
             Ok(request) => request,
             Err(error) => {
                 metrics::counter!("ringtail_replicate_malformed_messages_total").increment(1);
-                tracing::warn!(group, %error, "append refused");
+                tracing::warn!(group, %error, "rejected a malformed append");
                 self.end_run(group, session);
                 self.close(session, error.to_string()).await;
                 return;
             }
         };
         let Some(replica) = find_group(&self.groups, GroupId(group)) else {
-            self.close(session, "the group is not here".to_owned())
+            self.close(session, "the group is not open on this node".to_owned())
                 .await;
             return;
         };
         if frame.is_heartbeat {
-            self.answer_heartbeat(replica, session, request, frame.is_backed);
+            self.handle_heartbeat(replica, session, request, frame.is_backed);
         } else {
             let raft = replica.raft().clone();
             self.append(raft, group, session, request).await;
@@ -121,9 +121,9 @@ impl Inbound {
     ) {
         let run = match self.runs.get(&group) {
             Some(run) if run.session == session => run,
-            // Whoever still sends in it has to begin another one, or it would wait for answers for ever.
+            // Close the outdated session so that its sender starts a new one instead of waiting for replies forever.
             Some(run) if run.session > session => {
-                self.close(session, "a later run took its place".to_owned())
+                self.close(session, "the session was replaced by a newer one".to_owned())
                     .await;
                 return;
             }
@@ -141,15 +141,15 @@ impl Inbound {
         }
     }
 
-    fn start_run(&self, raft: Raft, session: u64) -> Run {
+    fn start_run(&self, raft: Raft, session: u64) -> InboundRun {
         let (appends, waiting) = mpsc::channel(APPENDS_WAITING_MAX);
         let replies = self.replies.clone();
         tokio::spawn(async move {
-            let answers = raft.stream_append(ReceiverStream::new(waiting));
-            futures::pin_mut!(answers);
+            let responses = raft.stream_append(ReceiverStream::new(waiting));
+            futures::pin_mut!(responses);
             let mut end = Outcome::Ended(peer::Ended {});
-            while let Some(answer) = answers.next().await {
-                let outcome = match answer {
+            while let Some(response) = responses.next().await {
+                let outcome = match response {
                     Ok(result) => from_outcome(result),
                     Err(error) => {
                         end = Outcome::Closed(error.to_string());
@@ -160,18 +160,18 @@ impl Inbound {
                     return;
                 }
             }
-            // Nobody listens when the stream is gone.
+            // The receiver is gone if the stream has closed.
             let _ = replies.send(reply(session, end)).await;
         });
-        Run { session, appends }
+        InboundRun { session, appends }
     }
 
-    fn answer_heartbeat(
+    fn handle_heartbeat(
         &self,
         replica: Group,
         session: u64,
         request: AppendEntriesRequest<TypeConfig>,
-        is_backed: bool,
+        has_quorum: bool,
     ) {
         let Ok(permit) = self.heartbeats.clone().try_acquire_owned() else {
             return;
@@ -182,25 +182,25 @@ impl Inbound {
             let last = request.entries.last().map(|entry| entry.log_id);
             let outcome = match replica.raft().append_entries(request).await {
                 Ok(AppendEntriesResponse::Conflict) if previous.is_none() => {
-                    Outcome::Closed("a conflict before the first entry".to_owned())
+                    Outcome::Closed("conflict reported before the first log entry".to_owned())
                 }
                 Ok(response) => {
-                    // The ring may have left a leader that only some followers still hear behind, and them with it.
-                    if response.is_success() && is_backed {
-                        replica.renew_contact();
+                    // A leader without a quorum may be outdated, and so may the followers that it still reaches.
+                    if response.is_success() && has_quorum {
+                        replica.record_leader_contact();
                     }
                     from_outcome(response.into_stream_result(previous, last.or(previous)))
                 }
                 Err(error) => Outcome::Closed(error.to_string()),
             };
-            // Nobody listens when the stream is gone.
+            // The receiver is gone if the stream has closed.
             let _ = replies.send(reply(session, outcome)).await;
             drop(permit);
         });
     }
 
     async fn close(&self, session: u64, reason: String) {
-        // Nobody listens when the stream is gone.
+        // The receiver is gone if the stream has closed.
         let _ = self
             .replies
             .send(reply(session, Outcome::Closed(reason)))
@@ -215,15 +215,15 @@ fn reply(session: u64, outcome: Outcome) -> peer::AppendReply {
     }
 }
 
-/// Gathers answers into messages until both ends are gone.
+/// Batches replies into messages until either channel closes.
 pub(super) async fn send_replies(
     mut replies: mpsc::Receiver<peer::AppendReply>,
     messages: mpsc::Sender<Result<peer::AppendReplies, Status>>,
 ) {
-    let mut gathered = Vec::new();
-    while replies.recv_many(&mut gathered, REPLIES_MAX).await > 0 {
+    let mut batch = Vec::new();
+    while replies.recv_many(&mut batch, REPLIES_MAX).await > 0 {
         let message = peer::AppendReplies {
-            replies: std::mem::take(&mut gathered),
+            replies: std::mem::take(&mut batch),
         };
         if messages.send(Ok(message)).await.is_err() {
             return;

@@ -1,4 +1,4 @@
-//! The streams to all nodes that this node's groups talk to.
+//! The streams from this node's groups to all their peers.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -10,7 +10,7 @@ use tokio::sync::{mpsc, watch};
 use super::Channels;
 use super::pipe::Pipe;
 
-/// Streams to other nodes, opened at the first need.
+/// The streams to other nodes, which are opened on first use.
 pub(crate) struct Links {
     channels: Channels,
     links: Mutex<HashMap<NodeId, Arc<Link>>>,
@@ -23,7 +23,7 @@ pub(super) struct Link {
     pub(super) heartbeats: Pipe,
 }
 
-/// Hears of every node to which streams are opened, and whether its stream stands.
+/// Receives each node to which streams are opened, with a watcher for the connection state.
 pub(crate) type OpenedLinks = mpsc::UnboundedReceiver<(NodeId, watch::Receiver<bool>)>;
 
 impl Links {
@@ -41,7 +41,7 @@ impl Links {
         &self.channels
     }
 
-    /// The streams to a node.
+    /// Returns the streams to a node, opening them if necessary.
     pub(super) fn link(&self, node: NodeId) -> Arc<Link> {
         let mut links = self.links.lock();
         let link = links.entry(node).or_insert_with(|| {
@@ -49,20 +49,20 @@ impl Links {
                 appends: Pipe::start(node, self.channels.clone()),
                 heartbeats: Pipe::start(node, self.channels.clone()),
             };
-            // Nobody listens once the node shuts down.
+            // The receiver is gone once the node shuts down.
             let _ = self.opened.send((node, link.appends.watch()));
             Arc::new(link)
         });
         link.clone()
     }
 
-    /// Has streams to a node, though nothing is to be sent.
-    pub(crate) fn keep(&self, node: NodeId) {
+    /// Opens the streams to a node even if there is nothing to send.
+    pub(crate) fn ensure_open(&self, node: NodeId) {
         drop(self.link(node));
     }
 
-    /// Closes the streams to nodes that are in the ring no more.
-    pub(crate) fn forget(&self, is_gone: impl Fn(NodeId) -> bool) {
+    /// Closes the streams to nodes that have left the ring.
+    pub(crate) fn disconnect(&self, is_gone: impl Fn(NodeId) -> bool) {
         self.links.lock().retain(|node, _| !is_gone(*node));
     }
 }

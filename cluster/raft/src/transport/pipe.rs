@@ -1,4 +1,4 @@
-//! One stream to one node: appends of all groups out, their answers back.
+//! A bidirectional stream to one node that carries the appends of all groups and their responses.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -15,43 +15,43 @@ use tokio_stream::wrappers::ReceiverStream;
 use tonic::Streaming;
 
 use super::Channels;
-use super::wire::{Answer, FRAMES_BYTES_MAX, MESSAGE_BYTES_MAX, append_bytes, to_answer};
+use super::wire::{SessionResponse, FRAMES_BYTES_MAX, MESSAGE_BYTES_MAX, append_bytes, to_response};
 
-/// Frames that wait for the stream; beyond that their groups wait.
+/// The maximum number of queued frames. Beyond that, the sending groups wait.
 const FRAMES_MAX: usize = 4096;
-/// Bytes that wait for the stream, over all groups.
+/// The maximum bytes of queued frames across all groups.
 const WAITING_BYTES_MAX: usize = 64 << 20;
-/// Messages handed to the connection ahead of what it has sent.
+/// The maximum number of unsent messages buffered by the connection.
 const MESSAGES_AHEAD_MAX: usize = 2;
-/// Between attempts to reach a node that is not there.
+/// The backoff between attempts to connect to an unreachable node.
 const RECONNECT: Backoff = Backoff::new(Duration::from_millis(30), Duration::from_millis(250));
 
-type Answers = mpsc::UnboundedSender<Answer>;
-pub(super) type AnswerReceiver = mpsc::UnboundedReceiver<Answer>;
+type ResponseSender = mpsc::UnboundedSender<SessionResponse>;
+pub(super) type ResponseReceiver = mpsc::UnboundedReceiver<SessionResponse>;
 
-/// One stream to one node. It connects by itself, and again when it breaks; the sessions on it end then.
+/// One stream to one node. It connects and reconnects automatically; its sessions end when it breaks.
 pub(super) struct Pipe {
-    shared: Arc<Shared>,
-    carrier: JoinHandle<()>,
+    shared: Arc<PipeState>,
+    task: JoinHandle<()>,
 }
 
-struct Shared {
-    outgoing: mpsc::Sender<Outgoing>,
-    room: Arc<Semaphore>,
+struct PipeState {
+    outgoing: mpsc::Sender<QueuedFrame>,
+    byte_permits: Arc<Semaphore>,
     is_up: watch::Sender<bool>,
-    sessions: Mutex<HashMap<u64, Answers>>,
+    sessions: Mutex<HashMap<u64, ResponseSender>>,
     last_session: AtomicU64,
 }
 
-struct Outgoing {
+struct QueuedFrame {
     frame: peer::AppendFrame,
     bytes: usize,
-    _room: OwnedSemaphorePermit,
+    _permit: OwnedSemaphorePermit,
 }
 
 /// A run of appends of one group. Dropping it ends the run.
-pub(super) struct Session {
-    shared: Arc<Shared>,
+pub(super) struct AppendSession {
+    shared: Arc<PipeState>,
     id: u64,
     group: u32,
 }
@@ -60,14 +60,14 @@ impl Pipe {
     /// Starts to connect. Must be called within a tokio runtime.
     pub(super) fn start(node: NodeId, channels: Channels) -> Self {
         let (outgoing, waiting) = mpsc::channel(FRAMES_MAX);
-        let shared = Arc::new(Shared {
+        let shared = Arc::new(PipeState {
             outgoing,
-            room: Arc::new(Semaphore::new(WAITING_BYTES_MAX)),
+            byte_permits: Arc::new(Semaphore::new(WAITING_BYTES_MAX)),
             is_up: watch::Sender::new(false),
             sessions: Mutex::default(),
             last_session: AtomicU64::new(0),
         });
-        let carrier = Carrier {
+        let task = PipeTask {
             node,
             channels,
             shared: shared.clone(),
@@ -75,34 +75,34 @@ impl Pipe {
         };
         Self {
             shared,
-            carrier: tokio::spawn(carrier.run()),
+            task: tokio::spawn(task.run()),
         }
     }
 
-    /// One that leads nowhere, although it says that it stands.
+    /// Returns a pipe that has no peer but reports that it is connected.
     #[cfg(test)]
-    pub(super) fn to_nowhere() -> Self {
+    pub(super) fn fake_connected() -> Self {
         let pipe = Self::start(NodeId(2), Arc::new(|_| None));
         pipe.shared.is_up.send_replace(true);
         pipe
     }
 
-    /// Follows whether the stream stands.
+    /// Returns a watcher for whether the stream is connected.
     pub(super) fn watch(&self) -> watch::Receiver<bool> {
         self.shared.is_up.subscribe()
     }
 
-    /// Begins a run of appends; `None` while the node cannot be reached.
-    pub(super) fn open(&self, group: u32) -> Option<(Session, AnswerReceiver)> {
-        // Asked with the sessions in hand: one that came behind the end of its stream would wait for ever.
+    /// Starts a run of appends. Returns `None` while the node is unreachable.
+    pub(super) fn open(&self, group: u32) -> Option<(AppendSession, ResponseReceiver)> {
+        // Check the state while holding the lock: a session added after the stream has ended would wait forever.
         let mut sessions = self.shared.sessions.lock();
         if !*self.shared.is_up.borrow() {
             return None;
         }
         let id = self.shared.last_session.fetch_add(1, Ordering::Relaxed) + 1;
-        let (answers, receiver) = mpsc::unbounded_channel();
-        sessions.insert(id, answers);
-        let session = Session {
+        let (responses, receiver) = mpsc::unbounded_channel();
+        sessions.insert(id, responses);
+        let session = AppendSession {
             shared: self.shared.clone(),
             id,
             group,
@@ -113,13 +113,13 @@ impl Pipe {
 
 impl Drop for Pipe {
     fn drop(&mut self) {
-        self.carrier.abort();
+        self.task.abort();
         self.shared.end_sessions();
     }
 }
 
-impl Shared {
-    /// The stream is down: nobody answers any more.
+impl PipeState {
+    /// Marks the stream as down and ends all sessions.
     fn end_sessions(&self) {
         self.is_up.send_replace(false);
         self.sessions.lock().clear();
@@ -127,36 +127,36 @@ impl Shared {
 
     fn deliver(&self, reply: peer::AppendReply) {
         let mut sessions = self.sessions.lock();
-        let answer = to_answer(reply.outcome);
-        let is_over = !matches!(answer, Answer::Append(_));
+        let response = to_response(reply.outcome);
+        let is_over = !matches!(response, SessionResponse::Append(_));
         let is_gone = sessions
             .get(&reply.session)
-            .is_some_and(|answers| answers.send(answer).is_err());
+            .is_some_and(|responses| responses.send(response).is_err());
         if is_over || is_gone {
             sessions.remove(&reply.session);
         }
     }
 }
 
-impl Session {
-    /// Waits for room and sends. That the session is over shows in its answers.
+impl AppendSession {
+    /// Waits for queue capacity and sends the append. If the session has ended, its response channel reports that.
     pub(super) async fn send(&self, append: peer::Append) {
         let _ = self.send_frame(self.frame(Some(append))).await;
     }
 
-    /// The same for a heartbeat, of a leader that a majority has acknowledged or not; false when the session is over.
-    pub(super) async fn send_heartbeat(&self, append: peer::Append, is_backed: bool) -> bool {
+    /// Sends a heartbeat that states whether the leader has a quorum. Returns false if the session has ended.
+    pub(super) async fn send_heartbeat(&self, append: peer::Append, has_quorum: bool) -> bool {
         let frame = peer::AppendFrame {
             is_heartbeat: true,
-            is_backed,
+            is_backed: has_quorum,
             ..self.frame(Some(append))
         };
         self.send_frame(frame).await
     }
 
-    /// There will be no more appends: the receiver answers those that it has, and then that it is done.
+    /// Signals that no more appends follow. The receiver responds to the pending ones and then confirms the end.
     pub(super) async fn end(&self) {
-        // A session that is over has ended already.
+        // Sending fails only if the session has already ended.
         let _ = self.send_frame(self.frame(None)).await;
     }
 
@@ -173,44 +173,44 @@ impl Session {
     async fn send_frame(&self, frame: peer::AppendFrame) -> bool {
         let bytes = frame.append.as_ref().map_or(1, append_bytes);
         let permits = u32::try_from(bytes.min(WAITING_BYTES_MAX)).unwrap_or(u32::MAX);
-        let Ok(room) = self.shared.room.clone().acquire_many_owned(permits).await else {
+        let Ok(permit) = self.shared.byte_permits.clone().acquire_many_owned(permits).await else {
             return false;
         };
         if !self.shared.sessions.lock().contains_key(&self.id) {
             return false;
         }
-        let outgoing = Outgoing {
+        let outgoing = QueuedFrame {
             frame,
             bytes,
-            _room: room,
+            _permit: permit,
         };
         self.shared.outgoing.send(outgoing).await.is_ok()
     }
 }
 
-impl Drop for Session {
+impl Drop for AppendSession {
     fn drop(&mut self) {
         self.shared.sessions.lock().remove(&self.id);
     }
 }
 
-/// Carries frames for as long as the pipe lives.
-struct Carrier {
+/// The task that forwards frames for the lifetime of the pipe.
+struct PipeTask {
     node: NodeId,
     channels: Channels,
-    shared: Arc<Shared>,
-    waiting: mpsc::Receiver<Outgoing>,
+    shared: Arc<PipeState>,
+    waiting: mpsc::Receiver<QueuedFrame>,
 }
 
-impl Carrier {
+impl PipeTask {
     async fn run(mut self) {
         let mut failures = 0;
         loop {
-            if let Some((frames, answers)) = self.connect().await {
+            if let Some((frames, responses)) = self.connect().await {
                 failures = 0;
                 self.shared.is_up.send_replace(true);
-                tracing::debug!(node = %self.node, "stream to a peer stands");
-                let reason = self.carry(frames, answers).await;
+                tracing::debug!(node = %self.node, "stream to a peer connected");
+                let reason = self.forward_frames(frames, responses).await;
                 self.shared.end_sessions();
                 tracing::info!(node = %self.node, reason, "stream to a peer ended");
             }
@@ -232,7 +232,7 @@ impl Carrier {
             .max_encoding_message_size(MESSAGE_BYTES_MAX);
         let (frames, outgoing) = mpsc::channel(MESSAGES_AHEAD_MAX);
         match client.replicate(ReceiverStream::new(outgoing)).await {
-            Ok(answers) => Some((frames, answers.into_inner())),
+            Ok(responses) => Some((frames, responses.into_inner())),
             Err(status) => {
                 tracing::debug!(node = %self.node, %status, "peer cannot be reached");
                 None
@@ -240,41 +240,41 @@ impl Carrier {
         }
     }
 
-    /// Carries until the stream breaks; says why it did.
-    async fn carry(
+    /// Forwards frames and responses until the stream breaks, and returns the reason.
+    async fn forward_frames(
         &mut self,
         frames: mpsc::Sender<peer::AppendFrames>,
-        mut answers: Streaming<peer::AppendReplies>,
+        mut responses: Streaming<peer::AppendReplies>,
     ) -> String {
         loop {
             tokio::select! {
-                // In this order, not in a drawn one, so that simulated runs repeat: answers are as many as what was
-                // sent before, so they never keep frames back for long.
+                // Poll in a fixed order instead of a random one, so that simulations are reproducible. Responses are
+                // bounded by the frames already sent, so they cannot starve outgoing frames.
                 biased;
-                message = answers.message() => match message {
+                message = responses.message() => match message {
                     Ok(Some(replies)) => {
                         for reply in replies.replies {
                             self.shared.deliver(reply);
                         }
                     }
-                    Ok(None) => return "the peer ended it".to_owned(),
+                    Ok(None) => return "the peer closed the stream".to_owned(),
                     Err(status) => return status.to_string(),
                 },
                 first = self.waiting.recv() => {
                     let Some(first) = first else {
                         return "the pipe is closed".to_owned();
                     };
-                    let message = self.gather(first);
+                    let message = self.batch_frames(first);
                     if frames.send(message).await.is_err() {
-                        return "the peer takes nothing more".to_owned();
+                        return "the peer stopped accepting frames".to_owned();
                     }
                 }
             }
         }
     }
 
-    /// One message of the first frame and those that wait behind it.
-    fn gather(&mut self, first: Outgoing) -> peer::AppendFrames {
+    /// Builds one message from the first frame and the frames queued after it.
+    fn batch_frames(&mut self, first: QueuedFrame) -> peer::AppendFrames {
         let mut bytes = first.bytes;
         let mut frames = vec![first.frame];
         while bytes < FRAMES_BYTES_MAX
@@ -286,7 +286,7 @@ impl Carrier {
         peer::AppendFrames { frames }
     }
 
-    /// Frames of sessions that are over.
+    /// Drops the queued frames, whose sessions have ended.
     fn drop_waiting(&mut self) {
         while self.waiting.try_recv().is_ok() {}
     }

@@ -1,4 +1,4 @@
-//! What other nodes ask of this node's groups.
+//! The gRPC service that handles Raft requests from other nodes.
 
 use std::sync::Arc;
 
@@ -19,29 +19,29 @@ use super::{MESSAGE_BYTES_MAX, from_log_id, from_vote, to_log_id, to_vote};
 use crate::convert;
 use crate::group::Group;
 use crate::raft_node::{Groups, find_group};
-use crate::snapshot::{Held, SnapshotData, Staging, receive_snapshot};
+use crate::snapshot::{HeldParts, SnapshotData, SnapshotStaging, receive_snapshot};
 use crate::types::{LogId, Snapshot};
 
-/// Answers waiting for a slow stream.
+/// The maximum number of replies queued for a slow stream.
 const REPLIES_WAITING_MAX: usize = 4096;
-/// Messages handed to the connection ahead of what it has sent.
+/// The maximum number of unsent messages buffered by the connection.
 const MESSAGES_AHEAD_MAX: usize = 4;
-/// Snapshots received at once: each takes disk and log bandwidth.
+/// The maximum number of snapshots received concurrently. Each uses disk and log bandwidth.
 const SNAPSHOTS_RECEIVED_MAX: usize = 2;
 
-/// Answers other nodes for all groups of this one.
+/// Handles requests from other nodes for all groups on this node.
 pub(crate) struct RaftService {
     groups: Arc<Groups>,
-    staging: Option<Staging>,
+    staging: Option<SnapshotStaging>,
     snapshots: Semaphore,
     stopped: watch::Receiver<bool>,
 }
 
 impl RaftService {
-    /// Streams end when the node says that it has stopped.
+    /// Creates the server. Its streams end when `stopped` becomes true.
     pub(crate) fn server(
         groups: Arc<Groups>,
-        staging: Option<Staging>,
+        staging: Option<SnapshotStaging>,
         stopped: watch::Receiver<bool>,
     ) -> RaftServer<Self> {
         let service = Self {
@@ -57,13 +57,13 @@ impl RaftService {
 
     fn group(&self, group: u32) -> Result<Group, Status> {
         find_group(&self.groups, GroupId(group))
-            .ok_or_else(|| Status::not_found(format!("group {group} is not here")))
+            .ok_or_else(|| Status::not_found(format!("group {group} is not open on this node")))
     }
 }
 
-/// What a replica answers that began anew: it helped to commit up to where its former log ended, so who has less must not
-/// lead. The group itself no longer knows of that.
-fn refusal(group: &Group, last: Option<LogId>) -> Option<peer::VoteReply> {
+/// Returns a rejection if the candidate's log is behind the log that this replica discarded. The replica helped to
+/// commit those entries, so a candidate that lacks them must not lead, and openraft no longer knows about them.
+fn reject_outdated_candidate(group: &Group, last: Option<LogId>) -> Option<peer::VoteReply> {
     let log = group.log();
     let forgotten = log.forgotten().map(convert::log_id);
     let vote = log.vote().map(|vote| from_vote(&convert::vote(vote)));
@@ -82,9 +82,9 @@ impl RaftRpc for RaftService {
         &self,
         request: Request<Streaming<peer::AppendFrames>>,
     ) -> Result<Response<Self::ReplicateStream>, Status> {
-        let (replies, gathered) = mpsc::channel(REPLIES_WAITING_MAX);
+        let (replies, queued_replies) = mpsc::channel(REPLIES_WAITING_MAX);
         let (messages, outgoing) = mpsc::channel(MESSAGES_AHEAD_MAX);
-        tokio::spawn(send_replies(gathered, messages));
+        tokio::spawn(send_replies(queued_replies, messages));
         let inbound = Inbound::new(self.groups.clone(), replies);
         tokio::spawn(inbound.run(request.into_inner(), self.stopped.clone()));
         Ok(Response::new(ReceiverStream::new(outgoing)))
@@ -99,21 +99,21 @@ impl RaftRpc for RaftService {
         let raft = group.raft().clone();
         let vote = to_vote(message.vote).map_err(malformed)?;
         let last = message.last.map(to_log_id);
-        if let Some(refusal) = refusal(&group, last) {
-            return Ok(Response::new(refusal));
+        if let Some(rejection) = reject_outdated_candidate(&group, last) {
+            return Ok(Response::new(rejection));
         }
         let mut request = VoteRequest::new(vote, last);
         request.leadership_transfer = message.is_leadership_transfer;
-        let answered = if message.is_trial {
+        let result = if message.is_trial {
             raft.pre_vote(request).await
         } else {
             raft.vote(request).await
         };
-        let answer = answered.map_err(stopped)?;
+        let response = result.map_err(stopped)?;
         Ok(Response::new(peer::VoteReply {
-            vote: Some(from_vote(&answer.vote)),
-            last: answer.last_log_id.as_ref().map(from_log_id),
-            is_granted: answer.vote_granted,
+            vote: Some(from_vote(&response.vote)),
+            last: response.last_log_id.as_ref().map(from_log_id),
+            is_granted: response.vote_granted,
         }))
     }
 
@@ -126,21 +126,21 @@ impl RaftRpc for RaftService {
         if message.to == group.node().0 && group.has_withdrawn() {
             return Ok(Response::new(peer::TransferLeaderReply {
                 is_accepted: false,
-                refusal: "the node is about to stop".to_owned(),
+                refusal: "the node is shutting down".to_owned(),
             }));
         }
         let raft = group.raft().clone();
         let from = to_vote(message.from).map_err(malformed)?;
         let request = TransferLeaderRequest::new(from, message.to, message.last.map(to_log_id));
-        let answer = raft
+        let response = raft
             .handle_transfer_leader(request)
             .await
             .map_err(stopped)?;
         Ok(Response::new(peer::TransferLeaderReply {
-            is_accepted: answer.is_ok(),
-            refusal: answer
+            is_accepted: response.is_ok(),
+            refusal: response
                 .err()
-                .map(|refusal| refusal.to_string())
+                .map(|rejection| rejection.to_string())
                 .unwrap_or_default(),
         }))
     }
@@ -152,20 +152,20 @@ impl RaftRpc for RaftService {
         let mut chunks = request.into_inner();
         let first = chunks.message().await?.and_then(|chunk| chunk.part);
         let Some(Part::Head(head)) = first else {
-            return Err(Status::invalid_argument("a snapshot begins with its head"));
+            return Err(Status::invalid_argument("a snapshot must start with a header"));
         };
         let group = self.group(head.group)?;
         let vote = to_vote(head.vote).map_err(malformed)?;
         let meta = convert::snapshot_meta(&head.meta).map_err(malformed)?;
-        // Openraft takes for granted what a leader's snapshot cannot be.
+        // openraft assumes without checking that a snapshot and its vote are valid for a leader.
         let leader = meta.last_log_id.map(|id| id.leader_id);
         if leader.is_none_or(|leader| leader.term > vote.leader_id.term) || !vote.committed {
-            return Err(Status::invalid_argument("no leader has such a snapshot"));
+            return Err(Status::invalid_argument("the snapshot is inconsistent with the sender's vote"));
         }
         let staging = self.staging.as_ref();
-        let staging = staging.ok_or_else(|| Status::unimplemented("no room for snapshots"))?;
+        let staging = staging.ok_or_else(|| Status::unimplemented("this node has no snapshot staging directory"))?;
         let _permit = self.snapshots.acquire().await.map_err(stopped)?;
-        tracing::info!(group = head.group, %meta, "snapshot arrives");
+        tracing::info!(group = head.group, %meta, "receiving a snapshot");
         let file = receive_snapshot(staging, &head, chunks).await?;
         let snapshot = Snapshot {
             meta,
@@ -184,17 +184,18 @@ impl RaftRpc for RaftService {
     ) -> Result<Response<peer::HeldPartsReply>, Status> {
         let group = self.group(request.into_inner().group)?;
         let staging = self.staging.as_ref();
-        let staging = staging.ok_or_else(|| Status::unimplemented("no room for snapshots"))?;
+        let staging = staging.ok_or_else(|| Status::unimplemented("this node has no snapshot staging directory"))?;
         let held = staging.held_parts(group.id()).await;
         let held = held.map_err(|error| Status::internal(error.to_string()))?;
-        let (hashes, is_gathering) = match held {
-            Held::Parts(hashes) => (hashes.concat().into(), false),
-            Held::Gathering => (Bytes::new(), true),
+        let (hashes, is_prefetching) = match held {
+            HeldParts::Hashes(hashes) => (hashes.concat().into(), false),
+            HeldParts::Prefetching => (Bytes::new(), true),
         };
         Ok(Response::new(peer::HeldPartsReply {
             hashes,
-            is_gathering,
-            // Released senders ask: without it they send the hash of each row alone.
+            is_gathering: is_prefetching,
+            // Senders of released versions check this flag. Without it, they send each row's hash in a separate
+            // message.
             takes_several: true,
         }))
     }

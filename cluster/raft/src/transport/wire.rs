@@ -1,4 +1,4 @@
-//! Between openraft's messages and those on the wire. What comes from a peer is checked here once.
+//! Conversions between openraft's messages and the wire format. Input from peers is validated here.
 
 use openraft::raft::{AppendEntriesRequest, StreamAppendError, StreamAppendResult};
 use ringtail_log as log;
@@ -9,11 +9,12 @@ use crate::convert;
 use crate::error::RaftError;
 use crate::types::{LeaderId, LogId, TypeConfig, Vote};
 
-/// Largest message of the Raft service: a command of the largest size and what may stand beside it in a frame.
+/// The maximum message size of the Raft service: a command of the maximum size plus the other data that can accompany
+/// it.
 pub(crate) const MESSAGE_BYTES_MAX: usize = 40 << 20;
-/// A frame is not added to a message of this many bytes.
+/// The size at which no further frames are added to a message.
 pub(super) const FRAMES_BYTES_MAX: usize = 4 << 20;
-/// What an append takes beside its bodies, roughly.
+/// The approximate overhead of an append or entry, excluding its payload.
 const ENTRY_OVERHEAD_BYTES: usize = 48;
 
 pub(crate) fn from_vote(vote: &Vote) -> peer::Vote {
@@ -25,7 +26,7 @@ pub(crate) fn from_vote(vote: &Vote) -> peer::Vote {
 }
 
 pub(crate) fn to_vote(vote: Option<peer::Vote>) -> Result<Vote, RaftError> {
-    let vote = vote.ok_or_else(|| malformed("it has no vote"))?;
+    let vote = vote.ok_or_else(|| malformed("the message has no vote"))?;
     Ok(Vote {
         leader_id: LeaderId {
             term: vote.term,
@@ -78,7 +79,8 @@ pub(super) fn from_append(
     })
 }
 
-/// Entries have to follow each other and the one named before them: openraft takes that for granted.
+/// Converts an append from a peer. Fails unless the entries consecutively follow the previous entry, which openraft
+/// assumes without checking.
 pub(super) fn to_append(
     append: peer::Append,
 ) -> Result<AppendEntriesRequest<TypeConfig>, RaftError> {
@@ -91,12 +93,12 @@ pub(super) fn to_append(
             .ok_or_else(|| malformed("an entry has no position"))?;
         if id.index != next {
             return Err(malformed(format!(
-                "entry {} stands where {next} belongs",
+                "found entry {} but expected {next}",
                 id.index
             )));
         }
         next = next.saturating_add(1);
-        let tag = u8::try_from(entry.kind).map_err(|_| malformed("an entry is of no kind"))?;
+        let tag = u8::try_from(entry.kind).map_err(|_| malformed("an entry has an invalid kind"))?;
         entries.push(convert::entry(log::GroupLogEntry {
             position: stored_position(id),
             tag,
@@ -111,7 +113,7 @@ pub(super) fn to_append(
     })
 }
 
-/// Bytes of an append in a message, roughly.
+/// Returns the approximate encoded size of an append.
 pub(super) fn append_bytes(append: &peer::Append) -> usize {
     let bodies = append
         .entries
@@ -131,36 +133,36 @@ pub(super) fn from_outcome(outcome: StreamAppendResult<TypeConfig>) -> peer::app
     }
 }
 
-/// What a session's receiver says.
-pub(super) enum Answer {
-    /// About the next append in line.
+/// A response from the receiver of a session.
+pub(super) enum SessionResponse {
+    /// The result of the next pending append.
     Append(StreamAppendResult<TypeConfig>),
-    /// All appends are answered, and there will be no more.
+    /// All appends have a response, and the session has ended.
     Ended,
-    /// Why the session broke.
+    /// The session failed for the given reason.
     Broken(String),
 }
 
-pub(super) fn to_answer(outcome: Option<peer::append_reply::Outcome>) -> Answer {
+pub(super) fn to_response(outcome: Option<peer::append_reply::Outcome>) -> SessionResponse {
     use peer::append_reply::Outcome;
     match outcome {
-        Some(Outcome::Matched(matched)) => Answer::Append(Ok(matched.up_to.map(to_log_id))),
+        Some(Outcome::Matched(matched)) => SessionResponse::Append(Ok(matched.up_to.map(to_log_id))),
         Some(Outcome::Conflict(id)) => {
-            Answer::Append(Err(StreamAppendError::Conflict(to_log_id(id))))
+            SessionResponse::Append(Err(StreamAppendError::Conflict(to_log_id(id))))
         }
         Some(Outcome::HigherVote(vote)) => match to_vote(Some(vote)) {
-            Ok(vote) => Answer::Append(Err(StreamAppendError::HigherVote(vote))),
-            Err(error) => Answer::Broken(error.to_string()),
+            Ok(vote) => SessionResponse::Append(Err(StreamAppendError::HigherVote(vote))),
+            Err(error) => SessionResponse::Broken(error.to_string()),
         },
-        Some(Outcome::Ended(peer::Ended {})) => Answer::Ended,
-        Some(Outcome::Closed(reason)) => Answer::Broken(reason),
-        None => Answer::Broken("the answer says nothing".to_owned()),
+        Some(Outcome::Ended(peer::Ended {})) => SessionResponse::Ended,
+        Some(Outcome::Closed(reason)) => SessionResponse::Broken(reason),
+        None => SessionResponse::Broken("the response has no outcome".to_owned()),
     }
 }
 
 pub(super) fn malformed(reason: impl ToString) -> RaftError {
     RaftError::Format {
-        what: "message of a peer",
+        subject: "peer message",
         reason: reason.to_string(),
     }
 }
@@ -201,7 +203,7 @@ mod tests {
     }
 
     #[test]
-    fn appends_survive_the_wire() {
+    fn appends_round_trip_through_the_wire_format() {
         for sent in [
             append(None, vec![entry(0, 0, b"")]),
             append(Some(4), vec![entry(5, 1, b"command"), entry(6, 0, b"")]),
@@ -213,20 +215,20 @@ mod tests {
     }
 
     #[test]
-    fn appends_that_no_leader_sends_are_refused() {
+    fn malformed_appends_are_rejected() {
         let check = |sent: peer::Append, expect: &str| {
             let error = to_append(sent).expect_err(expect).to_string();
             assert!(error.contains(expect), "{error}");
         };
-        check(append(Some(4), vec![entry(6, 1, b"")]), "6 stands where 5");
+        check(append(Some(4), vec![entry(6, 1, b"")]), "entry 6 but expected 5");
         check(append(None, vec![entry(0, 7, b"")]), "unknown tag 7");
-        check(append(None, vec![entry(0, 999, b"")]), "of no kind");
+        check(append(None, vec![entry(0, 999, b"")]), "invalid kind");
         check(append(None, vec![entry(0, 2, b"junk")]), "membership");
-        let mut nameless = append(None, vec![entry(0, 0, b"")]);
-        nameless.vote = None;
-        check(nameless, "no vote");
-        let mut lost = entry(0, 0, b"");
-        lost.id = None;
-        check(append(None, vec![lost]), "no position");
+        let mut without_vote = append(None, vec![entry(0, 0, b"")]);
+        without_vote.vote = None;
+        check(without_vote, "no vote");
+        let mut without_position = entry(0, 0, b"");
+        without_position.id = None;
+        check(append(None, vec![without_position]), "no position");
     }
 }

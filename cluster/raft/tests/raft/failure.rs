@@ -1,4 +1,4 @@
-//! Groups that end although nobody ended them.
+//! Tests of groups that stop unexpectedly.
 
 use std::time::Duration;
 
@@ -9,7 +9,7 @@ use ringtail_proto::GroupId;
 use crate::support::*;
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_group_that_ends_by_itself_is_told_and_one_that_was_closed_is_not() {
+async fn failed_group_is_reported_but_closed_group_is_not() {
     let node = start_node(&FaultDisk::new());
     let other = GroupId(GROUP.0 + 1);
     let closed = TestMachine::open(&Store::default());
@@ -23,8 +23,8 @@ async fn a_group_that_ends_by_itself_is_told_and_one_that_was_closed_is_not() {
     machine.gate.close();
     let proposal = group.propose(command(1)).await.unwrap();
     proposal.applied().await.unwrap_err();
-    let told = tokio::time::timeout(Duration::from_secs(30), node.failed()).await;
-    let told = told.unwrap().to_string();
+    let failure = tokio::time::timeout(Duration::from_secs(30), node.failed()).await;
+    let failure = failure.unwrap().to_string();
     let expect = format!("group {GROUP} has stopped: ");
-    assert!(told.starts_with(&expect), "{told}");
+    assert!(failure.starts_with(&expect), "{failure}");
 }

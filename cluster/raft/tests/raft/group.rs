@@ -1,4 +1,4 @@
-//! A group of one member: proposals, their errors, reads and limits.
+//! Tests of a single-member group: proposals, errors, reads and limits.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -6,12 +6,12 @@ use std::time::{Duration, Instant};
 use futures::FutureExt;
 use ringtail_log::FaultDisk;
 use ringtail_proto::{ErrorKind, GroupId};
-use ringtail_raft::{Peering, RaftError, RaftNode, RaftOptions};
+use ringtail_raft::{PeerTransport, RaftError, RaftNode, RaftOptions};
 
 use crate::support::*;
 
 #[tokio::test(flavor = "multi_thread")]
-async fn command_is_applied_and_answered_by_the_machine() {
+async fn command_is_applied_and_returns_the_machine_reply() {
     let node = start_node(&FaultDisk::new());
     let machine = TestMachine::open(&Store::default());
     let group = open_single(&node, &machine).await;
@@ -30,7 +30,7 @@ async fn command_is_applied_and_answered_by_the_machine() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn initialize_single_twice_is_the_same_as_once() {
+async fn initialize_single_is_idempotent() {
     let node = start_node(&FaultDisk::new());
     let machine = TestMachine::open(&Store::default());
     let group = open_single(&node, &machine).await;
@@ -71,12 +71,12 @@ async fn command_is_committed_before_it_is_applied() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn proposals_over_the_limit_wait_for_room() {
+async fn proposals_over_the_limit_wait_for_capacity() {
     let options = RaftOptions {
         group_proposals_max: 3,
         ..RaftOptions::new(NODE)
     };
-    let node = RaftNode::start(options, open_log(&FaultDisk::new()), Peering::none()).unwrap();
+    let node = RaftNode::start(options, open_log(&FaultDisk::new()), PeerTransport::none()).unwrap();
     let machine = TestMachine::open(&Store::default());
     let group = open_single(&node, &machine).await;
     machine.close_gate();
@@ -93,13 +93,13 @@ async fn proposals_over_the_limit_wait_for_room() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn bytes_over_the_limit_wait_for_room() {
+async fn bytes_over_the_limit_wait_for_capacity() {
     let options = RaftOptions {
         command_bytes_max: 100,
         node_proposal_bytes_max: 150,
         ..RaftOptions::new(NODE)
     };
-    let node = RaftNode::start(options, open_log(&FaultDisk::new()), Peering::none()).unwrap();
+    let node = RaftNode::start(options, open_log(&FaultDisk::new()), PeerTransport::none()).unwrap();
     let machine = TestMachine::open(&Store::default());
     let group = open_single(&node, &machine).await;
     machine.close_gate();
@@ -114,13 +114,13 @@ async fn bytes_over_the_limit_wait_for_room() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_group_that_does_not_apply_leaves_room_to_the_others() {
+async fn stalled_group_leaves_capacity_for_other_groups() {
     let options = RaftOptions {
         command_bytes_max: 100,
         node_proposal_bytes_max: 400,
         ..RaftOptions::new(NODE)
     };
-    let node = RaftNode::start(options, open_log(&FaultDisk::new()), Peering::none()).unwrap();
+    let node = RaftNode::start(options, open_log(&FaultDisk::new()), PeerTransport::none()).unwrap();
     let mut slow = Vec::new();
     for id in 1..=4 {
         let machine = TestMachine::open(&Store::default());
@@ -128,7 +128,7 @@ async fn a_group_that_does_not_apply_leaves_room_to_the_others() {
         slow.push((group, machine));
     }
     let large = bytes::Bytes::from(vec![1; 100]);
-    // More than its share waits, and takes nothing from the others while it does.
+    // Proposals beyond the group's share wait without holding any of the other groups' capacity.
     let (first, machine) = &slow[0];
     machine.close_gate();
     first.propose(large.clone()).await.unwrap();
@@ -143,7 +143,7 @@ async fn a_group_that_does_not_apply_leaves_room_to_the_others() {
         machine.close_gate();
         group.propose(large.clone()).await.unwrap();
     }
-    // Now the node's room is used up, but for the metadata.
+    // The node's capacity is now exhausted, but the metadata group has its own.
     let metadata = TestMachine::open(&Store::default());
     let metadata = open_ready(&node, GroupId(0), &metadata).await;
     apply(&metadata, large.clone()).await;
@@ -155,7 +155,7 @@ async fn a_group_that_does_not_apply_leaves_room_to_the_others() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn command_over_the_limit_is_refused_and_certainly_not_written() {
+async fn oversized_command_is_rejected_and_not_written() {
     let node = start_node(&FaultDisk::new());
     let machine = TestMachine::open(&Store::default());
     let group = open_single(&node, &machine).await;
@@ -171,7 +171,7 @@ async fn command_over_the_limit_is_refused_and_certainly_not_written() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn group_without_a_leader_refuses_and_certainly_writes_nothing() {
+async fn group_without_a_leader_rejects_proposals_and_writes_nothing() {
     let node = start_node(&FaultDisk::new());
     let machine = TestMachine::open(&Store::default());
     let group = node.open_group(GROUP, machine.clone()).await.unwrap();
@@ -193,7 +193,7 @@ async fn group_without_a_leader_refuses_and_certainly_writes_nothing() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn failing_disk_leaves_proposals_in_doubt_and_refuses_later_ones() {
+async fn failing_disk_leaves_proposals_in_doubt_and_rejects_later_ones() {
     let disk = FaultDisk::new();
     let node = start_node(&disk);
     let machine = TestMachine::open(&Store::default());
@@ -209,7 +209,7 @@ async fn failing_disk_leaves_proposals_in_doubt_and_refuses_later_ones() {
         failure.to_string().contains("injected sync failure"),
         "{failure}"
     );
-    // The group learns of it a moment later than the log; until then a proposal may still be taken, in vain.
+    // The group notices the failure shortly after the log. Until then, it may accept a proposal that fails later.
     let error = loop {
         match group.propose(command(2)).await {
             Ok(proposal) => assert!(proposal.applied().await.is_err()),
@@ -241,7 +241,7 @@ async fn machine_that_fails_stops_its_group_only() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn full_disk_refuses_new_commands_and_finishes_old_ones_once_there_is_space() {
+async fn full_disk_rejects_new_commands_and_finishes_pending_ones_once_there_is_space() {
     let disk = FaultDisk::new();
     let node = start_node(&disk);
     let machine = TestMachine::open(&Store::default());
@@ -278,18 +278,18 @@ async fn read_index_includes_everything_acknowledged_before() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn idle_leader_keeps_its_lease_by_the_heartbeat_of_the_node() {
+async fn node_heartbeat_renews_the_lease_of_an_idle_leader() {
     let options = RaftOptions {
         heartbeat_interval: Duration::from_millis(10),
         election_timeout_min: Duration::from_millis(40),
         election_timeout_max: Duration::from_millis(50),
         ..RaftOptions::new(NODE)
     };
-    let node = RaftNode::start(options, open_log(&FaultDisk::new()), Peering::none()).unwrap();
+    let node = RaftNode::start(options, open_log(&FaultDisk::new()), PeerTransport::none()).unwrap();
     let machine = TestMachine::open(&Store::default());
     let group = open_single(&node, &machine).await;
     let term = group.metrics().term;
-    // The passing of time is what is tested: many times the lease.
+    // This test needs real time to pass: sleep for many times the lease duration.
     tokio::time::sleep(Duration::from_millis(400)).await;
     assert_eq!(apply(&group, command(1)).await, "0");
     assert_eq!(group.metrics().term, term);
@@ -297,7 +297,7 @@ async fn idle_leader_keeps_its_lease_by_the_heartbeat_of_the_node() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn leadership_can_be_followed_from_the_start_to_the_end() {
+async fn leadership_watch_reports_changes_until_shutdown() {
     let node = start_node(&FaultDisk::new());
     let machine = TestMachine::open(&Store::default());
     let group = node.open_group(GROUP, machine).await.unwrap();
@@ -322,7 +322,7 @@ async fn leadership_can_be_followed_from_the_start_to_the_end() {
 async fn group_is_opened_once_and_can_be_opened_again_after_a_failure() {
     let node = start_node(&FaultDisk::new());
     let broken = Store::default();
-    broken.lock().floor.membership = Some(bytes::Bytes::from_static(&[9, 9]));
+    broken.lock().durable_index.membership = Some(bytes::Bytes::from_static(&[9, 9]));
     let error = node
         .open_group(GROUP, TestMachine::open(&broken))
         .await
@@ -335,7 +335,7 @@ async fn group_is_opened_once_and_can_be_opened_again_after_a_failure() {
     let machine = TestMachine::open(&Store::default());
     open_single(&node, &machine).await;
     let error = node.open_group(GROUP, machine).await.err().unwrap();
-    assert_eq!(error.to_string(), "group 1 is open already");
+    assert_eq!(error.to_string(), "group 1 is already open");
     assert!(node.group(GROUP).is_some());
     assert!(node.group(GroupId(9)).is_none());
     node.shutdown().await.unwrap();
@@ -373,13 +373,13 @@ async fn seventeen_single_groups_are_ready_within_a_second_of_a_restart() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn options_that_cannot_work_are_refused_at_start() {
+async fn invalid_options_are_rejected_at_start() {
     let options = RaftOptions {
         group_proposals_max: 0,
         ..RaftOptions::new(NODE)
     };
     let log = open_log(&FaultDisk::new());
-    let error = RaftNode::start(options, Arc::clone(&log), Peering::none())
+    let error = RaftNode::start(options, Arc::clone(&log), PeerTransport::none())
         .err()
         .unwrap();
     assert!(matches!(error, RaftError::InvalidOption { .. }), "{error}");

@@ -1,4 +1,4 @@
-//! Groups alone, restarted and in rings.
+//! Integration tests of single groups, restarts and rings.
 
 #![allow(clippy::indexing_slicing, clippy::unwrap_used)]
 

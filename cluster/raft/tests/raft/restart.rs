@@ -1,4 +1,4 @@
-//! Crashes, restarts and floors: what was acknowledged is applied exactly once.
+//! Tests of crashes, restarts and the durable index: acknowledged commands are applied exactly once.
 
 use bytes::Bytes;
 use futures::FutureExt;
@@ -9,19 +9,19 @@ use ringtail_raft::{LogPosition, RaftError};
 use crate::support::*;
 
 /// A small seeded generator: the same seed gives the same run.
-struct Dice(u64);
+struct SeededRng(u64);
 
-impl Dice {
-    fn roll(&mut self, sides: u64) -> u64 {
+impl SeededRng {
+    fn next_below(&mut self, bound: u64) -> u64 {
         self.0 = self
             .0
             .wrapping_mul(6_364_136_223_846_793_005)
             .wrapping_add(1);
-        (self.0 >> 33) % sides
+        (self.0 >> 33) % bound
     }
 }
 
-/// Fails with the seed if an acknowledged command is not applied exactly once.
+/// Fails if an acknowledged command is not applied exactly once, or if any command is applied twice.
 fn check(machine: &TestMachine, acknowledged: &[Bytes], proposed: u64) -> Result<(), String> {
     for command in acknowledged {
         let count = machine.count(command);
@@ -38,40 +38,40 @@ fn check(machine: &TestMachine, acknowledged: &[Bytes], proposed: u64) -> Result
     Ok(())
 }
 
-/// One life after another on the same disk. In each, commands are proposed, the machine becomes durable at random
-/// moments, and the power is lost at another.
-async fn crash_repeatedly(seed: u64, disk_lies: bool) -> Result<(), String> {
-    let mut dice = Dice(seed);
+/// Runs a node repeatedly on the same disk. Each run proposes commands, saves the state machine at random points, and
+/// ends with a power loss.
+async fn crash_repeatedly(seed: u64, ignores_syncs: bool) -> Result<(), String> {
+    let mut rng = SeededRng(seed);
     let mut disk = FaultDisk::new();
     let store = Store::default();
     let mut acknowledged = Vec::new();
     let mut proposed = 0;
-    for _life in 0..6 {
+    for _restart in 0..6 {
         let node = start_node(&disk);
         let machine = TestMachine::open(&store);
         let group = open_single(&node, &machine).await;
         check(&machine, &acknowledged, proposed)?;
-        if disk_lies {
+        if ignores_syncs {
             disk.lie_about_syncs();
         }
         let mut waiting = Vec::new();
-        for _ in 0..20 + dice.roll(60) {
+        for _ in 0..20 + rng.next_below(60) {
             let command = command(proposed);
             proposed += 1;
             let proposal = group.propose(command.clone()).await.unwrap();
-            if dice.roll(6) == 0 {
+            if rng.next_below(6) == 0 {
                 proposal.applied().await.unwrap();
                 acknowledged.push(command);
             } else {
                 waiting.push((command, proposal));
             }
-            if dice.roll(12) == 0
-                && let Some(floor) = machine.save()
+            if rng.next_below(12) == 0
+                && let Some(durable_index) = machine.save()
             {
-                group.raise_floor(floor).await.unwrap();
+                group.advance_durable_index(durable_index).await.unwrap();
             }
         }
-        disk = disk.lose_power(dice.roll(u64::MAX));
+        disk = disk.lose_power(rng.next_below(u64::MAX));
         for (command, mut proposal) in waiting {
             match proposal.committed().await {
                 Ok(_) => acknowledged.push(command),
@@ -98,18 +98,19 @@ async fn acknowledged_commands_are_applied_exactly_once_over_power_losses() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn commands_lost_by_a_lying_disk_are_noticed() {
+async fn commands_lost_by_a_disk_that_ignores_syncs_are_detected() {
     let mut noticed = 0;
     for seed in 0..10 {
-        // A lying disk may leave a log that is refused, which is noticed too: it panics in its own task.
+        // Such a disk may leave a log that is rejected at startup. That panics in the spawned task and also counts as
+        // detected.
         let run = tokio::spawn(crash_repeatedly(seed, true));
         noticed += usize::from(!matches!(run.await, Ok(Ok(()))));
     }
-    assert!(noticed > 5, "only {noticed} of 10 lying disks were noticed");
+    assert!(noticed > 5, "only {noticed} of 10 disks that ignore syncs were detected");
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn clean_restart_applies_only_what_is_above_the_floor() {
+async fn clean_restart_applies_only_entries_after_the_durable_index() {
     let (disk, store) = (FaultDisk::new(), Store::default());
     let node = start_node(&disk);
     let machine = TestMachine::open(&store);
@@ -121,7 +122,7 @@ async fn clean_restart_applies_only_what_is_above_the_floor() {
     let node = start_node(&disk);
     let machine = TestMachine::open(&store);
     let group = node.open_group(GROUP, machine.clone()).await.unwrap();
-    // Known to be committed at the shutdown, so applied before there is a leader.
+    // The entries were known to be committed at shutdown, so they are applied before a leader is elected.
     assert_eq!(machine.commands().len(), 50);
     group.ready().await.unwrap();
     assert_eq!(apply(&group, command(50)).await, "50");
@@ -129,22 +130,22 @@ async fn clean_restart_applies_only_what_is_above_the_floor() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn raised_floor_purges_the_log_and_a_restart_goes_on_from_it() {
+async fn advancing_the_durable_index_purges_the_log_and_a_restart_resumes_from_it() {
     let (disk, store) = (FaultDisk::new(), Store::default());
     let node = start_node(&disk);
     let machine = TestMachine::open(&store);
     let group = open_single(&node, &machine).await;
     apply_range(&group, 0..300).await;
     assert_eq!(node.log().kept_bytes(), 0);
-    let floor = machine.save().unwrap();
-    group.raise_floor(floor).await.unwrap();
+    let durable_index = machine.save().unwrap();
+    group.advance_durable_index(durable_index).await.unwrap();
     let mut next = 300;
     while node.log().kept_bytes() == 0 {
         apply_range(&group, next..next + 1).await;
         next += 1;
     }
-    assert_eq!(group.metrics().floor, Some(floor));
-    until(|| group.metrics().purged == Some(floor)).await;
+    assert_eq!(group.metrics().durable_index, Some(durable_index));
+    wait_until(|| group.metrics().purged == Some(durable_index)).await;
     assert_eq!(group.metrics().voters, [NODE]);
     let disk = disk.lose_power_and_everything_unsynced();
     node.shutdown().await.unwrap();
@@ -153,21 +154,21 @@ async fn raised_floor_purges_the_log_and_a_restart_goes_on_from_it() {
     let group = open_single(&node, &machine).await;
     assert_eq!(machine.commands().len() as u64, next);
     assert_eq!(group.metrics().voters, [NODE]);
-    // Raised again after the restart, by a group that knows its membership from the machine only.
-    group.raise_floor(machine.save().unwrap()).await.unwrap();
+    // Advance it again after the restart, when the group knows its membership only from the state machine.
+    group.advance_durable_index(machine.save().unwrap()).await.unwrap();
     assert_eq!(apply(&group, command(next)).await, next.to_string());
     node.shutdown().await.unwrap();
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_log_whose_tail_had_just_been_replaced_follows_the_rows() {
+async fn log_with_a_conflicting_tail_is_aligned_with_the_rows() {
     let disk = FaultDisk::new();
     let node = start_node(&disk);
     let group = open_single(&node, &TestMachine::open(&Store::default())).await;
     apply_range(&group, 0..3).await;
     node.shutdown().await.unwrap();
-    // What the disk still has when the process ends: a tail that was never committed.
-    let outdated = copy_of(&disk);
+    // Simulate a disk that still has an uncommitted tail when the process exits.
+    let outdated = copy_disk(&disk);
     let log = open_log(&outdated);
     let last = log.group(GROUP).last().unwrap();
     let tail = (1..20).map(|number| ringtail_log::GroupLogEntry {
@@ -187,11 +188,11 @@ async fn a_log_whose_tail_had_just_been_replaced_follows_the_rows() {
     let machine = TestMachine::open(&store);
     let group = open_single(&node, &machine).await;
     apply_range(&group, 3..6).await;
-    let floor = machine.save().unwrap();
+    let durable_index = machine.save().unwrap();
     node.shutdown().await.unwrap();
 
     let last = open_log(&outdated).group(GROUP).last().unwrap();
-    assert!(last.term < floor.term && last.index > floor.index);
+    assert!(last.term < durable_index.term && last.index > durable_index.index);
     let node = start_node(&outdated);
     let machine = TestMachine::open(&store);
     let group = open_single(&node, &machine).await;
@@ -201,7 +202,7 @@ async fn a_log_whose_tail_had_just_been_replaced_follows_the_rows() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn floor_may_stay_or_rise_but_not_above_what_is_applied() {
+async fn durable_index_never_decreases_or_exceeds_the_applied_index() {
     let node = start_node(&FaultDisk::new());
     let machine = TestMachine::open(&Store::default());
     let group = open_single(&node, &machine).await;
@@ -211,43 +212,43 @@ async fn floor_may_stay_or_rise_but_not_above_what_is_applied() {
         index: LogIndex(applied.index.0 + 1),
         ..applied
     };
-    let error = group.raise_floor(above).await.unwrap_err();
+    let error = group.advance_durable_index(above).await.unwrap_err();
     assert!(
-        matches!(error, RaftError::FloorNotApplied { .. }),
+        matches!(error, RaftError::DurableIndexNotApplied { .. }),
         "{error}"
     );
     let below = LogPosition {
         index: LogIndex(applied.index.0 - 4),
         ..applied
     };
-    group.raise_floor(applied).await.unwrap();
-    group.raise_floor(below).await.unwrap();
-    assert_eq!(group.metrics().floor, Some(applied));
+    group.advance_durable_index(applied).await.unwrap();
+    group.advance_durable_index(below).await.unwrap();
+    assert_eq!(group.metrics().durable_index, Some(applied));
     node.shutdown().await.unwrap();
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn floor_at_an_entry_in_the_machines_hands_waits_for_its_answer() {
+async fn advancing_the_durable_index_waits_for_an_apply_in_progress() {
     let node = start_node(&FaultDisk::new());
     let machine = TestMachine::open(&Store::default());
     let group = open_single(&node, &machine).await;
-    machine.close_answer_gate();
+    machine.close_reply_gate();
     let proposal = group.propose(command(0)).await.unwrap();
     while machine.count(&command(0)) == 0 {
         tokio::task::yield_now().await;
     }
-    let floor = machine.save().unwrap();
-    let mut raised = Box::pin(group.raise_floor(floor));
+    let durable_index = machine.save().unwrap();
+    let mut raised = Box::pin(group.advance_durable_index(durable_index));
     assert!(raised.as_mut().now_or_never().is_none());
-    machine.answer_gate.add_permits(1000);
+    machine.reply_gate.add_permits(1000);
     raised.await.unwrap();
     proposal.applied().await.unwrap();
-    assert_eq!(group.metrics().floor, Some(floor));
+    assert_eq!(group.metrics().durable_index, Some(durable_index));
     node.shutdown().await.unwrap();
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn floor_at_an_entry_that_the_machine_gave_up_is_refused() {
+async fn durable_index_at_an_entry_that_failed_to_apply_is_rejected() {
     let node = start_node(&FaultDisk::new());
     let machine = TestMachine::open(&Store::default());
     let group = open_single(&node, &machine).await;
@@ -262,12 +263,12 @@ async fn floor_at_an_entry_that_the_machine_gave_up_is_refused() {
     while machine.calls() == calls {
         tokio::task::yield_now().await;
     }
-    let mut raised = Box::pin(group.raise_floor(given));
+    let mut raised = Box::pin(group.advance_durable_index(given));
     assert!(raised.as_mut().now_or_never().is_none());
     machine.gate.add_permits(1000);
     let error = raised.await.unwrap_err();
     assert!(
-        matches!(error, RaftError::FloorNotApplied { .. }),
+        matches!(error, RaftError::DurableIndexNotApplied { .. }),
         "{error}"
     );
     assert!(proposal.applied().await.is_err());
@@ -275,27 +276,27 @@ async fn floor_at_an_entry_that_the_machine_gave_up_is_refused() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn floors_raised_in_a_row_all_arrive() {
+async fn consecutive_durable_index_updates_all_take_effect() {
     let node = start_node(&FaultDisk::new());
     let machine = TestMachine::open(&Store::default());
     let group = open_single(&node, &machine).await;
     for number in 0..50 {
         apply(&group, command(number)).await;
-        group.raise_floor(machine.save().unwrap()).await.unwrap();
+        group.advance_durable_index(machine.save().unwrap()).await.unwrap();
     }
-    assert_eq!(group.metrics().floor, group.applied());
+    assert_eq!(group.metrics().durable_index, group.applied());
     node.shutdown().await.unwrap();
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn machine_that_lost_its_state_is_refused() {
+async fn machine_that_lost_its_state_is_rejected() {
     let disk = FaultDisk::new();
     let node = start_node(&disk);
     let machine = TestMachine::open(&Store::default());
     let group = open_single(&node, &machine).await;
     apply_range(&group, 0..10).await;
-    let floor = machine.save().unwrap();
-    group.raise_floor(floor).await.unwrap();
+    let durable_index = machine.save().unwrap();
+    group.advance_durable_index(durable_index).await.unwrap();
     while group.metrics().purged.is_none() {
         apply(&group, command(10)).await;
     }
@@ -305,7 +306,7 @@ async fn machine_that_lost_its_state_is_refused() {
     let error = node.open_group(GROUP, empty).await.err().unwrap();
     assert_eq!(
         error.to_string(),
-        format!("state of group 1 is missing: log starts after {floor}, state ends at nothing")
+        format!("state of group 1 is missing: log starts after {durable_index}, state ends at nothing")
     );
     node.shutdown().await.unwrap();
 }
@@ -323,7 +324,7 @@ async fn vote_is_on_disk_when_this_node_leads() {
         let elected = group.metrics().term;
         assert!(
             elected > term,
-            "a restart is a new term: {elected} after {term}"
+            "a restart must start a new term: {elected} after {term}"
         );
         term = elected;
         disk = disk.lose_power_and_everything_unsynced();
@@ -334,7 +335,7 @@ async fn vote_is_on_disk_when_this_node_leads() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn vote_that_cannot_be_saved_elects_nobody() {
+async fn no_leader_is_elected_if_the_vote_cannot_be_saved() {
     let disk = FaultDisk::new();
     let store = Store::default();
     let node = start_node(&disk);

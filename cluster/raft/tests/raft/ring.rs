@@ -1,4 +1,4 @@
-//! Groups with members on three nodes, over real connections: elections, changes of members, snapshots.
+//! Tests of groups on several nodes with real connections: elections, membership changes and snapshots.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
@@ -12,8 +12,8 @@ use ringtail_proto::{
     wire::peer::{self, raft_client::RaftClient},
 };
 use ringtail_raft::{
-    Channels, Group, LeadershipWatch, LogPosition, Peering, RaftError, RaftNode, RaftOptions,
-    Staging,
+    Channels, Group, LeadershipWatch, LogPosition, PeerTransport, RaftError, RaftNode, RaftOptions,
+    SnapshotStaging,
 };
 use tokio::net::TcpListener;
 use tokio::task::JoinHandle;
@@ -22,15 +22,15 @@ use tonic::transport::{Channel, Endpoint, Server};
 
 use crate::support::*;
 
-/// Longer than the default, so that a busy machine does not unseat the leader that a test counts on.
+/// Longer than the default, so that a busy test host does not cause unexpected leader changes.
 const ELECTION_TIMEOUT: Duration = Duration::from_secs(3);
 
-type Directory = Arc<Mutex<BTreeMap<NodeId, Channel>>>;
+type ChannelMap = Arc<Mutex<BTreeMap<NodeId, Channel>>>;
 
 /// Nodes that know each other's addresses.
 struct Ring {
     election_timeout: Duration,
-    directory: Directory,
+    channels: ChannelMap,
     nodes: BTreeMap<u64, Node>,
 }
 
@@ -53,7 +53,7 @@ impl Ring {
     fn with_election_timeout(election_timeout: Duration) -> Self {
         Self {
             election_timeout,
-            directory: Directory::default(),
+            channels: ChannelMap::default(),
             nodes: BTreeMap::new(),
         }
     }
@@ -63,10 +63,10 @@ impl Ring {
     }
 
     async fn start_on(&mut self, id: u64, disk: FaultDisk, store: Store) -> &Node {
-        let directory = self.directory.clone();
-        let channels: Channels = Arc::new(move |node| directory.lock().get(&node).cloned());
-        let staging = Staging::open(Arc::new(disk.clone()), Path::new("/snapshots")).unwrap();
-        let peering = Peering {
+        let channel_map = self.channels.clone();
+        let channels: Channels = Arc::new(move |node| channel_map.lock().get(&node).cloned());
+        let staging = SnapshotStaging::open(Arc::new(disk.clone()), Path::new("/snapshots")).unwrap();
+        let peer_transport = PeerTransport {
             channels,
             staging: Some(staging),
         };
@@ -75,7 +75,7 @@ impl Ring {
             election_timeout_max: self.election_timeout + ELECTION_TIMEOUT / 3,
             ..RaftOptions::new(NodeId(id))
         };
-        let raft = RaftNode::start(options, open_log(&disk), peering).unwrap();
+        let raft = RaftNode::start(options, open_log(&disk), peer_transport).unwrap();
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let address = listener.local_addr().unwrap();
         let service = raft.service();
@@ -85,7 +85,7 @@ impl Ring {
             server.serve_with_incoming(incoming).await.unwrap();
         });
         let channel = Endpoint::from_shared(format!("http://{address}")).unwrap();
-        self.directory
+        self.channels
             .lock()
             .insert(NodeId(id), channel.connect_lazy());
         let machine = TestMachine::open(&store);
@@ -101,12 +101,12 @@ impl Ring {
         self.nodes.entry(id).insert_entry(node).into_mut()
     }
 
-    async fn of_three() -> Self {
-        Self::default().grown_to([2, 3]).await
+    async fn with_three_voters() -> Self {
+        Self::default().with_added_voters([2, 3]).await
     }
 
-    /// A ring of one grows by these voters.
-    async fn grown_to<const N: usize>(self, others: [u64; N]) -> Self {
+    /// Starts node 1 as a single-member group and adds the given voters.
+    async fn with_added_voters<const N: usize>(self, others: [u64; N]) -> Self {
         let mut ring = self;
         ring.start(1).await.group.initialize_single().await.unwrap();
         ring.group(1).ready().await.unwrap();
@@ -124,18 +124,18 @@ impl Ring {
         &self.nodes[&id].group
     }
 
-    /// The process ends without a word; its disk stays.
+    /// Simulates a crash of the node and returns its disk and store.
     async fn kill(&mut self, id: u64) -> (FaultDisk, Store) {
         let node = self.nodes.remove(&id).unwrap();
-        self.directory.lock().remove(&NodeId(id));
+        self.channels.lock().remove(&NodeId(id));
         node.server.abort();
         let disk = node.disk.lose_power(id);
-        // What it still does no longer reaches the disk or anybody.
+        // From here on, the node can reach neither its disk nor its peers.
         drop(node.raft.shutdown().await);
         (disk, node.store)
     }
 
-    /// Waits until one of these nodes leads, and everybody among them says so.
+    /// Waits until these nodes agree that one of them is the leader, and returns its id.
     async fn leader_among(&self, ids: &[u64]) -> u64 {
         let agreed = async {
             loop {
@@ -149,12 +149,12 @@ impl Ring {
                 tokio::time::sleep(Duration::from_millis(5)).await;
             }
         };
-        tokio::time::timeout(PATIENCE, agreed)
+        tokio::time::timeout(TIMEOUT, agreed)
             .await
             .expect("a leader")
     }
 
-    /// Has these commands applied, by whoever leads among these nodes.
+    /// Applies the commands through the current leader among these nodes.
     async fn apply_among(&self, ids: &[u64], numbers: std::ops::Range<u64>) -> u64 {
         let mut leader = self.leader_among(ids).await;
         for number in numbers {
@@ -165,7 +165,8 @@ impl Ring {
         leader
     }
 
-    /// False when the node does not lead any more; then the command is not in its log, or was in doubt and is looked for.
+    /// Returns false if the node is no longer the leader. The command is then either unwritten or in doubt, so each
+    /// attempt first checks whether it was applied.
     async fn is_applied_by(&self, leader: u64, number: u64) -> bool {
         let node = &self.nodes[&leader];
         if node.group.ready().await.is_err() {
@@ -181,29 +182,29 @@ impl Ring {
         }
     }
 
-    /// Leadership goes to this node.
-    async fn hand_over_to(&self, target: u64) {
-        let everybody: Vec<_> = self.nodes.keys().copied().collect();
+    /// Transfers the leadership to the target node and waits for the transfer.
+    async fn transfer_leadership_to(&self, target: u64) {
+        let all_nodes: Vec<_> = self.nodes.keys().copied().collect();
         loop {
-            let from = self.leader_among(&everybody).await;
+            let from = self.leader_among(&all_nodes).await;
             if from == target {
                 return;
             }
-            self.all_applied(from).await;
+            self.wait_until_all_applied(from).await;
             drop(self.group(from).transfer_leader(NodeId(target)).await);
             tokio::time::sleep(Duration::from_millis(5)).await;
         }
     }
 
-    /// Waits until every node has applied what the leader has.
-    async fn all_applied(&self, leader: u64) {
+    /// Waits until every node has caught up with the leader's applied index.
+    async fn wait_until_all_applied(&self, leader: u64) {
         let position = self.group(leader).applied().unwrap();
         for node in self.nodes.values() {
             let mut applied = node.group.watch_applied();
             let reached = applied.wait_for(|applied| *applied >= Some(position));
-            match tokio::time::timeout(PATIENCE, reached).await {
+            match tokio::time::timeout(TIMEOUT, reached).await {
                 Ok(reached) => drop(reached.expect("the group runs")),
-                Err(_) => panic!("{position} does not arrive: {:?}", node.group.metrics()),
+                Err(_) => panic!("{position} was not applied in time: {:?}", node.group.metrics()),
             }
         }
     }
@@ -220,12 +221,12 @@ fn nodes<const N: usize>(ids: [u64; N]) -> BTreeSet<NodeId> {
     ids.map(NodeId).into()
 }
 
-/// Asks a node as a candidate does; true when it would vote, and does.
+/// Sends a pre-vote and a vote request to a node, and returns true if it grants them.
 async fn votes_for(ring: &Ring, node: u64, last: LogPosition) -> bool {
-    let channel = ring.directory.lock()[&NodeId(node)].clone();
+    let channel = ring.channels.lock()[&NodeId(node)].clone();
     let mut client = RaftClient::new(channel);
     let mut grants = Vec::new();
-    for is_trial in [true, false] {
+    for is_pre_vote in [true, false] {
         let request = peer::VoteRequest {
             group: GROUP.0,
             vote: Some(peer::Vote {
@@ -239,23 +240,23 @@ async fn votes_for(ring: &Ring, node: u64, last: LogPosition) -> bool {
                 index: last.index.0,
             }),
             is_leadership_transfer: false,
-            is_trial,
+            is_trial: is_pre_vote,
         };
         grants.push(client.vote(request).await.unwrap().into_inner().is_granted);
     }
-    assert_eq!(grants[0], grants[1], "a trial tells what the vote would be");
+    assert_eq!(grants[0], grants[1], "the pre-vote must match the vote");
     grants[0]
 }
 
 #[tokio::test]
-async fn a_replica_that_left_and_came_back_elects_nobody_who_lacks_what_it_acknowledged() {
-    let mut ring = Ring::of_three().await;
+async fn rejoined_replica_rejects_candidates_that_lack_its_acknowledged_entries() {
+    let mut ring = Ring::with_three_voters().await;
     let leader = ring.group(1);
     apply_range(leader, 0..5).await;
     let stale = leader.applied().unwrap();
     apply_range(leader, 5..10).await;
     let acknowledged = leader.applied().unwrap();
-    until(|| ring.group(3).applied() == Some(acknowledged)).await;
+    wait_until(|| ring.group(3).applied() == Some(acknowledged)).await;
     for other in [1, 2] {
         ring.kill(other).await;
     }
@@ -263,10 +264,10 @@ async fn a_replica_that_left_and_came_back_elects_nobody_who_lacks_what_it_ackno
     third.raft.close_group(GROUP).await.unwrap();
     third.raft.forget_group(GROUP).await.unwrap();
     let machine = TestMachine::open(&Store::default());
-    let back = third.raft.open_group(GROUP, machine).await.unwrap();
-    assert_eq!(back.applied(), None);
+    let rejoined = third.raft.open_group(GROUP, machine).await.unwrap();
+    assert_eq!(rejoined.applied(), None);
     assert!(!votes_for(&ring, 3, stale).await);
-    // A restart remembers.
+    // The restriction survives a restart.
     let (disk, _) = ring.kill(3).await;
     ring.start_on(3, disk, Store::default()).await;
     assert!(!votes_for(&ring, 3, stale).await);
@@ -275,39 +276,39 @@ async fn a_replica_that_left_and_came_back_elects_nobody_who_lacks_what_it_ackno
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_replica_whose_rows_were_on_the_disk_before_their_entries_goes_on() {
-    let mut ring = Ring::of_three().await;
+async fn replica_with_rows_ahead_of_its_log_catches_up() {
+    let mut ring = Ring::with_three_voters().await;
     let leader = ring.apply_among(&[1, 2, 3], 0..5).await;
-    ring.all_applied(leader).await;
+    ring.wait_until_all_applied(leader).await;
     let (disk, _) = ring.kill(3).await;
     let leader = ring.apply_among(&[1, 2], 5..10).await;
-    ring.all_applied(leader).await;
-    // Replicas have the same rows.
+    ring.wait_until_all_applied(leader).await;
+    // All replicas have identical rows, so node 3 can use the store of node 2.
     ring.nodes[&2].machine.save().unwrap();
     let ahead = ring.nodes[&2].store.clone();
     ring.start_on(3, disk, ahead).await;
     let leader = ring.apply_among(&[1, 2, 3], 10..15).await;
-    ring.all_applied(leader).await;
+    ring.wait_until_all_applied(leader).await;
     let expect: Vec<_> = (0..15).map(command).collect();
     assert_eq!(ring.nodes[&3].machine.commands(), expect);
     ring.stop().await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn an_old_copy_of_a_disk_does_not_end_the_leader() {
-    let mut ring = Ring::of_three().await;
-    ring.hand_over_to(1).await;
+async fn follower_on_an_old_disk_copy_does_not_crash_the_leader() {
+    let mut ring = Ring::with_three_voters().await;
+    ring.transfer_leadership_to(1).await;
     apply_range(ring.group(1), 0..5).await;
-    ring.all_applied(1).await;
-    let copy = copy_of(&ring.nodes[&3].disk);
+    ring.wait_until_all_applied(1).await;
+    let copy = copy_disk(&ring.nodes[&3].disk);
     apply_range(ring.group(1), 5..50).await;
-    ring.all_applied(1).await;
+    ring.wait_until_all_applied(1).await;
     ring.kill(3).await;
     ring.start_on(3, copy, Store::default()).await;
     let mut next = 50;
     let begin = Instant::now();
     while ring.group(3).applied() != ring.group(1).applied() {
-        assert!(begin.elapsed() < PATIENCE, "{:?}", ring.group(3).metrics());
+        assert!(begin.elapsed() < TIMEOUT, "{:?}", ring.group(3).metrics());
         apply(ring.group(1), command(next)).await;
         next += 1;
         tokio::time::sleep(Duration::from_millis(50)).await;
@@ -319,18 +320,18 @@ async fn an_old_copy_of_a_disk_does_not_end_the_leader() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_replica_that_came_back_leads_only_with_what_it_acknowledged() {
-    let mut ring = Ring::of_three().await;
-    ring.hand_over_to(1).await;
+async fn rejoined_replica_leads_only_after_recovering_its_acknowledged_entries() {
+    let mut ring = Ring::with_three_voters().await;
+    ring.transfer_leadership_to(1).await;
     apply_range(ring.group(1), 0..5).await;
-    ring.all_applied(1).await;
-    let floor = ring.nodes[&3].machine.save().unwrap();
-    ring.group(3).raise_floor(floor).await.unwrap();
+    ring.wait_until_all_applied(1).await;
+    let durable_index = ring.nodes[&3].machine.save().unwrap();
+    ring.group(3).advance_durable_index(durable_index).await.unwrap();
     let (behind, behind_store) = ring.kill(2).await;
     apply_range(ring.group(1), 5..10).await;
-    ring.all_applied(1).await;
+    ring.wait_until_all_applied(1).await;
     let (disk, store) = ring.kill(1).await;
-    // The log is gone, the rows are not: it is a voter that has less than it acknowledged.
+    // Discard the log but keep the rows, so that this voter has fewer entries than it acknowledged.
     let third = ring.nodes.get_mut(&3).unwrap();
     third.raft.close_group(GROUP).await.unwrap();
     third.raft.forget_group(GROUP).await.unwrap();
@@ -343,21 +344,21 @@ async fn a_replica_that_came_back_leads_only_with_what_it_acknowledged() {
     assert!(elected.is_err(), "5 acknowledged entries are lost");
     ring.start_on(1, disk, store).await;
     let leader = ring.apply_among(&[1, 2, 3], 10..15).await;
-    ring.all_applied(leader).await;
+    ring.wait_until_all_applied(leader).await;
     let expect: Vec<_> = (0..15).map(command).collect();
     for node in ring.nodes.values() {
         assert_eq!(node.machine.commands(), expect);
     }
-    // It has everything again, so it may lead again.
-    ring.hand_over_to(3).await;
+    // Node 3 has recovered all entries, so it can lead again.
+    ring.transfer_leadership_to(3).await;
     ring.stop().await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_ring_of_one_grows_to_three_that_hold_the_same() {
-    let ring = Ring::of_three().await;
+async fn single_node_ring_grows_to_three_identical_replicas() {
+    let ring = Ring::with_three_voters().await;
     let leader = ring.apply_among(&[1, 2, 3], 0..200).await;
-    ring.all_applied(leader).await;
+    ring.wait_until_all_applied(leader).await;
     let expect: Vec<_> = (0..200).map(command).collect();
     for node in ring.nodes.values() {
         assert_eq!(node.machine.commands(), expect);
@@ -367,13 +368,13 @@ async fn a_ring_of_one_grows_to_three_that_hold_the_same() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn the_others_lead_when_the_leader_dies_and_it_comes_back_as_a_follower() {
-    let mut ring = Ring::of_three().await;
+async fn followers_take_over_from_a_dead_leader_which_rejoins_as_a_follower() {
+    let mut ring = Ring::with_three_voters().await;
     ring.apply_among(&[1, 2, 3], 0..50).await;
     let (disk, store) = ring.kill(1).await;
     let leader = ring.apply_among(&[2, 3], 50..100).await;
     ring.start_on(1, disk, store).await;
-    ring.all_applied(leader).await;
+    ring.wait_until_all_applied(leader).await;
     let expect: Vec<_> = (0..100).map(command).collect();
     for node in ring.nodes.values() {
         assert_eq!(node.machine.commands(), expect);
@@ -382,158 +383,160 @@ async fn the_others_lead_when_the_leader_dies_and_it_comes_back_as_a_follower() 
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_replica_behind_the_log_gets_the_rows_of_a_peer() {
+async fn replica_behind_the_log_receives_a_snapshot() {
     let mut ring = Ring::default();
     ring.start(1).await.group.initialize_single().await.unwrap();
     ring.group(1).ready().await.unwrap();
     apply_range(ring.group(1), 0..300).await;
-    let floor = ring.nodes[&1].machine.save().unwrap();
-    ring.group(1).raise_floor(floor).await.unwrap();
+    let durable_index = ring.nodes[&1].machine.save().unwrap();
+    ring.group(1).advance_durable_index(durable_index).await.unwrap();
     apply_range(ring.group(1), 300..310).await;
     ring.start(2).await;
     ring.group(1).add_learner(NodeId(2)).await.unwrap();
-    ring.all_applied(1).await;
+    ring.wait_until_all_applied(1).await;
     let joined = &ring.nodes[&2];
-    assert!(joined.group.metrics().floor >= Some(floor));
+    assert!(joined.group.metrics().durable_index >= Some(durable_index));
     let expect: Vec<_> = (0..310).map(command).collect();
     assert_eq!(joined.machine.commands(), expect);
-    // What it got survives it.
+    // The installed snapshot survives a crash.
     let (disk, store) = ring.kill(2).await;
     ring.start_on(2, disk, store).await;
     apply_range(ring.group(1), 310..320).await;
-    ring.all_applied(1).await;
+    ring.wait_until_all_applied(1).await;
     assert_eq!(ring.nodes[&2].machine.commands().len(), 320);
     ring.stop().await;
 }
 
-/// Their own timeout would be over only after the lost leader's lease and as long again.
+/// Without fast failover, the followers would wait for the lost leader's lease and then for an equally long election
+/// timeout.
 #[tokio::test(flavor = "multi_thread")]
 async fn nodes_that_never_led_take_over_as_soon_as_the_lease_is_over() {
-    for is_back_at_once in [false, true] {
+    for restarts_immediately in [false, true] {
         let timeout = Duration::from_secs(10);
         let ring = Ring::with_election_timeout(timeout);
-        let mut ring = ring.grown_to([2, 3]).await;
+        let mut ring = ring.with_added_voters([2, 3]).await;
         let leader = ring.apply_among(&[1, 2, 3], 0..20).await;
-        assert_eq!(leader, 1, "nobody else ever led");
-        // Long enough for the streams that followers keep to their leader.
+        assert_eq!(leader, 1, "no other node has been the leader");
+        // Wait until the followers have opened their streams to the leader.
         for follower in [2, 3] {
-            hears_beats(ring.group(follower), 10).await;
+            wait_for_heartbeats(ring.group(follower), 10).await;
         }
         let old_term = ring.group(1).metrics().term;
         let (disk, store) = ring.kill(1).await;
         let killed = Instant::now();
-        if is_back_at_once {
+        if restarts_immediately {
             ring.start_on(1, disk, store).await;
         }
         let others = [2, 3].map(|id| ring.group(id).watch_leadership());
-        until(|| {
+        wait_until(|| {
             let mut current = others.iter().map(LeadershipWatch::current);
             current.all(|current| current.term > old_term && current.leader.is_some())
         })
         .await;
-        let took = killed.elapsed();
-        assert!(took < timeout * 2 - timeout / 10, "{took:?}");
+        let elapsed = killed.elapsed();
+        assert!(elapsed < timeout * 2 - timeout / 10, "{elapsed:?}");
         ring.stop().await;
     }
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_replica_knows_how_long_it_has_been_alone() {
-    let mut ring = Ring::of_three().await;
-    ring.hand_over_to(1).await;
+async fn isolated_follower_reports_stale_leader_contact() {
+    let mut ring = Ring::with_three_voters().await;
+    ring.transfer_leadership_to(1).await;
     for id in [1, 2, 3] {
-        until(|| is_in_contact(ring.group(id))).await;
+        wait_until(|| has_recent_leader_contact(ring.group(id))).await;
     }
-    // Nobody is left who could elect a leader, or acknowledge one.
+    // The remaining node cannot form a quorum.
     ring.kill(1).await;
     ring.kill(3).await;
-    until(|| !is_in_contact(ring.group(2))).await;
+    wait_until(|| !has_recent_leader_contact(ring.group(2))).await;
     ring.stop().await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_leader_that_nobody_acknowledges_knows_it() {
-    let mut ring = Ring::of_three().await;
-    ring.hand_over_to(1).await;
-    until(|| is_in_contact(ring.group(1))).await;
+async fn leader_without_a_quorum_reports_stale_contact() {
+    let mut ring = Ring::with_three_voters().await;
+    ring.transfer_leadership_to(1).await;
+    wait_until(|| has_recent_leader_contact(ring.group(1))).await;
     ring.kill(2).await;
     ring.kill(3).await;
-    until(|| !is_in_contact(ring.group(1))).await;
+    wait_until(|| !has_recent_leader_contact(ring.group(1))).await;
     ring.stop().await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_follower_is_not_in_touch_through_a_leader_that_the_majority_has_lost() {
+async fn heartbeats_from_a_leader_without_a_quorum_do_not_count_as_contact() {
     let ring = Ring::default();
-    let mut ring = ring.grown_to([2, 3, 4, 5]).await;
-    ring.hand_over_to(1).await;
-    until(|| is_in_contact(ring.group(2))).await;
+    let mut ring = ring.with_added_voters([2, 3, 4, 5]).await;
+    ring.transfer_leadership_to(1).await;
+    wait_until(|| has_recent_leader_contact(ring.group(2))).await;
     for id in [3, 4, 5] {
         ring.kill(id).await;
     }
-    // It goes on hearing its leader.
-    until(|| !is_in_contact(ring.group(2))).await;
+    // Node 2 still receives heartbeats from its leader.
+    wait_until(|| !has_recent_leader_contact(ring.group(2))).await;
     assert_eq!(ring.group(2).leader(), Some(NodeId(1)));
     ring.stop().await;
 }
 
-/// Waits until the leader was heard so often.
-async fn hears_beats(group: &Group, beats: usize) {
-    let (mut heard, mut last_age) = (0, Duration::MAX);
-    until(|| {
-        let age = group.contact_age().unwrap_or(Duration::MAX);
-        heard += usize::from(age < last_age);
+/// Waits until the group has received the given number of heartbeats.
+async fn wait_for_heartbeats(group: &Group, heartbeats: usize) {
+    let (mut received, mut last_age) = (0, Duration::MAX);
+    wait_until(|| {
+        let age = group.leader_contact_age().unwrap_or(Duration::MAX);
+        received += usize::from(age < last_age);
         last_age = age;
-        heard >= beats
+        received >= heartbeats
     })
     .await;
 }
 
-fn is_in_contact(group: &Group) -> bool {
-    let age = group.contact_age();
+fn has_recent_leader_contact(group: &Group) -> bool {
+    let age = group.leader_contact_age();
     age.is_some_and(|age| age < Duration::from_secs(2))
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn leadership_goes_where_it_is_sent() {
-    let ring = Ring::of_three().await;
+async fn leadership_is_transferred_to_the_requested_node() {
+    let ring = Ring::with_three_voters().await;
     ring.apply_among(&[1, 2, 3], 0..20).await;
     for target in [2, 3, 1] {
-        ring.hand_over_to(target).await;
+        ring.transfer_leadership_to(target).await;
     }
     ring.stop().await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_node_that_has_withdrawn_comes_to_lead_neither_by_election_nor_by_transfer() {
-    let mut ring = Ring::of_three().await;
+async fn withdrawn_node_does_not_become_leader_by_election_or_transfer() {
+    let mut ring = Ring::with_three_voters().await;
     ring.apply_among(&[1, 2, 3], 0..20).await;
-    ring.hand_over_to(2).await;
+    ring.transfer_leadership_to(2).await;
     ring.nodes[&1].raft.withdraw_candidacy();
-    // Asked to take over it declines, and the group finds a leader among the others.
-    ring.all_applied(2).await;
+    // Node 1 rejects the transfer, and the group elects one of the other nodes.
+    ring.wait_until_all_applied(2).await;
     ring.group(2).transfer_leader(NodeId(1)).await.unwrap();
     ring.apply_among(&[2, 3], 20..30).await;
-    // Its stream to the leader breaks, and its own timeout comes first. Had it entries that the other lacks, nobody could lead.
-    ring.hand_over_to(2).await;
-    ring.all_applied(2).await;
+    // Node 1 loses its stream to the leader and times out first. All nodes must be caught up: if node 1 had entries
+    // that node 3 lacks, no node could be elected.
+    ring.transfer_leadership_to(2).await;
+    ring.wait_until_all_applied(2).await;
     ring.kill(2).await;
     ring.apply_among(&[3], 30..40).await;
     assert!(!ring.group(1).is_leader());
-    // Its vote was needed for that.
+    // That election needed the vote of node 1.
     assert_eq!(ring.group(3).members().voters, nodes([1, 2, 3]));
     ring.stop().await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_leader_that_hands_over_can_leave() {
-    let ring = Ring::of_three().await;
+async fn leader_can_leave_after_transferring_leadership() {
+    let ring = Ring::with_three_voters().await;
     ring.apply_among(&[1, 2, 3], 0..20).await;
     loop {
-        ring.hand_over_to(2).await;
+        ring.transfer_leadership_to(2).await;
         match ring.group(2).change_voters(&nodes([2, 3]), false).await {
             Ok(()) => break,
-            // It has lost the leadership again, or does not take anything just yet.
+            // Node 2 has lost the leadership again or is not accepting proposals yet.
             Err(RaftError::NotLeader { .. }) => {}
             Err(error) => panic!("{error}"),
         }
@@ -548,14 +551,14 @@ async fn a_leader_that_hands_over_can_leave() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_leader_without_a_majority_acknowledges_nothing() {
-    let mut ring = Ring::of_three().await;
+    let mut ring = Ring::with_three_voters().await;
     apply_range(ring.group(1), 0..10).await;
     ring.kill(2).await;
     ring.kill(3).await;
     let proposed = ring.group(1).propose(command(10)).await;
     if let Ok(mut proposal) = proposed {
         let committed = tokio::time::timeout(Duration::from_secs(3), proposal.committed()).await;
-        assert!(!matches!(committed, Ok(Ok(_))), "acknowledged alone");
+        assert!(!matches!(committed, Ok(Ok(_))), "a command was acknowledged without a quorum");
     }
     ring.stop().await;
 }

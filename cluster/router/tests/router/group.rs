@@ -8,7 +8,7 @@ use parking_lot::Mutex;
 use ringtail_log::{LocalDisk, LogOptions, SegmentLog};
 use ringtail_proto::{GroupId, NodeId, SiteId, UnixMillis, stored::PartitionEntry};
 use ringtail_raft::{
-    Body, Committed, Floor, Machine, MachineError, Peering, RaftNode, RaftOptions, SnapshotSink,
+    EntryBody, CommittedEntry, DurableIndex, Machine, MachineError, PeerTransport, RaftNode, RaftOptions, SnapshotSink,
     SnapshotSource,
 };
 use ringtail_ring::SlotTable;
@@ -35,13 +35,13 @@ impl Tally {
 
 #[async_trait]
 impl Machine for Tally {
-    async fn floor(&self) -> Result<Floor, MachineError> {
-        Ok(Floor::default())
+    async fn durable_index(&self) -> Result<DurableIndex, MachineError> {
+        Ok(DurableIndex::default())
     }
 
-    async fn apply(&self, committed: Vec<Committed>) -> Result<Vec<Bytes>, MachineError> {
+    async fn apply(&self, committed: Vec<CommittedEntry>) -> Result<Vec<Bytes>, MachineError> {
         let replies = committed.into_iter().map(|entry| match entry.body {
-            Body::Command(bytes) => {
+            EntryBody::Command(bytes) => {
                 let entry = PartitionEntry::from_log(bytes).map_err(MachineError::new)?;
                 let reply = reply_to(&entry);
                 self.entries.lock().push(entry);
@@ -52,7 +52,7 @@ impl Machine for Tally {
         replies.collect()
     }
 
-    async fn snapshot(&self) -> Result<(Floor, Box<dyn SnapshotSource>), MachineError> {
+    async fn snapshot(&self) -> Result<(DurableIndex, Box<dyn SnapshotSource>), MachineError> {
         Err(MachineError::new("nobody joins"))
     }
 
@@ -71,7 +71,7 @@ impl Node {
     async fn start(directory: &Path) -> Self {
         let options = LogOptions::default();
         let (log, _) = SegmentLog::open(Arc::new(LocalDisk), directory, options).unwrap();
-        let raft = RaftNode::start(RaftOptions::new(NodeId(1)), log, Peering::none()).unwrap();
+        let raft = RaftNode::start(RaftOptions::new(NodeId(1)), log, PeerTransport::none()).unwrap();
         let (mut tallies, mut routes) = (Vec::new(), Vec::new());
         for group in (1..=GROUPS).map(GroupId) {
             let tally = Arc::new(Tally::default());

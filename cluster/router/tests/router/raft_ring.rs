@@ -16,7 +16,7 @@ use ringtail_proto::{
     stored::{PartitionEntry, partition_entry::Body as EntryBody},
 };
 use ringtail_raft::{
-    Body, Channels, Committed, Floor, Group, Machine, MachineError, Peering, RaftNode, RaftOptions,
+    EntryBody, Channels, CommittedEntry, DurableIndex, Group, Machine, MachineError, PeerTransport, RaftNode, RaftOptions,
     SnapshotSink, SnapshotSource,
 };
 use ringtail_ring::SlotTable;
@@ -40,15 +40,15 @@ struct Counting {
 
 #[async_trait]
 impl Machine for Counting {
-    async fn floor(&self) -> Result<Floor, MachineError> {
-        Ok(Floor::default())
+    async fn durable_index(&self) -> Result<DurableIndex, MachineError> {
+        Ok(DurableIndex::default())
     }
 
-    async fn apply(&self, committed: Vec<Committed>) -> Result<Vec<Bytes>, MachineError> {
+    async fn apply(&self, committed: Vec<CommittedEntry>) -> Result<Vec<Bytes>, MachineError> {
         let mut state = self.state.lock();
         let mut replies = Vec::new();
         for entry in committed {
-            let Body::Command(bytes) = entry.body else {
+            let EntryBody::Command(bytes) = entry.body else {
                 replies.push(Bytes::new());
                 continue;
             };
@@ -68,7 +68,7 @@ impl Machine for Counting {
         Ok(replies)
     }
 
-    async fn snapshot(&self) -> Result<(Floor, Box<dyn SnapshotSource>), MachineError> {
+    async fn snapshot(&self) -> Result<(DurableIndex, Box<dyn SnapshotSource>), MachineError> {
         Err(MachineError::new("the log is never purged"))
     }
 
@@ -120,7 +120,7 @@ impl Ring {
             LogOptions::default(),
         )
         .unwrap();
-        let peering = Peering {
+        let peering = PeerTransport {
             channels: Arc::clone(&channels),
             staging: None,
         };

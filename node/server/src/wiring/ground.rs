@@ -14,7 +14,7 @@ use ringtail_metadata::{
 };
 use ringtail_peers::{NodeCredentials, Peers};
 use ringtail_proto::UnixMillis;
-use ringtail_raft::{Channels, Peering, RaftNode, RaftOptions, Staging};
+use ringtail_raft::{Channels, PeerTransport, RaftNode, RaftOptions, SnapshotStaging};
 use ringtail_runtime::{Clock, SystemClock};
 
 use crate::{
@@ -151,9 +151,9 @@ fn start_raft(
         Some(_) => tracing::info!(%report, "log opened"),
         None => tracing::debug!(%report, "log opened"),
     }
-    let peering = Peering {
+    let peering = PeerTransport {
         channels: channels(peers),
-        staging: Some(Staging::open(disk, &data.snapshots()).map_err(ExitError::damaged)?),
+        staging: Some(SnapshotStaging::open(disk, &data.snapshots()).map_err(ExitError::damaged)?),
     };
     let options = fault.raft_options(RaftOptions::new(data.identity.node));
     let raft = RaftNode::start(options, log, peering).map_err(ExitError::failure)?;

@@ -104,7 +104,7 @@ impl LocalReplicas {
     /// A group's replica here, and whether it is in touch with the others.
     fn in_touch(&self, group: GroupId, freshness: Freshness) -> Result<(Group, bool), ApiError> {
         let group = self.partitions.group(group)?;
-        let contact = group.contact_age();
+        let contact = group.leader_contact_age();
         let is_fresh = contact.is_some_and(|age| age <= CONTACT_AGE_MAX);
         if !is_fresh && freshness == Freshness::InTouch {
             return Err(behind(&group, "has not heard its leader for a second"));

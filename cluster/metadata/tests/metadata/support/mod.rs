@@ -11,14 +11,14 @@ use ringtail_metadata::{
     SecretHash,
 };
 use ringtail_proto::{GroupId, LogIndex, NodeId, SiteId, UnixMillis};
-use ringtail_raft::{Body, Committed, LogPosition, Machine as _};
+use ringtail_raft::{EntryBody, CommittedEntry, LogPosition, Machine as _};
 
 pub(crate) const GROUP: GroupId = GroupId(0);
 
 pub(crate) struct Replica {
     pub(crate) store: MemoryStore,
     pub(crate) machine: MetadataMachine,
-    pub(crate) log: Vec<Committed>,
+    pub(crate) log: Vec<CommittedEntry>,
 }
 
 impl Replica {
@@ -45,8 +45,8 @@ impl Replica {
         let log = match machine.floor_now().position {
             None => Vec::new(),
             Some(position) => {
-                let body = Body::Blank;
-                vec![Committed { position, body }; position.index.0 as usize]
+                let body = EntryBody::Blank;
+                vec![CommittedEntry { position, body }; position.index.0 as usize]
             }
         };
         Self {
@@ -72,17 +72,17 @@ impl Replica {
         command: Command,
     ) -> Result<Outcome, MetadataError> {
         let entry = entry(at, command);
-        let replies = self.apply(vec![Body::Command(entry.to_log())]);
+        let replies = self.apply(vec![EntryBody::Command(entry.to_log())]);
         Outcome::from_reply(&replies[0])
     }
 
-    pub(crate) fn apply(&mut self, bodies: Vec<Body>) -> Vec<Bytes> {
+    pub(crate) fn apply(&mut self, bodies: Vec<EntryBody>) -> Vec<Bytes> {
         let first = self.log.len();
         self.log.extend(
             bodies
                 .into_iter()
                 .enumerate()
-                .map(|(offset, body)| Committed {
+                .map(|(offset, body)| CommittedEntry {
                     position: LogPosition {
                         term: 1,
                         node: NodeId(1),
@@ -185,7 +185,7 @@ pub(crate) fn entry(at: UnixMillis, command: Command) -> Entry {
     }
 }
 
-pub(crate) fn apply(machine: &MetadataMachine, entries: Vec<Committed>) -> Vec<Bytes> {
+pub(crate) fn apply(machine: &MetadataMachine, entries: Vec<CommittedEntry>) -> Vec<Bytes> {
     let runtime = tokio::runtime::Builder::new_current_thread()
         .build()
         .unwrap();

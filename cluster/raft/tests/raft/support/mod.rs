@@ -1,4 +1,4 @@
-//! What the tests of groups share: a machine that is durable when told to, on a disk that fails when told to.
+//! Shared test helpers: a state machine that is saved on demand, and a disk with fault injection.
 
 use std::collections::VecDeque;
 use std::path::Path;
@@ -12,34 +12,34 @@ use parking_lot::Mutex;
 use ringtail_log::{FaultDisk, LogOptions, SegmentLog};
 use ringtail_proto::{GroupId, LogIndex, NodeId};
 use ringtail_raft::{
-    Body, Committed, Floor, Group, LogPosition, Machine, MachineError, Peering, RaftNode,
+    EntryBody, CommittedEntry, DurableIndex, Group, LogPosition, Machine, MachineError, PeerTransport, RaftNode,
     RaftOptions, SnapshotPart, SnapshotSink, SnapshotSource,
 };
 use tokio::sync::Semaphore;
 
-/// Nothing here takes longer, or something is wrong.
-pub(crate) const PATIENCE: Duration = Duration::from_secs(60);
+/// The timeout of every wait in these tests.
+pub(crate) const TIMEOUT: Duration = Duration::from_secs(60);
 pub(crate) const NODE: NodeId = NodeId(1);
 pub(crate) const GROUP: GroupId = GroupId(1);
 
-/// What a machine has on its disk; outlives the machine.
-pub(crate) type Store = Arc<Mutex<Saved>>;
+/// The durable state of a test machine, which outlives the machine.
+pub(crate) type Store = Arc<Mutex<MachineState>>;
 
 #[derive(Clone, Default)]
-pub(crate) struct Saved {
-    pub(crate) floor: Floor,
+pub(crate) struct MachineState {
+    pub(crate) durable_index: DurableIndex,
     pub(crate) commands: Vec<(LogPosition, Bytes)>,
 }
 
-/// Remembers every command; replies with how many there were before it.
+/// A state machine that records every command and replies with the number of earlier commands.
 pub(crate) struct TestMachine {
     store: Store,
-    memory: Arc<Mutex<Saved>>,
-    /// Apply waits here for a permit for each call.
+    memory: Arc<Mutex<MachineState>>,
+    /// Each `apply` call takes a permit from this gate before it starts.
     pub(crate) gate: Semaphore,
     calls: AtomicUsize,
-    /// Apply waits here once its work is done and before it answers.
-    pub(crate) answer_gate: Semaphore,
+    /// Each `apply` call takes a permit from this gate before it returns.
+    pub(crate) reply_gate: Semaphore,
 }
 
 impl TestMachine {
@@ -49,16 +49,16 @@ impl TestMachine {
             memory: Arc::new(Mutex::new(store.lock().clone())),
             gate: Semaphore::new(Semaphore::MAX_PERMITS),
             calls: AtomicUsize::new(0),
-            answer_gate: Semaphore::new(Semaphore::MAX_PERMITS),
+            reply_gate: Semaphore::new(Semaphore::MAX_PERMITS),
         })
     }
 
-    /// Makes everything applied so far durable and says up to where that is.
+    /// Makes all applied entries durable and returns the new durable index.
     pub(crate) fn save(&self) -> Option<LogPosition> {
         let memory = self.memory.lock().clone();
-        let floor = memory.floor.position;
+        let durable_index = memory.durable_index.position;
         *self.store.lock() = memory;
-        floor
+        durable_index
     }
 
     pub(crate) fn commands(&self) -> Vec<Bytes> {
@@ -67,7 +67,7 @@ impl TestMachine {
         commands.map(|(_, command)| command.clone()).collect()
     }
 
-    /// How often the command was applied.
+    /// Returns how often the command was applied.
     pub(crate) fn count(&self, command: &Bytes) -> usize {
         self.commands()
             .iter()
@@ -79,37 +79,37 @@ impl TestMachine {
         self.gate.forget_permits(Semaphore::MAX_PERMITS);
     }
 
-    pub(crate) fn close_answer_gate(&self) {
-        self.answer_gate.forget_permits(Semaphore::MAX_PERMITS);
+    pub(crate) fn close_reply_gate(&self) {
+        self.reply_gate.forget_permits(Semaphore::MAX_PERMITS);
     }
 
-    /// How often apply was called.
+    /// Returns how often `apply` was called.
     pub(crate) fn calls(&self) -> usize {
         self.calls.load(Ordering::SeqCst)
     }
 
-    /// Applies to memory; what it fails at changes nothing more.
-    fn apply_to_memory(&self, entries: Vec<Committed>) -> Result<Vec<Bytes>, MachineError> {
+    /// Applies the entries in memory, stopping at the first failure.
+    fn apply_to_memory(&self, entries: Vec<CommittedEntry>) -> Result<Vec<Bytes>, MachineError> {
         let mut memory = self.memory.lock();
         let mut replies = Vec::new();
         for entry in entries {
-            let last = memory.floor.position;
+            let last = memory.durable_index.position;
             let expected = last.map_or(0, |last| last.index.0 + 1);
             if entry.position.index.0 != expected {
                 let text = format!("entry {} came after {last:?}", entry.position);
                 return Err(MachineError::new(text));
             }
-            memory.floor.position = Some(entry.position);
+            memory.durable_index.position = Some(entry.position);
             replies.push(match entry.body {
-                Body::Blank => Bytes::new(),
-                Body::Membership(bytes) => {
-                    memory.floor.membership = Some(bytes);
+                EntryBody::Blank => Bytes::new(),
+                EntryBody::Membership(bytes) => {
+                    memory.durable_index.membership = Some(bytes);
                     Bytes::new()
                 }
-                Body::Command(command) if command == "fail" => {
-                    return Err(MachineError::new("told to fail"));
+                EntryBody::Command(command) if command == "fail" => {
+                    return Err(MachineError::new("injected apply failure"));
                 }
-                Body::Command(command) => {
+                EntryBody::Command(command) => {
                     let before = memory.commands.len().to_string();
                     memory.commands.push((entry.position, command));
                     Bytes::from(before)
@@ -120,27 +120,27 @@ impl TestMachine {
     }
 }
 
-/// Takes one permit away from the gate, once there is one.
-async fn pass(gate: &Semaphore) -> Result<(), MachineError> {
+/// Waits for a permit and consumes it.
+async fn pass_gate(gate: &Semaphore) -> Result<(), MachineError> {
     gate.acquire().await.map_err(MachineError::new)?.forget();
     Ok(())
 }
 
 #[async_trait]
 impl Machine for TestMachine {
-    async fn floor(&self) -> Result<Floor, MachineError> {
-        Ok(self.memory.lock().floor.clone())
+    async fn durable_index(&self) -> Result<DurableIndex, MachineError> {
+        Ok(self.memory.lock().durable_index.clone())
     }
 
-    async fn apply(&self, entries: Vec<Committed>) -> Result<Vec<Bytes>, MachineError> {
+    async fn apply(&self, entries: Vec<CommittedEntry>) -> Result<Vec<Bytes>, MachineError> {
         self.calls.fetch_add(1, Ordering::SeqCst);
-        pass(&self.gate).await?;
+        pass_gate(&self.gate).await?;
         let replies = self.apply_to_memory(entries)?;
-        pass(&self.answer_gate).await?;
+        pass_gate(&self.reply_gate).await?;
         Ok(replies)
     }
 
-    async fn snapshot(&self) -> Result<(Floor, Box<dyn SnapshotSource>), MachineError> {
+    async fn snapshot(&self) -> Result<(DurableIndex, Box<dyn SnapshotSource>), MachineError> {
         let saved = self.store.lock().clone();
         let rows = saved.commands.iter().map(|(position, command)| {
             let key = Bytes::copy_from_slice(&position.index.0.to_be_bytes());
@@ -149,47 +149,47 @@ impl Machine for TestMachine {
         });
         let rows: Vec<_> = rows.collect();
         let parts: Vec<_> = rows.chunks(7).map(<[_]>::to_vec).collect();
-        // The last row says how far the others go.
-        let floor = SnapshotPart {
-            rows: vec![(Bytes::from_static(&[0xff; 9]), encode_floor(&saved.floor))],
+        // The last row holds the durable index.
+        let durable_index = SnapshotPart {
+            rows: vec![(Bytes::from_static(&[0xff; 9]), encode_durable_index(&saved.durable_index))],
         };
         let parts = parts.into_iter().map(|rows| SnapshotPart { rows });
-        let source = Parts(parts.chain([floor]).collect());
-        Ok((saved.floor, Box::new(source)))
+        let source = TestSnapshotSource(parts.chain([durable_index]).collect());
+        Ok((saved.durable_index, Box::new(source)))
     }
 
     async fn receive_snapshot(&self) -> Result<Box<dyn SnapshotSink>, MachineError> {
-        *self.memory.lock() = Saved::default();
-        *self.store.lock() = Saved::default();
-        Ok(Box::new(Restored {
+        *self.memory.lock() = MachineState::default();
+        *self.store.lock() = MachineState::default();
+        Ok(Box::new(TestSnapshotSink {
             store: self.store.clone(),
             memory: self.memory.clone(),
-            saved: Saved::default(),
+            saved: MachineState::default(),
         }))
     }
 }
 
-struct Parts(VecDeque<SnapshotPart>);
+struct TestSnapshotSource(VecDeque<SnapshotPart>);
 
 #[async_trait]
-impl SnapshotSource for Parts {
+impl SnapshotSource for TestSnapshotSource {
     async fn next(&mut self) -> Result<Option<SnapshotPart>, MachineError> {
         Ok(self.0.pop_front())
     }
 }
 
-struct Restored {
+struct TestSnapshotSink {
     store: Store,
-    memory: Arc<Mutex<Saved>>,
-    saved: Saved,
+    memory: Arc<Mutex<MachineState>>,
+    saved: MachineState,
 }
 
 #[async_trait]
-impl SnapshotSink for Restored {
+impl SnapshotSink for TestSnapshotSink {
     async fn put(&mut self, part: SnapshotPart) -> Result<(), MachineError> {
         for (key, value) in part.rows {
             if key.len() == 9 {
-                self.saved.floor = decode_floor(&value);
+                self.saved.durable_index = decode_durable_index(&value);
                 continue;
             }
             let index = LogIndex(number(&key));
@@ -203,23 +203,23 @@ impl SnapshotSink for Restored {
         Ok(())
     }
 
-    async fn finish(self: Box<Self>) -> Result<Floor, MachineError> {
+    async fn finish(self: Box<Self>) -> Result<DurableIndex, MachineError> {
         *self.store.lock() = self.saved.clone();
         *self.memory.lock() = self.saved.clone();
-        Ok(self.saved.floor)
+        Ok(self.saved.durable_index)
     }
 }
 
-fn encode_floor(floor: &Floor) -> Bytes {
-    let position = floor.position.unwrap();
+fn encode_durable_index(durable_index: &DurableIndex) -> Bytes {
+    let position = durable_index.position.unwrap();
     let numbers = [position.term, position.node.0, position.index.0];
     let mut bytes = numbers.map(u64::to_be_bytes).concat();
-    bytes.extend(floor.membership.clone().unwrap());
+    bytes.extend(durable_index.membership.clone().unwrap());
     bytes.into()
 }
 
-fn decode_floor(bytes: &Bytes) -> Floor {
-    Floor {
+fn decode_durable_index(bytes: &Bytes) -> DurableIndex {
+    DurableIndex {
         position: Some(LogPosition {
             term: number(&bytes[..8]),
             node: NodeId(number(&bytes[8..16])),
@@ -233,8 +233,8 @@ fn number(bytes: &[u8]) -> u64 {
     u64::from_be_bytes(bytes.try_into().unwrap())
 }
 
-/// Another disk that holds the same.
-pub(crate) fn copy_of(disk: &FaultDisk) -> FaultDisk {
+/// Returns a new disk with the same files.
+pub(crate) fn copy_disk(disk: &FaultDisk) -> FaultDisk {
     let copy = FaultDisk::new();
     for path in disk.files() {
         copy.overwrite(&path, disk.read(&path).unwrap());
@@ -256,10 +256,10 @@ pub(crate) fn open_log(disk: &FaultDisk) -> Arc<SegmentLog> {
 }
 
 pub(crate) fn start_node(disk: &FaultDisk) -> RaftNode {
-    RaftNode::start(RaftOptions::new(NODE), open_log(disk), Peering::none()).unwrap()
+    RaftNode::start(RaftOptions::new(NODE), open_log(disk), PeerTransport::none()).unwrap()
 }
 
-/// Opens the group as the only member, ready to serve.
+/// Opens the group with this node as its only member and waits until it is ready.
 pub(crate) async fn open_single(node: &RaftNode, machine: &Arc<TestMachine>) -> Group {
     open_ready(node, GROUP, machine).await
 }
@@ -282,18 +282,18 @@ pub(crate) fn command(number: u64) -> Bytes {
     ))
 }
 
-/// Waits until this holds: for what openraft reports a little after it happened.
-pub(crate) async fn until(mut holds: impl FnMut() -> bool) {
-    let held = async {
-        while !holds() {
+/// Polls until the condition is true. openraft reports some changes with a short delay.
+pub(crate) async fn wait_until(mut condition: impl FnMut() -> bool) {
+    let waited = async {
+        while !condition() {
             tokio::time::sleep(Duration::from_millis(5)).await;
         }
     };
-    let held = tokio::time::timeout(PATIENCE, held).await;
-    held.expect("it holds before the patience ends");
+    let waited = tokio::time::timeout(TIMEOUT, waited).await;
+    waited.expect("the condition becomes true before the timeout");
 }
 
-/// Proposes and waits until it is applied.
+/// Proposes a command and waits until it is applied.
 pub(crate) async fn apply(group: &Group, command: Bytes) -> Bytes {
     let proposal = group.propose(command).await.unwrap();
     proposal.applied().await.unwrap().reply

@@ -103,7 +103,7 @@ impl Eraser {
                 let is_clear = self.is_state_clear(group, erasure)?;
                 if is_clear {
                     // What broke off on its way here is older than what is here.
-                    self.raft.drop_broken_snapshots(group).await?;
+                    self.raft.delete_partial_snapshots(group).await?;
                 }
                 is_clear
             }

@@ -1,4 +1,4 @@
-//! A group that goes on, with this node as its only member, from what another ring had of it.
+//! The log of a group that is restored from another ring's data, with this node as its only member.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -12,51 +12,52 @@ use ringtail_runtime::boxed;
 use crate::convert;
 use crate::error::RaftError;
 use crate::log_store::durably;
-use crate::machine::{Body, Committed, LogPosition};
+use crate::machine::{EntryBody, CommittedEntry, LogPosition};
 use crate::types::{Command, Entry, Membership, StoredMembership};
 
-/// Writes the log of a group that is not open and has none yet. The machine's rows have to be at the floor, with
-/// [`sole_membership`] beside it; what the log holds behind the floor is applied when the group is opened.
-pub struct Continuation {
+/// A writer for the log of a group that is not open and has no log yet. The state machine's rows must be at the durable
+/// index and stored together with [`sole_membership`]. Entries after the durable index are applied when the group is
+/// opened.
+pub struct RestoredLog {
     log: GroupLog,
     node: NodeId,
     last: LogPosition,
 }
 
-impl Continuation {
-    /// Begins behind the floor.
+impl RestoredLog {
+    /// Starts the log after the durable index.
     ///
     /// # Errors
-    /// When the log cannot be written.
+    /// Fails if the log cannot be written.
     #[boxed]
     pub async fn begin(
         log: &Arc<SegmentLog>,
         group: GroupId,
         node: NodeId,
-        floor: LogPosition,
+        durable_index: LogPosition,
     ) -> Result<Self, RaftError> {
         let log = log.group(group);
-        let upto = convert::stored_position(&convert::position_log_id(floor));
+        let upto = convert::stored_position(&convert::position_log_id(durable_index));
         durably(|on_durable| log.purge_durably(upto, on_durable)).await?;
         Ok(Self {
             log,
             node,
-            last: floor,
+            last: durable_index,
         })
     }
 
-    /// Adds the next entries. Who was in the group then is nobody of this ring: such entries become blank.
+    /// Appends the next entries. Membership entries refer to nodes of the old ring, so they become blank entries.
     ///
     /// # Errors
-    /// When they do not follow on what was added, or the log cannot be written.
+    /// Fails if the entries do not follow the previous ones, or if the log cannot be written.
     #[boxed]
-    pub async fn add(&mut self, entries: Vec<Committed>) -> Result<(), RaftError> {
+    pub async fn add(&mut self, entries: Vec<CommittedEntry>) -> Result<(), RaftError> {
         let Some(last) = entries.last().map(|entry| entry.position) else {
             return Ok(());
         };
         let stored: Result<Vec<_>, RaftError> = entries
             .into_iter()
-            .map(|entry| convert::stored_entry(written_anew(entry)))
+            .map(|entry| convert::stored_entry(restored_entry(entry)))
             .collect();
         let stored = stored?;
         durably(|on_durable| self.log.append(stored, on_durable)).await?;
@@ -64,16 +65,16 @@ impl Continuation {
         Ok(())
     }
 
-    /// The last entry that the log holds or the floor.
+    /// Returns the position of the last entry, or the durable index if the log is empty.
     #[must_use]
     pub const fn last(&self) -> LogPosition {
         self.last
     }
 
-    /// Ends the log: all of it is committed, and the next leader's term is later than all terms in it.
+    /// Marks the whole log as committed and ensures that the next leader's term is greater than all terms in it.
     ///
     /// # Errors
-    /// When the log cannot be written.
+    /// Fails if the log cannot be written.
     #[boxed]
     pub async fn finish(self) -> Result<(), RaftError> {
         let last = convert::stored_position(&convert::position_log_id(self.last));
@@ -88,10 +89,10 @@ impl Continuation {
     }
 }
 
-fn written_anew(entry: Committed) -> Entry {
+fn restored_entry(entry: CommittedEntry) -> Entry {
     let payload = match entry.body {
-        Body::Command(command) => openraft::EntryPayload::Normal(Command(command)),
-        Body::Blank | Body::Membership(_) => openraft::EntryPayload::Blank,
+        EntryBody::Command(command) => openraft::EntryPayload::Normal(Command(command)),
+        EntryBody::Blank | EntryBody::Membership(_) => openraft::EntryPayload::Blank,
     };
     Entry {
         log_id: convert::position_log_id(entry.position),
@@ -99,15 +100,16 @@ fn written_anew(entry: Committed) -> Entry {
     }
 }
 
-/// What a machine keeps beside its floor when one node alone is the group since then.
+/// Returns the membership that a state machine stores with its durable index if `node` has been the only member since
+/// `since`.
 ///
 /// # Errors
-/// When it cannot be encoded.
+/// Fails if the membership cannot be encoded.
 pub fn sole_membership(node: NodeId, since: LogPosition) -> Result<Bytes, RaftError> {
     let members = BTreeMap::from([(node.0, EmptyNode::default())]);
     let membership = Membership::new(vec![BTreeSet::from([node.0])], members);
     let membership = membership.map_err(|error| RaftError::Format {
-        what: "membership",
+        subject: "membership",
         reason: error.to_string(),
     })?;
     let since = convert::position_log_id(since);

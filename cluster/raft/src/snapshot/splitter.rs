@@ -1,22 +1,23 @@
-//! Cuts rows into parts at places that depend on the keys alone, so that most parts of two snapshots of a group are the
-//! same bytes, wherever rows changed in between.
+//! Content-defined splitting of rows into parts. Boundaries depend only on the keys, so two snapshots of a group share
+//! most of their parts, regardless of which rows changed in between.
 
 use bytes::Bytes;
 
 use super::{SNAPSHOT_PART_BYTES_MAX, SnapshotPart};
 
-/// On average a part ends after so many rows, if it is not full before.
+/// The average number of rows in a part that does not reach the size limit first.
 const ROWS_PER_PART: u64 = 256;
 
-/// Gathers rows, by ascending key, into parts.
+/// Collects rows, in ascending key order, into parts.
 #[derive(Default)]
-pub(super) struct PartCutter {
+pub(super) struct PartSplitter {
     part: SnapshotPart,
     bytes: usize,
 }
 
-impl PartCutter {
-    /// Takes a row; answers the parts that it ends: the one that it has no room in, and the one that it is the last of.
+impl PartSplitter {
+    /// Adds a row and returns the completed parts: the previous part if the row does not fit into it, and the current
+    /// part if the row is a boundary.
     pub(super) fn push(
         &mut self,
         key: Bytes,
@@ -24,18 +25,18 @@ impl PartCutter {
     ) -> impl Iterator<Item = SnapshotPart> + use<> {
         let bytes = key.len() + value.len();
         let full = match self.bytes + bytes > SNAPSHOT_PART_BYTES_MAX {
-            true => self.rest(),
+            true => self.flush(),
             false => None,
         };
-        let is_cut = is_place_for_a_cut(&key);
+        let is_boundary = is_part_boundary(&key);
         self.bytes += bytes;
         self.part.rows.push((key, value));
-        let ended = is_cut.then(|| self.take());
+        let ended = is_boundary.then(|| self.take());
         full.into_iter().chain(ended)
     }
 
-    /// What is left at the end.
-    pub(super) fn rest(&mut self) -> Option<SnapshotPart> {
+    /// Returns the remaining rows as the last part.
+    pub(super) fn flush(&mut self) -> Option<SnapshotPart> {
         (!self.part.rows.is_empty()).then(|| self.take())
     }
 
@@ -45,7 +46,7 @@ impl PartCutter {
     }
 }
 
-fn is_place_for_a_cut(key: &[u8]) -> bool {
+fn is_part_boundary(key: &[u8]) -> bool {
     let hash = blake3::hash(key);
     let (first, _) = hash.as_bytes().split_at(8);
     let number = first
@@ -55,7 +56,7 @@ fn is_place_for_a_cut(key: &[u8]) -> bool {
 }
 
 #[cfg(test)]
-#[allow(clippy::indexing_slicing, reason = "a test may fail by panic")]
+#[allow(clippy::indexing_slicing, reason = "tests may panic")]
 mod tests {
     use std::collections::HashSet;
 
@@ -63,13 +64,13 @@ mod tests {
     use super::*;
 
     fn parts(rows: impl Iterator<Item = (u32, u32)>) -> Vec<Bytes> {
-        let mut cutter = PartCutter::default();
+        let mut splitter = PartSplitter::default();
         let mut parts = Vec::new();
         for (key, value) in rows {
             let (key, value) = (key.to_be_bytes().to_vec(), value.to_be_bytes().to_vec());
-            parts.extend(cutter.push(key.into(), value.into()));
+            parts.extend(splitter.push(key.into(), value.into()));
         }
-        parts.extend(cutter.rest());
+        parts.extend(splitter.flush());
         parts
             .iter()
             .map(|part| part_bytes(part).expect("small rows"))
@@ -85,15 +86,15 @@ mod tests {
         let after = parts(rows(20_000));
         let new = after.iter().filter(|part| !known.contains(part)).count();
         assert_eq!(new, 1);
-        // Rows that came or went move no later cut.
+        // Inserting or deleting rows does not move later boundaries.
         let fewer = parts(rows(u32::MAX).filter(|(key, _)| !(20_000..20_010).contains(key)));
         let new = fewer.iter().filter(|part| !known.contains(part)).count();
         assert!((1..=2).contains(&new), "{new} new parts");
     }
 
     #[test]
-    fn a_part_of_several_rows_is_bounded_whatever_the_rows() {
-        let mut cutter = PartCutter::default();
+    fn parts_with_several_rows_respect_the_size_limit() {
+        let mut splitter = PartSplitter::default();
         let sizes = [1, 100, 100_000, 400_000, SNAPSHOT_PART_BYTES_MAX - 4];
         let rows = (0..3_000_u32).map(|key| {
             let size = sizes[(key as usize).wrapping_mul(7) % sizes.len()];
@@ -106,16 +107,16 @@ mod tests {
         let rows: Vec<_> = rows.collect();
         let mut parts = Vec::new();
         for (key, value) in rows.clone() {
-            parts.extend(cutter.push(key, value));
+            parts.extend(splitter.push(key, value));
         }
-        parts.extend(cutter.rest());
+        parts.extend(splitter.flush());
         for part in &parts {
             let bytes = part.rows.iter().map(|(key, value)| key.len() + value.len());
             let bytes: usize = bytes.sum();
             assert!(bytes <= SNAPSHOT_PART_BYTES_MAX, "{bytes} bytes");
         }
-        let cut: Vec<_> = parts.into_iter().flat_map(|part| part.rows).collect();
-        assert_eq!(cut, rows);
-        assert_eq!(cutter.rest(), None);
+        let split_rows: Vec<_> = parts.into_iter().flat_map(|part| part.rows).collect();
+        assert_eq!(split_rows, rows);
+        assert_eq!(splitter.flush(), None);
     }
 }
