@@ -103,12 +103,12 @@ impl Checks {
             if !node.router.is_spool_drained() {
                 return Some(format!("spool of {host}"));
             }
-            if node.metadata.directory().awaiting_settings_count() > 0 {
+            if node.metadata.view().awaiting_settings_count() > 0 {
                 return Some("settings".to_owned());
             }
         }
-        for (group, place) in first.metadata.directory().placement().iter() {
-            if !place.is_settled(*group) {
+        for (group, place) in first.metadata.view().placement().iter() {
+            if !place.is_converged(*group) {
                 return Some(format!("placement of {group}"));
             }
             let replicas = running
@@ -150,7 +150,7 @@ impl Checks {
         let Some((_, first)) = nodes.first() else {
             return self.ring.violated("nobody runs".to_owned());
         };
-        let placement = first.metadata.directory().placement();
+        let placement = first.metadata.view().placement();
         for (group, place) in placement
             .iter()
             .filter(|(group, _)| **group != METADATA_GROUP)

@@ -57,7 +57,7 @@ impl ringtail_runtime::Clock for SimClock {
     }
 }
 
-impl ringtail_metadata::Seams for SimClock {
+impl ringtail_metadata::MetadataDeps for SimClock {
     fn now(&self) -> UnixMillis {
         self.wall()
     }

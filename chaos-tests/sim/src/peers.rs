@@ -9,7 +9,7 @@ use std::{
 use futures::future::join_all;
 use hyper_util::rt::TokioIo;
 use parking_lot::{Mutex, RwLock};
-use ringtail_metadata::{Metadata, reconcile::NodeHealth};
+use ringtail_metadata::{Metadata, reconcile::NodeHealthSource};
 use ringtail_proto::{
     NodeId,
     wire::peer::{ReadIndexRequest, ring_client::RingClient},
@@ -115,8 +115,8 @@ impl Peer {
     }
 }
 
-impl NodeHealth for SimPeers {
-    fn up_for(&self, node: NodeId) -> Option<Duration> {
+impl NodeHealthSource for SimPeers {
+    fn connected_for(&self, node: NodeId) -> Option<Duration> {
         match node == self.own {
             true => Some(Duration::MAX),
             false => self.reached_for(node),
@@ -126,7 +126,7 @@ impl NodeHealth for SimPeers {
 
 /// Keeps the connections where the metadata says that the nodes are, and calls nodes that are not connected to.
 pub(crate) async fn follow_addresses(metadata: Metadata, peers: SimPeers, raft: Arc<RaftNode>) {
-    let directory = metadata.directory();
+    let directory = metadata.view();
     let mut changes = metadata.changes();
     loop {
         changes.mark_unchanged();

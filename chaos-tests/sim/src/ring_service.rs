@@ -16,7 +16,7 @@ impl Ring for RingService {
         &self,
         request: Request<ProposeRequest>,
     ) -> Result<Response<ProposeReply>, Status> {
-        let reply = self.0.answer_propose(request.into_inner()).await;
+        let reply = self.0.handle_propose(request.into_inner()).await;
         reply.map(Response::new)
     }
 
@@ -24,7 +24,7 @@ impl Ring for RingService {
         &self,
         _request: Request<ReadIndexRequest>,
     ) -> Result<Response<ReadIndexReply>, Status> {
-        self.0.answer_read_index().await.map(Response::new)
+        self.0.handle_read_index().await.map(Response::new)
     }
 
     /// Visitors of the simulator name themselves, so nobody needs salts.

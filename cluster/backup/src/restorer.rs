@@ -70,7 +70,7 @@ impl Restorer {
             cluster,
             membership: sole_membership(self.node, position(backup.through))?,
             at,
-            what,
+            audit_summary: what,
         };
         let store = Arc::clone(&self.store);
         let begun = spawn_blocking(move || begin_new_ring(&*store, ring)).await;

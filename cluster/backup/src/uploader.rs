@@ -7,7 +7,7 @@ use ringtail_archive::{
     Archive, ArchiveError, BackupStore, BackupPosition, GroupBackup, PartListing, BackupPart, BackedUpObject,
 };
 use ringtail_checkpoint::RawRow;
-use ringtail_metadata::{METADATA_GROUP, MetadataCut, row_of_new_ring};
+use ringtail_metadata::{METADATA_GROUP, MetadataSnapshotView, row_for_new_ring};
 use ringtail_partition::GroupCut;
 use ringtail_proto::{GroupId, UnixMillis, stored::ArchiveObject};
 use ringtail_raft::{LogPosition, SnapshotSource};
@@ -67,13 +67,13 @@ impl Uploader {
     #[boxed]
     pub async fn metadata(
         &self,
-        cut: MetadataCut,
+        cut: MetadataSnapshotView,
         mut source: Box<dyn SnapshotSource>,
     ) -> Result<GroupBackup, BackupError> {
         let mut rows = Packing::new(self);
         while let Some(part) = source.next().await? {
             // What is about nodes and their tokens stays here.
-            let kept = part.rows.into_iter().map(row_of_new_ring);
+            let kept = part.rows.into_iter().map(row_for_new_ring);
             let kept: Result<Vec<RawRow>, _> = kept.filter_map(Result::transpose).collect();
             rows.add(kept?).await?;
         }

@@ -3,7 +3,7 @@
 use std::{sync::Arc, time::Duration};
 
 use futures::future::join_all;
-use ringtail_metadata::{Metadata, NodeAddresses, PeerReach};
+use ringtail_metadata::{Metadata, NodeAddresses, PeerReachability};
 use ringtail_peers::{PeerState, Peers};
 use ringtail_raft::RaftNode;
 use tokio::time::timeout;
@@ -23,7 +23,7 @@ pub async fn follow_addresses(
     raft: Arc<RaftNode>,
     standing: Arc<Standing>,
 ) {
-    let directory = metadata.directory();
+    let directory = metadata.view();
     let mut changes = metadata.changes();
     loop {
         changes.mark_unchanged();
@@ -56,11 +56,11 @@ pub fn check_advertised(peer: &str) -> Result<(), MembershipError> {
         peer: peer.to_owned(),
         ..NodeAddresses::default()
     };
-    match addresses.peer_reach() {
-        PeerReach::Nowhere => Err(MembershipError::new(
+    match addresses.peer_reachability() {
+        PeerReachability::Nowhere => Err(MembershipError::new(
             MembershipErrorKind::Usage,
             unreachable_address(peer),
         )),
-        PeerReach::SameMachine | PeerReach::Anywhere => Ok(()),
+        PeerReachability::SameMachine | PeerReachability::Anywhere => Ok(()),
     }
 }

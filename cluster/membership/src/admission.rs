@@ -3,7 +3,7 @@
 use std::{net::IpAddr, sync::Arc};
 
 use ringtail_metadata::{
-    Actor, Description, JoinAttempt, Metadata, MetadataError, NewNode, NodeAddresses, PeerReach,
+    Actor, NodeInfo, JoinAttempt, Metadata, MetadataError, NewNode, NodeAddresses, PeerReachability,
 };
 use ringtail_peers::{NodeCredentials, PeerInfo, Peers};
 use ringtail_proto::{
@@ -83,12 +83,12 @@ impl Admission {
         if !info.is_remote() {
             return Ok(());
         }
-        let nodes = self.metadata.directory().nodes();
+        let nodes = self.metadata.view().nodes();
         let members = nodes.iter().filter(|node| node.is_member());
         let others = members.map(|node| &node.addresses);
         let unreachable = others
-            .chain([&joiner.description.addresses])
-            .find(|addresses| addresses.peer_reach() == PeerReach::SameMachine);
+            .chain([&joiner.node_info.addresses])
+            .find(|addresses| addresses.peer_reachability() == PeerReachability::SameMachine);
         match unreachable {
             None => Ok(()),
             Some(addresses) => Err(Status::failed_precondition(format!(
@@ -110,7 +110,7 @@ impl Admission {
         let node = self.metadata.join(joiner, &by).await.map_err(refusal)?;
         tracing::info!(node = %node.id, peer = node.addresses.peer, "a node joins");
         let authority = self.credentials.authority();
-        let nodes = self.metadata.directory().nodes();
+        let nodes = self.metadata.view().nodes();
         let nodes = nodes.iter().filter(|node| node.is_member());
         let cluster = self.credentials.identity().cluster;
         Ok(peer::JoinReply {
@@ -181,7 +181,7 @@ fn new_node(request: peer::JoinRequest) -> Result<NewNode, Status> {
     Ok(NewNode {
         secret,
         attempt: JoinAttempt(attempt),
-        description: Description {
+        node_info: NodeInfo {
             addresses: NodeAddresses {
                 http: addresses.http,
                 grpc: addresses.grpc,

@@ -1,11 +1,11 @@
 //! A node has to know what its ring writes.
 
-use ringtail_metadata::{Directory, FEATURE_LEVEL};
+use ringtail_metadata::{MetadataView, FEATURE_LEVEL};
 
 use crate::error::{MembershipError, MembershipErrorKind};
 
 /// Refuses a node that knows, or admits to know, less than has been written: it would misread the log.
-pub fn check_feature_level(directory: &Directory, level: u32) -> Result<(), MembershipError> {
+pub fn check_feature_level(directory: &MetadataView, level: u32) -> Result<(), MembershipError> {
     let needed = directory.feature_gate();
     if level >= needed {
         return Ok(());

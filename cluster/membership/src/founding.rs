@@ -1,6 +1,6 @@
 //! The birth of a ring.
 
-use ringtail_metadata::{Actor, ClusterId, Command, Description, Limits, METADATA_GROUP, Metadata};
+use ringtail_metadata::{Actor, ClusterId, MetadataCommand, NodeInfo, Limits, METADATA_GROUP, Metadata};
 use ringtail_raft::RaftNode;
 
 use crate::{
@@ -14,10 +14,10 @@ pub async fn found(
     partitions: u32,
     raft: &RaftNode,
     metadata: &Metadata,
-    description: &Description,
+    description: &NodeInfo,
     actor: &Actor,
 ) -> Result<(), MembershipError> {
-    let directory = metadata.directory();
+    let directory = metadata.view();
     if directory.cluster().is_some() && directory.node(FOUNDER).is_some() {
         return Ok(());
     }
@@ -30,7 +30,7 @@ pub async fn found(
         .map_err(MembershipError::failure)?;
     group.ready().await.map_err(MembershipError::failure)?;
     if directory.cluster().is_none() {
-        let init = Command::InitCluster {
+        let init = MetadataCommand::InitCluster {
             cluster: ClusterId(identity.cluster.as_u128()),
             groups: partitions,
             limits: Limits::default(),
@@ -38,7 +38,7 @@ pub async fn found(
         let made = metadata.execute(init, actor, "first start").await;
         made.map_err(MembershipError::failure)?;
     }
-    let register = Command::RegisterNode {
+    let register = MetadataCommand::RegisterNode {
         node: FOUNDER,
         addresses: description.addresses.clone(),
     };
@@ -48,7 +48,7 @@ pub async fn found(
     let described = metadata.describe(FOUNDER, description.clone(), actor).await;
     described.map_err(MembershipError::failure)?;
     let level = description.feature_level;
-    let raise = Command::RaiseFeatureGate { level };
+    let raise = MetadataCommand::RaiseFeatureGate { level };
     let raised = metadata.execute(raise, actor, "first start").await;
     raised.map(drop).map_err(MembershipError::failure)
 }

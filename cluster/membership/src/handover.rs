@@ -86,7 +86,7 @@ impl Handover {
     }
 
     fn heir(&self, group: &Group, asked: &BTreeSet<NodeId>) -> Option<NodeId> {
-        let directory = self.metadata.directory();
+        let directory = self.metadata.view();
         let is_able = |node: NodeId| {
             let is_active = directory
                 .node(node)

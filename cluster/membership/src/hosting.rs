@@ -86,7 +86,7 @@ impl Hosting {
     }
 
     async fn look(&self, router: &Router) {
-        let wanted = self.metadata.directory().hosted_by(self.node);
+        let wanted = self.metadata.view().hosted_by(self.node);
         let hosted = self.partitions.hosted();
         for group in wanted.difference(&hosted) {
             match self.partitions.open_replica(&self.raft, *group).await {
@@ -111,7 +111,7 @@ impl Hosting {
     /// Gives up log and rows of groups that have left this node.
     async fn forget(&self) {
         let is_due = |group: &GroupId| {
-            let wanted = self.metadata.directory().hosted_by(self.node);
+            let wanted = self.metadata.view().hosted_by(self.node);
             !wanted.contains(group) && !self.partitions.hosted().contains(group)
         };
         let left: Vec<GroupId> = {

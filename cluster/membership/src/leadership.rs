@@ -121,7 +121,7 @@ impl Follower {
     async fn follow_voters(&self) {
         let mut changes = self.metadata.changes();
         changes.mark_unchanged();
-        let placement = self.metadata.directory().placement();
+        let placement = self.metadata.view().placement();
         let voters = placement.get(&self.group).map(|place| place.voters.clone());
         let mut others = voters.unwrap_or_default();
         others.retain(|node| *node != self.node);

@@ -2,7 +2,7 @@
 
 use std::{net::TcpListener, time::Duration};
 
-use ringtail_metadata::{Actor, Description, Metadata};
+use ringtail_metadata::{Actor, NodeInfo, Metadata};
 use ringtail_peers::NodeCredentials;
 use ringtail_proto::NodeId;
 use ringtail_raft::RaftNode;
@@ -24,9 +24,9 @@ pub async fn learn(
     metadata: &Metadata,
     credentials: &NodeCredentials,
     peer: &TcpListener,
-    description: &Description,
+    description: &NodeInfo,
 ) -> Result<(), MembershipError> {
-    let directory = metadata.directory();
+    let directory = metadata.view();
     let mut changes = metadata.changes();
     if directory.cluster().is_some() {
         return Ok(());
@@ -48,7 +48,7 @@ pub async fn learn(
 }
 
 /// Never ends: what was told may have to be told again.
-async fn tell(node: NodeId, metadata: &Metadata, description: &Description) {
+async fn tell(node: NodeId, metadata: &Metadata, description: &NodeInfo) {
     let actor = Actor::new(format!("node {node}"));
     let metadata = metadata.clone().with_deadline(TELL_WAIT_MAX);
     loop {

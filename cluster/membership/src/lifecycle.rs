@@ -2,7 +2,7 @@
 
 use std::sync::atomic::{AtomicU8, Ordering};
 
-use ringtail_metadata::Directory;
+use ringtail_metadata::MetadataView;
 use ringtail_router::IngestGate;
 
 /// The states of a node's life, in their order.
@@ -74,7 +74,7 @@ impl Health {
 }
 
 /// Whether events are taken: `open`, or why not: a `full` disk, or `no_site` that they could be of.
-pub fn ingest(gate: &IngestGate, directory: &Directory) -> &'static str {
+pub fn ingest(gate: &IngestGate, directory: &MetadataView) -> &'static str {
     if gate.is_storage_full() {
         "full"
     } else if directory.never_had_a_site() {

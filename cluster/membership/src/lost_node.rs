@@ -5,7 +5,7 @@
 use std::{collections::HashMap, net::IpAddr, time::Duration};
 
 use parking_lot::Mutex;
-use ringtail_metadata::{Actor, Description, Metadata, NewNode, Node, NodeAddresses, PlacementMap};
+use ringtail_metadata::{Actor, NodeInfo, Metadata, NewNode, Node, NodeAddresses, PlacementMap};
 use ringtail_peers::Peers;
 use ringtail_proto::{
     GroupId, NodeId,
@@ -48,14 +48,14 @@ impl LostNodes {
         from: IpAddr,
         now: Duration,
     ) -> Result<(), Status> {
-        let address = &joiner.description.addresses.peer;
+        let address = &joiner.node_info.addresses.peer;
         if !is_at(address, from).await {
             return Err(Status::permission_denied(format!(
                 "peer address {address} belongs to node {old}, and this call comes from {from}: a node that lost its disk \
                  joins from its own address, or its old self is removed first"
             )));
         }
-        let directory = self.metadata.directory();
+        let directory = self.metadata.view();
         let node = directory.node(old);
         let node = node.ok_or_else(|| Status::unavailable(format!("node {old} has just left")))?;
         if let Some(group) = lost_with(old, &directory.nodes(), &directory.placement()) {
@@ -66,9 +66,9 @@ impl LostNodes {
         }
         self.is_silent(old, now).await?;
         tracing::warn!(node = %old, address, "a new node is at the address of one that is lost");
-        let description = Description {
+        let description = NodeInfo {
             addresses: NodeAddresses {
-                peer: NodeAddresses::nowhere(old),
+                peer: NodeAddresses::lost_peer_address(old),
                 ..node.addresses.clone()
             },
             zone: node.zone.clone(),
@@ -128,7 +128,7 @@ fn lost_with(
 ) -> Option<GroupId> {
     let is_there = |id: &NodeId| {
         let known = nodes.iter().find(|known| known.id == *id);
-        *id != node && known.is_some_and(|known| known.is_member() && !known.addresses.is_nowhere())
+        *id != node && known.is_some_and(|known| known.is_member() && !known.addresses.is_lost())
     };
     let mut groups = placement.iter().filter(|(_, place)| {
         let there = place.voters.iter().filter(|id| is_there(id)).count();

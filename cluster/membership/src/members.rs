@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use ringtail_metadata::Directory;
+use ringtail_metadata::MetadataView;
 use ringtail_peers::caller;
 use ringtail_proto::NodeId;
 use tonic::{
@@ -13,7 +13,7 @@ use tonic::{
 /// Lets the nodes of the ring in, and nobody else: one that has left still has its certificate.
 #[derive(Clone)]
 pub struct Members {
-    directory: Arc<Directory>,
+    directory: Arc<MetadataView>,
 }
 
 /// A service that only nodes of the ring may call. All but the one that admits new nodes are such.
@@ -21,7 +21,7 @@ pub(crate) type ForMembers<S> = InterceptedService<S, Members>;
 
 impl Members {
     /// Creates a guard that accepts the current members of the ring.
-    pub const fn new(directory: Arc<Directory>) -> Self {
+    pub const fn new(directory: Arc<MetadataView>) -> Self {
         Self { directory }
     }
 
@@ -33,7 +33,7 @@ impl Members {
     /// The calling node.
     pub fn caller<T>(&self, request: &Request<T>) -> Result<NodeId, Status> {
         let node = caller(request).inspect_err(|_| count("stranger"))?;
-        if self.directory.may_call(node) {
+        if self.directory.is_peer_allowed(node) {
             return Ok(node);
         }
         count("left");

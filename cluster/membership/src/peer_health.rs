@@ -2,7 +2,7 @@
 
 use std::{sync::Arc, time::Duration};
 
-use ringtail_metadata::reconcile::NodeHealth;
+use ringtail_metadata::reconcile::NodeHealthSource;
 use ringtail_peers::Peers;
 use ringtail_proto::NodeId;
 
@@ -19,8 +19,8 @@ pub struct PeerHealth {
     pub vitals: Arc<Vitals>,
 }
 
-impl NodeHealth for PeerHealth {
-    fn up_for(&self, node: NodeId) -> Option<Duration> {
+impl NodeHealthSource for PeerHealth {
+    fn connected_for(&self, node: NodeId) -> Option<Duration> {
         match node == self.node {
             true => Some(Duration::MAX),
             false => self.peers.reached_for(node),

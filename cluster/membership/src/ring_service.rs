@@ -31,7 +31,7 @@ impl Ring for RingService {
         &self,
         request: Request<peer::ProposeRequest>,
     ) -> Result<Response<peer::ProposeReply>, Status> {
-        let reply = self.metadata.answer_propose(request.into_inner()).await?;
+        let reply = self.metadata.handle_propose(request.into_inner()).await?;
         Ok(Response::new(reply))
     }
 
@@ -39,7 +39,7 @@ impl Ring for RingService {
         &self,
         _request: Request<peer::ReadIndexRequest>,
     ) -> Result<Response<peer::ReadIndexReply>, Status> {
-        Ok(Response::new(self.metadata.answer_read_index().await?))
+        Ok(Response::new(self.metadata.handle_read_index().await?))
     }
 
     async fn fetch_salts(

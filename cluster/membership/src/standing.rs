@@ -12,7 +12,7 @@ use std::{
 
 use futures::future::{join_all, pending};
 use parking_lot::Mutex;
-use ringtail_metadata::Directory;
+use ringtail_metadata::MetadataView;
 use ringtail_peers::Peers;
 use ringtail_proto::{
     NodeId,
@@ -84,7 +84,7 @@ impl Standing {
     pub async fn ask_all(
         &self,
         peers: &Peers,
-        directory: &Directory,
+        directory: &MetadataView,
     ) -> Result<(), MembershipError> {
         // The last thing that it heard may have been that.
         let own = directory.node(self.node);

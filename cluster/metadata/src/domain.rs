@@ -1,4 +1,4 @@
-//! A site's domain, parsed once.
+//! A site's validated domain name.
 
 use std::{
     borrow::{Borrow, Cow},
@@ -9,26 +9,27 @@ use std::{
 
 use serde::{Deserialize, Serialize};
 
-/// The longest host name that DNS can carry.
+/// The maximum length of a DNS host name.
 pub const DOMAIN_BYTES_MAX: usize = 253;
 
-/// The longest part between two dots.
+/// The maximum length of a label, the part between two dots.
 const LABEL_BYTES_MAX: usize = 63;
 
-/// A host name in lower case: no scheme, no port, no path; names in other scripts in their `xn--` form.
+/// A lowercase host name without scheme, port or path. Internationalized names are stored in their `xn--` form.
 ///
-/// A site may be called `www.example.com`. Plausible cuts `www.` off; here the [twin](Domain::twin) finds the site, too.
+/// A site can be named `www.example.com`. Plausible strips `www.`; Ringtail instead also looks up the [alternative
+/// form](Domain::toggle_www).
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct Domain(pub(crate) Arc<str>);
 
 impl Domain {
-    /// The form under which domains are kept and looked up; copies only when something has to change.
+    /// Returns the form in which domains are stored and looked up. Allocates only if the text has to change.
     #[must_use]
     pub fn normalise(text: &str) -> Cow<'_, str> {
         let trimmed = text.trim();
         if !trimmed.is_ascii() {
-            // What is no name stays as it is, and is refused for what it is.
+            // An invalid name is returned unchanged, so that validation reports the actual problem.
             idna::domain_to_ascii(trimmed).map_or(Cow::Borrowed(trimmed), Cow::Owned)
         } else if trimmed.bytes().any(|byte| byte.is_ascii_uppercase()) {
             Cow::Owned(trimmed.to_ascii_lowercase())
@@ -37,23 +38,23 @@ impl Domain {
         }
     }
 
-    /// The same name with `www.` before it, or without.
+    /// Adds the `www.` prefix to a name, or removes it if it is present.
     #[must_use]
-    pub fn twin(name: &str) -> Cow<'_, str> {
+    pub fn toggle_www(name: &str) -> Cow<'_, str> {
         match name.strip_prefix("www.") {
             Some(bare) => Cow::Borrowed(bare),
             None => Cow::Owned(format!("www.{name}")),
         }
     }
 
-    /// The name.
+    /// Returns the domain as a string.
     #[must_use]
     pub fn as_str(&self) -> &str {
         &self.0
     }
 }
 
-pub(crate) fn fault_of(name: &str) -> Option<&'static str> {
+pub(crate) fn invalid_reason(name: &str) -> Option<&'static str> {
     if name.is_empty() {
         return Some("it is empty");
     }
@@ -67,15 +68,15 @@ pub(crate) fn fault_of(name: &str) -> Option<&'static str> {
         return Some("leave out the port");
     }
     if !name.is_ascii() {
-        return Some("it is no name that DNS could carry");
+        return Some("it is not a valid DNS name");
     }
     if name.len() > DOMAIN_BYTES_MAX {
         return Some("it is longer than 253 bytes");
     }
-    name.split('.').find_map(fault_of_label)
+    name.split('.').find_map(invalid_label_reason)
 }
 
-fn fault_of_label(label: &str) -> Option<&'static str> {
+fn invalid_label_reason(label: &str) -> Option<&'static str> {
     if label.is_empty() {
         return Some("a part between dots is empty");
     }

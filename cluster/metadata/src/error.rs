@@ -1,4 +1,4 @@
-//! Why a command was not carried out.
+//! Errors of metadata commands.
 
 use ringtail_proto::{ErrorKind, GroupId, NodeId, SiteId, UnixMillis};
 use serde::{Deserialize, Serialize};
@@ -9,265 +9,243 @@ use crate::{
     node_state::NodeState,
 };
 
-/// Why a command was not carried out. A refusal by the state travels back in the reply of the log entry and stays in the
-/// audit log: the order of the variants is stored, only append to them.
+/// The reason why a command failed. A rejection by the state machine is returned in the entry's reply and stored in the
+/// audit log, so the order of the variants is a stored format: only append to it.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error, Serialize, Deserialize)]
+#[allow(missing_docs)]
 pub enum MetadataError {
-    /// The domain belongs to a site, as its name or as an alias.
-    #[error("domain {domain} belongs to site {site} already")]
+    /// The domain is already a site's name or alias.
+    #[error("domain {domain} already belongs to site {site}")]
     SiteExists {
-        /// The domain.
         domain: Domain,
-        /// Its site.
+        /// The site that owns the domain.
         site: SiteId,
     },
     /// No site has this id.
     #[error("there is no site {site}")]
     UnknownSite {
-        /// The id.
         site: SiteId,
     },
-    /// Not a host name.
+    /// The domain is not a valid host name.
     #[error("domain {domain:?} is not valid: {reason}")]
     InvalidDomain {
-        /// What was given, cut to 253 characters.
+        /// The input, truncated to 253 characters.
         domain: String,
-        /// What is wrong.
         reason: String,
     },
-    /// Not a name of the IANA time zone database.
+    /// The time zone is not in the IANA database.
     #[error("time zone {timezone:?} is not in the IANA database")]
     InvalidTimezone {
-        /// What was given, cut to 100 characters.
+        /// The input, truncated to 100 characters.
         timezone: String,
     },
     /// A field of the command is not valid.
     #[error("{field} is not valid: {reason}")]
     InvalidField {
-        /// The field.
         field: String,
-        /// What is wrong.
         reason: String,
     },
-    /// The ring has as many sites as it may.
-    #[error("there are {max} sites already, the most there may be")]
+    /// The ring has the maximum number of sites.
+    #[error("the ring has reached its limit of {max} sites")]
     TooManySites {
         /// The limit.
         max: u32,
     },
-    /// The site has as many aliases as it may.
-    #[error("site {site} may have {max} aliases at most")]
+    /// The site would exceed the maximum number of aliases.
+    #[error("site {site} can have at most {max} aliases")]
     TooManyAliases {
-        /// The site.
         site: SiteId,
         /// The limit.
         max: u32,
     },
-    /// The site has as many goals as it may.
-    #[error("site {site} has {max} goals already, the most there may be")]
+    /// The site has the maximum number of goals.
+    #[error("site {site} has reached its limit of {max} goals")]
     TooManyGoals {
-        /// The site.
         site: SiteId,
         /// The limit.
         max: u32,
     },
-    /// The ring has as many keys as it may.
-    #[error("there are {max} keys already, the most there may be; revoke one first")]
+    /// The ring has the maximum number of keys.
+    #[error("the ring has reached its limit of {max} keys; revoke one first")]
     TooManyKeys {
         /// The limit.
         max: u32,
     },
-    /// The ring has as many nodes as it may.
-    #[error("there are {max} nodes already, the most there may be")]
+    /// The ring has the maximum number of nodes.
+    #[error("the ring has reached its limit of {max} nodes")]
     TooManyNodes {
         /// The limit.
         max: u32,
     },
-    /// The site has a goal of this name or with this condition.
-    #[error("goal {goal} has this name or this condition already")]
+    /// The site already has a goal with this name or condition.
+    #[error("goal {goal} already has this name or condition")]
     GoalExists {
-        /// The goal that is there.
+        /// The existing goal.
         goal: GoalId,
     },
-    /// The site has no goal of this id.
+    /// The site has no goal with this id.
     #[error("site {site} has no goal {goal}")]
     UnknownGoal {
-        /// The site.
         site: SiteId,
-        /// The id.
         goal: GoalId,
     },
-    /// A key with this secret is there.
-    #[error("key {key} has this secret already")]
+    /// A key with this secret already exists.
+    #[error("key {key} already has this secret")]
     KeyExists {
-        /// The key that is there.
+        /// The existing key.
         key: KeyId,
     },
     /// No key has this id.
     #[error("there is no key {key}")]
     UnknownKey {
-        /// The id.
         key: KeyId,
     },
     /// The node is not registered and the command does not register it.
     #[error("there is no node {node}")]
     UnknownNode {
-        /// The id.
         node: NodeId,
     },
-    /// Nothing may be added before the ring is made.
+    /// The ring has not been bootstrapped yet.
     #[error("the ring is not initialised")]
     NotInitialised,
-    /// The ring has been made, under this id.
-    #[error("the ring is initialised as {cluster} already")]
+    /// The ring has already been bootstrapped with another id.
+    #[error("the ring is already initialised as {cluster}")]
     AlreadyInitialised {
-        /// Its id.
+        /// The id of the existing ring.
         cluster: ClusterId,
     },
-    /// The group has no leader now, or the node stops; nothing was written.
+    /// The group has no leader, or the node is shutting down. Nothing was written.
     #[error("the metadata cannot be changed now: {message}")]
     Unavailable {
-        /// What the group said.
+        /// The underlying error.
         message: String,
     },
     /// The disk is full; nothing was written.
     #[error("the metadata cannot be changed now: {message}")]
     StorageFull {
-        /// What the group said.
+        /// The underlying error.
         message: String,
     },
-    /// The command may still be carried out.
-    #[error("whether the command is carried out is unknown: {message}")]
+    /// The outcome is unknown: the command may still be executed.
+    #[error("the outcome of the command is unknown: {message}")]
     InDoubt {
-        /// What the group said.
+        /// The underlying error.
         message: String,
     },
-    /// A row, a command or a reply that this binary cannot read.
-    #[error("{what} cannot be read: {message}")]
+    /// This binary cannot decode a row, command or reply.
+    #[error("{subject} cannot be read: {message}")]
     Unreadable {
-        /// The row or the entry.
-        what: String,
-        /// What is wrong.
+        /// The row or entry that failed to decode.
+        subject: String,
         message: String,
     },
     /// The store failed.
     #[error("the metadata store failed: {message}")]
     Storage {
-        /// What the store said.
+        /// The underlying error.
         message: String,
     },
     /// No token has this id and this secret, or it was revoked.
     #[error("join token {token} is unknown")]
     UnknownJoinToken {
-        /// The id.
         token: JoinTokenId,
     },
-    /// The token lasts no longer.
+    /// The join token has expired.
     #[error("join token {token} has expired")]
     JoinTokenExpired {
-        /// The token.
         token: JoinTokenId,
-        /// When.
+        /// The expiry time.
         expires: UnixMillis,
     },
-    /// A node joined with the token before.
+    /// A node has already joined with the token.
     #[error("join token {token} was used by node {node}")]
     JoinTokenUsed {
-        /// The token.
         token: JoinTokenId,
-        /// That node.
+        /// The node that used the token.
         node: NodeId,
     },
-    /// The ring has as many good tokens as it may.
-    #[error("there are {max} join tokens already, the most there may be; revoke one first")]
+    /// The ring has the maximum number of usable join tokens.
+    #[error("the ring has reached its limit of {max} join tokens; revoke one first")]
     TooManyJoinTokens {
         /// The limit.
         max: u32,
     },
-    /// Another node of the ring answers there.
+    /// Another node of the ring has this peer address.
     #[error("address {address} belongs to node {node}")]
     AddressTaken {
-        /// The address.
         address: String,
-        /// Its node.
+        /// The node that has the address.
         node: NodeId,
     },
-    /// The binary is older than the ring.
-    #[error("the binary knows features up to {level}, the ring needs {needed}")]
+    /// The binary is older than the ring's feature gate.
+    #[error("the binary supports feature level {level}, but the ring requires {needed}")]
     FeatureLevelTooLow {
-        /// What the binary knows.
+        /// The binary's feature level.
         level: u32,
-        /// What the ring needs.
+        /// The ring's feature gate.
         needed: u32,
     },
-    /// The gate would shut a node of the ring out.
-    #[error("node {node} knows features up to {level} only")]
+    /// The new feature gate would exclude a member of the ring.
+    #[error("node {node} only supports feature level {level}")]
     FeatureGateTooHigh {
-        /// A node that knows less.
+        /// A node with a lower feature level.
         node: NodeId,
-        /// What it knows.
+        /// That node's feature level.
         level: u32,
     },
-    /// The node is gone for good.
+    /// The node has permanently left the ring.
     #[error("node {node} has left the ring")]
     NodeLeft {
-        /// The node.
         node: NodeId,
     },
-    /// There is no way from one state to the other.
-    #[error("node {node} is {from}, it cannot become {to}")]
+    /// The state transition is not allowed.
+    #[error("node {node} is {from} and cannot become {to}")]
     NodeStateUnreachable {
-        /// The node.
         node: NodeId,
-        /// What it is.
+        /// The current state.
         from: NodeState,
-        /// What it should become.
+        /// The requested state.
         to: NodeState,
     },
-    /// Nobody would be left to hold anything.
-    #[error("node {node} is the last active one")]
+    /// No active node would remain to hold the groups.
+    #[error("node {node} is the last active node")]
     LastActiveNode {
-        /// The node.
         node: NodeId,
     },
-    /// The node has replicas that have to move first.
+    /// The node has replicas that must be moved first.
     #[error("node {node} still holds {groups} groups, group {first} among them; drain it first")]
     NodeHoldsGroups {
-        /// The node.
         node: NodeId,
-        /// How many.
+        /// The number of groups on the node.
         groups: u32,
-        /// One of them.
+        /// One of those groups.
         first: GroupId,
     },
-    /// Without the node, a group could never again agree on anything.
+    /// Without the node, a group would permanently lose its quorum.
     #[error(
         "without node {node}, {remaining} of {voters} voters of group {group} would be left, fewer than a majority"
     )]
     QuorumLost {
-        /// The node.
         node: NodeId,
-        /// A group that needs it.
+        /// A group that needs the node.
         group: GroupId,
         /// Voters that would be left.
         remaining: u32,
         /// Voters of the group.
         voters: u32,
     },
-    /// Nobody but its leader knows who votes in the group by now.
+    /// The group's target changed during a move, so only its leader knows the current voters.
     #[error(
-        "group {group} was sent elsewhere on its way and may need node {node}; wait until it has arrived"
+        "group {group} was redirected during a move and may need node {node}; wait until the move has finished"
     )]
     GroupDiverted {
-        /// The node.
         node: NodeId,
-        /// The group.
         group: GroupId,
     },
-    /// More replicas than there are nodes for them.
-    #[error("{replicas} replicas need as many active nodes, there are {nodes}")]
+    /// The replication factor exceeds the number of active nodes.
+    #[error("{replicas} replicas require as many active nodes, but the ring has {nodes}")]
     TooFewNodes {
-        /// What was asked for.
+        /// The requested replication factor.
         replicas: u32,
         /// Active nodes.
         nodes: u32,
@@ -275,136 +253,119 @@ pub enum MetadataError {
     /// No group has this id.
     #[error("there is no group {group}")]
     UnknownGroup {
-        /// The id.
         group: GroupId,
     },
-    /// Groups go to active nodes only.
-    #[error("node {node} is {state}, groups are not sent there")]
+    /// Groups can be moved only to active nodes.
+    #[error("node {node} is {state} and cannot receive groups")]
     NodeNotActive {
-        /// The node.
         node: NodeId,
-        /// What it is.
+        /// The node's current state.
         state: NodeState,
     },
-    /// The group has been sent elsewhere since.
-    #[error("group {group} is on its move {revision} by now")]
+    /// The group has been given a newer target.
+    #[error("the move is outdated: group {group} is at placement revision {revision}")]
     MoveOutdated {
-        /// The group.
         group: GroupId,
-        /// Its present move.
+        /// The current placement revision.
         revision: u64,
     },
-    /// A node of the ring may not know the command yet.
+    /// A node of the ring may not support the command yet.
     #[error(
-        "the command needs feature level {needed} on all nodes, the ring is at {gate}: upgrade all nodes first"
+        "the command requires feature level {needed} on all nodes, but the ring is at {gate}; upgrade all \
+         nodes first"
     )]
     FeatureNotReady {
-        /// What the command needs.
+        /// The feature level that the command requires.
         needed: u32,
-        /// What is sure.
+        /// The ring's feature gate.
         gate: u32,
     },
-    /// It says where to listen, not where to call.
+    /// The peer address is a wildcard listen address, to which other nodes cannot connect.
     #[error(
-        "peer address {address} tells no other node where to call: that node needs peer_advertised"
+        "other nodes cannot connect to peer address {address}; set peer_advertised on that node"
     )]
     AddressUnreachable {
-        /// What was said.
         address: String,
     },
-    /// The site has a next generation already.
+    /// The site already has a next generation.
     #[error(
-        "site {site} is being reprocessed into generation {generation} already; switch to it or cancel it first"
+        "site {site} is already being reprocessed into generation {generation}; switch to it or cancel it first"
     )]
     AlreadyReprocessed {
-        /// The site.
         site: SiteId,
-        /// Its next generation.
+        /// The site's next generation.
         generation: u32,
     },
     /// The site has no next generation.
     #[error("site {site} is not being reprocessed")]
     NotReprocessed {
-        /// The site.
         site: SiteId,
     },
-    /// The site's next generation is another one, or there is none.
+    /// The given generation is not the site's next generation.
     #[error("generation {generation} is not the next one of site {site}")]
     UnknownGeneration {
-        /// The site.
         site: SiteId,
         /// The number that was given.
         generation: u32,
     },
-    /// There is nothing to go back to.
+    /// The site has no former generation to switch back to.
     #[error("site {site} has no former generation")]
     NoFormerGeneration {
-        /// The site.
         site: SiteId,
     },
-    /// Somebody is being erased from the site.
+    /// An erasure of the site is in progress.
     #[error(
-        "erasure {erasure} of site {site} is under way, and other generations might not know of it: wait until its \
-         generation is served"
+        "erasure {erasure} of site {site} is in progress, and other generations might not exclude its \
+         subject; wait until its generation is serving"
     )]
     ErasureUnderWay {
-        /// The site.
         site: SiteId,
-        /// The erasure.
         erasure: ErasureId,
     },
     /// No erasure has this id.
     #[error("there is no erasure {erasure}")]
     UnknownErasure {
-        /// The id.
         erasure: ErasureId,
     },
-    /// The erasure is further by now.
-    #[error("erasure {erasure} is at another stage by now")]
+    /// The erasure has advanced to another stage.
+    #[error("erasure {erasure} has moved to another stage")]
     ErasureOutdated {
-        /// The erasure.
         erasure: ErasureId,
     },
-    /// Rules were written for generations that are others by now.
-    #[error("the generations of site {site} are others by now")]
+    /// The site's generations have changed since the rules were computed.
+    #[error("the generations of site {site} have changed in the meantime")]
     GenerationsChanged {
-        /// The site.
         site: SiteId,
     },
-    /// The ring works at as many erasures as it can remember.
-    #[error("{max} erasures are under way, no more are taken")]
+    /// The maximum number of erasures is in progress.
+    #[error("the limit of {max} erasures in progress is reached; wait for one to finish")]
     TooManyErasures {
         /// The limit.
         max: u32,
     },
-    /// The site has no record of this kind and id.
+    /// The site has no record with this kind and id.
     #[error("there is no {kind} {id}")]
     UnknownRecord {
-        /// The kind.
         kind: String,
-        /// The id.
         id: u64,
     },
     /// Another record of the kind has this name.
-    #[error("{kind} {id} has this name already")]
+    #[error("{kind} {id} already has this name")]
     RecordExists {
-        /// The kind.
         kind: String,
-        /// The record that is there.
+        /// The existing record.
         id: u64,
     },
-    /// The site has as many records of the kind as it may.
-    #[error("the site has {max} {kind}s already, the most there may be")]
+    /// The site has the maximum number of records of this kind.
+    #[error("the site has reached its limit of {max} {kind}s")]
     TooManyRecords {
-        /// The kind.
         kind: String,
         /// The limit.
         max: u32,
     },
-    /// Another change came between the decision and its rows.
-    #[error("the records of site {site} are others by now")]
+    /// Another change was committed after the rows were computed.
+    #[error("the records of site {site} have changed in the meantime")]
     RecordsChanged {
-        /// The site.
         site: SiteId,
     },
     /// A cluster record was updated between the read and the write.
@@ -426,7 +387,7 @@ pub enum MetadataError {
 }
 
 impl MetadataError {
-    /// The kind that interfaces answer with.
+    /// Returns the error kind that APIs report.
     #[must_use]
     pub const fn kind(&self) -> ErrorKind {
         match self {
@@ -494,9 +455,9 @@ impl MetadataError {
         }
     }
 
-    pub(crate) fn unreadable(what: impl Into<String>, message: impl ToString) -> Self {
+    pub(crate) fn unreadable(subject: impl Into<String>, message: impl ToString) -> Self {
         Self::Unreadable {
-            what: what.into(),
+            subject: subject.into(),
             message: message.to_string(),
         }
     }

@@ -10,15 +10,15 @@
 //! | 6 | alerts and mailed reports, with their outboxes |
 //! | 7 | the settings record of a site; cluster-wide records |
 //!
-//! The parts of a level are not told apart: [`Directory::is_known_everywhere`](crate::Directory::is_known_everywhere) is
+//! The parts of a level are not told apart: [`MetadataView::is_known_everywhere`](crate::Directory::is_known_everywhere) is
 //! asked for the level.
 
-/// What it brings stands at the head of this file.
+/// Feature level 5, which adds site records among other features. The module documentation has the full list.
 pub const LEVEL_5: u32 = 5;
-/// See there.
+/// Feature level 6, which adds alerts and mailed reports.
 pub const LEVEL_6: u32 = 6;
 /// The level of settings records and cluster-wide records.
 pub const LEVEL_7: u32 = 7;
 
-/// What this binary knows.
+/// The highest feature level that this binary supports.
 pub const FEATURE_LEVEL: u32 = LEVEL_7;

@@ -1,10 +1,10 @@
 //! The [`Metadata`](crate::Metadata) handle, its operations, and the forwarding of commands to the leader.
 
-pub(crate) mod ask;
+pub(crate) mod leader_request;
 pub(crate) mod change_cluster_records;
-pub(crate) mod change_records;
+pub(crate) mod record_changes;
 pub(crate) mod consensus;
-pub(crate) mod held_generations;
+pub(crate) mod restored_generations;
 pub(crate) mod leader_link;
 pub(crate) mod membership;
 pub(crate) mod metadata;

@@ -4,7 +4,7 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-/// Random id of a ring, made when it is born: a data directory of another ring is told by it.
+/// The random id of a ring, generated at bootstrap. It is used to detect a data directory of another ring.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct ClusterId(pub u128);
@@ -15,7 +15,7 @@ impl fmt::Display for ClusterId {
     }
 }
 
-/// Id of a goal; never used again.
+/// The id of a goal, which is never reused.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct GoalId(pub u64);
@@ -26,7 +26,7 @@ impl fmt::Display for GoalId {
     }
 }
 
-/// Id of an erasure; never used again.
+/// The id of an erasure, which is never reused.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct ErasureId(pub u64);
@@ -37,7 +37,7 @@ impl fmt::Display for ErasureId {
     }
 }
 
-/// Id of a key; never used again, safe to show.
+/// The id of a key. It is never reused and is not secret.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct KeyId(pub u64);
@@ -48,7 +48,7 @@ impl fmt::Display for KeyId {
     }
 }
 
-/// Id of a join token; never used again, safe to show.
+/// The id of a join token. It is never reused and is not secret.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct JoinTokenId(pub u64);

@@ -1,11 +1,11 @@
 //! Group 0: what the ring knows about itself, its sites, goals, keys and nodes, and who changed what, when and why.
 //!
-//! Place in the flow: beside it. *collect* and *enrich* ask the [`Directory`] for sites and keys, *route* for groups;
+//! Place in the flow: beside it. *collect* and *enrich* ask the [`MetadataView`] for sites and keys, *route* for groups;
 //! administration goes through [`Metadata::execute`], a Raft log entry for every change. Time and randomness enter with
 //! the command; apply uses neither.
 //!
 //! Every node has a copy. [`Metadata::execute`] works on each: where the leader of group 0 is another node, the command
-//! goes there in one hop ([`LeaderLink`]), and the answer comes when the own copy shows it. Nodes join by
+//! goes there in one hop ([`MetadataLeaderLink`]), and the answer comes when the own copy shows it. Nodes join by
 //! [`JoinToken`]; where groups are and should be is a [`GroupPlacement`] each, and [`reconcile`] takes them there.
 //!
 //! What people keep for a site beside its settings is a [`Record`]: the log has its rows, and a new kind needs no command.
@@ -27,7 +27,7 @@
 //! [`SettingsPush`] and enters a partition's own log through whoever calls [`Metadata::settle`] afterwards.
 
 mod access;
-mod directory;
+mod view;
 mod domain;
 mod error;
 mod feature_level;
@@ -45,30 +45,30 @@ mod versioned;
 pub use access::{
     audit::AuditRecord,
     join_token::{JoinAttempt, JoinSecret, JoinToken, JoinTokenUse},
-    key::{Key, KeyRefusal, Scope, Secret, SecretHash},
+    key::{Key, KeyRejection, Scope, Secret, SecretHash},
 };
-pub use directory::{Directory, cluster_records::ClusterRecords, opened_link::OpenedLink};
+pub use view::{MetadataView, cluster_records::ClusterRecords, opened_link::SharedLinkRef};
 pub use domain::{DOMAIN_BYTES_MAX, Domain};
 pub use error::MetadataError;
 pub use feature_level::{FEATURE_LEVEL, LEVEL_5, LEVEL_6, LEVEL_7};
 pub use fields::NAME_BYTES_MAX;
 pub use handle::{
-    consensus::{Consensus, Written},
-    held_generations::hold_to_generations,
-    leader_link::{LeaderLink, LinkError},
+    consensus::{Consensus, AppliedMetadataEntry},
+    restored_generations::restrict_to_restored_generations,
+    leader_link::{MetadataLeaderLink, MetadataLinkError},
     membership::NewNode,
-    metadata::{Actor, DEADLINE, ENTRY_BYTES_MAX, Metadata, NewKey, Seams},
-    new_ring::{MetadataCut, NewRing, begin_new_ring, row_of_new_ring},
+    metadata::{Actor, DEADLINE, ENTRY_BYTES_MAX, Metadata, NewKey, MetadataDeps},
+    new_ring::{MetadataSnapshotView, NewRing, begin_new_ring, row_for_new_ring},
     ring_link::RingLink,
 };
 pub use ids::{ClusterId, ErasureId, GoalId, JoinTokenId, KeyId};
 pub use machine::{
     MetadataMachine,
-    command::{Command, Entry, Outcome},
+    command::{MetadataCommand, MetadataEntry, CommandOutcome},
     decide_ring::{JOIN_TOKEN_MS_MAX, JOIN_TOKENS_MAX, LEFT_NODES_MAX},
     validate::{
         ADDRESS_BYTES_MAX, ALLOWED_ORIGINS_MAX, ALLOWED_QUERY_PARAMETERS_MAX,
-        BACKUP_PLACE_BYTES_MAX, CONDITION_BYTES_MAX, GROUPS_MAX, HOUSEKEEPING_ROWS_MAX,
+        BACKUP_LOCATION_BYTES_MAX, CONDITION_BYTES_MAX, GROUPS_MAX, HOUSEKEEPING_ROWS_MAX,
         PROPERTY_KEYS_MAX, REASON_BYTES_MAX, REPLICAS_MAX, VISIT_TIMEOUT_MINUTES_MAX,
         ZONE_BYTES_MAX,
     },
@@ -82,27 +82,27 @@ pub use records::{
     },
     mailed_report::{MailedReport, Period},
     outbox::{Delivery, DeliveryState, Notice, Outbox},
-    recipients::{Muted, Sending},
-    record::{RECORD_BYTES_MAX, Record, RecordRow, Recorded, SiteRecords},
+    recipients::{Muted, Notifier},
+    record::{RECORD_BYTES_MAX, Record, RecordRow, Stored, SiteRecords},
     segment::{SEGMENT_FILTERS_BYTES_MAX, SEGMENT_FILTERS_DEPTH_MAX, Segment},
     shared_link::SharedLink,
 };
 pub use ring::{
     cluster::{Cluster, Limits},
     group_placement::{GroupPlacement, METADATA_GROUP},
-    node::{Description, Node, NodeAddresses, PeerReach},
+    node::{NodeInfo, Node, NodeAddresses, PeerReachability},
     placement_map::PlacementMap,
 };
 pub use ringtail_raft::Channels;
 pub use site::{
-    Goal, GoalCondition, OptionsChange, Site, SiteOptions,
+    SiteGoal, GoalCondition, OptionsChange, Site, SiteOptions,
     erasure::{
-        ERASED_VISITORS_MAX, ERASURES_MAX, Erasure, ErasurePlace, ErasureStage, ErasureSubject,
+        ERASED_VISITORS_MAX, ERASURES_MAX, Erasure, ErasureLocation, ErasureStage, ErasureSubject,
     },
     settings::{SettingsPush, settings_of},
-    site_past::{
-        Cleansed, GenerationRecord, NextGeneration, REPROCESS_LABEL_BYTES_MAX, RULES_BYTES_MAX,
-        SitePast,
+    generation_set::{
+        RedactedRules, GenerationRecord, NextGeneration, REPROCESS_LABEL_BYTES_MAX, RULES_BYTES_MAX,
+        SiteGenerationSet,
     },
     site_retention::{ARCHIVE_DAYS_MAX, SiteRetention},
     zone,

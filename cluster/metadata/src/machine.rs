@@ -1,10 +1,10 @@
-//! Group 0's state machine: commands in, rows and directory out.
+//! The state machine of group 0, which applies commands to the stored rows and the in-memory view.
 
 pub(crate) mod command;
 pub(crate) mod decide;
 pub(crate) mod decide_cluster_records;
 pub(crate) mod decide_erasure;
-pub(crate) mod decide_places;
+pub(crate) mod decide_placement;
 pub(crate) mod decide_ring;
 pub(crate) mod decision;
 pub(crate) mod rows;
@@ -26,13 +26,13 @@ use tokio::sync::watch;
 
 use crate::{
     access::{audit::AuditRecord, join_token::JoinToken, key::Key},
-    directory::Directory,
+    view::MetadataView,
     error::MetadataError,
     machine::{
-        command::{Entry, Outcome},
+        command::{MetadataEntry, CommandOutcome},
         decide::decide,
         decision::Change,
-        rows::{Family, Head},
+        rows::{RowFamily, Head},
     },
     records::record::RecordRow,
     ring::{
@@ -44,31 +44,31 @@ use crate::{
     versioned::encode,
 };
 
-/// Applies group 0's log. All rows that a run of entries changes go into one atomic batch together with the position
-/// applied; so what the store holds is always the state at exactly one position.
+/// The state machine of group 0. All rows changed by a batch of entries are committed atomically with the applied
+/// position, so the store always holds the state at exactly one position.
 pub struct MetadataMachine {
-    pub(crate) shared: Arc<Shared>,
+    pub(crate) shared: Arc<MachineState>,
 }
 
-/// What the machine shares with a snapshot on its way in.
-pub(crate) struct Shared {
+/// The state that the machine shares with a snapshot sink.
+pub(crate) struct MachineState {
     pub(crate) store: Arc<dyn CheckpointStore>,
-    pub(crate) directory: Arc<Directory>,
-    pub(crate) applying: Mutex<Applying>,
+    pub(crate) view: Arc<MetadataView>,
+    pub(crate) apply_state: Mutex<ApplyState>,
     pub(crate) applied: watch::Sender<LogIndex>,
 }
 
-/// What only apply touches.
-pub(crate) struct Applying {
-    /// Another one after a snapshot was received.
+/// The state that only apply uses.
+pub(crate) struct ApplyState {
+    /// Replaced when a snapshot is installed.
     pub(crate) rows: Arc<dyn GroupStore>,
     head: Head,
     membership: Option<Bytes>,
 }
 
-impl Applying {
-    /// Reads the position from the rows of group 0, and everything that readers see.
-    pub(crate) fn open(store: &dyn CheckpointStore) -> Result<(Self, Directory), MetadataError> {
+impl ApplyState {
+    /// Loads the applied position and the view from the rows of group 0.
+    pub(crate) fn open(store: &dyn CheckpointStore) -> Result<(Self, MetadataView), MetadataError> {
         let rows = store
             .group(METADATA_GROUP)
             .map_err(MetadataError::storage)?;
@@ -79,34 +79,34 @@ impl Applying {
             .map_err(MetadataError::storage)?
             .map(rows::membership_from_row)
             .transpose()?;
-        let directory = Directory::new();
-        load(&*snapshot, &directory)?;
+        let view = MetadataView::new();
+        load(&*snapshot, &view)?;
         tracing::debug!(
             index = %index_of(&head),
-            sites = directory.site_count(),
-            keys = directory.key_count(),
+            sites = view.site_count(),
+            keys = view.key_count(),
             "metadata loaded"
         );
-        let applying = Self {
+        let apply_state = Self {
             rows,
             head,
             membership,
         };
-        Ok((applying, directory))
+        Ok((apply_state, view))
     }
 
-    /// The index applied last.
+    /// Returns the last applied index.
     pub(crate) fn index(&self) -> LogIndex {
         index_of(&self.head)
     }
 
-    /// The time of the entry applied last.
+    /// Returns the time of the last applied entry.
     pub(crate) const fn at(&self) -> UnixMillis {
         self.head.at
     }
 
-    /// The position up to which the rows hold everything.
-    pub(crate) fn floor(&self) -> DurableIndex {
+    /// Returns the position up to which the rows are complete.
+    pub(crate) fn durable_index(&self) -> DurableIndex {
         DurableIndex {
             position: self.head.position.map(LogPosition::from),
             membership: self.membership.clone(),
@@ -120,56 +120,56 @@ fn index_of(head: &Head) -> LogIndex {
 }
 
 impl MetadataMachine {
-    /// Reads the rows of group 0.
+    /// Loads the state from the rows of group 0.
     ///
     /// # Errors
-    /// When a row cannot be read, or was written by a newer binary.
+    /// Fails if a row cannot be read or was written by a newer binary.
     pub fn open(store: Arc<dyn CheckpointStore>) -> Result<Self, MetadataError> {
-        let (applying, directory) = Applying::open(&*store)?;
-        let shared = Shared {
+        let (apply_state, view) = ApplyState::open(&*store)?;
+        let shared = MachineState {
             store,
-            directory: Arc::new(directory),
-            applied: watch::Sender::new(applying.index()),
-            applying: Mutex::new(applying),
+            view: Arc::new(view),
+            applied: watch::Sender::new(apply_state.index()),
+            apply_state: Mutex::new(apply_state),
         };
         Ok(Self {
             shared: Arc::new(shared),
         })
     }
 
-    /// The state, for readers.
+    /// Returns the in-memory view of the state.
     #[must_use]
-    pub fn directory(&self) -> Arc<Directory> {
-        Arc::clone(&self.shared.directory)
+    pub fn view(&self) -> Arc<MetadataView> {
+        Arc::clone(&self.shared.view)
     }
 
-    /// The index applied last; changes each time something was applied.
+    /// Returns a watcher for the last applied index.
     #[must_use]
     pub fn applied(&self) -> watch::Receiver<LogIndex> {
         self.shared.applied.subscribe()
     }
 
-    /// The position up to which the store holds everything, durable once the store is persisted.
+    /// Returns the position up to which the store is complete. It becomes durable when the store is persisted.
     #[must_use]
-    pub fn floor_now(&self) -> DurableIndex {
-        self.shared.applying.lock().floor()
+    pub fn current_durable_index(&self) -> DurableIndex {
+        self.shared.apply_state.lock().durable_index()
     }
 
-    /// The newest records of the audit log, newest first, at most `max` of them.
+    /// Returns up to `max` of the latest audit records, newest first.
     ///
     /// # Errors
-    /// When the store cannot be read.
+    /// Fails if the store cannot be read.
     pub fn audit(&self, max: usize) -> Result<Vec<AuditRecord>, MetadataError> {
         let (snapshot, next) = {
-            let applying = self.shared.applying.lock();
-            (applying.rows.snapshot(), applying.head.audit_next)
+            let apply_state = self.shared.apply_state.lock();
+            (apply_state.rows.snapshot(), apply_state.head.audit_next)
         };
         let first = next.saturating_sub(max as u64);
         let mut records = Vec::new();
         rows::read_family(
             &*snapshot,
             "audit row",
-            Family::Audit,
+            RowFamily::Audit,
             first,
             |_, record| {
                 records.push(record);
@@ -180,17 +180,17 @@ impl MetadataMachine {
         Ok(records)
     }
 
-    /// Applies a run of entries and commits what they change.
+    /// Applies a batch of entries and commits their changes.
     fn apply_all(&self, entries: Vec<CommittedEntry>) -> Result<Vec<Bytes>, MetadataError> {
-        let mut applying = self.shared.applying.lock();
-        let applied = applying
+        let mut apply_state = self.shared.apply_state.lock();
+        let applied = apply_state
             .head
             .position
             .map(|position| LogPosition::from(position).index);
         let mut batch = GroupBatch::new();
         let mut replies = Vec::with_capacity(entries.len());
         for entry in entries {
-            // The rows already hold what these entries did; nobody waits for their replies.
+            // The rows already reflect this entry, and no caller is waiting for its reply.
             if Some(entry.position.index) <= applied {
                 replies.push(Bytes::new());
                 continue;
@@ -199,24 +199,24 @@ impl MetadataMachine {
                 EntryBody::Blank => Bytes::new(),
                 EntryBody::Membership(membership) => {
                     batch.put(&rows::MEMBERSHIP, rows::membership_to_row(&membership));
-                    applying.membership = Some(membership);
+                    apply_state.membership = Some(membership);
                     Bytes::new()
                 }
                 EntryBody::Command(bytes) => {
-                    let entry_read = Entry::from_log(&bytes)?;
+                    let decoded = MetadataEntry::from_log(&bytes)?;
                     let index = entry.position.index;
-                    encode(&self.apply_one(&mut applying.head, &mut batch, index, entry_read))
+                    encode(&self.apply_one(&mut apply_state.head, &mut batch, index, decoded))
                 }
             };
-            applying.head.position = Some(entry.position.into());
+            apply_state.head.position = Some(entry.position.into());
             replies.push(reply);
         }
-        let position = applying.head.position.map(LogPosition::from);
+        let position = apply_state.head.position.map(LogPosition::from);
         if let Some(position) = position
             && Some(position.index) > applied
         {
-            batch.put(&rows::HEAD, encode(&applying.head));
-            applying
+            batch.put(&rows::HEAD, encode(&apply_state.head));
+            apply_state
                 .rows
                 .commit(batch)
                 .map_err(MetadataError::storage)?;
@@ -230,15 +230,15 @@ impl MetadataMachine {
         head: &mut Head,
         batch: &mut GroupBatch,
         index: LogIndex,
-        entry: Entry,
-    ) -> Result<Outcome, MetadataError> {
+        entry: MetadataEntry,
+    ) -> Result<CommandOutcome, MetadataError> {
         head.at = UnixMillis(head.at.0.max(entry.at.0));
-        let (is_audited, what) = match entry.command.is_housekeeping() {
+        let (is_audited, summary) = match entry.command.is_housekeeping() {
             true => (false, String::new()),
             false => (true, entry.command.to_string()),
         };
-        let decision = decide(&self.shared.directory, head, &entry.who, entry.command);
-        // Another decision follows at once, and is the one that counts.
+        let decision = decide(&self.shared.view, head, &entry.who, entry.command);
+        // The proposer retries immediately, so only that retry is audited.
         let is_outdated = matches!(
             decision,
             Err(MetadataError::RecordsChanged { .. } | MetadataError::ClusterRecordChanged { .. })
@@ -249,51 +249,51 @@ impl MetadataMachine {
                 at: head.at,
                 who: entry.who,
                 why: entry.why,
-                what,
+                what: summary,
                 refused: decision.as_ref().err().cloned(),
             };
-            self.keep_record(head, batch, &record);
+            self.append_audit_record(head, batch, &record);
         }
         let decision = decision?;
         for change in decision.changes {
-            self.carry_out(batch, change);
+            self.apply_change(batch, change);
         }
         Ok(decision.outcome)
     }
 
-    fn carry_out(&self, batch: &mut GroupBatch, change: Change) {
+    fn apply_change(&self, batch: &mut GroupBatch, change: Change) {
         match change {
             Change::Cluster(cluster) => {
                 batch.put(&rows::CLUSTER, encode(&*cluster));
-                self.shared.directory.put_cluster(cluster);
+                self.shared.view.put_cluster(cluster);
             }
             Change::Node(node) => {
                 batch.put(&rows::node_row(node.id), rows::node_to_row(&node));
-                self.shared.directory.put_node(node);
+                self.shared.view.put_node(node);
             }
-            Change::ForgetNode(node) => {
+            Change::RemoveNode(node) => {
                 batch.remove(&rows::node_row(node));
-                self.shared.directory.forget_node(node);
+                self.shared.view.remove_node(node);
             }
             Change::Ring(ring) => {
                 batch.put(&rows::RING, encode(&ring));
-                self.shared.directory.put_ring_state(ring);
+                self.shared.view.put_ring_state(ring);
             }
             Change::Token(token) => {
                 batch.put(&rows::token_row(token.id), encode(&*token));
-                self.shared.directory.put_token(token);
+                self.shared.view.put_token(token);
             }
-            Change::ForgetToken(token) => {
+            Change::RemoveToken(token) => {
                 batch.remove(&rows::token_row(token));
-                self.shared.directory.forget_token(token);
+                self.shared.view.remove_token(token);
             }
-            Change::Placement(group, place) => {
-                batch.put(&rows::placement_row(group), encode(&*place));
-                self.shared.directory.put_placements([(group, place)]);
+            Change::Placement(group, placement) => {
+                batch.put(&rows::placement_row(group), encode(&*placement));
+                self.shared.view.put_placements([(group, placement)]);
             }
-            Change::Past(past) => {
-                batch.put(&rows::past_row(past.site), rows::past_to_row(&past));
-                self.shared.directory.put_past(past);
+            Change::GenerationSet(generation_set) => {
+                batch.put(&rows::generation_set_row(generation_set.site), rows::generation_set_to_row(&generation_set));
+                self.shared.view.put_generation_set(generation_set);
             }
             Change::Retention(retention) => {
                 let row = rows::retention_row(retention.site);
@@ -301,10 +301,10 @@ impl MetadataMachine {
                     0 => batch.remove(&row),
                     _ => batch.put(&row, encode(&retention)),
                 }
-                self.shared.directory.put_retention(retention);
+                self.shared.view.put_retention(retention);
             }
             Change::Records(site, rows) => {
-                let records = self.shared.directory.records(site).with(&rows);
+                let records = self.shared.view.records(site).with_rows(&rows);
                 batch.put(&rows::records_row(site), encode(&records.revision));
                 for RecordRow { kind, id, value } in rows {
                     let row = rows::record_row(site, &kind, id);
@@ -313,60 +313,60 @@ impl MetadataMachine {
                         None => batch.remove(&row),
                     }
                 }
-                self.shared.directory.put_records(site, records);
+                self.shared.view.put_records(site, records);
             }
             Change::ClusterRecord(row) => {
                 batch.put(&rows::cluster_record_row(row.id), encode(&row));
-                self.shared.directory.cluster_records().put(row);
+                self.shared.view.cluster_records().put(row);
             }
             Change::RemoveClusterRecord(id) => {
                 batch.remove(&rows::cluster_record_row(id));
-                self.shared.directory.cluster_records().remove(id);
+                self.shared.view.cluster_records().remove(id);
             }
             Change::LastClusterRecord(id) => {
                 batch.put(&rows::LAST_CLUSTER_RECORD, encode(&id));
-                self.shared.directory.cluster_records().set_last_id(id);
+                self.shared.view.cluster_records().set_last_id(id);
             }
-            Change::ForgetSite(site) => {
-                for (kind, id) in self.shared.directory.records(site).rows.keys() {
+            Change::RemoveSite(site) => {
+                for (kind, id) in self.shared.view.records(site).rows.keys() {
                     batch.remove(&rows::record_row(site, kind, *id));
                 }
                 batch.remove(&rows::records_row(site));
                 batch.remove(&rows::site_row(site));
-                batch.remove(&rows::past_row(site));
+                batch.remove(&rows::generation_set_row(site));
                 batch.remove(&rows::retention_row(site));
-                self.shared.directory.forget_site(site);
+                self.shared.view.remove_site(site);
             }
             Change::Erasure(erasure) => {
                 batch.put(&rows::erasure_row(erasure.id), encode(&*erasure));
-                self.shared.directory.put_erasure(erasure);
+                self.shared.view.put_erasure(erasure);
             }
-            Change::ForgetErasure(erasure) => {
+            Change::RemoveErasure(erasure) => {
                 batch.remove(&rows::erasure_row(erasure));
-                self.shared.directory.forget_erasure(erasure);
+                self.shared.view.remove_erasure(erasure);
             }
             Change::Site(site) => {
                 batch.put(&rows::site_row(site.id), rows::site_to_row(&site));
-                self.shared.directory.put_site(site);
+                self.shared.view.put_site(site);
             }
             Change::Key(key) => {
                 batch.put(&rows::key_row(key.id), encode(&*key));
-                self.shared.directory.put_key(key);
+                self.shared.view.put_key(key);
             }
-            Change::ForgetKey(key) => {
+            Change::RemoveKey(key) => {
                 batch.remove(&rows::key_row(key));
-                self.shared.directory.forget_key(key);
+                self.shared.view.remove_key(key);
             }
         }
     }
 
-    /// Appends to the audit log; the oldest records give way.
-    fn keep_record(&self, head: &mut Head, batch: &mut GroupBatch, record: &AuditRecord) {
+    /// Appends a record to the audit log and evicts the oldest records beyond the limit.
+    fn append_audit_record(&self, head: &mut Head, batch: &mut GroupBatch, record: &AuditRecord) {
         batch.put(&rows::audit_row(head.audit_next), encode(record));
         head.audit_next += 1;
         let limits = self
             .shared
-            .directory
+            .view
             .cluster()
             .map(|cluster| cluster.limits);
         let records_max = u64::from(limits.unwrap_or_default().audit_records_max);
@@ -380,7 +380,7 @@ impl MetadataMachine {
 #[async_trait]
 impl Machine for MetadataMachine {
     async fn durable_index(&self) -> Result<DurableIndex, MachineError> {
-        Ok(self.floor_now())
+        Ok(self.current_durable_index())
     }
 
     async fn apply(&self, entries: Vec<CommittedEntry>) -> Result<Vec<Bytes>, MachineError> {
@@ -390,70 +390,70 @@ impl Machine for MetadataMachine {
             .map_err(|error| MachineError::new(error.to_string()))?;
         metrics::counter!("ringtail_replicate_metadata_entries_total").increment(count);
         metrics::gauge!("ringtail_replicate_metadata_sites")
-            .set(self.shared.directory.site_count() as f64);
+            .set(self.shared.view.site_count() as f64);
         Ok(replies)
     }
 
     async fn snapshot(&self) -> Result<(DurableIndex, Box<dyn SnapshotSource>), MachineError> {
-        let (floor, source) = self.rows_now();
-        Ok((floor, Box::new(source)))
+        let (durable_index, source) = self.snapshot_source();
+        Ok((durable_index, Box::new(source)))
     }
 
     async fn receive_snapshot(&self) -> Result<Box<dyn SnapshotSink>, MachineError> {
-        Ok(Box::new(self.replace().await?))
+        Ok(Box::new(self.snapshot_sink().await?))
     }
 }
 
 pub(crate) fn load(
     snapshot: &dyn GroupSnapshot,
-    directory: &Directory,
+    view: &MetadataView,
 ) -> Result<(), MetadataError> {
     if let Some(cluster) = rows::read::<Cluster>(snapshot, "cluster row", &rows::CLUSTER)? {
-        directory.put_cluster(Arc::new(cluster));
+        view.put_cluster(Arc::new(cluster));
     }
     if let Some(ring) = rows::read::<RingState>(snapshot, "ring row", &rows::RING)? {
-        directory.put_ring_state(ring);
+        view.put_ring_state(ring);
     }
-    rows::read_sites(snapshot, |site| directory.put_site(Arc::new(site)))?;
-    rows::read_family::<Key>(snapshot, "key row", Family::Keys, 0, |_, key| {
-        directory.put_key(Arc::new(key));
+    rows::read_sites(snapshot, |site| view.put_site(Arc::new(site)))?;
+    rows::read_family::<Key>(snapshot, "key row", RowFamily::Keys, 0, |_, key| {
+        view.put_key(Arc::new(key));
         ControlFlow::Continue(())
     })?;
-    rows::read_pasts(snapshot, |past| directory.put_past(Arc::new(past)))?;
-    let family = Family::Erasures;
+    rows::read_generation_sets(snapshot, |generation_set| view.put_generation_set(Arc::new(generation_set)))?;
+    let family = RowFamily::Erasures;
     rows::read_family::<Erasure>(snapshot, "erasure row", family, 0, |_, erasure| {
-        directory.put_erasure(Arc::new(erasure));
+        view.put_erasure(Arc::new(erasure));
         ControlFlow::Continue(())
     })?;
     rows::read_records(snapshot, |site, records| {
-        directory.put_records(site, records)
+        view.put_records(site, records)
     })?;
-    load_cluster_records(snapshot, directory)?;
-    let family = Family::Retentions;
+    load_cluster_records(snapshot, view)?;
+    let family = RowFamily::Retentions;
     rows::read_family::<SiteRetention>(snapshot, "retention row", family, 0, |_, retention| {
-        directory.put_retention(retention);
+        view.put_retention(retention);
         ControlFlow::Continue(())
     })?;
-    rows::read_nodes(snapshot, |node| directory.put_node(Arc::new(node)))?;
-    rows::read_family::<JoinToken>(snapshot, "token row", Family::Tokens, 0, |_, token| {
-        directory.put_token(Arc::new(token));
+    rows::read_nodes(snapshot, |node| view.put_node(Arc::new(node)))?;
+    rows::read_family::<JoinToken>(snapshot, "token row", RowFamily::Tokens, 0, |_, token| {
+        view.put_token(Arc::new(token));
         ControlFlow::Continue(())
     })?;
     let mut placements = Vec::new();
-    let family = Family::Placements;
-    rows::read_family::<GroupPlacement>(snapshot, "group row", family, 0, |group, place| {
-        placements.push((GroupId(group as u32), Arc::new(place)));
+    let family = RowFamily::Placements;
+    rows::read_family::<GroupPlacement>(snapshot, "group row", family, 0, |group, placement| {
+        placements.push((GroupId(group as u32), Arc::new(placement)));
         ControlFlow::Continue(())
     })?;
-    directory.put_placements(placements);
+    view.put_placements(placements);
     Ok(())
 }
 
 fn load_cluster_records(
     snapshot: &dyn GroupSnapshot,
-    directory: &Directory,
+    view: &MetadataView,
 ) -> Result<(), MetadataError> {
-    let records = directory.cluster_records();
+    let records = view.cluster_records();
     let last_id = rows::read(
         snapshot,
         "last cluster record row",
@@ -463,7 +463,7 @@ fn load_cluster_records(
     rows::read_family(
         snapshot,
         "cluster record row",
-        Family::ClusterRecords,
+        RowFamily::ClusterRecords,
         0,
         |_, row| {
             records.put(row);

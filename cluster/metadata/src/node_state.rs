@@ -4,21 +4,21 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-/// What a node may do in the ring. The order of the variants is stored.
+/// The lifecycle state of a node. The order of the variants is a stored format.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum NodeState {
-    /// It has an id, and was not heard from since; it holds nothing but a copy of the metadata.
+    /// The node has an id but has not connected yet. It holds only a replica of the metadata.
     Joining,
-    /// It holds groups.
+    /// The node holds groups.
     Active,
-    /// Its groups move to others.
+    /// The node's groups are moving to other nodes.
     Draining,
-    /// It is gone for good; its id stays taken.
+    /// The node has left permanently. Its id is never reused.
     Left,
 }
 
 impl NodeState {
-    /// The name in commands and answers.
+    /// Returns the name used in commands and responses.
     #[must_use]
     pub const fn name(self) -> &'static str {
         match self {

@@ -1,28 +1,28 @@
-//! How groups come to the nodes that should hold them: a plan first, then one careful step after the other.
+//! Reconciliation of group placement: a plan for the ring, executed one safe step at a time.
 //!
-//! The node that leads group 0 runs the [`Reconciler`]: it compares where groups are sent with where they should be, and
-//! sends a bounded number of them elsewhere. The node that leads a group runs its [`Keeper`]: it compares the group's
-//! members with where it was sent, and takes the next step. Neither remembers anything that matters: after a crash,
-//! whoever leads then looks again and goes on.
+//! The leader of group 0 runs the [`PlacementReconciler`], which compares the groups' targets with the desired
+//! placement and retargets a bounded number of groups. The leader of each group runs the [`GroupReconciler`], which
+//! compares the group's members with its target and takes the next step. Neither keeps essential state, so after a
+//! crash the new leader simply continues.
 
 mod control;
-mod copies;
+mod replica_count;
 mod drain;
-mod keeper;
-mod lost;
-mod observed;
+mod group_reconciler;
+mod lost_nodes;
+mod observation;
 mod plan;
 mod raft_group;
-mod reach;
-mod reconciler;
+mod available_nodes;
+mod placement_reconciler;
 mod step;
 
-pub use control::{GroupControl, GroupMembers, LogBounds, NodeHealth, OpenGroups};
-pub use copies::{replicas_on, under_replicated};
+pub use control::{GroupControl, GroupMembers, LogBounds, NodeHealthSource, OpenGroups};
+pub use replica_count::{desired_replicas, under_replicated};
 pub use drain::{DrainProgress, drain_progress};
-pub use keeper::{Keeper, KeeperOptions};
-pub use lost::next_of_lost;
-pub use observed::Observed;
+pub use group_reconciler::{GroupReconciler, GroupReconcilerOptions};
+pub use lost_nodes::next_lost_node_transition;
+pub use observation::GroupObservation;
 pub use plan::{PlanOptions, ReconcilePlan, plan};
-pub use reconciler::{Reconciler, ReconcilerOptions};
-pub use step::{Step, StepOptions, next_step};
+pub use placement_reconciler::{PlacementReconciler, PlacementReconcilerOptions};
+pub use step::{ReconcileStep, StepOptions, next_step};

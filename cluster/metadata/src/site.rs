@@ -2,7 +2,7 @@
 
 pub(crate) mod erasure;
 pub(crate) mod settings;
-pub(crate) mod site_past;
+pub(crate) mod generation_set;
 pub(crate) mod site_retention;
 pub mod zone;
 
@@ -13,86 +13,86 @@ use serde::{Deserialize, Serialize};
 
 use crate::{domain::Domain, ids::GoalId};
 
-/// One site: an immutable id under changing names.
+/// A site. Its id is immutable, but its domains can change.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[allow(missing_docs)]
 pub struct Site {
-    /// Assigned by the metadata group, never used again.
+    /// Assigned by the metadata group and never reused.
     pub id: SiteId,
-    /// The name shown.
+    /// The primary domain, which is used as the display name.
     pub domain: Domain,
-    /// Other names under which its events come; former names stay here.
+    /// Other domains from which the site's events arrive, including its previous domains.
     pub aliases: Vec<Domain>,
-    /// IANA name of its zone.
+    /// The IANA name of the site's time zone.
     pub timezone: Arc<str>,
     /// A paused site's events are dropped, with a reason.
     pub is_paused: bool,
-    /// When it was added.
     pub created: UnixMillis,
-    /// What its administrator may set.
+    /// The options that the site's administrator can set.
     pub settings: SiteOptions,
-    /// The newest revision of the settings that the partition's log is known to hold; 0 before the first.
-    pub settled_revision: u64,
-    /// A sale or a goal that opens a visit without a source keeps that of the visitor's last visit.
+    /// The latest revision of the settings that is confirmed to be in the partition's log, or 0 if there is none.
+    pub delivered_revision: u64,
+    /// If true, a sale or goal that starts a visit without a source keeps the source of the visitor's previous visit.
     pub keeps_source: bool,
-    /// Who made which goal, as the audit log shows it; older goals have none.
-    pub goal_makers: BTreeMap<GoalId, String>,
+    /// The creator of each goal, as shown in the audit log. Older goals have none.
+    pub goal_creators: BTreeMap<GoalId, String>,
     /// The parsed settings record of the site. It is stored in a row of its own, and is the place for all new settings.
     #[serde(skip)]
     pub config: Arc<SiteConfig>,
 }
 
 impl Site {
-    /// True once the site's partition knows the site: events may follow.
+    /// Returns true once the site's partition has received its settings and can accept its events.
     #[must_use]
-    pub const fn is_settled(&self) -> bool {
-        self.settled_revision > 0
+    pub const fn has_delivered_settings(&self) -> bool {
+        self.delivered_revision > 0
     }
 
-    /// True when the partition's log lacks the newest settings.
+    /// Returns true if the partition's log lacks the latest settings.
     #[must_use]
     pub const fn awaits_settings(&self) -> bool {
-        self.settled_revision < self.settings.revision
+        self.delivered_revision < self.settings.revision
     }
 
-    /// All names under which the site is found.
+    /// Returns the site's domain and all its aliases.
     pub fn domains(&self) -> impl Iterator<Item = &Domain> {
         std::iter::once(&self.domain).chain(&self.aliases)
     }
 
-    /// The goal with this id.
+    /// Returns the goal with this id.
     #[must_use]
-    pub fn goal(&self, goal: GoalId) -> Option<&Goal> {
+    pub fn goal(&self, goal: GoalId) -> Option<&SiteGoal> {
         self.settings.goals.iter().find(|other| other.id == goal)
     }
 }
 
-/// What the administrator of a site may set, and what apply has to know.
+/// The options that a site's administrator can set and that its partition needs in order to apply events.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SiteOptions {
     /// The gap between events that ends a visit, 1–240.
     pub visit_timeout_minutes: u16,
-    /// Property keys that have cells, at most 16.
+    /// The property keys that have cells; at most 16.
     pub property_keys: Vec<String>,
     /// Goals in the order of their creation.
-    pub goals: Vec<Goal>,
-    /// Query parameters kept beside the usual ones.
+    pub goals: Vec<SiteGoal>,
+    /// The query parameters that are kept in addition to the default ones.
     pub allowed_query_parameters: Vec<String>,
-    /// Hosts beside the site's domains whose pages may send events.
+    /// The hosts, in addition to the site's domains, whose pages are allowed to send events.
     pub allowed_origins: Vec<Domain>,
     /// Events from other origins are dropped.
     pub check_origin: bool,
     /// Events without consent are dropped.
     pub require_consent: bool,
-    /// Events of browsers that ask not to be tracked are dropped.
+    /// Events from browsers that send Do Not Track are dropped.
     pub obey_do_not_track: bool,
     /// Key of the site's unique-visitor hashes.
     pub sketch_key: u64,
-    /// Rises with each change; a partition takes only what is newer than it has.
+    /// Incremented by each change. A partition accepts only a newer revision than its own.
     pub revision: u64,
 }
 
 impl SiteOptions {
-    /// What a new site begins with.
+    /// Returns the default options of a new site.
     #[must_use]
     pub const fn new(sketch_key: u64) -> Self {
         Self {
@@ -110,7 +110,7 @@ impl SiteOptions {
     }
 }
 
-/// A change of some options; what is none stays.
+/// A partial update of a site's options. Fields that are `None` stay unchanged.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct OptionsChange {
     /// See [`SiteOptions::visit_timeout_minutes`].
@@ -130,7 +130,7 @@ pub struct OptionsChange {
 }
 
 impl OptionsChange {
-    /// Sets what is not none; the caller raises the revision.
+    /// Applies the fields that are set. The caller increments the revision.
     pub(crate) fn apply_to(self, options: &mut SiteOptions) {
         fn set<T>(target: &mut T, value: Option<T>) {
             if let Some(value) = value {
@@ -153,30 +153,30 @@ impl OptionsChange {
     }
 }
 
-/// Something that visitors are wished to do.
+/// A conversion goal.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Goal {
-    /// Its id.
+#[allow(missing_docs)]
+pub struct SiteGoal {
     pub id: GoalId,
-    /// The name shown; unique within the site.
+    /// The display name, which is unique within the site.
     pub name: String,
-    /// Goals count from their creation.
+    /// The time at which the goal was created.
     pub since: UnixMillis,
-    /// What reaches it.
+    /// The condition that completes the goal.
     pub condition: GoalCondition,
 }
 
-/// What reaches a goal.
+/// The condition that completes a goal.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum GoalCondition {
-    /// An event of this name, exactly.
+    /// An event with exactly this name.
     EventName(String),
-    /// A view of a page; `*` stands for a run without `/`, `**` for any run.
+    /// A view of a matching page. `*` matches any characters except `/`, and `**` matches any characters.
     PagePattern(String),
 }
 
 impl GoalCondition {
-    /// The event name or the pattern.
+    /// Returns the event name or the pattern.
     #[must_use]
     pub fn text(&self) -> &str {
         match self {

@@ -1,4 +1,4 @@
-//! A version byte, then postcard: the form of every stored metadata value.
+//! The encoding of stored metadata values: a version byte followed by postcard.
 
 use bytes::{BufMut, Bytes, BytesMut};
 use serde::{Serialize, de::DeserializeOwned};
@@ -12,38 +12,38 @@ pub(crate) fn encode<T: Serialize>(value: &T) -> Bytes {
     encode_as(FORMAT_VERSION, value)
 }
 
-/// Encodes a value of which there are several versions.
+/// Encodes a value with an explicit version.
 pub(crate) fn encode_as<T: Serialize>(version: u8, value: &T) -> Bytes {
     let mut bytes = BytesMut::with_capacity(128);
     bytes.put_u8(version);
     let writer = postcard::to_io(value, bytes.writer())
-        .expect("the buffer grows and no metadata type lacks a length");
+        .expect("the buffer is growable and all metadata types have a known length");
     writer.into_inner().freeze()
 }
 
-pub(crate) fn decode<T: DeserializeOwned>(what: &str, bytes: &[u8]) -> Result<T, MetadataError> {
-    decode_as(FORMAT_VERSION, what, bytes)
+pub(crate) fn decode<T: DeserializeOwned>(subject: &str, bytes: &[u8]) -> Result<T, MetadataError> {
+    decode_as(FORMAT_VERSION, subject, bytes)
 }
 
-/// Reads what [`encode_as`] wrote.
+/// Decodes the output of [`encode_as`].
 pub(crate) fn decode_as<T: DeserializeOwned>(
-    known: u8,
-    what: &str,
+    supported: u8,
+    subject: &str,
     bytes: &[u8],
 ) -> Result<T, MetadataError> {
     let Some((version, body)) = bytes.split_first() else {
-        return Err(MetadataError::unreadable(what, "it is empty"));
+        return Err(MetadataError::unreadable(subject, "it is empty"));
     };
-    if *version != known {
-        let message = format!("it has version {version}, this binary knows {known}");
-        return Err(MetadataError::unreadable(what, message));
+    if *version != supported {
+        let message = format!("it has version {version}, but this binary supports {supported}");
+        return Err(MetadataError::unreadable(subject, message));
     }
     let (value, rest) =
-        postcard::take_from_bytes(body).map_err(|error| MetadataError::unreadable(what, error))?;
+        postcard::take_from_bytes(body).map_err(|error| MetadataError::unreadable(subject, error))?;
     if rest.is_empty() {
         Ok(value)
     } else {
-        let message = format!("{} bytes follow its end", rest.len());
-        Err(MetadataError::unreadable(what, message))
+        let message = format!("it has {} trailing bytes", rest.len());
+        Err(MetadataError::unreadable(subject, message))
     }
 }

@@ -9,7 +9,7 @@ use std::{
 use futures::{StreamExt as _, stream::FuturesUnordered};
 use parking_lot::Mutex;
 use ringtail_cassandra::{Mirror, MirrorState};
-use ringtail_metadata::{Directory, LEVEL_5};
+use ringtail_metadata::{MetadataView, LEVEL_5};
 use ringtail_partition::{MirrorTurn, Partitions};
 use ringtail_proto::GroupId;
 use ringtail_runtime::{boxed, ticker};
@@ -27,7 +27,7 @@ pub struct Mirrorer {
     mirror: Mirror,
     options: MirrorerOptions,
     /// Tells whether nodes of older versions are in the ring.
-    directory: Option<Arc<Directory>>,
+    directory: Option<Arc<MetadataView>>,
     /// Room for writes of sites that take long.
     long_ones: Arc<Semaphore>,
     tenures: Mutex<BTreeMap<GroupId, Tenure>>,
@@ -51,7 +51,7 @@ impl Mirrorer {
 
     /// Among nodes of older versions, which forget notes that this one needs.
     #[must_use]
-    pub fn in_ring(self, directory: Arc<Directory>) -> Self {
+    pub fn in_ring(self, directory: Arc<MetadataView>) -> Self {
         Self {
             directory: Some(directory),
             ..self
@@ -149,7 +149,7 @@ impl Mirrorer {
     async fn begin(&self, group: GroupId, moment: &MirrorTurn) -> Result<Tenure, MirroringError> {
         let tenure = Tenure::begin(moment).await?;
         let directory = self.directory.as_ref();
-        let keeps_notes = directory.is_none_or(|ring| ring.is_known_everywhere(LEVEL_5));
+        let keeps_notes = directory.is_none_or(|ring| ring.is_feature_level_enabled(LEVEL_5));
         if moment.noted_since.is_none() && keeps_notes {
             self.partitions
                 .note_noting_since(group, tenure.since)

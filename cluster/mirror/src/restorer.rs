@@ -11,7 +11,7 @@ use ringtail_cassandra::{Mirror, MirroredRow};
 use ringtail_checkpoint::{CheckpointStore, GroupBatch, GroupKey, GroupStore, RawRow};
 use ringtail_log::SegmentLog;
 use ringtail_metadata::{
-    ClusterId, Directory, METADATA_GROUP, MetadataMachine, NewRing, begin_new_ring,
+    ClusterId, MetadataView, METADATA_GROUP, MetadataMachine, NewRing, begin_new_ring,
 };
 use ringtail_partition::{rows_without_past, rules_of_generations};
 use ringtail_proto::{GroupId, LogIndex, NodeId, SiteGeneration, UnixMillis};
@@ -74,20 +74,20 @@ impl Restorer {
         cluster: ClusterId,
         at: UnixMillis,
         what: String,
-    ) -> Result<(Arc<Directory>, u32), RestoreError> {
+    ) -> Result<(Arc<MetadataView>, u32), RestoreError> {
         let state = self.state(METADATA_GROUP).await?;
         let position = state.position();
         let ring = NewRing {
             cluster,
             membership: sole_membership(self.node, position)?,
             at,
-            what,
+            audit_summary: what,
         };
         let store = Arc::clone(&self.store);
         let begun = spawn_blocking(move || {
             commit(&*store.group(METADATA_GROUP)?, state.rows)?;
             let features = begin_new_ring(&*store, ring)?;
-            let directory = MetadataMachine::open(store)?.directory();
+            let directory = MetadataMachine::open(store)?.view();
             Ok::<_, RestoreError>((directory, features))
         });
         let begun = begun.await.map_err(|_| RestoreError::Stopping)??;
@@ -104,7 +104,7 @@ impl Restorer {
     pub async fn partition(
         &self,
         group: GroupId,
-        directory: &Directory,
+        directory: &MetadataView,
     ) -> Result<RestoredGroup, RestoreError> {
         let state = self.state(group).await?;
         let store = Arc::clone(&self.store);

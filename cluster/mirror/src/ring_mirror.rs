@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use ringtail_cassandra::{Mirror, MirrorError};
 use ringtail_checkpoint::RawRow;
-use ringtail_metadata::{METADATA_GROUP, Metadata, row_of_new_ring};
+use ringtail_metadata::{METADATA_GROUP, Metadata, row_for_new_ring};
 use ringtail_proto::{LogIndex, UnixMillis};
 use ringtail_runtime::{boxed, ticker};
 
@@ -58,7 +58,7 @@ impl RingMirror {
     }
 
     async fn write(&self, written: Option<LogIndex>) -> Result<LogIndex, MirroringError> {
-        let (cut, mut source) = self.metadata.cut().await?;
+        let (cut, mut source) = self.metadata.consistent_snapshot().await?;
         let index = cut.position.index;
         if written.is_some_and(|written| written >= index) {
             return Ok(index);
@@ -66,7 +66,7 @@ impl RingMirror {
         let mut rows: Vec<RawRow> = Vec::new();
         while let Some(part) = source.next().await? {
             for row in part.rows {
-                rows.extend(row_of_new_ring(row)?);
+                rows.extend(row_for_new_ring(row)?);
             }
         }
         let state = GroupState::new(cut.position, cut.at, std::iter::empty(), rows);

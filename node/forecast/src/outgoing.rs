@@ -1,14 +1,14 @@
 //! What alerts and mailed reports have in common: they are looked at now and then, and what is found becomes a message.
 
 use async_trait::async_trait;
-use ringtail_metadata::{Notice, Outbox, Sending};
+use ringtail_metadata::{Notice, Outbox, Notifier};
 use serde_json::Value;
 
 use crate::{ForecastError, Forecaster, Letter, Source};
 
 /// A record that the [`Sender`](crate::Sender) looks after.
 #[async_trait]
-pub trait Outgoing: Sending {
+pub trait Outgoing: Notifier {
     /// Refuses what no report could answer, before it is kept.
     async fn check_reports(&self, source: &Source) -> Result<(), ForecastError>;
 

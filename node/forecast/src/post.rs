@@ -2,7 +2,7 @@
 
 use std::{fmt::Display, time::Duration};
 
-use ringtail_metadata::{Notice, Recorded, Sending};
+use ringtail_metadata::{Notice, Stored, Notifier};
 use ringtail_proto::ErrorKind;
 use serde_json::{Value, json};
 use tokio::time::timeout;
@@ -53,7 +53,7 @@ impl Post {
     ///
     /// # Errors
     /// When an address is none or not allowed, or there is no SMTP server for it.
-    pub fn check(&self, record: &impl Sending) -> Result<(), ForecastError> {
+    pub fn check(&self, record: &impl Notifier) -> Result<(), ForecastError> {
         if let Some(webhook) = record.webhook() {
             self.webhooks.check(webhook)?;
         }
@@ -77,7 +77,7 @@ impl Post {
     pub(crate) async fn hook(
         &self,
         site: &str,
-        owner: &Recorded<impl Sending>,
+        owner: &Stored<impl Notifier>,
         notice: &Notice,
     ) -> Result<(), Failure> {
         let name = owner.record.name();

@@ -83,7 +83,7 @@ impl Sender {
         if !self.options.metadata.is_leader() {
             return Vec::new();
         }
-        let directory = self.options.metadata.directory();
+        let directory = self.options.metadata.view();
         // With a million sites that takes a while.
         let sites = spawn_blocking(move || {
             let mut sites = directory.sites();
@@ -102,7 +102,7 @@ impl Sender {
     }
 
     async fn serve_all<T: Outgoing>(&self, site: &Arc<Site>) {
-        let records = self.options.metadata.directory().records(site.id);
+        let records = self.options.metadata.view().records(site.id);
         let owners = records.all::<T>().unwrap_or_else(|error| {
             failed(site, &error.into());
             Vec::new()

@@ -5,9 +5,9 @@ use std::{sync::Arc, time::Duration};
 use ringtail_checkpoint::FreeSpace;
 use ringtail_membership::{PeerHealth, follow_addresses};
 use ringtail_metadata::{
-    Command,
+    MetadataCommand,
     reconcile::{
-        GroupControl, Keeper, KeeperOptions, NodeHealth, OpenGroups, Reconciler, ReconcilerOptions,
+        GroupControl, GroupReconciler, GroupReconcilerOptions, NodeHealthSource, OpenGroups, PlacementReconciler, PlacementReconcilerOptions,
     },
 };
 use ringtail_router::IngestGate;
@@ -58,7 +58,7 @@ pub(crate) fn start(
 /// What a node does as one of several.
 fn ring_duties(jobs: &mut JobRunner, node: &Node) {
     let metadata = &node.metadata;
-    let health: Arc<dyn NodeHealth> = Arc::new(PeerHealth {
+    let health: Arc<dyn NodeHealthSource> = Arc::new(PeerHealth {
         node: node.identity.node,
         peers: node.peers.clone(),
         vitals: Arc::clone(&node.vitals),
@@ -71,18 +71,18 @@ fn ring_duties(jobs: &mut JobRunner, node: &Node) {
                 .collect()
         })
     };
-    let keeper = Keeper::new(
+    let keeper = GroupReconciler::new(
         node.identity.node,
         metadata.clone(),
         groups,
         Arc::clone(&health),
-        KeeperOptions::default(),
+        GroupReconcilerOptions::default(),
         node.actor().clone(),
     );
-    let reconciler = Reconciler::new(
+    let reconciler = PlacementReconciler::new(
         metadata.clone(),
         health,
-        ReconcilerOptions::default(),
+        PlacementReconcilerOptions::default(),
         node.actor().clone(),
     );
     let standing = Arc::clone(&node.standing);
@@ -119,7 +119,7 @@ fn description(jobs: &mut JobRunner, node: &Node) {
     jobs.every("node registration", DESCRIPTION_INTERVAL, move || {
         let (metadata, actor, mine) = (metadata.clone(), actor.clone(), mine.clone());
         async move {
-            let known = metadata.directory().node(id);
+            let known = metadata.view().node(id);
             let is_right = known.as_ref().is_some_and(|known| {
                 known.addresses == mine.addresses
                     && known.zone == mine.zone
@@ -129,7 +129,7 @@ fn description(jobs: &mut JobRunner, node: &Node) {
                 return Ok(());
             }
             if known.is_none() {
-                let register = Command::RegisterNode {
+                let register = MetadataCommand::RegisterNode {
                     node: id,
                     addresses: mine.addresses.clone(),
                 };
@@ -176,7 +176,7 @@ fn metadata_floor(jobs: &mut JobRunner, node: &Node) {
     let (metadata, store) = (node.metadata.clone(), Arc::clone(&node.store));
     jobs.every("metadata checkpoint", METADATA_FLOOR_INTERVAL, move || {
         let (metadata, store) = (metadata.clone(), Arc::clone(&store));
-        async move { metadata.raise_floor(store).await }
+        async move { metadata.advance_durable_index(store).await }
     });
 }
 

@@ -82,7 +82,7 @@ impl Node {
         drop((self.peer_server, self.sql));
         let checkpoints = self.partitions.shutdown();
         step("sites are not checkpointed", CHECKPOINTS_MAX, checkpoints).await;
-        let floor = self.metadata.raise_floor(Arc::clone(&self.store));
+        let floor = self.metadata.advance_durable_index(Arc::clone(&self.store));
         step("the metadata's floor is not raised", NOTES_MAX, floor).await;
         step(
             "groups did not stop in order",

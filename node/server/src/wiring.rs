@@ -17,7 +17,7 @@ use ringtail_membership::{
     data_directory::{Addresses, DataDirectory, Identity},
 };
 use ringtail_metadata::{
-    Actor, Description, FEATURE_LEVEL, METADATA_GROUP, Metadata, NodeAddresses,
+    Actor, NodeInfo, FEATURE_LEVEL, METADATA_GROUP, Metadata, NodeAddresses,
 };
 use ringtail_partition::Partitions;
 use ringtail_peers::Peers;
@@ -40,7 +40,7 @@ use crate::{
 /// All parts of a running node.
 pub(crate) struct Node {
     pub(crate) identity: Identity,
-    pub(crate) description: Description,
+    pub(crate) description: NodeInfo,
     actor: Actor,
     pub(crate) health: Arc<Health>,
     pub(crate) health_view: HealthView,
@@ -123,7 +123,7 @@ impl Node {
             health_view: HealthView {
                 health: Arc::clone(health),
                 gate: Arc::clone(&gate),
-                directory: ground.metadata.directory(),
+                directory: ground.metadata.view(),
             },
             metrics,
             grpc_health: HealthReporter::new(),
@@ -167,7 +167,7 @@ impl Node {
 
     /// True when the ring is this node.
     pub(crate) fn is_alone(&self) -> bool {
-        let nodes = self.metadata.directory().nodes();
+        let nodes = self.metadata.view().nodes();
         nodes.iter().filter(|node| node.is_member()).count() <= 1
     }
 
@@ -220,8 +220,8 @@ fn vitals(
     Arc::new(Vitals::new(ground.identity.node, clock, gate, health, free))
 }
 
-fn description(config: &Config, addresses: &Addresses) -> Description {
-    Description {
+fn description(config: &Config, addresses: &Addresses) -> NodeInfo {
+    NodeInfo {
         addresses: NodeAddresses {
             http: addresses.http.clone(),
             grpc: addresses.grpc.clone(),

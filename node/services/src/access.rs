@@ -5,7 +5,7 @@ mod sign_in_links;
 use std::sync::Arc;
 
 use ringtail_api_model::{AccessPolicy, CallerScope};
-use ringtail_metadata::{Actor, Directory, Key, KeyRefusal, OpenedLink, Scope, Site};
+use ringtail_metadata::{Actor, MetadataView, Key, KeyRejection, SharedLinkRef, Scope, Site};
 use ringtail_proto::{ErrorKind, SiteId};
 use ringtail_runtime::Clock;
 
@@ -17,7 +17,7 @@ pub use sign_in_links::{LIFETIME, SignInLinks};
 #[derive(Clone)]
 pub struct Access {
     /// The metadata in which keys and sites are looked up.
-    pub directory: Arc<Directory>,
+    pub directory: Arc<MetadataView>,
     clock: Arc<dyn Clock>,
 }
 
@@ -27,7 +27,7 @@ pub enum Caller {
     /// A caller with an API key.
     Key(Arc<Key>),
     /// Sees the page of one site, and what only keys open stays shut.
-    Link(OpenedLink),
+    Link(SharedLinkRef),
 }
 
 impl Access {
@@ -72,14 +72,14 @@ impl Access {
         }
     }
 
-    pub(crate) fn new(directory: Arc<Directory>, clock: Arc<dyn Clock>) -> Self {
+    pub(crate) fn new(directory: Arc<MetadataView>, clock: Arc<dyn Clock>) -> Self {
         Self { directory, clock }
     }
 
     /// The caller who has this secret, of a key or of a shared link.
     pub fn caller(&self, secret: &str) -> Result<Caller, ApiError> {
         let now = self.clock.now();
-        let caller = match OpenedLink::of(&self.directory, secret, now) {
+        let caller = match SharedLinkRef::from_secret(&self.directory, secret, now) {
             Some(link) => link.map(Caller::Link),
             None => self.directory.key_by_secret(secret, now).map(Caller::Key),
         };
@@ -124,16 +124,16 @@ impl Access {
         let now = self.clock.now();
         let id = match caller {
             Caller::Key(key) => key.id,
-            Caller::Link(link) if link.is_good(&self.directory, now) => return Ok(()),
+            Caller::Link(link) if link.is_valid(&self.directory, now) => return Ok(()),
             Caller::Link(_) => {
-                let refusal = KeyRefusal::LinkEnded;
+                let refusal = KeyRejection::InvalidLink;
                 return Err(ApiError::new(ErrorKind::Unauthenticated, refusal));
             }
         };
         let refusal = match self.directory.key(id) {
-            None => KeyRefusal::Unknown,
-            Some(key) if key.is_revoked => KeyRefusal::Revoked(id),
-            Some(key) if key.is_expired(now) => KeyRefusal::Expired(id),
+            None => KeyRejection::Unknown,
+            Some(key) if key.is_revoked => KeyRejection::Revoked(id),
+            Some(key) if key.is_expired(now) => KeyRejection::Expired(id),
             Some(_) => return Ok(()),
         };
         Err(ApiError::new(ErrorKind::Unauthenticated, refusal))

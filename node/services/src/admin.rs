@@ -11,8 +11,8 @@ use ringtail_api_model::{
     SitePatch,
 };
 use ringtail_metadata::{
-    Command, Directory, Domain, GoalCondition, GoalId, KeyId, Metadata, MetadataError,
-    OptionsChange, Outcome, Scope, Secret, Site,
+    MetadataCommand, MetadataView, Domain, GoalCondition, GoalId, KeyId, Metadata, MetadataError,
+    OptionsChange, CommandOutcome, Scope, Secret, Site,
 };
 use ringtail_proto::{ErrorKind, SiteId, UnixMillis};
 use ringtail_runtime::Clock;
@@ -42,7 +42,7 @@ pub struct Admin {
     /// The handle of the metadata group. It fails fast without a quorum.
     pub metadata: Metadata,
     /// The local view of the metadata.
-    pub directory: Arc<Directory>,
+    pub directory: Arc<MetadataView>,
     pub(crate) settings: Arc<SettingsPusher>,
     /// The source of the current time.
     pub clock: Arc<dyn Clock>,
@@ -86,30 +86,30 @@ impl Admin {
         let site = self.access.site(caller, Scope::Admin, domain)?.id;
         if let Some(domain) = &change.domain {
             let domain = Domain::parse(domain)?;
-            self.execute(caller, Command::RenameSite { site, domain })
+            self.execute(caller, MetadataCommand::RenameSite { site, domain })
                 .await?;
         }
         if let Some(aliases) = &change.aliases {
             let aliases = domains(aliases)?;
-            self.execute(caller, Command::SetAliases { site, aliases })
+            self.execute(caller, MetadataCommand::SetAliases { site, aliases })
                 .await?;
         }
         if let Some(is_paused) = change.paused {
-            self.execute(caller, Command::PauseSite { site, is_paused })
+            self.execute(caller, MetadataCommand::PauseSite { site, is_paused })
                 .await?;
         }
         if let Some(archive_days) = change.archive_days {
-            self.execute(caller, Command::SetArchiveDays { site, archive_days })
+            self.execute(caller, MetadataCommand::SetArchiveDays { site, archive_days })
                 .await?;
         }
         if let Some(keeps_source) = change.keep_source {
-            self.execute(caller, Command::SetKeepsSource { site, keeps_source })
+            self.execute(caller, MetadataCommand::SetKeepsSource { site, keeps_source })
                 .await?;
         }
         let options = options_change(change)?;
         if options != OptionsChange::default() {
             let change = options;
-            self.execute(caller, Command::SetSiteOptions { site, change })
+            self.execute(caller, MetadataCommand::SetSiteOptions { site, change })
                 .await?;
         }
         self.settled(site).await
@@ -129,13 +129,13 @@ impl Admin {
             _ => return Err(ApiError::invalid("a goal has either `event` or `page`")),
         };
         let name = goal.name;
-        let command = Command::AddGoal {
+        let command = MetadataCommand::AddGoal {
             site,
             name,
             condition,
         };
         match self.execute(caller, command).await? {
-            Outcome::Goal(goal) => {
+            CommandOutcome::Goal(goal) => {
                 self.settled(site).await?;
                 self.goal(site, goal)
             }
@@ -151,7 +151,7 @@ impl Admin {
         goal: GoalId,
     ) -> Result<(), ApiError> {
         let site = self.access.site(caller, Scope::Admin, domain)?.id;
-        self.execute(caller, Command::RemoveGoal { site, goal })
+        self.execute(caller, MetadataCommand::RemoveGoal { site, goal })
             .await?;
         self.settled(site).await?;
         Ok(())
@@ -230,11 +230,11 @@ impl Admin {
     pub async fn revoke_key(&self, caller: &Caller, id: &str) -> Result<KeyDocument, ApiError> {
         caller.require(Scope::Admin, None)?;
         let key = key_id(id)?;
-        self.execute(caller, Command::RevokeKey { key }).await?;
+        self.execute(caller, MetadataCommand::RevokeKey { key }).await?;
         self.key(key)
     }
 
-    async fn execute(&self, caller: &Caller, command: Command) -> Result<Outcome, ApiError> {
+    async fn execute(&self, caller: &Caller, command: MetadataCommand) -> Result<CommandOutcome, ApiError> {
         Ok(self.metadata.execute(command, &caller.actor(), WHY).await?)
     }
 

@@ -12,7 +12,7 @@ use std::{collections::BTreeSet, ops::ControlFlow, sync::Arc, time::Duration};
 use parking_lot::Mutex;
 use ringtail_analytics::{RowError, RuleSet, RuleSetError, lacks_events};
 use ringtail_checkpoint::{CheckpointStore, FreeSpace, SiteReader, StoreError};
-use ringtail_metadata::{Actor, Command, Directory, LEVEL_5, Metadata, Site, SitePast};
+use ringtail_metadata::{Actor, MetadataCommand, MetadataView, LEVEL_5, Metadata, Site, SiteGenerationSet};
 use ringtail_partition::Partitions;
 use ringtail_proto::{
     ErrorKind, HourStart, RowReadError, RowReader as _, SiteGeneration, SiteId, SiteRow,
@@ -72,7 +72,7 @@ impl Renewer {
             }
             led_before = led;
             // Older nodes do not know the rules that keep events one by one.
-            if self.metadata.directory().is_known_everywhere(LEVEL_5) {
+            if self.metadata.view().is_feature_level_enabled(LEVEL_5) {
                 if searched.is_none_or(|searched| searched.elapsed() >= SEARCH_INTERVAL) {
                     let renewer = Arc::clone(&self);
                     let search = spawn_background(move || renewer.search());
@@ -88,7 +88,7 @@ impl Renewer {
 
     /// Finds the sites that lack events.
     fn search(&self) {
-        let directory = self.metadata.directory();
+        let directory = self.metadata.view();
         let mut whole = self.whole.lock();
         for site in directory.sites() {
             let serving = directory.serving(site.id);
@@ -111,10 +111,10 @@ impl Renewer {
     /// What the oldest hour of a site says; nothing for a site without any.
     fn lacks_events(
         &self,
-        directory: &Directory,
+        directory: &MetadataView,
         serving: SiteGeneration,
     ) -> Result<Option<bool>, SearchError> {
-        let past = directory.past(serving.site);
+        let past = directory.generation_set(serving.site);
         if successor(directory, past.as_deref()).is_some() {
             return Ok(Some(true));
         }
@@ -134,10 +134,10 @@ impl Renewer {
 
     /// One step for each site that lacks events; one at a time has a successor in each group.
     async fn look(&self) {
-        let directory = self.metadata.directory();
+        let directory = self.metadata.view();
         let (mut busy, mut waiting) = (BTreeSet::new(), Vec::new());
         for (id, renewal) in self.renewals.all() {
-            let past = directory.past(id);
+            let past = directory.generation_set(id);
             let known = directory.site(id).filter(|_| self.leads(id));
             let lacks_events = keeps_events(past.as_deref()).is_ok_and(|keeps| !keeps);
             let Some(site) = known.filter(|_| lacks_events) else {
@@ -169,8 +169,8 @@ impl Renewer {
 
     /// Begins a successor, unless somebody decides about the site's past now.
     async fn begin(&self, site: &Site) -> Result<Renewal, ApiError> {
-        let directory = self.metadata.directory();
-        let past = directory.past(site.id);
+        let directory = self.metadata.view();
+        let past = directory.generation_set(site.id);
         if let Some(reason) = undecided(&directory, site.id, past.as_deref()) {
             return Ok(Renewal::Waiting(Some(reason.to_owned())));
         }
@@ -184,10 +184,10 @@ impl Renewer {
         }
         let cleansed = cleansed(past.as_deref(), &[], true).map_err(ApiError::internal)?;
         tracing::info!(site = %site.domain, "renew: a site is derived anew, so that filters see all of its past");
-        self.execute(Command::BeginErasure {
+        self.execute(MetadataCommand::BeginErasure {
             site: site.id,
             erasures: Vec::new(),
-            cleansed,
+            redacted_rules: cleansed,
         })
         .await?;
         Ok(Renewal::Building(0.0))
@@ -222,7 +222,7 @@ impl Renewer {
             return self.give_up(site, generation, loss).await;
         }
         tracing::info!(site = %site.domain, generation, "renew: filters see all of a site's past");
-        self.execute(Command::EnterErasure {
+        self.execute(MetadataCommand::ActivateErasure {
             site: site.id,
             generation,
         })
@@ -232,7 +232,7 @@ impl Renewer {
 
     /// A day with fewer events in the successor than reports show now.
     async fn loss(&self, site: &Site, generation: u32) -> Result<Option<String>, ApiError> {
-        let serving = self.metadata.directory().serving(site.id).generation.0;
+        let serving = self.metadata.view().serving(site.id).generation.0;
         let reports = &self.reprocess.reports;
         let before = reports.events_by_day(site, serving).await?;
         // Late events that the serving generation has counted may wait for their checkpoint in the other one.
@@ -254,7 +254,7 @@ impl Renewer {
         reason: String,
     ) -> Result<Renewal, ApiError> {
         tracing::warn!(site = %site.domain, reason, "renew: filters will not see all of a site's past");
-        self.execute(Command::CancelReprocess {
+        self.execute(MetadataCommand::CancelReprocess {
             site: site.id,
             generation,
         })
@@ -276,27 +276,27 @@ impl Renewer {
             .leads(self.partitions.slots().group_of(site))
     }
 
-    async fn execute(&self, command: Command) -> Result<(), ApiError> {
+    async fn execute(&self, command: MetadataCommand) -> Result<(), ApiError> {
         let executed = self.metadata.execute(command, &self.actor, "").await;
         Ok(executed.map(drop)?)
     }
 }
 
 /// The successor of a site that is derived anew for nobody's erasure.
-fn successor(directory: &Directory, past: Option<&SitePast>) -> Option<u32> {
+fn successor(directory: &MetadataView, past: Option<&SiteGenerationSet>) -> Option<u32> {
     let past = past?;
     let successor = past.successor.as_ref()?;
     (!directory.is_erasing(past.site)).then_some(successor.generation)
 }
 
 /// True when the rules of the serving generation keep all events one by one, whenever they came.
-fn keeps_events(past: Option<&SitePast>) -> Result<bool, RuleSetError> {
+fn keeps_events(past: Option<&SiteGenerationSet>) -> Result<bool, RuleSetError> {
     let rules = past.map_or(&[][..], |past| &past.serving.rules);
     Ok(RuleSet::of_generation(rules)?.is_of_level_5)
 }
 
 /// Why nothing may begin by itself now.
-fn undecided(directory: &Directory, site: SiteId, past: Option<&SitePast>) -> Option<&'static str> {
+fn undecided(directory: &MetadataView, site: SiteId, past: Option<&SiteGenerationSet>) -> Option<&'static str> {
     let erasures = directory.erasures();
     let mut erasures = erasures.iter();
     if erasures.any(|erasure| erasure.site == site && erasure.is_open()) {

@@ -14,7 +14,7 @@ use std::sync::Arc;
 use parking_lot::Mutex;
 use ringtail_api_model::{LatestBackup, NewBackup};
 use ringtail_archive::StoreLocation;
-use ringtail_metadata::{BACKUP_PLACE_BYTES_MAX, Metadata, Scope};
+use ringtail_metadata::{BACKUP_LOCATION_BYTES_MAX, Metadata, Scope};
 use ringtail_peers::Peers;
 use ringtail_proto::ErrorKind;
 use ringtail_runtime::Clock;
@@ -48,7 +48,7 @@ impl Backups {
     /// Begins a backup, which then goes on by itself.
     pub fn begin(&self, caller: &Caller, wanted: &NewBackup) -> Result<LatestBackup, ApiError> {
         caller.require(Scope::Admin, None)?;
-        if wanted.to.len() > BACKUP_PLACE_BYTES_MAX {
+        if wanted.to.len() > BACKUP_LOCATION_BYTES_MAX {
             let message =
                 format!("the address of a place has at most {BACKUP_PLACE_BYTES_MAX} bytes");
             return Err(ApiError::invalid(message));

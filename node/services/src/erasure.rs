@@ -11,8 +11,8 @@ use ringtail_api_model::{
 use ringtail_gateway::visitor_of_client_id;
 use ringtail_membership::Vitals;
 use ringtail_metadata::{
-    Command, Domain, Erasure, ErasureId, ErasurePlace, ErasureStage, ErasureSubject, Metadata,
-    MetadataError, Outcome, Scope, Site,
+    MetadataCommand, Domain, Erasure, ErasureId, ErasureLocation, ErasureStage, ErasureSubject, Metadata,
+    MetadataError, CommandOutcome, Scope, Site,
 };
 use ringtail_proto::ErrorKind;
 
@@ -53,7 +53,7 @@ impl Erasures {
         let subject = subject_of(&wanted, &site)?;
         self.reprocess.check_past(&site).await?;
         let site = site.id;
-        self.begin(caller, Command::Erase { site, subject }).await
+        self.begin(caller, MetadataCommand::Erase { site, subject }).await
     }
 
     /// Deletes a site with all that it has. Its name is free at once.
@@ -72,21 +72,21 @@ impl Erasures {
             return Err(ApiError::new(ErrorKind::NotFound, message));
         }
         let site = site.id;
-        self.begin(caller, Command::DeleteSite { site }).await
+        self.begin(caller, MetadataCommand::DeleteSite { site }).await
     }
 
     /// How far an erasure is.
     pub async fn document(&self, caller: &Caller, id: &str) -> Result<ErasureDocument, ApiError> {
         let unknown = || ApiError::new(ErrorKind::NotFound, format!("there is no erasure {id:?}"));
         let id = id.parse().map(ErasureId).map_err(|_| unknown())?;
-        let erasure = self.metadata.directory().erasure(id);
+        let erasure = self.metadata.view().erasure(id);
         let erasure = erasure.filter(|erasure| caller.may_see(erasure));
         self.document_of(&*erasure.ok_or_else(unknown)?).await
     }
 
     /// All erasures that are remembered, the newest first.
     pub async fn documents(&self, caller: &Caller) -> Result<ErasureList, ApiError> {
-        let erasures = self.metadata.directory().erasures();
+        let erasures = self.metadata.view().erasures();
         let mut documents = Vec::new();
         for erasure in erasures
             .iter()
@@ -100,24 +100,24 @@ impl Erasures {
         })
     }
 
-    async fn begin(&self, caller: &Caller, command: Command) -> Result<ErasureDocument, ApiError> {
+    async fn begin(&self, caller: &Caller, command: MetadataCommand) -> Result<ErasureDocument, ApiError> {
         let begun = self.metadata.execute(command, &caller.actor(), WHY).await?;
-        let Outcome::Erasure(id) = begun else {
+        let CommandOutcome::Erasure(id) = begun else {
             return Err(ApiError::internal(format!("an erasure made {begun:?}")));
         };
-        let erasure = self.metadata.directory().erasure(id);
+        let erasure = self.metadata.view().erasure(id);
         let erasure = erasure.ok_or(MetadataError::UnknownErasure { erasure: id })?;
         self.document_of(&erasure).await
     }
 
     async fn document_of(&self, erasure: &Erasure) -> Result<ErasureDocument, ApiError> {
         let (state, progress) = match &erasure.stage {
-            ErasureStage::Asked => (ErasurePhase::Looking, Some(0.0)),
-            ErasureStage::Known => (ErasurePhase::Waiting, Some(0.0)),
+            ErasureStage::Requested => (ErasurePhase::Looking, Some(0.0)),
+            ErasureStage::Resolved => (ErasurePhase::Waiting, Some(0.0)),
             ErasureStage::Building => (ErasurePhase::Building, self.progress(erasure).await?),
             ErasureStage::Clearing => (ErasurePhase::Clearing, Some(1.0)),
             ErasureStage::Done(_) => (ErasurePhase::Done, Some(1.0)),
-            ErasureStage::Refused(_) => (ErasurePhase::Refused, None),
+            ErasureStage::Rejected(_) => (ErasurePhase::Refused, None),
         };
         let is_site = erasure.subject == ErasureSubject::Site;
         Ok(ErasureDocument {
@@ -128,13 +128,13 @@ impl Erasures {
                 ErasureSubject::User(_) => ErasureKind::User,
                 ErasureSubject::Site => ErasureKind::Site,
             },
-            asked: api_time(erasure.asked),
-            until: (!is_site && erasure.stage != ErasureStage::Asked)
+            asked: api_time(erasure.requested_at),
+            until: (!is_site && erasure.stage != ErasureStage::Requested)
                 .then_some(api_time(erasure.until)),
             linked_visitors: erasure.visitors.len(),
             state,
             reason: match &erasure.stage {
-                ErasureStage::Refused(reason) => Some(reason.clone()),
+                ErasureStage::Rejected(reason) => Some(reason.clone()),
                 _ => None,
             },
             built: progress,
@@ -148,7 +148,7 @@ impl Erasures {
     }
 
     async fn progress(&self, erasure: &Erasure) -> Result<Option<f64>, ApiError> {
-        let site = self.metadata.directory().site(erasure.site);
+        let site = self.metadata.view().site(erasure.site);
         let Some(site) = site else {
             return Ok(None);
         };
@@ -159,7 +159,7 @@ impl Erasures {
     /// When each node had cleared which place; null where it has not. A node whose disk has no room to clear its store says
     /// how much has to be free.
     fn nodes(&self, erasure: &Erasure) -> Vec<NodePurgeDocument> {
-        let nodes = self.metadata.directory().nodes();
+        let nodes = self.metadata.view().nodes();
         let nodes = nodes.iter().filter(|node| {
             let has_cleared = erasure.cleared.contains_key(&node.id);
             has_cleared || erasure.is_open() && node.is_member()
@@ -170,15 +170,15 @@ impl Erasures {
             let wanted = self.vitals.erasing_wants_bytes(node.id);
             let is_waiting = wanted > 0
                 && erasure.is_open()
-                && !erasure.is_cleared(node.id, ErasurePlace::Store);
+                && !erasure.is_cleared(node.id, ErasureLocation::Store);
             NodePurgeDocument {
                 node: TextId(node.id.0),
-                spool: at(ErasurePlace::Spool),
-                state: at(ErasurePlace::State),
-                archive: at(ErasurePlace::Archive),
-                mirror: at(ErasurePlace::Mirror),
-                log: at(ErasurePlace::Log),
-                store: at(ErasurePlace::Store),
+                spool: at(ErasureLocation::Spool),
+                state: at(ErasureLocation::State),
+                archive: at(ErasureLocation::Archive),
+                mirror: at(ErasureLocation::Mirror),
+                log: at(ErasureLocation::Log),
+                store: at(ErasureLocation::Store),
                 waits_for_free_bytes: is_waiting.then_some(wanted),
             }
         });

@@ -198,7 +198,7 @@ impl Imports {
         let options = ImportOptions {
             format: chunk.format.clone(),
             takes_all_hosts: chunk.takes_all_hosts,
-            names_lines: self.access.directory.is_known_everywhere(LEVEL_5),
+            names_lines: self.access.directory.is_feature_level_enabled(LEVEL_5),
         };
         if chunk.is_trial {
             return Ok(self.gateway.trial_importer(rules, options));

@@ -10,7 +10,7 @@ use ringtail_gateway::{
     EventSink, KeyGrant, Receipt, Salts, SinkError, SiteRules, SiteRulesInput, Sites,
 };
 use ringtail_membership::SaltStore;
-use ringtail_metadata::{Directory, LEVEL_5, Scope, Site};
+use ringtail_metadata::{MetadataView, LEVEL_5, Scope, Site};
 use ringtail_proto::{Event, EventFlags, SiteId, UnixMillis, Verdict};
 use ringtail_router::{Applied, Durability, RouteError, Router, Submission};
 
@@ -19,7 +19,7 @@ const PREPARED_SITES_MAX: usize = 50_000;
 
 /// The directory as the gateway sees it.
 pub struct DirectorySites {
-    directory: Arc<Directory>,
+    directory: Arc<MetadataView>,
     prepared: Cache<SiteId, Prepared>,
     /// True once no node of the ring is left that would not meet a goal on a page in its readable spelling.
     spells_pages: AtomicBool,
@@ -35,7 +35,7 @@ struct Prepared {
 
 impl DirectorySites {
     /// Creates a site lookup over the local view of the metadata.
-    pub fn new(directory: Arc<Directory>) -> Self {
+    pub fn new(directory: Arc<MetadataView>) -> Self {
         Self {
             directory,
             prepared: Cache::new(PREPARED_SITES_MAX),
@@ -45,7 +45,7 @@ impl DirectorySites {
 
     fn spells_pages(&self) -> bool {
         if !self.spells_pages.load(Ordering::Relaxed) {
-            let is_known = self.directory.is_known_everywhere(LEVEL_5);
+            let is_known = self.directory.is_feature_level_enabled(LEVEL_5);
             self.spells_pages.store(is_known, Ordering::Relaxed);
             return is_known;
         }
@@ -113,12 +113,12 @@ pub struct RouterSink {
     /// Forwards the events.
     pub router: Router,
     /// The local view of the metadata.
-    pub directory: Arc<Directory>,
+    pub directory: Arc<MetadataView>,
 }
 
 /// Says by which rules the events are counted: by those that every replica knows when they come.
-pub(crate) fn mark_rules(events: &mut [Event], directory: &Directory) {
-    if directory.is_known_everywhere(LEVEL_5) {
+pub(crate) fn mark_rules(events: &mut [Event], directory: &MetadataView) {
+    if directory.is_feature_level_enabled(LEVEL_5) {
         for event in events {
             event.flags.0 |= EventFlags::LEVEL_5;
         }

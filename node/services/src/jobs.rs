@@ -33,7 +33,7 @@ impl Services {
         deps.past.start(
             jobs,
             &deps.partitions,
-            deps.metadata.directory(),
+            deps.metadata.view(),
             &deps.peers,
         );
         deps.mirroring

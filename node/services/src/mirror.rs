@@ -11,7 +11,7 @@ use std::{
 
 use ringtail_api_model::{GroupMirrorDocument, MirrorDocument};
 use ringtail_cassandra::{CassandraOptions, Mirror, MirrorState};
-use ringtail_metadata::{Directory, LEVEL_5, METADATA_GROUP, Metadata};
+use ringtail_metadata::{MetadataView, LEVEL_5, METADATA_GROUP, Metadata};
 use ringtail_mirror::{MirroredRows, Mirrorer, MirrorerOptions, RingMirror};
 use ringtail_partition::Partitions;
 use ringtail_proto::{Generation, SiteId, UnixMillis};
@@ -81,7 +81,7 @@ impl Mirroring {
         let mirrorer = place.mirrorer.get_or_init(|| {
             let options = MirrorerOptions::default();
             let mirrorer = Mirrorer::new(Arc::clone(partitions), place.mirror.clone(), options);
-            Arc::new(mirrorer.in_ring(metadata.directory()))
+            Arc::new(mirrorer.in_ring(metadata.view()))
         });
         let ring = RingMirror::new(metadata.clone(), place.mirror.clone());
         let raft = Arc::clone(raft);
@@ -93,7 +93,7 @@ impl Mirroring {
         jobs.spawn("metadata mirror", ring.run(leads));
         jobs.spawn(
             "mirror upgrade",
-            Arc::clone(place).renew(metadata.directory()),
+            Arc::clone(place).renew(metadata.view()),
         );
     }
 
@@ -167,9 +167,9 @@ impl Mirroring {
 
 impl Place {
     /// Removes the tables of older versions once no node writes them any more.
-    async fn renew(self: Arc<Self>, directory: Arc<Directory>) {
+    async fn renew(self: Arc<Self>, directory: Arc<MetadataView>) {
         loop {
-            if directory.is_known_everywhere(LEVEL_5) {
+            if directory.is_feature_level_enabled(LEVEL_5) {
                 match self.mirror.remove_old_tables().await {
                     Ok(()) => {
                         self.is_renewed.store(true, Ordering::Relaxed);

@@ -112,7 +112,7 @@ pub struct ServiceDeps {
 impl Services {
     /// Builds all services of a node.
     pub fn new(deps: &ServiceDeps) -> Self {
-        let directory = deps.metadata.directory();
+        let directory = deps.metadata.view();
         let access = Access::new(Arc::clone(&directory), Arc::clone(&deps.clock));
         let (partitions, raft) = (Arc::clone(&deps.partitions), Arc::clone(&deps.raft));
         let node = deps.identity.node;
@@ -129,7 +129,7 @@ impl Services {
         let ring = ring(deps, &access);
         let reprocess = Reprocess {
             access: access.clone(),
-            metadata: deps.metadata.clone().impatient(),
+            metadata: deps.metadata.clone().fail_fast(),
             surveyor: ring.surveyor.clone(),
             reports: reports.clone(),
         };
@@ -139,7 +139,7 @@ impl Services {
             erasures: Erasures {
                 access: access.clone(),
                 vitals: Arc::clone(&deps.vitals),
-                metadata: deps.metadata.clone().impatient(),
+                metadata: deps.metadata.clone().fail_fast(),
                 reprocess: reprocess.clone(),
                 mirroring: deps.mirroring.clone(),
             },
@@ -205,8 +205,8 @@ impl Services {
 fn admin(deps: &ServiceDeps, access: &Access) -> Admin {
     Admin {
         access: access.clone(),
-        metadata: deps.metadata.clone().impatient(),
-        directory: deps.metadata.directory(),
+        metadata: deps.metadata.clone().fail_fast(),
+        directory: deps.metadata.view(),
         settings: Arc::clone(&deps.settings),
         clock: Arc::clone(&deps.clock),
     }
@@ -215,7 +215,7 @@ fn admin(deps: &ServiceDeps, access: &Access) -> Admin {
 fn ring(deps: &ServiceDeps, access: &Access) -> Ring {
     Ring {
         access: access.clone(),
-        metadata: deps.metadata.clone().impatient(),
+        metadata: deps.metadata.clone().fail_fast(),
         partitions: Arc::clone(&deps.partitions),
         surveyor: Surveyor {
             node: deps.identity.node,
@@ -251,7 +251,7 @@ fn subscriptions(deps: &ServiceDeps, access: &Access) -> Subscriptions {
         node: deps.identity.node,
         partitions: Arc::clone(&deps.partitions),
         past: deps.past.clone(),
-        directory: deps.metadata.directory(),
+        directory: deps.metadata.view(),
         peers: deps.peers.clone(),
         past_turns: Arc::new(Semaphore::new(PAST_TURNS)),
         open: Arc::default(),
@@ -280,7 +280,7 @@ fn status(deps: &ServiceDeps, access: Access) -> Status {
         identity: deps.identity.clone(),
         raft: Arc::clone(&deps.raft),
         partitions: Arc::clone(&deps.partitions),
-        directory: deps.metadata.directory(),
+        directory: deps.metadata.view(),
         store: Arc::clone(&deps.store),
         router: deps.router.clone(),
         past: deps.past.clone(),

@@ -6,7 +6,7 @@ use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
 use bytes::Bytes;
 use ringtail_membership::Health;
-use ringtail_metadata::{Metadata, Scope, Site, SitePast};
+use ringtail_metadata::{Metadata, Scope, Site, SiteGenerationSet};
 use ringtail_partition::PartitionError;
 use ringtail_proto::{ErrorKind, Generation, SiteGeneration, SiteId, UnixMillis};
 use ringtail_query::{QueryError, QueryRequest, Replica, Seen, Session, SiteInfo};
@@ -169,12 +169,12 @@ impl Reports {
         generation: Option<u32>,
         switches_seen: u64,
     ) -> Result<SiteInfo, ApiError> {
-        let directory = self.metadata.directory();
-        let switches = |past: &Option<Arc<SitePast>>| past.as_ref().map_or(0, |past| past.switches);
-        let mut past = directory.past(site.id);
+        let directory = self.metadata.view();
+        let switches = |past: &Option<Arc<SiteGenerationSet>>| past.as_ref().map_or(0, |past| past.switches);
+        let mut past = directory.generation_set(site.id);
         if switches(&past) < switches_seen {
             self.metadata.read_barrier().await?;
-            past = directory.past(site.id);
+            past = directory.generation_set(site.id);
         }
         let serving = past.as_ref().map_or(0, |past| past.serving.generation);
         Ok(SiteInfo {

@@ -10,7 +10,7 @@ use ringtail_api_model::{
     NewReprocess, NextGenerationDocument, ReprocessStep,
 };
 use ringtail_metadata::{
-    Command, GenerationRecord, Metadata, MetadataError, Scope, Site, SitePast,
+    MetadataCommand, GenerationRecord, Metadata, MetadataError, Scope, Site, SiteGenerationSet,
 };
 use ringtail_proto::{ErrorKind, SiteId};
 
@@ -51,9 +51,9 @@ impl Reprocess {
         self.metadata.read_barrier().await?;
         // Read behind the barrier: the rules hold for settings up to those that are known now.
         let site = self.access.site(caller, Scope::Admin, domain)?;
-        let rules = new_rules::encoded(&wanted, &site, &self.metadata.directory())?;
+        let rules = new_rules::encoded(&wanted, &site, &self.metadata.view())?;
         self.check_past(&site).await?;
-        let command = Command::Reprocess {
+        let command = MetadataCommand::Reprocess {
             site: site.id,
             rules,
             label: wanted.label,
@@ -82,7 +82,7 @@ impl Reprocess {
         self.metadata.read_barrier().await?;
         let site = self.access.site(caller, Scope::Admin, domain)?;
         let id = site.id;
-        let past = self.metadata.directory().past(id);
+        let past = self.metadata.view().generation_set(id);
         let next = past.as_ref().and_then(|past| past.next.as_ref());
         let next_rules = next.map(|next| &next.record.rules);
         let next = next.map(|next| next.record.generation);
@@ -94,11 +94,11 @@ impl Reprocess {
         let undone = former.filter(|former| Some(*former) > serving);
         let former = former.ok_or(MetadataError::NoFormerGeneration { site: id });
         let command = match step {
-            ReprocessStep::Pause | ReprocessStep::Resume => Command::PauseReprocess {
+            ReprocessStep::Pause | ReprocessStep::Resume => MetadataCommand::PauseReprocess {
                 site: id,
                 is_paused: step == ReprocessStep::Pause,
             },
-            ReprocessStep::Cancel => Command::CancelReprocess {
+            ReprocessStep::Cancel => MetadataCommand::CancelReprocess {
                 site: id,
                 generation: next?,
             },
@@ -111,16 +111,16 @@ impl Reprocess {
                 if let Some((past, next)) = past.as_ref().zip(next_rules) {
                     new_rules::check_left_out(&past.serving.rules, next)?;
                 }
-                Command::SwitchGeneration {
+                MetadataCommand::SwitchGeneration {
                     site: id,
                     generation,
                 }
             }
-            ReprocessStep::Undo => Command::SwitchGeneration {
+            ReprocessStep::Undo => MetadataCommand::SwitchGeneration {
                 site: id,
                 generation: former?,
             },
-            ReprocessStep::Accept => Command::AcceptGeneration {
+            ReprocessStep::Accept => MetadataCommand::AcceptGeneration {
                 site: id,
                 former: former?,
             },
@@ -178,24 +178,24 @@ impl Reprocess {
         Ok(self.replicas(site).await?.document(generation))
     }
 
-    async fn execute(&self, caller: &Caller, command: Command) -> Result<(), ApiError> {
+    async fn execute(&self, caller: &Caller, command: MetadataCommand) -> Result<(), ApiError> {
         let executed = self.metadata.execute(command, &caller.actor(), WHY).await;
         Ok(executed.map(drop)?)
     }
 
-    fn past(&self, site: SiteId) -> Result<SitePast, ApiError> {
-        let past = self.metadata.directory().past(site);
+    fn past(&self, site: SiteId) -> Result<SiteGenerationSet, ApiError> {
+        let past = self.metadata.view().generation_set(site);
         let past = past.ok_or_else(|| nothing_to_compare(site))?;
-        Ok(SitePast::clone(&past))
+        Ok(SiteGenerationSet::clone(&past))
     }
 
     async fn replicas(&self, site: &Site) -> Result<Replicas, ApiError> {
         let survey = self.surveyor.ask_about(&[site.id]).await;
-        Ok(Replicas::new(site.id, &self.metadata.directory(), &survey))
+        Ok(Replicas::new(site.id, &self.metadata.view(), &survey))
     }
 
     async fn document_of(&self, site: &Site) -> Result<GenerationsDocument, ApiError> {
-        let past = self.metadata.directory().past(site.id);
+        let past = self.metadata.view().generation_set(site.id);
         let next = match past.as_ref().and_then(|past| past.next.as_ref()) {
             Some(next) => Some(NextGenerationDocument {
                 generation: record_document(&next.record),

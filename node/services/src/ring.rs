@@ -16,7 +16,7 @@ use ringtail_api_model::{
 };
 use ringtail_membership::Vitals;
 use ringtail_metadata::{
-    Command, Metadata, NodeState, PeerReach, Scope, reconcile::drain_progress,
+    MetadataCommand, Metadata, NodeState, PeerReachability, Scope, reconcile::drain_progress,
 };
 use ringtail_partition::Partitions;
 use ringtail_peers::PeerState;
@@ -81,10 +81,10 @@ impl Ring {
 
     /// A token is of no use while nobody finds the nodes that are there.
     fn can_be_joined(&self) -> Result<(), ApiError> {
-        let nodes = self.metadata.directory().nodes();
+        let nodes = self.metadata.view().nodes();
         let unreachable = nodes
             .iter()
-            .find(|node| node.is_member() && node.addresses.peer_reach() == PeerReach::Nowhere);
+            .find(|node| node.is_member() && node.addresses.peer_reachability() == PeerReachability::Nowhere);
         let Some(node) = unreachable else {
             return Ok(());
         };
@@ -98,7 +98,7 @@ impl Ring {
     /// Nodes, groups, the plan, and sites that are derived anew; what only leaders know is asked from them.
     pub async fn document(&self, caller: &Caller) -> Result<RingDocument, ApiError> {
         caller.require(Scope::Admin, None)?;
-        let building = Building::of(&self.metadata.directory());
+        let building = Building::of(&self.metadata.view());
         Ok(self.look(&building.sites()).await.ring(&building))
     }
 
@@ -112,7 +112,7 @@ impl Ring {
     ) -> Result<ChangedNodeDocument, ApiError> {
         caller.require(Scope::Admin, None)?;
         let node = NodeId(node);
-        let command = Command::SetNodeState {
+        let command = MetadataCommand::SetNodeState {
             node,
             state,
             is_forced,
@@ -127,7 +127,7 @@ impl Ring {
             warnings.extend(spool_left(node, look, is_reached, is_forced)?);
         }
         self.metadata.execute(command, &caller.actor(), WHY).await?;
-        let found = self.metadata.directory().node(node).ok_or_else(|| {
+        let found = self.metadata.view().node(node).ok_or_else(|| {
             ApiError::new(ErrorKind::NotFound, format!("there is no node {node}"))
         })?;
         let node = self.look(&[]).await.node(&found);
@@ -141,7 +141,7 @@ impl Ring {
         state: NodeState,
         is_forced: bool,
     ) -> Result<Option<String>, ApiError> {
-        let directory = self.metadata.directory();
+        let directory = self.metadata.view();
         let (nodes, placement) = (directory.nodes(), directory.placement());
         let leaving = Leaving {
             node,
@@ -207,10 +207,10 @@ impl Ring {
     ) -> Result<RingSettingsDocument, ApiError> {
         caller.require(Scope::Admin, None)?;
         let replicas_max = change.replicas_max;
-        let command = Command::SetReplicationFactor { replicas_max };
+        let command = MetadataCommand::SetReplicationFactor { replicas_max };
         self.metadata.execute(command, &caller.actor(), WHY).await?;
         Ok(RingSettingsDocument {
-            replicas_max: self.metadata.directory().replicas_max(),
+            replicas_max: self.metadata.view().replicas_max(),
         })
     }
 

@@ -9,7 +9,7 @@ use ringtail_api_model::{
 use ringtail_checkpoint::CheckpointStore;
 use ringtail_gateway::Gateway;
 use ringtail_membership::{Health, Summary, data_directory::Identity, ingest};
-use ringtail_metadata::{Directory, Scope};
+use ringtail_metadata::{MetadataView, Scope};
 use ringtail_partition::{PartitionStatus, Partitions};
 use ringtail_proto::GroupId;
 use ringtail_raft::{GroupMetrics, RaftNode};
@@ -34,7 +34,7 @@ pub struct Status {
     pub(crate) identity: Identity,
     pub(crate) raft: Arc<RaftNode>,
     pub(crate) partitions: Arc<Partitions>,
-    pub(crate) directory: Arc<Directory>,
+    pub(crate) directory: Arc<MetadataView>,
     pub(crate) store: Arc<dyn CheckpointStore>,
     pub(crate) router: Router,
     pub(crate) past: Past,

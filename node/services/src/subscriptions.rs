@@ -19,7 +19,7 @@ use futures::{Stream, stream};
 use parking_lot::Mutex;
 use ringtail_history::EventPosition;
 use ringtail_membership::Health;
-use ringtail_metadata::{Directory, Scope};
+use ringtail_metadata::{MetadataView, Scope};
 use ringtail_partition::Partitions;
 use ringtail_peers::Peers;
 use ringtail_proto::{ErrorKind, GroupId, NodeId, SiteId, wire::v1};
@@ -65,7 +65,7 @@ pub struct Subscriptions {
     pub(crate) node: NodeId,
     pub(crate) partitions: Arc<Partitions>,
     pub(crate) past: Past,
-    pub(crate) directory: Arc<Directory>,
+    pub(crate) directory: Arc<MetadataView>,
     pub(crate) peers: Peers,
     /// Who reads the archive takes one, object by object.
     pub(crate) past_turns: Arc<Semaphore>,

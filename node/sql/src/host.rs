@@ -5,7 +5,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use futures::future::BoxFuture;
 use ringtail_archive::Archive;
-use ringtail_metadata::{Directory, Site};
+use ringtail_metadata::{MetadataView, Site};
 use ringtail_partition::Partitions;
 use ringtail_peers::{PeerState, Peers};
 use ringtail_proto::{GroupId, LogIndex, NodeId, SiteId};
@@ -56,7 +56,7 @@ pub struct Ring {
     /// Its services.
     pub host: Box<dyn Host>,
     /// Sites, and where groups are.
-    pub directory: Arc<Directory>,
+    pub directory: Arc<MetadataView>,
     /// The replicas here.
     pub partitions: Arc<Partitions>,
     /// The other nodes.
@@ -82,7 +82,7 @@ impl Ring {
             (None, None) => directory.sites(),
             (None, Some(domains)) => domains
                 .iter()
-                .filter_map(|domain| directory.site_called(domain))
+                .filter_map(|domain| directory.site_by_exact_domain(domain))
                 .collect(),
         };
         if let Some(domains) = domains {

@@ -7,7 +7,7 @@ use ringtail_membership::Hosting;
 use ringtail_metadata::{
     Actor, Metadata,
     reconcile::{
-        GroupControl, Keeper, KeeperOptions, OpenGroups, Reconciler, ReconcilerOptions, StepOptions,
+        GroupControl, GroupReconciler, GroupReconcilerOptions, OpenGroups, PlacementReconciler, PlacementReconcilerOptions, StepOptions,
     },
 };
 use ringtail_router::Router;
@@ -38,15 +38,15 @@ pub(super) fn start(
             .map(|group| Arc::new(group) as Arc<dyn GroupControl>)
             .collect()
     });
-    let keeper = KeeperOptions {
+    let keeper = GroupReconcilerOptions {
         step: StepOptions {
             transfer_pause: Duration::from_secs(1),
             preferred_pause: Duration::from_secs(3),
             ..StepOptions::default()
         },
-        ..KeeperOptions::default()
+        ..GroupReconcilerOptions::default()
     };
-    let keeper = Keeper::new(
+    let keeper = GroupReconciler::new(
         node,
         metadata.clone(),
         groups,
@@ -54,11 +54,11 @@ pub(super) fn start(
         keeper,
         actor.clone(),
     );
-    let reconciler = ReconcilerOptions {
+    let reconciler = PlacementReconcilerOptions {
         interval: Duration::from_secs(1),
-        ..ReconcilerOptions::default()
+        ..PlacementReconcilerOptions::default()
     };
-    let reconciler = Reconciler::new(metadata.clone(), health, reconciler, actor.clone());
+    let reconciler = PlacementReconciler::new(metadata.clone(), health, reconciler, actor.clone());
     vec![
         tokio::spawn(follow_addresses(
             metadata.clone(),
@@ -85,7 +85,7 @@ async fn raise_metadata_floor(metadata: Metadata, store: Arc<dyn CheckpointStore
     ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
     loop {
         ticks.tick().await;
-        if let Err(error) = metadata.raise_floor(Arc::clone(&store)).await {
+        if let Err(error) = metadata.advance_durable_index(Arc::clone(&store)).await {
             tracing::debug!(%error, "the floor of the metadata stays");
         }
     }

@@ -40,7 +40,7 @@ pub(super) async fn open_partitions(
         spawner: LocalSpawner::new(),
         node_log_bytes: Arc::default(),
     };
-    let directory = metadata.directory();
+    let directory = metadata.view();
     let hosted = directory.hosted_by(node);
     let slots = (*directory.slots()).clone();
     let machine = ring.bug.fault().site_machine(host.clock.wall());
@@ -59,7 +59,7 @@ pub(super) async fn start_router(
     peers: &SimPeers,
 ) -> anyhow::Result<(Router, Vec<JoinHandle<()>>)> {
     let node = hosting.node;
-    let slots = hosting.metadata.directory().slots();
+    let slots = hosting.metadata.view().slots();
     let (routes, followers) = hosting.routes();
     let options = RouterOptions {
         spool_adopt_seconds_min: 3,

@@ -4,7 +4,7 @@ use std::{sync::Arc, time::Duration};
 
 use anyhow::Context as _;
 use ringtail_metadata::{
-    Actor, ClusterId, Command, Description, FEATURE_LEVEL, JoinAttempt, Limits, METADATA_GROUP,
+    Actor, ClusterId, MetadataCommand, NodeInfo, FEATURE_LEVEL, JoinAttempt, Limits, METADATA_GROUP,
     Metadata, NewNode, NodeAddresses,
 };
 use ringtail_proto::NodeId;
@@ -54,7 +54,7 @@ pub(super) async fn identify(ring: &Arc<Ring>, host: &Arc<Host>) -> anyhow::Resu
                 let joiner = NewNode {
                     secret: secret.clone(),
                     attempt: JoinAttempt([host.number as u8; 16]),
-                    description: description(host),
+                    node_info: description(host),
                 };
                 other.metadata.join(joiner, &by).await
             };
@@ -62,7 +62,7 @@ pub(super) async fn identify(ring: &Arc<Ring>, host: &Arc<Host>) -> anyhow::Resu
             if let Ok(Ok(joined)) = timeout(JOIN_ANSWER_WITHIN, joined).await {
                 let identity = Identity {
                     node: joined.id,
-                    peers: other.metadata.directory().peer_addresses(),
+                    peers: other.metadata.view().peer_addresses(),
                 };
                 host.claim(identity.clone());
                 ring.joined(host.number, joined.id);
@@ -73,8 +73,8 @@ pub(super) async fn identify(ring: &Arc<Ring>, host: &Arc<Host>) -> anyhow::Resu
     }
 }
 
-pub(super) fn description(host: &Host) -> Description {
-    Description {
+pub(super) fn description(host: &Host) -> NodeInfo {
+    NodeInfo {
         addresses: NodeAddresses {
             peer: format!("{}:7000", host.name()),
             ..NodeAddresses::default()
@@ -88,10 +88,10 @@ pub(super) fn description(host: &Host) -> Description {
 pub(super) async fn found(
     raft: &RaftNode,
     metadata: &Metadata,
-    description: &Description,
+    description: &NodeInfo,
     actor: &Actor,
 ) -> anyhow::Result<()> {
-    let directory = metadata.directory();
+    let directory = metadata.view();
     if directory.cluster().is_some() && directory.node(FOUNDER).is_some() {
         return Ok(());
     }
@@ -99,14 +99,14 @@ pub(super) async fn found(
     group.initialize_single().await?;
     group.ready().await?;
     if directory.cluster().is_none() {
-        let init = Command::InitCluster {
+        let init = MetadataCommand::InitCluster {
             cluster: ClusterId(1),
             groups: GROUPS,
             limits: Limits::default(),
         };
         metadata.execute(init, actor, "first start").await?;
     }
-    let register = Command::RegisterNode {
+    let register = MetadataCommand::RegisterNode {
         node: FOUNDER,
         addresses: description.addresses.clone(),
     };
@@ -116,7 +116,7 @@ pub(super) async fn found(
 
 /// Waits until the ring has told a node that joined it what the ring is.
 pub(super) async fn learn(raft: &RaftNode, metadata: &Metadata) -> anyhow::Result<()> {
-    let directory = metadata.directory();
+    let directory = metadata.view();
     let mut changes = metadata.changes();
     if directory.cluster().is_some() {
         return Ok(());
@@ -132,9 +132,9 @@ pub(super) async fn learn(raft: &RaftNode, metadata: &Metadata) -> anyhow::Resul
 }
 
 /// Tells the ring where this node is, as soon as the ring can be told.
-pub(super) async fn describe(metadata: Metadata, node: NodeId, mine: Description, actor: Actor) {
+pub(super) async fn describe(metadata: Metadata, node: NodeId, mine: NodeInfo, actor: Actor) {
     loop {
-        let known = metadata.directory().node(node);
+        let known = metadata.view().node(node);
         let is_right = known.is_some_and(|known| {
             known.addresses == mine.addresses && known.feature_level == mine.feature_level
         });

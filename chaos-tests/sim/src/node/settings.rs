@@ -10,7 +10,7 @@ const INTERVAL: Duration = Duration::from_millis(500);
 
 /// Pushes what waits as long as this node leads the metadata.
 pub(crate) async fn push(metadata: Metadata, router: Router, actor: Actor) {
-    let directory = metadata.directory();
+    let directory = metadata.view();
     loop {
         sleep(INTERVAL).await;
         if !metadata.is_leader() {
@@ -31,7 +31,7 @@ pub(crate) async fn push(metadata: Metadata, router: Router, actor: Actor) {
                 // Whatever is not noted is pushed again, and then changes nothing.
                 drop(
                     metadata
-                        .settle(vec![(push.site, push.revision)], &actor)
+                        .confirm_settings_delivered(vec![(push.site, push.revision)], &actor)
                         .await,
                 );
             }

@@ -9,7 +9,7 @@ use std::{
 };
 
 use anyhow::{Context as _, bail};
-use ringtail_metadata::{Actor, Command, NodeState, reconcile::drain_progress};
+use ringtail_metadata::{Actor, MetadataCommand, NodeState, reconcile::drain_progress};
 use ringtail_proto::{NodeId, SiteId};
 use tokio::{
     sync::watch,
@@ -138,11 +138,11 @@ impl Scenario {
             sleep(LOOK_INTERVAL).await;
             let running = self.ring.running();
             let first = running.first().context("the founder runs")?;
-            let directory = first.1.metadata.directory();
+            let directory = first.1.metadata.view();
             let placement = directory.placement();
             let is_whole = placement
                 .iter()
-                .all(|(group, place)| place.is_settled(*group) && place.voters.len() == 3);
+                .all(|(group, place)| place.is_converged(*group) && place.voters.len() == 3);
             if running.len() == NODES as usize
                 && is_whole
                 && directory.awaiting_settings_count() == 0
@@ -166,12 +166,12 @@ impl Scenario {
             let by = Actor::new("an operator");
             loop {
                 if let Some(other) = scenario.ring.anybody() {
-                    let drain = Command::SetNodeState {
+                    let drain = MetadataCommand::SetNodeState {
                         node: NodeId(node),
                         state: NodeState::Draining,
                         is_forced: false,
                     };
-                    let known = other.metadata.directory().node(NodeId(node));
+                    let known = other.metadata.view().node(NodeId(node));
                     let is_draining = known.is_some_and(|known| known.state == NodeState::Draining);
                     if is_draining || other.metadata.execute(drain, &by, "").await.is_ok() {
                         return scenario.ring.note(format!("node {node} drains"));
@@ -188,7 +188,7 @@ impl Scenario {
             let running: BTreeSet<u64> =
                 self.ring.running().iter().map(|(host, _)| *host).collect();
             if let Some(other) = self.ring.anybody() {
-                let placement = other.metadata.directory().placement();
+                let placement = other.metadata.view().placement();
                 if drain_progress(node, &placement, &BTreeMap::new()).is_done() {
                     return self.ring.note(format!("node {node} is drained"));
                 }

@@ -1,23 +1,23 @@
-//! Who changed what, when and why.
+//! The audit log of metadata changes.
 
 use ringtail_proto::{LogIndex, UnixMillis};
 use serde::{Deserialize, Serialize};
 
 use crate::error::MetadataError;
 
-/// One command in the audit log, carried out or refused.
+/// One executed or rejected command in the audit log.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct AuditRecord {
-    /// Its place in the log of group 0.
+    /// The command's index in the log of group 0.
     pub index: LogIndex,
-    /// When; never before the record in front of it.
+    /// The time of the command, which is never earlier than that of the previous record.
     pub at: UnixMillis,
-    /// Who asked for it.
+    /// The actor that requested the command.
     pub who: String,
     /// The reason given, or empty.
     pub why: String,
-    /// What it was, in words; secrets and random keys are left out.
+    /// A description of the command, without secrets or random keys.
     pub what: String,
-    /// Why it was refused; none when it was carried out.
+    /// The reason for the rejection, or `None` if the command was executed.
     pub refused: Option<MetadataError>,
 }

@@ -1,4 +1,4 @@
-//! Tokens that let a node into the ring, each once.
+//! Single-use tokens that let a node join the ring.
 
 use std::{fmt, str::FromStr};
 
@@ -11,57 +11,57 @@ use crate::{
     ids::JoinTokenId,
 };
 
-/// Chosen by a node for one join: asking again with the same gives the same node, if the answer was lost.
+/// An idempotency key that a node chooses for one join. If the response is lost, a retry with the same key returns the
+/// same node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct JoinAttempt(pub [u8; 16]);
 
-/// A token; the secret itself is nowhere.
+/// A join token. The secret itself is not stored.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[allow(missing_docs)]
 pub struct JoinToken {
-    /// Its id.
     pub id: JoinTokenId,
-    /// What it is for, in the words of who made it.
+    /// The creator's description of the token's purpose.
     pub name: String,
-    /// BLAKE3 of the secret.
+    /// The BLAKE3 hash of the secret.
     pub secret_hash: SecretHash,
-    /// When it was made.
     pub created: UnixMillis,
-    /// From when on it is refused.
+    /// The expiry time.
     pub expires: UnixMillis,
-    /// Who joined with it; none while it is good.
+    /// The join that consumed the token, or `None` if it is unused.
     pub used: Option<JoinTokenUse>,
 }
 
 impl JoinToken {
-    /// True when a node may still join with it.
+    /// Returns true if a node can still join with the token.
     #[must_use]
-    pub fn is_good(&self, now: UnixMillis) -> bool {
+    pub fn is_usable(&self, now: UnixMillis) -> bool {
         self.used.is_none() && now < self.expires
     }
 }
 
-/// What a token was spent for.
+/// The join that consumed a token.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct JoinTokenUse {
-    /// When.
+    /// The time of the join.
     pub at: UnixMillis,
-    /// By whom.
+    /// The idempotency key of the join.
     pub attempt: JoinAttempt,
-    /// The node that it made.
+    /// The node that was added.
     pub node: NodeId,
 }
 
-/// What an operator carries to the new node: `<id>.<64 hex digits>`, shown once.
+/// The secret that an operator passes to the new node: `<id>.<64 hex digits>`. It is shown only once.
 #[derive(Clone, PartialEq, Eq)]
+#[allow(missing_docs)]
 pub struct JoinSecret {
-    /// The token.
     pub token: JoinTokenId,
     secret: String,
 }
 
 impl JoinSecret {
-    /// Longer texts are refused before they are hashed.
+    /// The maximum length in bytes. Longer input is rejected before it is hashed.
     pub const BYTES_MAX: usize = 128;
 
     pub(crate) fn secret_of(random: [u8; 32]) -> String {
@@ -72,13 +72,13 @@ impl JoinSecret {
         Self { token, secret }
     }
 
-    /// What the ring knows of the secret.
+    /// Returns the hash that the ring stores.
     #[must_use]
     pub fn hash(&self) -> SecretHash {
         SecretHash::of(&self.secret)
     }
 
-    /// The text itself, for the one who asked for it.
+    /// Returns the secret as text, to be shown to the token's creator.
     #[must_use]
     pub fn expose(&self) -> String {
         format!("{}.{}", self.token, self.secret)
@@ -89,7 +89,7 @@ impl FromStr for JoinSecret {
     type Err = MetadataError;
 
     fn from_str(text: &str) -> Result<Self, MetadataError> {
-        let invalid = || MetadataError::invalid("join token", "it does not read `id.secret`");
+        let invalid = || MetadataError::invalid("join token", "it does not have the form `id.secret`");
         let text = text.trim();
         if text.len() > Self::BYTES_MAX {
             return Err(invalid());
@@ -114,7 +114,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_token_reads_as_it_was_shown_and_hides_in_debug_output() {
+    fn token_round_trips_as_text_and_is_redacted_in_debug_output() {
         let secret = JoinSecret::new(JoinTokenId(7), JoinSecret::secret_of([0xab; 32]));
         assert_eq!(secret.expose(), format!("7.{}", "ab".repeat(32)));
         assert_eq!(
@@ -126,7 +126,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_token_is_refused() {
+    fn malformed_tokens_are_rejected() {
         for text in [
             "",
             "7",

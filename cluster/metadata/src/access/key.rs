@@ -1,4 +1,4 @@
-//! Keys: who may read, write or administer.
+//! API keys, which grant read, write or admin access.
 
 use std::fmt;
 
@@ -7,19 +7,19 @@ use serde::{Deserialize, Serialize};
 
 use crate::ids::KeyId;
 
-/// How far a key reaches.
+/// The permissions of a key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum Scope {
-    /// Reports.
+    /// Can read reports.
     Read,
-    /// Events with fields that only a server may set.
+    /// Can send events with fields that only a server is allowed to set.
     Write,
-    /// Everything.
+    /// Can do everything.
     Admin,
 }
 
 impl Scope {
-    /// The name in commands, answers and secrets.
+    /// Returns the name used in commands, responses and secrets.
     #[must_use]
     pub const fn name(self) -> &'static str {
         match self {
@@ -29,7 +29,7 @@ impl Scope {
         }
     }
 
-    /// The scope of this name.
+    /// Returns the scope with this name.
     #[must_use]
     pub fn from_name(name: &str) -> Option<Self> {
         [Self::Read, Self::Write, Self::Admin]
@@ -44,69 +44,68 @@ impl fmt::Display for Scope {
     }
 }
 
-/// A key; the secret itself is nowhere.
+/// An API key. The secret itself is not stored.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[allow(missing_docs)]
 pub struct Key {
-    /// Its id.
     pub id: KeyId,
-    /// What its owner calls it.
+    /// The display name.
     pub name: String,
-    /// What it may do.
     pub scope: Scope,
-    /// Where it may do so; none for every site.
+    /// The site that the key is restricted to, or `None` for all sites.
     pub site: Option<SiteId>,
-    /// BLAKE3 of the secret.
+    /// The BLAKE3 hash of the secret.
     pub secret_hash: SecretHash,
-    /// When it was made.
     pub created: UnixMillis,
-    /// From when on it is refused; none when it lasts.
+    /// The expiry time, or `None` if the key does not expire.
     pub expires: Option<UnixMillis>,
-    /// When it was last accepted, to the minute after a restart; none when never.
+    /// The time of the last accepted use, or `None` if it was never used. After a restart, it is accurate only to the
+    /// minute.
     pub last_used: Option<UnixMillis>,
-    /// Refused for good.
+    /// True if the key is permanently revoked.
     pub is_revoked: bool,
 }
 
 impl Key {
-    /// True when the key lasts no longer.
+    /// Returns true if the key has expired.
     #[must_use]
     pub fn is_expired(&self, now: UnixMillis) -> bool {
         self.expires.is_some_and(|expires| expires <= now)
     }
 
-    /// True when the key may do `needed` at `site`; none asks for all sites.
+    /// Returns true if the key grants the `needed` scope for `site`, where `None` means all sites.
     #[must_use]
     pub fn permits(&self, needed: Scope, site: Option<SiteId>) -> bool {
-        let reaches_scope = self.scope == needed || self.scope == Scope::Admin;
-        let reaches_site = self.site.is_none() || (site.is_some() && self.site == site);
-        reaches_scope && reaches_site
+        let has_scope = self.scope == needed || self.scope == Scope::Admin;
+        let covers_site = self.site.is_none() || (site.is_some() && self.site == site);
+        has_scope && covers_site
     }
 }
 
-/// Why a secret is not accepted.
+/// The reason why a secret is rejected.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum KeyRefusal {
+pub enum KeyRejection {
     /// No key has this secret.
     #[error("the key is unknown")]
     Unknown,
     /// The key was revoked.
     #[error("key {0} is revoked")]
     Revoked(KeyId),
-    /// The key lasts no longer.
+    /// The key has expired.
     #[error("key {0} has expired")]
     Expired(KeyId),
-    /// The shared link is good no longer, or never was.
+    /// The shared link was revoked, has expired or never existed.
     #[error("this link was withdrawn or has expired")]
-    LinkEnded,
+    InvalidLink,
 }
 
-/// BLAKE3 of a secret. Looking it up in a hash table tells an attacker nothing about the secret's bytes.
+/// The BLAKE3 hash of a secret. The timing of a hash table lookup reveals nothing about the secret's bytes.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct SecretHash(pub [u8; 32]);
 
 impl SecretHash {
-    /// The hash of what a client sent.
+    /// Returns the hash of a secret.
     #[must_use]
     pub fn of(secret: &str) -> Self {
         Self(*blake3::hash(secret.as_bytes()).as_bytes())
@@ -128,36 +127,37 @@ impl fmt::Debug for SecretHash {
 pub struct Secret(String);
 
 impl Secret {
-    /// Shorter ones could be guessed, and are no secrets.
+    /// The minimum length in bytes. Shorter secrets could be guessed.
     pub const BYTES_MIN: usize = 16;
-    /// Longer ones are refused before they are hashed.
+    /// The maximum length in bytes. Longer input is rejected before it is hashed.
     pub const BYTES_MAX: usize = 256;
 
-    /// A new secret from 256 random bits.
+    /// Creates a secret from 256 random bits.
     #[must_use]
     pub fn new(scope: Scope, random: [u8; 32]) -> Self {
         Self(format!("rt_{scope}_{}", hex_of(&random)))
     }
 
-    /// A secret read from where it was put down; none when nobody could call with it, or anybody.
+    /// Parses a stored secret. Returns `None` if it is not a single line of printable ASCII, is too long, or is short
+    /// enough to guess.
     #[must_use]
     pub fn from_text(text: &str) -> Option<Self> {
         let text = text.trim();
         let is_one_line = text.bytes().all(|byte| matches!(byte, b' '..=b'~'));
-        (is_one_line && Self::has_fitting_length(text)).then(|| Self(text.to_owned()))
+        (is_one_line && Self::has_valid_length(text)).then(|| Self(text.to_owned()))
     }
 
-    pub(crate) fn has_fitting_length(text: &str) -> bool {
+    pub(crate) fn has_valid_length(text: &str) -> bool {
         (Self::BYTES_MIN..=Self::BYTES_MAX).contains(&text.len())
     }
 
-    /// The secret itself, for the one who asked for it.
+    /// Returns the secret as text, to be shown to the key's creator.
     #[must_use]
     pub fn expose(&self) -> &str {
         &self.0
     }
 
-    /// What is stored of it.
+    /// Returns the hash that the ring stores.
     #[must_use]
     pub fn hash(&self) -> SecretHash {
         SecretHash::of(&self.0)
@@ -175,7 +175,7 @@ pub(crate) fn hex_of(bytes: &[u8]) -> String {
     bytes
         .iter()
         .fold(String::with_capacity(bytes.len() * 2), |mut text, byte| {
-            write!(text, "{byte:02x}").expect("a string takes whatever is written to it");
+            write!(text, "{byte:02x}").expect("writing to a string cannot fail");
             text
         })
 }
@@ -185,14 +185,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_secret_names_its_scope_and_hides_in_debug_output() {
+    fn secret_contains_its_scope_and_is_redacted_in_debug_output() {
         let secret = Secret::new(Scope::Write, [0xab; 32]);
         assert_eq!(secret.expose(), format!("rt_write_{}", "ab".repeat(32)));
         assert_eq!(format!("{secret:?}"), "Secret(…)");
     }
 
     #[test]
-    fn a_text_is_a_secret_when_it_can_be_sent_and_not_be_guessed() {
+    fn secret_must_be_one_printable_line_of_valid_length() {
         let text = "0123456789abcdef";
         let check = |written: &str, expect: Option<&str>| {
             let secret = Secret::from_text(written);
@@ -211,7 +211,7 @@ mod tests {
     }
 
     #[test]
-    fn a_key_reaches_its_scope_at_its_site_and_no_further() {
+    fn key_permits_only_its_scope_and_site() {
         let key = |scope, site| Key {
             id: KeyId(1),
             name: String::new(),

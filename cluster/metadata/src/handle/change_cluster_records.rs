@@ -4,11 +4,11 @@ use tokio::time::Instant;
 
 use crate::{
     error::MetadataError,
-    handle::metadata::{Actor, Metadata, unexpected},
-    machine::command::{Command, Outcome},
+    handle::metadata::{Actor, Metadata, unexpected_outcome},
+    machine::command::{MetadataCommand, CommandOutcome},
     records::{
         cluster_record::{ClusterRecord, ClusterRecordWrite},
-        record::Recorded,
+        record::Stored,
     },
 };
 
@@ -23,12 +23,12 @@ impl Metadata {
         record: T,
         by: &Actor,
         why: &str,
-    ) -> Result<Recorded<T>, MetadataError> {
+    ) -> Result<Stored<T>, MetadataError> {
         record.validate()?;
-        let stored = Recorded {
+        let stored = Stored {
             id: 0,
             made_by: by.who.clone(),
-            made_at: self.seams.now(),
+            made_at: self.deps.now(),
             record,
         };
         let write = ClusterRecordWrite::Insert {
@@ -37,7 +37,7 @@ impl Metadata {
             value: stored.encode().into(),
         };
         let id = self.write_cluster_record::<T>(write, by, why).await?;
-        Ok(Recorded { id, ..stored })
+        Ok(Stored { id, ..stored })
     }
 
     /// Applies `change` to the newest version of a cluster record. If another update commits first, `change` is called
@@ -52,11 +52,11 @@ impl Metadata {
         change: impl Fn(&mut T) -> Result<(), MetadataError>,
         by: &Actor,
         why: &str,
-    ) -> Result<Recorded<T>, MetadataError> {
+    ) -> Result<Stored<T>, MetadataError> {
         let deadline = Instant::now() + self.deadline;
         loop {
             self.read_barrier().await?;
-            let row = self.directory().cluster_records().row(T::KIND, id)?;
+            let row = self.view().cluster_records().row(T::KIND, id)?;
             let mut stored = row.parse::<T>()?;
             change(&mut stored.record)?;
             stored.record.validate()?;
@@ -95,15 +95,15 @@ impl Metadata {
         by: &Actor,
         why: &str,
     ) -> Result<u64, MetadataError> {
-        self.directory().check_known_everywhere(T::LEVEL)?;
-        let command = Command::WriteClusterRecord {
+        self.view().check_feature_level(T::LEVEL)?;
+        let command = MetadataCommand::WriteClusterRecord {
             kind: T::KIND.to_owned(),
             write,
             is_audited: T::IS_AUDITED,
         };
         match self.execute(command, by, why).await? {
-            Outcome::ClusterRecord(id) => Ok(id),
-            other => Err(unexpected(other)),
+            CommandOutcome::ClusterRecord(id) => Ok(id),
+            other => Err(unexpected_outcome(other)),
         }
     }
 }

@@ -1,4 +1,4 @@
-//! What the metadata need of their group.
+//! The interface between the metadata and its Raft group.
 
 use std::time::Duration;
 
@@ -9,45 +9,47 @@ use ringtail_raft::{Group, LogPosition, RaftError};
 
 use crate::error::MetadataError;
 
-/// What the metadata need of their group. A seam: tests stand in for a group of several nodes.
+/// The Raft operations that the metadata needs. Tests implement this trait to simulate a group of several nodes.
 #[async_trait]
 pub trait Consensus: Send + Sync + 'static {
-    /// Proposes an entry here, which only the leader can do, and waits until it is applied here.
-    async fn propose(&self, entry: Bytes) -> Result<Written, RaftError>;
+    /// Proposes an entry and waits until it is applied on this node. Fails if this node is not the leader.
+    async fn propose(&self, entry: Bytes) -> Result<AppliedMetadataEntry, RaftError>;
 
-    /// True when this node leads, as far as it knows.
+    /// Returns true if this node considers itself the leader.
     fn is_leader(&self) -> bool;
 
-    /// The leader, as far as this node knows.
+    /// Returns the leader, as known to this node.
     fn leader(&self) -> Option<NodeId>;
 
-    /// How long ago this node heard its leader, or as the leader a majority; none when it never did.
-    fn contact_age(&self) -> Option<Duration>;
+    /// Returns the time since the last contact with the leader or, on the leader, with a quorum. Returns `None` if
+    /// there has been none.
+    fn leader_contact_age(&self) -> Option<Duration>;
 
-    /// Waits until the leader is another one than this.
+    /// Waits until the leader differs from `from`.
     async fn leader_changed(&self, from: Option<NodeId>);
 
-    /// On the leader: an index such that state up to it includes everything acknowledged before; applied here.
+    /// Returns an index that covers all previously acknowledged writes, once it is applied on this node. Fails if this
+    /// node is not the leader.
     async fn read_index(&self) -> Result<LogIndex, RaftError>;
 
-    /// Lets the log go up to what is durable.
-    async fn raise_floor(&self, floor: LogPosition) -> Result<(), RaftError>;
+    /// Allows the log to be purged up to the durable index.
+    async fn advance_durable_index(&self, durable_index: LogPosition) -> Result<(), RaftError>;
 }
 
-/// An entry that is in the log for good.
+/// A committed and applied entry of the metadata log.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Written {
-    /// What the machine replied.
+pub struct AppliedMetadataEntry {
+    /// The state machine's reply.
     pub reply: Bytes,
-    /// Where the entry stands.
+    /// The entry's index in the log.
     pub index: LogIndex,
 }
 
 #[async_trait]
 impl Consensus for Group {
-    async fn propose(&self, entry: Bytes) -> Result<Written, RaftError> {
+    async fn propose(&self, entry: Bytes) -> Result<AppliedMetadataEntry, RaftError> {
         let applied = Self::propose(self, entry).await?.applied().await?;
-        Ok(Written {
+        Ok(AppliedMetadataEntry {
             reply: applied.reply,
             index: applied.position.index,
         })
@@ -61,7 +63,7 @@ impl Consensus for Group {
         Self::leader(self)
     }
 
-    fn contact_age(&self) -> Option<Duration> {
+    fn leader_contact_age(&self) -> Option<Duration> {
         Self::leader_contact_age(self)
     }
 
@@ -72,7 +74,7 @@ impl Consensus for Group {
                 return;
             }
         }
-        // The group has stopped; whoever waits has a deadline.
+        // The group has stopped. Waiting forever is safe, because every caller has a deadline.
         std::future::pending::<()>().await;
     }
 
@@ -81,8 +83,8 @@ impl Consensus for Group {
         Ok(position.index)
     }
 
-    async fn raise_floor(&self, floor: LogPosition) -> Result<(), RaftError> {
-        Self::advance_durable_index(self, floor).await
+    async fn advance_durable_index(&self, durable_index: LogPosition) -> Result<(), RaftError> {
+        Self::advance_durable_index(self, durable_index).await
     }
 }
 

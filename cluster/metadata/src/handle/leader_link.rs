@@ -1,57 +1,57 @@
-//! The way to the leader of group 0 when it is another node.
+//! Forwarding of requests to the leader of group 0 on another node.
 
 use async_trait::async_trait;
 use bytes::Bytes;
 use ringtail_proto::{LogIndex, NodeId};
 
-use crate::{error::MetadataError, handle::consensus::Written};
+use crate::{error::MetadataError, handle::consensus::AppliedMetadataEntry};
 
-/// The way to the leader of group 0 when it is another node. One hop: the other side never passes a request on.
+/// A connection to the leader of group 0 on another node. Requests take one hop; the receiver never forwards them.
 #[async_trait]
-pub trait LeaderLink: Send + Sync + 'static {
-    /// Has the leader propose an entry.
-    async fn propose(&self, leader: NodeId, entry: Bytes) -> Result<Written, LinkError>;
+pub trait MetadataLeaderLink: Send + Sync + 'static {
+    /// Proposes an entry through the leader.
+    async fn propose(&self, leader: NodeId, entry: Bytes) -> Result<AppliedMetadataEntry, MetadataLinkError>;
 
-    /// Asks the leader up to where this node has to have applied.
-    async fn read_index(&self, leader: NodeId) -> Result<LogIndex, LinkError>;
+    /// Requests the index that this node must apply for a linearizable read.
+    async fn read_index(&self, leader: NodeId) -> Result<LogIndex, MetadataLinkError>;
 }
 
-/// Why the leader gave no answer.
+/// The reason why a request to the leader failed.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum LinkError {
-    /// Nothing was written; another try may find the leader.
+pub enum MetadataLinkError {
+    /// Nothing was written. A retry may reach the leader.
     #[error("{0}")]
     NotWritten(String),
-    /// The entry may still be carried out.
+    /// The entry may still be applied.
     #[error("{0}")]
     InDoubt(String),
-    /// The leader does not take it, and would not another time.
+    /// The leader rejected the request, and a retry would not help.
     #[error(transparent)]
-    Refused(MetadataError),
+    Rejected(MetadataError),
 }
 
-/// A ring of one has nobody to ask.
+/// The link of a single-node ring, which fails every request.
 pub(crate) struct NoLink;
 
 #[async_trait]
-impl LeaderLink for NoLink {
-    async fn propose(&self, leader: NodeId, _entry: Bytes) -> Result<Written, LinkError> {
-        Err(no_way_to(leader))
+impl MetadataLeaderLink for NoLink {
+    async fn propose(&self, leader: NodeId, _entry: Bytes) -> Result<AppliedMetadataEntry, MetadataLinkError> {
+        Err(no_connection_error(leader))
     }
 
-    async fn read_index(&self, leader: NodeId) -> Result<LogIndex, LinkError> {
-        Err(no_way_to(leader))
+    async fn read_index(&self, leader: NodeId) -> Result<LogIndex, MetadataLinkError> {
+        Err(no_connection_error(leader))
     }
 }
 
-pub(crate) fn no_way_to(leader: NodeId) -> LinkError {
-    LinkError::NotWritten(format!("no connection to node {leader}, which leads"))
+pub(crate) fn no_connection_error(leader: NodeId) -> MetadataLinkError {
+    MetadataLinkError::NotWritten(format!("no connection to the leader, node {leader}"))
 }
 
-/// What is wanted of the leader.
-pub(crate) enum Ask {
-    /// An entry in the log.
-    Write { entry: Bytes, is_repeatable: bool },
-    /// Everything that was acknowledged before.
+/// A request to the leader.
+pub(crate) enum LeaderRequest {
+    /// Appends an entry to the log.
+    Write { entry: Bytes, is_idempotent: bool },
+    /// Waits for all previously acknowledged writes.
     Read,
 }

@@ -1,4 +1,4 @@
-//! How nodes join, as calls on the handle.
+//! The methods of [`Metadata`] through which nodes join the ring.
 
 use std::sync::Arc;
 
@@ -11,28 +11,28 @@ use crate::{
         key::SecretHash,
     },
     error::MetadataError,
-    handle::metadata::{Actor, Metadata, unexpected},
+    handle::metadata::{Actor, Metadata, unexpected_outcome},
     machine::{
-        command::{Command, Outcome},
-        decide_ring::Joiner,
-        decision::Rules,
+        command::{MetadataCommand, CommandOutcome},
+        decide_ring::NodeJoinRequest,
+        decision::CommandRules,
     },
-    ring::node::{Description, Node},
+    ring::node::{NodeInfo, Node},
 };
 
-/// A node that wants to join.
+/// A node that requests to join the ring.
 #[derive(Clone, Debug, PartialEq, Eq)]
+#[allow(missing_docs)]
 pub struct NewNode {
-    /// What it was given.
+    /// The secret of the join token.
     pub secret: JoinSecret,
-    /// Chosen by the node, the same for each try.
+    /// The idempotency key that the node chose, which is the same for every retry.
     pub attempt: JoinAttempt,
-    /// What it says of itself.
-    pub description: Description,
+    pub node_info: NodeInfo,
 }
 
 impl Metadata {
-    /// Makes a token for one node, and its secret, which nobody can read again.
+    /// Creates a join token for one node and returns it with its secret, which cannot be retrieved later.
     ///
     /// # Errors
     /// See [`Self::execute`].
@@ -44,66 +44,66 @@ impl Metadata {
         by: &Actor,
         why: &str,
     ) -> Result<(Arc<JoinToken>, JoinSecret), MetadataError> {
-        let secret = JoinSecret::secret_of(self.seams.random());
+        let secret = JoinSecret::secret_of(self.deps.random());
         let lifetime_ms = i64::try_from(lifetime_ms).unwrap_or(i64::MAX);
-        let command = Command::CreateJoinToken {
+        let command = MetadataCommand::CreateJoinToken {
             name: name.to_owned(),
             secret_hash: SecretHash::of(&secret),
-            expires: UnixMillis(self.seams.now().0.saturating_add(lifetime_ms)),
+            expires: UnixMillis(self.deps.now().0.saturating_add(lifetime_ms)),
         };
         match self.execute(command, by, why).await? {
-            Outcome::JoinToken(token) => {
-                let made = self.directory().join_token(token);
-                let made = made.ok_or(MetadataError::UnknownJoinToken { token })?;
-                Ok((made, JoinSecret::new(token, secret)))
+            CommandOutcome::JoinToken(token) => {
+                let created = self.view().join_token(token);
+                let created = created.ok_or(MetadataError::UnknownJoinToken { token })?;
+                Ok((created, JoinSecret::new(token, secret)))
             }
-            other => Err(unexpected(other)),
+            other => Err(unexpected_outcome(other)),
         }
     }
 
-    /// Whether a node would be let in, as far as this node knows: what is refused here need not reach the log.
+    /// Checks against the local view whether a node would be admitted, so that invalid requests do not reach the log.
     ///
     /// # Errors
-    /// The refusal.
-    pub fn check_join(&self, joiner: &NewNode) -> Result<(), MetadataError> {
-        let directory = self.directory();
-        let rules = Rules {
-            directory: &directory,
-            at: self.seams.now(),
+    /// Returns the reason why the join would be rejected.
+    pub fn check_join(&self, join_request: &NewNode) -> Result<(), MetadataError> {
+        let view = self.view();
+        let rules = CommandRules {
+            view: &view,
+            at: self.deps.now(),
         };
-        let joiner = Joiner {
-            token: joiner.secret.token,
-            secret_hash: joiner.secret.hash(),
-            attempt: joiner.attempt,
-            description: joiner.description.clone(),
+        let join_request = NodeJoinRequest {
+            token: join_request.secret.token,
+            secret_hash: join_request.secret.hash(),
+            attempt: join_request.attempt,
+            node_info: join_request.node_info.clone(),
         };
-        rules.join_node(joiner).map(drop)
+        rules.join_node(join_request).map(drop)
     }
 
-    /// Spends a token: the caller is a node of the ring from now on, and joining until it was heard from.
+    /// Consumes a token and adds the node to the ring. The node stays in the joining state until it connects.
     ///
     /// # Errors
     /// See [`Self::execute`].
     #[boxed]
-    pub async fn join(&self, joiner: NewNode, by: &Actor) -> Result<Arc<Node>, MetadataError> {
-        let command = Command::JoinNode {
-            token: joiner.secret.token,
-            secret_hash: joiner.secret.hash(),
-            attempt: joiner.attempt,
-            addresses: joiner.description.addresses,
-            zone: joiner.description.zone,
-            feature_level: joiner.description.feature_level,
+    pub async fn join(&self, join_request: NewNode, by: &Actor) -> Result<Arc<Node>, MetadataError> {
+        let command = MetadataCommand::JoinNode {
+            token: join_request.secret.token,
+            secret_hash: join_request.secret.hash(),
+            attempt: join_request.attempt,
+            addresses: join_request.node_info.addresses,
+            zone: join_request.node_info.zone,
+            feature_level: join_request.node_info.feature_level,
         };
         match self.execute(command, by, "join").await? {
-            Outcome::Node(node) => self
-                .directory()
+            CommandOutcome::Node(node) => self
+                .view()
                 .node(node)
                 .ok_or(MetadataError::UnknownNode { node }),
-            other => Err(unexpected(other)),
+            other => Err(unexpected_outcome(other)),
         }
     }
 
-    /// Says where a node is and what it knows; each node does so for itself when it starts.
+    /// Updates a node's addresses, zone and feature level. Each node calls this for itself at startup.
     ///
     /// # Errors
     /// See [`Self::execute`].
@@ -111,14 +111,14 @@ impl Metadata {
     pub async fn describe(
         &self,
         node: NodeId,
-        description: Description,
+        node_info: NodeInfo,
         by: &Actor,
     ) -> Result<(), MetadataError> {
-        let command = Command::DescribeNode {
+        let command = MetadataCommand::DescribeNode {
             node,
-            addresses: description.addresses,
-            zone: description.zone,
-            feature_level: description.feature_level,
+            addresses: node_info.addresses,
+            zone: node_info.zone,
+            feature_level: node_info.feature_level,
         };
         self.execute(command, by, "start").await.map(drop)
     }

@@ -13,220 +13,221 @@ use crate::{
         audit::AuditRecord,
         key::{Key, Scope, Secret},
     },
-    directory::Directory,
+    view::MetadataView,
     domain::Domain,
     error::MetadataError,
     handle::{
-        consensus::{Consensus, Written, from_raft},
-        leader_link::{Ask, LeaderLink, NoLink},
+        consensus::{Consensus, AppliedMetadataEntry, from_raft},
+        leader_link::{LeaderRequest, MetadataLeaderLink, NoLink},
     },
     machine::{
         MetadataMachine,
-        command::{Command, Entry, Outcome},
-        decision::Rules,
+        command::{MetadataCommand, MetadataEntry, CommandOutcome},
+        decision::CommandRules,
         validate::{HOUSEKEEPING_ROWS_MAX, validate, validate_reason},
         validate_records,
     },
     site::{Site, zone},
 };
 
-/// The largest entry that a peer may send: many times the largest command.
+/// The maximum size of an entry from a peer, which is many times the size of the largest command.
 pub const ENTRY_BYTES_MAX: usize = 1 << 20;
 
-/// How long a change or a read may wait for a leader. Default 10 s: a few elections.
+/// The default timeout of a change or read. 10 s allows for a few elections.
 pub const DEADLINE: Duration = Duration::from_secs(10);
 
-/// Who asks for a change: a key, a user, or the node itself.
+/// The originator of a change: a key, a user or the node itself.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Actor {
-    /// As the audit log shows it, e.g. `key 3 (deploy)`.
+    /// The name shown in the audit log, e.g. `key 3 (deploy)`.
     pub who: String,
 }
 
 impl Actor {
-    /// Someone known by this description.
+    /// Creates an actor with the given name.
     #[must_use]
     pub fn new(who: impl Into<String>) -> Self {
         Self { who: who.into() }
     }
 }
 
-/// Clock and randomness of the proposer; apply never asks for either.
-pub trait Seams: Send + Sync + 'static {
-    /// The wall clock.
+/// The proposer's clock and source of randomness. Apply uses neither.
+pub trait MetadataDeps: Send + Sync + 'static {
+    /// Returns the wall-clock time.
     fn now(&self) -> UnixMillis;
 
-    /// 256 bits that nobody can guess.
+    /// Returns 256 cryptographically secure random bits.
     fn random(&self) -> [u8; 32];
 }
 
-/// What a new key is to be.
+/// The parameters of a new key.
 #[derive(Clone, Debug)]
+#[allow(missing_docs)]
 pub struct NewKey {
-    /// What its owner calls it.
+    /// The display name.
     pub name: String,
-    /// What it may do.
     pub scope: Scope,
-    /// Where; none for every site.
+    /// The site that the key is restricted to, or `None` for all sites.
     pub site: Option<SiteId>,
-    /// From when on it is refused.
+    /// The expiry time, if any.
     pub expires: Option<UnixMillis>,
 }
 
-/// Reads and changes the metadata of the ring.
+/// A handle for reading and changing the ring's metadata.
 #[derive(Clone)]
 pub struct Metadata {
     pub(crate) group: Arc<dyn Consensus>,
     pub(crate) machine: Arc<MetadataMachine>,
-    pub(crate) seams: Arc<dyn Seams>,
-    pub(crate) link: Arc<dyn LeaderLink>,
+    pub(crate) deps: Arc<dyn MetadataDeps>,
+    pub(crate) link: Arc<dyn MetadataLeaderLink>,
     pub(crate) deadline: Duration,
-    /// It gives up before the deadline when this node is cut off.
-    pub(crate) is_impatient: bool,
-    /// Who may lead, for a node that has heard nothing from the ring yet.
-    pub(crate) first_guesses: Arc<[NodeId]>,
+    /// If true, requests fail before the deadline when this node is isolated.
+    pub(crate) is_fail_fast: bool,
+    /// The nodes to try as the leader before this node has received any metadata.
+    pub(crate) seed_nodes: Arc<[NodeId]>,
 }
 
 impl Metadata {
-    /// A handle on group 0, opened with this machine. It reaches no other node until it is given a link.
+    /// Creates a handle for group 0, which must have been opened with `machine`. The handle cannot reach other nodes
+    /// until it is given a link.
     #[must_use]
     pub fn new(
         group: impl Consensus,
         machine: Arc<MetadataMachine>,
-        seams: Arc<dyn Seams>,
+        deps: Arc<dyn MetadataDeps>,
     ) -> Self {
         Self {
             group: Arc::new(group),
             machine,
-            seams,
+            deps,
             link: Arc::new(NoLink),
             deadline: DEADLINE,
-            is_impatient: false,
-            first_guesses: Arc::new([]),
+            is_fail_fast: false,
+            seed_nodes: Arc::new([]),
         }
     }
 
-    /// The same handle with a way to the leader when that is another node.
+    /// Sets the link that forwards requests to the leader on another node.
     #[must_use]
-    pub fn with_link(self, link: Arc<dyn LeaderLink>) -> Self {
+    pub fn with_link(self, link: Arc<dyn MetadataLeaderLink>) -> Self {
         Self { link, ..self }
     }
 
-    /// The same handle, which asks these nodes as long as it does not know who hosts the metadata.
+    /// Sets the nodes to contact while the voters of the metadata group are unknown.
     #[must_use]
-    pub fn with_first_guesses(self, nodes: impl IntoIterator<Item = NodeId>) -> Self {
-        let first_guesses = nodes.into_iter().collect();
+    pub fn with_seed_nodes(self, nodes: impl IntoIterator<Item = NodeId>) -> Self {
+        let seed_nodes = nodes.into_iter().collect();
         Self {
-            first_guesses,
+            seed_nodes,
             ..self
         }
     }
 
-    /// The same handle with another bound on how long a change or a read may take.
+    /// Sets the timeout of changes and reads.
     #[must_use]
     pub fn with_deadline(self, deadline: Duration) -> Self {
         Self { deadline, ..self }
     }
 
-    /// The same handle for requests of people: on a node that is cut off from the majority it refuses early, with advice.
+    /// Makes requests fail early, with advice, when this node is isolated from the majority. Intended for interactive
+    /// requests.
     #[must_use]
-    pub fn impatient(self) -> Self {
+    pub fn fail_fast(self) -> Self {
         Self {
-            is_impatient: true,
+            is_fail_fast: true,
             ..self
         }
     }
 
-    /// Carries a command out, wherever the leader is; once it returns, [`Self::directory`] of this node shows what it
-    /// did.
+    /// Executes a command through the leader. On return, [`Self::view`] on this node reflects the change.
     ///
     /// # Errors
-    /// Why it was refused, or why it did not reach the log; it still may after [`MetadataError::InDoubt`].
-    /// [`MetadataError::Unavailable`] when no leader was found in time.
+    /// Fails if the command is rejected or does not reach the log. After [`MetadataError::InDoubt`], it may still be
+    /// executed. Fails with [`MetadataError::Unavailable`] if no leader is found in time.
     #[boxed]
     pub async fn execute(
         &self,
-        command: Command,
+        command: MetadataCommand,
         by: &Actor,
         why: &str,
-    ) -> Result<Outcome, MetadataError> {
+    ) -> Result<CommandOutcome, MetadataError> {
         validate_reason(&by.who, why)?;
         self.check(&command)?;
-        let entry = Entry {
+        let entry = MetadataEntry {
             who: by.who.clone(),
-            at: self.seams.now(),
+            at: self.deps.now(),
             why: why.to_owned(),
             command,
         };
-        let ask = Ask::Write {
-            is_repeatable: entry.command.is_repeatable(),
+        let request = LeaderRequest::Write {
+            is_idempotent: entry.command.is_idempotent(),
             entry: entry.to_log(),
         };
-        let written = self.ask(&ask).await?;
-        Outcome::from_reply(&written.reply)
+        let written = self.request_leader(&request).await?;
+        CommandOutcome::from_reply(&written.reply)
     }
 
-    /// What can be refused before the log: the state that this node knows is enough for it.
-    fn check(&self, command: &Command) -> Result<(), MetadataError> {
+    /// Runs the checks that need only the local state, so that invalid commands do not reach the log.
+    fn check(&self, command: &MetadataCommand) -> Result<(), MetadataError> {
         validate(command)?;
-        let directory = self.directory();
-        let at = self.seams.now();
-        let rules = Rules {
-            directory: &directory,
+        let view = self.view();
+        let at = self.deps.now();
+        let rules = CommandRules {
+            view: &view,
             at,
         };
-        rules.is_known_everywhere(command)?;
-        validate_records::check(&directory, command)
+        rules.check_feature_level(command)?;
+        validate_records::check(&view, command)
     }
 
-    /// Waits until this node knows everything that was acknowledged anywhere before the call.
+    /// Waits until this node has applied every write that any node acknowledged before the call.
     ///
     /// # Errors
-    /// [`MetadataError::Unavailable`] when no leader was found in time.
+    /// Fails with [`MetadataError::Unavailable`] if no leader is found in time.
     #[boxed]
     pub async fn read_barrier(&self) -> Result<(), MetadataError> {
-        self.ask(&Ask::Read).await.map(drop)
+        self.request_leader(&LeaderRequest::Read).await.map(drop)
     }
 
-    /// Proposes what another node has sent; only the leader can, and nothing is passed on from here.
+    /// Proposes an entry that another node has forwarded. The entry is never forwarded again.
     ///
-    /// The time of the entry becomes this node's: of all clocks of the ring, only leaders' count.
+    /// The entry's time is replaced with this node's, so that only the clocks of leaders matter.
     ///
     /// # Errors
-    /// When it is not an entry, nothing that this ring takes, or this node does not lead.
+    /// Fails if the entry is malformed or invalid for this ring, or if this node is not the leader.
     #[boxed]
-    pub async fn propose_for_peer(&self, entry: Bytes) -> Result<Written, MetadataError> {
+    pub async fn propose_for_peer(&self, entry: Bytes) -> Result<AppliedMetadataEntry, MetadataError> {
         if entry.len() > ENTRY_BYTES_MAX {
             let reason = format!(
-                "it has {} bytes, {ENTRY_BYTES_MAX} are allowed",
+                "it has {} bytes; the maximum is {ENTRY_BYTES_MAX}",
                 entry.len()
             );
             return Err(MetadataError::invalid("entry", reason));
         }
-        let mut entry = Entry::from_log(&entry)?;
+        let mut entry = MetadataEntry::from_log(&entry)?;
         validate_reason(&entry.who, &entry.why)?;
         self.check(&entry.command)?;
-        entry.at = self.seams.now();
+        entry.at = self.deps.now();
         let written = self.group.propose(entry.to_log()).await;
         written.map_err(from_raft)
     }
 
-    /// Up to where a peer has to have applied to know everything that was acknowledged before; only the leader knows.
+    /// Returns the index that a peer must apply to see all previously acknowledged writes.
     ///
     /// # Errors
-    /// When this node does not lead.
+    /// Fails if this node is not the leader.
     #[boxed]
     pub async fn read_index_for_peer(&self) -> Result<LogIndex, MetadataError> {
         self.group.read_index().await.map_err(from_raft)
     }
 
-    /// True when this node leads group 0, as far as it knows.
+    /// Returns true if this node considers itself the leader of group 0.
     #[must_use]
     pub fn is_leader(&self) -> bool {
         self.group.is_leader()
     }
 
-    /// Adds a site; the zone's name may be in any case.
+    /// Adds a site. The time zone name is case-insensitive.
     ///
     /// # Errors
     /// See [`Self::execute`].
@@ -248,8 +249,8 @@ impl Metadata {
             seventh,
             eighth,
             ..,
-        ] = self.seams.random();
-        let command = Command::AddSite {
+        ] = self.deps.random();
+        let command = MetadataCommand::AddSite {
             domain: Domain::parse(domain)?,
             timezone: zone::canonical_name(timezone)?.into(),
             sketch_key: u64::from_le_bytes([
@@ -260,7 +261,7 @@ impl Metadata {
         self.site_of(outcome)
     }
 
-    /// Adds a key and returns its secret, which nobody can read again.
+    /// Adds a key and returns it with its secret, which cannot be retrieved later.
     ///
     /// # Errors
     /// See [`Self::execute`].
@@ -271,19 +272,20 @@ impl Metadata {
         by: &Actor,
         why: &str,
     ) -> Result<(Arc<Key>, Secret), MetadataError> {
-        let secret = Secret::new(key.scope, self.seams.random());
+        let secret = Secret::new(key.scope, self.deps.random());
         let added = self.add_key_with(key, &secret, by, why).await?;
         Ok((added, secret))
     }
 
-    /// A secret for a key that is not added yet.
+    /// Generates a secret for a key that will be added later.
     #[must_use]
     pub fn new_secret(&self, scope: Scope) -> Secret {
-        Secret::new(scope, self.seams.random())
+        Secret::new(scope, self.deps.random())
     }
 
-    /// Makes sure that a key with this secret exists, whatever has become of it since: a first start writes the secret
-    /// down before, so that a crash in between leaves neither a key without its secret nor a secret without its key.
+    /// Adds a key with this secret unless one exists, even a revoked or expired one. The first start saves the secret
+    /// before calling this, so that a crash in between leaves neither a key without its secret nor a secret without its
+    /// key.
     ///
     /// # Errors
     /// See [`Self::execute`].
@@ -295,8 +297,8 @@ impl Metadata {
         by: &Actor,
         why: &str,
     ) -> Result<Arc<Key>, MetadataError> {
-        let present = self.directory().key_of_hash(&secret.hash());
-        match present.and_then(|key| self.directory().key(key)) {
+        let present = self.view().key_of_hash(&secret.hash());
+        match present.and_then(|key| self.view().key(key)) {
             Some(key) => Ok(key),
             None => self.add_key_with(key, secret, by, why).await,
         }
@@ -309,7 +311,7 @@ impl Metadata {
         by: &Actor,
         why: &str,
     ) -> Result<Arc<Key>, MetadataError> {
-        let command = Command::AddKey {
+        let command = MetadataCommand::AddKey {
             name: key.name,
             scope: key.scope,
             site: key.site,
@@ -317,106 +319,108 @@ impl Metadata {
             expires: key.expires,
         };
         match self.execute(command, by, why).await? {
-            Outcome::Key(key) => self
-                .directory()
+            CommandOutcome::Key(key) => self
+                .view()
                 .key(key)
                 .ok_or(MetadataError::UnknownKey { key }),
-            other => Err(unexpected(other)),
+            other => Err(unexpected_outcome(other)),
         }
     }
 
-    /// Notes that the partitions' logs hold these revisions of the settings; to be called after each has committed.
+    /// Records that these revisions of the settings are in the partitions' logs. Call this after they have committed
+    /// there.
     ///
     /// # Errors
     /// See [`Self::execute`].
     #[boxed]
-    pub async fn settle(
+    pub async fn confirm_settings_delivered(
         &self,
-        settled: Vec<(SiteId, u64)>,
+        delivered: Vec<(SiteId, u64)>,
         by: &Actor,
     ) -> Result<(), MetadataError> {
-        for part in settled.chunks(HOUSEKEEPING_ROWS_MAX) {
-            let settled = part.to_vec();
-            self.execute(Command::SettleSites { settled }, by, "")
+        for chunk in delivered.chunks(HOUSEKEEPING_ROWS_MAX) {
+            let delivered = chunk.to_vec();
+            self.execute(MetadataCommand::ConfirmSettingsDelivered { delivered }, by, "")
                 .await?;
         }
         Ok(())
     }
 
-    /// Writes down which keys were used since the last call; a duty calls it once a minute.
+    /// Persists the key uses since the last call. A background job calls this once a minute.
     ///
     /// # Errors
     /// See [`Self::execute`].
     #[boxed]
     pub async fn flush_key_uses(&self, by: &Actor) -> Result<usize, MetadataError> {
-        let directory = self.directory();
-        // With millions of keys that takes a while.
-        let used = spawn_blocking(move || directory.unwritten_uses(HOUSEKEEPING_ROWS_MAX)).await;
+        let view = self.view();
+        // The scan is slow with millions of keys.
+        let used = spawn_blocking(move || view.unwritten_uses(HOUSEKEEPING_ROWS_MAX)).await;
         let used = used.map_err(MetadataError::storage)?;
         let count = used.len();
         if count > 0 {
-            self.execute(Command::TouchKeys { used }, by, "").await?;
+            self.execute(MetadataCommand::TouchKeys { used }, by, "").await?;
         }
         Ok(count)
     }
 
-    /// Persists the store and lets the log go up to what it holds; a duty calls it now and then.
+    /// Persists the store and allows the log to be purged up to the stored position. A background job calls this
+    /// periodically.
     ///
     /// # Errors
-    /// When the store fails or the group does not take the floor.
+    /// Fails if the store fails or the group rejects the durable index.
     #[boxed]
-    pub async fn raise_floor(&self, store: Arc<dyn CheckpointStore>) -> Result<(), MetadataError> {
-        let floor = self.machine.floor_now();
-        let Some(position) = floor.position else {
+    pub async fn advance_durable_index(&self, store: Arc<dyn CheckpointStore>) -> Result<(), MetadataError> {
+        let durable_index = self.machine.current_durable_index();
+        let Some(position) = durable_index.position else {
             return Ok(());
         };
         spawn_blocking(move || store.persist())
             .await
             .map_err(MetadataError::storage)?
             .map_err(MetadataError::storage)?;
-        self.group.raise_floor(position).await.map_err(from_raft)
+        self.group.advance_durable_index(position).await.map_err(from_raft)
     }
 
-    /// The metadata as this node has applied it.
+    /// Returns the metadata as applied on this node.
     #[must_use]
-    pub fn directory(&self) -> Arc<Directory> {
-        self.machine.directory()
+    pub fn view(&self) -> Arc<MetadataView> {
+        self.machine.view()
     }
 
-    /// Changes whenever a command was applied.
+    /// Returns a watcher that is notified whenever a command is applied.
     #[must_use]
     pub fn changes(&self) -> watch::Receiver<LogIndex> {
         self.machine.applied()
     }
 
-    /// The newest records of the audit log, newest first.
+    /// Returns the latest audit records, newest first.
     ///
     /// # Errors
-    /// When the store cannot be read.
+    /// Fails if the store cannot be read.
     pub fn audit(&self, max: usize) -> Result<Vec<AuditRecord>, MetadataError> {
         self.machine.audit(max)
     }
 
-    /// 256 bits that nobody can guess.
+    /// Returns 256 cryptographically secure random bits.
     #[must_use]
     pub fn random(&self) -> [u8; 32] {
-        self.seams.random()
+        self.deps.random()
     }
 
-    fn site_of(&self, outcome: Outcome) -> Result<Arc<Site>, MetadataError> {
+    fn site_of(&self, outcome: CommandOutcome) -> Result<Arc<Site>, MetadataError> {
         match outcome {
-            Outcome::Site(site) => self
-                .directory()
+            CommandOutcome::Site(site) => self
+                .view()
                 .site(site)
                 .ok_or(MetadataError::UnknownSite { site }),
-            other => Err(unexpected(other)),
+            other => Err(unexpected_outcome(other)),
         }
     }
 }
 
-pub(crate) fn unexpected(outcome: Outcome) -> MetadataError {
+pub(crate) fn unexpected_outcome(outcome: CommandOutcome) -> MetadataError {
     MetadataError::unreadable(
         "metadata reply",
-        format!("{outcome:?} answers another command"),
+        format!("{outcome:?} is not a valid outcome of this command"),
     )
 }

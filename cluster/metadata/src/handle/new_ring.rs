@@ -1,5 +1,5 @@
-//! The metadata of a ring that begins with those of another one: its sites, keys, generations and audit log, none of its
-//! nodes.
+//! Restores another ring's metadata into a new ring. Sites, keys, generations and the audit log are kept; nodes are
+//! not.
 
 use std::collections::BTreeMap;
 
@@ -13,7 +13,7 @@ use crate::{
     error::MetadataError,
     handle::metadata::Metadata,
     ids::ClusterId,
-    machine::rows::{self, Family, Head, site_from_row, site_to_row},
+    machine::rows::{self, RowFamily, Head, site_from_row, site_to_row},
     ring::{cluster::Cluster, group_placement::METADATA_GROUP, ring_state::RingState},
     site::{
         Site,
@@ -22,75 +22,76 @@ use crate::{
     versioned::{decode, encode},
 };
 
-/// Where the metadata are that a cut holds, and when that was.
+/// The log position and time of a consistent snapshot of the metadata.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct MetadataCut {
-    /// The last entry.
+pub struct MetadataSnapshotView {
+    /// The last entry in the snapshot.
     pub position: LogPosition,
-    /// Its time.
+    /// The time of that entry.
     pub at: UnixMillis,
 }
 
-/// What a ring is that begins with the metadata of another one.
+/// The parameters of a new ring that is restored from another ring's metadata.
 #[derive(Clone, Debug)]
 pub struct NewRing {
-    /// Its id.
+    /// The new ring's id.
     pub cluster: ClusterId,
-    /// Who is in group 0, as the raft adapter encodes it.
+    /// The membership of group 0, as encoded by the Raft adapter.
     pub membership: Bytes,
-    /// When it begins.
+    /// The time of the restore.
     pub at: UnixMillis,
-    /// Where it comes from, for the audit log.
-    pub what: String,
+    /// A description of the source, for the audit log.
+    pub audit_summary: String,
 }
 
 impl Metadata {
-    /// All rows of group 0 at one entry, with everything that was carried out before the call.
+    /// Returns a consistent snapshot of all rows of group 0, which includes every command executed before the call.
     ///
     /// # Errors
-    /// When no leader is heard in time, or the ring has not begun.
-    pub async fn cut(&self) -> Result<(MetadataCut, Box<dyn SnapshotSource>), MetadataError> {
+    /// Fails if no leader is found in time or the ring is not bootstrapped.
+    pub async fn consistent_snapshot(&self) -> Result<(MetadataSnapshotView, Box<dyn SnapshotSource>), MetadataError> {
         self.read_barrier().await?;
-        let (floor, at, source) = self.machine.rows_and_time();
-        let position = floor.position.ok_or(MetadataError::NotInitialised)?;
-        Ok((MetadataCut { position, at }, Box::new(source)))
+        let (durable_index, at, source) = self.machine.snapshot_source_with_time();
+        let position = durable_index.position.ok_or(MetadataError::NotInitialised)?;
+        Ok((MetadataSnapshotView { position, at }, Box::new(source)))
     }
 }
 
-/// A row of group 0 as a backup has it, for another ring to begin with; none for what is about nodes. Once all are in their
-/// place [`begin_new_ring`] is due.
+/// Converts a row of group 0 from a backup for use in a new ring. Returns `None` for node-specific rows. Call
+/// [`begin_new_ring`] once all rows are stored.
 ///
 /// # Errors
-/// When the row is not what this binary writes.
-pub fn row_of_new_ring((key, value): RawRow) -> Result<Option<RawRow>, MetadataError> {
+/// Fails if the row is not in this binary's format.
+pub fn row_for_new_ring((key, value): RawRow) -> Result<Option<RawRow>, MetadataError> {
     let name = match GroupKey::decode(&key).map_err(MetadataError::storage)? {
         GroupKey::Group(name) => name,
-        GroupKey::Site(..) => return Err(MetadataError::unreadable("row", "it is of a site")),
+        GroupKey::Site(..) => return Err(MetadataError::unreadable("row", "it is a site-scoped row")),
     };
-    let is_of_nodes = [Family::Nodes, Family::Tokens, Family::Placements]
+    let is_node_specific = [RowFamily::Nodes, RowFamily::Tokens, RowFamily::Placements]
         .iter()
         .any(|family| name.starts_with(family.prefix()));
-    if is_of_nodes {
+    if is_node_specific {
         return Ok(None);
     }
-    // The metadata are a little newer than the partitions.
-    if name.starts_with(Family::Sites.prefix()) {
-        // Logs may lack settings that they were told of.
+    // In a backup, the metadata is slightly newer than the partitions.
+    if name.starts_with(RowFamily::Sites.prefix()) {
+        // The restored logs may lack settings that were confirmed as delivered.
         let site = Site {
-            settled_revision: 0,
+            delivered_revision: 0,
             ..site_from_row(&value)?
         };
         return Ok(Some((key, site_to_row(&site))));
     }
-    if name.starts_with(Family::Erasures.prefix()) {
-        let erasure = uncleared(decode("erasure row", &value)?);
+    if name.starts_with(RowFamily::Erasures.prefix()) {
+        let erasure = reset_clearing(decode("erasure row", &value)?);
         return Ok(Some((key, encode(&erasure))));
     }
     Ok(Some((key, value)))
 }
 
-/// No node of the new ring has cleared anything, and their rows may be of a time before the old ones did.
-fn uncleared(erasure: Erasure) -> Erasure {
+/// Resets an erasure's clearing progress. The new nodes have cleared nothing, and their rows may predate the clearing
+/// on the old nodes.
+fn reset_clearing(erasure: Erasure) -> Erasure {
     let stage = match erasure.stage {
         ErasureStage::Done(_) => ErasureStage::Clearing,
         stage => stage,
@@ -102,10 +103,10 @@ fn uncleared(erasure: Erasure) -> Erasure {
     }
 }
 
-/// Makes the rows that are in the store those of a new ring; tells which features of the log they count on.
+/// Turns the rows in the store into those of a new ring, and returns the feature level that they require.
 ///
 /// # Errors
-/// When rows are missing or cannot be read or written.
+/// Fails if rows are missing or cannot be read or written.
 pub fn begin_new_ring(store: &dyn CheckpointStore, ring: NewRing) -> Result<u32, MetadataError> {
     let group = store.group(METADATA_GROUP);
     let group = group.map_err(MetadataError::storage)?;
@@ -122,7 +123,7 @@ pub fn begin_new_ring(store: &dyn CheckpointStore, ring: NewRing) -> Result<u32,
         at: UnixMillis(head.at.0.max(ring.at.0)),
         who: "ringtail restore".to_owned(),
         why: String::new(),
-        what: ring.what,
+        what: ring.audit_summary,
         refused: None,
     };
     let mut batch = GroupBatch::new();
@@ -156,22 +157,22 @@ mod tests {
     use crate::{
         domain::Domain,
         ids::ErasureId,
-        site::erasure::{ErasurePlace, ErasureSubject},
+        site::erasure::{ErasureLocation, ErasureSubject},
     };
 
     #[test]
-    fn nodes_of_a_new_ring_have_cleared_nothing_of_whom_the_old_ones_erased() {
+    fn restored_erasures_must_be_cleared_again_by_the_new_nodes() {
         let erasure = |stage| Erasure {
             id: ErasureId(3),
             site: SiteId(7),
             domain: Domain::parse("shop.example").expect("a domain"),
             subject: ErasureSubject::Visitor(vec![1]),
-            asked: UnixMillis(5),
+            requested_at: UnixMillis(5),
             visitors: Vec::new(),
             until: UnixMillis(6),
             generation: 1,
             stage,
-            cleared: [(NodeId(1), [(ErasurePlace::Log, UnixMillis(8))].into())].into(),
+            cleared: [(NodeId(1), [(ErasureLocation::Log, UnixMillis(8))].into())].into(),
         };
         for (stage, expect) in [
             (ErasureStage::Done(UnixMillis(9)), ErasureStage::Clearing),
@@ -179,8 +180,8 @@ mod tests {
             (ErasureStage::Building, ErasureStage::Building),
         ] {
             let key = rows::erasure_row(ErasureId(3)).encode();
-            let row = row_of_new_ring((key.clone(), encode(&erasure(stage))));
-            let (kept, value) = row.expect("a row of ours").expect("it is of no node");
+            let row = row_for_new_ring((key.clone(), encode(&erasure(stage))));
+            let (kept, value) = row.expect("the row is valid").expect("the row is not node-specific");
             let found: Erasure = decode("erasure row", &value).expect("just encoded");
             assert_eq!(
                 (kept, found.stage, found.cleared),

@@ -1,11 +1,11 @@
-//! The link over gRPC: service `Ring` between the nodes, both halves.
+//! The client and server sides of the `Ring` gRPC service, which forwards requests to the leader.
 //!
-//! | status | means |
+//! | status | meaning |
 //! |---|---|
-//! | failed precondition | this node does not lead, nothing was written; ask again |
-//! | resource exhausted | the disk is full, nothing was written |
-//! | invalid argument | not an entry that this ring takes; nothing was written |
-//! | anything else | the entry may still be carried out |
+//! | failed precondition | this node is not the leader; nothing was written, so retry |
+//! | resource exhausted | the disk is full; nothing was written |
+//! | invalid argument | the entry is invalid for this ring; nothing was written |
+//! | any other | the entry may still be applied |
 
 use std::{error::Error, time::Duration};
 
@@ -24,32 +24,32 @@ use tonic::{Code, Request, Status, transport::Channel};
 use crate::{
     error::MetadataError,
     handle::{
-        consensus::Written,
-        leader_link::{LeaderLink, LinkError, no_way_to},
+        consensus::AppliedMetadataEntry,
+        leader_link::{MetadataLeaderLink, MetadataLinkError, no_connection_error},
         metadata::{ENTRY_BYTES_MAX, Metadata},
     },
 };
 
-/// How long the leader may take; the metadata's own deadline is longer, so that there is time for another try.
-const ANSWER_MS_MAX: Duration = Duration::from_millis(4_000);
+/// The timeout of one request. It is shorter than the metadata's deadline, which leaves time for a retry.
+const REQUEST_TIMEOUT: Duration = Duration::from_millis(4_000);
 
-/// More than the largest reply and its frame.
+/// The maximum message size, which exceeds the largest reply plus its framing.
 const REPLY_BYTES_MAX: usize = 1 << 20;
 
-/// The link over gRPC.
+/// A [`MetadataLeaderLink`] over gRPC.
 pub struct RingLink {
     channels: Channels,
 }
 
 impl RingLink {
-    /// A link over these connections.
+    /// Creates a link that uses these channels.
     #[must_use]
     pub fn new(channels: Channels) -> Self {
         Self { channels }
     }
 
-    fn client(&self, leader: NodeId) -> Result<RingClient<Channel>, LinkError> {
-        let channel = (self.channels)(leader).ok_or_else(|| no_way_to(leader))?;
+    fn client(&self, leader: NodeId) -> Result<RingClient<Channel>, MetadataLinkError> {
+        let channel = (self.channels)(leader).ok_or_else(|| no_connection_error(leader))?;
         Ok(RingClient::new(channel)
             .max_decoding_message_size(REPLY_BYTES_MAX)
             .max_encoding_message_size(2 * ENTRY_BYTES_MAX))
@@ -57,34 +57,34 @@ impl RingLink {
 }
 
 #[async_trait]
-impl LeaderLink for RingLink {
-    async fn propose(&self, leader: NodeId, entry: Bytes) -> Result<Written, LinkError> {
+impl MetadataLeaderLink for RingLink {
+    async fn propose(&self, leader: NodeId, entry: Bytes) -> Result<AppliedMetadataEntry, MetadataLinkError> {
         let mut request = Request::new(ProposeRequest { entry });
-        request.set_timeout(ANSWER_MS_MAX);
-        let answer = self.client(leader)?.propose(request).await;
-        let reply = answer.map_err(from_status)?.into_inner();
-        Ok(Written {
+        request.set_timeout(REQUEST_TIMEOUT);
+        let response = self.client(leader)?.propose(request).await;
+        let reply = response.map_err(from_status)?.into_inner();
+        Ok(AppliedMetadataEntry {
             reply: reply.reply,
             index: LogIndex(reply.index),
         })
     }
 
-    async fn read_index(&self, leader: NodeId) -> Result<LogIndex, LinkError> {
+    async fn read_index(&self, leader: NodeId) -> Result<LogIndex, MetadataLinkError> {
         let mut request = Request::new(ReadIndexRequest {});
-        request.set_timeout(ANSWER_MS_MAX);
-        let answer = self.client(leader)?.read_index(request).await;
-        Ok(LogIndex(answer.map_err(from_status)?.into_inner().index))
+        request.set_timeout(REQUEST_TIMEOUT);
+        let response = self.client(leader)?.read_index(request).await;
+        Ok(LogIndex(response.map_err(from_status)?.into_inner().index))
     }
 }
 
-/// The server's half: what the node that leads answers its peers.
+/// The server side: the leader's handlers for requests from its peers.
 impl Metadata {
-    /// Answers `Ring.Propose`. Who may ask is for the caller to know.
+    /// Handles `Ring.Propose`. The caller must authenticate the peer.
     ///
     /// # Errors
-    /// See the table of this module.
+    /// See the table in the module documentation.
     #[boxed]
-    pub async fn answer_propose(&self, request: ProposeRequest) -> Result<ProposeReply, Status> {
+    pub async fn handle_propose(&self, request: ProposeRequest) -> Result<ProposeReply, Status> {
         let written = self.propose_for_peer(request.entry).await;
         let written = written.map_err(|error| to_status(&error))?;
         Ok(ProposeReply {
@@ -93,12 +93,12 @@ impl Metadata {
         })
     }
 
-    /// Answers `Ring.ReadIndex`.
+    /// Handles `Ring.ReadIndex`.
     ///
     /// # Errors
-    /// When this node does not lead, or does not know whether it still does.
+    /// Fails if this node is not the leader or cannot confirm its leadership.
     #[boxed]
-    pub async fn answer_read_index(&self) -> Result<ReadIndexReply, Status> {
+    pub async fn handle_read_index(&self) -> Result<ReadIndexReply, Status> {
         let index = self.read_index_for_peer().await;
         let index = index.map_err(|error| to_status(&error))?;
         Ok(ReadIndexReply { index: index.0 })
@@ -115,21 +115,21 @@ fn to_status(error: &MetadataError) -> Status {
     Status::new(code, error.to_string())
 }
 
-fn from_status(status: Status) -> LinkError {
+fn from_status(status: Status) -> MetadataLinkError {
     let message = status.message().to_owned();
     match status.code() {
-        Code::FailedPrecondition => LinkError::NotWritten(message),
-        Code::ResourceExhausted => LinkError::Refused(MetadataError::StorageFull { message }),
+        Code::FailedPrecondition => MetadataLinkError::NotWritten(message),
+        Code::ResourceExhausted => MetadataLinkError::Rejected(MetadataError::StorageFull { message }),
         Code::InvalidArgument
         | Code::Unimplemented
         | Code::Unauthenticated
-        | Code::PermissionDenied => LinkError::Refused(MetadataError::invalid("command", message)),
-        _ if never_connected(&status) => LinkError::NotWritten(status.to_string()),
-        _ => LinkError::InDoubt(status.to_string()),
+        | Code::PermissionDenied => MetadataLinkError::Rejected(MetadataError::invalid("command", message)),
+        _ if never_connected(&status) => MetadataLinkError::NotWritten(status.to_string()),
+        _ => MetadataLinkError::InDoubt(status.to_string()),
     }
 }
 
-/// Nothing can have been written where no connection came about.
+/// Returns true if no connection was established, in which case nothing was written.
 fn never_connected(status: &Status) -> bool {
     let mut cause = status.source();
     while let Some(error) = cause {

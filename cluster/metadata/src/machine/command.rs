@@ -1,4 +1,4 @@
-//! The commands of group 0 as its log keeps them.
+//! The commands of group 0, in the form in which its log stores them.
 
 use std::{fmt, sync::Arc};
 
@@ -23,344 +23,304 @@ use crate::{
     },
     site::{
         GoalCondition, OptionsChange,
-        erasure::{ErasurePlace, ErasureSubject},
-        site_past::Cleansed,
+        erasure::{ErasureLocation, ErasureSubject},
+        generation_set::RedactedRules,
     },
     versioned::{decode, encode},
 };
 
-/// One entry of the metadata log: a command with who, when and why.
+/// One entry of the metadata log: a command with its actor, time and reason.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Entry {
-    /// Who asked for it.
+#[allow(missing_docs)]
+pub struct MetadataEntry {
+    /// The actor that requested the command.
     pub who: String,
     /// The proposing node's clock.
     pub at: UnixMillis,
     /// The reason given, or empty.
     pub why: String,
-    /// What to do.
-    pub command: Command,
+    pub command: MetadataCommand,
 }
 
-impl Entry {
-    /// The bytes of the log entry: version byte, then postcard.
+impl MetadataEntry {
+    /// Encodes the entry for the log as a version byte followed by postcard.
     #[must_use]
     pub fn to_log(&self) -> Bytes {
         encode(self)
     }
 
-    /// Reads what [`Self::to_log`] wrote.
+    /// Decodes the output of [`Self::to_log`].
     ///
     /// # Errors
-    /// [`MetadataError::Unreadable`] when it is empty, newer than this binary, or not an entry.
+    /// Fails with [`MetadataError::Unreadable`] if the bytes are empty, have a newer version than this binary supports,
+    /// or are malformed.
     pub fn from_log(bytes: &[u8]) -> Result<Self, MetadataError> {
         decode("metadata entry", bytes)
     }
 }
 
-/// A change of the metadata. The order of the variants and of their fields is the stored format: only append
-/// variants; a changed one needs a new version. Randomness is drawn before, by the proposer.
+/// A change to the metadata. The order of the variants and their fields is the stored format: only append variants, and
+/// use a new version to change one. The proposer generates any random values in advance.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Command {
-    /// Makes the ring; the first command of a new one.
+#[allow(missing_docs)]
+pub enum MetadataCommand {
+    /// Bootstraps the ring. This is the first command of a new ring.
     InitCluster {
         /// Random id.
         cluster: ClusterId,
         /// Number of partition groups.
         groups: u32,
-        /// Bounds.
         limits: Limits,
     },
-    /// Changes the bounds; what is above a new bound stays, but does not grow.
+    /// Changes the limits. Existing data above a new limit is kept but cannot grow.
     SetLimits {
-        /// Bounds.
         limits: Limits,
     },
-    /// Adds the first node of a ring or changes where it answers, except to its peers.
+    /// Adds the first node of a ring, or changes its HTTP and gRPC addresses.
     RegisterNode {
-        /// Its id.
         node: NodeId,
-        /// Where it answers; the peer address is not part of the stored form.
+        /// The node's addresses. The peer address is not stored.
         #[serde(with = "node::without_peer")]
         addresses: NodeAddresses,
     },
     /// Adds a site.
     AddSite {
-        /// Its name.
         domain: Domain,
-        /// IANA name of its zone.
+        /// The IANA name of the site's time zone.
         timezone: Arc<str>,
-        /// Random key of its unique-visitor hashes.
+        /// The random key of the site's unique-visitor hashes.
         sketch_key: u64,
     },
-    /// Gives a site another name; the former one stays as an alias.
+    /// Renames a site. The previous domain becomes an alias.
     RenameSite {
-        /// The site.
         site: SiteId,
-        /// Its new name.
+        /// The new domain.
         domain: Domain,
     },
-    /// Replaces a site's other names.
+    /// Replaces a site's aliases.
     SetAliases {
-        /// The site.
         site: SiteId,
-        /// All other names from now on.
+        /// The complete new list of aliases.
         aliases: Vec<Domain>,
     },
-    /// Pauses a site or lets it go on.
+    /// Pauses or resumes a site.
     PauseSite {
-        /// The site.
         site: SiteId,
-        /// True pauses.
+        /// True to pause, false to resume.
         is_paused: bool,
     },
     /// Changes options of a site.
     SetSiteOptions {
-        /// The site.
         site: SiteId,
-        /// What changes.
         change: OptionsChange,
     },
     /// Adds a goal.
     AddGoal {
-        /// The site.
         site: SiteId,
-        /// The name shown.
+        /// The display name.
         name: String,
-        /// What reaches it.
+        /// The condition that completes the goal.
         condition: GoalCondition,
     },
     /// Removes a goal.
     RemoveGoal {
-        /// The site.
         site: SiteId,
-        /// The goal.
         goal: GoalId,
     },
     /// Adds a key.
     AddKey {
-        /// What its owner calls it.
+        /// The display name.
         name: String,
-        /// What it may do.
         scope: Scope,
-        /// Where; none for every site.
+        /// The site that the key is restricted to, or `None` for all sites.
         site: Option<SiteId>,
-        /// BLAKE3 of its secret.
+        /// The BLAKE3 hash of the secret.
         secret_hash: SecretHash,
-        /// From when on it is refused.
+        /// The expiry time, if any.
         expires: Option<UnixMillis>,
     },
-    /// Refuses a key from now on.
+    /// Revokes a key.
     RevokeKey {
-        /// The key.
         key: KeyId,
     },
-    /// Notes when keys were last used.
+    /// Records when keys were last used.
     TouchKeys {
         /// Keys and times.
         used: Vec<(KeyId, UnixMillis)>,
     },
-    /// Notes which settings the partitions' logs hold.
-    SettleSites {
-        /// Sites and the revision that is in their partition's log.
-        settled: Vec<(SiteId, u64)>,
+    /// Records which revisions of the settings were delivered to the partitions' logs.
+    ConfirmSettingsDelivered {
+        /// The sites, each with the revision that is in its partition's log.
+        delivered: Vec<(SiteId, u64)>,
     },
-    /// Makes a token that lets one node join.
+    /// Creates a token that lets one node join.
     CreateJoinToken {
-        /// What it is for.
+        /// A description of the token's purpose.
         name: String,
-        /// BLAKE3 of its secret.
+        /// The BLAKE3 hash of the secret.
         secret_hash: SecretHash,
-        /// From when on it is refused.
+        /// The expiry time.
         expires: UnixMillis,
     },
-    /// Forgets a token.
+    /// Deletes a join token.
     RevokeJoinToken {
-        /// The token.
         token: JoinTokenId,
     },
-    /// Spends a token and makes a node.
+    /// Consumes a join token and adds a node.
     JoinNode {
-        /// The token.
         token: JoinTokenId,
-        /// BLAKE3 of the secret that the node showed.
+        /// The BLAKE3 hash of the secret that the node presented.
         secret_hash: SecretHash,
-        /// Chosen by the node.
+        /// The idempotency key that the node chose.
         attempt: JoinAttempt,
-        /// Where it will answer.
         addresses: NodeAddresses,
-        /// Where it stands.
+        /// The node's failure zone.
         zone: String,
-        /// The newest feature that its binary knows.
+        /// The highest feature level that the node's binary supports.
         feature_level: u32,
     },
-    /// What a node says of itself when it starts.
+    /// Updates a node's addresses, zone and feature level. Each node sends this at startup.
     DescribeNode {
-        /// The node.
         node: NodeId,
-        /// Where it answers.
         addresses: NodeAddresses,
-        /// Where it stands.
+        /// The node's failure zone.
         zone: String,
-        /// The newest feature that its binary knows.
+        /// The highest feature level that the node's binary supports.
         feature_level: u32,
     },
-    /// Takes a node in, lets it go, or counts it as gone.
+    /// Activates, drains or removes a node.
     SetNodeState {
-        /// The node.
         node: NodeId,
-        /// What it may do from now on.
+        /// The new state.
         state: NodeState,
-        /// Counts it as gone although it holds replicas, where the others can do without.
+        /// Removes the node even if it holds replicas, provided that its groups keep a quorum.
         is_forced: bool,
     },
-    /// Sets the most replicas of a group.
+    /// Sets the maximum number of replicas per group.
     SetReplicationFactor {
         /// 1, 3 or 5.
         replicas_max: u8,
     },
-    /// Raises what every binary of the ring has to know.
+    /// Raises the feature level that every binary in the ring must support.
     RaiseFeatureGate {
-        /// At most what the oldest binary of the ring knows.
+        /// At most the feature level of the ring's oldest binary.
         level: u32,
     },
-    /// Sends a group to other nodes.
+    /// Starts moving a group to other nodes.
     MoveGroup {
-        /// The group.
         group: GroupId,
-        /// Its voters to be, the preferred leader first.
+        /// The target voters, with the preferred leader first.
         target: Vec<NodeId>,
     },
-    /// Notes that a group has arrived.
-    SettleGroup {
-        /// The group.
+    /// Records that a group has converged on its target.
+    ConfirmGroupConverged {
         group: GroupId,
-        /// The move that has ended.
+        /// The revision of the completed move.
         revision: u64,
-        /// Its voters.
+        /// The group's current voters.
         voters: Vec<NodeId>,
     },
-    /// Derives another generation of a site from its past.
+    /// Starts building a new generation of a site from its archive.
     Reprocess {
-        /// The site.
         site: SiteId,
-        /// The rules, as the partition's log carries them.
+        /// The rules, encoded as in the partition's log.
         rules: Vec<u8>,
-        /// What the rules are called, for people.
+        /// A human-readable name for the rules.
         label: String,
     },
-    /// Halts the building of a site's next generation or lets it go on.
+    /// Pauses or resumes the build of a site's next generation.
     PauseReprocess {
-        /// The site.
         site: SiteId,
-        /// True halts it.
+        /// True to pause, false to resume.
         is_paused: bool,
     },
-    /// Gives up a site's next generation.
+    /// Discards a site's next generation.
     CancelReprocess {
-        /// The site.
         site: SiteId,
         /// The next generation's number.
         generation: u32,
     },
-    /// Makes queries read a site's next generation, or its former one again; the present one becomes the former.
+    /// Switches queries to a site's next or former generation. The serving generation becomes the former one.
     SwitchGeneration {
-        /// The site.
         site: SiteId,
-        /// That generation's number.
+        /// The number of the generation to switch to.
         generation: u32,
     },
-    /// Gives up a site's former generation.
+    /// Discards a site's former generation.
     AcceptGeneration {
-        /// The site.
         site: SiteId,
         /// The former generation's number.
         former: u32,
     },
-    /// Says how long the archive keeps a site's past.
+    /// Sets a site's archive retention.
     SetArchiveDays {
-        /// The site.
         site: SiteId,
-        /// Events and visits that are older go; 0 keeps them for ever.
+        /// Older events and visits are deleted. 0 keeps them forever.
         archive_days: u32,
     },
-    /// Notes that the ring is being backed up; nothing else comes of it.
-    NoteBackup {
-        /// What the backup is called.
+    /// Records a backup in the audit log and has no other effect.
+    RecordBackup {
         name: String,
-        /// Where it goes.
+        /// The destination of the backup.
         to: String,
     },
-    /// Erases somebody from a site.
+    /// Starts erasing a person from a site.
     Erase {
-        /// The site.
         site: SiteId,
-        /// Who.
         subject: ErasureSubject,
     },
-    /// Deletes a site and all that it has.
+    /// Deletes a site and all its data.
     DeleteSite {
-        /// The site.
         site: SiteId,
     },
-    /// Notes whom an erasure covers, before anything of them goes.
+    /// Records the visitors that an erasure covers, before any of their data is deleted.
     ResolveErasure {
-        /// The erasure.
         erasure: ErasureId,
         /// Hashes of visitors.
         visitors: Vec<u64>,
-        /// Later events stay.
+        /// Events after this time are kept.
         until: UnixMillis,
     },
-    /// Gives up an erasure that cannot be carried out.
-    RefuseErasure {
-        /// The erasure.
+    /// Abandons an erasure that cannot be completed.
+    RejectErasure {
         erasure: ErasureId,
-        /// Why.
         reason: String,
     },
-    /// Derives a site's generations anew without somebody, or for nobody's erasure, so that all events are kept one by one.
+    /// Rebuilds a site's generations without the erasures' subjects. With no erasures, this is a backfill that stores
+    /// all events individually.
     BeginErasure {
-        /// The site.
         site: SiteId,
-        /// The erasures that the rules are for.
+        /// The erasures that the rules implement.
         erasures: Vec<ErasureId>,
-        /// The rules.
-        cleansed: Cleansed,
+        redacted_rules: RedactedRules,
     },
-    /// Makes queries read the generation that was derived anew; there is no way back.
-    EnterErasure {
-        /// The site.
+    /// Switches queries to the rebuilt generation. This cannot be undone.
+    ActivateErasure {
         site: SiteId,
-        /// That generation's number.
+        /// The number of the generation to switch to.
         generation: u32,
     },
-    /// Notes that a node has nothing of an erasure's subject in one place.
-    NoteCleared {
-        /// The erasure.
+    /// Records that a node has removed all data of an erasure's subject from one location.
+    RecordCleared {
         erasure: ErasureId,
-        /// The node.
         node: NodeId,
-        /// The place.
-        place: ErasurePlace,
+        location: ErasureLocation,
     },
-    /// Says whether a site's sales keep the source of the visit before.
+    /// Sets whether a site's sales keep the source of the previous visit.
     SetKeepsSource {
-        /// The site.
         site: SiteId,
         /// See [`crate::Site::keeps_source`].
         keeps_source: bool,
     },
-    /// Writes records of a site as they were decided on.
+    /// Writes precomputed rows to a site's records.
     WriteRecords {
-        /// The site.
         site: SiteId,
-        /// Of the records that the decision has seen; by now others refuse it.
+        /// The revision of the records from which the rows were computed. The command is rejected if the revision has
+        /// changed.
         revision: u64,
-        /// What comes of it.
         rows: Vec<RecordRow>,
-        /// The change in words; none for a node's own housekeeping.
-        what: String,
+        /// The description for the audit log, or empty for internal housekeeping.
+        summary: String,
     },
     /// Writes a [`ClusterRecord`](crate::ClusterRecord) of any kind.
     WriteClusterRecord {
@@ -373,12 +333,12 @@ pub enum Command {
     },
 }
 
-impl Command {
-    /// True when the command is the node's own housekeeping, which the audit log leaves out.
+impl MetadataCommand {
+    /// Returns true if the command is internal housekeeping, which is not audited.
     #[must_use]
     pub const fn is_housekeeping(&self) -> bool {
-        if let Self::WriteRecords { what, .. } = self {
-            return what.is_empty();
+        if let Self::WriteRecords { summary, .. } = self {
+            return summary.is_empty();
         }
         matches!(
             self,
@@ -387,17 +347,18 @@ impl Command {
                     is_audited: false,
                     ..
                 }
-                | Self::SettleSites { .. }
-                | Self::SettleGroup { .. }
+                | Self::ConfirmSettingsDelivered { .. }
+                | Self::ConfirmGroupConverged { .. }
                 | Self::ResolveErasure { .. }
                 | Self::BeginErasure { .. }
-                | Self::EnterErasure { .. }
-                | Self::NoteCleared { .. }
+                | Self::ActivateErasure { .. }
+                | Self::RecordCleared { .. }
         )
     }
 
-    /// What every binary of the ring has to know before the command may enter the log: an older one would stop at it.
-    /// A new variant starts with a new level. Every node refuses by them when it applies the log, so a level never changes.
+    /// Returns the feature level that every binary in the ring must support before the command enters the log; an older
+    /// binary would stop at the command. A new variant needs a new level. Every node checks these levels during apply,
+    /// so they must never change.
     #[must_use]
     pub const fn feature_level(&self) -> u32 {
         match self {
@@ -408,23 +369,23 @@ impl Command {
             | Self::SwitchGeneration { .. }
             | Self::AcceptGeneration { .. } => 2,
             Self::SetArchiveDays { .. }
-            | Self::NoteBackup { .. }
+            | Self::RecordBackup { .. }
             | Self::Erase { .. }
             | Self::DeleteSite { .. }
             | Self::ResolveErasure { .. }
-            | Self::RefuseErasure { .. }
+            | Self::RejectErasure { .. }
             | Self::BeginErasure { .. }
-            | Self::EnterErasure { .. }
-            | Self::NoteCleared { .. } => 3,
+            | Self::ActivateErasure { .. }
+            | Self::RecordCleared { .. } => 3,
             Self::SetKeepsSource { .. } | Self::WriteRecords { .. } => LEVEL_5,
             Self::WriteClusterRecord { .. } => LEVEL_7,
             _ => 0,
         }
     }
 
-    /// True when carrying the command out twice is like once, so that one in doubt may simply be sent again.
+    /// Returns true if the command is idempotent, so that it can be resent after an unknown outcome.
     #[must_use]
-    pub const fn is_repeatable(&self) -> bool {
+    pub const fn is_idempotent(&self) -> bool {
         match self {
             Self::InitCluster { .. }
             | Self::SetLimits { .. }
@@ -433,7 +394,7 @@ impl Command {
             | Self::PauseSite { .. }
             | Self::RevokeKey { .. }
             | Self::TouchKeys { .. }
-            | Self::SettleSites { .. }
+            | Self::ConfirmSettingsDelivered { .. }
             | Self::JoinNode { .. }
             | Self::DescribeNode { .. }
             | Self::SetNodeState { .. }
@@ -444,14 +405,14 @@ impl Command {
             | Self::SwitchGeneration { .. }
             | Self::AcceptGeneration { .. }
             | Self::SetArchiveDays { .. }
-            | Self::NoteBackup { .. }
+            | Self::RecordBackup { .. }
             | Self::Erase { .. }
             | Self::DeleteSite { .. }
             | Self::ResolveErasure { .. }
-            | Self::RefuseErasure { .. }
-            | Self::EnterErasure { .. }
-            | Self::NoteCleared { .. }
-            | Self::SettleGroup { .. } => true,
+            | Self::RejectErasure { .. }
+            | Self::ActivateErasure { .. }
+            | Self::RecordCleared { .. }
+            | Self::ConfirmGroupConverged { .. } => true,
             Self::AddSite { .. }
             | Self::RenameSite { .. }
             | Self::SetSiteOptions { .. }
@@ -470,8 +431,8 @@ impl Command {
     }
 }
 
-/// What the audit log says about a command.
-impl fmt::Display for Command {
+/// Formats the command for the audit log. The text is stored, so it is part of the row format.
+impl fmt::Display for MetadataCommand {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::InitCluster {
@@ -535,10 +496,10 @@ impl fmt::Display for Command {
             }
             Self::RevokeKey { key } => write!(formatter, "revoke key {key}"),
             Self::TouchKeys { used } => {
-                write!(formatter, "note the last use of {} keys", used.len())
+                write!(formatter, "record the last use of {} keys", used.len())
             }
-            Self::SettleSites { settled } => {
-                write!(formatter, "note the settings of {} sites", settled.len())
+            Self::ConfirmSettingsDelivered { delivered } => {
+                write!(formatter, "confirm the settings of {} sites as delivered", delivered.len())
             }
             Self::CreateJoinToken { name, expires, .. } => {
                 write!(formatter, "create join token {name:?} until {expires}")
@@ -581,7 +542,7 @@ impl fmt::Display for Command {
             Self::MoveGroup { group, target } => {
                 write!(formatter, "move group {group} to nodes {}", list(target))
             }
-            Self::SettleGroup { group, voters, .. } => {
+            Self::ConfirmGroupConverged { group, voters, .. } => {
                 write!(formatter, "group {group} is at nodes {}", list(voters))
             }
             Self::Reprocess { site, label, .. } => {
@@ -618,19 +579,19 @@ impl fmt::Display for Command {
                 )
             }
             Self::SetKeepsSource { site, keeps_source } => {
-                let whose = if *keeps_source {
+                let source_description = if *keeps_source {
                     "of the visit before"
                 } else {
                     "they come with"
                 };
                 write!(
                     formatter,
-                    "let sales of site {site} have the source {whose}"
+                    "let sales of site {site} have the source {source_description}"
                 )
             }
-            Self::WriteRecords { what, .. } => formatter.write_str(what),
+            Self::WriteRecords { summary, .. } => formatter.write_str(summary),
             Self::WriteClusterRecord { kind, write, .. } => write.describe(kind, formatter),
-            Self::NoteBackup { name, to } => {
+            Self::RecordBackup { name, to } => {
                 write!(formatter, "back up the ring to {to} as {name}")
             }
             Self::Erase { site, subject } => match subject {
@@ -646,24 +607,24 @@ impl fmt::Display for Command {
                 "erasure {erasure} covers {} visitors",
                 visitors.len()
             ),
-            Self::RefuseErasure { erasure, reason } => {
+            Self::RejectErasure { erasure, reason } => {
                 write!(formatter, "give up erasure {erasure}: {reason}")
             }
             Self::BeginErasure { site, .. } => {
-                write!(formatter, "derive site {site} without who is erased")
+                write!(formatter, "rebuild site {site} without the erased subjects")
             }
-            Self::EnterErasure { site, generation } => write!(
+            Self::ActivateErasure { site, generation } => write!(
                 formatter,
-                "switch site {site} to generation {generation} for good"
+                "permanently switch site {site} to generation {generation}"
             ),
-            Self::NoteCleared {
+            Self::RecordCleared {
                 erasure,
                 node,
-                place,
+                location,
             } => write!(
                 formatter,
                 "node {node} has cleared its {} for erasure {erasure}",
-                place.name()
+                location.name()
             ),
         }
     }
@@ -674,10 +635,10 @@ fn list(nodes: &[NodeId]) -> String {
     nodes.join(",")
 }
 
-/// What a command made.
+/// The result of a successful command.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Outcome {
-    /// Nothing that has an id.
+pub enum CommandOutcome {
+    /// The command created nothing with an id.
     Done,
     /// A site was added or changed.
     Site(SiteId),
@@ -685,23 +646,23 @@ pub enum Outcome {
     Goal(GoalId),
     /// A key was added or revoked.
     Key(KeyId),
-    /// A join token was made.
+    /// A join token was created.
     JoinToken(JoinTokenId),
-    /// A node joined, or had joined with the same attempt.
+    /// A node joined, or had already joined with the same attempt.
     Node(NodeId),
-    /// A generation of a site was begun.
+    /// A new generation of a site was started.
     Generation(u32),
-    /// An erasure was begun, or goes on already.
+    /// An erasure was started or was already in progress.
     Erasure(ErasureId),
     /// The cluster record with this id was written.
     ClusterRecord(u64),
 }
 
-impl Outcome {
-    /// Reads the machine's reply to an entry.
+impl CommandOutcome {
+    /// Decodes the state machine's reply to an entry.
     ///
     /// # Errors
-    /// Why the command was refused, or [`MetadataError::Unreadable`] for what is no reply.
+    /// Returns the reason why the command was rejected, or [`MetadataError::Unreadable`] if the reply is malformed.
     pub fn from_reply(reply: &[u8]) -> Result<Self, MetadataError> {
         decode::<Result<Self, MetadataError>>("metadata reply", reply)?
     }

@@ -1,4 +1,5 @@
-//! Group 0's rules: what a command changes, given the state. Pure; the machine carries the changes out.
+//! The rules of group 0: pure functions that compute a command's changes from the current state. The state machine
+//! applies the changes.
 
 use std::{collections::BTreeMap, sync::Arc};
 
@@ -7,72 +8,72 @@ use ringtail_ring::SlotTable;
 
 use crate::{
     access::key::Key,
-    directory::Directory,
+    view::MetadataView,
     domain::Domain,
     error::MetadataError,
     feature_level::LEVEL_5,
     ids::{ClusterId, GoalId, KeyId},
     machine::{
-        command::{Command, Outcome},
-        decide_ring::Joiner,
-        decision::{Change, Decision, Rules, reaches},
+        command::{MetadataCommand, CommandOutcome},
+        decide_ring::NodeJoinRequest,
+        decision::{Change, Decision, CommandRules, is_at_limit},
         rows::Head,
     },
     records::record::RecordRow,
     ring::{
         cluster::{Cluster, Limits},
-        node::Description,
+        node::NodeInfo,
     },
     site::{
-        Goal, GoalCondition, Site, SiteOptions, site_past::SitePast, site_retention::SiteRetention,
+        SiteGoal, GoalCondition, Site, SiteOptions, generation_set::SiteGenerationSet, site_retention::SiteRetention,
     },
 };
 
-/// Decides over one command. `head` gives new ids and keeps them only when the command is carried out.
+/// Computes the effect of one command. New ids are allocated from `head`, and only if the command succeeds.
 pub(crate) fn decide(
-    directory: &Directory,
+    view: &MetadataView,
     head: &mut Head,
-    who: &str,
-    command: Command,
+    actor: &str,
+    command: MetadataCommand,
 ) -> Result<Decision, MetadataError> {
-    let rules = Rules {
-        directory,
+    let rules = CommandRules {
+        view,
         at: head.at,
     };
-    rules.is_known_everywhere(&command)?;
+    rules.check_feature_level(&command)?;
     match command {
-        Command::InitCluster {
+        MetadataCommand::InitCluster {
             cluster,
             groups,
             limits,
         } => rules.init(cluster, groups, limits),
-        Command::SetLimits { limits } => rules.set_limits(limits),
-        Command::RegisterNode { node, addresses } => rules.register_node(node, addresses),
-        Command::AddSite {
+        MetadataCommand::SetLimits { limits } => rules.set_limits(limits),
+        MetadataCommand::RegisterNode { node, addresses } => rules.register_node(node, addresses),
+        MetadataCommand::AddSite {
             domain,
             timezone,
             sketch_key,
         } => rules.add_site(head, domain, timezone, sketch_key),
-        Command::RenameSite { site, domain } => rules.rename_site(site, domain),
-        Command::SetAliases { site, aliases } => rules.set_aliases(site, aliases),
-        Command::PauseSite { site, is_paused } => {
+        MetadataCommand::RenameSite { site, domain } => rules.rename_site(site, domain),
+        MetadataCommand::SetAliases { site, aliases } => rules.set_aliases(site, aliases),
+        MetadataCommand::PauseSite { site, is_paused } => {
             let mut site = rules.site(site)?;
             site.is_paused = is_paused;
             Decision::site(site)
         }
-        Command::SetSiteOptions { site, change } => {
+        MetadataCommand::SetSiteOptions { site, change } => {
             let mut site = rules.site(site)?;
             change.apply_to(&mut site.settings);
             site.settings.revision += 1;
             Decision::site(site)
         }
-        Command::AddGoal {
+        MetadataCommand::AddGoal {
             site,
             name,
             condition,
-        } => rules.add_goal(head, who, site, name, condition),
-        Command::RemoveGoal { site, goal } => rules.remove_goal(site, goal),
-        Command::AddKey {
+        } => rules.add_goal(head, actor, site, name, condition),
+        MetadataCommand::RemoveGoal { site, goal } => rules.remove_goal(site, goal),
+        MetadataCommand::AddKey {
             name,
             scope,
             site,
@@ -92,134 +93,135 @@ pub(crate) fn decide(
                 is_revoked: false,
             },
         ),
-        Command::RevokeKey { key } => rules.revoke_key(key),
-        Command::TouchKeys { used } => rules.touch_keys(&used),
-        Command::SettleSites { settled } => rules.settle_sites(&settled),
-        Command::CreateJoinToken {
+        MetadataCommand::RevokeKey { key } => rules.revoke_key(key),
+        MetadataCommand::TouchKeys { used } => rules.touch_keys(&used),
+        MetadataCommand::ConfirmSettingsDelivered { delivered } => rules.confirm_settings_delivered(&delivered),
+        MetadataCommand::CreateJoinToken {
             name,
             secret_hash,
             expires,
         } => rules.create_join_token(name, secret_hash, expires),
-        Command::RevokeJoinToken { token } => rules.revoke_join_token(token),
-        Command::JoinNode {
+        MetadataCommand::RevokeJoinToken { token } => rules.revoke_join_token(token),
+        MetadataCommand::JoinNode {
             token,
             secret_hash,
             attempt,
             addresses,
             zone,
             feature_level,
-        } => rules.join_node(Joiner {
+        } => rules.join_node(NodeJoinRequest {
             token,
             secret_hash,
             attempt,
-            description: Description {
+            node_info: NodeInfo {
                 addresses,
                 zone,
                 feature_level,
             },
         }),
-        Command::DescribeNode {
+        MetadataCommand::DescribeNode {
             node,
             addresses,
             zone,
             feature_level,
         } => rules.describe_node(
             node,
-            Description {
+            NodeInfo {
                 addresses,
                 zone,
                 feature_level,
             },
         ),
-        Command::SetNodeState {
+        MetadataCommand::SetNodeState {
             node,
             state,
             is_forced,
         } => rules.set_node_state(node, state, is_forced),
-        Command::SetReplicationFactor { replicas_max } => {
+        MetadataCommand::SetReplicationFactor { replicas_max } => {
             rules.set_replication_factor(replicas_max)
         }
-        Command::RaiseFeatureGate { level } => rules.raise_feature_gate(level),
-        Command::MoveGroup { group, target } => rules.move_group(group, target),
-        Command::SettleGroup {
+        MetadataCommand::RaiseFeatureGate { level } => rules.raise_feature_gate(level),
+        MetadataCommand::MoveGroup { group, target } => rules.move_group(group, target),
+        MetadataCommand::ConfirmGroupConverged {
             group,
             revision,
             voters,
-        } => rules.settle_group(group, revision, &voters),
-        Command::Reprocess {
+        } => rules.confirm_group_converged(group, revision, &voters),
+        MetadataCommand::Reprocess {
             site,
             rules: bytes,
             label,
         } => rules.reprocess(site, bytes, label),
-        Command::PauseReprocess { site, is_paused } => {
-            rules.change_past(site, |past| past.pause(is_paused))
+        MetadataCommand::PauseReprocess { site, is_paused } => {
+            rules.change_generation_set(site, |generations| generations.pause(is_paused))
         }
-        Command::CancelReprocess { site, generation } => {
-            rules.change_past(site, |past| past.cancel(generation))
+        MetadataCommand::CancelReprocess { site, generation } => {
+            rules.change_generation_set(site, |generations| generations.cancel(generation))
         }
-        Command::SwitchGeneration { site, generation } => {
-            rules.nobody_is_erased(site)?;
-            rules.change_past(site, |past| past.switch(generation))
+        MetadataCommand::SwitchGeneration { site, generation } => {
+            rules.check_no_visible_erasure(site)?;
+            rules.change_generation_set(site, |generations| generations.switch(generation))
         }
-        Command::AcceptGeneration { site, former } => {
-            rules.change_past(site, |past| past.accept(former))
+        MetadataCommand::AcceptGeneration { site, former } => {
+            rules.change_generation_set(site, |generations| generations.accept(former))
         }
-        Command::SetArchiveDays { site, archive_days } => {
+        MetadataCommand::SetArchiveDays { site, archive_days } => {
             let site = rules.site(site)?.id;
             let retention = SiteRetention { site, archive_days };
-            Decision::change(Outcome::Site(site), Change::Retention(retention))
+            Decision::change(CommandOutcome::Site(site), Change::Retention(retention))
         }
-        Command::SetKeepsSource { site, keeps_source } => {
+        MetadataCommand::SetKeepsSource { site, keeps_source } => {
             let mut site = rules.site(site)?;
             site.keeps_source = keeps_source;
             site.settings.revision += 1;
             Decision::site(site)
         }
-        Command::WriteRecords {
+        MetadataCommand::WriteRecords {
             site,
             revision,
             rows,
             ..
         } => rules.write_records(site, revision, rows),
-        Command::WriteClusterRecord { kind, write, .. } => rules.write_cluster_record(&kind, write),
-        Command::NoteBackup { .. } => Decision::unchanged(Outcome::Done),
-        Command::Erase { site, subject } => rules.erase(site, subject),
-        Command::DeleteSite { site } => rules.delete_site(site),
-        Command::ResolveErasure {
+        MetadataCommand::WriteClusterRecord { kind, write, .. } => rules.write_cluster_record(&kind, write),
+        MetadataCommand::RecordBackup { .. } => Decision::unchanged(CommandOutcome::Done),
+        MetadataCommand::Erase { site, subject } => rules.erase(site, subject),
+        MetadataCommand::DeleteSite { site } => rules.delete_site(site),
+        MetadataCommand::ResolveErasure {
             erasure,
             visitors,
             until,
         } => rules.resolve_erasure(erasure, visitors, until),
-        Command::RefuseErasure { erasure, reason } => rules.refuse_erasure(erasure, reason),
-        Command::BeginErasure {
+        MetadataCommand::RejectErasure { erasure, reason } => rules.reject_erasure(erasure, reason),
+        MetadataCommand::BeginErasure {
             site,
             erasures,
-            cleansed,
-        } => rules.begin_erasure(site, &erasures, cleansed),
-        Command::EnterErasure { site, generation } => rules.enter_erasure(site, generation),
-        Command::NoteCleared {
+            redacted_rules,
+        } => rules.begin_erasure(site, &erasures, redacted_rules),
+        MetadataCommand::ActivateErasure { site, generation } => rules.activate_erasure(site, generation),
+        MetadataCommand::RecordCleared {
             erasure,
             node,
-            place,
-        } => rules.note_cleared(erasure, node, place),
+            location: placement,
+        } => rules.record_cleared(erasure, node, placement),
     }
 }
 
-impl Rules<'_> {
-    /// Checked before a command enters the log, too: a binary that does not know it could not even refuse it.
-    pub(crate) fn is_known_everywhere(&self, command: &Command) -> Result<(), MetadataError> {
-        if self.directory.cluster().is_none() {
+impl CommandRules<'_> {
+    /// Fails unless all nodes support the command. This is also checked before the command enters the log, because an
+    /// older binary could not even decode it in order to reject it.
+    pub(crate) fn check_feature_level(&self, command: &MetadataCommand) -> Result<(), MetadataError> {
+        if self.view.cluster().is_none() {
             return Ok(());
         }
-        self.directory
-            .check_known_everywhere(command.feature_level())
+        self.view
+            .check_feature_level(command.feature_level())
     }
 
     fn init(&self, id: ClusterId, groups: u32, limits: Limits) -> Result<Decision, MetadataError> {
-        if let Some(cluster) = self.directory.cluster() {
-            // The first node may not know whether its first try came through.
+        if let Some(cluster) = self.view.cluster() {
+            // The first node may retry because it does not know whether its first attempt succeeded.
             return if cluster.id == id {
-                Decision::unchanged(Outcome::Done)
+                Decision::unchanged(CommandOutcome::Done)
             } else {
                 Err(MetadataError::AlreadyInitialised {
                     cluster: cluster.id,
@@ -235,7 +237,7 @@ impl Rules<'_> {
             slots,
             limits,
         };
-        Decision::change(Outcome::Done, Change::Cluster(Arc::new(cluster)))
+        Decision::change(CommandOutcome::Done, Change::Cluster(Arc::new(cluster)))
     }
 
     fn set_limits(&self, limits: Limits) -> Result<Decision, MetadataError> {
@@ -243,7 +245,7 @@ impl Rules<'_> {
             limits,
             ..Cluster::clone(&*self.cluster()?)
         };
-        Decision::change(Outcome::Done, Change::Cluster(Arc::new(cluster)))
+        Decision::change(CommandOutcome::Done, Change::Cluster(Arc::new(cluster)))
     }
 
     fn add_site(
@@ -254,8 +256,8 @@ impl Rules<'_> {
         sketch_key: u64,
     ) -> Result<Decision, MetadataError> {
         let max = self.limits()?.sites_max;
-        self.domain_is_free(&domain, None)?;
-        if reaches(self.directory.site_count(), max) {
+        self.check_domain_available(&domain, None)?;
+        if is_at_limit(self.view.site_count(), max) {
             return Err(MetadataError::TooManySites { max });
         }
         head.last_site += 1;
@@ -267,31 +269,31 @@ impl Rules<'_> {
             is_paused: false,
             created: self.at,
             settings: SiteOptions::new(sketch_key),
-            settled_revision: 0,
+            delivered_revision: 0,
             keeps_source: false,
-            goal_makers: BTreeMap::new(),
+            goal_creators: BTreeMap::new(),
             config: Arc::default(),
         })
     }
 
     fn rename_site(&self, id: SiteId, domain: Domain) -> Result<Decision, MetadataError> {
         let mut site = self.site(id)?;
-        self.domain_is_free(&domain, Some(id))?;
+        self.check_domain_available(&domain, Some(id))?;
         if site.domain == domain {
-            return Decision::unchanged(Outcome::Site(id));
+            return Decision::unchanged(CommandOutcome::Site(id));
         }
-        // Pages out there go on sending the former name for a while.
+        // Deployed pages keep sending the previous domain for a while.
         let former = std::mem::replace(&mut site.domain, domain);
         site.aliases.retain(|alias| *alias != site.domain);
         site.aliases.push(former);
-        self.aliases_fit(&site)?;
+        self.check_alias_count(&site)?;
         Decision::site(site)
     }
 
     fn set_aliases(&self, id: SiteId, aliases: Vec<Domain>) -> Result<Decision, MetadataError> {
         let mut site = self.site(id)?;
         for alias in &aliases {
-            self.domain_is_free(alias, Some(id))?;
+            self.check_domain_available(alias, Some(id))?;
         }
         site.aliases.clear();
         for alias in aliases {
@@ -299,14 +301,14 @@ impl Rules<'_> {
                 site.aliases.push(alias);
             }
         }
-        self.aliases_fit(&site)?;
+        self.check_alias_count(&site)?;
         Decision::site(site)
     }
 
     fn add_goal(
         &self,
         head: &mut Head,
-        who: &str,
+        actor: &str,
         site: SiteId,
         name: String,
         condition: GoalCondition,
@@ -314,26 +316,26 @@ impl Rules<'_> {
         let max = self.limits()?.goals_per_site_max;
         let mut site = self.site(site)?;
         let goals = &mut site.settings.goals;
-        let is_same = |goal: &&Goal| goal.name == name || goal.condition == condition;
+        let is_same = |goal: &&SiteGoal| goal.name == name || goal.condition == condition;
         if let Some(goal) = goals.iter().find(is_same) {
             return Err(MetadataError::GoalExists { goal: goal.id });
         }
-        if reaches(goals.len(), max) {
+        if is_at_limit(goals.len(), max) {
             return Err(MetadataError::TooManyGoals { site: site.id, max });
         }
         head.last_goal += 1;
         let id = GoalId(head.last_goal);
-        goals.push(Goal {
+        goals.push(SiteGoal {
             id,
             name,
             since: self.at,
             condition,
         });
         site.settings.revision += 1;
-        if self.directory.is_known_everywhere(LEVEL_5) {
-            site.goal_makers.insert(id, who.to_owned());
+        if self.view.is_feature_level_enabled(LEVEL_5) {
+            site.goal_creators.insert(id, actor.to_owned());
         }
-        Decision::change(Outcome::Goal(id), Change::Site(Arc::new(site)))
+        Decision::change(CommandOutcome::Goal(id), Change::Site(Arc::new(site)))
     }
 
     fn remove_goal(&self, site: SiteId, goal: GoalId) -> Result<Decision, MetadataError> {
@@ -346,12 +348,12 @@ impl Rules<'_> {
                 goal,
             });
         }
-        site.goal_makers.remove(&goal);
+        site.goal_creators.remove(&goal);
         site.settings.revision += 1;
         Decision::site(site)
     }
 
-    /// Whoever decided has checked them; here counts only that nothing has changed since.
+    /// Checks only that the records are unchanged. The proposer has already validated the rows.
     fn write_records(
         &self,
         site: SiteId,
@@ -359,10 +361,10 @@ impl Rules<'_> {
         rows: Vec<RecordRow>,
     ) -> Result<Decision, MetadataError> {
         let site = self.site(site)?.id;
-        if self.directory.records(site).revision != revision {
+        if self.view.records(site).revision != revision {
             return Err(MetadataError::RecordsChanged { site });
         }
-        Decision::change(Outcome::Done, Change::Records(site, rows))
+        Decision::change(CommandOutcome::Done, Change::Records(site, rows))
     }
 
     fn add_key(&self, head: &mut Head, mut key: Key) -> Result<Decision, MetadataError> {
@@ -370,39 +372,39 @@ impl Rules<'_> {
         if let Some(site) = key.site {
             self.site(site)?;
         }
-        if let Some(key) = self.directory.key_of_hash(&key.secret_hash) {
+        if let Some(key) = self.view.key_of_hash(&key.secret_hash) {
             return Err(MetadataError::KeyExists { key });
         }
         let mut changes = Vec::new();
-        if reaches(self.directory.key_count(), max) {
-            let Some(revoked) = self.directory.oldest_revoked_key() else {
+        if is_at_limit(self.view.key_count(), max) {
+            let Some(revoked) = self.view.oldest_revoked_key() else {
                 return Err(MetadataError::TooManyKeys { max });
             };
-            changes.push(Change::ForgetKey(revoked));
+            changes.push(Change::RemoveKey(revoked));
         }
         head.last_key += 1;
         key.id = KeyId(head.last_key);
-        let outcome = Outcome::Key(key.id);
+        let outcome = CommandOutcome::Key(key.id);
         changes.push(Change::Key(Arc::new(key)));
         Ok(Decision { outcome, changes })
     }
 
     fn revoke_key(&self, id: KeyId) -> Result<Decision, MetadataError> {
-        let Some(key) = self.directory.stored_key(id) else {
+        let Some(key) = self.view.stored_key(id) else {
             return Err(MetadataError::UnknownKey { key: id });
         };
         let key = Key {
             is_revoked: true,
             ..Key::clone(&key)
         };
-        Decision::change(Outcome::Key(id), Change::Key(Arc::new(key)))
+        Decision::change(CommandOutcome::Key(id), Change::Key(Arc::new(key)))
     }
 
     fn touch_keys(&self, used: &[(KeyId, UnixMillis)]) -> Result<Decision, MetadataError> {
         let mut changes = Vec::with_capacity(used.len());
-        for (id, time) in newest_of(used) {
-            // A key may have been forgotten since its use was noted.
-            let Some(key) = self.directory.stored_key(id) else {
+        for (id, time) in max_by_id(used) {
+            // The key may have been evicted since its use was recorded.
+            let Some(key) = self.view.stored_key(id) else {
                 continue;
             };
             if key.last_used < Some(time) {
@@ -414,27 +416,27 @@ impl Rules<'_> {
             }
         }
         Ok(Decision {
-            outcome: Outcome::Done,
+            outcome: CommandOutcome::Done,
             changes,
         })
     }
 
-    fn settle_sites(&self, settled: &[(SiteId, u64)]) -> Result<Decision, MetadataError> {
-        let mut changes = Vec::with_capacity(settled.len());
-        for (id, revision) in newest_of(settled) {
-            // It may have been deleted since its settings went to the partition.
+    fn confirm_settings_delivered(&self, delivered: &[(SiteId, u64)]) -> Result<Decision, MetadataError> {
+        let mut changes = Vec::with_capacity(delivered.len());
+        for (id, revision) in max_by_id(delivered) {
+            // The site may have been deleted since its settings were sent to the partition.
             let Ok(mut site) = self.site(id) else {
                 continue;
             };
-            // No partition can hold settings that were never made.
+            // A partition cannot hold a revision that does not exist yet.
             let revision = revision.min(site.settings.revision);
-            if site.settled_revision < revision {
-                site.settled_revision = revision;
+            if site.delivered_revision < revision {
+                site.delivered_revision = revision;
                 changes.push(Change::Site(Arc::new(site)));
             }
         }
         Ok(Decision {
-            outcome: Outcome::Done,
+            outcome: CommandOutcome::Done,
             changes,
         })
     }
@@ -445,36 +447,36 @@ impl Rules<'_> {
         rules: Vec<u8>,
         label: String,
     ) -> Result<Decision, MetadataError> {
-        self.nobody_is_erased(site)?;
-        let mut past = self.past(site)?;
-        let generation = past.begin(rules, label, self.at)?;
+        self.check_no_visible_erasure(site)?;
+        let mut generations = self.generation_set(site)?;
+        let generation = generations.begin(rules, label, self.at)?;
         Decision::change(
-            Outcome::Generation(generation),
-            Change::Past(Arc::new(past)),
+            CommandOutcome::Generation(generation),
+            Change::GenerationSet(Arc::new(generations)),
         )
     }
 
-    fn change_past(
+    fn change_generation_set(
         &self,
         site: SiteId,
-        change: impl FnOnce(&mut SitePast) -> Result<(), MetadataError>,
+        change: impl FnOnce(&mut SiteGenerationSet) -> Result<(), MetadataError>,
     ) -> Result<Decision, MetadataError> {
-        let mut past = self.past(site)?;
-        change(&mut past)?;
-        Decision::change(Outcome::Site(site), Change::Past(Arc::new(past)))
+        let mut generations = self.generation_set(site)?;
+        change(&mut generations)?;
+        Decision::change(CommandOutcome::Site(site), Change::GenerationSet(Arc::new(generations)))
     }
 
-    pub(crate) fn past(&self, site: SiteId) -> Result<SitePast, MetadataError> {
+    pub(crate) fn generation_set(&self, site: SiteId) -> Result<SiteGenerationSet, MetadataError> {
         let created = self.site(site)?.created;
-        let past = self.directory.past(site);
-        Ok(past.map_or_else(
-            || SitePast::birth(site, created),
-            |past| SitePast::clone(&past),
+        let generations = self.view.generation_set(site);
+        Ok(generations.map_or_else(
+            || SiteGenerationSet::initial(site, created),
+            |generations| SiteGenerationSet::clone(&generations),
         ))
     }
 
     pub(crate) fn cluster(&self) -> Result<Arc<Cluster>, MetadataError> {
-        self.directory
+        self.view
             .cluster()
             .ok_or(MetadataError::NotInitialised)
     }
@@ -484,15 +486,15 @@ impl Rules<'_> {
     }
 
     pub(crate) fn site(&self, site: SiteId) -> Result<Site, MetadataError> {
-        match self.directory.site(site) {
+        match self.view.site(site) {
             Some(site) => Ok(Site::clone(&site)),
             None => Err(MetadataError::UnknownSite { site }),
         }
     }
 
-    fn domain_is_free(&self, domain: &Domain, of: Option<SiteId>) -> Result<(), MetadataError> {
-        match self.directory.site_called(domain) {
-            Some(site) if Some(site.id) != of => Err(MetadataError::SiteExists {
+    fn check_domain_available(&self, domain: &Domain, owner: Option<SiteId>) -> Result<(), MetadataError> {
+        match self.view.site_by_exact_domain(domain) {
+            Some(site) if Some(site.id) != owner => Err(MetadataError::SiteExists {
                 domain: domain.clone(),
                 site: site.id,
             }),
@@ -500,7 +502,7 @@ impl Rules<'_> {
         }
     }
 
-    fn aliases_fit(&self, site: &Site) -> Result<(), MetadataError> {
+    fn check_alias_count(&self, site: &Site) -> Result<(), MetadataError> {
         let max = self.limits()?.aliases_per_site_max;
         if site.aliases.len() > max as usize {
             return Err(MetadataError::TooManyAliases { site: site.id, max });
@@ -509,12 +511,12 @@ impl Rules<'_> {
     }
 }
 
-/// The greatest value of each id, by id.
-fn newest_of<K: Ord + Copy, V: Ord + Copy>(values: &[(K, V)]) -> BTreeMap<K, V> {
+/// Returns the greatest value for each id, ordered by id.
+fn max_by_id<K: Ord + Copy, V: Ord + Copy>(values: &[(K, V)]) -> BTreeMap<K, V> {
     let mut newest = BTreeMap::new();
     for (id, value) in values {
-        let kept = newest.entry(*id).or_insert(*value);
-        *kept = (*kept).max(*value);
+        let greatest = newest.entry(*id).or_insert(*value);
+        *greatest = (*greatest).max(*value);
     }
     newest
 }

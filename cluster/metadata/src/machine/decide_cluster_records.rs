@@ -1,23 +1,23 @@
 //! The rules for writes of cluster records.
 
 use crate::{
-    directory::cluster_records::Owner,
+    view::cluster_records::Owner,
     error::MetadataError,
     machine::{
-        command::Outcome,
-        decision::{Change, Decision, Rules, reaches},
+        command::CommandOutcome,
+        decision::{Change, Decision, CommandRules, is_at_limit},
     },
     records::cluster_record::{ClusterRecordWrite, ClusterRow},
 };
 
-impl Rules<'_> {
+impl CommandRules<'_> {
     pub(crate) fn write_cluster_record(
         &self,
         kind: &str,
         write: ClusterRecordWrite,
     ) -> Result<Decision, MetadataError> {
         self.cluster()?;
-        let records = self.directory.cluster_records();
+        let records = self.view.cluster_records();
         let (id, changes) = match write {
             ClusterRecordWrite::Insert {
                 key,
@@ -73,19 +73,19 @@ impl Rules<'_> {
             }
         };
         Ok(Decision {
-            outcome: Outcome::ClusterRecord(id),
+            outcome: CommandOutcome::ClusterRecord(id),
             changes,
         })
     }
 
     /// Returns the changes that remove all cluster records of a site or of another record.
     pub(crate) fn remove_descendants(&self, owner: Owner) -> Vec<Change> {
-        let ids = self.directory.cluster_records().descendants(owner);
+        let ids = self.view.cluster_records().descendants(owner);
         ids.into_iter().map(Change::RemoveClusterRecord).collect()
     }
 
     fn check_new_row(&self, row: &ClusterRow, max: u32) -> Result<(), MetadataError> {
-        let records = self.directory.cluster_records();
+        let records = self.view.cluster_records();
         self.check_unique_name(row)?;
         if let Some(site) = row.key.site {
             self.site(site)?;
@@ -94,7 +94,7 @@ impl Rules<'_> {
             let kind = "parent record".to_owned();
             return Err(MetadataError::UnknownRecord { kind, id });
         }
-        if reaches(records.count(&row.kind), max) {
+        if is_at_limit(records.count(&row.kind), max) {
             let kind = row.kind.to_string();
             return Err(MetadataError::TooManyClusterRecords { kind, max });
         }
@@ -103,7 +103,7 @@ impl Rules<'_> {
 
     fn check_unique_name(&self, row: &ClusterRow) -> Result<(), MetadataError> {
         match self
-            .directory
+            .view
             .cluster_records()
             .row_by_name(&row.kind, &row.key.name)
         {

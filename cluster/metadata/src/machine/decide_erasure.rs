@@ -5,21 +5,21 @@ use std::{collections::BTreeMap, sync::Arc};
 use ringtail_proto::{NodeId, SiteId, UnixMillis};
 
 use crate::{
-    directory::cluster_records::Owner,
+    view::cluster_records::Owner,
     error::MetadataError,
     ids::ErasureId,
     machine::{
-        command::Outcome,
-        decision::{Change, Decision, Rules},
+        command::CommandOutcome,
+        decision::{Change, Decision, CommandRules},
     },
     site::{
-        erasure::{ERASURES_MAX, Erasure, ErasurePlace, ErasureStage, ErasureSubject},
-        site_past::Cleansed,
+        erasure::{ERASURES_MAX, Erasure, ErasureLocation, ErasureStage, ErasureSubject},
+        generation_set::RedactedRules,
     },
 };
 
-impl Rules<'_> {
-    /// Who asks again while an erasure goes on gets that one.
+impl CommandRules<'_> {
+    /// Starts an erasure, or returns the open one if the subject is already being erased.
     pub(crate) fn erase(
         &self,
         site: SiteId,
@@ -30,43 +30,44 @@ impl Rules<'_> {
         }
         let site = self.site(site)?;
         if let Some(open) = self.open_erasure(site.id, &subject) {
-            return Decision::unchanged(Outcome::Erasure(open.id));
+            return Decision::unchanged(CommandOutcome::Erasure(open.id));
         }
         let (erasure, mut changes) = self.new_erasure(&site, subject)?;
-        let outcome = Outcome::Erasure(erasure.id);
+        let outcome = CommandOutcome::Erasure(erasure.id);
         changes.push(Change::Erasure(Arc::new(erasure)));
         Ok(Decision { outcome, changes })
     }
 
-    /// The site, its names, its keys and its generations are gone at once; what is left of it on disks goes as that of
-    /// somebody who is erased does.
+    /// Removes the site with its domains, keys and generations immediately. Its remaining data on disk is cleared like
+    /// that of an erased person.
     pub(crate) fn delete_site(&self, id: SiteId) -> Result<Decision, MetadataError> {
         if let Some(open) = self.open_erasure(id, &ErasureSubject::Site) {
-            return Decision::unchanged(Outcome::Erasure(open.id));
+            return Decision::unchanged(CommandOutcome::Erasure(open.id));
         }
         let site = self.site(id)?;
         let (erasure, mut changes) = self.new_erasure(&site, ErasureSubject::Site)?;
-        let outcome = Outcome::Erasure(erasure.id);
+        let outcome = CommandOutcome::Erasure(erasure.id);
         changes.push(Change::Erasure(Arc::new(Erasure {
             stage: ErasureStage::Clearing,
             ..erasure
         })));
-        let erasures = self.directory.erasures();
-        let moot = erasures.iter().filter(|other| other.site == id);
-        for other in moot.filter(|other| other.is_visible()) {
+        let erasures = self.view.erasures();
+        let superseded = erasures.iter().filter(|other| other.site == id);
+        for other in superseded.filter(|other| other.is_visible()) {
             changes.push(Change::Erasure(Arc::new(Erasure {
                 stage: ErasureStage::Clearing,
                 ..Erasure::clone(other)
             })));
         }
-        let keys = self.directory.keys_of(id).into_iter();
-        changes.extend(keys.map(|key| Change::ForgetKey(key.id)));
+        let keys = self.view.keys_of(id).into_iter();
+        changes.extend(keys.map(|key| Change::RemoveKey(key.id)));
         changes.extend(self.remove_descendants(Owner::Site(id)));
-        changes.push(Change::ForgetSite(id));
+        changes.push(Change::RemoveSite(id));
         Ok(Decision { outcome, changes })
     }
 
-    /// Takes what was found; what was taken once is not replaced, for nobody could find it again.
+    /// Records the resolved visitors. An earlier result is never replaced, because the data to resolve it again may be
+    /// gone.
     pub(crate) fn resolve_erasure(
         &self,
         id: ErasureId,
@@ -74,71 +75,72 @@ impl Rules<'_> {
         until: UnixMillis,
     ) -> Result<Decision, MetadataError> {
         let erasure = self.erasure(id)?;
-        if erasure.stage != ErasureStage::Asked {
-            return Decision::unchanged(Outcome::Erasure(id));
+        if erasure.stage != ErasureStage::Requested {
+            return Decision::unchanged(CommandOutcome::Erasure(id));
         }
         Decision::erasure(Erasure {
             visitors,
             until,
-            stage: ErasureStage::Known,
+            stage: ErasureStage::Resolved,
             ..erasure
         })
     }
 
-    /// Gives up an erasure before anything has come of it; with it go those that share its generation.
-    pub(crate) fn refuse_erasure(
+    /// Abandons an erasure that has had no effect yet, together with the erasures that share its generation.
+    pub(crate) fn reject_erasure(
         &self,
         id: ErasureId,
         reason: String,
     ) -> Result<Decision, MetadataError> {
         let erasure = self.erasure(id)?;
         match erasure.stage {
-            ErasureStage::Asked | ErasureStage::Known => Decision::erasure(Erasure {
-                stage: ErasureStage::Refused(reason),
+            ErasureStage::Requested | ErasureStage::Resolved => Decision::erasure(Erasure {
+                stage: ErasureStage::Rejected(reason),
                 ..erasure
             }),
             ErasureStage::Building => {
-                let mut past = self.past(erasure.site)?;
-                past.successor = None;
-                let mut given_up = self.directory.erasures();
-                given_up.retain(|other| {
+                let mut generation_set = self.generation_set(erasure.site)?;
+                generation_set.successor = None;
+                let mut abandoned = self.view.erasures();
+                abandoned.retain(|other| {
                     other.site == erasure.site && other.stage == ErasureStage::Building
                 });
-                let mut changes = vec![Change::Past(Arc::new(past))];
-                changes.extend(given_up.iter().map(|other| {
+                let mut changes = vec![Change::GenerationSet(Arc::new(generation_set))];
+                changes.extend(abandoned.iter().map(|other| {
                     Change::Erasure(Arc::new(Erasure {
-                        stage: ErasureStage::Refused(reason.clone()),
+                        stage: ErasureStage::Rejected(reason.clone()),
                         ..Erasure::clone(other)
                     }))
                 }));
-                let outcome = Outcome::Erasure(id);
+                let outcome = CommandOutcome::Erasure(id);
                 Ok(Decision { outcome, changes })
             }
-            _ => Decision::unchanged(Outcome::Erasure(id)),
+            _ => Decision::unchanged(CommandOutcome::Erasure(id)),
         }
     }
 
-    /// Begins the generation without the subjects of some erasures. One that is for none only keeps events one by one: it gives
-    /// way to the first erasure, and takes nobody's way back.
+    /// Starts the generation that excludes the subjects of the given erasures. Without erasures, this is a backfill
+    /// that stores events individually: the first real erasure replaces it, and it is rejected if it would discard a
+    /// former generation.
     pub(crate) fn begin_erasure(
         &self,
         site: SiteId,
         erasures: &[ErasureId],
-        cleansed: Cleansed,
+        redacted_rules: RedactedRules,
     ) -> Result<Decision, MetadataError> {
-        let mut past = self.past(site)?;
+        let mut generation_set = self.generation_set(site)?;
         match erasures.is_empty() {
-            true if past.former.is_some() => {
+            true if generation_set.former.is_some() => {
                 return Err(MetadataError::GenerationsChanged { site });
             }
-            false if !self.directory.is_erasing(site) => past.successor = None,
+            false if !self.view.is_erasing(site) => generation_set.successor = None,
             _ => {}
         }
-        let generation = past.begin_successor(cleansed, self.at)?;
-        let mut changes = vec![Change::Past(Arc::new(past))];
+        let generation = generation_set.begin_successor(redacted_rules, self.at)?;
+        let mut changes = vec![Change::GenerationSet(Arc::new(generation_set))];
         for id in erasures {
             let erasure = self.erasure(*id)?;
-            if erasure.site != site || erasure.stage != ErasureStage::Known {
+            if erasure.site != site || erasure.stage != ErasureStage::Resolved {
                 return Err(MetadataError::ErasureOutdated { erasure: *id });
             }
             changes.push(Change::Erasure(Arc::new(Erasure {
@@ -147,49 +149,49 @@ impl Rules<'_> {
                 ..erasure
             })));
         }
-        let outcome = Outcome::Generation(generation);
+        let outcome = CommandOutcome::Generation(generation);
         Ok(Decision { outcome, changes })
     }
 
-    /// Queries read the successor, and the generations before it end.
-    pub(crate) fn enter_erasure(
+    /// Switches queries to the successor and discards the earlier generations.
+    pub(crate) fn activate_erasure(
         &self,
         site: SiteId,
         generation: u32,
     ) -> Result<Decision, MetadataError> {
-        let mut past = self.past(site)?;
-        past.enter_successor(generation)?;
-        let mut changes = vec![Change::Past(Arc::new(past))];
-        let erasures = self.directory.erasures();
-        let entered = erasures.iter().filter(|erasure| {
+        let mut generation_set = self.generation_set(site)?;
+        generation_set.activate_successor(generation)?;
+        let mut changes = vec![Change::GenerationSet(Arc::new(generation_set))];
+        let erasures = self.view.erasures();
+        let activated = erasures.iter().filter(|erasure| {
             erasure.site == site
                 && erasure.stage == ErasureStage::Building
                 && erasure.generation == generation
         });
-        changes.extend(entered.map(|erasure| {
+        changes.extend(activated.map(|erasure| {
             Change::Erasure(Arc::new(Erasure {
                 stage: ErasureStage::Clearing,
                 ..Erasure::clone(erasure)
             }))
         }));
-        let outcome = Outcome::Site(site);
+        let outcome = CommandOutcome::Site(site);
         Ok(Decision { outcome, changes })
     }
 
-    /// A node has cleared a place; with the last one the erasure is done.
-    pub(crate) fn note_cleared(
+    /// Records that a node has cleared a location. The erasure is done when all nodes have cleared all locations.
+    pub(crate) fn record_cleared(
         &self,
         id: ErasureId,
         node: NodeId,
-        place: ErasurePlace,
+        location: ErasureLocation,
     ) -> Result<Decision, MetadataError> {
         let mut erasure = self.erasure(id)?;
         if erasure.stage != ErasureStage::Clearing {
-            return Decision::unchanged(Outcome::Erasure(id));
+            return Decision::unchanged(CommandOutcome::Erasure(id));
         }
-        let places = erasure.cleared.entry(node).or_default();
-        places.entry(place).or_insert(self.at);
-        let nodes = self.directory.nodes();
+        let locations = erasure.cleared.entry(node).or_default();
+        locations.entry(location).or_insert(self.at);
+        let nodes = self.view.nodes();
         let members = nodes.iter().map(|node| &**node);
         if erasure.is_cleared_by(members.filter(|node| node.is_member())) {
             erasure.stage = ErasureStage::Done(self.at);
@@ -197,14 +199,14 @@ impl Rules<'_> {
         Decision::erasure(erasure)
     }
 
-    /// Erasures that waited for nobody but a node that leaves the ring.
-    pub(crate) fn finished_without(&self, gone: NodeId) -> Vec<Change> {
-        let nodes = self.directory.nodes();
+    /// Completes the erasures that were waiting only for the node that is leaving the ring.
+    pub(crate) fn erasures_completed_by_removal(&self, leaving: NodeId) -> Vec<Change> {
+        let nodes = self.view.nodes();
         let others = || {
             let members = nodes.iter().filter(|node| node.is_member());
-            members.map(|node| &**node).filter(|node| node.id != gone)
+            members.map(|node| &**node).filter(|node| node.id != leaving)
         };
-        let mut finished = self.directory.erasures();
+        let mut finished = self.view.erasures();
         finished.retain(|erasure| {
             erasure.stage == ErasureStage::Clearing && erasure.is_cleared_by(others())
         });
@@ -217,9 +219,10 @@ impl Rules<'_> {
         finished.collect()
     }
 
-    /// Refuses rules that may not know whom they have to leave out.
-    pub(crate) fn nobody_is_erased(&self, site: SiteId) -> Result<(), MetadataError> {
-        let erasures = self.directory.erasures();
+    /// Fails while an erasure's subject is still visible, because other generations' rules might not exclude the
+    /// subject.
+    pub(crate) fn check_no_visible_erasure(&self, site: SiteId) -> Result<(), MetadataError> {
+        let erasures = self.view.erasures();
         let mut erasures = erasures.iter();
         match erasures.find(|erasure| erasure.site == site && erasure.is_visible()) {
             Some(erasure) => Err(MetadataError::ErasureUnderWay {
@@ -231,25 +234,26 @@ impl Rules<'_> {
     }
 
     fn erasure(&self, id: ErasureId) -> Result<Erasure, MetadataError> {
-        let erasure = self.directory.erasure(id);
+        let erasure = self.view.erasure(id);
         let erasure = erasure.ok_or(MetadataError::UnknownErasure { erasure: id })?;
         Ok(Erasure::clone(&erasure))
     }
 
     fn open_erasure(&self, site: SiteId, subject: &ErasureSubject) -> Option<Arc<Erasure>> {
-        let mut erasures = self.directory.erasures().into_iter();
+        let mut erasures = self.view.erasures().into_iter();
         erasures.find(|erasure| {
             erasure.is_open() && erasure.site == site && erasure.subject == *subject
         })
     }
 
-    /// The newest one stays whatever gives way, so that no id is used twice.
+    /// Creates an erasure, evicting the oldest finished one at the limit. The newest one is always kept, so ids are
+    /// never reused.
     fn new_erasure(
         &self,
         site: &crate::Site,
         subject: ErasureSubject,
     ) -> Result<(Erasure, Vec<Change>), MetadataError> {
-        let erasures = self.directory.erasures();
+        let erasures = self.view.erasures();
         let mut changes = Vec::new();
         if erasures.len() >= ERASURES_MAX {
             let mut done = erasures.iter().filter(|erasure| !erasure.is_open());
@@ -257,7 +261,7 @@ impl Rules<'_> {
                 let max = ERASURES_MAX as u32;
                 return Err(MetadataError::TooManyErasures { max });
             };
-            changes.push(Change::ForgetErasure(oldest.id));
+            changes.push(Change::RemoveErasure(oldest.id));
         }
         let last = erasures.last().map_or(0, |erasure| erasure.id.0);
         let erasure = Erasure {
@@ -265,11 +269,11 @@ impl Rules<'_> {
             site: site.id,
             domain: site.domain.clone(),
             subject,
-            asked: self.at,
+            requested_at: self.at,
             visitors: Vec::new(),
             until: self.at,
             generation: 0,
-            stage: ErasureStage::Asked,
+            stage: ErasureStage::Requested,
             cleared: BTreeMap::new(),
         };
         Ok((erasure, changes))

@@ -12,56 +12,56 @@ use crate::{
     error::MetadataError,
     ids::JoinTokenId,
     machine::{
-        command::Outcome,
-        decision::{Change, Decision, Rules, reaches},
+        command::CommandOutcome,
+        decision::{Change, Decision, CommandRules, is_at_limit},
     },
     node_state::NodeState,
     ring::{
-        node::{Description, Node, NodeAddresses, PeerReach},
+        node::{NodeInfo, Node, NodeAddresses, PeerReachability},
         ring_state::RingState,
     },
 };
 
-/// Tokens of a ring; used and expired ones give way to new ones. It decides over commands: all binaries of a ring have
-/// the same.
+/// The maximum number of join tokens. Used and expired tokens are evicted for new ones. This limit affects the outcome
+/// of commands, so it must be the same in all binaries of a ring.
 pub const JOIN_TOKENS_MAX: u32 = 256;
 
-/// How long a token may last.
+/// The maximum lifetime of a join token.
 pub const JOIN_TOKEN_MS_MAX: i64 = 31 * 24 * 3_600_000;
 
-/// Nodes that left and are still listed; the oldest give way.
+/// The maximum number of removed nodes that stay listed. The oldest are evicted.
 pub const LEFT_NODES_MAX: usize = 256;
 
-/// What a node asks for when it joins.
-pub(crate) struct Joiner {
+/// A node's request to join the ring.
+pub(crate) struct NodeJoinRequest {
     pub(crate) token: JoinTokenId,
     pub(crate) secret_hash: SecretHash,
     pub(crate) attempt: JoinAttempt,
-    pub(crate) description: Description,
+    pub(crate) node_info: NodeInfo,
 }
 
-impl Rules<'_> {
-    /// The way of the first node, which needs no token.
+impl CommandRules<'_> {
+    /// Registers the first node, which needs no token.
     pub(crate) fn register_node(
         &self,
         id: NodeId,
         addresses: NodeAddresses,
     ) -> Result<Decision, MetadataError> {
         let max = self.limits()?.nodes_max;
-        let node = match self.directory.node(id) {
+        let node = match self.view.node(id) {
             Some(node) if !node.is_member() => return Err(MetadataError::NodeLeft { node: id }),
             Some(node) => {
                 let peer = node.addresses.peer.clone();
                 let addresses = NodeAddresses { peer, ..addresses };
                 if node.addresses == addresses {
-                    return Decision::unchanged(Outcome::Done);
+                    return Decision::unchanged(CommandOutcome::Done);
                 }
                 Node {
                     addresses,
                     ..Node::clone(&node)
                 }
             }
-            None if reaches(self.directory.member_count(), max) => {
+            None if is_at_limit(self.view.member_count(), max) => {
                 return Err(MetadataError::TooManyNodes { max });
             }
             None => Node {
@@ -82,18 +82,18 @@ impl Rules<'_> {
     pub(crate) fn describe_node(
         &self,
         id: NodeId,
-        description: Description,
+        node_info: NodeInfo,
     ) -> Result<Decision, MetadataError> {
         let node = self.member(id)?;
-        self.description_fits(&description, Some(id))?;
+        self.check_node_info(&node_info, Some(id))?;
         let described = Node {
-            addresses: description.addresses,
-            zone: description.zone,
-            feature_level: description.feature_level,
+            addresses: node_info.addresses,
+            zone: node_info.zone,
+            feature_level: node_info.feature_level,
             ..node.clone()
         };
         if described == node {
-            return Decision::unchanged(Outcome::Done);
+            return Decision::unchanged(CommandOutcome::Done);
         }
         Decision::node(described)
     }
@@ -114,16 +114,16 @@ impl Rules<'_> {
                 "it is more than 31 days ahead",
             ));
         }
-        let tokens = self.directory.join_tokens();
+        let tokens = self.view.join_tokens();
         let mut changes = Vec::new();
-        if reaches(tokens.len(), JOIN_TOKENS_MAX) {
-            let Some(spent) = tokens.iter().find(|token| !token.is_good(self.at)) else {
+        if is_at_limit(tokens.len(), JOIN_TOKENS_MAX) {
+            let Some(unusable_token) = tokens.iter().find(|token| !token.is_usable(self.at)) else {
                 let max = JOIN_TOKENS_MAX;
                 return Err(MetadataError::TooManyJoinTokens { max });
             };
-            changes.push(Change::ForgetToken(spent.id));
+            changes.push(Change::RemoveToken(unusable_token.id));
         }
-        let mut ring = self.directory.ring_state();
+        let mut ring = self.view.ring_state();
         ring.last_token += 1;
         let id = JoinTokenId(ring.last_token);
         changes.push(Change::Ring(ring));
@@ -136,84 +136,85 @@ impl Rules<'_> {
             used: None,
         })));
         Ok(Decision {
-            outcome: Outcome::JoinToken(id),
+            outcome: CommandOutcome::JoinToken(id),
             changes,
         })
     }
 
     pub(crate) fn revoke_join_token(&self, token: JoinTokenId) -> Result<Decision, MetadataError> {
-        match self.directory.join_token(token) {
-            Some(_) => Decision::change(Outcome::Done, Change::ForgetToken(token)),
+        match self.view.join_token(token) {
+            Some(_) => Decision::change(CommandOutcome::Done, Change::RemoveToken(token)),
             None => Err(MetadataError::UnknownJoinToken { token }),
         }
     }
 
-    pub(crate) fn join_node(&self, joiner: Joiner) -> Result<Decision, MetadataError> {
+    pub(crate) fn join_node(&self, join_request: NodeJoinRequest) -> Result<Decision, MetadataError> {
         let max = self.limits()?.nodes_max;
-        let id = joiner.token;
-        let token = self.directory.join_token(id);
-        // A wrong secret is answered like a wrong id: whoever guesses learns nothing.
+        let id = join_request.token;
+        let token = self.view.join_token(id);
+        // A wrong secret gives the same error as a wrong id, so that guessing reveals nothing.
         let token = token
-            .filter(|token| token.secret_hash == joiner.secret_hash)
+            .filter(|token| token.secret_hash == join_request.secret_hash)
             .ok_or(MetadataError::UnknownJoinToken { token: id })?;
         if let Some(used) = token.used {
-            return self.join_again(&token, used, joiner);
+            return self.join_again(&token, used, join_request);
         }
-        if !token.is_good(self.at) {
+        if !token.is_usable(self.at) {
             let expires = token.expires;
             return Err(MetadataError::JoinTokenExpired { token: id, expires });
         }
-        if reaches(self.directory.member_count(), max) {
+        if is_at_limit(self.view.member_count(), max) {
             return Err(MetadataError::TooManyNodes { max });
         }
-        self.description_fits(&joiner.description, None)?;
+        self.check_node_info(&join_request.node_info, None)?;
         let ring = self.with_last_node(1);
         let node = Node {
             id: NodeId(ring.last_node),
             joined: self.at,
-            addresses: joiner.description.addresses,
-            zone: joiner.description.zone,
+            addresses: join_request.node_info.addresses,
+            zone: join_request.node_info.zone,
             state: NodeState::Joining,
-            feature_level: joiner.description.feature_level,
+            feature_level: join_request.node_info.feature_level,
         };
         let used = Some(JoinTokenUse {
             at: self.at,
-            attempt: joiner.attempt,
+            attempt: join_request.attempt,
             node: node.id,
         });
-        let spent = JoinToken {
+        let unusable_token = JoinToken {
             used,
             ..JoinToken::clone(&token)
         };
         Ok(Decision {
-            outcome: Outcome::Node(node.id),
+            outcome: CommandOutcome::Node(node.id),
             changes: vec![
                 Change::Ring(ring),
-                Change::Token(Arc::new(spent)),
+                Change::Token(Arc::new(unusable_token)),
                 Change::Node(Arc::new(node)),
             ],
         })
     }
 
-    /// The answer to the first try may have been lost, and the node may be elsewhere by now. Once it was heard from, the
-    /// answer was not lost: whoever asks then has copied the token and the attempt.
+    /// Handles a repeated join. The first response may have been lost, and the node's addresses may have changed since.
+    /// Once the node is active, it has received the response, so a later request must come from a copy of the token and
+    /// the attempt.
     fn join_again(
         &self,
         token: &JoinToken,
         used: JoinTokenUse,
-        joiner: Joiner,
+        join_request: NodeJoinRequest,
     ) -> Result<Decision, MetadataError> {
-        let node = self.directory.node(used.node);
+        let node = self.view.node(used.node);
         let waiting = node.filter(|node| node.state == NodeState::Joining);
-        let Some(waiting) = waiting.filter(|_| used.attempt == joiner.attempt) else {
+        let Some(waiting) = waiting.filter(|_| used.attempt == join_request.attempt) else {
             return Err(MetadataError::JoinTokenUsed {
                 token: token.id,
                 node: used.node,
             });
         };
-        let described = self.describe_node(waiting.id, joiner.description)?;
+        let described = self.describe_node(waiting.id, join_request.node_info)?;
         Ok(Decision {
-            outcome: Outcome::Node(waiting.id),
+            outcome: CommandOutcome::Node(waiting.id),
             ..described
         })
     }
@@ -224,11 +225,11 @@ impl Rules<'_> {
         state: NodeState,
         is_forced: bool,
     ) -> Result<Decision, MetadataError> {
-        let Some(node) = self.directory.node(id) else {
+        let Some(node) = self.view.node(id) else {
             return Err(MetadataError::UnknownNode { node: id });
         };
         if node.state == state {
-            return Decision::unchanged(Outcome::Done);
+            return Decision::unchanged(CommandOutcome::Done);
         }
         match (node.state, state) {
             (NodeState::Left, _) => return Err(MetadataError::NodeLeft { node: id }),
@@ -240,24 +241,24 @@ impl Rules<'_> {
                 });
             }
             (_, NodeState::Active) => {}
-            (_, NodeState::Draining | NodeState::Left) => self.is_not_last_active(&node)?,
+            (_, NodeState::Draining | NodeState::Left) => self.check_not_last_active(&node)?,
         }
         if state == NodeState::Left {
-            self.can_be_missed(id, is_forced)?;
+            self.check_removable(id, is_forced)?;
         }
         let mut decision = Decision::node(Node {
             state,
             ..Node::clone(&node)
         })?;
         if state == NodeState::Left {
-            decision.changes.extend(self.oldest_to_forget());
-            decision.changes.extend(self.finished_without(id));
+            decision.changes.extend(self.evict_oldest_left_node());
+            decision.changes.extend(self.erasures_completed_by_removal(id));
         }
         Ok(decision)
     }
 
-    fn is_not_last_active(&self, node: &Node) -> Result<(), MetadataError> {
-        let nodes = self.directory.nodes();
+    fn check_not_last_active(&self, node: &Node) -> Result<(), MetadataError> {
+        let nodes = self.view.nodes();
         let others = nodes.iter().filter(|other| other.id != node.id);
         if others.clone().any(|other| other.is_active()) {
             return Ok(());
@@ -265,28 +266,28 @@ impl Rules<'_> {
         Err(MetadataError::LastActiveNode { node: node.id })
     }
 
-    /// Room in the list of nodes that left; ids of forgotten ones stay taken.
-    fn oldest_to_forget(&self) -> Vec<Change> {
-        let placement = self.directory.placement();
-        let nodes = self.directory.nodes();
+    /// Evicts the oldest removed node if the list is full. Its id is never reused.
+    fn evict_oldest_left_node(&self) -> Vec<Change> {
+        let placements = self.view.placement();
+        let nodes = self.view.nodes();
         let left: Vec<_> = nodes.iter().filter(|node| !node.is_member()).collect();
         if left.len() < LEFT_NODES_MAX {
             return Vec::new();
         }
-        let is_named = |id: NodeId| placement.values().any(|place| place.hosts.contains(&id));
-        let Some(oldest) = left.iter().find(|node| !is_named(node.id)) else {
+        let is_host = |id: NodeId| placements.values().any(|place| place.hosts.contains(&id));
+        let Some(oldest) = left.iter().find(|node| !is_host(node.id)) else {
             return Vec::new();
         };
         vec![
             Change::Ring(self.with_last_node(0)),
-            Change::ForgetNode(oldest.id),
+            Change::RemoveNode(oldest.id),
         ]
     }
 
     pub(crate) fn raise_feature_gate(&self, level: u32) -> Result<Decision, MetadataError> {
         self.cluster()?;
-        let ring = self.directory.ring_state();
-        let nodes = self.directory.nodes();
+        let ring = self.view.ring_state();
+        let nodes = self.view.nodes();
         let mut members = nodes.iter().filter(|node| node.is_member());
         if let Some(older) = members.find(|node| node.feature_level < level) {
             return Err(MetadataError::FeatureGateTooHigh {
@@ -295,54 +296,54 @@ impl Rules<'_> {
             });
         }
         if level <= ring.feature_gate {
-            return Decision::unchanged(Outcome::Done);
+            return Decision::unchanged(CommandOutcome::Done);
         }
         let changed = RingState {
             feature_gate: level,
             ..ring
         };
-        Decision::change(Outcome::Done, Change::Ring(changed))
+        Decision::change(CommandOutcome::Done, Change::Ring(changed))
     }
 
-    /// The ring's row with `more` node ids given out.
+    /// Returns the ring's state with `more` additional node ids allocated.
     fn with_last_node(&self, more: u64) -> RingState {
-        let mut ring = self.directory.ring_state();
-        let nodes = self.directory.nodes();
+        let mut ring = self.view.ring_state();
+        let nodes = self.view.nodes();
         let greatest = nodes.last().map_or(0, |node| node.id.0);
         ring.last_node = ring.last_node.max(greatest) + more;
         ring
     }
 
     pub(crate) fn member(&self, id: NodeId) -> Result<Node, MetadataError> {
-        match self.directory.node(id) {
+        match self.view.node(id) {
             None => Err(MetadataError::UnknownNode { node: id }),
             Some(node) if !node.is_member() => Err(MetadataError::NodeLeft { node: id }),
             Some(node) => Ok(Node::clone(&node)),
         }
     }
 
-    /// Not older than the ring, and nobody else lives there.
-    fn description_fits(
+    /// Fails if the node's binary is older than the feature gate, or if its peer address is unreachable or taken.
+    fn check_node_info(
         &self,
-        description: &Description,
-        of: Option<NodeId>,
+        node_info: &NodeInfo,
+        existing_node: Option<NodeId>,
     ) -> Result<(), MetadataError> {
         let (level, needed) = (
-            description.feature_level,
-            self.directory.ring_state().feature_gate,
+            node_info.feature_level,
+            self.view.ring_state().feature_gate,
         );
         if level < needed {
             return Err(MetadataError::FeatureLevelTooLow { level, needed });
         }
-        let nodes = self.directory.nodes();
+        let nodes = self.view.nodes();
         let others = nodes
             .iter()
-            .filter(|node| node.is_member() && Some(node.id) != of);
+            .filter(|node| node.is_member() && Some(node.id) != existing_node);
         for other in others {
-            for addresses in [&description.addresses, &other.addresses] {
-                can_be_called(addresses)?;
+            for addresses in [&node_info.addresses, &other.addresses] {
+                check_peer_address(addresses)?;
             }
-            if description.addresses.shares_peer_with(&other.addresses) {
+            if node_info.addresses.shares_peer_with(&other.addresses) {
                 return Err(MetadataError::AddressTaken {
                     address: other.addresses.peer.clone(),
                     node: other.id,
@@ -353,9 +354,9 @@ impl Rules<'_> {
     }
 }
 
-/// A node of several has to be found by the others.
-fn can_be_called(addresses: &NodeAddresses) -> Result<(), MetadataError> {
-    if addresses.peer_reach() == PeerReach::Nowhere {
+/// Fails if other nodes cannot connect to the peer address.
+fn check_peer_address(addresses: &NodeAddresses) -> Result<(), MetadataError> {
+    if addresses.peer_reachability() == PeerReachability::Nowhere {
         let address = addresses.peer.clone();
         return Err(MetadataError::AddressUnreachable { address });
     }

@@ -6,57 +6,57 @@ use ringtail_proto::{GroupId, NodeId, SiteId, UnixMillis};
 
 use crate::{
     access::{join_token::JoinToken, key::Key},
-    directory::Directory,
+    view::MetadataView,
     error::MetadataError,
     ids::{ErasureId, JoinTokenId, KeyId},
-    machine::command::Outcome,
+    machine::command::CommandOutcome,
     records::{cluster_record::ClusterRow, record::RecordRow},
     ring::{cluster::Cluster, group_placement::GroupPlacement, node::Node, ring_state::RingState},
-    site::{Site, erasure::Erasure, site_past::SitePast, site_retention::SiteRetention},
+    site::{Site, erasure::Erasure, generation_set::SiteGenerationSet, site_retention::SiteRetention},
 };
 
-/// One change of the state, and of the row that keeps it.
+/// One change to the state and to the row that stores it.
 #[derive(Clone, Debug)]
 pub(crate) enum Change {
     Cluster(Arc<Cluster>),
     Node(Arc<Node>),
     Site(Arc<Site>),
     Key(Arc<Key>),
-    ForgetKey(KeyId),
+    RemoveKey(KeyId),
     Ring(RingState),
-    ForgetNode(NodeId),
+    RemoveNode(NodeId),
     Token(Arc<JoinToken>),
-    ForgetToken(JoinTokenId),
+    RemoveToken(JoinTokenId),
     Placement(GroupId, Arc<GroupPlacement>),
-    Past(Arc<SitePast>),
-    /// No days are for ever.
+    GenerationSet(Arc<SiteGenerationSet>),
+    /// A retention of zero days means forever.
     Retention(SiteRetention),
     Records(SiteId, Vec<RecordRow>),
     ClusterRecord(ClusterRow),
     RemoveClusterRecord(u64),
     /// The last id given to a cluster record.
     LastClusterRecord(u64),
-    /// With its generations and records.
-    ForgetSite(SiteId),
+    /// Also removes the site's generations and records.
+    RemoveSite(SiteId),
     Erasure(Arc<Erasure>),
-    ForgetErasure(ErasureId),
+    RemoveErasure(ErasureId),
 }
 
-/// What a command brings about.
+/// The outcome of a command and the changes that it causes.
 pub(crate) struct Decision {
-    pub(crate) outcome: Outcome,
+    pub(crate) outcome: CommandOutcome,
     pub(crate) changes: Vec<Change>,
 }
 
 impl Decision {
-    pub(crate) fn unchanged(outcome: Outcome) -> Result<Self, MetadataError> {
+    pub(crate) fn unchanged(outcome: CommandOutcome) -> Result<Self, MetadataError> {
         Ok(Self {
             outcome,
             changes: Vec::new(),
         })
     }
 
-    pub(crate) fn change(outcome: Outcome, change: Change) -> Result<Self, MetadataError> {
+    pub(crate) fn change(outcome: CommandOutcome, change: Change) -> Result<Self, MetadataError> {
         Ok(Self {
             outcome,
             changes: vec![change],
@@ -64,28 +64,28 @@ impl Decision {
     }
 
     pub(crate) fn site(site: Site) -> Result<Self, MetadataError> {
-        Self::change(Outcome::Site(site.id), Change::Site(Arc::new(site)))
+        Self::change(CommandOutcome::Site(site.id), Change::Site(Arc::new(site)))
     }
 
     pub(crate) fn node(node: Node) -> Result<Self, MetadataError> {
-        Self::change(Outcome::Done, Change::Node(Arc::new(node)))
+        Self::change(CommandOutcome::Done, Change::Node(Arc::new(node)))
     }
 
     pub(crate) fn erasure(erasure: Erasure) -> Result<Self, MetadataError> {
-        let outcome = Outcome::Erasure(erasure.id);
+        let outcome = CommandOutcome::Erasure(erasure.id);
         Self::change(outcome, Change::Erasure(Arc::new(erasure)))
     }
 
     pub(crate) fn placement(group: GroupId, place: GroupPlacement) -> Result<Self, MetadataError> {
-        Self::change(Outcome::Done, Change::Placement(group, Arc::new(place)))
+        Self::change(CommandOutcome::Done, Change::Placement(group, Arc::new(place)))
     }
 }
 
-pub(crate) struct Rules<'a> {
-    pub(crate) directory: &'a Directory,
+pub(crate) struct CommandRules<'a> {
+    pub(crate) view: &'a MetadataView,
     pub(crate) at: UnixMillis,
 }
 
-pub(crate) fn reaches(count: usize, max: u32) -> bool {
+pub(crate) fn is_at_limit(count: usize, max: u32) -> bool {
     count >= max as usize
 }

@@ -36,7 +36,7 @@ use crate::{
     ids::{ErasureId, JoinTokenId, KeyId},
     records::record::SiteRecords,
     ring::node::Node,
-    site::{Site, site_past::SitePast},
+    site::{Site, generation_set::SiteGenerationSet},
     versioned,
 };
 
@@ -51,7 +51,7 @@ const KEY: &[u8] = b"key/";
 const NODE: &[u8] = b"node/";
 const TOKEN: &[u8] = b"token/";
 const PLACEMENT: &[u8] = b"group/";
-const PAST: &[u8] = b"past/";
+const GENERATION_SET: &[u8] = b"past/";
 const RETENTION: &[u8] = b"retention/";
 const ERASURE: &[u8] = b"erasure/";
 const RECORD: &[u8] = b"record/";
@@ -60,26 +60,26 @@ const AUDIT: &[u8] = b"audit/";
 
 /// The version of a node's row.
 const NODE_VERSION: u8 = 2;
-/// The version of rows with last fields that the first version does not have.
-const GROWN_VERSION: u8 = 2;
+/// The version of rows that have trailing fields which version 1 lacks.
+const EXTENDED_VERSION: u8 = 2;
 
-/// The row that every batch writes: what has been applied, and what comes next.
+/// The row that every batch writes: the applied position and the id counters.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Head {
     /// Position of the last entry applied.
     pub(crate) position: Option<StoredPosition>,
-    /// Ids are assigned from 1 and never used again.
+    /// Ids are assigned from 1 and never reused.
     pub(crate) last_site: u64,
     pub(crate) last_goal: u64,
     pub(crate) last_key: u64,
     /// The audit log holds the records `audit_first..audit_next`.
     pub(crate) audit_first: u64,
     pub(crate) audit_next: u64,
-    /// Time of the last entry; it never falls.
+    /// The time of the last entry, which never decreases.
     pub(crate) at: UnixMillis,
 }
 
-/// A log position in the form that is stored.
+/// A log position in its stored form.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct StoredPosition {
     term: u64,
@@ -127,8 +127,8 @@ pub(crate) fn placement_row(group: GroupId) -> GroupKey {
     numbered(PLACEMENT, u64::from(group.0))
 }
 
-pub(crate) fn past_row(site: SiteId) -> GroupKey {
-    numbered(PAST, site.0)
+pub(crate) fn generation_set_row(site: SiteId) -> GroupKey {
+    numbered(GENERATION_SET, site.0)
 }
 
 pub(crate) fn retention_row(site: SiteId) -> GroupKey {
@@ -147,7 +147,7 @@ pub(crate) fn audit_row(number: u64) -> GroupKey {
     numbered(AUDIT, number)
 }
 
-/// The row with the revision of a site's records, which stands before them.
+/// Returns the key of the row with the revision of a site's records. It sorts before the records.
 pub(crate) fn records_row(site: SiteId) -> GroupKey {
     numbered(RECORD, site.0)
 }
@@ -159,20 +159,20 @@ pub(crate) fn record_row(site: SiteId, kind: &str, id: u64) -> GroupKey {
 
 /// The families of numbered rows.
 #[derive(Clone, Copy)]
-pub(crate) enum Family {
+pub(crate) enum RowFamily {
     Sites,
     Keys,
     Nodes,
     Tokens,
     Placements,
-    Pasts,
+    GenerationSets,
     Retentions,
     Erasures,
     ClusterRecords,
     Audit,
 }
 
-impl Family {
+impl RowFamily {
     pub(crate) const fn prefix(self) -> &'static [u8] {
         match self {
             Self::Sites => SITE,
@@ -180,7 +180,7 @@ impl Family {
             Self::Nodes => NODE,
             Self::Tokens => TOKEN,
             Self::Placements => PLACEMENT,
-            Self::Pasts => PAST,
+            Self::GenerationSets => GENERATION_SET,
             Self::Retentions => RETENTION,
             Self::Erasures => ERASURE,
             Self::ClusterRecords => CLUSTER_RECORD,
@@ -192,33 +192,33 @@ impl Family {
 /// Reads one row.
 pub(crate) fn read<T: DeserializeOwned>(
     snapshot: &dyn GroupSnapshot,
-    what: &str,
+    subject: &str,
     key: &GroupKey,
 ) -> Result<Option<T>, MetadataError> {
     let value = snapshot.get(key).map_err(MetadataError::storage)?;
     value
-        .map(|value| versioned::decode(what, &value))
+        .map(|value| versioned::decode(subject, &value))
         .transpose()
 }
 
-/// Reads the rows of a family from a number on, until `visit` breaks.
+/// Reads the rows of a family starting at number `first`, until `visit` breaks.
 pub(crate) fn read_family<T: DeserializeOwned>(
     snapshot: &dyn GroupSnapshot,
-    what: &str,
-    family: Family,
+    subject: &str,
+    family: RowFamily,
     first: u64,
     visit: impl FnMut(u64, T) -> ControlFlow<()>,
 ) -> Result<(), MetadataError> {
-    let decode = |value: &[u8]| versioned::decode(what, value);
+    let decode = |value: &[u8]| versioned::decode(subject, value);
     read_family_with(snapshot, family, first, decode, visit)
 }
 
-/// Reads all sites, of either version.
+/// Reads all sites, in either row version.
 pub(crate) fn read_sites(
     snapshot: &dyn GroupSnapshot,
     mut visit: impl FnMut(Site),
 ) -> Result<(), MetadataError> {
-    read_family_with(snapshot, Family::Sites, 0, site_from_row, |_, site| {
+    read_family_with(snapshot, RowFamily::Sites, 0, site_from_row, |_, site| {
         visit(site);
         ControlFlow::Continue(())
     })
@@ -230,20 +230,20 @@ pub(crate) fn read_nodes(
     mut visit: impl FnMut(Node),
 ) -> Result<(), MetadataError> {
     let decode = |row: &[u8]| versioned::decode_as(NODE_VERSION, "node row", row);
-    read_family_with(snapshot, Family::Nodes, 0, decode, |_, node| {
+    read_family_with(snapshot, RowFamily::Nodes, 0, decode, |_, node| {
         visit(node);
         ControlFlow::Continue(())
     })
 }
 
-/// Reads the generations of all sites, of either version.
-pub(crate) fn read_pasts(
+/// Reads the generation sets of all sites, in either row version.
+pub(crate) fn read_generation_sets(
     snapshot: &dyn GroupSnapshot,
-    mut visit: impl FnMut(SitePast),
+    mut visit: impl FnMut(SiteGenerationSet),
 ) -> Result<(), MetadataError> {
-    let decode = |row: &[u8]| from_grown::<_, 1>("past row", row);
-    read_family_with(snapshot, Family::Pasts, 0, decode, |_, past| {
-        visit(past);
+    let decode = |row: &[u8]| decode_extended::<_, 1>("generation set row", row);
+    read_family_with(snapshot, RowFamily::GenerationSets, 0, decode, |_, generation_set| {
+        visit(generation_set);
         ControlFlow::Continue(())
     })
 }
@@ -254,11 +254,11 @@ pub(crate) fn read_records(
     mut visit: impl FnMut(SiteId, SiteRecords),
 ) -> Result<(), MetadataError> {
     let mut found: Option<(SiteId, SiteRecords)> = None;
-    let mut fault = None;
+    let mut failure = None;
     let (from, to) = (numbered(RECORD, 0), numbered(RECORD, u64::MAX));
-    let mut take = |key: &GroupKey, value: Bytes| {
-        let (site, record) = record_of(key).ok_or_else(|| {
-            MetadataError::unreadable("record row", format!("{key:?} names no record"))
+    let mut read_row = |key: &GroupKey, value: Bytes| {
+        let (site, record) = parse_record_key(key).ok_or_else(|| {
+            MetadataError::unreadable("record row", format!("{key:?} is not a valid record key"))
         })?;
         let Some(name) = record else {
             let revision = versioned::decode("records row", &value)?;
@@ -269,7 +269,7 @@ pub(crate) fn read_records(
             }
             return Ok(());
         };
-        let Some((_, records)) = found.as_mut().filter(|(of, _)| *of == site) else {
+        let Some((_, records)) = found.as_mut().filter(|(owner, _)| *owner == site) else {
             let message = format!("site {site} has no revision");
             return Err(MetadataError::unreadable("record row", message));
         };
@@ -277,10 +277,10 @@ pub(crate) fn read_records(
         Ok(())
     };
     snapshot
-        .range(&from, &to, &mut |key, value| match take(&key, value) {
+        .range(&from, &to, &mut |key, value| match read_row(&key, value) {
             Ok(()) => ControlFlow::Continue(()),
             Err(error) => {
-                fault = Some(error);
+                failure = Some(error);
                 ControlFlow::Break(())
             }
         })
@@ -288,11 +288,11 @@ pub(crate) fn read_records(
     if let Some((site, records)) = found {
         visit(site, records);
     }
-    fault.map_or(Ok(()), Err)
+    failure.map_or(Ok(()), Err)
 }
 
-/// The site of a record's row, and the record's kind and id; none for the revision.
-fn record_of(key: &GroupKey) -> Option<(SiteId, Option<(String, u64)>)> {
+/// Parses a record key into the site and the record's kind and id. The latter are `None` for the revision row.
+fn parse_record_key(key: &GroupKey) -> Option<(SiteId, Option<(String, u64)>)> {
     let GroupKey::Group(name) = key else {
         return None;
     };
@@ -309,27 +309,27 @@ fn record_of(key: &GroupKey) -> Option<(SiteId, Option<(String, u64)>)> {
 
 fn read_family_with<T>(
     snapshot: &dyn GroupSnapshot,
-    family: Family,
+    family: RowFamily,
     first: u64,
     decode: impl Fn(&[u8]) -> Result<T, MetadataError>,
     mut visit: impl FnMut(u64, T) -> ControlFlow<()>,
 ) -> Result<(), MetadataError> {
-    let mut fault = None;
+    let mut failure = None;
     let from = numbered(family.prefix(), first);
     let to = numbered(family.prefix(), u64::MAX);
     snapshot
         .range(&from, &to, &mut |key, value| match decode(&value) {
             Ok(row) => visit(number_of(&key), row),
             Err(error) => {
-                fault = Some(error);
+                failure = Some(error);
                 ControlFlow::Break(())
             }
         })
         .map_err(MetadataError::storage)?;
-    fault.map_or(Ok(()), Err)
+    failure.map_or(Ok(()), Err)
 }
 
-/// The number at the end of a row's name.
+/// Returns the number at the end of a row key.
 fn number_of(key: &GroupKey) -> u64 {
     match key {
         GroupKey::Group(name) => name
@@ -339,48 +339,48 @@ fn number_of(key: &GroupKey) -> u64 {
     }
 }
 
-/// The value of a node's row.
+/// Encodes a node's row.
 pub(crate) fn node_to_row(node: &Node) -> Bytes {
     versioned::encode_as(NODE_VERSION, node)
 }
 
-/// The value of the row of a site's generations. The first version ends before [`SitePast::successor`].
-pub(crate) fn past_to_row(past: &SitePast) -> Bytes {
-    to_grown::<_, 1>(past, past.successor.is_some())
+/// Encodes the row of a site's generations. Version 1 ends before [`SiteGenerationSet::successor`].
+pub(crate) fn generation_set_to_row(generation_set: &SiteGenerationSet) -> Bytes {
+    encode_extended::<_, 1>(generation_set, generation_set.successor.is_some())
 }
 
-/// The value of a site's row. The first version ends before [`Site::keeps_source`].
+/// Encodes a site's row. Version 1 ends before [`Site::keeps_source`].
 pub(crate) fn site_to_row(site: &Site) -> Bytes {
-    to_grown::<_, 2>(site, site.keeps_source || !site.goal_makers.is_empty())
+    encode_extended::<_, 2>(site, site.keeps_source || !site.goal_creators.is_empty())
 }
 
-/// Reads what [`site_to_row`] wrote.
+/// Decodes the output of [`site_to_row`].
 pub(crate) fn site_from_row(row: &[u8]) -> Result<Site, MetadataError> {
-    from_grown::<_, 2>("site row", row)
+    decode_extended::<_, 2>("site row", row)
 }
 
-/// A value whose last `FIELDS` came with the second version. Where nothing is said there, which the encoding tells by as many
-/// zeros, the row is one of the first.
-fn to_grown<T: Serialize, const FIELDS: usize>(value: &T, says_last: bool) -> Bytes {
-    if says_last {
-        return versioned::encode_as(GROWN_VERSION, value);
+/// Encodes a value whose last `FIELDS` fields were added in version 2. If they are all empty, each encodes as one zero
+/// byte; these bytes are dropped to produce a version 1 row.
+fn encode_extended<T: Serialize, const FIELDS: usize>(value: &T, has_extended_fields: bool) -> Bytes {
+    if has_extended_fields {
+        return versioned::encode_as(EXTENDED_VERSION, value);
     }
     let row = versioned::encode(value);
     row.slice(..row.len() - FIELDS)
 }
 
-/// Reads what [`to_grown`] wrote.
-fn from_grown<T: DeserializeOwned, const FIELDS: usize>(
-    what: &str,
+/// Decodes the output of [`encode_extended`].
+fn decode_extended<T: DeserializeOwned, const FIELDS: usize>(
+    subject: &str,
     row: &[u8],
 ) -> Result<T, MetadataError> {
     match row.first() {
-        Some(&GROWN_VERSION) => versioned::decode_as(GROWN_VERSION, what, row),
-        _ => versioned::decode(what, &[row, &[0; FIELDS]].concat()),
+        Some(&EXTENDED_VERSION) => versioned::decode_as(EXTENDED_VERSION, subject, row),
+        _ => versioned::decode(subject, &[row, &[0; FIELDS]].concat()),
     }
 }
 
-/// The membership row's value.
+/// Encodes the membership row.
 pub(crate) fn membership_to_row(membership: &Bytes) -> Bytes {
     let mut row = BytesMut::with_capacity(1 + membership.len());
     row.put_u8(versioned::FORMAT_VERSION);
@@ -388,13 +388,13 @@ pub(crate) fn membership_to_row(membership: &Bytes) -> Bytes {
     row.freeze()
 }
 
-/// Reads what [`membership_to_row`] wrote.
+/// Decodes the output of [`membership_to_row`].
 pub(crate) fn membership_from_row(row: Bytes) -> Result<Bytes, MetadataError> {
     match row.first() {
         Some(&versioned::FORMAT_VERSION) => Ok(row.slice(1..)),
         other => Err(MetadataError::unreadable(
             "membership row",
-            format!("its version is {other:?}"),
+            format!("unsupported version {other:?}"),
         )),
     }
 }

@@ -1,4 +1,4 @@
-//! Group 0's state on its way to a node that has fallen behind, and in.
+//! Sending and receiving snapshots of group 0.
 
 use std::sync::Arc;
 
@@ -13,47 +13,48 @@ use ringtail_runtime::spawn_blocking;
 
 use crate::{
     error::MetadataError,
-    machine::{Applying, MetadataMachine, Shared},
+    machine::{ApplyState, MetadataMachine, MachineState},
     ring::group_placement::METADATA_GROUP,
 };
 
-/// The rows as they were at one position.
-pub(crate) struct Source {
+/// A snapshot source for the rows at one position.
+pub(crate) struct MetadataSnapshotSource {
     rows: Arc<dyn GroupSnapshot>,
     last: Option<Bytes>,
 }
 
-/// Rows that take the place of all that are here.
-pub(crate) struct Sink {
-    shared: Arc<Shared>,
-    /// None after an error: what came before it is given up.
+/// A snapshot sink whose rows replace all local rows.
+pub(crate) struct MetadataSnapshotSink {
+    shared: Arc<MachineState>,
+    /// `None` after an error, which discards the rows received so far.
     replacement: Option<Box<dyn GroupReplacement>>,
 }
 
 impl MetadataMachine {
-    /// The rows as they are now, and the position that they hold: both change together, under one lock.
-    pub(crate) fn rows_now(&self) -> (DurableIndex, Source) {
-        let (floor, _, source) = self.rows_and_time();
-        (floor, source)
+    /// Returns the current rows and their position, read consistently under one lock.
+    pub(crate) fn snapshot_source(&self) -> (DurableIndex, MetadataSnapshotSource) {
+        let (durable_index, _, source) = self.snapshot_source_with_time();
+        (durable_index, source)
     }
 
-    /// The same, and the time of that position.
-    pub(crate) fn rows_and_time(&self) -> (DurableIndex, UnixMillis, Source) {
-        let applying = self.shared.applying.lock();
-        let source = Source {
-            rows: applying.rows.snapshot(),
+    /// Like [`Self::snapshot_source`], but also returns the time of that position.
+    pub(crate) fn snapshot_source_with_time(&self) -> (DurableIndex, UnixMillis, MetadataSnapshotSource) {
+        let apply_state = self.shared.apply_state.lock();
+        let source = MetadataSnapshotSource {
+            rows: apply_state.rows.snapshot(),
             last: None,
         };
-        (applying.floor(), applying.at(), source)
+        (apply_state.durable_index(), apply_state.at(), source)
     }
 
-    /// Begins to take other rows in. Until the end readers see what they saw, and so they do when it does not come.
-    pub(crate) async fn replace(&self) -> Result<Sink, MachineError> {
+    /// Starts receiving a snapshot. Readers see the previous state until it is finished, and keep seeing it if the
+    /// snapshot is aborted.
+    pub(crate) async fn snapshot_sink(&self) -> Result<MetadataSnapshotSink, MachineError> {
         let shared = Arc::clone(&self.shared);
         let begin = move || {
             let replacement = shared.store.replace_group(METADATA_GROUP);
-            let replacement = replacement.map_err(refused)?;
-            Ok(Sink {
+            let replacement = replacement.map_err(store_error)?;
+            Ok(MetadataSnapshotSink {
                 shared,
                 replacement: Some(replacement),
             })
@@ -63,7 +64,7 @@ impl MetadataMachine {
 }
 
 #[async_trait]
-impl SnapshotSource for Source {
+impl SnapshotSource for MetadataSnapshotSource {
     async fn next(&mut self) -> Result<Option<SnapshotPart>, MachineError> {
         let (snapshot, last) = (Arc::clone(&self.rows), self.last.clone());
         let read = move || {
@@ -80,36 +81,36 @@ impl SnapshotSource for Source {
 }
 
 #[async_trait]
-impl SnapshotSink for Sink {
+impl SnapshotSink for MetadataSnapshotSink {
     async fn put(&mut self, part: SnapshotPart) -> Result<(), MachineError> {
-        let mut replacement = self.replacement.take().ok_or_else(given_up)?;
+        let mut replacement = self.replacement.take().ok_or_else(aborted_error)?;
         let put = move || {
-            replacement.put(part.rows).map_err(refused)?;
+            replacement.put(part.rows).map_err(store_error)?;
             Ok(replacement)
         };
         self.replacement = Some(blocking(put).await?);
         Ok(())
     }
 
-    /// Puts the rows in place, then shows readers the state that they hold, whole.
+    /// Installs the rows, then atomically switches the view to the new state.
     async fn finish(mut self: Box<Self>) -> Result<DurableIndex, MachineError> {
-        let replacement = self.replacement.take().ok_or_else(given_up)?;
+        let replacement = self.replacement.take().ok_or_else(aborted_error)?;
         let shared = Arc::clone(&self.shared);
         let finish = move || {
-            let mut applying = shared.applying.lock();
-            replacement.finish().map_err(refused)?;
-            let (received, directory) = Applying::open(&*shared.store)?;
-            let (floor, index) = (received.floor(), received.index());
-            *applying = received;
-            shared.directory.become_like(directory);
+            let mut apply_state = shared.apply_state.lock();
+            replacement.finish().map_err(store_error)?;
+            let (received, view) = ApplyState::open(&*shared.store)?;
+            let (durable_index, index) = (received.durable_index(), received.index());
+            *apply_state = received;
+            shared.view.replace_with(view);
             shared.applied.send_replace(index);
-            Ok(floor)
+            Ok(durable_index)
         };
         blocking(finish).await
     }
 }
 
-fn refused(error: StoreError) -> MetadataError {
+fn store_error(error: StoreError) -> MetadataError {
     let message = error.to_string();
     match error.kind() {
         ErrorKind::StorageFull => MetadataError::StorageFull { message },
@@ -117,8 +118,8 @@ fn refused(error: StoreError) -> MetadataError {
     }
 }
 
-fn given_up() -> MachineError {
-    MachineError::new("the snapshot was given up after an error")
+fn aborted_error() -> MachineError {
+    MachineError::new("the snapshot was aborted after an earlier error")
 }
 
 async fn blocking<T: Send + 'static>(

@@ -1,6 +1,7 @@
-//! What a command has to satisfy whatever the state is; checked before it enters the log, never while it is applied.
+//! Stateless validation of commands. It runs before a command enters the log, never during apply.
 //!
-//! The rules here may differ between versions (a zone is added to the database, a limit moves), and apply may not.
+//! These rules can differ between versions, for example when a time zone is added or a limit changes. Apply must be
+//! identical in all versions.
 
 use std::collections::BTreeSet;
 
@@ -9,59 +10,59 @@ use ringtail_proto::NodeId;
 use crate::{
     domain::Domain,
     error::MetadataError,
-    fields::{NAME_BYTES_MAX, list_fits, name_is_given, text_fits},
-    machine::{command::Command, validate_records::validate_cluster_write},
+    fields::{NAME_BYTES_MAX, check_list_length, check_name, check_text},
+    machine::{command::MetadataCommand, validate_records::validate_cluster_write},
     ring::{cluster::Limits, node::NodeAddresses},
     site::{
         GoalCondition, OptionsChange,
         erasure::{ERASED_VISITORS_MAX, ErasureSubject},
-        site_past::{REPROCESS_LABEL_BYTES_MAX, RULES_BYTES_MAX},
+        generation_set::{REPROCESS_LABEL_BYTES_MAX, RULES_BYTES_MAX},
         site_retention::ARCHIVE_DAYS_MAX,
         zone,
     },
 };
 
-/// Property keys of a site that have cells.
+/// The maximum number of a site's property keys that have cells.
 pub const PROPERTY_KEYS_MAX: usize = 16;
-/// Query parameters that a site adds to those kept anyway.
+/// The maximum number of query parameters that a site keeps in addition to the default ones.
 pub const ALLOWED_QUERY_PARAMETERS_MAX: usize = 64;
-/// Hosts beside its domains from which a site takes events.
+/// The maximum number of hosts, in addition to its domains, from which a site accepts events.
 pub const ALLOWED_ORIGINS_MAX: usize = 64;
-/// Bytes of an event name or a page pattern.
+/// The maximum length in bytes of an event name or a page pattern.
 pub const CONDITION_BYTES_MAX: usize = 2_000;
-/// Bytes of the reason given for a command, and of who gives it.
+/// The maximum length in bytes of a command's reason and of its actor's name.
 pub const REASON_BYTES_MAX: usize = 500;
-/// Longest address of a place where backups go.
-pub const BACKUP_PLACE_BYTES_MAX: usize = 1_000;
-/// Rows that one housekeeping command changes.
+/// The maximum length in bytes of a backup destination.
+pub const BACKUP_LOCATION_BYTES_MAX: usize = 1_000;
+/// The maximum number of rows that one housekeeping command changes.
 pub const HOUSEKEEPING_ROWS_MAX: usize = 4_096;
-/// Minutes of a visit's timeout.
+/// The maximum visit timeout in minutes.
 pub const VISIT_TIMEOUT_MINUTES_MAX: u16 = 240;
-/// Partition groups of a ring.
+/// The maximum number of partition groups in a ring.
 pub const GROUPS_MAX: u32 = 1_024;
-/// Bytes of a node's address.
+/// The maximum length in bytes of a node's address.
 pub const ADDRESS_BYTES_MAX: usize = 300;
-/// Bytes of a node's zone.
+/// The maximum length in bytes of a node's zone.
 pub const ZONE_BYTES_MAX: usize = 100;
-/// Replicas of a group.
+/// The maximum number of replicas per group.
 pub const REPLICAS_MAX: u8 = 5;
 
-/// Checks all that can be checked without the state.
-pub(crate) fn validate(command: &Command) -> Result<(), MetadataError> {
+/// Runs all checks that do not depend on the state.
+pub(crate) fn validate(command: &MetadataCommand) -> Result<(), MetadataError> {
     match command {
-        Command::InitCluster { groups, limits, .. } => {
+        MetadataCommand::InitCluster { groups, limits, .. } => {
             if *groups == 0 || *groups > GROUPS_MAX {
                 let reason = format!("{groups} is not between 1 and {GROUPS_MAX}");
                 return Err(MetadataError::invalid("groups", reason));
             }
-            limits_are_positive(limits)
+            check_limits(limits)
         }
-        Command::SetLimits { limits } => limits_are_positive(limits),
-        Command::RegisterNode { addresses, .. } => {
-            text_fits("http address", &addresses.http, ADDRESS_BYTES_MAX)?;
-            text_fits("grpc address", &addresses.grpc, ADDRESS_BYTES_MAX)
+        MetadataCommand::SetLimits { limits } => check_limits(limits),
+        MetadataCommand::RegisterNode { addresses, .. } => {
+            check_text("http address", &addresses.http, ADDRESS_BYTES_MAX)?;
+            check_text("grpc address", &addresses.grpc, ADDRESS_BYTES_MAX)
         }
-        Command::AddSite { timezone, .. } => {
+        MetadataCommand::AddSite { timezone, .. } => {
             let canonical = zone::canonical_name(timezone)?;
             if *canonical == **timezone {
                 return Ok(());
@@ -69,96 +70,96 @@ pub(crate) fn validate(command: &Command) -> Result<(), MetadataError> {
             let reason = format!("write it as {canonical:?}");
             Err(MetadataError::invalid("timezone", reason))
         }
-        Command::SetAliases { aliases, .. } => all_differ("aliases", aliases.iter()),
-        Command::SetSiteOptions { change, .. } => options(change),
-        Command::AddGoal {
+        MetadataCommand::SetAliases { aliases, .. } => check_distinct("aliases", aliases.iter()),
+        MetadataCommand::SetSiteOptions { change, .. } => check_options(change),
+        MetadataCommand::AddGoal {
             name, condition, ..
         } => {
-            name_is_given("goal name", name)?;
-            goal_condition(condition)
+            check_name("goal name", name)?;
+            check_goal_condition(condition)
         }
-        Command::AddKey { name, .. } => text_fits("key name", name, NAME_BYTES_MAX),
-        Command::TouchKeys { used } => housekeeping_fits("used", used.len()),
-        Command::SettleSites { settled } => housekeeping_fits("settled", settled.len()),
-        Command::CreateJoinToken { name, .. } => text_fits("token name", name, NAME_BYTES_MAX),
-        Command::JoinNode {
+        MetadataCommand::AddKey { name, .. } => check_text("key name", name, NAME_BYTES_MAX),
+        MetadataCommand::TouchKeys { used } => check_housekeeping_size("used", used.len()),
+        MetadataCommand::ConfirmSettingsDelivered { delivered } => check_housekeeping_size("settled", delivered.len()),
+        MetadataCommand::CreateJoinToken { name, .. } => check_text("token name", name, NAME_BYTES_MAX),
+        MetadataCommand::JoinNode {
             addresses, zone, ..
         }
-        | Command::DescribeNode {
+        | MetadataCommand::DescribeNode {
             addresses, zone, ..
-        } => description(addresses, zone),
-        Command::SetReplicationFactor { replicas_max } => replica_count("replicas", *replicas_max),
-        Command::MoveGroup { target, .. } => replicas("target", target),
-        Command::SettleGroup { voters, .. } => replicas("voters", voters),
-        Command::Reprocess { rules, label, .. } => {
-            text_fits("label", label, REPROCESS_LABEL_BYTES_MAX)?;
-            rules_fit(rules)
+        } => check_node_info(addresses, zone),
+        MetadataCommand::SetReplicationFactor { replicas_max } => check_replication_factor("replicas", *replicas_max),
+        MetadataCommand::MoveGroup { target, .. } => check_replica_set("target", target),
+        MetadataCommand::ConfirmGroupConverged { voters, .. } => check_replica_set("voters", voters),
+        MetadataCommand::Reprocess { rules, label, .. } => {
+            check_text("label", label, REPROCESS_LABEL_BYTES_MAX)?;
+            check_rules_size(rules)
         }
-        Command::Erase {
+        MetadataCommand::Erase {
             subject: ErasureSubject::Visitor(visitors),
             ..
         }
-        | Command::ResolveErasure { visitors, .. } => {
-            list_fits("visitors", visitors.len(), ERASED_VISITORS_MAX)
+        | MetadataCommand::ResolveErasure { visitors, .. } => {
+            check_list_length("visitors", visitors.len(), ERASED_VISITORS_MAX)
         }
-        Command::RefuseErasure { reason, .. } => text_fits("reason", reason, REASON_BYTES_MAX),
-        Command::BeginErasure { cleansed, .. } => {
-            rules_fit(&cleansed.rules)?;
-            let next = cleansed.next.as_ref();
-            next.map_or(Ok(()), |(_, rules)| rules_fit(rules))
+        MetadataCommand::RejectErasure { reason, .. } => check_text("reason", reason, REASON_BYTES_MAX),
+        MetadataCommand::BeginErasure { redacted_rules, .. } => {
+            check_rules_size(&redacted_rules.rules)?;
+            let next = redacted_rules.next.as_ref();
+            next.map_or(Ok(()), |(_, rules)| check_rules_size(rules))
         }
-        Command::SetArchiveDays { archive_days, .. } => match *archive_days {
+        MetadataCommand::SetArchiveDays { archive_days, .. } => match *archive_days {
             0..=ARCHIVE_DAYS_MAX => Ok(()),
             days => {
-                let reason = format!("{days} are more than {ARCHIVE_DAYS_MAX}");
+                let reason = format!("{days} exceeds the maximum of {ARCHIVE_DAYS_MAX}");
                 Err(MetadataError::invalid("archive days", reason))
             }
         },
-        Command::WriteClusterRecord { kind, write, .. } => validate_cluster_write(kind, write),
-        Command::NoteBackup { name, to } => {
-            text_fits("backup name", name, NAME_BYTES_MAX)?;
-            text_fits("place", to, BACKUP_PLACE_BYTES_MAX)
+        MetadataCommand::WriteClusterRecord { kind, write, .. } => validate_cluster_write(kind, write),
+        MetadataCommand::RecordBackup { name, to } => {
+            check_text("backup name", name, NAME_BYTES_MAX)?;
+            check_text("place", to, BACKUP_LOCATION_BYTES_MAX)
         }
-        Command::RevokeJoinToken { .. }
-        | Command::SetNodeState { .. }
-        | Command::RaiseFeatureGate { .. }
-        | Command::RenameSite { .. }
-        | Command::PauseSite { .. }
-        | Command::SetKeepsSource { .. }
-        // Checked together with the records that are there.
-        | Command::WriteRecords { .. }
-        | Command::RemoveGoal { .. }
-        | Command::PauseReprocess { .. }
-        | Command::CancelReprocess { .. }
-        | Command::SwitchGeneration { .. }
-        | Command::AcceptGeneration { .. }
-        | Command::Erase { .. }
-        | Command::DeleteSite { .. }
-        | Command::EnterErasure { .. }
-        | Command::NoteCleared { .. }
-        | Command::RevokeKey { .. } => Ok(()),
+        MetadataCommand::RevokeJoinToken { .. }
+        | MetadataCommand::SetNodeState { .. }
+        | MetadataCommand::RaiseFeatureGate { .. }
+        | MetadataCommand::RenameSite { .. }
+        | MetadataCommand::PauseSite { .. }
+        | MetadataCommand::SetKeepsSource { .. }
+        // Validated against the existing records in `record::check`.
+        | MetadataCommand::WriteRecords { .. }
+        | MetadataCommand::RemoveGoal { .. }
+        | MetadataCommand::PauseReprocess { .. }
+        | MetadataCommand::CancelReprocess { .. }
+        | MetadataCommand::SwitchGeneration { .. }
+        | MetadataCommand::AcceptGeneration { .. }
+        | MetadataCommand::Erase { .. }
+        | MetadataCommand::DeleteSite { .. }
+        | MetadataCommand::ActivateErasure { .. }
+        | MetadataCommand::RecordCleared { .. }
+        | MetadataCommand::RevokeKey { .. } => Ok(()),
     }
 }
 
-fn rules_fit(rules: &[u8]) -> Result<(), MetadataError> {
+fn check_rules_size(rules: &[u8]) -> Result<(), MetadataError> {
     if rules.len() > RULES_BYTES_MAX {
         let found = rules.len();
-        let reason = format!("{found} bytes are more than {RULES_BYTES_MAX}");
+        let reason = format!("they have {found} bytes; the maximum is {RULES_BYTES_MAX}");
         return Err(MetadataError::invalid("rules", reason));
     }
     Ok(())
 }
 
-/// Checks who asks and why.
+/// Checks the actor's name and the reason.
 pub(crate) fn validate_reason(who: &str, why: &str) -> Result<(), MetadataError> {
     if who.is_empty() {
         return Err(MetadataError::invalid("who", "it is empty"));
     }
-    text_fits("who", who, REASON_BYTES_MAX)?;
-    text_fits("why", why, REASON_BYTES_MAX)
+    check_text("who", who, REASON_BYTES_MAX)?;
+    check_text("why", why, REASON_BYTES_MAX)
 }
 
-fn options(change: &OptionsChange) -> Result<(), MetadataError> {
+fn check_options(change: &OptionsChange) -> Result<(), MetadataError> {
     if let Some(minutes) = change.visit_timeout_minutes
         && !(1..=VISIT_TIMEOUT_MINUTES_MAX).contains(&minutes)
     {
@@ -166,26 +167,26 @@ fn options(change: &OptionsChange) -> Result<(), MetadataError> {
         return Err(MetadataError::invalid("visit timeout minutes", reason));
     }
     if let Some(keys) = &change.property_keys {
-        names("property keys", keys, PROPERTY_KEYS_MAX)?;
+        check_names("property keys", keys, PROPERTY_KEYS_MAX)?;
     }
     if let Some(parameters) = &change.allowed_query_parameters {
-        names(
+        check_names(
             "allowed query parameters",
             parameters,
             ALLOWED_QUERY_PARAMETERS_MAX,
         )?;
     }
     if let Some(origins) = &change.allowed_origins {
-        list_fits("allowed origins", origins.len(), ALLOWED_ORIGINS_MAX)?;
-        all_differ::<Domain>("allowed origins", origins.iter())?;
+        check_list_length("allowed origins", origins.len(), ALLOWED_ORIGINS_MAX)?;
+        check_distinct::<Domain>("allowed origins", origins.iter())?;
     }
     Ok(())
 }
 
-fn description(addresses: &NodeAddresses, zone: &str) -> Result<(), MetadataError> {
-    text_fits("zone", zone, ZONE_BYTES_MAX)?;
+fn check_node_info(addresses: &NodeAddresses, zone: &str) -> Result<(), MetadataError> {
+    check_text("zone", zone, ZONE_BYTES_MAX)?;
     for (field, address) in addresses.named() {
-        text_fits(field, address, ADDRESS_BYTES_MAX)?;
+        check_text(field, address, ADDRESS_BYTES_MAX)?;
         let is_needed = field == "peer address";
         if (is_needed || !address.is_empty()) && !is_host_and_port(address) {
             let reason = format!("{address:?} is not `host:port`");
@@ -203,17 +204,19 @@ fn is_host_and_port(address: &str) -> bool {
     is_host && port.parse::<u16>().is_ok_and(|port| port != 0)
 }
 
-/// An even number is what a group has while a node does not answer, and where two of three nodes are left.
-fn replicas(field: &str, nodes: &[NodeId]) -> Result<(), MetadataError> {
+/// Checks a set of replicas. An even number is allowed, because it occurs while a node is unreachable and when two of
+/// three nodes remain.
+fn check_replica_set(field: &str, nodes: &[NodeId]) -> Result<(), MetadataError> {
     if nodes.is_empty() || nodes.len() > usize::from(REPLICAS_MAX) {
-        let reason = format!("{} nodes are not 1 to {REPLICAS_MAX}", nodes.len());
+        let reason = format!("it has {} nodes, but must have 1 to {REPLICAS_MAX}", nodes.len());
         return Err(MetadataError::invalid(field, reason));
     }
-    all_differ(field, nodes.iter())
+    check_distinct(field, nodes.iter())
 }
 
-/// An even number bears no more failures than one less.
-fn replica_count(field: &str, count: u8) -> Result<(), MetadataError> {
+/// Checks a replication factor. It must be odd, because an even number tolerates no more failures than the odd number
+/// below it.
+fn check_replication_factor(field: &str, count: u8) -> Result<(), MetadataError> {
     if count > REPLICAS_MAX || count.is_multiple_of(2) {
         let reason = format!("{count} is not 1, 3 or {REPLICAS_MAX}");
         return Err(MetadataError::invalid(field, reason));
@@ -221,7 +224,7 @@ fn replica_count(field: &str, count: u8) -> Result<(), MetadataError> {
     Ok(())
 }
 
-fn goal_condition(condition: &GoalCondition) -> Result<(), MetadataError> {
+fn check_goal_condition(condition: &GoalCondition) -> Result<(), MetadataError> {
     let (field, is_page) = match condition {
         GoalCondition::EventName(_) => ("event name", false),
         GoalCondition::PagePattern(_) => ("page pattern", true),
@@ -230,14 +233,14 @@ fn goal_condition(condition: &GoalCondition) -> Result<(), MetadataError> {
     if text.is_empty() {
         return Err(MetadataError::invalid(field, "it is empty"));
     }
-    text_fits(field, text, CONDITION_BYTES_MAX)?;
+    check_text(field, text, CONDITION_BYTES_MAX)?;
     if is_page && !text.starts_with(['/', '*']) {
-        return Err(MetadataError::invalid(field, "it has to begin with / or *"));
+        return Err(MetadataError::invalid(field, "it must start with / or *"));
     }
     Ok(())
 }
 
-fn limits_are_positive(limits: &Limits) -> Result<(), MetadataError> {
+fn check_limits(limits: &Limits) -> Result<(), MetadataError> {
     let each = [
         ("sites_max", limits.sites_max),
         ("keys_max", limits.keys_max),
@@ -245,24 +248,24 @@ fn limits_are_positive(limits: &Limits) -> Result<(), MetadataError> {
         ("audit_records_max", limits.audit_records_max),
     ];
     match each.iter().find(|(_, limit)| *limit == 0) {
-        Some((name, _)) => Err(MetadataError::invalid(name, "0 would lock the ring up")),
+        Some((name, _)) => Err(MetadataError::invalid(name, "it must be greater than 0")),
         None => Ok(()),
     }
 }
 
-fn names(field: &str, names: &[String], max: usize) -> Result<(), MetadataError> {
-    list_fits(field, names.len(), max)?;
+fn check_names(field: &str, names: &[String], max: usize) -> Result<(), MetadataError> {
+    check_list_length(field, names.len(), max)?;
     for name in names {
-        name_is_given(field, name)?;
+        check_name(field, name)?;
     }
-    all_differ(field, names.iter())
+    check_distinct(field, names.iter())
 }
 
-fn housekeeping_fits(field: &str, length: usize) -> Result<(), MetadataError> {
-    list_fits(field, length, HOUSEKEEPING_ROWS_MAX)
+fn check_housekeeping_size(field: &str, length: usize) -> Result<(), MetadataError> {
+    check_list_length(field, length, HOUSEKEEPING_ROWS_MAX)
 }
 
-fn all_differ<'a, T: Ord + 'a>(
+fn check_distinct<'a, T: Ord + 'a>(
     field: &str,
     mut items: impl Iterator<Item = &'a T>,
 ) -> Result<(), MetadataError> {
@@ -270,7 +273,7 @@ fn all_differ<'a, T: Ord + 'a>(
     if items.all(|item| seen.insert(item)) {
         Ok(())
     } else {
-        Err(MetadataError::invalid(field, "one is given twice"))
+        Err(MetadataError::invalid(field, "an item is listed twice"))
     }
 }
 
@@ -281,9 +284,9 @@ mod tests {
     use super::*;
 
     #[test]
-    fn options_outside_their_bounds_are_refused() {
+    fn out_of_range_options_are_rejected() {
         let check = |change: OptionsChange, expect: bool| {
-            let command = Command::SetSiteOptions {
+            let command = MetadataCommand::SetSiteOptions {
                 site: SiteId(1),
                 change: change.clone(),
             };
@@ -317,9 +320,9 @@ mod tests {
     }
 
     #[test]
-    fn a_node_says_where_its_peers_reach_it() {
+    fn node_addresses_and_zone_are_validated() {
         let check = |http: &str, peer: &str, zone: &str, expect: bool| {
-            let command = Command::DescribeNode {
+            let command = MetadataCommand::DescribeNode {
                 node: NodeId(1),
                 addresses: NodeAddresses {
                     http: http.to_owned(),
@@ -354,18 +357,18 @@ mod tests {
     }
 
     #[test]
-    fn replicas_are_up_to_five_different_nodes_and_their_number_is_odd_by_choice() {
+    fn replica_sets_have_up_to_five_distinct_nodes_and_the_factor_is_odd() {
         let check = |nodes: &[u64], expect: bool| {
             let nodes: Vec<NodeId> = nodes.iter().copied().map(NodeId).collect();
             let group = ringtail_proto::GroupId(1);
-            let settle = Command::SettleGroup {
+            let confirm = MetadataCommand::ConfirmGroupConverged {
                 group,
                 revision: 1,
                 voters: nodes.clone(),
             };
-            assert_eq!(validate(&settle).is_ok(), expect, "{nodes:?}");
+            assert_eq!(validate(&confirm).is_ok(), expect, "{nodes:?}");
             let target = nodes;
-            let command = Command::MoveGroup { group, target };
+            let command = MetadataCommand::MoveGroup { group, target };
             assert_eq!(validate(&command).is_ok(), expect, "{command}");
         };
         check(&[1], true);
@@ -378,7 +381,7 @@ mod tests {
         check(&[1, 2, 3, 4, 5, 6, 7], false);
         check(&[1; 300], false);
         for replicas_max in 0..=u8::MAX {
-            let command = Command::SetReplicationFactor { replicas_max };
+            let command = MetadataCommand::SetReplicationFactor { replicas_max };
             let is_possible = [1, 3, 5].contains(&replicas_max);
             assert_eq!(validate(&command).is_ok(), is_possible, "{replicas_max}");
         }
@@ -387,7 +390,7 @@ mod tests {
     #[test]
     fn rules_and_their_label_are_bounded() {
         let check = |rules: usize, label: usize, expect: bool| {
-            let command = Command::Reprocess {
+            let command = MetadataCommand::Reprocess {
                 site: SiteId(1),
                 rules: vec![7; rules],
                 label: "x".repeat(label),
@@ -402,7 +405,7 @@ mod tests {
     #[test]
     fn goals_need_a_name_and_a_condition() {
         let check = |name: &str, condition: GoalCondition, expect: bool| {
-            let command = Command::AddGoal {
+            let command = MetadataCommand::AddGoal {
                 site: SiteId(1),
                 name: name.to_owned(),
                 condition: condition.clone(),
@@ -421,9 +424,9 @@ mod tests {
     }
 
     #[test]
-    fn zones_are_written_as_the_database_does() {
+    fn time_zone_names_must_be_canonical() {
         let check = |timezone: &str, expect: bool| {
-            let command = Command::AddSite {
+            let command = MetadataCommand::AddSite {
                 domain: Domain::parse("example.com").unwrap(),
                 timezone: timezone.into(),
                 sketch_key: 1,

@@ -1,10 +1,10 @@
 //! Validates a write of records before it enters the log.
 
 use crate::{
-    directory::Directory,
+    view::MetadataView,
     error::MetadataError,
-    fields::{list_fits, text_fits},
-    machine::command::Command,
+    fields::{check_list_length, check_text},
+    machine::command::MetadataCommand,
     records::{
         cluster_record::{CLUSTER_RECORD_NAME_BYTES_MAX, ClusterRecordWrite},
         kinds::KINDS,
@@ -12,33 +12,33 @@ use crate::{
     },
 };
 
-/// Rows that one change writes.
+/// The maximum number of rows in one change.
 const ROWS_MAX: usize = 64;
 
-/// Bytes of the name of a kind, which is part of a row's name.
+/// The maximum length of a kind's name, which is part of the row key.
 const KIND_BYTES_MAX: usize = 32;
 
-/// Bytes of what the audit log says about a change.
-const WHAT_BYTES_MAX: usize = 2_000;
+/// The maximum length of a change's description in the audit log.
+const SUMMARY_BYTES_MAX: usize = 2_000;
 
-/// Checks what is to be written, on the node that was asked and on the leader. Of rows that were decided over an older state
-/// only the size is checked: they will be refused, and decided anew.
-pub(crate) fn check(directory: &Directory, command: &Command) -> Result<(), MetadataError> {
-    let Command::WriteRecords {
+/// Validates a record change, on the proposer and on the leader. For rows computed from an older revision, only the
+/// size is checked, because they will be rejected and recomputed.
+pub(crate) fn check(view: &MetadataView, command: &MetadataCommand) -> Result<(), MetadataError> {
+    let MetadataCommand::WriteRecords {
         site,
         revision,
         rows,
-        what,
+        summary,
     } = command
     else {
         return Ok(());
     };
-    text_fits("what", what, WHAT_BYTES_MAX)?;
-    list_fits("rows", rows.len(), ROWS_MAX)?;
-    let records = directory.records(*site);
-    let after = records.with(rows);
+    check_text("what", summary, SUMMARY_BYTES_MAX)?;
+    check_list_length("rows", rows.len(), ROWS_MAX)?;
+    let records = view.records(*site);
+    let after = records.with_rows(rows);
     for row in rows {
-        text_fits("kind", &row.kind, KIND_BYTES_MAX)?;
+        check_text("kind", &row.kind, KIND_BYTES_MAX)?;
         let bytes = row.value.as_ref().map_or(0, Vec::len);
         check_record_size(&row.kind, bytes)?;
         if records.revision > *revision {
@@ -46,8 +46,8 @@ pub(crate) fn check(directory: &Directory, command: &Command) -> Result<(), Meta
         }
         let known = KINDS.iter().find(|(kind, ..)| *kind == row.kind);
         let (_, level, check) = known
-            .ok_or_else(|| MetadataError::invalid("kind", format!("{:?} is none", row.kind)))?;
-        directory.check_known_everywhere(*level)?;
+            .ok_or_else(|| MetadataError::invalid("kind", format!("{:?} is not a known kind", row.kind)))?;
+        view.check_feature_level(*level)?;
         check(&after, row.id)?;
     }
     Ok(())
@@ -58,7 +58,7 @@ pub(crate) fn validate_cluster_write(
     kind: &str,
     write: &ClusterRecordWrite,
 ) -> Result<(), MetadataError> {
-    text_fits("kind", kind, KIND_BYTES_MAX)?;
+    check_text("kind", kind, KIND_BYTES_MAX)?;
     let (ClusterRecordWrite::Insert { key, value, .. }
     | ClusterRecordWrite::Update { key, value, .. }) = write
     else {
@@ -68,13 +68,13 @@ pub(crate) fn validate_cluster_write(
     if key.name.trim().is_empty() {
         return Err(MetadataError::invalid(&field, "it is empty"));
     }
-    text_fits(&field, &key.name, CLUSTER_RECORD_NAME_BYTES_MAX)?;
+    check_text(&field, &key.name, CLUSTER_RECORD_NAME_BYTES_MAX)?;
     check_record_size(kind, value.len())
 }
 
 fn check_record_size(kind: &str, bytes: usize) -> Result<(), MetadataError> {
     if bytes > RECORD_BYTES_MAX {
-        let reason = format!("it has {bytes} bytes, {RECORD_BYTES_MAX} are allowed");
+        let reason = format!("it has {bytes} bytes; the maximum is {RECORD_BYTES_MAX}");
         return Err(MetadataError::invalid(kind, reason));
     }
     Ok(())

@@ -1,4 +1,4 @@
-//! What keeper and reconciler see and touch: groups and nodes.
+//! The interfaces through which the reconcilers observe and control groups and nodes.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -13,67 +13,70 @@ use ringtail_raft::RaftError;
 /// The members of a group.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct GroupMembers {
-    /// Those whose acknowledgement counts; while a change is under way, those of before and after.
+    /// The nodes that count towards a quorum. During a change, this includes both the old and the new voters.
     pub voters: BTreeSet<NodeId>,
-    /// Those that only receive.
+    /// The nodes that receive entries but do not vote.
     pub learners: BTreeSet<NodeId>,
-    /// True while a change is under way.
+    /// True while a membership change is in progress.
     pub is_changing: bool,
 }
 
-/// What the leader's log holds.
+/// The range of entries in the leader's log.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct LogBounds {
-    /// Up to here the log was given up: who has less needs a snapshot.
+    /// The last purged entry. A replica that is behind it needs a snapshot.
     pub purged: LogIndex,
     /// The last entry.
     pub last: LogIndex,
 }
 
-/// One group on this node, as far as the keeper handles it.
+/// The operations on a local group that the group reconciler needs.
 #[async_trait]
 pub trait GroupControl: Send + Sync + 'static {
-    /// The group.
+    /// Returns the group's id.
     fn id(&self) -> GroupId;
 
-    /// True when this node leads it, as far as it knows.
+    /// Returns true if this node considers itself the leader.
     fn is_leader(&self) -> bool;
 
-    /// Its members as this node knows them.
+    /// Returns the members known to this node.
     fn members(&self) -> GroupMembers;
 
-    /// How far each member's log matches this one's; none unless this node leads.
+    /// Returns each member's last matching log index, or `None` if this node is not the leader.
     fn replication(&self) -> Option<BTreeMap<NodeId, Option<LogIndex>>>;
 
-    /// What this node's log holds.
+    /// Returns the range of entries in this node's log.
     fn log_bounds(&self) -> LogBounds;
 
-    /// Adds a node that only receives; returns once the group has agreed.
+    /// Adds a learner and waits until the change is committed.
     async fn add_learner(&self, node: NodeId) -> Result<(), RaftError>;
 
-    /// Takes a node that only receives out of the group.
+    /// Removes a learner from the group.
     async fn remove_learner(&self, node: NodeId) -> Result<(), RaftError>;
 
-    /// Makes these members the voters; former ones leave, or go on receiving when `keep_learners`.
+    /// Replaces the voters with these members. Former voters leave the group, or become learners if `keep_learners` is
+    /// true.
     async fn change_voters(
         &self,
         voters: &BTreeSet<NodeId>,
         keep_learners: bool,
     ) -> Result<(), RaftError>;
 
-    /// Asks a voter to lead instead of this node.
+    /// Starts a leadership transfer to a voter.
     async fn transfer_leader(&self, to: NodeId) -> Result<(), RaftError>;
 }
 
-/// The groups that are open on this node, asked for each time.
+/// A function that returns the groups that are currently open on this node.
 pub type OpenGroups = Arc<dyn Fn() -> Vec<Arc<dyn GroupControl>> + Send + Sync>;
 
-/// What this node knows of the others.
-pub trait NodeHealth: Send + Sync + 'static {
-    /// For how long there has been a connection to the node; none while there is none. Always some for this node.
-    fn up_for(&self, node: NodeId) -> Option<Duration>;
+/// A source of information about the health of the ring's nodes.
+pub trait NodeHealthSource: Send + Sync + 'static {
+    /// Returns how long the node has been connected, or `None` if it is disconnected. Never returns `None` for the
+    /// local node.
+    fn connected_for(&self, node: NodeId) -> Option<Duration>;
 
-    /// False for a node that should not lead, whatever the placement says: its clock is off, its disk is full.
+    /// Returns false if the node should not lead regardless of the placement, for example because its clock is off or
+    /// its disk is full.
     fn may_lead(&self, _node: NodeId) -> bool {
         true
     }

@@ -1,4 +1,4 @@
-//! How far a node's drain has come.
+//! The progress of draining a node.
 
 use std::{collections::BTreeMap, fmt};
 
@@ -6,17 +6,18 @@ use ringtail_proto::{GroupId, NodeId};
 
 use crate::ring::{group_placement::METADATA_GROUP, placement_map::PlacementMap};
 
-/// What is still on a node that should hold nothing.
+/// The replicas and leaderships that remain on a draining node.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct DrainProgress {
-    /// Groups of which it has or may have a replica. Of the metadata only a vote counts: every node has a copy.
+    /// The groups of which the node has or may have a replica. The metadata group counts only if the node is a voter,
+    /// because every node has a copy.
     pub replicas: Vec<GroupId>,
-    /// Groups that it leads.
+    /// The groups that the node leads.
     pub leads: Vec<GroupId>,
 }
 
 impl DrainProgress {
-    /// True when the node can be stopped and nobody will miss it.
+    /// Returns true if the node can be stopped without affecting any group.
     #[must_use]
     pub fn is_done(&self) -> bool {
         self.replicas.is_empty() && self.leads.is_empty()
@@ -33,20 +34,20 @@ impl fmt::Display for DrainProgress {
     }
 }
 
-/// What is still on `node`.
+/// Returns the replicas and leaderships that remain on `node`.
 #[must_use]
 pub fn drain_progress(
     node: NodeId,
-    placement: &PlacementMap,
+    placements: &PlacementMap,
     leaders: &BTreeMap<GroupId, NodeId>,
 ) -> DrainProgress {
     let holds = |group: GroupId| {
-        placement.get(&group).is_some_and(|place| match group {
+        placements.get(&group).is_some_and(|place| match group {
             METADATA_GROUP => place.voters.contains(&node) || place.target.contains(&node),
             _ => place.hosts.contains(&node),
         })
     };
-    let replicas = placement.keys().copied().filter(|group| holds(*group));
+    let replicas = placements.keys().copied().filter(|group| holds(*group));
     let leads = leaders.iter().filter(|(_, leader)| **leader == node);
     DrainProgress {
         replicas: replicas.collect(),

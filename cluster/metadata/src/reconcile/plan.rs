@@ -1,4 +1,4 @@
-//! Where groups should go, and which of them go now.
+//! The desired placement of all groups, and the moves that start next.
 
 use std::{collections::BTreeSet, fmt, sync::Arc};
 
@@ -8,8 +8,8 @@ use ringtail_ring::{
 };
 
 use super::{
-    copies::{replicas_max_of, replicas_on},
-    reach::Reach,
+    replica_count::{replicas_max_of, desired_replicas},
+    available_nodes::AvailableNodes,
 };
 use crate::ring::{
     group_placement::{GroupPlacement, METADATA_GROUP, METADATA_VOTERS_MAX},
@@ -17,12 +17,13 @@ use crate::ring::{
     placement_map::PlacementMap,
 };
 
-/// Bounds of a plan.
+/// The limits of a plan.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct PlanOptions {
     /// How partitions are placed.
     pub placement: PlacementOptions,
-    /// Groups on their way at once. Default 4: copying shares disk and network with visitors.
+    /// The maximum number of concurrent moves. Default 4, because copying competes with visitor traffic for disk and
+    /// network.
     pub moves_max: usize,
 }
 
@@ -35,31 +36,31 @@ impl Default for PlanOptions {
     }
 }
 
-/// What has to change until every group is where it should be.
+/// The changes needed to reach the desired placement.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct ReconcilePlan {
-    /// All that has to change.
+    /// All required moves.
     pub all: PlacementPlan,
-    /// Of that, what begins now.
+    /// The moves that start now.
     pub next: Vec<GroupMove>,
-    /// Groups on their way.
-    pub unsettled: Vec<GroupId>,
+    /// The groups that are currently moving.
+    pub unconverged: Vec<GroupId>,
 }
 
 impl ReconcilePlan {
-    /// True when every group is where it should be.
+    /// Returns true if every group has its desired placement.
     #[must_use]
     pub fn is_done(&self) -> bool {
-        self.all.is_empty() && self.unsettled.is_empty()
+        self.all.is_empty() && self.unconverged.is_empty()
     }
 }
 
 impl fmt::Display for ReconcilePlan {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(formatter, "{}", self.all)?;
-        write!(formatter, "\non their way: {}", list(&self.unsettled))?;
+        write!(formatter, "\nmoving: {}", list(&self.unconverged))?;
         let next: Vec<GroupId> = self.next.iter().map(|change| change.group).collect();
-        write!(formatter, "\nto begin now: {}", list(&next))
+        write!(formatter, "\nstarting now: {}", list(&next))
     }
 }
 
@@ -71,74 +72,76 @@ fn list(groups: &[GroupId]) -> String {
     groups.join(",")
 }
 
-/// Plans: groups are placed on active nodes only, and new replicas on those that answer. A function of its arguments alone.
+/// Computes a plan. Groups are placed only on active nodes, and new replicas only on reachable ones. This is a pure
+/// function.
 #[must_use]
 pub fn plan(
     nodes: &[Arc<Node>],
-    answering: &BTreeSet<NodeId>,
-    placement: &PlacementMap,
+    reachable: &BTreeSet<NodeId>,
+    placements: &PlacementMap,
     options: &PlanOptions,
 ) -> ReconcilePlan {
     let active: Vec<&Arc<Node>> = nodes.iter().filter(|node| node.is_active()).collect();
     if active.is_empty() {
         return ReconcilePlan::default();
     }
-    let reach = Reach {
+    let available = AvailableNodes {
         active: active.iter().map(|node| node.id).collect(),
-        answering,
+        reachable,
     };
-    let mut wanted = wanted(&active, placement, options);
-    for (group, target) in &mut wanted.groups {
-        let Some(place) = placement.get(group) else {
+    let mut desired = desired_placement(&active, placements, options);
+    for (group, target) in &mut desired.groups {
+        let Some(place) = placements.get(group) else {
             continue;
         };
         let replicas_max = replicas_max_of(*group, options.placement.replicas_max);
-        let replicas = replicas_on(active.len(), replicas_max, place.voters.len());
-        let others = reach.active.iter().filter(|node| !target.contains(node));
+        let replicas = desired_replicas(active.len(), replicas_max, place.voters.len());
+        let others = available.active.iter().filter(|node| !target.contains(node));
         let missing = replicas.saturating_sub(target.len());
         let others: Vec<NodeId> = others.take(missing).copied().collect();
         target.extend(others);
-        *target = reach.target(target, place);
+        *target = available.target(target, place);
     }
     let current = Placement {
-        groups: placement
+        groups: placements
             .iter()
             .map(|(group, place)| (*group, place.target.clone()))
             .collect(),
     };
-    let all = PlacementPlan::between(&current, &wanted);
-    let unsettled: Vec<GroupId> = placement
+    let all = PlacementPlan::between(&current, &desired);
+    let unconverged: Vec<GroupId> = placements
         .iter()
-        .filter(|(group, place)| !place.is_settled(**group))
+        .filter(|(group, place)| !place.is_converged(**group))
         .map(|(group, _)| *group)
         .collect();
-    let next = begin(&all, placement, &reach, &unsettled, options.moves_max);
+    let next = select_moves(&all, placements, &available, &unconverged, options.moves_max);
     ReconcilePlan {
         all,
         next,
-        unsettled,
+        unconverged,
     }
 }
 
-fn wanted(active: &[&Arc<Node>], placement: &PlacementMap, options: &PlanOptions) -> Placement {
+fn desired_placement(active: &[&Arc<Node>], placements: &PlacementMap, options: &PlanOptions) -> Placement {
     let ring: Vec<RingNode> = active
         .iter()
         .map(|node| RingNode::new(node.id).in_zone(&node.zone))
         .collect();
-    let partitions: Vec<GroupId> = placement
+    let partitions: Vec<GroupId> = placements
         .keys()
         .copied()
         .filter(|group| *group != METADATA_GROUP)
         .collect();
-    let mut wanted = Placement::compute(&partitions, &ring, &options.placement);
-    if let Some(place) = placement.get(&METADATA_GROUP) {
+    let mut desired = Placement::compute(&partitions, &ring, &options.placement);
+    if let Some(place) = placements.get(&METADATA_GROUP) {
         let voters = metadata_voters(active, &place.target);
-        wanted.groups.insert(METADATA_GROUP, voters);
+        desired.groups.insert(METADATA_GROUP, voters);
     }
-    wanted
+    desired
 }
 
-/// The metadata stay where they are as far as they can; others come in by zone, then by age.
+/// Chooses the metadata group's voters. Current voters are kept where possible; new ones are chosen by zone diversity,
+/// then oldest first.
 fn metadata_voters(active: &[&Arc<Node>], current: &[NodeId]) -> Vec<NodeId> {
     let count = replication_factor(active.len(), METADATA_VOTERS_MAX);
     let find = |id: &NodeId| active.iter().find(|node| node.id == *id);
@@ -158,41 +161,41 @@ fn metadata_voters(active: &[&Arc<Node>], current: &[NodeId]) -> Vec<NodeId> {
     chosen.iter().map(|node| node.id).collect()
 }
 
-/// What begins now: what has to leave a node first, the metadata before partitions, copies before changes of leader. A
-/// group on its way is sent elsewhere only when it cannot arrive, and gets more replicas so; one that waits for a node keeps
-/// no other from its way.
-fn begin(
+/// Selects the moves that start now. Groups that must leave a node come first, then copies before leader changes, then
+/// the metadata group before partitions. A moving group is retargeted only if it must leave a target node, or if it is
+/// blocked and would gain replicas. A blocked group does not count towards the move limit.
+fn select_moves(
     all: &PlacementPlan,
-    placement: &PlacementMap,
-    reach: &Reach<'_>,
-    unsettled: &[GroupId],
+    placements: &PlacementMap,
+    available: &AvailableNodes<'_>,
+    unconverged: &[GroupId],
     moves_max: usize,
 ) -> Vec<GroupMove> {
-    let can_begin = |change: &&GroupMove| reach.count(&change.add) == change.add.len();
+    let can_begin = |change: &&GroupMove| available.count_reachable(&change.add) == change.add.len();
     let moves = all.moves.iter().filter(can_begin);
-    let moves = moves.filter_map(|change| Some((change, placement.get(&change.group)?)));
+    let moves = moves.filter_map(|change| Some((change, placements.get(&change.group)?)));
     let mut moves: Vec<(&GroupMove, &GroupPlacement)> = moves.collect();
     moves.sort_by_key(|(change, place)| {
         let is_copy = !change.add.is_empty() || !change.remove.is_empty();
-        (!reach.is_stranded(place), !is_copy, change.group)
+        (!available.targets_inactive_node(place), !is_copy, change.group)
     });
-    // Settled groups wait for nobody.
-    let waiting = placement.values().filter(|place| reach.waits(place));
-    let mut room = (moves_max + waiting.count()).saturating_sub(unsettled.len());
+    // Converged groups are never blocked.
+    let waiting = placements.values().filter(|place| available.is_blocked(place));
+    let mut free_slots = (moves_max + waiting.count()).saturating_sub(unconverged.len());
     let mut next = Vec::new();
     for (change, place) in moves {
-        let waits = reach.waits(place);
-        let gains = waits && reach.count(&change.target) > reach.count(&place.voters);
-        let is_on_its_way = unsettled.contains(&change.group);
-        if is_on_its_way && !reach.is_stranded(place) && !gains {
+        let is_blocked = available.is_blocked(place);
+        let gains_replicas = is_blocked && available.count_reachable(&change.target) > available.count_reachable(&place.voters);
+        let is_moving = unconverged.contains(&change.group);
+        if is_moving && !available.targets_inactive_node(place) && !gains_replicas {
             continue;
         }
-        // One that is on its way and does not wait has its place among those that copy.
-        if !is_on_its_way || waits {
-            if room == 0 {
+        // A group that is moving and not blocked already occupies a slot.
+        if !is_moving || is_blocked {
+            if free_slots == 0 {
                 continue;
             }
-            room -= 1;
+            free_slots -= 1;
         }
         next.push(change.clone());
     }

@@ -1,4 +1,4 @@
-//! A real group in the keeper's hands.
+//! The [`GroupControl`] implementation for a real Raft group.
 
 use std::collections::{BTreeMap, BTreeSet};
 

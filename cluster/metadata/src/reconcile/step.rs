@@ -1,33 +1,33 @@
-//! The next step on the way of a group to its target: a pure function of what is seen.
+//! The next step that moves a group towards its target, as a pure function of the observed state.
 
 use std::{collections::BTreeSet, fmt, time::Duration};
 
 use ringtail_proto::NodeId;
 
-use super::Observed;
+use super::GroupObservation;
 use crate::ring::group_placement::METADATA_GROUP;
 
-/// One step. Each leaves the group able to work, and the next one is decided by looking again.
+/// One reconciliation step. Each step leaves the group available, and the next one is chosen from a new observation.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Step {
-    /// A node begins to receive.
+pub enum ReconcileStep {
+    /// Adds a node as a learner.
     AddLearner(NodeId),
-    /// Other members vote.
+    /// Replaces the voters.
     ChangeVoters {
-        /// The voters from then on.
+        /// The new voters.
         voters: BTreeSet<NodeId>,
-        /// True when former voters go on receiving.
+        /// True if former voters become learners.
         keep_learners: bool,
     },
-    /// Another voter leads.
+    /// Transfers the leadership to another voter.
     TransferLeader(NodeId),
-    /// A node receives no longer.
+    /// Removes a learner.
     RemoveLearner(NodeId),
-    /// The metadata hear that the group has arrived.
-    Settle(BTreeSet<NodeId>),
+    /// Records in the metadata that the group has converged on these voters.
+    ConfirmConverged(BTreeSet<NodeId>),
 }
 
-impl fmt::Display for Step {
+impl fmt::Display for ReconcileStep {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::AddLearner(node) => write!(formatter, "add learner {node}"),
@@ -36,7 +36,7 @@ impl fmt::Display for Step {
             }
             Self::TransferLeader(node) => write!(formatter, "transfer leader to {node}"),
             Self::RemoveLearner(node) => write!(formatter, "remove learner {node}"),
-            Self::Settle(voters) => write!(formatter, "settle at {}", list(voters)),
+            Self::ConfirmConverged(voters) => write!(formatter, "confirm convergence on {}", list(voters)),
         }
     }
 }
@@ -46,17 +46,19 @@ fn list(nodes: &BTreeSet<NodeId>) -> String {
     nodes.join(",")
 }
 
-/// Bounds of the steps.
+/// Timings and limits of the steps.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct StepOptions {
-    /// Entries that a node may lack when it becomes a voter or leader. Default 1,000: below a second of full load.
+    /// The maximum number of entries by which a node can lag when it becomes a voter or leader. Default 1,000, which is
+    /// less than a second at full load.
     pub lag_entries_max: u64,
-    /// Time between two tries to give leadership away because this node has to. Default 3 s: an election and more.
+    /// The time between attempts of a leader that must step down. Default 3 s, which is longer than an election.
     pub transfer_pause: Duration,
-    /// Time that this node leads at least, and the preferred leader is connected at least, before leadership goes there.
-    /// Default 15 s: a node that comes and goes is not worth a gap each time.
+    /// The minimum time that this node has led, and that the preferred leader has been connected, before the leadership
+    /// moves there. Default 15 s, so that a flapping node does not cause repeated interruptions.
     pub preferred_pause: Duration,
-    /// Time after which a change of members that nobody waits for is taken up. Default 2 s: its leader is gone.
+    /// The time after which an abandoned membership change is resumed. Default 2 s, after which its leader is presumed
+    /// gone.
     pub change_pause: Duration,
 }
 
@@ -71,22 +73,22 @@ impl Default for StepOptions {
     }
 }
 
-/// The next step, or none when there is nothing to do or something has to be waited for.
+/// Returns the next step, or `None` if there is nothing to do or the group has to wait.
 ///
-/// - Never two changes at once.
-/// - Never takes a majority of the voters that are up out of the group in one step, nor leaves it with less than a
-///   majority that is up and close.
-/// - A node votes once its state is whole and close to the leader's.
-/// - A leader that has to go gives leadership away before anything else.
+/// - Only one change runs at a time.
+/// - One step never removes a majority of the connected voters, and always leaves a majority that is connected and
+///   caught up.
+/// - A node becomes a voter only once it is initialized and caught up.
+/// - A leader that must step down transfers the leadership before any other step.
 #[must_use]
-pub fn next_step(observed: &Observed, options: &StepOptions) -> Option<Step> {
+pub fn next_step(observed: &GroupObservation, options: &StepOptions) -> Option<ReconcileStep> {
     if !observed.voters.contains(&observed.node) || observed.target.is_empty() {
         return None;
     }
-    let decision = Decision {
+    let decision = StepPlanner {
         observed,
         options,
-        goal: observed.goal(),
+        target_voters: observed.target_voters(),
     };
     match observed.changing_for {
         Some(time) if time < options.change_pause => None,
@@ -96,39 +98,39 @@ pub fn next_step(observed: &Observed, options: &StepOptions) -> Option<Step> {
             .or_else(|| decision.remove_learner())
             .or_else(|| decision.add_learner())
             .or_else(|| decision.change_voters())
-            .or_else(|| decision.settle())
+            .or_else(|| decision.confirm_converged())
             .or_else(|| decision.prefer_leader()),
     }
 }
 
-struct Decision<'a> {
-    observed: &'a Observed,
+struct StepPlanner<'a> {
+    observed: &'a GroupObservation,
     options: &'a StepOptions,
-    goal: BTreeSet<NodeId>,
+    target_voters: BTreeSet<NodeId>,
 }
 
-impl Decision<'_> {
-    /// A leader that is unfit, or to lose its replica, hands over to a voter that stays.
-    fn step_down(&self) -> Option<Step> {
-        let me = self.observed.node;
-        let has_to_go = self.observed.unfit.contains(&me) || !self.goal.contains(&me);
-        if !has_to_go || self.observed.since_transfer < self.options.transfer_pause {
+impl StepPlanner<'_> {
+    /// Transfers the leadership to a target voter if this leader is unfit or about to lose its replica.
+    fn step_down(&self) -> Option<ReconcileStep> {
+        let local_node = self.observed.node;
+        let must_step_down = self.observed.unfit.contains(&local_node) || !self.target_voters.contains(&local_node);
+        if !must_step_down || self.observed.since_transfer < self.options.transfer_pause {
             return None;
         }
-        self.successor().map(Step::TransferLeader)
+        self.successor().map(ReconcileStep::TransferLeader)
     }
 
-    /// Who may lead instead, the preferred first; a node that should not, only if this one must not.
+    /// Returns the best new leader in target order. An unfit node is chosen only if this node is leaving the group.
     fn successor(&self) -> Option<NodeId> {
         let others = self.observed.target.iter();
-        let mut able = others.filter(|node| self.can_lead(**node)).copied();
-        let fit = able
+        let mut candidates = others.filter(|node| self.can_lead(**node)).copied();
+        let fit = candidates
             .clone()
             .find(|node| !self.observed.unfit.contains(node));
-        if self.goal.contains(&self.observed.node) {
+        if self.target_voters.contains(&self.observed.node) {
             fit
         } else {
-            fit.or_else(|| able.next())
+            fit.or_else(|| candidates.next())
         }
     }
 
@@ -136,74 +138,75 @@ impl Decision<'_> {
         node != self.observed.node && self.observed.voters.contains(&node) && self.is_ready(node)
     }
 
-    /// Up, whole and close.
+    /// Returns true if the node is connected, initialized and caught up.
     fn is_ready(&self, node: NodeId) -> bool {
         let lag_entries_max = self.options.lag_entries_max;
-        self.observed.is_up(node) && self.observed.is_close(node, lag_entries_max)
+        self.observed.is_up(node) && self.observed.is_caught_up(node, lag_entries_max)
     }
 
-    fn remove_learner(&self) -> Option<Step> {
-        let wanted = self.observed.learners_to_be();
+    fn remove_learner(&self) -> Option<ReconcileStep> {
+        let desired = self.observed.desired_learners();
         let mut learners = self.observed.learners.iter();
-        let unwanted = learners.find(|node| !wanted.contains(node) && !self.goal.contains(node))?;
-        Some(Step::RemoveLearner(*unwanted))
+        let surplus = learners.find(|node| !desired.contains(node) && !self.target_voters.contains(node))?;
+        Some(ReconcileStep::RemoveLearner(*surplus))
     }
 
-    fn add_learner(&self) -> Option<Step> {
-        let learners = self.observed.learners_to_be();
+    fn add_learner(&self) -> Option<ReconcileStep> {
+        let learners = self.observed.desired_learners();
         let is_missing = |node: &&NodeId| {
             !self.observed.voters.contains(node)
                 && !self.observed.learners.contains(node)
                 && self.observed.is_up(**node)
         };
-        // Voters to be come first: what they have to copy takes time.
+        // Add future voters first, because copying their data takes time.
         let missing = self
             .observed
             .target
             .iter()
             .chain(&learners)
             .find(is_missing)?;
-        Some(Step::AddLearner(*missing))
+        Some(ReconcileStep::AddLearner(*missing))
     }
 
-    fn change_voters(&self) -> Option<Step> {
+    fn change_voters(&self) -> Option<ReconcileStep> {
         let voters = &self.observed.voters;
-        let is_settled_in = |node: &NodeId| voters.contains(node) || self.is_ready(*node);
+        let is_voter_or_ready = |node: &NodeId| voters.contains(node) || self.is_ready(*node);
         let are_members = self
-            .goal
+            .target_voters
             .iter()
             .all(|node| voters.contains(node) || self.observed.learners.contains(node));
-        if *voters == self.goal || !are_members || !self.goal.iter().all(is_settled_in) {
+        if *voters == self.target_voters || !are_members || !self.target_voters.iter().all(is_voter_or_ready) {
             return None;
         }
-        // Soon another node leads, and it need not keep this one.
-        let me = self.observed.node;
-        if !self.goal.contains(&me) && self.successor().is_some() {
+        // Wait for the leadership transfer: the next leader can remove this node in the same change.
+        let local_node = self.observed.node;
+        if !self.target_voters.contains(&local_node) && self.successor().is_some() {
             return None;
         }
-        self.voters_of(self.next_voters())
+        self.safe_voter_change(self.next_voters())
     }
 
-    /// A leader left a change half done. Where it was going is not known, only who takes part; from there the way goes on
-    /// like any other, and if it cannot go on yet, everybody who takes part stays.
-    fn finish_change(&self) -> Option<Step> {
+    /// Completes a change that a previous leader left unfinished. Its goal is unknown; only its participants are known.
+    /// Proceeds towards the target if all target nodes are participants, and otherwise keeps all participants as
+    /// voters.
+    fn finish_change(&self) -> Option<ReconcileStep> {
         let is_member = |node: &NodeId| self.observed.voters.contains(node);
-        if self.goal.iter().all(is_member) {
-            self.voters_of(self.next_voters())
+        if self.target_voters.iter().all(is_member) {
+            self.safe_voter_change(self.next_voters())
         } else {
-            self.voters_of(self.observed.voters.clone())
+            self.safe_voter_change(self.observed.voters.clone())
         }
     }
 
-    /// As much of the goal as one step may bring: of the voters that are up, less than a majority goes, and never this
-    /// node, which has to give leadership away first.
+    /// Returns the voter set closest to the target that one step can reach. It removes less than a majority of the
+    /// connected voters, and never this node, which must transfer the leadership first.
     fn next_voters(&self) -> BTreeSet<NodeId> {
         let voters = &self.observed.voters;
         let up = voters.iter().filter(|node| self.observed.is_up(**node));
         let mut removable = up.count() / 2;
-        let mut next = self.goal.clone();
+        let mut next = self.target_voters.clone();
         next.insert(self.observed.node);
-        for node in voters.difference(&self.goal) {
+        for node in voters.difference(&self.target_voters) {
             if !self.observed.is_up(*node) || *node == self.observed.node {
                 continue;
             }
@@ -215,8 +218,8 @@ impl Decision<'_> {
         next
     }
 
-    /// The change, if the group can agree on it now and can work afterwards.
-    fn voters_of(&self, next: BTreeSet<NodeId>) -> Option<Step> {
+    /// Returns the change to `next` if both the current and the new voters have a ready majority.
+    fn safe_voter_change(&self, next: BTreeSet<NodeId>) -> Option<ReconcileStep> {
         let is_change = next != self.observed.voters || self.observed.changing_for.is_some();
         let is_majority = |nodes: &BTreeSet<NodeId>| {
             let ready = nodes.iter().filter(|node| self.is_ready(**node)).count();
@@ -225,24 +228,24 @@ impl Decision<'_> {
         if !is_change || !is_majority(&self.observed.voters) || !is_majority(&next) {
             return None;
         }
-        Some(Step::ChangeVoters {
+        Some(ReconcileStep::ChangeVoters {
             voters: next,
             keep_learners: self.observed.group == METADATA_GROUP,
         })
     }
 
-    fn settle(&self) -> Option<Step> {
-        let has_arrived = self.observed.voters == self.goal;
-        (has_arrived && !self.observed.is_settled).then(|| Step::Settle(self.goal.clone()))
+    fn confirm_converged(&self) -> Option<ReconcileStep> {
+        let has_arrived = self.observed.voters == self.target_voters;
+        (has_arrived && !self.observed.is_converged).then(|| ReconcileStep::ConfirmConverged(self.target_voters.clone()))
     }
 
-    fn prefer_leader(&self) -> Option<Step> {
+    fn prefer_leader(&self) -> Option<ReconcileStep> {
         let preferred = *self.observed.target.first()?;
         let pause = self.options.preferred_pause;
         let is_steady = self.observed.links.get(&preferred) >= Some(&pause);
         let is_fit = !self.observed.unfit.contains(&preferred);
-        let may_lead = self.observed.is_settled && is_fit && self.can_lead(preferred);
+        let may_lead = self.observed.is_converged && is_fit && self.can_lead(preferred);
         (may_lead && is_steady && self.observed.since_transfer >= pause)
-            .then_some(Step::TransferLeader(preferred))
+            .then_some(ReconcileStep::TransferLeader(preferred))
     }
 }

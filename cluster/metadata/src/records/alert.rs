@@ -1,4 +1,4 @@
-//! Alerts: what a site wants to be told of, and where.
+//! Alerts: conditions on a site's traffic and their recipients.
 
 use std::ops::RangeInclusive;
 
@@ -8,64 +8,65 @@ use serde_json::Value;
 use crate::{
     error::MetadataError,
     feature_level::LEVEL_6,
-    fields::{NAME_BYTES_MAX, name_is_given, text_fits},
+    fields::{NAME_BYTES_MAX, check_name, check_text},
     records::{
-        recipients::{Muted, Sending, recipients_fit},
-        record::{Record, Recorded, name_is_free},
-        segment::filters_fit,
+        recipients::{Muted, Notifier, check_recipients},
+        record::{Record, Stored, check_name_unique},
+        segment::check_filters,
     },
 };
 
-/// Two days at most: minutes are kept for three.
+/// The allowed range of `silence_minutes`. The maximum is two days, because per-minute data is kept for three.
 const SILENCE_MINUTES: RangeInclusive<u32> = 5..=2_880;
 const CHANGE_PERCENT: RangeInclusive<u32> = 0..=10_000;
 
-/// A condition, and whom to tell when it begins and ends.
+/// A condition, and the recipients that are notified when it starts and ends.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Alert {
-    /// The name shown; unique within the site.
+    /// The display name, which is unique within the site.
     pub name: String,
-    /// What sets it off.
+    /// The condition that triggers the alert.
     pub on: Trigger,
     /// The metric that drops or spikes.
     #[serde(default = "visitors")]
     pub metric: String,
-    /// In the language of reports.
+    /// Filters in the syntax of report queries.
     #[serde(default)]
     pub filters: Vec<Value>,
-    /// Of a metric of money; without one, that with the largest sum.
+    /// The currency of a revenue metric. Defaults to the currency with the largest sum.
     #[serde(default)]
     pub currency: Option<String>,
-    /// The buckets that are judged.
+    /// The width of the evaluated buckets.
     #[serde(default)]
     pub interval: Interval,
-    /// A smaller difference from the expected value is not told, however unlikely it is.
+    /// The minimum deviation from the expected value. Smaller deviations never trigger the alert, however unlikely they
+    /// are.
     #[serde(default = "number::<20>")]
     pub change_percent_min: u32,
-    /// So long without an event is silence.
+    /// The time without events that counts as silence.
     #[serde(default = "number::<60>")]
     pub silence_minutes: u32,
-    /// Where notices are posted.
+    /// The URL to which notifications are posted.
     #[serde(default)]
     pub webhook: Option<String>,
-    /// To whom they are mailed.
+    /// The email addresses to which notifications are sent.
     #[serde(default)]
     pub mail: Vec<String>,
-    /// Nothing is sent meanwhile.
+    /// Nothing is sent while the alert is muted.
     #[serde(default)]
     pub muted: Muted,
 }
 
-/// What sets an alert off.
+/// The condition that triggers an alert.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Trigger {
-    /// A bucket far below what was expected.
+    /// A bucket is far below its expected value.
     Drop,
-    /// One far above.
+    /// A bucket is far above its expected value.
     Spike,
-    /// No event for a while.
+    /// No events arrived for a given time.
     Silence,
 }
 
@@ -73,9 +74,9 @@ pub enum Trigger {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Interval {
-    /// An hour of the site's zone.
+    /// An hour in the site's time zone.
     Hour,
-    /// A day of it.
+    /// A day in the site's time zone.
     #[default]
     Day,
 }
@@ -89,24 +90,24 @@ impl Record for Alert {
         &self.name
     }
 
-    fn check(&self, others: &[Recorded<Self>]) -> Result<(), MetadataError> {
-        name_is_given("alert name", &self.name)?;
-        text_fits("metric", &self.metric, NAME_BYTES_MAX)?;
+    fn check(&self, others: &[Stored<Self>]) -> Result<(), MetadataError> {
+        check_name("alert name", &self.name)?;
+        check_text("metric", &self.metric, NAME_BYTES_MAX)?;
         let currency = self.currency.as_deref().unwrap_or_default();
-        text_fits("currency", currency, "EUR".len())?;
-        filters_fit(&self.filters)?;
-        is_within("silence_minutes", self.silence_minutes, SILENCE_MINUTES)?;
-        is_within(
+        check_text("currency", currency, "EUR".len())?;
+        check_filters(&self.filters)?;
+        check_range("silence_minutes", self.silence_minutes, SILENCE_MINUTES)?;
+        check_range(
             "change_percent_min",
             self.change_percent_min,
             CHANGE_PERCENT,
         )?;
-        recipients_fit(self)?;
-        name_is_free(&self.name, others)
+        check_recipients(self)?;
+        check_name_unique(&self.name, others)
     }
 }
 
-impl Sending for Alert {
+impl Notifier for Alert {
     fn mail(&self) -> &[String] {
         &self.mail
     }
@@ -124,12 +125,12 @@ impl Sending for Alert {
     }
 }
 
-fn is_within(field: &str, value: u32, allowed: RangeInclusive<u32>) -> Result<(), MetadataError> {
+fn check_range(field: &str, value: u32, allowed: RangeInclusive<u32>) -> Result<(), MetadataError> {
     if allowed.contains(&value) {
         return Ok(());
     }
-    let (least, most) = allowed.into_inner();
-    let reason = format!("it is {value}, allowed is {least} to {most}");
+    let (min, max) = allowed.into_inner();
+    let reason = format!("{value} is not between {min} and {max}");
     Err(MetadataError::invalid(field, reason))
 }
 

@@ -1,31 +1,31 @@
-//! Annotations: what happened at a site on a day or at an instant.
+//! Annotations: user-written remarks on a date or instant in a site's timeline.
 
 use jiff::{Timestamp, civil::Date};
 use serde::{Deserialize, Deserializer, Serialize, de::Error as _};
 
 use crate::{
     error::MetadataError,
-    fields::text_fits,
-    records::record::{Record, Recorded},
+    fields::check_text,
+    records::record::{Record, Stored},
 };
 
-/// Bytes of what an annotation says.
+/// The maximum length of an annotation's text, in bytes.
 const TEXT_BYTES_MAX: usize = 300;
-/// Bytes of the address that an annotation leads to.
+/// The maximum length of an annotation's link, in bytes.
 const LINK_BYTES_MAX: usize = 2_000;
-/// `2026-12-21`.
+/// The length of a date such as `2026-12-21`.
 const DATE_BYTES: usize = 10;
 
-/// A note on the line of time.
+/// A remark on a site's timeline.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Annotation {
-    /// A date of the site's zone (`2026-12-21`), or an instant (RFC 3339).
+    /// A date in the site's time zone (`2026-12-21`), or an instant (RFC 3339).
     #[serde(deserialize_with = "date_or_instant")]
     pub at: String,
     /// Plain text.
     pub text: String,
-    /// Where there is more about it: a page on the web.
+    /// The URL of a web page with more information.
     #[serde(default)]
     pub link: Option<String>,
 }
@@ -38,19 +38,19 @@ impl Record for Annotation {
         &self.text
     }
 
-    fn check(&self, _others: &[Recorded<Self>]) -> Result<(), MetadataError> {
+    fn check(&self, _others: &[Stored<Self>]) -> Result<(), MetadataError> {
         if self.text.trim().is_empty() {
             return Err(MetadataError::invalid("text", "it is empty"));
         }
-        text_fits("text", &self.text, TEXT_BYTES_MAX)?;
+        check_text("text", &self.text, TEXT_BYTES_MAX)?;
         let Some(link) = &self.link else {
             return Ok(());
         };
-        text_fits("link", link, LINK_BYTES_MAX)?;
-        // A browser would run an address of another kind.
+        check_text("link", link, LINK_BYTES_MAX)?;
+        // A browser could execute a URL with another scheme, such as `javascript:`.
         let is_web = link.starts_with("https://") || link.starts_with("http://");
         if !is_web || link.contains(char::is_whitespace) {
-            let reason = "it has to begin with https:// or http://";
+            let reason = "it must start with https:// or http://";
             return Err(MetadataError::invalid("link", reason));
         }
         Ok(())
@@ -58,17 +58,17 @@ impl Record for Annotation {
 }
 
 impl Annotation {
-    /// An annotation at a date or an instant.
+    /// Creates an annotation at a date or an instant.
     ///
     /// # Errors
-    /// When `at` is neither.
+    /// Fails if `at` is neither.
     pub fn new(at: &str, text: String, link: Option<String>) -> Result<Self, MetadataError> {
         let at = canonical(at)?;
         Ok(Self { at, text, link })
     }
 }
 
-/// One spelling for each, which every reader of dates knows.
+/// Returns the canonical form of a date or instant, which any date parser accepts.
 fn canonical(text: &str) -> Result<String, MetadataError> {
     let date = (text.len() == DATE_BYTES).then(|| text.parse::<Date>());
     if let Some(Ok(date)) = date {

@@ -9,7 +9,7 @@ use bytes::Bytes;
 use ringtail_proto::SiteId;
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
 
-use crate::{error::MetadataError, feature_level::LEVEL_7, records::record::Recorded};
+use crate::{error::MetadataError, feature_level::LEVEL_7, records::record::Stored};
 
 /// The longest name of a cluster record. Any email address fits.
 pub const CLUSTER_RECORD_NAME_BYTES_MAX: usize = 320;
@@ -102,7 +102,7 @@ pub(crate) struct ClusterRow {
 }
 
 impl ClusterRow {
-    pub(crate) fn parse<T: ClusterRecord>(&self) -> Result<Recorded<T>, MetadataError> {
-        Recorded::from_row(T::KIND, self.id, &self.value)
+    pub(crate) fn parse<T: ClusterRecord>(&self) -> Result<Stored<T>, MetadataError> {
+        Stored::from_row(T::KIND, self.id, &self.value)
     }
 }

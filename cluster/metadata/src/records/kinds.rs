@@ -14,7 +14,7 @@ use crate::{
     },
 };
 
-/// The kinds of records: a new one is a file with its type and its rules, and a line here.
+/// All record kinds. To add one, create a file with its type and validation, and list it here.
 pub(crate) const KINDS: [(&str, u32, Check); 7] = [
     kind::<Segment>(),
     kind::<Annotation>(),
@@ -31,13 +31,13 @@ const fn kind<T: Record>() -> (&'static str, u32, Check) {
 
 pub(crate) type Check = fn(&SiteRecords, u64) -> Result<(), MetadataError>;
 
-/// A record that was removed breaks no rule.
+/// Validates the record with this id. A removed record is always valid.
 fn check_kind<T: Record>(after: &SiteRecords, id: u64) -> Result<(), MetadataError> {
     let mut others = after.all::<T>()?;
-    let Some(place) = others.iter().position(|other| other.id == id) else {
+    let Some(index) = others.iter().position(|other| other.id == id) else {
         return Ok(());
     };
-    let written = others.remove(place);
+    let written = others.remove(index);
     if others.len() >= T::COUNT_MAX {
         return Err(MetadataError::TooManyRecords {
             kind: T::KIND.to_owned(),

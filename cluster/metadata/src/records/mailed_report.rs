@@ -6,39 +6,39 @@ use serde_json::Value;
 use crate::{
     error::MetadataError,
     feature_level::LEVEL_6,
-    fields::name_is_given,
+    fields::check_name,
     records::{
-        recipients::{Muted, Sending, recipients_fit},
-        record::{Record, Recorded, name_is_free},
-        segment::filters_fit,
+        recipients::{Muted, Notifier, check_recipients},
+        record::{Record, Stored, check_name_unique},
+        segment::check_filters,
     },
 };
 
-/// Who reads about a site, and how often.
+/// A periodic email report about a site.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct MailedReport {
-    /// The name shown; unique within the site.
+    /// The display name, which is unique within the site.
     pub name: String,
-    /// What one mail is about.
+    /// The period that each email covers.
     pub every: Period,
-    /// In the language of reports.
+    /// Filters in the syntax of report queries.
     #[serde(default)]
     pub filters: Vec<Value>,
-    /// To whom it is mailed.
+    /// The recipients' email addresses.
     pub mail: Vec<String>,
-    /// Nothing is sent meanwhile.
+    /// Nothing is sent while the report is muted.
     #[serde(default)]
     pub muted: Muted,
 }
 
-/// What one mailed report is about.
+/// The period that a mailed report covers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Period {
     /// Monday to Sunday.
     Week,
-    /// A month of the calendar.
+    /// A calendar month.
     Month,
 }
 
@@ -51,15 +51,15 @@ impl Record for MailedReport {
         &self.name
     }
 
-    fn check(&self, others: &[Recorded<Self>]) -> Result<(), MetadataError> {
-        name_is_given("report name", &self.name)?;
-        filters_fit(&self.filters)?;
-        recipients_fit(self)?;
-        name_is_free(&self.name, others)
+    fn check(&self, others: &[Stored<Self>]) -> Result<(), MetadataError> {
+        check_name("report name", &self.name)?;
+        check_filters(&self.filters)?;
+        check_recipients(self)?;
+        check_name_unique(&self.name, others)
     }
 }
 
-impl Sending for MailedReport {
+impl Notifier for MailedReport {
     fn mail(&self) -> &[String] {
         &self.mail
     }

@@ -1,4 +1,5 @@
-//! What an alert or a mailed report has come to. It is in the log before anything is sent, so any node can go on.
+//! The delivery state of an alert or mailed report. It is committed before anything is sent, so any node can continue
+//! the delivery.
 
 use jiff::{Timestamp, civil::DateTime};
 use serde::{Deserialize, Serialize};
@@ -10,70 +11,70 @@ use crate::{
     records::{
         alert::Alert,
         mailed_report::MailedReport,
-        record::{Record, Recorded, SiteRecords},
+        record::{Record, Stored, SiteRecords},
     },
 };
 
-/// The state of the record that has the same id. Nodes write it, people read it.
+/// The delivery state of the record with the same id. Only nodes write it; users can read it.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Outbox {
-    /// The end of the last bucket or period that was dealt with, on the clock of the site's zone.
+    /// The end of the last processed bucket or period, in the site's local time.
     pub covered_until: Option<DateTime>,
-    /// An alert's condition holds.
+    /// True while an alert's condition is met.
     pub is_firing: bool,
-    /// Why nothing can be judged.
+    /// The reason why the record cannot be evaluated, if any.
     pub problem: Option<String>,
-    /// The latest ones, the newest first.
+    /// The latest notifications, newest first.
     pub notices: Vec<Notice>,
 }
 
-/// One thing to be told.
+/// One notification.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Notice {
-    /// The same in each attempt, so that a receiver knows a repetition.
+    /// An id that is the same in every attempt, so that receivers can deduplicate.
     pub id: String,
-    /// When it was found.
+    /// The time at which the notification was created.
     pub at: Timestamp,
-    /// In a sentence.
+    /// A one-sentence summary.
     pub reason: String,
-    /// What its messages are made of.
+    /// The data from which the messages are rendered.
     pub content: Value,
-    /// One for each recipient.
+    /// One delivery per recipient.
     pub deliveries: Vec<Delivery>,
 }
 
-/// A notice on its way to one recipient.
+/// The delivery of a notification to one recipient.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[allow(missing_docs)]
 pub struct Delivery {
     /// A mail address, or [`Self::WEBHOOK`].
     pub to: String,
-    /// How far it has come.
     pub state: DeliveryState,
-    /// Attempts that were begun.
+    /// The number of attempts started.
     pub attempts: u32,
-    /// While it waits, the next attempt is not before this.
+    /// The earliest time of the next attempt, while the delivery is waiting.
     pub due: Timestamp,
-    /// Why the last attempt failed.
+    /// The error of the last attempt.
     pub error: Option<String>,
 }
 
-/// How far a delivery has come.
+/// The progress of a delivery.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum DeliveryState {
-    /// For its next attempt, or for the end of one.
+    /// The delivery is waiting for its next attempt, or an attempt is in progress.
     Waiting,
-    /// The receiver has taken it.
+    /// The receiver has accepted the message.
     Sent,
-    /// It was given up.
+    /// The delivery failed permanently.
     Failed,
-    /// The record was muted, or lost this recipient.
+    /// The record was muted, or this recipient was removed.
     Cancelled,
 }
 
 impl Delivery {
-    /// Stands for the webhook, whose address is a secret.
+    /// The recipient name that stands for the webhook, whose URL is secret.
     pub const WEBHOOK: &'static str = "webhook";
 }
 
@@ -86,16 +87,16 @@ impl Record for Outbox {
         ""
     }
 
-    fn check(&self, _others: &[Recorded<Self>]) -> Result<(), MetadataError> {
+    fn check(&self, _others: &[Stored<Self>]) -> Result<(), MetadataError> {
         Ok(())
     }
 }
 
 impl SiteRecords {
-    /// The outbox of a record; an empty one before anything was written.
+    /// Returns a record's outbox, which is empty if none has been written yet.
     ///
     /// # Errors
-    /// When it cannot be read.
+    /// Fails if the outbox cannot be decoded.
     pub fn outbox(&self, id: u64) -> Result<Outbox, MetadataError> {
         match self.get::<Outbox>(id) {
             Err(MetadataError::UnknownRecord { .. }) => Ok(Outbox::default()),

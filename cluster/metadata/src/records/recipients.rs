@@ -1,4 +1,4 @@
-//! Whom alerts and mailed reports are sent to, and when they are not.
+//! The recipients and muting of alerts and mailed reports.
 
 use jiff::Timestamp;
 use ringtail_proto::UnixMillis;
@@ -6,42 +6,42 @@ use serde::{Deserialize, Serialize};
 
 use crate::{
     error::MetadataError,
-    fields::{list_fits, text_fits},
+    fields::{check_list_length, check_text},
     records::record::Record,
 };
 
-/// Mail addresses of one record.
+/// The maximum number of email addresses per record.
 const ADDRESSES_MAX: usize = 10;
-/// RFC 5321.
+/// The maximum length of an email address according to RFC 5321.
 const ADDRESS_BYTES_MAX: usize = 254;
 const WEBHOOK_BYTES_MAX: usize = 2_000;
 
-/// A record that makes a node send something. What it has sent is in the [`Outbox`](crate::Outbox) of the same id.
-pub trait Sending: Record + PartialEq + Send + Sync + 'static {
-    /// Its mail addresses.
+/// A record that causes notifications to be sent. Their state is in the [`Outbox`](crate::Outbox) with the same id.
+pub trait Notifier: Record + PartialEq + Send + Sync + 'static {
+    /// Returns the recipients' email addresses.
     fn mail(&self) -> &[String];
 
-    /// The address of its webhook.
+    /// Returns the webhook URL.
     fn webhook(&self) -> Option<&str>;
 
-    /// Whether it is muted.
+    /// Returns the mute setting.
     fn muted(&self) -> Muted;
 
-    /// The same record, muted otherwise.
+    /// Returns the record with a different mute setting.
     #[must_use]
     fn with_muted(self, muted: Muted) -> Self;
 }
 
-/// In JSON `false`, `true`, or an instant.
+/// A mute setting. Its JSON form is `false`, `true` or an instant.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(
     untagged,
-    expecting = "muted is true, false, or the instant (RFC 3339) at which it ends"
+    expecting = "muted must be true, false, or the instant (RFC 3339) at which muting ends"
 )]
 pub enum Muted {
-    /// Until somebody says otherwise.
+    /// Muted or unmuted indefinitely.
     Is(bool),
-    /// Until then.
+    /// Muted until the given time.
     Until(Timestamp),
 }
 
@@ -52,9 +52,9 @@ impl Default for Muted {
 }
 
 impl Muted {
-    /// True when nothing is to be sent at this instant.
+    /// Returns true if notifications are muted at this instant.
     #[must_use]
-    pub fn holds_at(self, now: UnixMillis) -> bool {
+    pub fn is_muted_at(self, now: UnixMillis) -> bool {
         match self {
             Self::Is(is_muted) => is_muted,
             Self::Until(end) => now.0 < end.as_millisecond(),
@@ -62,19 +62,19 @@ impl Muted {
     }
 }
 
-/// Their number and size. Whether they can be reached is known to who sends.
-pub(crate) fn recipients_fit(record: &impl Sending) -> Result<(), MetadataError> {
+/// Checks the number and size of the recipients. Only the sender can check whether they are reachable.
+pub(crate) fn check_recipients(record: &impl Notifier) -> Result<(), MetadataError> {
     let mail = record.mail();
     if mail.is_empty() && record.webhook().is_none() {
-        return Err(MetadataError::invalid("mail", "nobody would be told"));
+        return Err(MetadataError::invalid("mail", "an email address or a webhook is required"));
     }
-    list_fits("mail addresses", mail.len(), ADDRESSES_MAX)?;
-    for (place, address) in mail.iter().enumerate() {
-        text_fits("mail address", address, ADDRESS_BYTES_MAX)?;
-        if mail.iter().take(place).any(|other| other == address) {
-            return Err(MetadataError::invalid("mail", "one is given twice"));
+    check_list_length("mail addresses", mail.len(), ADDRESSES_MAX)?;
+    for (index, address) in mail.iter().enumerate() {
+        check_text("mail address", address, ADDRESS_BYTES_MAX)?;
+        if mail.iter().take(index).any(|other| other == address) {
+            return Err(MetadataError::invalid("mail", "an address is listed twice"));
         }
     }
     let webhook = record.webhook().unwrap_or_default();
-    text_fits("webhook", webhook, WEBHOOK_BYTES_MAX)
+    check_text("webhook", webhook, WEBHOOK_BYTES_MAX)
 }

@@ -12,40 +12,41 @@ use serde::{Deserialize, Serialize, de::DeserializeOwned};
 
 use crate::{error::MetadataError, feature_level::LEVEL_5, versioned::FORMAT_VERSION};
 
-/// Bytes of a record as it is stored.
+/// The maximum stored size of a record, in bytes.
 pub const RECORD_BYTES_MAX: usize = 32 << 10;
 
-/// A kind of record. It is stored as JSON, so that a field with a default may be added later.
+/// A kind of site record. Records are stored as JSON, so their field names are format and a field with a default can be
+/// added later.
 pub trait Record: Clone + Serialize + DeserializeOwned {
-    /// The name of the kind, in rows, errors and addresses; its plural has an `s`.
+    /// The kind's name in rows, errors and URLs. Its plural is formed with `s`.
     const KIND: &'static str;
-    /// Records of this kind at one site.
+    /// The maximum number of records of this kind per site.
     const COUNT_MAX: usize;
-    /// The feature level that brings it: a leader below it would refuse the kind.
+    /// The feature level that introduced the kind. An older leader would reject it.
     const LEVEL: u32 = LEVEL_5;
 
-    /// What people call this one.
+    /// Returns the record's display name.
     fn name(&self) -> &str;
 
-    /// Holds it against the rules of its kind.
+    /// Validates the record.
     ///
     /// # Errors
-    /// What is wrong with it, by itself or beside the others of its site.
-    fn check(&self, others: &[Recorded<Self>]) -> Result<(), MetadataError>;
+    /// Fails if the record is invalid or conflicts with the site's other records of this kind.
+    fn check(&self, others: &[Stored<Self>]) -> Result<(), MetadataError>;
 }
 
-/// A record, with who made it and when.
+/// A record with its id, creator and creation time.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Recorded<T> {
+#[allow(missing_docs)]
+pub struct Stored<T> {
     /// Unique among all records of a site, and never used again.
     /// The id of a [`ClusterRecord`](crate::ClusterRecord) is unique in the ring.
     #[serde(skip)]
     pub id: u64,
-    /// As the audit log shows it, e.g. `key 3 (deploy)`.
+    /// The creator, as shown in the audit log, e.g. `key 3 (deploy)`.
     pub made_by: String,
-    /// When.
+    /// The creation time.
     pub made_at: UnixMillis,
-    /// What it says.
     pub record: T,
 }
 
@@ -54,59 +55,59 @@ pub struct Recorded<T> {
 pub struct RecordRow {
     /// The kind of the record.
     pub kind: String,
-    /// Its id.
+    /// The id of the record.
     pub id: u64,
-    /// Its new bytes; none removes it.
+    /// The new value, or `None` to remove the record.
     pub value: Option<Vec<u8>>,
 }
 
 /// All records of one site.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct SiteRecords {
-    /// Rises with each change.
+    /// Incremented by each change.
     pub(crate) revision: u64,
-    /// By kind and id.
+    /// The encoded records by kind and id.
     pub(crate) rows: BTreeMap<(String, u64), Bytes>,
 }
 
 impl SiteRecords {
-    /// The records of a kind, by id.
+    /// Returns the records of a kind, ordered by id.
     ///
     /// # Errors
-    /// When one cannot be read.
-    pub fn all<T: Record>(&self) -> Result<Vec<Recorded<T>>, MetadataError> {
+    /// Fails if a record cannot be decoded.
+    pub fn all<T: Record>(&self) -> Result<Vec<Stored<T>>, MetadataError> {
         let (first, last) = ((T::KIND.to_owned(), 0), (T::KIND.to_owned(), u64::MAX));
         let rows = self.rows.range(first..=last);
-        rows.map(|((_, id), row)| Recorded::from_row(T::KIND, *id, row))
+        rows.map(|((_, id), row)| Stored::from_row(T::KIND, *id, row))
             .collect()
     }
 
-    /// True when there is a record of this kind.
+    /// Returns true if the site has a record of this kind.
     #[must_use]
     pub fn has<T: Record>(&self) -> bool {
         self.rows.keys().any(|(kind, _)| kind == T::KIND)
     }
 
-    /// The record of this kind and id.
+    /// Returns the record with this kind and id.
     ///
     /// # Errors
-    /// When there is none, or it cannot be read.
-    pub fn get<T: Record>(&self, id: u64) -> Result<Recorded<T>, MetadataError> {
+    /// Fails if the record does not exist or cannot be decoded.
+    pub fn get<T: Record>(&self, id: u64) -> Result<Stored<T>, MetadataError> {
         let row = self.rows.get(&(T::KIND.to_owned(), id));
         let row = row.ok_or_else(|| MetadataError::UnknownRecord {
             kind: T::KIND.to_owned(),
             id,
         })?;
-        Recorded::from_row(T::KIND, id, row)
+        Stored::from_row(T::KIND, id, row)
     }
 
-    /// The id that the next new record gets.
+    /// Returns the id of the next new record.
     pub(crate) const fn next_id(&self) -> u64 {
         self.revision + 1
     }
 
-    /// These records after a change.
-    pub(crate) fn with(&self, rows: &[RecordRow]) -> Self {
+    /// Returns the records that result from applying the rows.
+    pub(crate) fn with_rows(&self, rows: &[RecordRow]) -> Self {
         let mut next = self.clone();
         next.revision += 1;
         for RecordRow { kind, id, value } in rows {
@@ -120,8 +121,8 @@ impl SiteRecords {
     }
 }
 
-impl<T: Record> Recorded<T> {
-    /// A version byte, then JSON.
+impl<T: Record> Stored<T> {
+    /// Encodes the record as a version byte followed by JSON.
     pub(crate) fn to_row(&self) -> RecordRow {
         RecordRow {
             kind: T::KIND.to_owned(),
@@ -131,30 +132,30 @@ impl<T: Record> Recorded<T> {
     }
 }
 
-impl<T: Serialize + DeserializeOwned> Recorded<T> {
+impl<T: Serialize + DeserializeOwned> Stored<T> {
     /// Returns the stored form: a version byte, then JSON.
     pub(crate) fn encode(&self) -> Vec<u8> {
         let mut value = vec![FORMAT_VERSION];
-        serde_json::to_writer(&mut value, self).expect("memory takes it, and its keys are texts");
+        serde_json::to_writer(&mut value, self).expect("writing to memory cannot fail, and all map keys are strings");
         value
     }
 
     pub(crate) fn from_row(kind: &str, id: u64, row: &[u8]) -> Result<Self, MetadataError> {
-        let what = || format!("{kind} {id}");
+        let summary = || format!("{kind} {id}");
         let Some((&FORMAT_VERSION, json)) = row.split_first() else {
-            let message = format!("its version is {:?}", row.first());
-            return Err(MetadataError::unreadable(what(), message));
+            let message = format!("unsupported version {:?}", row.first());
+            return Err(MetadataError::unreadable(summary(), message));
         };
         let found: Self = serde_json::from_slice(json)
-            .map_err(|error| MetadataError::unreadable(what(), error))?;
+            .map_err(|error| MetadataError::unreadable(summary(), error))?;
         Ok(Self { id, ..found })
     }
 }
 
-/// Refuses a name that another record of the kind has.
-pub(crate) fn name_is_free<T: Record>(
+/// Fails if another record of the kind has this name.
+pub(crate) fn check_name_unique<T: Record>(
     name: &str,
-    others: &[Recorded<T>],
+    others: &[Stored<T>],
 ) -> Result<(), MetadataError> {
     match others.iter().find(|other| other.record.name() == name) {
         Some(other) => Err(MetadataError::RecordExists {

@@ -1,26 +1,26 @@
-//! Segments: filters that a site keeps under a name.
+//! Segments: a site's saved filters.
 
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use crate::{
     error::MetadataError,
-    fields::{list_fits, name_is_given},
-    records::record::{Record, Recorded, name_is_free},
+    fields::{check_list_length, check_name},
+    records::record::{Record, Stored, check_name_unique},
 };
 
-/// Bytes of a segment's filters, as JSON.
+/// The maximum size of a segment's filters as JSON, in bytes.
 pub const SEGMENT_FILTERS_BYTES_MAX: usize = 8 << 10;
-/// Lists in lists of a segment's filters. A filter in `and`, `or` or `not` is two deeper.
+/// The maximum nesting depth of a segment's filters. Each `and`, `or` or `not` adds two levels.
 pub const SEGMENT_FILTERS_DEPTH_MAX: usize = 24;
 
-/// Filters under a name.
+/// A named set of filters.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Segment {
-    /// The name shown; unique within the site.
+    /// The display name, which is unique within the site.
     pub name: String,
-    /// In the language of reports, which decides whether they make sense.
+    /// Filters in the syntax of report queries. The query parser validates their meaning.
     pub filters: Vec<Value>,
 }
 
@@ -32,28 +32,28 @@ impl Record for Segment {
         &self.name
     }
 
-    fn check(&self, others: &[Recorded<Self>]) -> Result<(), MetadataError> {
-        name_is_given("segment name", &self.name)?;
+    fn check(&self, others: &[Stored<Self>]) -> Result<(), MetadataError> {
+        check_name("segment name", &self.name)?;
         if self.filters.is_empty() {
-            return Err(MetadataError::invalid("filters", "there are none"));
+            return Err(MetadataError::invalid("filters", "at least one filter is required"));
         }
-        filters_fit(&self.filters)?;
-        name_is_free(&self.name, others)
+        check_filters(&self.filters)?;
+        check_name_unique(&self.name, others)
     }
 }
 
-/// Refuses filters that are too deep or too long to be kept.
-pub(crate) fn filters_fit(filters: &[Value]) -> Result<(), MetadataError> {
+/// Fails if the filters are too deeply nested or too large to store.
+pub(crate) fn check_filters(filters: &[Value]) -> Result<(), MetadataError> {
     let depth = 1 + filters.iter().map(depth).max().unwrap_or(0);
     if depth > SEGMENT_FILTERS_DEPTH_MAX {
-        let reason = format!("they are {depth} deep, {SEGMENT_FILTERS_DEPTH_MAX} are allowed");
+        let reason = format!("they are nested {depth} levels deep; the maximum is {SEGMENT_FILTERS_DEPTH_MAX}");
         return Err(MetadataError::invalid("filters", reason));
     }
     let bytes = serde_json::to_vec(filters).map_or(usize::MAX, |json| json.len());
-    list_fits("bytes of filters", bytes, SEGMENT_FILTERS_BYTES_MAX)
+    check_list_length("bytes of filters", bytes, SEGMENT_FILTERS_BYTES_MAX)
 }
 
-/// A reader of JSON goes no deeper than 128, so this does not either.
+/// Returns the nesting depth. The recursion is bounded, because the JSON parser stops at 128 levels.
 fn depth(value: &Value) -> usize {
     match value {
         Value::Array(items) => 1 + items.iter().map(depth).max().unwrap_or(0),

@@ -1,4 +1,4 @@
-//! Links that show a site's page to others.
+//! Shared links, which give others access to a site's dashboard.
 
 use ringtail_proto::UnixMillis;
 use serde::{Deserialize, Serialize};
@@ -6,18 +6,18 @@ use serde::{Deserialize, Serialize};
 use crate::{
     access::key::{SecretHash, hex_of},
     error::MetadataError,
-    fields::name_is_given,
-    records::record::{Record, Recorded, name_is_free},
+    fields::check_name,
+    records::record::{Record, Stored, check_name_unique},
 };
 
-/// A link to a site's page; the secret itself is nowhere.
+/// A link to a site's dashboard. The secret itself is not stored.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SharedLink {
-    /// Whom it is for; unique within the site.
+    /// A name for the link's audience, which is unique within the site.
     pub name: String,
-    /// BLAKE3 of the random part of its secret.
+    /// The BLAKE3 hash of the random part of the secret.
     pub secret_hash: SecretHash,
-    /// From when on it is refused; none when it lasts.
+    /// The expiry time, or `None` if the link does not expire.
     pub expires: Option<UnixMillis>,
 }
 
@@ -29,14 +29,14 @@ impl Record for SharedLink {
         &self.name
     }
 
-    fn check(&self, others: &[Recorded<Self>]) -> Result<(), MetadataError> {
-        name_is_given("link name", &self.name)?;
-        name_is_free(&self.name, others)
+    fn check(&self, others: &[Stored<Self>]) -> Result<(), MetadataError> {
+        check_name("link name", &self.name)?;
+        check_name_unique(&self.name, others)
     }
 }
 
 impl SharedLink {
-    /// A new link, and the random part of its secret.
+    /// Creates a link and returns it with the random part of its secret.
     #[must_use]
     pub fn new(name: String, expires: Option<UnixMillis>, random: [u8; 32]) -> (Self, String) {
         let random = hex_of(&random);

@@ -9,7 +9,7 @@ use crate::{
     error::MetadataError,
     feature_level::LEVEL_7,
     fields::NAME_BYTES_MAX,
-    records::record::{Record, Recorded, SiteRecords},
+    records::record::{Record, Stored, SiteRecords},
 };
 
 /// The settings of a site that were set explicitly, by name.
@@ -90,7 +90,7 @@ impl Record for StoredConfig {
         ""
     }
 
-    fn check(&self, _others: &[Recorded<Self>]) -> Result<(), MetadataError> {
+    fn check(&self, _others: &[Stored<Self>]) -> Result<(), MetadataError> {
         self.validate::<SiteConfig>().map(drop)
     }
 }

@@ -1,4 +1,4 @@
-//! What the ring knows about itself.
+//! The ring's identity and limits.
 
 use ringtail_proto::UnixMillis;
 use ringtail_ring::SlotTable;
@@ -6,49 +6,50 @@ use serde::{Deserialize, Serialize};
 
 use crate::ids::ClusterId;
 
-/// The ring: made once, at the first start of its first node.
+/// The ring's description, created once at the first start of its first node.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[allow(missing_docs)]
 pub struct Cluster {
-    /// Its id.
     pub id: ClusterId,
-    /// When it was born.
+    /// The time of the bootstrap.
     pub created: UnixMillis,
     /// Number of partition groups, 1..=`groups`.
     pub groups: u32,
     /// Group of each slot of the site space.
     pub slots: SlotTable,
-    /// Bounds of the metadata. They decide over commands, so that they are part of the replicated state.
+    /// The limits of the metadata. They affect the outcome of commands, so they are part of the replicated state.
     pub limits: Limits,
 }
 
-/// Bounds of the metadata; reaching one is a typed error.
+/// The limits of the metadata. Each limit has its own error.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Limits {
-    /// Sites of the ring.
+    /// The maximum number of sites.
     pub sites_max: u32,
-    /// Other names of one site.
+    /// The maximum number of aliases per site.
     pub aliases_per_site_max: u32,
-    /// Goals of one site.
+    /// The maximum number of goals per site.
     pub goals_per_site_max: u32,
-    /// Keys of the ring; revoked ones give way to new ones. Each takes some 400 bytes of every node's memory.
+    /// The maximum number of keys. Revoked keys are evicted for new ones. Each key uses about 400 bytes of memory on
+    /// every node.
     pub keys_max: u32,
-    /// Nodes of the ring.
+    /// The maximum number of nodes.
     pub nodes_max: u32,
-    /// Records of the audit log; the oldest give way.
+    /// The maximum number of audit records. The oldest are evicted.
     pub audit_records_max: u32,
 }
 
 impl Limits {
-    /// Each as it is, or as high as there.
+    /// Returns these limits with each raised to at least its value in `minimum`.
     #[must_use]
-    pub fn raised_to(self, least: Self) -> Self {
+    pub fn raised_to(self, minimum: Self) -> Self {
         Self {
-            sites_max: self.sites_max.max(least.sites_max),
-            aliases_per_site_max: self.aliases_per_site_max.max(least.aliases_per_site_max),
-            goals_per_site_max: self.goals_per_site_max.max(least.goals_per_site_max),
-            keys_max: self.keys_max.max(least.keys_max),
-            nodes_max: self.nodes_max.max(least.nodes_max),
-            audit_records_max: self.audit_records_max.max(least.audit_records_max),
+            sites_max: self.sites_max.max(minimum.sites_max),
+            aliases_per_site_max: self.aliases_per_site_max.max(minimum.aliases_per_site_max),
+            goals_per_site_max: self.goals_per_site_max.max(minimum.goals_per_site_max),
+            keys_max: self.keys_max.max(minimum.keys_max),
+            nodes_max: self.nodes_max.max(minimum.nodes_max),
+            audit_records_max: self.audit_records_max.max(minimum.audit_records_max),
         }
     }
 }
@@ -59,7 +60,7 @@ impl Default for Limits {
             sites_max: 1_000_000,
             aliases_per_site_max: 16,
             goals_per_site_max: 100,
-            // One to read and one to write for each site, and room to replace them.
+            // One read key and one write key per site, plus capacity to rotate them.
             keys_max: 2_500_000,
             nodes_max: 256,
             audit_records_max: 10_000,

@@ -1,32 +1,33 @@
-//! Where the replicas of a group are, and where they should be.
+//! The current and target placement of a group's replicas.
 
 use std::collections::BTreeSet;
 
 use ringtail_proto::{GroupId, NodeId};
 use serde::{Deserialize, Serialize};
 
-/// Where the replicas of one group are, and where they should be.
+/// The current and target placement of one group's replicas.
 ///
-/// A node hosts the group exactly while it is in `hosts`. That is more than it seems to need during a move, never less:
-/// a voter that gave its replica up too early would have forgotten what it acknowledged.
+/// A node hosts the group exactly while it is in `hosts`. During a move, that set errs on the side of too many nodes: a
+/// voter that dropped its replica too early would lose entries that it had acknowledged.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct GroupPlacement {
-    /// The voters to be, the preferred leader first.
+    /// The target voters, with the preferred leader first.
     pub target: Vec<NodeId>,
-    /// All nodes that may have a replica, in order.
+    /// All nodes that may have a replica, sorted.
     pub hosts: Vec<NodeId>,
-    /// The voters when the group was last settled, in order.
+    /// The voters when the group last converged, sorted.
     pub voters: Vec<NodeId>,
-    /// Counts the moves, so that word of an earlier one's end is told from this one's.
+    /// The number of moves so far, which distinguishes the confirmation of an earlier move from that of the current
+    /// one.
     pub revision: u64,
-    /// True when the group was sent elsewhere before it had arrived: nobody but its leader knows who votes by now.
+    /// True if the target changed before the previous move finished, so that only the leader knows the current voters.
     pub is_diverted: bool,
 }
 
 impl GroupPlacement {
-    /// A group that one node holds alone.
+    /// Returns the placement of a group with a single replica.
     #[must_use]
-    pub fn alone(node: NodeId) -> Self {
+    pub fn single_node(node: NodeId) -> Self {
         Self {
             target: vec![node],
             hosts: vec![node],
@@ -36,16 +37,17 @@ impl GroupPlacement {
         }
     }
 
-    /// True when the voters are those that should be, and nobody else may have a replica; of the metadata everybody
-    /// has one.
+    /// Returns true if the voters equal the target and no other node may have a replica. The second condition does not
+    /// apply to the metadata group, which every node hosts.
     #[must_use]
-    pub fn is_settled(&self, group: GroupId) -> bool {
+    pub fn is_converged(&self, group: GroupId) -> bool {
         let target = set_of(&self.target);
-        let is_alone = group == METADATA_GROUP || set_of(&self.hosts) == target;
-        set_of(&self.voters) == target && is_alone
+        let has_no_extra_hosts = group == METADATA_GROUP || set_of(&self.hosts) == target;
+        set_of(&self.voters) == target && has_no_extra_hosts
     }
 
-    /// The same group on its way to another target. Whoever was to hold it before may hold it already.
+    /// Returns the placement with a new target. The nodes of the previous target stay hosts, because they may already
+    /// have a replica.
     #[must_use]
     pub(crate) fn moved_to(&self, group: GroupId, target: Vec<NodeId>) -> Self {
         let mut hosts = set_of(&self.hosts);
@@ -55,13 +57,13 @@ impl GroupPlacement {
             hosts: hosts.into_iter().collect(),
             voters: self.voters.clone(),
             revision: self.revision + 1,
-            is_diverted: !self.is_settled(group),
+            is_diverted: !self.is_converged(group),
         }
     }
 
-    /// The same group at its target.
+    /// Returns the placement after the group has reached its target.
     #[must_use]
-    pub(crate) fn settled(&self) -> Self {
+    pub(crate) fn converged(&self) -> Self {
         let voters: Vec<NodeId> = set_of(&self.target).into_iter().collect();
         Self {
             target: self.target.clone(),
@@ -72,7 +74,7 @@ impl GroupPlacement {
         }
     }
 
-    /// The preferred leader.
+    /// Returns the preferred leader.
     #[must_use]
     pub fn preferred(&self) -> Option<NodeId> {
         self.target.first().copied()
@@ -83,8 +85,8 @@ pub(crate) fn set_of(nodes: &[NodeId]) -> BTreeSet<NodeId> {
     nodes.iter().copied().collect()
 }
 
-/// The group of the metadata, which every node of the ring hosts.
+/// The metadata group, which every node of the ring hosts.
 pub const METADATA_GROUP: GroupId = GroupId(0);
 
-/// Voters of the metadata; all other nodes receive them without a vote.
+/// The maximum number of voters of the metadata group. All other nodes are learners.
 pub(crate) const METADATA_VOTERS_MAX: usize = 3;

@@ -9,51 +9,51 @@ use crate::node_state::NodeState;
 
 /// A node of the ring.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[allow(missing_docs)]
 pub struct Node {
-    /// Its id, never used again.
+    /// The node's id, which is never reused.
     pub id: NodeId,
-    /// When it joined.
+    /// The time at which the node joined.
     pub joined: UnixMillis,
-    /// Where it answers.
     pub addresses: NodeAddresses,
-    /// Where it stands; replicas of a group avoid sharing a zone. Empty: a zone of its own.
+    /// The failure zone. A group's replicas avoid sharing a zone. An empty string counts as a zone of its own.
     pub zone: String,
-    /// Whether it may hold groups.
+    /// The lifecycle state, which determines whether the node can hold groups.
     pub state: NodeState,
-    /// The newest feature that its binary knows; see [`crate::Directory::feature_level`].
+    /// The highest feature level that the node's binary supports; see [`crate::MetadataView::feature_level`].
     pub feature_level: u32,
 }
 
 impl Node {
-    /// True for all but those that left.
+    /// Returns true unless the node has left the ring.
     #[must_use]
     pub fn is_member(&self) -> bool {
         self.state != NodeState::Left
     }
 
-    /// True when groups may be placed on it.
+    /// Returns true if groups can be placed on the node.
     #[must_use]
     pub fn is_active(&self) -> bool {
         self.state == NodeState::Active
     }
 }
 
-/// RFC 2606 keeps names that end so from ever meaning a machine.
-const NOWHERE: &str = "lost.invalid:1";
+/// The suffix of a lost node's placeholder address. RFC 2606 guarantees that `.invalid` names never resolve.
+const LOST_ADDRESS_SUFFIX: &str = "lost.invalid:1";
 
-/// Where a node answers, each as `host:port`; empty when it does not.
+/// A node's addresses, each as `host:port`, or empty if the node does not listen for that purpose.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct NodeAddresses {
-    /// Beacons, API, dashboard.
+    /// The address for beacons, the API and the dashboard.
     pub http: String,
-    /// Public gRPC.
+    /// The public gRPC address.
     pub grpc: String,
-    /// The other nodes of the ring.
+    /// The address for the other nodes of the ring.
     pub peer: String,
 }
 
 impl NodeAddresses {
-    /// The addresses with their names.
+    /// Returns the addresses with their names.
     #[must_use]
     pub fn named(&self) -> [(&'static str, &str); 3] {
         [
@@ -63,52 +63,53 @@ impl NodeAddresses {
         ]
     }
 
-    /// True when both would be reached at the same place by their peers. The other addresses are for those outside: two
-    /// machines may well serve visitors on the loopback address of their own.
+    /// Returns true if both have the same peer address. The client-facing addresses need not be unique: two machines
+    /// can each serve visitors on their own loopback address.
     #[must_use]
     pub fn shares_peer_with(&self, other: &Self) -> bool {
         !self.peer.is_empty() && self.peer == other.peer
     }
 
-    /// The peer address of a node that has none any more, because another one has come to it.
+    /// Returns the placeholder peer address for a node whose address was taken over by another node.
     #[must_use]
-    pub fn nowhere(node: NodeId) -> String {
-        format!("node-{node}.{NOWHERE}")
+    pub fn lost_peer_address(node: NodeId) -> String {
+        format!("node-{node}.{LOST_ADDRESS_SUFFIX}")
     }
 
-    /// True when nobody can reach the node: its address has become another's.
+    /// Returns true if the node is unreachable because another node has taken over its address.
     #[must_use]
-    pub fn is_nowhere(&self) -> bool {
-        self.peer.ends_with(NOWHERE)
+    pub fn is_lost(&self) -> bool {
+        self.peer.ends_with(LOST_ADDRESS_SUFFIX)
     }
 
-    /// How far off another node may stand to reach this one.
+    /// Returns from where other nodes can reach the peer address.
     #[must_use]
-    pub fn peer_reach(&self) -> PeerReach {
+    pub fn peer_reachability(&self) -> PeerReachability {
         let Ok(address) = self.peer.parse::<SocketAddr>() else {
-            // Names are for the machines to resolve, and one that has said nothing yet will.
-            return PeerReach::Anywhere;
+            // Host names are resolved by each machine, and a node without an address will announce one later.
+            return PeerReachability::Anywhere;
         };
         match address.ip() {
-            ip if ip.is_unspecified() => PeerReach::Nowhere,
-            ip if ip.is_loopback() => PeerReach::SameMachine,
-            _ => PeerReach::Anywhere,
+            ip if ip.is_unspecified() => PeerReachability::Nowhere,
+            ip if ip.is_loopback() => PeerReachability::SameMachine,
+            _ => PeerReachability::Anywhere,
         }
     }
 }
 
-/// Who reaches an address.
+/// The locations from which a peer address is reachable.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum PeerReach {
-    /// Nobody: it says where to listen, not where to call.
+pub enum PeerReachability {
+    /// The address is a wildcard listen address, to which no node can connect.
     Nowhere,
-    /// Nodes on the same machine.
+    /// Only nodes on the same machine can connect.
     SameMachine,
-    /// Whoever has a way there.
+    /// Any node with a network route can connect.
     Anywhere,
 }
 
-/// Addresses as `RegisterNode` has them in the log: without the peer's, which the first node tells when it describes itself.
+/// Serializes addresses as `RegisterNode` stores them: without the peer address, which the first node reports with
+/// `DescribeNode`.
 pub(crate) mod without_peer {
     use super::NodeAddresses;
     use serde::{Deserialize, Deserializer, Serialize, Serializer};
@@ -139,13 +140,13 @@ pub(crate) mod without_peer {
     }
 }
 
-/// What a node says of itself.
+/// The information that a node reports about itself.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Description {
-    /// Where it answers.
+#[allow(missing_docs)]
+pub struct NodeInfo {
     pub addresses: NodeAddresses,
-    /// Where it stands.
+    /// The node's failure zone.
     pub zone: String,
-    /// The newest feature that its binary knows.
+    /// The highest feature level that the node's binary supports.
     pub feature_level: u32,
 }

@@ -1,4 +1,4 @@
-//! The placement that readers see: rows, and what their absence means.
+//! The placement of all groups, with defaults for groups that have no row.
 
 use std::{collections::BTreeMap, sync::Arc};
 
@@ -9,10 +9,11 @@ use crate::ring::{
     node::Node,
 };
 
-/// Where each group is, by group.
+/// The placement of each group.
 pub type PlacementMap = BTreeMap<GroupId, GroupPlacement>;
 
-/// A group without a row is where the ring began: on its first node alone. The metadata are on every node.
+/// Builds the placement map. A group without a row is on the ring's first node only. The metadata group is hosted on
+/// every node.
 pub(crate) fn placement_of<'a>(
     groups: Option<u32>,
     nodes: impl Iterator<Item = &'a Arc<Node>> + Clone,
@@ -21,15 +22,15 @@ pub(crate) fn placement_of<'a>(
     let (Some(groups), Some(first)) = (groups, nodes.clone().map(|node| node.id).min()) else {
         return PlacementMap::new();
     };
-    let place = |group: GroupId| {
+    let entry = |group: GroupId| {
         let row = rows.get(&group).map(|row| GroupPlacement::clone(row));
-        let mut placement = row.unwrap_or_else(|| GroupPlacement::alone(first));
+        let mut placement = row.unwrap_or_else(|| GroupPlacement::single_node(first));
         if group == METADATA_GROUP {
             placement.hosts = members(nodes.clone());
         }
         (group, placement)
     };
-    (0..=groups).map(GroupId).map(place).collect()
+    (0..=groups).map(GroupId).map(entry).collect()
 }
 
 fn members<'a>(nodes: impl Iterator<Item = &'a Arc<Node>>) -> Vec<NodeId> {

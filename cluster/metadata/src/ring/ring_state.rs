@@ -1,16 +1,16 @@
-//! What the ring as a whole has agreed on beside its nodes and groups.
+//! Ring-wide state other than nodes and groups.
 
 use serde::{Deserialize, Serialize};
 
-/// One row; absent in a ring that never had a second node.
+/// The `ring` row, which is absent in a ring that never had a second node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct RingState {
-    /// Ids are assigned from 1 and never used again.
+    /// Ids are assigned from 1 and never reused.
     pub(crate) last_node: u64,
     pub(crate) last_token: u64,
-    /// The most replicas of a group.
+    /// The maximum number of replicas per group.
     pub(crate) replicas_max: u8,
-    /// Nodes whose binary knows less may not join.
+    /// The minimum feature level of a joining node.
     pub(crate) feature_gate: u32,
 }
 

@@ -1,4 +1,4 @@
-//! Who is being erased from a site, or which site as a whole, and how far that is.
+//! Erasures of a person or a whole site, and their progress.
 
 use std::collections::BTreeMap;
 
@@ -7,16 +7,17 @@ use serde::{Deserialize, Serialize};
 
 use crate::{domain::Domain, ids::ErasureId, ring::node::Node};
 
-/// Erasures that are remembered: finished ones give way to new ones, the oldest first. It decides over commands: all
-/// binaries of a ring have the same.
+/// The maximum number of stored erasures. Finished ones are evicted for new ones, oldest first. This limit affects the
+/// outcome of commands, so it must be the same in all binaries of a ring.
 pub const ERASURES_MAX: usize = 1_000;
-/// Visitors that one erasure may cover.
+/// The maximum number of visitors that one erasure covers.
 pub const ERASED_VISITORS_MAX: usize = 10_000;
 
-/// Who or what goes. Only hashes: the order to forget somebody must not be what remembers them.
+/// The person or site to erase. People are identified only by hashes, so that the erasure itself does not retain their
+/// identity.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum ErasureSubject {
-    /// A visitor, by the hashes of all numbers that may be theirs.
+    /// A visitor, identified by the hashes of all ids that may belong to them.
     Visitor(Vec<u64>),
     /// The hash of a user id.
     User([u8; 16]),
@@ -24,29 +25,29 @@ pub enum ErasureSubject {
     Site,
 }
 
-/// How far an erasure is.
+/// The progress of an erasure.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum ErasureStage {
-    /// Who is the same person is being looked for in the site's past.
-    Asked,
-    /// That is known, and a generation without them has to be begun.
-    Known,
-    /// The replicas derive the generation without them.
+    /// The site's archive is being searched for visitors that are the same person.
+    Requested,
+    /// The visitors are known, and a generation that excludes them has to be started.
+    Resolved,
+    /// The replicas are building the generation that excludes the subject.
     Building,
-    /// No question finds the subject any more; what is left of them on disks goes.
+    /// Queries no longer find the subject, and the remaining data is being removed from disk.
     Clearing,
-    /// Every node has said that nothing is left.
+    /// Every node has confirmed that no data remains.
     Done(UnixMillis),
-    /// It cannot be carried out, for this reason; nothing was changed.
-    Refused(String),
+    /// The erasure cannot be completed, for the given reason. Nothing was changed.
+    Rejected(String),
 }
 
-/// Where a node keeps something of a subject.
+/// A location in which a node can hold data of an erasure's subject.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
-pub enum ErasurePlace {
-    /// Events that wait for their group.
+pub enum ErasureLocation {
+    /// Spooled events that are waiting for their group.
     Spool,
-    /// Rows of the generations before, counted.
+    /// The rows of earlier generations, which are counted to confirm their removal.
     State,
     /// Objects of the archive.
     Archive,
@@ -54,12 +55,12 @@ pub enum ErasurePlace {
     Mirror,
     /// Segments of the log.
     Log,
-    /// Old values in the files of the store.
+    /// Obsolete values in the store's files.
     Store,
 }
 
-impl ErasurePlace {
-    /// All places, in the order in which a node clears them: what comes first may leave traces in what comes later.
+impl ErasureLocation {
+    /// All locations, in the order in which a node clears them. Clearing an earlier one can leave data in a later one.
     pub const ALL: [Self; 6] = [
         Self::Spool,
         Self::State,
@@ -69,7 +70,7 @@ impl ErasurePlace {
         Self::Store,
     ];
 
-    /// Its name in reports.
+    /// Returns the location's name in status reports.
     #[must_use]
     pub const fn name(self) -> &'static str {
         match self {
@@ -83,60 +84,56 @@ impl ErasurePlace {
     }
 }
 
-/// An erasure and how far it is.
+/// An erasure and its progress.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[allow(missing_docs)]
 pub struct Erasure {
-    /// Its id.
     pub id: ErasureId,
-    /// The site.
     pub site: SiteId,
-    /// What the site was called when it was asked for.
+    /// The site's domain at the time of the request.
     pub domain: Domain,
-    /// Who or what goes.
     pub subject: ErasureSubject,
-    /// When it was asked for.
-    pub asked: UnixMillis,
-    /// Hashes of the visitors whose events without any user id are the user's. Found once, while there is something to
-    /// find them in, and kept from then on.
+    pub requested_at: UnixMillis,
+    /// The hashes of the visitors whose events without a user id belong to the user. They are resolved once, while the
+    /// data still exists, and kept afterwards.
     pub visitors: Vec<u64>,
-    /// Events of the subject up to here go, whenever they come; later ones count.
+    /// The subject's events up to this time are erased, whenever they arrive. Later events are counted.
     pub until: UnixMillis,
-    /// The first generation that does not know them; 0 until one is begun, and for a deleted site.
+    /// The first generation that excludes the subject. 0 until that generation is started, and for a deleted site.
     pub generation: u32,
-    /// How far it is.
     pub stage: ErasureStage,
-    /// When each node had cleared which place.
-    pub cleared: BTreeMap<NodeId, BTreeMap<ErasurePlace, UnixMillis>>,
+    /// The time at which each node cleared each location.
+    pub cleared: BTreeMap<NodeId, BTreeMap<ErasureLocation, UnixMillis>>,
 }
 
 impl Erasure {
-    /// True until every node has done its part, or it has turned out that none can.
+    /// Returns true until the erasure is done or rejected.
     #[must_use]
     pub const fn is_open(&self) -> bool {
-        !matches!(self.stage, ErasureStage::Done(_) | ErasureStage::Refused(_))
+        !matches!(self.stage, ErasureStage::Done(_) | ErasureStage::Rejected(_))
     }
 
-    /// True as long as questions may find the subject.
+    /// Returns true while queries can still find the subject.
     #[must_use]
     pub const fn is_visible(&self) -> bool {
         matches!(
             self.stage,
-            ErasureStage::Asked | ErasureStage::Known | ErasureStage::Building
+            ErasureStage::Requested | ErasureStage::Resolved | ErasureStage::Building
         )
     }
 
-    /// True once a node has cleared a place.
+    /// Returns true if the node has cleared the location.
     #[must_use]
-    pub fn is_cleared(&self, node: NodeId, place: ErasurePlace) -> bool {
-        let places = self.cleared.get(&node);
-        places.is_some_and(|places| places.contains_key(&place))
+    pub fn is_cleared(&self, node: NodeId, location: ErasureLocation) -> bool {
+        let locations = self.cleared.get(&node);
+        locations.is_some_and(|locations| locations.contains_key(&location))
     }
 
-    /// True when none of these nodes has anything left to clear.
+    /// Returns true if all these nodes have cleared all locations.
     pub(crate) fn is_cleared_by<'a>(&self, mut members: impl Iterator<Item = &'a Node>) -> bool {
         members.all(|node| {
-            let mut places = ErasurePlace::ALL.into_iter();
-            places.all(|place| self.is_cleared(node.id, place))
+            let mut locations = ErasureLocation::ALL.into_iter();
+            locations.all(|location| self.is_cleared(node.id, location))
         })
     }
 }

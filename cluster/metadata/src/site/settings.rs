@@ -1,28 +1,28 @@
-//! A site's settings as its partition's log has to hold them.
+//! A site's settings in the form that its partition's log stores.
 
 use bytes::Bytes;
 use ringtail_proto::{SiteId, stored};
 
 use crate::{
     error::MetadataError,
-    site::{Goal, GoalCondition, Site, zone},
+    site::{SiteGoal, GoalCondition, Site, zone},
 };
 
-/// Settings that wait to enter a partition's log.
+/// Settings that are waiting to be delivered to a partition's log.
 #[derive(Clone, Debug, PartialEq)]
+#[allow(missing_docs)]
 pub struct SettingsPush {
-    /// The site.
     pub site: SiteId,
-    /// Their revision, for [`crate::Metadata::settle`].
+    /// The revision of the settings, for [`crate::Metadata::confirm_settings_delivered`].
     pub revision: u64,
     /// The command for the site's partition.
     pub command: stored::SiteCommand,
 }
 
-/// The command that tells a partition all it has to know about a site.
+/// Builds the command that delivers all of a site's settings to its partition.
 ///
 /// # Errors
-/// When the site's zone is not in this binary's database.
+/// Fails if the site's time zone is not in this binary's database.
 pub fn settings_of(site: &Site) -> Result<SettingsPush, MetadataError> {
     let options = &site.settings;
     let settings = stored::SiteSettings {
@@ -46,7 +46,7 @@ pub fn settings_of(site: &Site) -> Result<SettingsPush, MetadataError> {
     })
 }
 
-fn stored_goal(goal: &Goal) -> stored::Goal {
+fn stored_goal(goal: &SiteGoal) -> stored::Goal {
     use stored::goal::Condition;
     stored::Goal {
         id: goal.id.0,

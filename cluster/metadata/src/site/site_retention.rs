@@ -1,16 +1,16 @@
-//! How long the archive keeps a site's past.
+//! The archive retention of a site.
 
 use ringtail_proto::SiteId;
 use serde::{Deserialize, Serialize};
 
-/// Most days that can be asked for: a hundred years.
+/// The maximum retention in days, which is a hundred years.
 pub const ARCHIVE_DAYS_MAX: u32 = 36_525;
 
-/// How long the archive keeps a site's past; a site without it is kept for ever.
+/// The archive retention of a site. A site without one is kept forever.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[allow(missing_docs)]
 pub struct SiteRetention {
-    /// The site.
     pub site: SiteId,
-    /// Events and visits that are older go; at least 1.
+    /// Older events and visits are deleted. At least 1.
     pub archive_days: u32,
 }

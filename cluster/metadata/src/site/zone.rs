@@ -12,22 +12,23 @@ const YEAR_END: i16 = 2051;
 /// No zone has more than four transitions a year.
 const TRANSITIONS_MAX: usize = 4 * (YEAR_END - FIRST_YEAR) as usize;
 
-/// Longer names are refused before they are looked up.
+/// The maximum length of a zone name. Longer names are rejected before the lookup.
 const NAME_BYTES_MAX: usize = 100;
 
-/// The zone's name as the IANA database writes it.
+/// Returns the zone's name as spelled in the IANA database.
 ///
 /// # Errors
-/// [`MetadataError::InvalidTimezone`] when it is not in there.
+/// Fails with [`MetadataError::InvalidTimezone`] if the zone is unknown.
 pub fn canonical_name(name: &str) -> Result<String, MetadataError> {
     let zone = find(name)?;
     Ok(zone.iana_name().unwrap_or("UTC").to_owned())
 }
 
-/// The zone's offsets from 1970 to 2050: the first holds since ever, each from its instant on.
+/// Returns the zone's offsets from 1970 to 2050. Each applies from its instant on, and the first also applies to all
+/// earlier times.
 ///
 /// # Errors
-/// [`MetadataError::InvalidTimezone`] when there is no such zone.
+/// Fails with [`MetadataError::InvalidTimezone`] if the zone is unknown.
 pub fn transitions(name: &str) -> Result<Vec<ZoneTransition>, MetadataError> {
     let zone = find(name)?;
     let begin = Timestamp::UNIX_EPOCH;
@@ -47,7 +48,7 @@ pub fn transitions(name: &str) -> Result<Vec<ZoneTransition>, MetadataError> {
         let is_change = transitions
             .last()
             .is_some_and(|last| last.offset_seconds != offset_seconds);
-        // A change of the zone's abbreviation alone moves no clock.
+        // Skip transitions that change only the zone's abbreviation.
         if is_change {
             transitions.push(ZoneTransition {
                 from_ms: transition.timestamp().as_millisecond(),
@@ -72,12 +73,13 @@ fn find(name: &str) -> Result<TimeZone, MetadataError> {
 mod tests {
     use super::*;
 
-    /// A feature of jiff that any crate turns on would bring the system's files back, for reports as for this check.
+    /// If any crate enabled jiff's system database feature, the system's zone files would be used for reports and for
+    /// validation.
     #[test]
     fn no_zone_comes_from_the_system() {
-        let everywhere = format!("{:?}", jiff::tz::db());
+        let global = format!("{:?}", jiff::tz::db());
         let bundled = format!("{:?}", jiff::tz::TimeZoneDatabase::bundled());
-        assert_eq!(everywhere, bundled);
+        assert_eq!(global, bundled);
     }
 
     #[test]

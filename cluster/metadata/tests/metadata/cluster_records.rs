@@ -1,9 +1,9 @@
 //! Cluster records: unique names, concurrent writes, cascading deletion, limits and the stored format.
 
 use ringtail_metadata::{
-    CLUSTER_RECORD_NAME_BYTES_MAX, ClusterRecord, ClusterRecordKey, ClusterRecordWrite, Command,
-    FEATURE_LEVEL, LEVEL_6, LEVEL_7, Limits, Metadata, MetadataError, Outcome, RECORD_BYTES_MAX,
-    Recorded,
+    CLUSTER_RECORD_NAME_BYTES_MAX, ClusterRecord, ClusterRecordKey, ClusterRecordWrite, MetadataCommand,
+    FEATURE_LEVEL, LEVEL_6, LEVEL_7, Limits, Metadata, MetadataError, CommandOutcome, RECORD_BYTES_MAX,
+    Stored,
 };
 use ringtail_proto::{ErrorKind, SiteId, UnixMillis};
 use serde::{Deserialize, Serialize};
@@ -11,7 +11,7 @@ use tokio::task::JoinSet;
 
 use crate::{
     forward::admin,
-    records::{beginning, copies_of, ring_at_level},
+    records::{setup_commands, copies_of, ring_at_level},
     support::{Replica, add_site, entry},
 };
 
@@ -98,12 +98,12 @@ async fn update<T: ClusterRecord>(
         .map(drop)
 }
 
-fn ids<T>(records: Result<Vec<Recorded<T>>, MetadataError>) -> Vec<u64> {
+fn ids<T>(records: Result<Vec<Stored<T>>, MetadataError>) -> Vec<u64> {
     records.unwrap().iter().map(|record| record.id).collect()
 }
 
 fn id_of(node: &Metadata, name: &str) -> Option<u64> {
-    let found = node.directory().cluster_records().by_name::<User>(name);
+    let found = node.view().cluster_records().by_name::<User>(name);
     found.unwrap().map(|user| user.id)
 }
 
@@ -170,7 +170,7 @@ async fn concurrent_updates_of_one_record_are_all_kept() {
     assert_eq!(updates.join_all().await, vec![Ok(()); 30]);
     for node in &nodes {
         node.read_barrier().await.unwrap();
-        let user = node.directory().cluster_records().get::<User>(id).unwrap();
+        let user = node.view().cluster_records().get::<User>(id).unwrap();
         assert_eq!(user.record.logins, 30);
         assert!(
             node.audit(100)
@@ -201,7 +201,7 @@ async fn records_are_deleted_with_their_site_or_parent() {
         .await
         .unwrap();
     }
-    let records = node.directory().cluster_records();
+    let records = node.view().cluster_records();
     assert_eq!(ids(records.of_site::<Member>(SITE, 0, 9)), [3, 5]);
     assert_eq!(ids(records.of_site::<Member>(SITE, 3, 9)), [5]);
     assert_eq!(ids(records.of_parent::<Member>(2, 0, 1)), [5]);
@@ -209,7 +209,7 @@ async fn records_are_deleted_with_their_site_or_parent() {
     let moved = update(&node, 3, |member: &mut Member| member.user = 2).await;
     assert_eq!(moved.unwrap_err().kind(), ErrorKind::InvalidRequest);
 
-    node.execute(Command::DeleteSite { site: SITE }, &admin(), "")
+    node.execute(MetadataCommand::DeleteSite { site: SITE }, &admin(), "")
         .await
         .unwrap();
     assert_eq!(ids(records.list::<Member>("", 9)), [4, 6]);
@@ -227,7 +227,7 @@ async fn records_are_deleted_with_their_site_or_parent() {
     for copy in copies_of(&node).await {
         // The dump includes all indexes and the last id, whose record was removed.
         assert_eq!(
-            format!("{:?}", copy.directory().cluster_records()),
+            format!("{:?}", copy.view().cluster_records()),
             format!("{records:?}")
         );
     }
@@ -266,7 +266,7 @@ async fn limits_are_enforced() {
     };
     assert_eq!(insert(&node, user("ada")).await, Err(full));
     assert_eq!(
-        ids(node.directory().cluster_records().list::<User>("02", 2)),
+        ids(node.view().cluster_records().list::<User>("02", 2)),
         [4, 5]
     );
 }
@@ -291,15 +291,15 @@ async fn no_write_enters_the_log_of_a_ring_with_an_older_node() {
 const STORED: &str =
     "\x01{\"made_by\":\"a\",\"made_at\":1,\"record\":{\"name\":\"ada\",\"new\":1}}";
 
-fn command(write: ClusterRecordWrite) -> Command {
-    Command::WriteClusterRecord {
+fn command(write: ClusterRecordWrite) -> MetadataCommand {
+    MetadataCommand::WriteClusterRecord {
         kind: "user".into(),
         write,
         is_audited: true,
     }
 }
 
-fn stored_insert() -> Command {
+fn stored_insert() -> MetadataCommand {
     let key = ClusterRecordKey {
         site: Some(SITE),
         ..user("ada").key()
@@ -336,10 +336,10 @@ fn commands_and_rows_keep_their_bytes() {
     }
 
     let mut replica = Replica::initialised(Limits::default());
-    for command in beginning() {
+    for command in setup_commands() {
         replica.run(command).unwrap();
     }
-    assert_eq!(replica.run(stored_insert()), Ok(Outcome::ClusterRecord(1)));
+    assert_eq!(replica.run(stored_insert()), Ok(CommandOutcome::ClusterRecord(1)));
     let rows = replica.rows();
     let name = [&b"cluster-record/"[..], &1_u64.to_be_bytes()].concat();
     assert_eq!(
@@ -348,7 +348,7 @@ fn commands_and_rows_keep_their_bytes() {
     );
     assert_eq!(hex::encode(&rows[&b"last-cluster-record"[..]]), "0101");
     replica.reopen();
-    let found = replica.directory().cluster_records().get::<User>(1);
+    let found = replica.view().cluster_records().get::<User>(1);
     assert_eq!(found.unwrap().record, user("ada"));
 
     let stale = ClusterRecordWrite::Update {

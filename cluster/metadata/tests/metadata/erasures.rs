@@ -1,10 +1,10 @@
-//! Erasures and deletions of sites, command by command.
+//! Tests of the commands for erasures and site deletion.
 
 use std::sync::Arc;
 
 use ringtail_metadata::{
-    Cleansed, Command, Erasure, ErasureId, ErasurePlace, ErasureStage, ErasureSubject, JoinAttempt,
-    JoinTokenId, Limits, MetadataError, NodeAddresses, NodeState, Outcome, Scope,
+    RedactedRules, MetadataCommand, Erasure, ErasureId, ErasureLocation, ErasureStage, ErasureSubject, JoinAttempt,
+    JoinTokenId, Limits, MetadataError, NodeAddresses, NodeState, CommandOutcome, Scope,
 };
 use ringtail_proto::{ErrorKind, NodeId, SiteId, UnixMillis};
 
@@ -14,7 +14,7 @@ const SITE: SiteId = SiteId(1);
 const USER: ErasureSubject = ErasureSubject::User([7; 16]);
 const UNTIL: UnixMillis = UnixMillis(90_000);
 
-/// A ring of one node that knows erasures, with a site.
+/// Returns a single-node ring with one site and a feature level that supports erasures.
 fn replica() -> Replica {
     let mut replica = Replica::initialised(Limits::default());
     let addresses = NodeAddresses {
@@ -23,11 +23,11 @@ fn replica() -> Replica {
         peer: "10.0.0.1:7000".into(),
     };
     let node = NodeId(1);
-    let register = Command::RegisterNode {
+    let register = MetadataCommand::RegisterNode {
         node,
         addresses: addresses.clone(),
     };
-    let describe = Command::DescribeNode {
+    let describe = MetadataCommand::DescribeNode {
         node,
         addresses,
         zone: String::new(),
@@ -38,31 +38,31 @@ fn replica() -> Replica {
         register,
         describe,
         add_site("a.example"),
-        Command::RaiseFeatureGate { level },
+        MetadataCommand::RaiseFeatureGate { level },
     ] {
         replica.run(command).unwrap();
     }
     replica
 }
 
-fn erase(subject: ErasureSubject) -> Command {
+fn erase(subject: ErasureSubject) -> MetadataCommand {
     let site = SITE;
-    Command::Erase { site, subject }
+    MetadataCommand::Erase { site, subject }
 }
 
-fn resolve(erasure: u64, visitors: &[u64]) -> Command {
-    Command::ResolveErasure {
+fn resolve(erasure: u64, visitors: &[u64]) -> MetadataCommand {
+    MetadataCommand::ResolveErasure {
         erasure: ErasureId(erasure),
         visitors: visitors.to_vec(),
         until: UNTIL,
     }
 }
 
-fn begin(erasures: &[u64], serving: u32, next: Option<u32>) -> Command {
-    Command::BeginErasure {
+fn begin(erasures: &[u64], serving: u32, next: Option<u32>) -> MetadataCommand {
+    MetadataCommand::BeginErasure {
         site: SITE,
         erasures: erasures.iter().copied().map(ErasureId).collect(),
-        cleansed: Cleansed {
+        redacted_rules: RedactedRules {
             serving,
             rules: b"without".to_vec(),
             next: next.map(|next| (next, b"next without".to_vec())),
@@ -70,21 +70,21 @@ fn begin(erasures: &[u64], serving: u32, next: Option<u32>) -> Command {
     }
 }
 
-const fn enter(generation: u32) -> Command {
+const fn activate(generation: u32) -> MetadataCommand {
     let site = SITE;
-    Command::EnterErasure { site, generation }
+    MetadataCommand::ActivateErasure { site, generation }
 }
 
-const fn cleared(erasure: u64, place: ErasurePlace) -> Command {
-    Command::NoteCleared {
+const fn cleared(erasure: u64, location: ErasureLocation) -> MetadataCommand {
+    MetadataCommand::RecordCleared {
         erasure: ErasureId(erasure),
         node: NodeId(1),
-        place,
+        location,
     }
 }
 
-fn reprocess() -> Command {
-    Command::Reprocess {
+fn reprocess() -> MetadataCommand {
+    MetadataCommand::Reprocess {
         site: SITE,
         rules: b"other".to_vec(),
         label: "other".into(),
@@ -92,116 +92,116 @@ fn reprocess() -> Command {
 }
 
 fn erasure(replica: &Replica, id: u64) -> Arc<Erasure> {
-    replica.directory().erasure(ErasureId(id)).unwrap()
+    replica.view().erasure(ErasureId(id)).unwrap()
 }
 
 fn stage(replica: &Replica, id: u64) -> ErasureStage {
     erasure(replica, id).stage.clone()
 }
 
-fn wanted(replica: &Replica) -> Vec<u32> {
-    let past = replica.directory().past(SITE).unwrap();
-    let wanted = past.wanted().into_iter();
-    wanted.map(|record| record.generation).collect()
+fn desired_generations(replica: &Replica) -> Vec<u32> {
+    let generation_set = replica.view().generation_set(SITE).unwrap();
+    let desired = generation_set.desired_generations().into_iter();
+    desired.map(|record| record.generation).collect()
 }
 
 #[test]
-fn somebody_is_erased_step_by_step_and_there_is_no_way_back() {
+fn erasure_advances_through_its_stages_and_cannot_be_undone() {
     let mut replica = replica();
-    let begun = Ok(Outcome::Erasure(ErasureId(1)));
-    assert_eq!(replica.run(erase(USER)), begun);
-    assert_eq!(replica.run(erase(USER)), begun, "the same person again");
+    let started = Ok(CommandOutcome::Erasure(ErasureId(1)));
+    assert_eq!(replica.run(erase(USER)), started);
+    assert_eq!(replica.run(erase(USER)), started, "a repeated request returns the same erasure");
     replica.run(resolve(1, &[70, 71])).unwrap();
     replica.run(resolve(1, &[])).unwrap();
     assert_eq!(
         erasure(&replica, 1).visitors,
         [70, 71],
-        "nobody is forgotten"
+        "resolved visitors are not replaced"
     );
     assert_eq!(
         replica.run(begin(&[1], 0, None)),
-        Ok(Outcome::Generation(1))
+        Ok(CommandOutcome::Generation(1))
     );
     assert_eq!(stage(&replica, 1), ErasureStage::Building);
     assert_eq!(erasure(&replica, 1).generation, 1);
-    assert_eq!(replica.directory().serving(SITE).generation.0, 0);
-    assert_eq!(wanted(&replica), [0, 1]);
+    assert_eq!(replica.view().serving(SITE).generation.0, 0);
+    assert_eq!(desired_generations(&replica), [0, 1]);
     replica.crash(usize::MAX);
-    replica.run(enter(1)).unwrap();
-    replica.run(enter(1)).unwrap();
-    assert_eq!(replica.directory().serving(SITE).generation.0, 1);
-    assert_eq!(wanted(&replica), [1]);
+    replica.run(activate(1)).unwrap();
+    replica.run(activate(1)).unwrap();
+    assert_eq!(replica.view().serving(SITE).generation.0, 1);
+    assert_eq!(desired_generations(&replica), [1]);
     assert_eq!(stage(&replica, 1), ErasureStage::Clearing);
-    let undo = Command::SwitchGeneration {
+    let undo = MetadataCommand::SwitchGeneration {
         site: SITE,
         generation: 0,
     };
     replica.run(undo).unwrap_err();
-    for (count, place) in (1..).zip(ErasurePlace::ALL) {
-        assert_eq!(replica.run(erase(USER)), begun, "it still goes on");
-        replica.run(cleared(1, place)).unwrap();
-        replica.run(cleared(1, place)).unwrap();
+    for (count, location) in (1..).zip(ErasureLocation::ALL) {
+        assert_eq!(replica.run(erase(USER)), started, "the erasure is still open");
+        replica.run(cleared(1, location)).unwrap();
+        replica.run(cleared(1, location)).unwrap();
         assert_eq!(erasure(&replica, 1).cleared[&NodeId(1)].len(), count);
     }
     assert!(matches!(stage(&replica, 1), ErasureStage::Done(_)));
-    let again = Ok(Outcome::Erasure(ErasureId(2)));
-    assert_eq!(replica.run(erase(USER)), again, "what came since");
+    let again = Ok(CommandOutcome::Erasure(ErasureId(2)));
+    assert_eq!(replica.run(erase(USER)), again, "a later request starts a new erasure");
 }
 
 #[test]
-fn what_is_being_reprocessed_gets_the_rule_and_the_former_generation_ends() {
+fn erasure_extends_the_next_generation_and_discards_the_former_one() {
     let mut replica = replica();
-    let switch = |generation| Command::SwitchGeneration {
+    let switch = |generation| MetadataCommand::SwitchGeneration {
         site: SITE,
         generation,
     };
     replica.run(reprocess()).unwrap();
     replica.run(switch(1)).unwrap();
     replica.run(reprocess()).unwrap();
-    assert_eq!(wanted(&replica), [0, 1, 2]);
+    assert_eq!(desired_generations(&replica), [0, 1, 2]);
     replica.run(erase(USER)).unwrap();
-    let refused = replica.run(switch(2)).unwrap_err();
-    assert!(matches!(refused, MetadataError::ErasureUnderWay { .. }));
+    let rejected = replica.run(switch(2)).unwrap_err();
+    assert!(matches!(rejected, MetadataError::ErasureUnderWay { .. }));
     replica.run(resolve(1, &[])).unwrap();
     for outdated in [begin(&[1], 0, Some(2)), begin(&[1], 1, None)] {
-        let refused = replica.run(outdated).unwrap_err();
-        assert!(matches!(refused, MetadataError::GenerationsChanged { .. }));
+        let rejected = replica.run(outdated).unwrap_err();
+        assert!(matches!(rejected, MetadataError::GenerationsChanged { .. }));
     }
     replica.run(begin(&[1], 1, Some(2))).unwrap();
-    assert_eq!(wanted(&replica), [1, 3, 4]);
-    replica.run(enter(3)).unwrap();
-    let past = replica.directory().past(SITE).unwrap();
-    assert_eq!(past.serving.rules, b"without");
-    let next = past.next.clone().unwrap();
+    assert_eq!(desired_generations(&replica), [1, 3, 4]);
+    replica.run(activate(3)).unwrap();
+    let generation_set = replica.view().generation_set(SITE).unwrap();
+    assert_eq!(generation_set.serving.rules, b"without");
+    let next = generation_set.next.clone().unwrap();
     assert_eq!(next.record.rules, b"next without");
-    assert_eq!((next.record.generation, past.former.clone()), (4, None));
+    assert_eq!((next.record.generation, generation_set.former.clone()), (4, None));
     replica.run(switch(4)).unwrap();
     replica.run(reprocess()).unwrap();
 }
 
 #[test]
-fn a_site_that_is_derived_anew_for_nobody_gives_way_to_every_decision() {
+fn backfill_yields_to_reprocessing_and_erasures() {
     let mut replica = replica();
-    let cancel = |generation| Command::CancelReprocess {
+    let cancel = |generation| MetadataCommand::CancelReprocess {
         site: SITE,
         generation,
     };
-    let switch = Command::SwitchGeneration {
+    let switch = MetadataCommand::SwitchGeneration {
         site: SITE,
         generation: 2,
     };
     replica.run(begin(&[], 0, None)).unwrap();
-    assert_eq!(wanted(&replica), [0, 1]);
+    assert_eq!(desired_generations(&replica), [0, 1]);
     replica.run(begin(&[], 0, None)).unwrap_err();
     replica.run(reprocess()).unwrap();
-    assert_eq!(wanted(&replica), [0, 2]);
-    replica.run(enter(1)).unwrap_err();
+    assert_eq!(desired_generations(&replica), [0, 2]);
+    replica.run(activate(1)).unwrap_err();
     replica.run(begin(&[], 0, None)).unwrap_err();
     replica.run(switch).unwrap();
-    let refused = replica.run(begin(&[], 2, None)).unwrap_err();
-    assert!(matches!(refused, MetadataError::GenerationsChanged { .. }));
-    assert_eq!(wanted(&replica), [0, 2], "there is a way back");
-    let accept = Command::AcceptGeneration {
+    let rejected = replica.run(begin(&[], 2, None)).unwrap_err();
+    assert!(matches!(rejected, MetadataError::GenerationsChanged { .. }));
+    assert_eq!(desired_generations(&replica), [0, 2], "the former generation is kept");
+    let accept = MetadataCommand::AcceptGeneration {
         site: SITE,
         former: 0,
     };
@@ -209,64 +209,64 @@ fn a_site_that_is_derived_anew_for_nobody_gives_way_to_every_decision() {
     replica.run(begin(&[], 2, None)).unwrap();
     replica.run(cancel(3)).unwrap();
     replica.run(cancel(3)).unwrap();
-    assert_eq!(wanted(&replica), [2]);
+    assert_eq!(desired_generations(&replica), [2]);
 
     replica.run(begin(&[], 2, None)).unwrap();
     replica.run(erase(USER)).unwrap();
     replica.run(resolve(1, &[])).unwrap();
     replica.run(begin(&[1], 2, None)).unwrap();
-    assert_eq!(wanted(&replica), [2, 5]);
-    replica.run(enter(5)).unwrap();
+    assert_eq!(desired_generations(&replica), [2, 5]);
+    replica.run(activate(5)).unwrap();
     replica.run(begin(&[], 5, None)).unwrap();
     replica.crash(usize::MAX);
-    replica.run(enter(6)).unwrap();
-    assert_eq!(wanted(&replica), [6]);
+    replica.run(activate(6)).unwrap();
+    assert_eq!(desired_generations(&replica), [6]);
     assert_eq!(stage(&replica, 1), ErasureStage::Clearing);
 }
 
 #[test]
-fn one_that_cannot_be_carried_out_says_why() {
+fn rejected_erasure_records_the_reason() {
     let mut replica = replica();
     replica.run(erase(USER)).unwrap();
     let reason = "too many".to_owned();
-    let refuse = Command::RefuseErasure {
+    let reject = MetadataCommand::RejectErasure {
         erasure: ErasureId(1),
         reason: reason.clone(),
     };
-    replica.run(refuse).unwrap();
-    assert_eq!(stage(&replica, 1), ErasureStage::Refused(reason));
+    replica.run(reject).unwrap();
+    assert_eq!(stage(&replica, 1), ErasureStage::Rejected(reason));
     replica.run(reprocess()).unwrap();
-    let refused = replica.run(resolve(9, &[])).unwrap_err();
-    assert_eq!(refused.kind(), ErrorKind::NotFound);
+    let rejected = replica.run(resolve(9, &[])).unwrap_err();
+    assert_eq!(rejected.kind(), ErrorKind::NotFound);
 }
 
 #[test]
-fn one_that_cannot_be_built_leaves_the_site_as_it_was() {
+fn erasure_rejected_during_the_build_leaves_the_site_unchanged() {
     let mut replica = replica();
     replica.run(erase(USER)).unwrap();
     replica.run(resolve(1, &[])).unwrap();
     replica.run(begin(&[1], 0, None)).unwrap();
-    let refuse = Command::RefuseErasure {
+    let reject = MetadataCommand::RejectErasure {
         erasure: ErasureId(1),
         reason: "the archive is too short".to_owned(),
     };
-    replica.run(refuse).unwrap();
-    assert!(matches!(stage(&replica, 1), ErasureStage::Refused(_)));
-    assert_eq!(wanted(&replica), [0]);
+    replica.run(reject).unwrap();
+    assert!(matches!(stage(&replica, 1), ErasureStage::Rejected(_)));
+    assert_eq!(desired_generations(&replica), [0]);
     replica.run(reprocess()).unwrap();
-    assert_eq!(wanted(&replica), [0, 2]);
+    assert_eq!(desired_generations(&replica), [0, 2]);
 }
 
-/// A second node joins.
+/// Adds a second node.
 fn join(replica: &mut Replica) {
-    let token = Command::CreateJoinToken {
+    let token = MetadataCommand::CreateJoinToken {
         name: "second".into(),
         secret_hash: hash(1),
         expires: UnixMillis(9_999_999),
     };
     replica.run(token).unwrap();
     let address = |port: u16| format!("10.0.0.2:{port}");
-    let join = Command::JoinNode {
+    let join = MetadataCommand::JoinNode {
         token: JoinTokenId(1),
         secret_hash: hash(1),
         attempt: JoinAttempt([1; 16]),
@@ -278,12 +278,12 @@ fn join(replica: &mut Replica) {
         zone: String::new(),
         feature_level: 3,
     };
-    assert_eq!(replica.run(join), Ok(Outcome::Node(NodeId(2))));
+    assert_eq!(replica.run(join), Ok(CommandOutcome::Node(NodeId(2))));
 }
 
-/// The second node leaves for good.
+/// Removes the second node.
 fn leave(replica: &mut Replica) {
-    let leave = Command::SetNodeState {
+    let leave = MetadataCommand::SetNodeState {
         node: NodeId(2),
         state: NodeState::Left,
         is_forced: false,
@@ -292,35 +292,35 @@ fn leave(replica: &mut Replica) {
 }
 
 #[test]
-fn an_erasure_ends_when_the_last_node_that_it_waits_for_leaves() {
+fn erasure_completes_when_the_last_pending_node_leaves() {
     let mut replica = replica();
     join(&mut replica);
-    replica.run(Command::DeleteSite { site: SITE }).unwrap();
-    for place in ErasurePlace::ALL {
-        replica.run(cleared(1, place)).unwrap();
+    replica.run(MetadataCommand::DeleteSite { site: SITE }).unwrap();
+    for location in ErasureLocation::ALL {
+        replica.run(cleared(1, location)).unwrap();
     }
-    assert_eq!(stage(&replica, 1), ErasureStage::Clearing, "one is left");
+    assert_eq!(stage(&replica, 1), ErasureStage::Clearing, "node 2 has not cleared its data");
     leave(&mut replica);
     assert!(matches!(stage(&replica, 1), ErasureStage::Done(_)));
 }
 
 #[test]
-fn erasures_go_on_beside_one_that_waits_for_a_node() {
+fn erasure_waiting_for_a_node_does_not_block_later_ones() {
     let mut replica = replica();
     join(&mut replica);
     let clear = |replica: &mut Replica, erasure, node| {
-        for place in ErasurePlace::ALL {
+        for location in ErasureLocation::ALL {
             let node = NodeId(node);
             let erasure = ErasureId(erasure);
-            let cleared = Command::NoteCleared {
+            let cleared = MetadataCommand::RecordCleared {
                 erasure,
                 node,
-                place,
+                location,
             };
             replica.run(cleared).unwrap();
         }
     };
-    // While one is being built, the next one waits; when the second node is away, that is all that waits for it.
+    // An erasure waits while the previous one is being built. An absent node delays only the clearing stage.
     replica.run(erase(USER)).unwrap();
     replica.run(resolve(1, &[])).unwrap();
     replica.run(begin(&[1], 0, None)).unwrap();
@@ -329,13 +329,13 @@ fn erasures_go_on_beside_one_that_waits_for_a_node() {
         .unwrap();
     replica.run(resolve(2, &[])).unwrap();
     replica.run(begin(&[2], 0, None)).unwrap_err();
-    assert_eq!(stage(&replica, 2), ErasureStage::Known);
-    replica.run(enter(1)).unwrap();
+    assert_eq!(stage(&replica, 2), ErasureStage::Resolved);
+    replica.run(activate(1)).unwrap();
     clear(&mut replica, 1, 1);
     replica.run(begin(&[2], 1, None)).unwrap();
-    replica.run(enter(2)).unwrap();
+    replica.run(activate(2)).unwrap();
     clear(&mut replica, 2, 1);
-    assert_eq!(replica.directory().serving(SITE).generation.0, 2);
+    assert_eq!(replica.view().serving(SITE).generation.0, 2);
     for id in [1, 2] {
         assert_eq!(stage(&replica, id), ErasureStage::Clearing, "{id}");
     }
@@ -347,9 +347,9 @@ fn erasures_go_on_beside_one_that_waits_for_a_node() {
 }
 
 #[test]
-fn a_deleted_site_is_gone_with_its_names_keys_and_generations() {
+fn deleting_a_site_removes_its_domains_keys_and_generations() {
     let mut replica = replica();
-    let key = |site, number| Command::AddKey {
+    let key = |site, number| MetadataCommand::AddKey {
         name: "key".into(),
         scope: Scope::Read,
         site,
@@ -360,28 +360,28 @@ fn a_deleted_site_is_gone_with_its_names_keys_and_generations() {
     replica.run(key(None, 2)).unwrap();
     replica.run(reprocess()).unwrap();
     replica.run(erase(USER)).unwrap();
-    let delete = || Command::DeleteSite { site: SITE };
-    let deleted = Ok(Outcome::Erasure(ErasureId(2)));
+    let delete = || MetadataCommand::DeleteSite { site: SITE };
+    let deleted = Ok(CommandOutcome::Erasure(ErasureId(2)));
     assert_eq!(replica.run(delete()), deleted);
     assert_eq!(replica.run(delete()), deleted, "sent twice");
     for round in 0..2 {
-        let directory = replica.directory();
-        assert_eq!(directory.site(SITE), None);
-        assert_eq!(directory.site_by_domain("a.example"), None);
-        assert_eq!((directory.site_count(), directory.past(SITE)), (0, None));
-        assert_eq!(directory.awaiting_settings_count(), 0);
-        let keys = directory.keys();
+        let view = replica.view();
+        assert_eq!(view.site(SITE), None);
+        assert_eq!(view.site_by_domain("a.example"), None);
+        assert_eq!((view.site_count(), view.generation_set(SITE)), (0, None));
+        assert_eq!(view.awaiting_settings_count(), 0);
+        let keys = view.keys();
         assert_eq!(keys.len(), 1);
         assert_eq!(keys[0].site, None);
         assert_eq!(stage(&replica, 1), ErasureStage::Clearing, "round {round}");
         assert_eq!(stage(&replica, 2), ErasureStage::Clearing);
         replica.crash(usize::MAX);
     }
-    // Its settings were on their way to the partition.
-    let settled = vec![(SITE, 1)];
-    replica.run(Command::SettleSites { settled }).unwrap();
+    // The site's settings were being delivered when it was deleted.
+    let delivered = vec![(SITE, 1)];
+    replica.run(MetadataCommand::ConfirmSettingsDelivered { delivered }).unwrap();
     let again = replica.run(add_site("a.example"));
-    assert_eq!(again, Ok(Outcome::Site(SiteId(2))));
-    let refused = replica.run(erase(USER)).unwrap_err();
-    assert_eq!(refused.kind(), ErrorKind::NotFound);
+    assert_eq!(again, Ok(CommandOutcome::Site(SiteId(2))));
+    let rejected = replica.run(erase(USER)).unwrap_err();
+    assert_eq!(rejected.kind(), ErrorKind::NotFound);
 }

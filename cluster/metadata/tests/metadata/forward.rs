@@ -1,4 +1,4 @@
-//! Changes from any node: to the leader in one hop, and back when they show.
+//! Tests of forwarding: any node sends a change to the leader in one hop and returns once it has applied the change.
 
 use std::{
     collections::VecDeque,
@@ -11,9 +11,9 @@ use async_trait::async_trait;
 use bytes::Bytes;
 use ringtail_checkpoint::MemoryStore;
 use ringtail_metadata::{
-    Actor, Channels, ClusterId, Command, Consensus, Domain, ENTRY_BYTES_MAX, Entry, LeaderLink,
-    Limits, LinkError, Metadata, MetadataError, MetadataMachine, NodeAddresses, Outcome, RingLink,
-    Seams, Written,
+    Actor, Channels, ClusterId, MetadataCommand, Consensus, Domain, ENTRY_BYTES_MAX, MetadataEntry, MetadataLeaderLink,
+    Limits, MetadataLinkError, Metadata, MetadataError, MetadataMachine, NodeAddresses, CommandOutcome, RingLink,
+    MetadataDeps, AppliedMetadataEntry,
 };
 use ringtail_proto::{ErrorKind, GroupId, LogIndex, NodeId, SiteId, UnixMillis};
 use ringtail_raft::{EntryBody, CommittedEntry, LogPosition, Machine as _, RaftError};
@@ -22,14 +22,14 @@ use tonic::transport::Endpoint;
 
 use crate::support::peer_service::ring_server;
 
-/// Group 0 of a few nodes in one place: what its leader writes, all nodes apply, some of them later.
+/// An in-process model of group 0. All nodes apply the leader's entries, possibly with a delay.
 pub(crate) struct Ring {
     leader: watch::Sender<Option<NodeId>>,
     log: Mutex<Vec<CommittedEntry>>,
     machines: Vec<Arc<MetadataMachine>>,
-    /// A node that applies nothing for now.
+    /// A node that currently applies no entries.
     lagging: Mutex<Option<NodeId>>,
-    contact_age: Mutex<Duration>,
+    leader_contact_age: Mutex<Duration>,
 }
 
 impl Ring {
@@ -40,7 +40,7 @@ impl Ring {
             log: Mutex::default(),
             machines: (0..count).map(|_| Arc::new(machine())).collect(),
             lagging: Mutex::default(),
-            contact_age: Mutex::default(),
+            leader_contact_age: Mutex::default(),
         })
     }
 
@@ -52,8 +52,8 @@ impl Ring {
         self.log.lock().unwrap().len()
     }
 
-    /// Appends and applies; returns the leader's reply.
-    async fn write(&self, leader: NodeId, entry: Bytes) -> Written {
+    /// Appends and applies an entry, and returns the leader's reply.
+    async fn write(&self, leader: NodeId, entry: Bytes) -> AppliedMetadataEntry {
         let index = LogIndex(self.len() as u64 + 1);
         let position = LogPosition {
             term: 1,
@@ -75,18 +75,18 @@ impl Ring {
             }
         }
         let reply = reply.unwrap();
-        Written { reply, index }
+        AppliedMetadataEntry { reply, index }
     }
 
     async fn catch_up(&self, node: NodeId) -> Vec<Bytes> {
         let machine = self.machine(node);
         let applied = *machine.applied().borrow();
-        let rest = self.log.lock().unwrap()[applied.0 as usize..].to_vec();
-        machine.apply(rest).await.unwrap()
+        let remaining = self.log.lock().unwrap()[applied.0 as usize..].to_vec();
+        machine.apply(remaining).await.unwrap()
     }
 
-    /// A node's handle with this way to the leader.
-    fn metadata(self: &Arc<Self>, node: u64, link: impl LeaderLink) -> Metadata {
+    /// Returns a node's handle with the given link to the leader.
+    fn metadata(self: &Arc<Self>, node: u64, link: impl MetadataLeaderLink) -> Metadata {
         let member = Member {
             ring: Arc::clone(self),
             node: NodeId(node),
@@ -98,7 +98,7 @@ impl Ring {
     }
 }
 
-/// One node's part of it.
+/// One node's replica of the group.
 struct Member {
     ring: Arc<Ring>,
     node: NodeId,
@@ -115,11 +115,11 @@ impl Member {
 
 #[async_trait]
 impl Consensus for Member {
-    async fn propose(&self, entry: Bytes) -> Result<Written, RaftError> {
+    async fn propose(&self, entry: Bytes) -> Result<AppliedMetadataEntry, RaftError> {
         if !self.is_leader() {
             return Err(self.not_leader());
         }
-        // Others may be faster.
+        // Let concurrent proposals overtake this one.
         tokio::task::yield_now().await;
         Ok(self.ring.write(self.node, entry).await)
     }
@@ -132,8 +132,8 @@ impl Consensus for Member {
         *self.ring.leader.borrow()
     }
 
-    fn contact_age(&self) -> Option<Duration> {
-        Some(*self.ring.contact_age.lock().unwrap())
+    fn leader_contact_age(&self) -> Option<Duration> {
+        Some(*self.ring.leader_contact_age.lock().unwrap())
     }
 
     async fn leader_changed(&self, from: Option<NodeId>) {
@@ -148,15 +148,15 @@ impl Consensus for Member {
         Ok(LogIndex(self.ring.len() as u64))
     }
 
-    async fn raise_floor(&self, _floor: LogPosition) -> Result<(), RaftError> {
+    async fn advance_durable_index(&self, _floor: LogPosition) -> Result<(), RaftError> {
         Ok(())
     }
 }
 
-/// Each node's clock is its own, by minutes.
+/// A fixed clock that differs between nodes by minutes.
 struct Clock(u64);
 
-impl Seams for Clock {
+impl MetadataDeps for Clock {
     fn now(&self) -> UnixMillis {
         UnixMillis(self.0 as i64 * 600_000)
     }
@@ -166,15 +166,15 @@ impl Seams for Clock {
     }
 }
 
-/// What goes wrong with one request.
+/// A fault that is injected into one request.
 #[derive(Clone, Copy)]
 enum Fault {
     NotWritten,
-    /// The answer is lost, the request was carried out.
-    AnswerLost,
+    /// The request is executed, but its response is lost.
+    ResponseLost,
 }
 
-/// A link that calls the other node's half, after the faults it was told.
+/// A link that calls the other node's handle directly, after injecting the queued faults.
 #[derive(Clone)]
 pub(crate) struct DirectLink {
     peers: Arc<OnceLock<Vec<Metadata>>>,
@@ -189,7 +189,7 @@ impl DirectLink {
         }
     }
 
-    fn fault(&self) -> Option<Fault> {
+    fn next_fault(&self) -> Option<Fault> {
         self.faults.lock().unwrap().pop_front()
     }
 
@@ -199,35 +199,35 @@ impl DirectLink {
 }
 
 #[async_trait]
-impl LeaderLink for DirectLink {
-    async fn propose(&self, leader: NodeId, entry: Bytes) -> Result<Written, LinkError> {
-        let fault = self.fault();
+impl MetadataLeaderLink for DirectLink {
+    async fn propose(&self, leader: NodeId, entry: Bytes) -> Result<AppliedMetadataEntry, MetadataLinkError> {
+        let fault = self.next_fault();
         if matches!(fault, Some(Fault::NotWritten)) {
-            return Err(LinkError::NotWritten("no way".into()));
+            return Err(MetadataLinkError::NotWritten("injected connection failure".into()));
         }
         let written = self.peer(leader).propose_for_peer(entry).await;
-        if matches!(fault, Some(Fault::AnswerLost)) {
-            return Err(LinkError::InDoubt("lost".into()));
+        if matches!(fault, Some(Fault::ResponseLost)) {
+            return Err(MetadataLinkError::InDoubt("lost".into()));
         }
-        written.map_err(|error| LinkError::NotWritten(error.to_string()))
+        written.map_err(|error| MetadataLinkError::NotWritten(error.to_string()))
     }
 
-    async fn read_index(&self, leader: NodeId) -> Result<LogIndex, LinkError> {
-        if self.fault().is_some() {
-            return Err(LinkError::InDoubt("lost".into()));
+    async fn read_index(&self, leader: NodeId) -> Result<LogIndex, MetadataLinkError> {
+        if self.next_fault().is_some() {
+            return Err(MetadataLinkError::InDoubt("lost".into()));
         }
         let index = self.peer(leader).read_index_for_peer().await;
-        index.map_err(|error| LinkError::NotWritten(error.to_string()))
+        index.map_err(|error| MetadataLinkError::NotWritten(error.to_string()))
     }
 }
 
-/// Three nodes, node 1 leading, and the link that they share.
-pub(crate) async fn three() -> (Arc<Ring>, DirectLink, [Metadata; 3]) {
+/// Returns three nodes with node 1 as the leader, and their shared link.
+pub(crate) async fn three_nodes() -> (Arc<Ring>, DirectLink, [Metadata; 3]) {
     let ring = Ring::new(3);
     let link = DirectLink::new();
     let nodes = [1, 2, 3].map(|node| ring.metadata(node, link.clone()));
     assert!(link.peers.set(nodes.to_vec()).is_ok());
-    let init = Command::InitCluster {
+    let init = MetadataCommand::InitCluster {
         cluster: ClusterId(1),
         groups: 4,
         limits: Limits::default(),
@@ -240,72 +240,72 @@ pub(crate) fn admin() -> Actor {
     Actor::new("an administrator")
 }
 
-fn add_site(name: &str) -> Command {
-    Command::AddSite {
+fn add_site(name: &str) -> MetadataCommand {
+    MetadataCommand::AddSite {
         domain: Domain::parse(name).unwrap(),
         timezone: "UTC".into(),
         sketch_key: 1,
     }
 }
 
-fn register(node: u64) -> Command {
-    Command::RegisterNode {
+fn register(node: u64) -> MetadataCommand {
+    MetadataCommand::RegisterNode {
         node: NodeId(node),
         addresses: NodeAddresses::default(),
     }
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_change_shows_where_it_was_asked_for() {
-    let (ring, _link, nodes) = three().await;
+async fn change_is_visible_on_the_requesting_node_on_return() {
+    let (ring, _link, nodes) = three_nodes().await;
     *ring.lagging.lock().unwrap() = Some(NodeId(2));
-    let asked = nodes[1].clone();
-    let asking = tokio::spawn(async move {
-        let outcome = asked.execute(add_site("a.example"), &admin(), "").await;
-        (outcome, asked.directory().site(SiteId(1)).is_some())
+    let follower = nodes[1].clone();
+    let request = tokio::spawn(async move {
+        let outcome = follower.execute(add_site("a.example"), &admin(), "").await;
+        (outcome, follower.view().site(SiteId(1)).is_some())
     });
-    // The leader has it; the node that was asked does not answer before it has it too.
+    // The leader has applied the change, but the follower does not return until it has applied it too.
     let mut leader = nodes[0].changes();
     leader
         .wait_for(|index| *index == LogIndex(2))
         .await
         .unwrap();
     tokio::time::sleep(Duration::from_secs(1)).await;
-    assert!(!asking.is_finished());
+    assert!(!request.is_finished());
     ring.catch_up(NodeId(2)).await;
-    let answer = asking.await.unwrap();
-    assert_eq!(answer, (Ok(Outcome::Site(SiteId(1))), true));
+    let response = request.await.unwrap();
+    assert_eq!(response, (Ok(CommandOutcome::Site(SiteId(1))), true));
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_change_that_does_not_show_in_time_is_in_doubt() {
-    let (ring, _link, nodes) = three().await;
+async fn change_that_is_not_applied_locally_in_time_is_in_doubt() {
+    let (ring, _link, nodes) = three_nodes().await;
     *ring.lagging.lock().unwrap() = Some(NodeId(2));
     let error = nodes[1].execute(add_site("a.example"), &admin(), "").await;
     assert_eq!(error.unwrap_err().kind(), ErrorKind::InDoubt);
-    assert!(nodes[0].directory().site(SiteId(1)).is_some());
+    assert!(nodes[0].view().site(SiteId(1)).is_some());
 }
 
 #[tokio::test(start_paused = true)]
-async fn whoever_leads_next_is_found() {
-    let (ring, _link, nodes) = three().await;
+async fn request_finds_the_next_leader() {
+    let (ring, _link, nodes) = three_nodes().await;
     ring.leader.send_replace(None);
-    let asked = nodes[1].clone();
-    let asking =
-        tokio::spawn(async move { asked.execute(add_site("a.example"), &admin(), "").await });
+    let follower = nodes[1].clone();
+    let request =
+        tokio::spawn(async move { follower.execute(add_site("a.example"), &admin(), "").await });
     tokio::time::sleep(Duration::from_secs(2)).await;
-    assert!(!asking.is_finished());
+    assert!(!request.is_finished());
     ring.leader.send_replace(Some(NodeId(3)));
-    assert_eq!(asking.await.unwrap(), Ok(Outcome::Site(SiteId(1))));
-    // Or it is the node itself.
+    assert_eq!(request.await.unwrap(), Ok(CommandOutcome::Site(SiteId(1))));
+    // The new leader can also be the requesting node.
     ring.leader.send_replace(Some(NodeId(2)));
     let outcome = nodes[1].execute(add_site("b.example"), &admin(), "").await;
-    assert_eq!(outcome, Ok(Outcome::Site(SiteId(2))));
+    assert_eq!(outcome, Ok(CommandOutcome::Site(SiteId(2))));
 }
 
 #[tokio::test(start_paused = true)]
 async fn without_a_leader_in_time_nothing_is_written() {
-    let (ring, _link, nodes) = three().await;
+    let (ring, _link, nodes) = three_nodes().await;
     ring.leader.send_replace(None);
     let before = ring.len();
     let begin = tokio::time::Instant::now();
@@ -323,69 +323,69 @@ async fn without_a_leader_in_time_nothing_is_written() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_node_that_is_cut_off_refuses_people_early_and_lets_duties_wait() {
-    let (ring, link, nodes) = three().await;
-    *ring.contact_age.lock().unwrap() = Duration::from_secs(4);
-    let ask = async |node: &Metadata| {
+async fn isolated_node_fails_fast_for_interactive_requests_and_lets_background_jobs_wait() {
+    let (ring, link, nodes) = three_nodes().await;
+    *ring.leader_contact_age.lock().unwrap() = Duration::from_secs(4);
+    let execute = async |node: &Metadata| {
         let begin = tokio::time::Instant::now();
         let outcome = node.execute(register(1), &admin(), "").await;
         (outcome, begin.elapsed().as_secs())
     };
     let [leader, follower, _] = nodes
         .clone()
-        .map(|node| node.with_first_guesses([3, 2, 1].map(NodeId)).impatient());
+        .map(|node| node.with_seed_nodes([3, 2, 1].map(NodeId)).fail_fast());
     assert_eq!(
-        ask(&follower).await,
-        (Ok(Outcome::Done), 0),
-        "a voter leads"
+        execute(&follower).await,
+        (Ok(CommandOutcome::Done), 0),
+        "a seed node is the leader"
     );
 
     let before = ring.len();
     link.faults.lock().unwrap().extend([Fault::NotWritten; 99]);
     for node in [&leader, &follower] {
-        let (outcome, seconds) = ask(node).await;
-        let said = outcome.unwrap_err().to_string();
-        assert!(said.ends_with("says which; nothing was changed"), "{said}");
+        let (outcome, seconds) = execute(node).await;
+        let message = outcome.unwrap_err().to_string();
+        assert!(message.ends_with("and start them; nothing was changed"), "{message}");
         assert_eq!((seconds, ring.len()), (2, before));
     }
-    assert_eq!(ask(&nodes[1]).await.1, 4);
+    assert_eq!(execute(&nodes[1]).await.1, 4);
 
-    link.faults.lock().unwrap().push_front(Fault::AnswerLost);
-    let error = ask(&follower).await.0.unwrap_err();
+    link.faults.lock().unwrap().push_front(Fault::ResponseLost);
+    let error = execute(&follower).await.0.unwrap_err();
     assert_eq!(error.kind(), ErrorKind::InDoubt);
-    assert!(error.to_string().ends_with("says which"), "{error}");
+    assert!(error.to_string().ends_with("and start them"), "{error}");
 }
 
 #[tokio::test(start_paused = true)]
-async fn what_was_not_written_is_tried_again_and_what_may_have_been_is_not() {
-    let (ring, link, nodes) = three().await;
+async fn unwritten_commands_are_retried_but_those_in_doubt_are_not() {
+    let (ring, link, nodes) = three_nodes().await;
     let faults = |faults: &[Fault]| link.faults.lock().unwrap().extend(faults);
     faults(&[Fault::NotWritten; 3]);
     let outcome = nodes[1].execute(add_site("a.example"), &admin(), "").await;
-    assert_eq!(outcome, Ok(Outcome::Site(SiteId(1))));
+    assert_eq!(outcome, Ok(CommandOutcome::Site(SiteId(1))));
     let before = ring.len();
-    faults(&[Fault::AnswerLost]);
+    faults(&[Fault::ResponseLost]);
     let error = nodes[1].execute(add_site("b.example"), &admin(), "").await;
     assert_eq!(error.unwrap_err().kind(), ErrorKind::InDoubt);
     assert_eq!(ring.len(), before + 1);
-    // Twice is once: it may be sent again.
-    faults(&[Fault::AnswerLost, Fault::NotWritten]);
+    // An idempotent command is retried even if its outcome is unknown.
+    faults(&[Fault::ResponseLost, Fault::NotWritten]);
     let outcome = nodes[1].execute(register(1), &admin(), "").await;
-    assert_eq!(outcome, Ok(Outcome::Done));
+    assert_eq!(outcome, Ok(CommandOutcome::Done));
     assert_eq!(ring.len(), before + 3);
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_request_of_a_peer_goes_no_further() {
-    let (ring, _link, nodes) = three().await;
-    let entry = Entry {
+async fn forwarded_request_is_not_forwarded_again() {
+    let (ring, _link, nodes) = three_nodes().await;
+    let entry = MetadataEntry {
         who: "node 3".into(),
         at: UnixMillis(1),
         why: String::new(),
         command: add_site("a.example"),
     };
     let before = ring.len();
-    // Node 2 knows who leads, and does not pass it on.
+    // Node 2 knows the leader but does not forward the request.
     let error = nodes[1].propose_for_peer(entry.to_log()).await.unwrap_err();
     assert_eq!(error.kind(), ErrorKind::Unavailable);
     assert!(nodes[1].read_index_for_peer().await.is_err());
@@ -394,26 +394,26 @@ async fn a_request_of_a_peer_goes_no_further() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn what_a_peer_sends_is_checked_before_it_reaches_the_log() {
-    let (ring, _link, nodes) = three().await;
-    let entry = |who: &str, command: Command| Entry {
+async fn forwarded_entries_are_validated_before_they_reach_the_log() {
+    let (ring, _link, nodes) = three_nodes().await;
+    let entry = |who: &str, command: MetadataCommand| MetadataEntry {
         who: who.into(),
         at: UnixMillis(1),
         why: String::new(),
         command,
     };
-    let bad_move = Command::MoveGroup {
+    let bad_move = MetadataCommand::MoveGroup {
         group: GroupId(1),
         target: vec![NodeId(1); 9],
     };
-    let mut cut = entry("node 3", add_site("a.example")).to_log().to_vec();
-    cut.pop();
-    let mut newer = cut.clone();
+    let mut truncated = entry("node 3", add_site("a.example")).to_log().to_vec();
+    truncated.pop();
+    let mut newer = truncated.clone();
     newer[0] = 9;
     let before = ring.len();
     for (bytes, expect) in [
         (Bytes::new(), ErrorKind::Internal),
-        (Bytes::from(cut), ErrorKind::Internal),
+        (Bytes::from(truncated), ErrorKind::Internal),
         (Bytes::from(newer), ErrorKind::Internal),
         (
             Bytes::from(vec![1; ENTRY_BYTES_MAX + 1]),
@@ -439,19 +439,19 @@ async fn what_a_peer_sends_is_checked_before_it_reaches_the_log() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn only_the_leader_s_clock_counts() {
-    let (_ring, _link, nodes) = three().await;
+async fn entries_use_the_leader_clock() {
+    let (_ring, _link, nodes) = three_nodes().await;
     nodes[2]
         .execute(add_site("a.example"), &admin(), "")
         .await
         .unwrap();
-    let site = nodes[2].directory().site(SiteId(1)).unwrap();
+    let site = nodes[2].view().site(SiteId(1)).unwrap();
     assert_eq!(site.created, Clock(1).now());
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_read_barrier_waits_for_all_that_was_acknowledged() {
-    let (ring, link, nodes) = three().await;
+async fn read_barrier_waits_for_all_acknowledged_writes() {
+    let (ring, link, nodes) = three_nodes().await;
     *ring.lagging.lock().unwrap() = Some(NodeId(3));
     nodes[0]
         .execute(add_site("a.example"), &admin(), "")
@@ -460,14 +460,14 @@ async fn a_read_barrier_waits_for_all_that_was_acknowledged() {
     let reader = nodes[2].clone();
     let reading = tokio::spawn(async move {
         reader.read_barrier().await.unwrap();
-        reader.directory().site(SiteId(1)).is_some()
+        reader.view().site(SiteId(1)).is_some()
     });
     tokio::time::sleep(Duration::from_secs(1)).await;
     assert!(!reading.is_finished());
     ring.catch_up(NodeId(3)).await;
     assert!(reading.await.unwrap());
-    // A lost answer is asked for again: a read changes nothing.
-    link.faults.lock().unwrap().push_back(Fault::AnswerLost);
+    // A read is retried after a lost response, because it has no side effects.
+    link.faults.lock().unwrap().push_back(Fault::ResponseLost);
     nodes[2].read_barrier().await.unwrap();
     nodes[0].read_barrier().await.unwrap();
 }
@@ -481,7 +481,7 @@ async fn serve(metadata: Metadata) -> SocketAddr {
     address
 }
 
-/// Channels to these addresses, in the order of the nodes.
+/// Returns channels to these addresses, which are listed in node order.
 fn channels(addresses: Arc<OnceLock<Vec<SocketAddr>>>) -> Channels {
     Arc::new(move |node| {
         let address = *addresses.get()?.get(node.0 as usize - 1)?;
@@ -498,7 +498,7 @@ async fn nodes_change_the_metadata_over_grpc() {
     let nodes = [1, 2].map(|node| ring.metadata(node, link()));
     let served = vec![serve(nodes[0].clone()).await, serve(nodes[1].clone()).await];
     addresses.set(served).unwrap();
-    let init = Command::InitCluster {
+    let init = MetadataCommand::InitCluster {
         cluster: ClusterId(1),
         groups: 4,
         limits: Limits::default(),
@@ -510,7 +510,7 @@ async fn nodes_change_the_metadata_over_grpc() {
         .await
         .unwrap();
     assert_eq!(token.id, secret.token);
-    // What the state refuses comes back as it is.
+    // A rejection by the state machine is returned unchanged.
     nodes[1]
         .execute(add_site("a.example"), &admin(), "")
         .await
@@ -520,53 +520,53 @@ async fn nodes_change_the_metadata_over_grpc() {
         matches!(again, Err(MetadataError::SiteExists { .. })),
         "{again:?}"
     );
-    // And so it goes the other way round.
+    // Forwarding also works in the other direction.
     ring.leader.send_replace(Some(NodeId(2)));
     let outcome = nodes[0].execute(add_site("b.example"), &admin(), "").await;
-    assert_eq!(outcome, Ok(Outcome::Site(SiteId(2))));
+    assert_eq!(outcome, Ok(CommandOutcome::Site(SiteId(2))));
 }
 
 #[tokio::test]
-async fn the_service_says_whether_something_was_written() {
+async fn service_errors_report_whether_the_entry_may_have_been_written() {
     let ring = Ring::new(3);
     let addresses = Arc::new(OnceLock::new());
     let link = RingLink::new(channels(Arc::clone(&addresses)));
     let follower = ring.metadata(2, RingLink::new(channels(Arc::clone(&addresses))));
     let closed = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
-    let nowhere = closed.local_addr().unwrap();
+    let closed_address = closed.local_addr().unwrap();
     drop(closed);
     let leader = ring.metadata(1, RingLink::new(channels(Arc::clone(&addresses))));
-    let served = vec![serve(leader).await, serve(follower).await, nowhere];
+    let served = vec![serve(leader).await, serve(follower).await, closed_address];
     addresses.set(served).unwrap();
-    let entry = Entry {
+    let entry = MetadataEntry {
         who: "node 2".into(),
         at: UnixMillis(1),
         why: String::new(),
         command: add_site("a.example"),
     };
     let sent = |node, bytes| link.propose(NodeId(node), bytes);
-    let not_written = |answer| matches!(answer, Err(LinkError::NotWritten(_)));
+    let not_written = |response| matches!(response, Err(MetadataLinkError::NotWritten(_)));
     assert!(
         not_written(sent(2, entry.to_log()).await),
-        "it does not lead"
+        "node 2 is not the leader"
     );
     assert!(
         not_written(sent(3, entry.to_log()).await),
-        "nobody is there"
+        "node 3 is not listening"
     );
     assert!(
         not_written(sent(9, entry.to_log()).await),
-        "there is no way"
+        "node 9 has no channel"
     );
     let garbage = sent(1, Bytes::from_static(b"garbage")).await;
-    assert!(matches!(garbage, Err(LinkError::Refused(_))), "{garbage:?}");
+    assert!(matches!(garbage, Err(MetadataLinkError::Rejected(_))), "{garbage:?}");
     let huge = sent(1, Bytes::from(vec![1; ENTRY_BYTES_MAX + 1])).await;
-    assert!(matches!(huge, Err(LinkError::Refused(_))), "{huge:?}");
+    assert!(matches!(huge, Err(MetadataLinkError::Rejected(_))), "{huge:?}");
     assert_eq!(ring.len(), 0);
     assert!(sent(1, entry.to_log()).await.is_ok());
     assert_eq!(link.read_index(NodeId(1)).await, Ok(LogIndex(1)));
     assert!(matches!(
         link.read_index(NodeId(2)).await,
-        Err(LinkError::NotWritten(_))
+        Err(MetadataLinkError::NotWritten(_))
     ));
 }

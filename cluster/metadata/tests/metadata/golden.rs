@@ -8,7 +8,7 @@ use std::path::PathBuf;
 use bytes::Bytes;
 use ringtail_checkpoint::{CheckpointStore as _, GroupBatch, GroupKey, MemoryStore};
 use ringtail_metadata::{
-    Cleansed, ClusterId, Command, Entry, ErasureId, ErasurePlace, ErasureSubject, FEATURE_LEVEL,
+    RedactedRules, ClusterId, MetadataCommand, MetadataEntry, ErasureId, ErasureLocation, ErasureSubject, FEATURE_LEVEL,
     GoalCondition, GoalId, JoinAttempt, JoinTokenId, KeyId, Limits, NodeAddresses, NodeState,
     OptionsChange, Scope,
 };
@@ -17,25 +17,25 @@ use ringtail_raft::EntryBody;
 
 use crate::support::{GROUP, Replica, add_site, domain, entry, hash, rename};
 
-/// Every command once, in an order in which each is carried out.
-fn commands() -> Vec<Command> {
+/// Returns the commands of the golden files, in an order in which all succeed. Newer commands have their own tests.
+fn commands() -> Vec<MetadataCommand> {
     vec![
-        Command::InitCluster {
+        MetadataCommand::InitCluster {
             cluster: ClusterId(0xc1),
             groups: 16,
-            // Those of the version that wrote the bytes.
+            // The limits of the version that wrote the golden files.
             limits: Limits {
                 keys_max: 10_000,
                 ..Limits::default()
             },
         },
-        Command::SetLimits {
+        MetadataCommand::SetLimits {
             limits: Limits {
                 keys_max: 99,
                 ..Limits::default()
             },
         },
-        Command::RegisterNode {
+        MetadataCommand::RegisterNode {
             node: NodeId(1),
             addresses: NodeAddresses {
                 http: "127.0.0.1:8080".into(),
@@ -45,15 +45,15 @@ fn commands() -> Vec<Command> {
         },
         add_site("a.example"),
         rename(1, "b.example"),
-        Command::SetAliases {
+        MetadataCommand::SetAliases {
             site: SiteId(1),
             aliases: vec![domain("www.b.example")],
         },
-        Command::PauseSite {
+        MetadataCommand::PauseSite {
             site: SiteId(1),
             is_paused: true,
         },
-        Command::SetSiteOptions {
+        MetadataCommand::SetSiteOptions {
             site: SiteId(1),
             change: OptionsChange {
                 visit_timeout_minutes: Some(45),
@@ -65,42 +65,42 @@ fn commands() -> Vec<Command> {
                 obey_do_not_track: Some(true),
             },
         },
-        Command::AddGoal {
+        MetadataCommand::AddGoal {
             site: SiteId(1),
             name: "Signup".into(),
             condition: GoalCondition::EventName("signup".into()),
         },
-        Command::AddGoal {
+        MetadataCommand::AddGoal {
             site: SiteId(1),
             name: "Thanks".into(),
             condition: GoalCondition::PagePattern("/thanks/**".into()),
         },
-        Command::RemoveGoal {
+        MetadataCommand::RemoveGoal {
             site: SiteId(1),
             goal: GoalId(1),
         },
-        Command::AddKey {
+        MetadataCommand::AddKey {
             name: "reports".into(),
             scope: Scope::Read,
             site: Some(SiteId(1)),
             secret_hash: hash(1),
             expires: Some(UnixMillis(9_999)),
         },
-        Command::AddKey {
+        MetadataCommand::AddKey {
             name: "admin".into(),
             scope: Scope::Admin,
             site: None,
             secret_hash: hash(2),
             expires: None,
         },
-        Command::RevokeKey { key: KeyId(1) },
-        Command::TouchKeys {
+        MetadataCommand::RevokeKey { key: KeyId(1) },
+        MetadataCommand::TouchKeys {
             used: vec![(KeyId(2), UnixMillis(8_888))],
         },
-        Command::SettleSites {
-            settled: vec![(SiteId(1), 3)],
+        MetadataCommand::ConfirmSettingsDelivered {
+            delivered: vec![(SiteId(1), 3)],
         },
-        Command::DescribeNode {
+        MetadataCommand::DescribeNode {
             node: NodeId(1),
             addresses: addresses(1),
             zone: "a".into(),
@@ -109,47 +109,47 @@ fn commands() -> Vec<Command> {
         create_token(1),
         create_token(2),
         create_token(3),
-        Command::RevokeJoinToken {
+        MetadataCommand::RevokeJoinToken {
             token: JoinTokenId(3),
         },
         join(1, 2),
         join(2, 3),
         set_state(2, NodeState::Active),
         set_state(3, NodeState::Active),
-        Command::RaiseFeatureGate { level: 1 },
-        Command::MoveGroup {
+        MetadataCommand::RaiseFeatureGate { level: 1 },
+        MetadataCommand::MoveGroup {
             group: GroupId(5),
             target: vec![NodeId(2), NodeId(1), NodeId(3)],
         },
-        Command::SettleGroup {
+        MetadataCommand::ConfirmGroupConverged {
             group: GroupId(5),
             revision: 1,
             voters: vec![NodeId(1), NodeId(2), NodeId(3)],
         },
-        Command::SetReplicationFactor { replicas_max: 1 },
+        MetadataCommand::SetReplicationFactor { replicas_max: 1 },
         set_state(1, NodeState::Draining),
         describe(2, 2),
         describe(3, 2),
-        Command::RaiseFeatureGate { level: 2 },
+        MetadataCommand::RaiseFeatureGate { level: 2 },
         reprocess("first"),
-        Command::PauseReprocess {
+        MetadataCommand::PauseReprocess {
             site: SiteId(1),
             is_paused: true,
         },
-        Command::CancelReprocess {
+        MetadataCommand::CancelReprocess {
             site: SiteId(1),
             generation: 1,
         },
         reprocess("second"),
-        Command::SwitchGeneration {
+        MetadataCommand::SwitchGeneration {
             site: SiteId(1),
             generation: 2,
         },
-        Command::SwitchGeneration {
+        MetadataCommand::SwitchGeneration {
             site: SiteId(1),
             generation: 0,
         },
-        Command::AcceptGeneration {
+        MetadataCommand::AcceptGeneration {
             site: SiteId(1),
             former: 2,
         },
@@ -157,54 +157,54 @@ fn commands() -> Vec<Command> {
         describe(1, 3),
         describe(2, 3),
         describe(3, 3),
-        Command::RaiseFeatureGate { level: 3 },
-        Command::SetArchiveDays {
+        MetadataCommand::RaiseFeatureGate { level: 3 },
+        MetadataCommand::SetArchiveDays {
             site: SiteId(1),
             archive_days: 400,
         },
         erase(ErasureSubject::User([7; 16])),
-        Command::ResolveErasure {
+        MetadataCommand::ResolveErasure {
             erasure: ErasureId(1),
             visitors: vec![70, 71],
             until: UnixMillis(60_000),
         },
-        Command::BeginErasure {
+        MetadataCommand::BeginErasure {
             site: SiteId(1),
             erasures: vec![ErasureId(1)],
-            cleansed: Cleansed {
+            redacted_rules: RedactedRules {
                 serving: 0,
                 rules: vec![4, 5],
                 next: Some((3, vec![6])),
             },
         },
-        Command::EnterErasure {
+        MetadataCommand::ActivateErasure {
             site: SiteId(1),
             generation: 4,
         },
-        Command::NoteCleared {
+        MetadataCommand::RecordCleared {
             erasure: ErasureId(1),
             node: NodeId(2),
-            place: ErasurePlace::Spool,
+            location: ErasureLocation::Spool,
         },
         erase(ErasureSubject::Visitor(vec![80])),
-        Command::RefuseErasure {
+        MetadataCommand::RejectErasure {
             erasure: ErasureId(2),
             reason: "no room".into(),
         },
         add_site("c.example"),
-        Command::DeleteSite { site: SiteId(2) },
+        MetadataCommand::DeleteSite { site: SiteId(2) },
     ]
 }
 
-const fn erase(subject: ErasureSubject) -> Command {
-    Command::Erase {
+const fn erase(subject: ErasureSubject) -> MetadataCommand {
+    MetadataCommand::Erase {
         site: SiteId(1),
         subject,
     }
 }
 
-fn describe(node: u64, feature_level: u32) -> Command {
-    Command::DescribeNode {
+fn describe(node: u64, feature_level: u32) -> MetadataCommand {
+    MetadataCommand::DescribeNode {
         node: NodeId(node),
         addresses: addresses(node),
         zone: "b".into(),
@@ -212,8 +212,8 @@ fn describe(node: u64, feature_level: u32) -> Command {
     }
 }
 
-fn reprocess(label: &str) -> Command {
-    Command::Reprocess {
+fn reprocess(label: &str) -> MetadataCommand {
+    MetadataCommand::Reprocess {
         site: SiteId(1),
         rules: vec![1, 2, 3],
         label: label.into(),
@@ -228,16 +228,16 @@ fn addresses(node: u64) -> NodeAddresses {
     }
 }
 
-fn create_token(number: u8) -> Command {
-    Command::CreateJoinToken {
+fn create_token(number: u8) -> MetadataCommand {
+    MetadataCommand::CreateJoinToken {
         name: format!("node {number}"),
         secret_hash: hash(number),
         expires: UnixMillis(9_999_999),
     }
 }
 
-fn join(token: u8, node: u64) -> Command {
-    Command::JoinNode {
+fn join(token: u8, node: u64) -> MetadataCommand {
+    MetadataCommand::JoinNode {
         token: JoinTokenId(u64::from(token)),
         secret_hash: hash(token),
         attempt: JoinAttempt([token; 16]),
@@ -247,8 +247,8 @@ fn join(token: u8, node: u64) -> Command {
     }
 }
 
-const fn set_state(node: u64, state: NodeState) -> Command {
-    Command::SetNodeState {
+const fn set_state(node: u64, state: NodeState) -> MetadataCommand {
+    MetadataCommand::SetNodeState {
         node: NodeId(node),
         state,
         is_forced: false,
@@ -266,8 +266,8 @@ fn golden(name: &str, content: &str) -> String {
 }
 
 #[test]
-fn entries_of_the_log_keep_their_bytes() {
-    let entries: Vec<Entry> = (1..)
+fn log_entries_match_the_golden_bytes() {
+    let entries: Vec<MetadataEntry> = (1..)
         .zip(commands())
         .map(|(number, command)| entry(UnixMillis(number * 1_000), command))
         .collect();
@@ -278,12 +278,12 @@ fn entries_of_the_log_keep_their_bytes() {
     let golden = golden("entries.hex", &lines);
     assert_eq!(golden, lines);
     for (line, expect) in golden.lines().zip(entries) {
-        assert_eq!(Entry::from_log(&hex::decode(line).unwrap()), Ok(expect));
+        assert_eq!(MetadataEntry::from_log(&hex::decode(line).unwrap()), Ok(expect));
     }
 }
 
 #[test]
-fn rows_of_the_store_keep_their_bytes() {
+fn store_rows_match_the_golden_bytes() {
     let mut replica = Replica::new();
     replica.apply(vec![
         EntryBody::Blank,
@@ -315,11 +315,11 @@ fn replica_of(rows: &str) -> Replica {
         batch.put(&name, Bytes::from(hex::decode(value).unwrap()));
     }
     store.group(GROUP).unwrap().commit(batch).unwrap();
-    Replica::over(store)
+    Replica::with_store(store)
 }
 
 #[test]
-fn a_site_whose_sales_keep_sources_has_bytes_of_its_own() {
+fn site_that_keeps_sources_uses_row_version_2() {
     let mut replica = Replica::new();
     for command in commands().into_iter().take(4) {
         replica.run(command).unwrap();
@@ -332,8 +332,8 @@ fn a_site_whose_sales_keep_sources_has_bytes_of_its_own() {
     let before = site(&replica);
     replica.run(describe(1, FEATURE_LEVEL)).unwrap();
     let level = FEATURE_LEVEL;
-    replica.run(Command::RaiseFeatureGate { level }).unwrap();
-    let keep = |keeps_source| Command::SetKeepsSource {
+    replica.run(MetadataCommand::RaiseFeatureGate { level }).unwrap();
+    let keep = |keeps_source| MetadataCommand::SetKeepsSource {
         site: SiteId(1),
         keeps_source,
     };
@@ -343,25 +343,25 @@ fn a_site_whose_sales_keep_sources_has_bytes_of_its_own() {
     replica.run(keep(true)).unwrap();
     let after = site(&replica);
     assert_eq!((&before[..2], &after[..2]), ("01", "02"));
-    // That they do, and who made no goals.
+    // The two extra bytes are `keeps_source` and the empty map of goal creators.
     assert!(after.ends_with("0100") && after.len() == before.len() + 4);
     replica.reopen();
-    assert!(replica.directory().site(SiteId(1)).unwrap().keeps_source);
+    assert!(replica.view().site(SiteId(1)).unwrap().keeps_source);
     replica.run(keep(false)).unwrap();
     assert_eq!(site(&replica).len(), before.len());
     replica.reopen();
-    assert!(!replica.directory().site(SiteId(1)).unwrap().keeps_source);
+    assert!(!replica.view().site(SiteId(1)).unwrap().keeps_source);
 }
 
 #[test]
-fn the_note_of_a_backup_keeps_its_bytes() {
-    let note = Command::NoteBackup {
+fn record_backup_command_matches_the_golden_bytes() {
+    let backup = MetadataCommand::RecordBackup {
         name: "2026-12-18-145609-9f3c".into(),
         to: "s3://bucket/backups".into(),
     };
-    let note = entry(UnixMillis(46_000), note);
+    let backup = entry(UnixMillis(46_000), backup);
     let golden = "0106746573746572e0ce05066120746573741d16323032362d31322d31382d3134353630392d39663363\
                   1373333a2f2f6275636b65742f6261636b757073";
-    assert_eq!(hex::encode(note.to_log()), golden);
-    assert_eq!(Entry::from_log(&hex::decode(golden).unwrap()), Ok(note));
+    assert_eq!(hex::encode(backup.to_log()), golden);
+    assert_eq!(MetadataEntry::from_log(&hex::decode(golden).unwrap()), Ok(backup));
 }

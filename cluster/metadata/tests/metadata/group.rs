@@ -1,4 +1,4 @@
-//! The handle over a real Raft group, a real log and the embedded store.
+//! Tests of the metadata handle with a real Raft group, a real log and the embedded store.
 
 use std::{
     path::Path,
@@ -11,15 +11,15 @@ use std::{
 use ringtail_checkpoint::{CheckpointStore, EmbeddedOptions, EmbeddedStore};
 use ringtail_log::{LocalDisk, LogOptions, SegmentLog};
 use ringtail_metadata::{
-    Actor, ClusterId, Command, GoalCondition, KeyId, Limits, Metadata, MetadataError,
-    MetadataMachine, NewKey, Outcome, Scope, Seams,
+    Actor, ClusterId, MetadataCommand, GoalCondition, KeyId, Limits, Metadata, MetadataError,
+    MetadataMachine, NewKey, CommandOutcome, Scope, MetadataDeps,
 };
 use ringtail_proto::{ErrorKind, GroupId, NodeId, SiteId, UnixMillis};
 use ringtail_raft::{Group, PeerTransport, RaftNode, RaftOptions};
 
-struct FixedSeams(AtomicU8);
+struct FixedDeps(AtomicU8);
 
-impl Seams for FixedSeams {
+impl MetadataDeps for FixedDeps {
     fn now(&self) -> UnixMillis {
         UnixMillis(1_000)
     }
@@ -37,10 +37,10 @@ struct Node {
 }
 
 impl Node {
-    async fn start(directory: &Path) -> Self {
-        let store = EmbeddedStore::open(&directory.join("store"), EmbeddedOptions::default());
+    async fn start(data_dir: &Path) -> Self {
+        let store = EmbeddedStore::open(&data_dir.join("store"), EmbeddedOptions::default());
         let store: Arc<dyn CheckpointStore> = Arc::new(store.unwrap());
-        let log_directory = directory.join("log");
+        let log_directory = data_dir.join("log");
         std::fs::create_dir_all(&log_directory).unwrap();
         let options = LogOptions::default();
         let (log, _) = SegmentLog::open(Arc::new(LocalDisk), &log_directory, options).unwrap();
@@ -53,7 +53,7 @@ impl Node {
         let metadata = Metadata::new(
             group.clone(),
             machine,
-            Arc::new(FixedSeams(AtomicU8::new(1))),
+            Arc::new(FixedDeps(AtomicU8::new(1))),
         );
         Self {
             raft,
@@ -72,8 +72,8 @@ fn admin() -> Actor {
     Actor::new("an administrator")
 }
 
-fn init() -> Command {
-    Command::InitCluster {
+fn init() -> MetadataCommand {
+    MetadataCommand::InitCluster {
         cluster: ClusterId(1),
         groups: 16,
         limits: Limits::default(),
@@ -90,9 +90,9 @@ fn admin_key() -> NewKey {
 }
 
 #[tokio::test]
-async fn what_was_answered_is_there_after_a_restart_without_a_persist() {
-    let directory = tempfile::tempdir().unwrap();
-    let node = Node::start(directory.path()).await;
+async fn acknowledged_changes_survive_a_restart_without_a_persist() {
+    let data_dir = tempfile::tempdir().unwrap();
+    let node = Node::start(data_dir.path()).await;
     let metadata = &node.metadata;
     metadata
         .execute(init(), &admin(), "first start")
@@ -104,17 +104,17 @@ async fn what_was_answered_is_there_after_a_restart_without_a_persist() {
         .unwrap();
     assert_eq!((site.id, &*site.timezone), (SiteId(1), "Europe/Berlin"));
     let (key, secret) = metadata.add_key(admin_key(), &admin(), "").await.unwrap();
-    metadata.settle(vec![(site.id, 1)], &admin()).await.unwrap();
-    let sites = metadata.directory().sites();
+    metadata.confirm_settings_delivered(vec![(site.id, 1)], &admin()).await.unwrap();
+    let sites = metadata.view().sites();
     let audit = metadata.audit(10).unwrap();
     node.stop().await;
 
-    let node = Node::start(directory.path()).await;
+    let node = Node::start(data_dir.path()).await;
     let metadata = &node.metadata;
-    assert_eq!(metadata.directory().sites(), sites);
+    assert_eq!(metadata.view().sites(), sites);
     assert_eq!(metadata.audit(10).unwrap(), audit);
     let found = metadata
-        .directory()
+        .view()
         .key_by_secret(secret.expose(), UnixMillis(1))
         .unwrap();
     assert_eq!(found.id, key.id);
@@ -127,9 +127,9 @@ async fn what_was_answered_is_there_after_a_restart_without_a_persist() {
 }
 
 #[tokio::test]
-async fn a_raised_floor_reaches_what_was_applied_and_keeps_the_state() {
-    let directory = tempfile::tempdir().unwrap();
-    let node = Node::start(directory.path()).await;
+async fn durable_index_advances_to_the_applied_index_and_the_state_survives() {
+    let data_dir = tempfile::tempdir().unwrap();
+    let node = Node::start(data_dir.path()).await;
     node.metadata.execute(init(), &admin(), "").await.unwrap();
     for number in 0..20 {
         let name = format!("s{number}.example");
@@ -138,14 +138,14 @@ async fn a_raised_floor_reaches_what_was_applied_and_keeps_the_state() {
             .await
             .unwrap();
     }
-    node.metadata.raise_floor(node.store.clone()).await.unwrap();
+    node.metadata.advance_durable_index(node.store.clone()).await.unwrap();
     assert_eq!(node.group.metrics().durable_index, node.group.applied());
-    // A second time there is nothing to do.
-    node.metadata.raise_floor(node.store.clone()).await.unwrap();
+    // The second call has nothing to do.
+    node.metadata.advance_durable_index(node.store.clone()).await.unwrap();
     node.stop().await;
 
-    let node = Node::start(directory.path()).await;
-    assert_eq!(node.metadata.directory().site_count(), 20);
+    let node = Node::start(data_dir.path()).await;
+    assert_eq!(node.metadata.view().site_count(), 20);
     let site = node
         .metadata
         .add_site("more.example", "UTC", &admin(), "")
@@ -157,8 +157,8 @@ async fn a_raised_floor_reaches_what_was_applied_and_keeps_the_state() {
 
 #[tokio::test]
 async fn bad_commands_never_reach_the_log() {
-    let directory = tempfile::tempdir().unwrap();
-    let node = Node::start(directory.path()).await;
+    let data_dir = tempfile::tempdir().unwrap();
+    let node = Node::start(data_dir.path()).await;
     let metadata = &node.metadata;
     metadata.execute(init(), &admin(), "").await.unwrap();
     let site = metadata
@@ -184,9 +184,9 @@ async fn bad_commands_never_reach_the_log() {
         ),
         bad
     );
-    let nobody = Actor::new("");
+    let anonymous = Actor::new("");
     assert_eq!(
-        kind(metadata.add_site("x.example", "UTC", &nobody, "").await),
+        kind(metadata.add_site("x.example", "UTC", &anonymous, "").await),
         bad
     );
     let long = "x".repeat(501);
@@ -194,7 +194,7 @@ async fn bad_commands_never_reach_the_log() {
         kind(metadata.add_site("x.example", "UTC", &admin(), &long).await),
         bad
     );
-    let goal = Command::AddGoal {
+    let goal = MetadataCommand::AddGoal {
         site: site.id,
         name: String::new(),
         condition: GoalCondition::EventName("signup".to_owned()),
@@ -212,9 +212,9 @@ async fn bad_commands_never_reach_the_log() {
 }
 
 #[tokio::test]
-async fn a_secret_that_was_written_down_first_is_adopted_once() {
-    let directory = tempfile::tempdir().unwrap();
-    let node = Node::start(directory.path()).await;
+async fn adopting_a_saved_secret_is_idempotent() {
+    let data_dir = tempfile::tempdir().unwrap();
+    let node = Node::start(data_dir.path()).await;
     let metadata = &node.metadata;
     metadata.execute(init(), &admin(), "").await.unwrap();
     let secret = metadata.new_secret(Scope::Admin);
@@ -227,22 +227,22 @@ async fn a_secret_that_was_written_down_first_is_adopted_once() {
         .await
         .unwrap();
     assert_eq!((first.id, again.id), (KeyId(1), KeyId(1)));
-    // Revoked is revoked: the file does not bring the key back.
-    let revoke = Command::RevokeKey { key: first.id };
+    // Adopting the saved secret again does not restore a revoked key.
+    let revoke = MetadataCommand::RevokeKey { key: first.id };
     metadata.execute(revoke, &admin(), "").await.unwrap();
     let again = metadata
         .adopt_key(admin_key(), &secret, &admin(), "")
         .await
         .unwrap();
     assert!(again.is_revoked);
-    assert_eq!(metadata.directory().key_count(), 1);
+    assert_eq!(metadata.view().key_count(), 1);
     node.stop().await;
 }
 
 #[tokio::test]
-async fn uses_of_keys_are_flushed_together() {
-    let directory = tempfile::tempdir().unwrap();
-    let node = Node::start(directory.path()).await;
+async fn key_uses_are_flushed_in_one_entry() {
+    let data_dir = tempfile::tempdir().unwrap();
+    let node = Node::start(data_dir.path()).await;
     let metadata = &node.metadata;
     metadata.execute(init(), &admin(), "").await.unwrap();
     let mut secrets = Vec::new();
@@ -251,7 +251,7 @@ async fn uses_of_keys_are_flushed_together() {
     }
     for secret in &secrets {
         metadata
-            .directory()
+            .view()
             .key_by_secret(secret.expose(), UnixMillis(77))
             .unwrap();
     }
@@ -259,20 +259,20 @@ async fn uses_of_keys_are_flushed_together() {
     assert_eq!(metadata.flush_key_uses(&admin()).await, Ok(5));
     assert_eq!(metadata.flush_key_uses(&admin()).await, Ok(0));
     assert_eq!(node.group.applied().unwrap().index.0, before + 1);
-    let keys = metadata.directory().keys();
+    let keys = metadata.view().keys();
     assert!(keys.iter().all(|key| key.last_used == Some(UnixMillis(77))));
     node.stop().await;
 }
 
 #[tokio::test]
-async fn watchers_hear_of_each_change_and_a_stopped_group_says_so() {
-    let directory = tempfile::tempdir().unwrap();
-    let node = Node::start(directory.path()).await;
+async fn watchers_see_each_change_and_a_stopped_group_is_unavailable() {
+    let data_dir = tempfile::tempdir().unwrap();
+    let node = Node::start(data_dir.path()).await;
     let metadata = node.metadata.clone();
     let mut changes = metadata.changes();
     changes.mark_unchanged();
     let outcome = metadata.execute(init(), &admin(), "").await;
-    assert_eq!(outcome, Ok(Outcome::Done));
+    assert_eq!(outcome, Ok(CommandOutcome::Done));
     changes.changed().await.unwrap();
     assert_eq!(*changes.borrow(), node.group.applied().unwrap().index);
     node.stop().await;

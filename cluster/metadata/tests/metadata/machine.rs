@@ -1,24 +1,24 @@
-//! What group 0 does with commands, entry by entry.
+//! Tests of how the state machine of group 0 applies commands.
 
 use ringtail_metadata::{
-    ClusterId, Command, GoalCondition, GoalId, Key, KeyId, KeyRefusal, Limits, MetadataError,
-    NodeAddresses, OptionsChange, Outcome, Scope, Secret,
+    ClusterId, MetadataCommand, GoalCondition, GoalId, Key, KeyId, KeyRejection, Limits, MetadataError,
+    NodeAddresses, OptionsChange, CommandOutcome, Scope, Secret,
 };
 use ringtail_proto::{ErrorKind, NodeId, SiteId, UnixMillis};
 use ringtail_raft::{EntryBody, Machine as _};
 
 use crate::support::{Replica, add_site, domain, entry, hash, rename};
 
-fn add_goal(site: u64, name: &str, event: &str) -> Command {
-    Command::AddGoal {
+fn add_goal(site: u64, name: &str, event: &str) -> MetadataCommand {
+    MetadataCommand::AddGoal {
         site: SiteId(site),
         name: name.to_owned(),
         condition: GoalCondition::EventName(event.to_owned()),
     }
 }
 
-fn add_key(number: u8, site: Option<u64>, expires: Option<i64>) -> Command {
-    Command::AddKey {
+fn add_key(number: u8, site: Option<u64>, expires: Option<i64>) -> MetadataCommand {
+    MetadataCommand::AddKey {
         name: format!("key {number}"),
         scope: Scope::Read,
         site: site.map(SiteId),
@@ -28,7 +28,7 @@ fn add_key(number: u8, site: Option<u64>, expires: Option<i64>) -> Command {
 }
 
 #[test]
-fn nothing_is_added_before_the_ring_is_made() {
+fn commands_are_rejected_before_bootstrap() {
     let mut replica = Replica::new();
     assert_eq!(
         replica.run(add_site("a.example")),
@@ -38,28 +38,28 @@ fn nothing_is_added_before_the_ring_is_made() {
         replica.run(add_key(1, None, None)),
         Err(MetadataError::NotInitialised)
     );
-    assert_eq!(replica.directory().site_count(), 0);
+    assert_eq!(replica.view().site_count(), 0);
 }
 
 #[test]
-fn the_ring_is_made_once() {
+fn ring_is_bootstrapped_only_once() {
     let mut replica = Replica::initialised(Limits::default());
-    let again = |cluster| Command::InitCluster {
+    let again = |cluster| MetadataCommand::InitCluster {
         cluster,
         groups: 4,
         limits: Limits::default(),
     };
-    assert_eq!(replica.run(again(ClusterId(7))), Ok(Outcome::Done));
-    let refused = replica.run(again(ClusterId(8)));
+    assert_eq!(replica.run(again(ClusterId(7))), Ok(CommandOutcome::Done));
+    let rejected = replica.run(again(ClusterId(8)));
     assert_eq!(
-        refused,
+        rejected,
         Err(MetadataError::AlreadyInitialised {
             cluster: ClusterId(7)
         })
     );
-    let cluster = replica.directory().cluster().unwrap();
+    let cluster = replica.view().cluster().unwrap();
     assert_eq!((cluster.id, cluster.groups), (ClusterId(7), 16));
-    assert_eq!(replica.directory().slots().partitions().len(), 16);
+    assert_eq!(replica.view().slots().partitions().len(), 16);
 }
 
 #[test]
@@ -67,11 +67,11 @@ fn a_site_is_found_by_its_domain_in_any_case() {
     let mut replica = Replica::initialised(Limits::default());
     assert_eq!(
         replica.run(add_site("Example.COM")),
-        Ok(Outcome::Site(SiteId(1)))
+        Ok(CommandOutcome::Site(SiteId(1)))
     );
-    let directory = replica.directory();
+    let view = replica.view();
     let check = |text: &str, expect: bool| {
-        assert_eq!(directory.site_by_domain(text).is_some(), expect, "{text:?}");
+        assert_eq!(view.site_by_domain(text).is_some(), expect, "{text:?}");
     };
     check("example.com", true);
     check(" EXAMPLE.com", true);
@@ -79,7 +79,7 @@ fn a_site_is_found_by_its_domain_in_any_case() {
     check("blog.example.com", false);
     check("example.co", false);
     check("", false);
-    let site = directory.site(SiteId(1)).unwrap();
+    let site = view.site(SiteId(1)).unwrap();
     assert_eq!(
         (&*site.domain, site.created),
         ("example.com", UnixMillis(2_000))
@@ -91,7 +91,7 @@ fn a_domain_belongs_to_one_site_only() {
     let mut replica = Replica::initialised(Limits::default());
     replica.run(add_site("a.example")).unwrap();
     replica.run(add_site("b.example")).unwrap();
-    let aliases = Command::SetAliases {
+    let aliases = MetadataCommand::SetAliases {
         site: SiteId(1),
         aliases: vec![domain("www.a.example")],
     };
@@ -112,14 +112,14 @@ fn a_domain_belongs_to_one_site_only() {
         replica.run(rename(2, "www.a.example")),
         taken("www.a.example", 1)
     );
-    let aliases = Command::SetAliases {
+    let aliases = MetadataCommand::SetAliases {
         site: SiteId(2),
         aliases: vec![domain("a.example")],
     };
     assert_eq!(replica.run(aliases), taken("a.example", 1));
     assert_eq!(
         replica.run(add_site("c.example")),
-        Ok(Outcome::Site(SiteId(3)))
+        Ok(CommandOutcome::Site(SiteId(3)))
     );
 }
 
@@ -128,36 +128,36 @@ fn a_renamed_site_keeps_its_id_and_is_found_by_both_names() {
     let mut replica = Replica::initialised(Limits::default());
     replica.run(add_site("old.example")).unwrap();
     replica.run(add_goal(1, "Signup", "signup")).unwrap();
-    let before = replica.directory().site(SiteId(1)).unwrap();
+    let before = replica.view().site(SiteId(1)).unwrap();
     assert_eq!(
         replica.run(rename(1, "new.example")),
-        Ok(Outcome::Site(SiteId(1)))
+        Ok(CommandOutcome::Site(SiteId(1)))
     );
-    let directory = replica.directory();
-    let site = directory.site_by_domain("new.example").unwrap();
+    let view = replica.view();
+    let site = view.site_by_domain("new.example").unwrap();
     assert_eq!((site.id, &*site.domain), (SiteId(1), "new.example"));
     assert_eq!(site.aliases, [domain("old.example")]);
     assert_eq!(site.settings, before.settings);
     assert_eq!(site.created, before.created);
-    assert_eq!(directory.site_by_domain("old.example").unwrap(), site);
-    // And back: the names change places.
+    assert_eq!(view.site_by_domain("old.example").unwrap(), site);
+    // Renaming it back swaps the domain and the alias.
     replica.run(rename(1, "old.example")).unwrap();
-    let site = directory.site_by_domain("new.example").unwrap();
+    let site = view.site_by_domain("new.example").unwrap();
     assert_eq!(
         (&*site.domain, &*site.aliases),
         ("old.example", &[domain("new.example")][..])
     );
-    // A name that is given up is free again.
+    // A removed alias is available again.
     replica
-        .run(Command::SetAliases {
+        .run(MetadataCommand::SetAliases {
             site: SiteId(1),
             aliases: Vec::new(),
         })
         .unwrap();
-    assert_eq!(directory.site_by_domain("new.example"), None);
+    assert_eq!(view.site_by_domain("new.example"), None);
     assert_eq!(
         replica.run(add_site("new.example")),
-        Ok(Outcome::Site(SiteId(2)))
+        Ok(CommandOutcome::Site(SiteId(2)))
     );
 }
 
@@ -171,7 +171,7 @@ fn every_limit_is_a_typed_error() {
         nodes_max: 1,
         audit_records_max: 100,
     });
-    let node = |node| Command::RegisterNode {
+    let node = |node| MetadataCommand::RegisterNode {
         node: NodeId(node),
         addresses: NodeAddresses {
             http: format!("127.0.0.1:{node}"),
@@ -193,8 +193,8 @@ fn every_limit_is_a_typed_error() {
             .run(command.clone())
             .unwrap_or_else(|error| panic!("{command}: {error}"));
     }
-    let visible = replica.directory().sites();
-    let mut check = |command: Command, expect: MetadataError| {
+    let visible = replica.view().sites();
+    let mut check = |command: MetadataCommand, expect: MetadataError| {
         assert_eq!(expect.kind(), ErrorKind::TooLarge);
         assert_eq!(replica.run(command), Err(expect));
     };
@@ -211,7 +211,7 @@ fn every_limit_is_a_typed_error() {
     );
     let aliases = vec![domain("d.example"), domain("e.example")];
     check(
-        Command::SetAliases {
+        MetadataCommand::SetAliases {
             site: SiteId(1),
             aliases,
         },
@@ -232,46 +232,46 @@ fn every_limit_is_a_typed_error() {
         MetadataError::TooManyKeys { max: 2 },
     );
     check(node(2), MetadataError::TooManyNodes { max: 1 });
-    assert_eq!(replica.directory().sites(), visible);
-    // A node that is known may move.
+    assert_eq!(replica.view().sites(), visible);
+    // An existing node can still update its addresses.
     replica.run(node(1)).unwrap();
 }
 
 #[test]
-fn a_revoked_key_gives_way_when_there_are_too_many() {
+fn revoked_key_is_evicted_at_the_limit() {
     let mut replica = Replica::initialised(Limits {
         keys_max: 2,
         ..Limits::default()
     });
     replica.run(add_key(1, None, None)).unwrap();
     replica.run(add_key(2, None, None)).unwrap();
-    replica.run(Command::RevokeKey { key: KeyId(1) }).unwrap();
+    replica.run(MetadataCommand::RevokeKey { key: KeyId(1) }).unwrap();
     assert_eq!(
         replica.run(add_key(3, None, None)),
-        Ok(Outcome::Key(KeyId(3)))
+        Ok(CommandOutcome::Key(KeyId(3)))
     );
     let ids: Vec<_> = replica
-        .directory()
+        .view()
         .keys()
         .iter()
         .map(|key| key.id)
         .collect();
     assert_eq!(ids, [KeyId(2), KeyId(3)]);
-    assert_eq!(replica.directory().key_of_hash(&hash(1)), None);
+    assert_eq!(replica.view().key_of_hash(&hash(1)), None);
 }
 
 #[test]
-fn what_is_not_there_is_refused() {
+fn commands_for_unknown_ids_are_rejected() {
     let mut replica = Replica::initialised(Limits::default());
     replica.run(add_site("a.example")).unwrap();
-    let mut check = |command: Command, expect: MetadataError| {
+    let mut check = |command: MetadataCommand, expect: MetadataError| {
         assert_eq!(expect.kind(), ErrorKind::NotFound);
         assert_eq!(replica.run(command), Err(expect));
     };
     let unknown = || MetadataError::UnknownSite { site: SiteId(9) };
     check(rename(9, "b.example"), unknown());
     check(
-        Command::PauseSite {
+        MetadataCommand::PauseSite {
             site: SiteId(9),
             is_paused: true,
         },
@@ -281,18 +281,18 @@ fn what_is_not_there_is_refused() {
     check(add_key(1, Some(9), None), unknown());
     let change = OptionsChange::default();
     check(
-        Command::SetSiteOptions {
+        MetadataCommand::SetSiteOptions {
             site: SiteId(9),
             change,
         },
         unknown(),
     );
     check(
-        Command::RevokeKey { key: KeyId(9) },
+        MetadataCommand::RevokeKey { key: KeyId(9) },
         MetadataError::UnknownKey { key: KeyId(9) },
     );
     check(
-        Command::RemoveGoal {
+        MetadataCommand::RemoveGoal {
             site: SiteId(1),
             goal: GoalId(9),
         },
@@ -304,31 +304,31 @@ fn what_is_not_there_is_refused() {
 }
 
 #[test]
-fn goals_count_from_their_creation_and_are_told_apart() {
+fn goals_count_from_their_creation_and_must_be_unique() {
     let mut replica = Replica::initialised(Limits::default());
     replica.run(add_site("a.example")).unwrap();
-    let made = replica.run_at(UnixMillis(5_000), add_goal(1, "Signup", "signup"));
-    assert_eq!(made, Ok(Outcome::Goal(GoalId(1))));
+    let created = replica.run_at(UnixMillis(5_000), add_goal(1, "Signup", "signup"));
+    assert_eq!(created, Ok(CommandOutcome::Goal(GoalId(1))));
     let exists = Err(MetadataError::GoalExists { goal: GoalId(1) });
     assert_eq!(replica.run(add_goal(1, "Signup", "other")), exists);
     assert_eq!(replica.run(add_goal(1, "Other", "signup")), exists);
-    let site = replica.directory().site(SiteId(1)).unwrap();
+    let site = replica.view().site(SiteId(1)).unwrap();
     assert_eq!(site.goal(GoalId(1)).unwrap().since, UnixMillis(5_000));
     assert_eq!(site.settings.revision, 2);
     replica
-        .run(Command::RemoveGoal {
+        .run(MetadataCommand::RemoveGoal {
             site: SiteId(1),
             goal: GoalId(1),
         })
         .unwrap();
-    // Ids are never used again, also after a restart.
+    // Ids are never reused, even after a restart.
     replica.reopen();
-    let made = replica.run(add_goal(1, "Signup", "signup"));
-    assert_eq!(made, Ok(Outcome::Goal(GoalId(2))));
+    let created = replica.run(add_goal(1, "Signup", "signup"));
+    assert_eq!(created, Ok(CommandOutcome::Goal(GoalId(2))));
 }
 
 #[test]
-fn options_change_one_by_one_and_raise_the_revision() {
+fn options_change_individually_and_increment_the_revision() {
     let mut replica = Replica::initialised(Limits::default());
     replica.run(add_site("a.example")).unwrap();
     let change = OptionsChange {
@@ -337,7 +337,7 @@ fn options_change_one_by_one_and_raise_the_revision() {
         ..OptionsChange::default()
     };
     replica
-        .run(Command::SetSiteOptions {
+        .run(MetadataCommand::SetSiteOptions {
             site: SiteId(1),
             change,
         })
@@ -347,13 +347,13 @@ fn options_change_one_by_one_and_raise_the_revision() {
         ..OptionsChange::default()
     };
     replica
-        .run(Command::SetSiteOptions {
+        .run(MetadataCommand::SetSiteOptions {
             site: SiteId(1),
             change,
         })
         .unwrap();
     let settings = replica
-        .directory()
+        .view()
         .site(SiteId(1))
         .unwrap()
         .settings
@@ -365,10 +365,10 @@ fn options_change_one_by_one_and_raise_the_revision() {
 }
 
 #[test]
-fn expired_revoked_and_unknown_keys_are_refused() {
+fn expired_revoked_and_unknown_keys_are_rejected() {
     let mut replica = Replica::initialised(Limits::default());
     let secret = Secret::new(Scope::Admin, [1; 32]);
-    let add = |secret: &Secret, expires| Command::AddKey {
+    let add = |secret: &Secret, expires| MetadataCommand::AddKey {
         name: String::new(),
         scope: Scope::Admin,
         site: None,
@@ -378,37 +378,37 @@ fn expired_revoked_and_unknown_keys_are_refused() {
     replica.run(add(&secret, Some(UnixMillis(100)))).unwrap();
     let exists = replica.run(add(&secret, None));
     assert_eq!(exists, Err(MetadataError::KeyExists { key: KeyId(1) }));
-    let directory = replica.directory();
-    let ask = |text: &str, now| {
-        directory
+    let view = replica.view();
+    let look_up = |text: &str, now| {
+        view
             .key_by_secret(text, UnixMillis(now))
             .map(|key| key.id)
     };
-    assert_eq!(ask(secret.expose(), 99), Ok(KeyId(1)));
+    assert_eq!(look_up(secret.expose(), 99), Ok(KeyId(1)));
     assert_eq!(
-        ask(secret.expose(), 100),
-        Err(KeyRefusal::Expired(KeyId(1)))
+        look_up(secret.expose(), 100),
+        Err(KeyRejection::Expired(KeyId(1)))
     );
-    assert_eq!(ask("", 99), Err(KeyRefusal::Unknown));
-    assert_eq!(ask(&secret.expose()[1..], 99), Err(KeyRefusal::Unknown));
-    assert_eq!(ask(&"x".repeat(100_000), 99), Err(KeyRefusal::Unknown));
-    replica.run(Command::RevokeKey { key: KeyId(1) }).unwrap();
-    assert_eq!(ask(secret.expose(), 99), Err(KeyRefusal::Revoked(KeyId(1))));
+    assert_eq!(look_up("", 99), Err(KeyRejection::Unknown));
+    assert_eq!(look_up(&secret.expose()[1..], 99), Err(KeyRejection::Unknown));
+    assert_eq!(look_up(&"x".repeat(100_000), 99), Err(KeyRejection::Unknown));
+    replica.run(MetadataCommand::RevokeKey { key: KeyId(1) }).unwrap();
+    assert_eq!(look_up(secret.expose(), 99), Err(KeyRejection::Revoked(KeyId(1))));
     replica.reopen();
-    let refused = replica
-        .directory()
+    let rejected = replica
+        .view()
         .key_by_secret(secret.expose(), UnixMillis(99));
-    assert_eq!(refused, Err(KeyRefusal::Revoked(KeyId(1))));
+    assert_eq!(rejected, Err(KeyRejection::Revoked(KeyId(1))));
 }
 
 #[test]
-fn the_last_use_of_a_key_is_seen_at_once_and_written_in_one_batch() {
+fn last_key_use_is_visible_immediately_and_persisted_in_one_batch() {
     let mut replica = Replica::initialised(Limits::default());
     let secrets: Vec<_> = (0..3)
         .map(|number| Secret::new(Scope::Read, [number; 32]))
         .collect();
     for secret in &secrets {
-        let command = Command::AddKey {
+        let command = MetadataCommand::AddKey {
             name: String::new(),
             scope: Scope::Read,
             site: None,
@@ -417,21 +417,21 @@ fn the_last_use_of_a_key_is_seen_at_once_and_written_in_one_batch() {
         };
         replica.run(command).unwrap();
     }
-    let directory = replica.directory();
+    let view = replica.view();
     for (secret, now) in [(0, 70), (1, 50), (0, 60)] {
-        directory
+        view
             .key_by_secret(secrets[secret].expose(), UnixMillis(now))
             .unwrap();
     }
     let last_uses = |replica: &Replica| {
-        let keys = replica.directory().keys();
+        let keys = replica.view().keys();
         keys.iter()
             .map(|key: &std::sync::Arc<Key>| key.last_used)
             .collect::<Vec<_>>()
     };
     let expect = [Some(UnixMillis(70)), Some(UnixMillis(50)), None];
     assert_eq!(last_uses(&replica), expect);
-    let mut used = directory.unwritten_uses(10);
+    let mut used = view.unwritten_uses(10);
     used.sort_unstable();
     assert_eq!(
         used,
@@ -439,20 +439,20 @@ fn the_last_use_of_a_key_is_seen_at_once_and_written_in_one_batch() {
     );
     used.push((KeyId(1), UnixMillis(10)));
     used.push((KeyId(99), UnixMillis(10)));
-    replica.run(Command::TouchKeys { used }).unwrap();
-    assert_eq!(directory.unwritten_uses(10), []);
+    replica.run(MetadataCommand::TouchKeys { used }).unwrap();
+    assert_eq!(view.unwritten_uses(10), []);
     replica.reopen();
     assert_eq!(last_uses(&replica), expect);
 }
 
 #[test]
-fn of_many_keys_in_use_none_is_forgotten_when_uses_are_written() {
+fn flushing_key_uses_in_small_batches_starves_no_key() {
     let mut replica = Replica::initialised(Limits::default());
     let secret = |number| Secret::new(Scope::Read, [number; 32]);
     for number in 0..5 {
         let secret_hash = secret(number).hash();
         let mut command = add_key(number, None, None);
-        if let Command::AddKey {
+        if let MetadataCommand::AddKey {
             secret_hash: hash, ..
         } = &mut command
         {
@@ -461,76 +461,76 @@ fn of_many_keys_in_use_none_is_forgotten_when_uses_are_written() {
         replica.run(command).unwrap();
     }
     for now in 1..=3 {
-        let directory = replica.directory();
+        let view = replica.view();
         for number in 0..5 {
             let secret = secret(number);
-            directory
+            view
                 .key_by_secret(secret.expose(), UnixMillis(now))
                 .unwrap();
         }
-        let used = directory.unwritten_uses(2);
+        let used = view.unwritten_uses(2);
         assert_eq!(used.len(), 2);
-        replica.run(Command::TouchKeys { used }).unwrap();
+        replica.run(MetadataCommand::TouchKeys { used }).unwrap();
     }
     replica.reopen();
-    let keys = replica.directory().keys();
+    let keys = replica.view().keys();
     assert!(keys.iter().all(|key| key.last_used.is_some()), "{keys:?}");
 }
 
 #[test]
-fn settings_wait_until_the_partition_holds_them() {
+fn settings_are_pending_until_their_delivery_is_confirmed() {
     let mut replica = Replica::initialised(Limits::default());
     replica.run(add_site("a.example")).unwrap();
     replica.run(add_site("b.example")).unwrap();
-    let directory = replica.directory();
-    assert_eq!(directory.site_for_events("a.example"), None);
+    let view = replica.view();
+    assert_eq!(view.site_for_events("a.example"), None);
     let waiting = |replica: &Replica| {
-        let pushes = replica.directory().settings_to_push(10).unwrap();
+        let pushes = replica.view().settings_to_push(10).unwrap();
         pushes
             .iter()
             .map(|push| (push.site.0, push.revision))
             .collect::<Vec<_>>()
     };
     assert_eq!(waiting(&replica), [(1, 1), (2, 1)]);
-    assert_eq!(directory.settings_to_push(1).unwrap().len(), 1);
+    assert_eq!(view.settings_to_push(1).unwrap().len(), 1);
     replica
-        .run(Command::SettleSites {
-            settled: vec![(SiteId(1), 1)],
+        .run(MetadataCommand::ConfirmSettingsDelivered {
+            delivered: vec![(SiteId(1), 1)],
         })
         .unwrap();
     assert_eq!(
-        directory.site_for_events("a.example").unwrap().id,
+        view.site_for_events("a.example").unwrap().id,
         SiteId(1)
     );
     assert_eq!(waiting(&replica), [(2, 1)]);
     replica.run(add_goal(1, "Signup", "signup")).unwrap();
     assert_eq!(waiting(&replica), [(1, 2), (2, 1)]);
-    // Events go on under the former settings meanwhile.
-    assert!(directory.site_for_events("a.example").is_some());
+    // Events are accepted under the previous settings in the meantime.
+    assert!(view.site_for_events("a.example").is_some());
     replica.reopen();
     assert_eq!(waiting(&replica), [(1, 2), (2, 1)]);
-    // A revision that was never made cannot have been pushed.
+    // A revision that does not exist cannot have been delivered.
     replica
-        .run(Command::SettleSites {
-            settled: vec![(SiteId(2), 99), (SiteId(1), 2)],
+        .run(MetadataCommand::ConfirmSettingsDelivered {
+            delivered: vec![(SiteId(2), 99), (SiteId(1), 2)],
         })
         .unwrap();
     assert_eq!(waiting(&replica), []);
     assert_eq!(
         replica
-            .directory()
+            .view()
             .site(SiteId(2))
             .unwrap()
-            .settled_revision,
+            .delivered_revision,
         1
     );
 }
 
 #[test]
-fn pushed_settings_carry_all_that_apply_reads() {
+fn pushed_settings_contain_all_fields_that_apply_needs() {
     use ringtail_proto::stored::{goal::Condition, site_command::Change};
     let mut replica = Replica::initialised(Limits::default());
-    let command = Command::AddSite {
+    let command = MetadataCommand::AddSite {
         domain: domain("a.example"),
         timezone: "Asia/Kolkata".into(),
         sketch_key: 0xfeed,
@@ -539,7 +539,7 @@ fn pushed_settings_carry_all_that_apply_reads() {
     replica
         .run_at(UnixMillis(9_000), add_goal(1, "Signup", "signup"))
         .unwrap();
-    let push = replica.directory().settings_to_push(1).unwrap().remove(0);
+    let push = replica.view().settings_to_push(1).unwrap().remove(0);
     assert_eq!(push.command.site, 1);
     let Some(Change::Settings(settings)) = push.command.change else {
         panic!("settings expected")
@@ -557,7 +557,7 @@ fn pushed_settings_carry_all_that_apply_reads() {
 }
 
 #[test]
-fn the_audit_log_says_who_what_when_and_why_and_is_bounded() {
+fn audit_log_records_actor_command_time_and_reason_and_is_bounded() {
     let mut replica = Replica::initialised(Limits {
         audit_records_max: 3,
         ..Limits::default()
@@ -569,18 +569,18 @@ fn the_audit_log_says_who_what_when_and_why_and_is_bounded() {
     }
     replica.run(add_site("s0.example")).unwrap_err();
     replica
-        .run(Command::SettleSites {
-            settled: vec![(SiteId(1), 1)],
+        .run(MetadataCommand::ConfirmSettingsDelivered {
+            delivered: vec![(SiteId(1), 1)],
         })
         .unwrap();
     let records = replica.machine.audit(100).unwrap();
-    let whats: Vec<_> = records.iter().map(|record| &*record.what).collect();
+    let summaries: Vec<_> = records.iter().map(|record| &*record.what).collect();
     let expect = [
         "add site s0.example in UTC",
         "add site s9.example in UTC",
         "add site s8.example in UTC",
     ];
-    assert_eq!(whats, expect);
+    assert_eq!(summaries, expect);
     let newest = &records[0];
     assert_eq!((&*newest.who, &*newest.why), ("tester", "a test"));
     assert_eq!((newest.index.0, newest.at), (12, UnixMillis(12_000)));
@@ -600,7 +600,7 @@ fn the_audit_log_says_who_what_when_and_why_and_is_bounded() {
 
 #[test]
 fn secrets_and_random_keys_stay_out_of_the_audit_log() {
-    let command = Command::AddSite {
+    let command = MetadataCommand::AddSite {
         domain: domain("a.example"),
         timezone: "UTC".into(),
         sketch_key: 1_234_567_891_011,
@@ -611,7 +611,7 @@ fn secrets_and_random_keys_stay_out_of_the_audit_log() {
 }
 
 #[test]
-fn time_never_falls_although_a_clock_does() {
+fn time_never_decreases_when_a_clock_goes_back() {
     let mut replica = Replica::initialised(Limits::default());
     replica
         .run_at(UnixMillis(50_000), add_site("a.example"))
@@ -624,7 +624,7 @@ fn time_never_falls_although_a_clock_does() {
         .run_at(UnixMillis(20), add_site("c.example"))
         .unwrap();
     let created: Vec<_> = replica
-        .directory()
+        .view()
         .sites()
         .iter()
         .map(|site| site.created.0)
@@ -633,7 +633,7 @@ fn time_never_falls_although_a_clock_does() {
 }
 
 #[test]
-fn one_more_site_writes_three_rows_however_many_there_are() {
+fn adding_a_site_writes_three_rows_regardless_of_the_site_count() {
     let mut replica = Replica::initialised(Limits {
         audit_records_max: 10,
         ..Limits::default()
@@ -645,9 +645,9 @@ fn one_more_site_writes_three_rows_however_many_there_are() {
         })
         .collect();
     replica.apply(batch);
-    let directory = replica.directory();
-    assert_eq!(directory.site_count(), 100_000);
-    let (before, neighbour) = (replica.rows(), directory.site(SiteId(77)).unwrap());
+    let view = replica.view();
+    assert_eq!(view.site_count(), 100_000);
+    let (before, neighbour) = (replica.rows(), view.site(SiteId(77)).unwrap());
     replica.run(add_site("one-more.example")).unwrap();
     let after = replica.rows();
     let is_same = |(name, value): &(&bytes::Bytes, &bytes::Bytes)| before.get(*name) == Some(value);
@@ -660,19 +660,19 @@ fn one_more_site_writes_three_rows_however_many_there_are() {
         written,
         [b"audit".to_vec(), b"head".to_vec(), b"site".to_vec()]
     );
-    // The directory was changed in place: the others are the same allocations.
+    // The view was updated in place, so the other sites keep their allocations.
     assert!(std::sync::Arc::ptr_eq(
         &neighbour,
-        &directory.site(SiteId(77)).unwrap()
+        &view.site(SiteId(77)).unwrap()
     ));
     assert_eq!(
-        directory.site_by_domain("site-99999.example").unwrap().id,
+        view.site_by_domain("site-99999.example").unwrap().id,
         SiteId(100_000)
     );
 }
 
 #[tokio::test]
-async fn what_a_newer_binary_wrote_stops_the_group_and_changes_nothing() {
+async fn data_from_a_newer_binary_stops_the_group_and_changes_nothing() {
     let store = ringtail_checkpoint::MemoryStore::new();
     let group = ringtail_checkpoint::CheckpointStore::group(&store, crate::support::GROUP).unwrap();
     let machine =
@@ -686,7 +686,7 @@ async fn what_a_newer_binary_wrote_stops_the_group_and_changes_nothing() {
         body: EntryBody::Command(bytes::Bytes::from_static(bytes)),
     };
     for (bytes, expect) in [
-        (&b"\x02rest"[..], "version 2, this binary knows 1"),
+        (&b"\x02rest"[..], "version 2, but this binary supports 1"),
         (b"", "it is empty"),
         (b"\x01\xff\xff\xff\xff\xff\xff", "cannot be read"),
     ] {
@@ -696,7 +696,7 @@ async fn what_a_newer_binary_wrote_stops_the_group_and_changes_nothing() {
             .unwrap_err()
             .to_string();
         assert!(error.contains(expect), "{error}");
-        assert_eq!(machine.floor_now().position, None);
+        assert_eq!(machine.current_durable_index().position, None);
     }
     let mut batch = ringtail_checkpoint::GroupBatch::new();
     let head = ringtail_checkpoint::GroupKey::named("head");
@@ -708,6 +708,6 @@ async fn what_a_newer_binary_wrote_stops_the_group_and_changes_nothing() {
         .to_string();
     assert_eq!(
         error,
-        "head row cannot be read: it has version 2, this binary knows 1"
+        "head row cannot be read: it has version 2, but this binary supports 1"
     );
 }

@@ -1,4 +1,4 @@
-//! Group 0: commands, plans and steps as values, then over real groups and connections.
+//! Tests of group 0: commands, plans and steps in isolation, and with real groups and connections.
 
 #![allow(clippy::indexing_slicing, clippy::unwrap_used)]
 
@@ -7,15 +7,15 @@ mod erasures;
 mod forward;
 mod golden;
 mod group;
-mod keeper;
+mod group_reconciler;
 mod machine;
 mod nodes;
-mod pasts;
+mod generation_sets;
 mod plan;
 mod records;
 mod replay;
 mod ring;
-mod ring_life;
+mod ring_lifecycle;
 mod site_config;
 mod snapshot;
 mod steps;

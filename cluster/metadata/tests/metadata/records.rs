@@ -1,13 +1,13 @@
-//! Records of sites: every change counts once, over the newest state, and replicas hold the same bytes.
+//! Tests of site records: each change is applied once to the latest state, and all replicas store the same bytes.
 
 use std::collections::BTreeMap;
 
 use bytes::Bytes;
 use ringtail_metadata::{
-    Alert, Annotation, Command, Entry, FEATURE_LEVEL, GoalCondition, GoalId, LEVEL_5, LEVEL_6,
-    Metadata, MetadataError, Muted, NodeAddresses, OpenedLink, Outbox, Outcome, Record as _,
-    RecordRow, Recorded, SEGMENT_FILTERS_BYTES_MAX, SEGMENT_FILTERS_DEPTH_MAX, Segment,
-    Sending as _, SharedLink,
+    Alert, Annotation, MetadataCommand, MetadataEntry, FEATURE_LEVEL, GoalCondition, GoalId, LEVEL_5, LEVEL_6,
+    Metadata, MetadataError, Muted, NodeAddresses, SharedLinkRef, Outbox, CommandOutcome, Record as _,
+    RecordRow, Stored, SEGMENT_FILTERS_BYTES_MAX, SEGMENT_FILTERS_DEPTH_MAX, Segment,
+    Notifier as _, SharedLink,
 };
 use ringtail_proto::{ErrorKind, NodeId, SiteId, UnixMillis};
 use ringtail_raft::Machine as _;
@@ -15,7 +15,7 @@ use serde_json::{Value, json};
 use tokio::task::JoinSet;
 
 use crate::{
-    forward::{admin, three},
+    forward::{admin, three_nodes},
     support::{Replica, add_site, entry},
 };
 
@@ -28,8 +28,8 @@ fn segment(name: &str) -> Segment {
     }
 }
 
-fn describe(feature_level: u32) -> Command {
-    Command::DescribeNode {
+fn describe(feature_level: u32) -> MetadataCommand {
+    MetadataCommand::DescribeNode {
         node: NodeId(1),
         addresses: NodeAddresses {
             peer: "10.0.0.1:7000".into(),
@@ -40,31 +40,31 @@ fn describe(feature_level: u32) -> Command {
     }
 }
 
-/// What makes a ring of one node that knows all, with one site.
-pub(crate) fn beginning() -> [Command; 4] {
-    let register = Command::RegisterNode {
+/// Returns the commands that set up a single-node ring at the latest feature level with one site.
+pub(crate) fn setup_commands() -> [MetadataCommand; 4] {
+    let register = MetadataCommand::RegisterNode {
         node: NodeId(1),
         addresses: NodeAddresses::default(),
     };
     let level = FEATURE_LEVEL;
-    let raise = Command::RaiseFeatureGate { level };
+    let raise = MetadataCommand::RaiseFeatureGate { level };
     [register, describe(level), raise, add_site("a.example")]
 }
 
-async fn put(node: &Metadata, segment: Segment) -> Result<Recorded<Segment>, MetadataError> {
+async fn put(node: &Metadata, segment: Segment) -> Result<Stored<Segment>, MetadataError> {
     node.put_record(SITE, None, segment, &admin(), "").await
 }
 
 fn names(node: &Metadata) -> Vec<String> {
-    let segments = node.directory().records(SITE).all::<Segment>().unwrap();
+    let segments = node.view().records(SITE).all::<Segment>().unwrap();
     let names = segments.into_iter().map(|segment| segment.record.name);
     names.collect()
 }
 
 #[tokio::test(start_paused = true)]
-async fn changes_at_all_nodes_at_once_are_all_kept() {
-    let (ring, _link, nodes) = three().await;
-    for command in beginning() {
+async fn concurrent_changes_from_all_nodes_are_all_kept() {
+    let (ring, _link, nodes) = three_nodes().await;
+    for command in setup_commands() {
         nodes[0].execute(command, &admin(), "").await.unwrap();
     }
     let before = ring.len();
@@ -73,32 +73,32 @@ async fn changes_at_all_nodes_at_once_are_all_kept() {
         let node = nodes[number % 3].clone();
         changes.spawn(async move { put(&node, segment(&format!("segment {number}"))).await });
     }
-    let made = changes.join_all().await;
-    let mut made: Vec<u64> = made.into_iter().map(|made| made.unwrap().id).collect();
-    made.sort_unstable();
-    assert_eq!(made, (1..=30).collect::<Vec<_>>());
-    assert!(ring.len() > before + 30, "none came in between another");
+    let created = changes.join_all().await;
+    let mut created: Vec<u64> = created.into_iter().map(|created| created.unwrap().id).collect();
+    created.sort_unstable();
+    assert_eq!(created, (1..=30).collect::<Vec<_>>());
+    assert!(ring.len() > before + 30, "no change conflicted with another");
     for node in &nodes {
         node.read_barrier().await.unwrap();
         assert_eq!(names(node).len(), 30);
         let audit = node.audit(1_000).unwrap();
-        let refused = audit.iter().find(|record| record.refused.is_some());
-        assert_eq!(refused, None, "what is decided anew was not refused");
+        let rejected = audit.iter().find(|record| record.refused.is_some());
+        assert_eq!(rejected, None, "a retried change must not be audited as rejected");
     }
-    // Of two with one name one is there.
+    // Of two concurrent records with the same name, only one is added.
     let (one, other) = tokio::join!(
         put(&nodes[1], segment("Buyers")),
         put(&nodes[2], segment("Buyers"))
     );
-    let refused = [one, other].into_iter().filter_map(Result::err);
-    let refused: Vec<_> = refused.map(|error| error.kind()).collect();
-    assert_eq!(refused, [ErrorKind::Conflict]);
+    let rejected = [one, other].into_iter().filter_map(Result::err);
+    let rejected: Vec<_> = rejected.map(|error| error.kind()).collect();
+    assert_eq!(rejected, [ErrorKind::Conflict]);
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_record_keeps_its_maker_and_its_id_is_used_once() {
-    let (_ring, _link, nodes) = three().await;
-    for command in beginning() {
+async fn record_keeps_its_creator_and_ids_are_not_reused() {
+    let (_ring, _link, nodes) = three_nodes().await;
+    for command in setup_commands() {
         nodes[0].execute(command, &admin(), "").await.unwrap();
     }
     let node = &nodes[1];
@@ -119,9 +119,9 @@ async fn a_record_keeps_its_maker_and_its_id_is_used_once() {
     assert_eq!(changed.await, Err(gone));
     assert!(put(node, segment("Buyers")).await.unwrap().id > first.id);
     let audit = node.audit(3).unwrap();
-    let said: Vec<_> = audit.iter().map(|record| record.what.as_str()).collect();
+    let summaries: Vec<_> = audit.iter().map(|record| record.what.as_str()).collect();
     assert_eq!(
-        said,
+        summaries,
         [
             "add segment 4 \"Buyers\" of site 1",
             "remove segment 1 \"Visitors\" of site 1",
@@ -131,9 +131,9 @@ async fn a_record_keeps_its_maker_and_its_id_is_used_once() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_site_has_so_many_records_and_no_more() {
-    let (_ring, _link, nodes) = three().await;
-    for command in beginning() {
+async fn number_of_records_per_site_is_limited() {
+    let (_ring, _link, nodes) = three_nodes().await;
+    for command in setup_commands() {
         nodes[0].execute(command, &admin(), "").await.unwrap();
     }
     for number in 0..100 {
@@ -141,23 +141,23 @@ async fn a_site_has_so_many_records_and_no_more() {
     }
     let error = put(&nodes[0], segment("one more")).await.unwrap_err();
     assert_eq!(error.kind(), ErrorKind::TooLarge, "{error}");
-    // One that is there may change, and other kinds have room.
-    let who = admin();
-    let changed = nodes[0].put_record(SITE, Some(7), segment("another"), &who, "");
+    // An existing record can still be changed, and other kinds have their own limit.
+    let actor = admin();
+    let changed = nodes[0].put_record(SITE, Some(7), segment("another"), &actor, "");
     changed.await.unwrap();
     let annotation = Annotation::new("2026-12-21", "Sale".into(), None).unwrap();
-    let added = nodes[0].put_record(SITE, None, annotation, &who, "");
+    let added = nodes[0].put_record(SITE, None, annotation, &actor, "");
     added.await.unwrap();
-    let nowhere = nodes[0].put_record(SiteId(9), None, segment("x"), &who, "");
+    let on_unknown_site = nodes[0].put_record(SiteId(9), None, segment("x"), &actor, "");
     let unknown = MetadataError::UnknownSite { site: SiteId(9) };
-    assert_eq!(nowhere.await, Err(unknown));
+    assert_eq!(on_unknown_site.await, Err(unknown));
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_ring_with_an_older_node_says_that_it_takes_no_records() {
-    let (ring, _link, nodes) = three().await;
-    let [register, _, _, site] = beginning();
-    let older = Command::RaiseFeatureGate { level: 4 };
+async fn records_are_rejected_below_their_feature_level() {
+    let (ring, _link, nodes) = three_nodes().await;
+    let [register, _, _, site] = setup_commands();
+    let older = MetadataCommand::RaiseFeatureGate { level: 4 };
     for command in [register, describe(4), older, site] {
         nodes[0].execute(command, &admin(), "").await.unwrap();
     }
@@ -166,8 +166,8 @@ async fn a_ring_with_an_older_node_says_that_it_takes_no_records() {
         needed: LEVEL_5,
         gate: 4,
     };
-    let refused = put(&nodes[1], segment("Buyers")).await;
-    assert_eq!(refused, Err(not_ready));
+    let rejected = put(&nodes[1], segment("Buyers")).await;
+    assert_eq!(rejected, Err(not_ready));
     assert_eq!(ring.len(), before);
 }
 
@@ -177,35 +177,35 @@ fn alert() -> Alert {
 }
 
 #[tokio::test(start_paused = true)]
-async fn alerts_wait_for_the_last_node_of_an_upgrade() {
-    let (_ring, _link, nodes) = three().await;
-    let [register, newer, raise, site] = beginning();
-    let older = Command::RaiseFeatureGate { level: LEVEL_5 };
+async fn alerts_are_rejected_until_all_nodes_are_upgraded() {
+    let (_ring, _link, nodes) = three_nodes().await;
+    let [register, newer, raise, site] = setup_commands();
+    let older = MetadataCommand::RaiseFeatureGate { level: LEVEL_5 };
     for command in [register, describe(LEVEL_5), older, site] {
         nodes[0].execute(command, &admin(), "").await.unwrap();
     }
     put(&nodes[1], segment("Buyers")).await.unwrap();
-    let who = admin();
-    let add = || nodes[1].put_record(SITE, None, alert(), &who, "");
+    let actor = admin();
+    let add = || nodes[1].put_record(SITE, None, alert(), &actor, "");
     let not_ready = MetadataError::FeatureNotReady {
         needed: LEVEL_6,
         gate: LEVEL_5,
     };
     assert_eq!(add().await, Err(not_ready));
     for command in [newer, raise] {
-        nodes[0].execute(command, &who, "").await.unwrap();
+        nodes[0].execute(command, &actor, "").await.unwrap();
     }
     add().await.unwrap();
 }
 
 #[tokio::test(start_paused = true)]
-async fn one_node_wins_an_outbox_which_goes_with_its_record_and_is_not_audited() {
-    let (_ring, _link, nodes) = three().await;
-    let who = admin();
-    for command in beginning() {
-        nodes[0].execute(command, &who, "").await.unwrap();
+async fn outbox_swap_is_atomic_and_unaudited_and_the_outbox_is_removed_with_its_record() {
+    let (_ring, _link, nodes) = three_nodes().await;
+    let actor = admin();
+    for command in setup_commands() {
+        nodes[0].execute(command, &actor, "").await.unwrap();
     }
-    let owner = nodes[0].put_record(SITE, None, alert(), &who, "");
+    let owner = nodes[0].put_record(SITE, None, alert(), &actor, "");
     let owner = owner.await.unwrap();
     let audited = nodes[0].audit(100).unwrap().len();
     let empty = Outbox::default();
@@ -213,27 +213,27 @@ async fn one_node_wins_an_outbox_which_goes_with_its_record_and_is_not_audited()
         is_firing: true,
         ..Outbox::default()
     };
-    let swap = |node: usize, change| nodes[node].swap_outbox(SITE, &owner, change, &who);
+    let swap = |node: usize, change| nodes[node].swap_outbox(SITE, &owner, change, &actor);
     let (one, other) = tokio::join!(swap(1, (&empty, &firing)), swap(2, (&empty, &firing)));
     assert!(one.is_ok() != other.is_ok(), "{one:?} {other:?}");
     nodes[0].read_barrier().await.unwrap();
-    let outbox = || nodes[0].directory().records(SITE).outbox(owner.id);
+    let outbox = || nodes[0].view().records(SITE).outbox(owner.id);
     assert_eq!(outbox(), Ok(firing.clone()));
     assert_eq!(nodes[0].audit(100).unwrap().len(), audited);
 
     let changed = Err(MetadataError::RecordsChanged { site: SITE });
     let muted = alert().with_muted(Muted::Is(true));
-    let muting = nodes[0].put_record(SITE, Some(owner.id), muted, &who, "");
+    let muting = nodes[0].put_record(SITE, Some(owner.id), muted, &actor, "");
     muting.await.unwrap();
     assert_eq!(swap(1, (&firing, &empty)).await, changed);
-    let removal = nodes[0].remove_record::<Alert>(SITE, owner.id, &who, "");
+    let removal = nodes[0].remove_record::<Alert>(SITE, owner.id, &actor, "");
     removal.await.unwrap();
     assert_eq!(outbox(), Ok(empty.clone()));
     assert_eq!(swap(1, (&empty, &firing)).await, changed);
 }
 
-fn write(revision: u64, kind: &str, id: u64, value: Option<&str>) -> Command {
-    Command::WriteRecords {
+fn write(revision: u64, kind: &str, id: u64, value: Option<&str>) -> MetadataCommand {
+    MetadataCommand::WriteRecords {
         site: SITE,
         revision,
         rows: vec![RecordRow {
@@ -241,16 +241,16 @@ fn write(revision: u64, kind: &str, id: u64, value: Option<&str>) -> Command {
             id,
             value: value.map(|value| format!("\u{1}{value}").into_bytes()),
         }],
-        what: "write a record".into(),
+        summary: "write a record".into(),
     }
 }
 
 const STORED: &str = r#"{"made_by":"key 3 (deploy)","made_at":5000,"record":{"name":"Buyers","filters":[["is","event:goal",["Purchase"]]]}}"#;
 
 #[tokio::test(start_paused = true)]
-async fn the_leader_checks_what_a_peer_has_decided() {
-    let (ring, _link, nodes) = three().await;
-    for command in beginning() {
+async fn leader_validates_records_from_a_peer() {
+    let (ring, _link, nodes) = three_nodes().await;
+    for command in setup_commands() {
         nodes[0].execute(command, &admin(), "").await.unwrap();
     }
     let before = ring.len();
@@ -264,37 +264,37 @@ async fn the_leader_checks_what_a_peer_has_decided() {
         write(7, "segment", 1, Some(&large)),
     ] {
         let entry = entry(UnixMillis(1), command);
-        let refused = nodes[0].propose_for_peer(entry.to_log()).await;
-        assert!(refused.is_err(), "{entry:.300?}");
+        let rejected = nodes[0].propose_for_peer(entry.to_log()).await;
+        assert!(rejected.is_err(), "{entry:.300?}");
     }
     assert_eq!(ring.len(), before);
 }
 
 fn replica() -> Replica {
     let mut replica = Replica::initialised(ringtail_metadata::Limits::default());
-    for command in beginning() {
+    for command in setup_commands() {
         replica.run(command).unwrap();
     }
     replica
 }
 
 #[test]
-fn rows_of_an_old_decision_are_refused() {
+fn rows_computed_from_an_old_revision_are_rejected() {
     let mut replica = replica();
     let add = write(0, "segment", 1, Some(STORED));
     let remove = |revision| write(revision, "segment", 1, None);
     let changed = MetadataError::RecordsChanged { site: SITE };
-    assert_eq!(replica.run(add.clone()), Ok(Outcome::Done));
+    assert_eq!(replica.run(add.clone()), Ok(CommandOutcome::Done));
     assert_eq!(replica.run(add), Err(changed.clone()));
     assert_eq!(replica.run(remove(0)), Err(changed));
-    let segments = |replica: &Replica| replica.directory().records(SITE).all::<Segment>();
+    let segments = |replica: &Replica| replica.view().records(SITE).all::<Segment>();
     assert_eq!(segments(&replica).unwrap().len(), 1);
-    assert_eq!(replica.run(remove(1)), Ok(Outcome::Done));
+    assert_eq!(replica.run(remove(1)), Ok(CommandOutcome::Done));
     assert_eq!(segments(&replica), Ok(Vec::new()));
 }
 
 #[test]
-fn records_keep_their_bytes_and_go_with_their_site() {
+fn records_match_the_golden_bytes_and_are_deleted_with_their_site() {
     let mut replica = replica();
     let command = write(0, "segment", 1, Some(STORED));
     let logged = entry(UnixMillis(47_000), command.clone()).to_log();
@@ -305,7 +305,7 @@ fn records_keep_their_bytes_and_go_with_their_site() {
         hex::encode(STORED)
     );
     assert_eq!(hex::encode(&logged), golden);
-    assert_eq!(Entry::from_log(&logged).unwrap().command, command);
+    assert_eq!(MetadataEntry::from_log(&logged).unwrap().command, command);
     replica.run(command).unwrap();
     let mut rows = replica.rows();
     rows.retain(|name, _| name.starts_with(b"record/"));
@@ -335,41 +335,41 @@ fn records_keep_their_bytes_and_go_with_their_site() {
     assert_eq!(other.visible(), visible);
     other.reopen();
 
-    replica.run(Command::DeleteSite { site: SITE }).unwrap();
+    replica.run(MetadataCommand::DeleteSite { site: SITE }).unwrap();
     let mut rows = replica.rows();
     rows.retain(|name, _| name.starts_with(b"record/"));
     assert!(rows.is_empty(), "{rows:?}");
 }
 
 #[test]
-fn a_goal_has_a_maker_once_all_nodes_know_of_it() {
-    let goal = |name: &str| Command::AddGoal {
+fn goal_creator_is_recorded_once_all_nodes_support_it() {
+    let goal = |name: &str| MetadataCommand::AddGoal {
         site: SITE,
         name: name.into(),
         condition: GoalCondition::EventName(name.into()),
     };
     let mut replica = Replica::initialised(ringtail_metadata::Limits::default());
-    let [register, describe, raise, site] = beginning();
+    let [register, describe, raise, site] = setup_commands();
     for command in [register, site, goal("old"), describe, raise, goal("new")] {
         replica.run(command).unwrap();
     }
     replica.reopen();
-    let makers = |replica: &Replica| replica.directory().site(SITE).unwrap().goal_makers.clone();
-    assert_eq!(makers(&replica), [(GoalId(2), "tester".to_owned())].into());
-    let remove = Command::RemoveGoal {
+    let creators = |replica: &Replica| replica.view().site(SITE).unwrap().goal_creators.clone();
+    assert_eq!(creators(&replica), [(GoalId(2), "tester".to_owned())].into());
+    let remove = MetadataCommand::RemoveGoal {
         site: SITE,
         goal: GoalId(2),
     };
     replica.run(remove).unwrap();
     replica.reopen();
-    assert!(makers(&replica).is_empty());
+    assert!(creators(&replica).is_empty());
 }
 
 #[test]
-fn a_link_opens_its_site_until_its_end() {
+fn link_grants_access_to_its_site_until_it_expires() {
     let mut replica = replica();
     let (link, random) = SharedLink::new("Ada".into(), Some(UnixMillis(99_000)), [7; 32]);
-    let link = Recorded {
+    let link = Stored {
         id: 1,
         made_by: "tester".into(),
         made_at: UnixMillis(1),
@@ -378,10 +378,10 @@ fn a_link_opens_its_site_until_its_end() {
     let stored = serde_json::to_string(&link).unwrap();
     assert!(!stored.contains(&random));
     replica.run(write(0, "link", 1, Some(&stored))).unwrap();
-    let opened = OpenedLink { site: SITE, id: 1 };
+    let opened = SharedLinkRef { site: SITE, id: 1 };
     let secret = opened.secret(&random);
-    let directory = replica.directory();
-    let open = |secret: &str, now| OpenedLink::of(&directory, secret, UnixMillis(now));
+    let view = replica.view();
+    let open = |secret: &str, now| SharedLinkRef::from_secret(&view, secret, UnixMillis(now));
     assert_eq!(open(&secret, 98_999), Some(Ok(opened)));
     assert!(matches!(open(&secret, 99_000), Some(Err(_))));
     for wrong in [
@@ -427,7 +427,7 @@ fn filters_are_bounded() {
 }
 
 #[test]
-fn annotations_have_a_time_a_text_and_a_page_of_the_web() {
+fn annotation_time_text_and_link_are_validated() {
     let check = |at: &str, text: &str, link: Option<&str>, expect: bool| {
         let json = json!({"at": at, "text": text, "link": link});
         let read = serde_json::from_value::<Annotation>(json.clone());
@@ -467,18 +467,18 @@ fn annotations_have_a_time_a_text_and_a_page_of_the_web() {
     let read: Annotation = serde_json::from_value(json).unwrap();
     assert_eq!(
         read.at, "2026-12-21T09:30:00Z",
-        "an instant has one spelling"
+        "an instant is stored in canonical form"
     );
 }
 
 /// Returns three nodes of a ring with one site, whose feature gate is at `level`.
 pub(crate) async fn ring_at_level(level: u32) -> [Metadata; 3] {
-    let (_ring, _link, nodes) = three().await;
-    let [register, describe, _, site] = beginning();
+    let (_ring, _link, nodes) = three_nodes().await;
+    let [register, describe, _, site] = setup_commands();
     for command in [
         register,
         describe,
-        Command::RaiseFeatureGate { level },
+        MetadataCommand::RaiseFeatureGate { level },
         site,
     ] {
         nodes[0].execute(command, &admin(), "").await.unwrap();
@@ -494,13 +494,13 @@ pub(crate) async fn ring_at_level(level: u32) -> [Metadata; 3] {
 pub(crate) async fn copies_of(node: &Metadata) -> [Replica; 2] {
     let mut copies = [Replica::new(), Replica::new()];
     for (copy, is_backup) in copies.iter_mut().zip([false, true]) {
-        let (_, mut source) = node.cut().await.unwrap();
+        let (_, mut source) = node.consistent_snapshot().await.unwrap();
         let mut sink = copy.machine.receive_snapshot().await.unwrap();
         while let Some(mut part) = source.next().await.unwrap() {
             if is_backup {
                 let rows = part.rows.into_iter();
                 part.rows = rows
-                    .filter_map(|row| ringtail_metadata::row_of_new_ring(row).unwrap())
+                    .filter_map(|row| ringtail_metadata::row_for_new_ring(row).unwrap())
                     .collect();
             }
             sink.put(part).await.unwrap();

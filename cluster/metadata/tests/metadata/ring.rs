@@ -1,4 +1,4 @@
-//! Nodes that join a ring by token, over real groups and real connections: reconciler and keepers at work.
+//! Tests of nodes that join a ring with tokens, using real groups, connections and reconcilers.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -14,11 +14,11 @@ use parking_lot::Mutex;
 use ringtail_checkpoint::{CheckpointStore, MemoryStore};
 use ringtail_log::{FaultDisk, LogOptions, SegmentLog};
 use ringtail_metadata::{
-    Actor, Channels, ClusterId, Command, Description, Directory, JoinAttempt, Limits,
+    Actor, Channels, ClusterId, MetadataCommand, NodeInfo, MetadataView, JoinAttempt, Limits,
     METADATA_GROUP, Metadata, MetadataError, MetadataMachine, NewNode, NodeAddresses, NodeState,
-    RingLink, Seams,
+    RingLink, MetadataDeps,
     reconcile::{
-        GroupControl, Keeper, KeeperOptions, NodeHealth, OpenGroups, Reconciler, ReconcilerOptions,
+        GroupControl, GroupReconciler, GroupReconcilerOptions, NodeHealthSource, OpenGroups, PlacementReconciler, PlacementReconcilerOptions,
         StepOptions, drain_progress,
     },
 };
@@ -30,17 +30,17 @@ use tonic::transport::{Channel, Endpoint, Server};
 
 use crate::support::peer_service::ring_server;
 
-/// Nothing here takes longer, or something is wrong.
-const PATIENCE: Duration = Duration::from_secs(60);
+/// The timeout of every wait in these tests.
+const TIMEOUT: Duration = Duration::from_secs(60);
 
-/// A partition; any machine will do.
+/// The partition of the test ring. Its state machine is irrelevant to these tests.
 const PARTITION: GroupId = GroupId(1);
 
 type Connections = Arc<Mutex<BTreeMap<NodeId, Channel>>>;
 
-struct FixedSeams(AtomicU8);
+struct FixedDeps(AtomicU8);
 
-impl Seams for FixedSeams {
+impl MetadataDeps for FixedDeps {
     fn now(&self) -> UnixMillis {
         UnixMillis(1_000)
     }
@@ -50,11 +50,11 @@ impl Seams for FixedSeams {
     }
 }
 
-/// Whoever has a connection is well, and has been for long.
+/// A health source that reports every connected node as healthy for a long time.
 struct Connected(Connections);
 
-impl NodeHealth for Connected {
-    fn up_for(&self, node: NodeId) -> Option<Duration> {
+impl NodeHealthSource for Connected {
+    fn connected_for(&self, node: NodeId) -> Option<Duration> {
         let is_up = self.0.lock().contains_key(&node);
         is_up.then_some(Duration::from_secs(60))
     }
@@ -73,13 +73,13 @@ impl Node {
         let known = Arc::clone(connections);
         let channels: Channels = Arc::new(move |node| known.lock().get(&node).cloned());
         let staging = SnapshotStaging::open(Arc::new(disk.clone()), Path::new("/snapshots")).unwrap();
-        let peering = PeerTransport {
+        let peer_transport = PeerTransport {
             channels: Arc::clone(&channels),
             staging: Some(staging),
         };
         let options = LogOptions::default();
         let (log, _) = SegmentLog::open(Arc::new(disk), Path::new("/log"), options).unwrap();
-        let raft = RaftNode::start(RaftOptions::new(NodeId(id)), log, peering).unwrap();
+        let raft = RaftNode::start(RaftOptions::new(NodeId(id)), log, peer_transport).unwrap();
         let raft = Arc::new(raft);
         let store: Arc<dyn CheckpointStore> = Arc::new(MemoryStore::new());
         let machine = Arc::new(MetadataMachine::open(Arc::clone(&store)).unwrap());
@@ -91,9 +91,9 @@ impl Node {
             group.initialize_single().await.unwrap();
             group.ready().await.unwrap();
         }
-        let seams = Arc::new(FixedSeams(AtomicU8::new(1)));
+        let deps = Arc::new(FixedDeps(AtomicU8::new(1)));
         let metadata =
-            Metadata::new(group, machine, seams).with_link(Arc::new(RingLink::new(channels)));
+            Metadata::new(group, machine, deps).with_link(Arc::new(RingLink::new(channels)));
 
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let address = listener.local_addr().unwrap();
@@ -112,21 +112,21 @@ impl Node {
         let health = Arc::new(Connected(Arc::clone(connections)));
         let actor = Actor::new(format!("node {id}"));
         let short = Duration::from_millis(100);
-        let reconciler = ReconcilerOptions {
-            calm: short,
-            ..ReconcilerOptions::default()
+        let placement_reconciler = PlacementReconcilerOptions {
+            stable_for: short,
+            ..PlacementReconcilerOptions::default()
         };
-        let reconciler =
-            Reconciler::new(metadata.clone(), health.clone(), reconciler, actor.clone());
-        let keeper = KeeperOptions {
+        let placement_reconciler =
+            PlacementReconciler::new(metadata.clone(), health.clone(), placement_reconciler, actor.clone());
+        let group_reconciler = GroupReconcilerOptions {
             step: StepOptions {
                 transfer_pause: Duration::from_secs(1),
                 preferred_pause: Duration::from_secs(2),
                 ..StepOptions::default()
             },
             interval: short,
-            rest: short,
-            ..KeeperOptions::default()
+            failure_backoff: short,
+            ..GroupReconcilerOptions::default()
         };
         let open = Arc::clone(&raft);
         let groups: OpenGroups = Arc::new(move || {
@@ -135,11 +135,11 @@ impl Node {
                 .map(|group| Arc::new(group) as Arc<dyn GroupControl>)
                 .collect()
         });
-        let keeper = Keeper::new(NodeId(id), metadata.clone(), groups, health, keeper, actor);
+        let group_reconciler = GroupReconciler::new(NodeId(id), metadata.clone(), groups, health, group_reconciler, actor);
         let tasks = vec![
             tokio::spawn(serving),
-            tokio::spawn(reconciler.run()),
-            tokio::spawn(keeper.run()),
+            tokio::spawn(placement_reconciler.run()),
+            tokio::spawn(group_reconciler.run()),
             tokio::spawn(host(Arc::clone(&raft), metadata.clone(), NodeId(id))),
         ];
         Self {
@@ -150,16 +150,16 @@ impl Node {
         }
     }
 
-    /// Waits until this node's directory says so.
-    async fn sees(&self, what: &str, is_so: impl Fn(&Directory) -> bool) {
+    /// Waits until this node's view satisfies the condition.
+    async fn wait_for(&self, label: &str, condition: impl Fn(&MetadataView) -> bool) {
         let mut changes = self.metadata.changes();
-        let directory = self.metadata.directory();
-        let seen = changes.wait_for(|_| is_so(&directory));
-        if timeout(PATIENCE, seen).await.is_err() {
+        let view = self.metadata.view();
+        let seen = changes.wait_for(|_| condition(&view));
+        if timeout(TIMEOUT, seen).await.is_err() {
             panic!(
-                "{what}: {:#?} {:#?}",
-                directory.nodes(),
-                directory.placement()
+                "{label}: {:#?} {:#?}",
+                view.nodes(),
+                view.placement()
             );
         }
     }
@@ -170,20 +170,20 @@ impl Node {
     }
 }
 
-/// Opens the partition once the node is to host it, as a server does.
-async fn host(raft: Arc<RaftNode>, metadata: Metadata, me: NodeId) {
+/// Opens the partition once the node is assigned to host it, as a server does.
+async fn host(raft: Arc<RaftNode>, metadata: Metadata, local_node: NodeId) {
     let mut changes = metadata.changes();
-    let directory = metadata.directory();
+    let view = metadata.view();
     let is_host = || {
-        let placement = directory.placement();
+        let placement = view.placement();
         placement
             .get(&PARTITION)
-            .is_some_and(|place| place.hosts.contains(&me))
+            .is_some_and(|group_placement| group_placement.hosts.contains(&local_node))
     };
     changes.wait_for(|_| is_host()).await.unwrap();
     let machine = MetadataMachine::open(Arc::new(MemoryStore::new())).unwrap();
     let group = raft.open_group(PARTITION, Arc::new(machine)).await.unwrap();
-    if me == NodeId(1) {
+    if local_node == NodeId(1) {
         group.initialize_single().await.unwrap();
     }
 }
@@ -192,8 +192,8 @@ fn admin() -> Actor {
     Actor::new("an administrator")
 }
 
-fn describe(node: u64) -> Description {
-    Description {
+fn describe(node: u64) -> NodeInfo {
+    NodeInfo {
         addresses: NodeAddresses {
             peer: format!("10.0.0.{node}:7000"),
             ..NodeAddresses::default()
@@ -204,7 +204,7 @@ fn describe(node: u64) -> Description {
 }
 
 async fn first_start(node: &Node) {
-    let init = Command::InitCluster {
+    let init = MetadataCommand::InitCluster {
         cluster: ClusterId(1),
         groups: 1,
         limits: Limits {
@@ -213,7 +213,7 @@ async fn first_start(node: &Node) {
             ..Limits::default()
         },
     };
-    let register = Command::RegisterNode {
+    let register = MetadataCommand::RegisterNode {
         node: NodeId(1),
         addresses: NodeAddresses::default(),
     };
@@ -227,29 +227,29 @@ async fn first_start(node: &Node) {
     described.unwrap();
 }
 
-/// A token is made at one node and spent at another; then the new node starts.
-async fn join(makes: &Node, admits: &Node, id: u64, connections: &Connections) -> Node {
-    let made = makes
+/// Creates a token on one node, consumes it on another, and starts the new node.
+async fn join(issuing_node: &Node, admitting_node: &Node, id: u64, connections: &Connections) -> Node {
+    let created = issuing_node
         .metadata
         .create_join_token("", 60_000, &admin(), "")
         .await;
-    let (_, secret) = made.unwrap();
-    let joiner = NewNode {
+    let (_, secret) = created.unwrap();
+    let join_request = NewNode {
         secret: secret.clone(),
         attempt: JoinAttempt([id as u8; 16]),
-        description: describe(id),
+        node_info: describe(id),
     };
-    let admitted = admits.metadata.join(joiner.clone(), &admin()).await;
+    let admitted = admitting_node.metadata.join(join_request.clone(), &admin()).await;
     assert_eq!(admitted.unwrap().id, NodeId(id));
     let node = Node::start(id, connections).await;
-    // Somebody who copied token and attempt comes too late.
-    let active = |directory: &Directory| {
-        directory
+    // Replaying the token and the attempt fails once the node is active.
+    let active = |view: &MetadataView| {
+        view
             .node(NodeId(id))
             .is_some_and(|node| node.is_active())
     };
-    makes.sees("the node is active", active).await;
-    let replayed = admits.metadata.join(joiner, &admin()).await;
+    issuing_node.wait_for("the node is active", active).await;
+    let replayed = admitting_node.metadata.join(join_request, &admin()).await;
     assert!(
         matches!(replayed, Err(MetadataError::JoinTokenUsed { .. })),
         "{replayed:?}"
@@ -257,18 +257,18 @@ async fn join(makes: &Node, admits: &Node, id: u64, connections: &Connections) -
     node
 }
 
-fn is_settled_at(group: GroupId, nodes: &[u64]) -> impl Fn(&Directory) -> bool {
+fn is_converged_on(group: GroupId, nodes: &[u64]) -> impl Fn(&MetadataView) -> bool {
     let expect: BTreeSet<NodeId> = nodes.iter().copied().map(NodeId).collect();
-    move |directory| {
-        let placement = directory.placement();
-        placement.get(&group).is_some_and(|place| {
-            place.is_settled(group)
-                && place.voters.iter().copied().collect::<BTreeSet<_>>() == expect
+    move |view| {
+        let placement = view.placement();
+        placement.get(&group).is_some_and(|group_placement| {
+            group_placement.is_converged(group)
+                && group_placement.voters.iter().copied().collect::<BTreeSet<_>>() == expect
         })
     }
 }
 
-/// One node with some sites, and two that join it; everything has three replicas.
+/// Returns a ring with some sites that has grown from one node to three, with three replicas of every group.
 async fn three_nodes(connections: &Connections) -> [Node; 3] {
     let first = Node::start(1, connections).await;
     first_start(&first).await;
@@ -277,26 +277,26 @@ async fn three_nodes(connections: &Connections) -> [Node; 3] {
         let added = first.metadata.add_site(&name, "UTC", &admin(), "").await;
         added.unwrap();
     }
-    // The log begins after all that: the others get the rows.
+    // Purge the log, so that the other nodes need a snapshot.
     let store = Arc::clone(&first.store);
-    first.metadata.raise_floor(store).await.unwrap();
+    first.metadata.advance_durable_index(store).await.unwrap();
 
     let second = join(&first, &first, 2, connections).await;
-    let has_all = |directory: &Directory| directory.site_count() == 50;
-    second.sees("all sites", has_all).await;
+    let has_all = |view: &MetadataView| view.site_count() == 50;
+    second.wait_for("all sites", has_all).await;
     let third = join(&second, &first, 3, connections).await;
     let nodes = [first, second, third];
     for node in &nodes {
         for group in [METADATA_GROUP, PARTITION] {
-            let settled = is_settled_at(group, &[1, 2, 3]);
-            node.sees("three replicas", settled).await;
+            let converged = is_converged_on(group, &[1, 2, 3]);
+            node.wait_for("three replicas", converged).await;
         }
     }
     nodes
 }
 
-const fn set_state(node: u64, state: NodeState, is_forced: bool) -> Command {
-    Command::SetNodeState {
+const fn set_state(node: u64, state: NodeState, is_forced: bool) -> MetadataCommand {
+    MetadataCommand::SetNodeState {
         node: NodeId(node),
         state,
         is_forced,
@@ -304,28 +304,28 @@ const fn set_state(node: u64, state: NodeState, is_forced: bool) -> Command {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn one_node_grows_to_three_and_gives_way_to_the_others() {
+async fn ring_grows_to_three_nodes_and_the_first_one_leaves() {
     let connections = Connections::default();
     let nodes = three_nodes(&connections).await;
-    // Any node changes the metadata, and shows it.
+    // Every node can change the metadata and sees its change immediately.
     for (number, node) in (50..).zip(&nodes) {
         let name = format!("s{number}.example");
         let site = node.metadata.add_site(&name, "UTC", &admin(), "").await;
         let site = site.unwrap();
-        assert_eq!(node.metadata.directory().site(site.id).unwrap(), site);
+        assert_eq!(node.metadata.view().site(site.id).unwrap(), site);
         for other in &nodes {
             other.metadata.read_barrier().await.unwrap();
-            assert!(other.metadata.directory().site(site.id).is_some());
+            assert!(other.metadata.view().site(site.id).is_some());
         }
     }
 
     let [first, second, third] = nodes;
     let drain = set_state(1, NodeState::Draining, false);
     third.metadata.execute(drain, &admin(), "").await.unwrap();
-    let is_drained = |directory: &Directory| {
-        drain_progress(NodeId(1), &directory.placement(), &BTreeMap::new()).is_done()
+    let is_drained = |view: &MetadataView| {
+        drain_progress(NodeId(1), &view.placement(), &BTreeMap::new()).is_done()
     };
-    third.sees("node 1 is empty", is_drained).await;
+    third.wait_for("node 1 is empty", is_drained).await;
     let leave = set_state(1, NodeState::Left, false);
     third.metadata.execute(leave, &admin(), "").await.unwrap();
     connections.lock().remove(&NodeId(1));
@@ -336,49 +336,49 @@ async fn one_node_grows_to_three_and_gives_way_to_the_others() {
         .await;
     let site = added.unwrap();
     third.metadata.read_barrier().await.unwrap();
-    assert!(third.metadata.directory().site(site.id).is_some());
+    assert!(third.metadata.view().site(site.id).is_some());
     second.stop().await;
     third.stop().await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn the_others_go_on_without_a_dead_leader_and_may_forget_it() {
+async fn ring_survives_a_dead_leader_and_can_remove_it() {
     let connections = Connections::default();
     let [first, second, third] = three_nodes(&connections).await;
     assert!(first.metadata.is_leader());
     connections.lock().remove(&NodeId(1));
     first.stop().await;
-    // Whoever leads now is found in time, from either node.
+    // Both remaining nodes find the new leader in time.
     for (name, node) in [("a.example", &second), ("b.example", &third)] {
         let added = node.metadata.add_site(name, "UTC", &admin(), "").await;
         added.unwrap_or_else(|error| panic!("{name}: {error}"));
     }
-    // Two of three are there: one may go for good.
-    let forget = set_state(1, NodeState::Left, true);
-    let forgotten = second.metadata.execute(forget, &admin(), "dead").await;
-    forgotten.unwrap();
-    let without_first = |directory: &Directory| {
-        drain_progress(NodeId(1), &directory.placement(), &BTreeMap::new()).is_done()
+    // Two of three nodes remain, so the dead one can be removed.
+    let remove = set_state(1, NodeState::Left, true);
+    let removed = second.metadata.execute(remove, &admin(), "dead").await;
+    removed.unwrap();
+    let without_first = |view: &MetadataView| {
+        drain_progress(NodeId(1), &view.placement(), &BTreeMap::new()).is_done()
     };
-    second.sees("nothing is on node 1", without_first).await;
-    third.sees("nothing is on node 1", without_first).await;
+    second.wait_for("nothing is on node 1", without_first).await;
+    third.wait_for("nothing is on node 1", without_first).await;
     second.metadata.read_barrier().await.unwrap();
     second.stop().await;
     third.stop().await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_ring_of_an_earlier_version_gets_higher_limits_and_no_lower_ones() {
+async fn limits_of_an_earlier_version_are_raised_but_never_lowered() {
     let node = Node::start(1, &Connections::default()).await;
     first_start(&node).await;
     let expect = Limits {
         audit_records_max: 20_000,
         ..Limits::default()
     };
-    let is_raised = |directory: &Directory| {
-        let cluster = directory.cluster();
+    let is_raised = |view: &MetadataView| {
+        let cluster = view.cluster();
         cluster.is_some_and(|cluster| cluster.limits == expect)
     };
-    node.sees("the limits of this version", is_raised).await;
+    node.wait_for("the limits of this version", is_raised).await;
     node.stop().await;
 }

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use ringtail_metadata::{
-    Command, FEATURE_LEVEL, LEVEL_6, LEVEL_7, Metadata, MetadataError, RECORD_BYTES_MAX, Segment,
+    MetadataCommand, FEATURE_LEVEL, LEVEL_6, LEVEL_7, Metadata, MetadataError, RECORD_BYTES_MAX, Segment,
 };
 use ringtail_proto::{InvalidSetting, SettingsSchema, SiteConfig, SiteId};
 use serde::{Deserialize, Serialize};
@@ -161,11 +161,11 @@ async fn settings_are_in_snapshots_and_backups_and_are_deleted_with_their_site()
     for copy in copies_of(&node).await {
         assert!(copy.rows()[&name[..]].ends_with(br#""record":{"percent":5}}"#));
         assert_eq!(
-            copy.directory().records(SITE),
-            node.directory().records(SITE)
+            copy.view().records(SITE),
+            node.view().records(SITE)
         );
     }
-    node.execute(Command::DeleteSite { site: SITE }, &admin(), "")
+    node.execute(MetadataCommand::DeleteSite { site: SITE }, &admin(), "")
         .await
         .unwrap();
     for copy in copies_of(&node).await {
@@ -183,7 +183,7 @@ async fn settings_are_in_snapshots_and_backups_and_are_deleted_with_their_site()
 #[tokio::test(start_paused = true)]
 async fn only_a_change_of_its_settings_record_replaces_the_site() {
     let [node, ..] = ring_at_level(FEATURE_LEVEL).await;
-    let site = || node.directory().site_by_domain("a.example").unwrap();
+    let site = || node.view().site_by_domain("a.example").unwrap();
     let before = site();
     patch::<Newer>(&node, json!({"percent": 5})).await.unwrap();
     let after = site();
@@ -197,7 +197,7 @@ async fn only_a_change_of_its_settings_record_replaces_the_site() {
         .await
         .unwrap();
     assert!(Arc::ptr_eq(&after, &site()));
-    let pause = Command::PauseSite {
+    let pause = MetadataCommand::PauseSite {
         site: SITE,
         is_paused: true,
     };

@@ -1,26 +1,26 @@
-//! Group 0's rows from one node to another: whole, or not at all.
+//! Tests that a snapshot of group 0 is installed completely or not at all.
 
 use bytes::Bytes;
-use ringtail_metadata::{Command, JoinTokenId, KeyId, Limits, NodeAddresses, Scope};
+use ringtail_metadata::{MetadataCommand, JoinTokenId, KeyId, Limits, NodeAddresses, Scope};
 use ringtail_proto::{LogIndex, NodeId, SiteId, UnixMillis};
 use ringtail_raft::{EntryBody, DurableIndex, Machine as _, SnapshotPart};
 
 use crate::support::{Replica, add_site, hash};
 
-/// A ring with something of everything.
+/// Returns a replica with several kinds of rows.
 fn sender() -> Replica {
     let mut replica = Replica::initialised(Limits::default());
     replica.apply(vec![EntryBody::Membership(Bytes::from_static(b"members"))]);
-    let register = Command::RegisterNode {
+    let register = MetadataCommand::RegisterNode {
         node: NodeId(1),
         addresses: NodeAddresses::default(),
     };
-    let token = Command::CreateJoinToken {
+    let token = MetadataCommand::CreateJoinToken {
         name: "a node".into(),
         secret_hash: hash(9),
         expires: UnixMillis(9_000_000),
     };
-    let key = Command::AddKey {
+    let key = MetadataCommand::AddKey {
         name: "key".into(),
         scope: Scope::Read,
         site: None,
@@ -38,7 +38,7 @@ fn sender() -> Replica {
     replica
 }
 
-/// A replica of the same ring that has fallen behind, with a site that is no more.
+/// Returns an outdated replica of the same ring, with a site that the sender lacks.
 fn receiver() -> Replica {
     let mut replica = Replica::initialised(Limits::default());
     replica.run(add_site("old.example")).unwrap();
@@ -46,12 +46,12 @@ fn receiver() -> Replica {
 }
 
 async fn parts(replica: &Replica) -> (DurableIndex, Vec<SnapshotPart>) {
-    let (floor, mut source) = replica.machine.snapshot().await.unwrap();
+    let (durable_index, mut source) = replica.machine.snapshot().await.unwrap();
     let mut parts = Vec::new();
     while let Some(part) = source.next().await.unwrap() {
         parts.push(part);
     }
-    (floor, parts)
+    (durable_index, parts)
 }
 
 fn runtime() -> tokio::runtime::Runtime {
@@ -61,53 +61,53 @@ fn runtime() -> tokio::runtime::Runtime {
 }
 
 #[test]
-fn a_replica_becomes_like_the_sender_at_once_for_all_who_look() {
+fn installed_snapshot_becomes_visible_atomically() {
     let mut sender = sender();
-    let (floor, mut source) = runtime().block_on(sender.machine.snapshot()).unwrap();
+    let (durable_index, mut source) = runtime().block_on(sender.machine.snapshot()).unwrap();
     let (visible, rows) = (sender.visible(), sender.rows());
-    let position = sender.machine.floor_now();
-    assert_eq!(floor, position);
-    // What comes later is not in it.
+    let position = sender.machine.current_durable_index();
+    assert_eq!(durable_index, position);
+    // Later changes are not in the snapshot.
     sender.run(add_site("later.example")).unwrap();
 
     let mut receiver = receiver();
-    let directory = receiver.directory();
+    let view = receiver.view();
     let mut applied = receiver.machine.applied();
     applied.mark_unchanged();
     let received = runtime().block_on(async {
         let mut sink = receiver.machine.receive_snapshot().await.unwrap();
         while let Some(part) = source.next().await.unwrap() {
-            // One row at a time is allowed too.
+            // A part can also contain a single row.
             for row in part.rows {
                 sink.put(SnapshotPart { rows: vec![row] }).await.unwrap();
-                assert!(directory.site_by_domain("old.example").is_some());
-                assert_eq!(directory.site_count(), 1);
+                assert!(view.site_by_domain("old.example").is_some());
+                assert_eq!(view.site_count(), 1);
             }
         }
         assert!(!applied.has_changed().unwrap());
         sink.finish().await.unwrap()
     });
-    assert_eq!(received, floor);
+    assert_eq!(received, durable_index);
     assert_eq!((receiver.visible(), receiver.rows()), (visible, rows));
-    // Whoever looked before looks at the new state now, and was told.
-    assert!(directory.site_by_domain("old.example").is_none());
-    assert_eq!(directory.site_count(), 200);
-    assert!(directory.key_of_hash(&hash(1)).is_some());
-    assert_eq!(directory.join_tokens()[0].id, JoinTokenId(1));
+    // Existing views show the new state, and watchers were notified.
+    assert!(view.site_by_domain("old.example").is_none());
+    assert_eq!(view.site_count(), 200);
+    assert!(view.key_of_hash(&hash(1)).is_some());
+    assert_eq!(view.join_tokens()[0].id, JoinTokenId(1));
     assert!(applied.has_changed().unwrap());
     assert_eq!(*applied.borrow(), position.position.unwrap().index);
 
-    // It goes on with the log behind it, and is still so after a crash: what arrived is durable.
+    // The replica continues with the entries after the snapshot, and the snapshot survives a crash.
     let later = sender.log.last().unwrap().clone();
     crate::support::apply(&receiver.machine, vec![later]);
     assert_eq!(receiver.visible(), sender.visible());
     receiver.crash(0);
-    assert_eq!(receiver.machine.floor_now(), floor);
-    assert_eq!(receiver.directory().site_count(), 200);
+    assert_eq!(receiver.machine.current_durable_index(), durable_index);
+    assert_eq!(receiver.view().site_count(), 200);
 }
 
 #[test]
-fn what_does_not_arrive_whole_changes_nothing() {
+fn incomplete_snapshot_changes_nothing() {
     let mut receiver = receiver();
     let (visible, rows) = (receiver.visible(), receiver.rows());
     let (_, parts) = runtime().block_on(parts(&sender()));
@@ -121,7 +121,7 @@ fn what_does_not_arrive_whole_changes_nothing() {
         (visible.clone(), rows.clone())
     );
 
-    // Rows out of order or of nothing that is known end it.
+    // Rows that are out of order or have invalid keys abort the snapshot.
     let mut backwards = parts[0].clone();
     backwards.rows.reverse();
     let no_row = |key: &'static [u8]| SnapshotPart {
@@ -139,18 +139,18 @@ fn what_does_not_arrive_whole_changes_nothing() {
             (visible.clone(), rows.clone())
         );
     }
-    // And the replica goes on.
+    // The replica still works.
     receiver.run(add_site("more.example")).unwrap();
-    assert_eq!(receiver.directory().site_count(), 2);
+    assert_eq!(receiver.view().site_count(), 2);
 }
 
 #[test]
-fn uses_of_keys_that_are_not_written_yet_are_not_lost() {
+fn unpersisted_key_uses_survive_a_snapshot() {
     let sender = sender();
     let mut receiver = Replica::initialised(Limits::default());
     crate::support::apply(&receiver.machine, sender.log[1..].to_vec());
-    let secret = "a secret that nobody knows";
-    let key = Command::AddKey {
+    let secret = "a secret for this test";
+    let key = MetadataCommand::AddKey {
         name: "used".into(),
         scope: Scope::Read,
         site: None,
@@ -161,8 +161,8 @@ fn uses_of_keys_that_are_not_written_yet_are_not_lost() {
     sender.run(key.clone()).unwrap();
     let last = sender.log.last().unwrap().clone();
     crate::support::apply(&receiver.machine, vec![last]);
-    let directory = receiver.directory();
-    directory.key_by_secret(secret, UnixMillis(77)).unwrap();
+    let view = receiver.view();
+    view.key_by_secret(secret, UnixMillis(77)).unwrap();
     sender.run(add_site("more.example")).unwrap();
     runtime().block_on(async {
         let (_, parts) = parts(&sender).await;
@@ -172,8 +172,8 @@ fn uses_of_keys_that_are_not_written_yet_are_not_lost() {
         }
         sink.finish().await.unwrap();
     });
-    assert_eq!(directory.unwritten_uses(9), [(KeyId(2), UnixMillis(77))]);
-    assert!(directory.site(SiteId(201)).is_some());
+    assert_eq!(view.unwritten_uses(9), [(KeyId(2), UnixMillis(77))]);
+    assert!(view.site(SiteId(201)).is_some());
     assert!(*receiver.machine.applied().borrow() > LogIndex(200));
     receiver.reopen();
 }

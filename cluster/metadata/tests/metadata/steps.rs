@@ -1,11 +1,11 @@
-//! The keeper's steps: from every state to every target, and never a group that cannot work.
+//! Tests that the group reconciler's steps reach every target from every state and always keep a quorum.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
     time::Duration,
 };
 
-use ringtail_metadata::reconcile::{LogBounds, Observed, Step, StepOptions, next_step};
+use ringtail_metadata::reconcile::{LogBounds, GroupObservation, ReconcileStep, StepOptions, next_step};
 use ringtail_proto::{GroupId, LogIndex, NodeId};
 
 const PARTITION: GroupId = GroupId(7);
@@ -15,7 +15,7 @@ const LAST: LogIndex = LogIndex(10_000);
 
 type Nodes = BTreeSet<NodeId>;
 
-/// A group whose members obey at once; nodes that are down do nothing.
+/// A model of a group in which steps take effect immediately. Nodes that are down do nothing.
 #[derive(Clone, Debug)]
 struct Model {
     group: GroupId,
@@ -24,24 +24,24 @@ struct Model {
     learners: Nodes,
     target: Vec<NodeId>,
     hosts: Nodes,
-    is_settled: bool,
+    is_converged: bool,
     up: Nodes,
-    close: Nodes,
+    caught_up: Nodes,
     unfit: Nodes,
 }
 
 impl Model {
-    fn observed(&self) -> Observed {
+    fn observed(&self) -> GroupObservation {
         let others = self.up.iter().filter(|node| **node != self.leader);
         let members = self.voters.union(&self.learners);
-        Observed {
+        GroupObservation {
             group: self.group,
             node: self.leader,
             voters: self.voters.clone(),
             learners: self.learners.clone(),
             changing_for: None,
             matched: members
-                .filter(|node| self.close.contains(node))
+                .filter(|node| self.caught_up.contains(node))
                 .map(|node| (*node, LAST))
                 .collect(),
             log: LogBounds {
@@ -50,7 +50,7 @@ impl Model {
             },
             target: self.target.clone(),
             hosts: self.hosts.clone(),
-            is_settled: self.is_settled,
+            is_converged: self.is_converged,
             unfit: self.unfit.clone(),
             links: others.map(|node| (*node, LONG)).collect(),
             since_transfer: LONG,
@@ -62,17 +62,17 @@ impl Model {
     }
 
     fn is_ready(&self, node: &NodeId) -> bool {
-        *node == self.leader || (self.is_up(node) && self.close.contains(node))
+        *node == self.leader || (self.is_up(node) && self.caught_up.contains(node))
     }
 
-    fn take(&mut self, step: &Step) {
+    fn execute_step(&mut self, step: &ReconcileStep) {
         match step {
-            Step::AddLearner(node) => {
-                assert!(self.hosts.contains(node), "{node} would not take the group");
+            ReconcileStep::AddLearner(node) => {
+                assert!(self.hosts.contains(node), "{node} does not host the group");
                 assert!(!self.voters.contains(node) && self.learners.insert(*node));
             }
-            Step::RemoveLearner(node) => assert!(self.learners.remove(node)),
-            Step::TransferLeader(node) => {
+            ReconcileStep::RemoveLearner(node) => assert!(self.learners.remove(node)),
+            ReconcileStep::TransferLeader(node) => {
                 assert!(self.voters.contains(node) && self.is_ready(node), "{node}");
                 let is_forced = !self.target.contains(&self.leader);
                 assert!(
@@ -81,13 +81,13 @@ impl Model {
                 );
                 self.leader = *node;
             }
-            Step::ChangeVoters {
+            ReconcileStep::ChangeVoters {
                 voters,
                 keep_learners,
             } => self.change(voters, *keep_learners),
-            Step::Settle(voters) => {
-                assert_eq!((voters, self.is_settled), (&self.voters, false));
-                self.is_settled = true;
+            ReconcileStep::ConfirmConverged(voters) => {
+                assert_eq!((voters, self.is_converged), (&self.voters, false));
+                self.is_converged = true;
                 if self.group != METADATA {
                     self.hosts = voters.clone();
                 }
@@ -95,11 +95,11 @@ impl Model {
         }
     }
 
-    /// Whoever is up and a member comes close.
+    /// Marks all connected members as caught up.
     fn catch_up(&mut self) {
         let members = self.voters.union(&self.learners);
         let up: Vec<NodeId> = members.filter(|node| self.is_up(node)).copied().collect();
-        self.close.extend(up);
+        self.caught_up.extend(up);
     }
 
     fn change(&mut self, voters: &Nodes, keep_learners: bool) {
@@ -109,14 +109,14 @@ impl Model {
             .filter(|node| self.is_up(node))
             .copied()
             .collect();
-        assert!(2 * up.len() > self.voters.len(), "nobody could agree");
+        assert!(2 * up.len() > self.voters.len(), "the current voters have no quorum");
         let removed = up.difference(voters).count();
         assert!(
             2 * removed <= up.len(),
-            "{removed} of {} that are up go",
+            "{removed} of {} connected voters are removed",
             up.len()
         );
-        assert!(voters.contains(&self.leader), "the leader would go");
+        assert!(voters.contains(&self.leader), "the leader would be removed");
         for node in voters.difference(&self.voters) {
             assert!(
                 self.learners.contains(node) && self.is_ready(node),
@@ -124,7 +124,7 @@ impl Model {
             );
         }
         let ready = voters.iter().filter(|node| self.is_ready(node)).count();
-        assert!(2 * ready > voters.len(), "{voters:?} could not work");
+        assert!(2 * ready > voters.len(), "{voters:?} would have no quorum");
         if keep_learners {
             let former: Vec<NodeId> = self.voters.difference(voters).copied().collect();
             self.learners.extend(former);
@@ -133,21 +133,21 @@ impl Model {
         self.voters = voters.clone();
     }
 
-    /// Takes steps until there is none; returns how many.
-    fn run(&mut self) -> Vec<Step> {
+    /// Executes steps until none is left, and returns them.
+    fn run(&mut self) -> Vec<ReconcileStep> {
         let begin = self.clone();
         let mut steps = Vec::new();
         self.catch_up();
         while let Some(step) = next_step(&self.observed(), &StepOptions::default()) {
-            self.take(&step);
+            self.execute_step(&step);
             self.catch_up();
             steps.push(step);
-            assert!(steps.len() < 40, "no end from {begin:#?}: {steps:#?}");
+            assert!(steps.len() < 40, "no convergence from {begin:#?}: {steps:#?}");
         }
         steps
     }
 
-    fn assert_arrived(&self) {
+    fn assert_converged(&self) {
         let target: Nodes = self.target.iter().copied().collect();
         assert_eq!(self.voters, target, "{self:#?}");
         let learners: Nodes = match self.group {
@@ -155,7 +155,7 @@ impl Model {
             _ => Nodes::new(),
         };
         assert_eq!(self.learners, learners, "{self:#?}");
-        assert!(self.is_settled, "{self:#?}");
+        assert!(self.is_converged, "{self:#?}");
         let target = self.target.iter();
         let fit = target.filter(|node| !self.unfit.contains(node)).copied();
         let fit: Vec<NodeId> = fit.collect();
@@ -175,14 +175,14 @@ fn nodes(ids: impl IntoIterator<Item = u64>) -> Nodes {
     ids.into_iter().map(NodeId).collect()
 }
 
-/// All sets of the nodes `1..=count`, the empty one included.
+/// Returns all subsets of the nodes `1..=count`, including the empty one.
 fn subsets(count: u64) -> Vec<Nodes> {
     (0..1_u64 << count)
         .map(|bits| nodes((1..=count).filter(|id| bits & (1 << (id - 1)) != 0)))
         .collect()
 }
 
-/// Every group of `count` nodes on its way to every target, led by each of its voters.
+/// Returns models for every combination of voters, leader and target among `count` nodes.
 fn models(group: GroupId, count: u64) -> impl Iterator<Item = Model> {
     let all = subsets(count);
     let targets: Vec<Vec<NodeId>> = all
@@ -214,9 +214,9 @@ fn models(group: GroupId, count: u64) -> impl Iterator<Item = Model> {
                     learners,
                     target: target.clone(),
                     hosts: all.last().unwrap().clone(),
-                    is_settled: false,
+                    is_converged: false,
                     up: all.last().unwrap().clone(),
-                    close: voters.clone(),
+                    caught_up: voters.clone(),
                     unfit: Nodes::new(),
                 })
             })
@@ -230,7 +230,7 @@ fn every_state_leads_to_every_target() {
         let mut count = 0;
         for mut model in models(group, 5) {
             model.run();
-            model.assert_arrived();
+            model.assert_converged();
             count += 1;
         }
         assert!(count > 8_000, "{count} models");
@@ -238,7 +238,7 @@ fn every_state_leads_to_every_target() {
 }
 
 #[test]
-fn whoever_is_down_nothing_breaks_and_the_way_goes_on_when_they_are_back() {
+fn steps_are_safe_with_any_nodes_down_and_converge_when_they_return() {
     for group in [PARTITION, METADATA] {
         for model in models(group, 4) {
             for up in subsets(4) {
@@ -249,16 +249,16 @@ fn whoever_is_down_nothing_breaks_and_the_way_goes_on_when_they_are_back() {
                 model.up = up;
                 model.run();
                 model.up = nodes(1..=4);
-                model.close = model.voters.clone();
+                model.caught_up = model.voters.clone();
                 model.run();
-                model.assert_arrived();
+                model.assert_converged();
             }
         }
     }
 }
 
 #[test]
-fn nodes_that_should_not_lead_hand_over_first() {
+fn unfit_leader_transfers_leadership_first() {
     for model in models(PARTITION, 4) {
         for unfit in subsets(4) {
             let mut model = model.clone();
@@ -269,15 +269,15 @@ fn nodes_that_should_not_lead_hand_over_first() {
             };
             let successor = model.target.iter().find(can_lead).copied();
             let steps = model.run();
-            model.assert_arrived();
+            model.assert_converged();
             if let (true, Some(successor)) = (unfit.contains(&leader), successor) {
-                assert_eq!(steps[0], Step::TransferLeader(successor), "{steps:?}");
+                assert_eq!(steps[0], ReconcileStep::TransferLeader(successor), "{steps:?}");
             }
         }
     }
 }
 
-/// Three nodes, of which node 3 is replaced by node 4.
+/// Returns a group of three voters in which node 3 is being replaced by node 4.
 fn replacing() -> Model {
     Model {
         group: PARTITION,
@@ -286,14 +286,14 @@ fn replacing() -> Model {
         learners: Nodes::new(),
         target: vec![node(1), node(2), node(4)],
         hosts: nodes([1, 2, 3, 4]),
-        is_settled: false,
+        is_converged: false,
         up: nodes([1, 2, 3, 4]),
-        close: nodes([1, 2, 3]),
+        caught_up: nodes([1, 2, 3]),
         unfit: Nodes::new(),
     }
 }
 
-fn step(observed: &Observed) -> Option<String> {
+fn step(observed: &GroupObservation) -> Option<String> {
     let step = next_step(observed, &StepOptions::default());
     step.map(|step| step.to_string())
 }
@@ -303,17 +303,17 @@ fn one_of_three_is_replaced_in_three_steps() {
     let steps: Vec<String> = replacing().run().iter().map(ToString::to_string).collect();
     assert_eq!(
         steps,
-        ["add learner 4", "change voters to 1,2,4", "settle at 1,2,4"]
+        ["add learner 4", "change voters to 1,2,4", "confirm convergence on 1,2,4"]
     );
 }
 
 #[test]
-fn a_group_alone_moves_by_way_of_two_voters() {
+fn single_replica_moves_through_two_voters() {
     let mut model = Model {
         voters: nodes([1]),
         target: vec![node(2)],
         hosts: nodes([1, 2]),
-        close: nodes([1]),
+        caught_up: nodes([1]),
         ..replacing()
     };
     let steps: Vec<String> = model.run().iter().map(ToString::to_string).collect();
@@ -324,13 +324,13 @@ fn a_group_alone_moves_by_way_of_two_voters() {
             "change voters to 1,2",
             "transfer leader to 2",
             "change voters to 2",
-            "settle at 2"
+            "confirm convergence on 2"
         ]
     );
 }
 
 #[test]
-fn a_learner_votes_only_when_it_is_whole_and_close() {
+fn learner_becomes_a_voter_only_when_initialized_and_caught_up() {
     let mut model = replacing();
     model.learners = nodes([4]);
     let check = |matched: Option<u64>, expect: Option<&str>| {
@@ -342,14 +342,14 @@ fn a_learner_votes_only_when_it_is_whole_and_close() {
     };
     let changed = Some("change voters to 1,2,4");
     check(None, None);
-    // Close by number, but its log begins nowhere: the snapshot is not whole.
+    // The learner is behind the purged part of the log, so its snapshot is not complete.
     check(Some(4_999), None);
     check(Some(5_000), None);
     check(Some(LAST.0 - 1_001), None);
     check(Some(LAST.0 - 1_000), changed);
     check(Some(LAST.0), changed);
 
-    // A young log: whoever lacks its beginning lacks few entries and is still not whole.
+    // In a short log, a node can lag by few entries and still lack the purged ones.
     let mut observed = model.observed();
     observed.log = LogBounds {
         purged: LogIndex(50),
@@ -363,18 +363,18 @@ fn a_learner_votes_only_when_it_is_whole_and_close() {
 }
 
 #[test]
-fn never_two_changes_at_once_and_an_abandoned_one_is_finished() {
+fn changes_never_overlap_and_an_abandoned_one_is_finished() {
     for model in models(PARTITION, 4) {
         let mut observed = model.observed();
         observed.changing_for = Some(Duration::from_millis(1_999));
         assert_eq!(step(&observed), None);
         observed.changing_for = Some(Duration::from_secs(2));
         let finished = next_step(&observed, &StepOptions::default());
-        let Some(Step::ChangeVoters { voters, .. }) = finished else {
+        let Some(ReconcileStep::ChangeVoters { voters, .. }) = finished else {
             panic!("{finished:?} from {observed:#?}");
         };
         assert!(voters.contains(&model.leader));
-        // Nobody votes who was not part of the change: it may lack everything.
+        // A node that was not part of the change must not become a voter, because it may have no data.
         assert!(
             voters.is_subset(&model.voters),
             "{voters:?} from {observed:#?}"
@@ -383,17 +383,17 @@ fn never_two_changes_at_once_and_an_abandoned_one_is_finished() {
 }
 
 #[test]
-fn leadership_goes_to_the_preferred_node_only_when_all_is_calm() {
-    let calm = Model {
+fn leadership_moves_to_the_preferred_node_only_when_the_group_is_stable() {
+    let stable = Model {
         leader: node(2),
         voters: nodes([1, 2, 3]),
         target: vec![node(1), node(2), node(3)],
         hosts: nodes([1, 2, 3]),
-        is_settled: true,
+        is_converged: true,
         ..replacing()
     };
-    let check = |change: &dyn Fn(&mut Observed), expect: Option<&str>| {
-        let mut observed = calm.observed();
+    let check = |change: &dyn Fn(&mut GroupObservation), expect: Option<&str>| {
+        let mut observed = stable.observed();
         change(&mut observed);
         assert_eq!(step(&observed).as_deref(), expect, "{observed:#?}");
     };
@@ -405,8 +405,8 @@ fn leadership_goes_to_the_preferred_node_only_when_all_is_calm() {
     check(&|it| _ = it.links.remove(&node(1)), None);
     check(&|it| _ = it.matched.insert(node(1), LogIndex(6_000)), None);
     check(&|it| _ = it.unfit.insert(node(1)), None);
-    // A node that has to go does not wait as long, and takes whoever is well.
-    let unfit = |it: &mut Observed| {
+    // A leader that must step down waits less and chooses any healthy voter.
+    let unfit = |it: &mut GroupObservation| {
         it.unfit.insert(node(2));
         it.links.remove(&node(1));
         it.since_transfer = Duration::from_secs(3);
@@ -415,12 +415,12 @@ fn leadership_goes_to_the_preferred_node_only_when_all_is_calm() {
 }
 
 #[test]
-fn a_dead_voter_is_replaced_while_the_others_agree() {
+fn dead_voter_is_replaced_while_the_others_have_a_quorum() {
     let mut model = replacing();
     model.up = nodes([1, 2, 4]);
     model.run();
-    model.assert_arrived();
-    // Without a majority nothing is changed.
+    model.assert_converged();
+    // Without a quorum, the voters are not changed.
     let mut model = replacing();
     model.up = nodes([1, 4]);
     let steps: Vec<String> = model.run().iter().map(ToString::to_string).collect();
@@ -428,7 +428,7 @@ fn a_dead_voter_is_replaced_while_the_others_agree() {
 }
 
 #[test]
-fn a_node_that_does_not_vote_decides_nothing() {
+fn no_step_is_taken_by_a_non_voter_or_without_a_target() {
     let mut model = replacing();
     model.leader = node(4);
     assert_eq!(step(&model.observed()), None);

@@ -9,7 +9,7 @@ use ringtail_api_model::{
     NotifierState,
 };
 use ringtail_forecast::{Outgoing, Request};
-use ringtail_metadata::{Alert, DeliveryState, MailedReport, Muted, Recorded, Scope, Site};
+use ringtail_metadata::{Alert, DeliveryState, MailedReport, Muted, Stored, Scope, Site};
 use ringtail_services::{
     ApiError,
     access::Caller,
@@ -160,10 +160,10 @@ async fn mute<T: Outgoing>(
 fn document<T: Outgoing>(
     admin: &Admin,
     site: &Site,
-    record: Recorded<T>,
+    record: Stored<T>,
 ) -> Result<Value, ApiError> {
     let outbox = admin.directory.records(site.id).outbox(record.id)?;
-    let state = match record.record.muted().holds_at(admin.clock.now()) {
+    let state = match record.record.muted().is_muted_at(admin.clock.now()) {
         true => NotifierState::Muted,
         false if site.is_paused => NotifierState::Paused,
         false if outbox.is_firing => NotifierState::Firing,

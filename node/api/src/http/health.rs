@@ -5,7 +5,7 @@ use std::sync::Arc;
 use actix_web::{HttpResponse, web};
 use ringtail_api_model::HealthDocument;
 use ringtail_membership::{Health, ingest};
-use ringtail_metadata::Directory;
+use ringtail_metadata::MetadataView;
 use ringtail_router::IngestGate;
 
 /// What the health pages show.
@@ -16,7 +16,7 @@ pub struct HealthView {
     /// Reports whether the node accepts events.
     pub gate: Arc<IngestGate>,
     /// The local view of the metadata.
-    pub directory: Arc<Directory>,
+    pub directory: Arc<MetadataView>,
 }
 
 /// Renders all metrics of the process in the Prometheus text format.

@@ -1,7 +1,7 @@
 //! One look at one record, and the deliveries that are due.
 
 use jiff::Timestamp;
-use ringtail_metadata::{Delivery, DeliveryState, Notice, Outbox, Recorded};
+use ringtail_metadata::{Delivery, DeliveryState, Notice, Outbox, Stored};
 use ringtail_proto::{ErrorKind, UnixMillis};
 
 use super::{Sender, deliveries, failed};
@@ -10,7 +10,7 @@ use crate::{ForecastError, Letter, Outgoing, Source, post::Failure, words};
 pub(super) struct Turn<'a, T> {
     pub(super) sender: &'a Sender,
     pub(super) source: Source,
-    pub(super) owner: Recorded<T>,
+    pub(super) owner: Stored<T>,
     /// As the log has it.
     pub(super) outbox: Outbox,
 }
@@ -31,7 +31,7 @@ impl<T: Outgoing> Turn<'_, T> {
         let (record, source) = (&self.owner.record, &self.source);
         let mut next = self.outbox.clone();
         let now = UnixMillis(source.now.as_millisecond());
-        if record.muted().holds_at(now) || source.site.is_paused {
+        if record.muted().is_muted_at(now) || source.site.is_paused {
             record.skip(source, &mut next)?;
             deliveries::cancel_others(&mut next, &[]);
             return Ok(next);
@@ -117,7 +117,7 @@ impl<T: Outgoing> Turn<'_, T> {
                 .sender
                 .options
                 .metadata
-                .directory()
+                .view()
                 .records(self.source.site.id);
             let changed = records
                 .get::<T>(self.owner.id)

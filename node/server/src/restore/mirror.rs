@@ -6,7 +6,7 @@ use ringtail_analytics::RuleSet;
 use ringtail_cassandra::{Mirror, MirrorError};
 use ringtail_cli::{remark, time_text};
 use ringtail_membership::data_directory::FOUNDER;
-use ringtail_metadata::{ClusterId, Erasure, hold_to_generations};
+use ringtail_metadata::{ClusterId, Erasure, restrict_to_restored_generations};
 use ringtail_mirror::{RestoreError, RestoredGroup, Restorer};
 use ringtail_proto::GroupId;
 use ringtail_runtime::{Clock as _, SystemClock};
@@ -68,7 +68,7 @@ pub(super) async fn restore(
         documents.push(document(group, &restored));
         held.extend(restored.generations);
     }
-    let given_up = hold_to_generations(&*restorer.store, &held, leaves_out);
+    let given_up = restrict_to_restored_generations(&*restorer.store, &held, leaves_out);
     for what in given_up.map_err(ExitError::failure)? {
         remark(&what);
     }

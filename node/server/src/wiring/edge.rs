@@ -24,10 +24,10 @@ pub(super) fn open(
     let salts = Arc::new(salts);
     let gateway = Gateway::new(
         settings(config)?,
-        Arc::new(DirectorySites::new(ground.metadata.directory())),
+        Arc::new(DirectorySites::new(ground.metadata.view())),
         Arc::new(RouterSink {
             router: groups.router.clone(),
-            directory: ground.metadata.directory(),
+            directory: ground.metadata.view(),
         }),
         Arc::clone(&salts),
         clock,

@@ -10,7 +10,7 @@ use ringtail_membership::{
     found, learn,
 };
 use ringtail_metadata::{
-    Actor, ClusterId, Description, METADATA_GROUP, Metadata, MetadataMachine, RingLink, Seams,
+    Actor, ClusterId, NodeInfo, METADATA_GROUP, Metadata, MetadataMachine, RingLink, MetadataDeps,
 };
 use ringtail_peers::{NodeCredentials, Peers};
 use ringtail_proto::UnixMillis;
@@ -49,7 +49,7 @@ impl Ground {
         let peers = Peers::new(&credentials).map_err(ExitError::damaged)?;
         let store = open_store(data)?;
         let machine = MetadataMachine::open(Arc::clone(&store)).map_err(ExitError::damaged)?;
-        let known = match machine.directory().peer_addresses() {
+        let known = match machine.view().peer_addresses() {
             known if known.is_empty() => data.peers().map_err(exit_error)?,
             known => known,
         };
@@ -57,7 +57,7 @@ impl Ground {
         let standing = Arc::new(Standing::open(data).map_err(exit_error)?);
         // Before the log is opened: a refused start changes nothing.
         standing
-            .ask_all(&peers, &machine.directory())
+            .ask_all(&peers, &machine.view())
             .await
             .map_err(exit_error)?;
         let raft = start_raft(data, &peers, is_archived, fault)?;
@@ -68,7 +68,7 @@ impl Ground {
             actor: Actor::new(format!("node {}", data.identity.node)),
             clock,
             credentials,
-            metadata: metadata.with_first_guesses(peers.nodes()),
+            metadata: metadata.with_seed_nodes(peers.nodes()),
             peers,
             standing,
             store,
@@ -82,7 +82,7 @@ impl Ground {
         data: &DataDirectory,
         partitions: u32,
         peer: &TcpListener,
-        description: &Description,
+        description: &NodeInfo,
     ) -> Result<(), ExitError> {
         let (raft, metadata) = (&self.raft, &self.metadata);
         let node = self.identity.node;
@@ -95,15 +95,15 @@ impl Ground {
         learn(node, raft, metadata, &self.credentials, peer, description)
             .await
             .map_err(exit_error)?;
-        check_feature_level(&metadata.directory(), description.feature_level)
+        check_feature_level(&metadata.view(), description.feature_level)
             .map_err(exit_error)?;
         self.check_address(description)?;
         self.check_cluster(data)
     }
 
     /// A node of several has to be found by the others.
-    fn check_address(&self, description: &Description) -> Result<(), ExitError> {
-        let nodes = self.metadata.directory().nodes();
+    fn check_address(&self, description: &NodeInfo) -> Result<(), ExitError> {
+        let nodes = self.metadata.view().nodes();
         let is_another = |id| id != self.identity.node;
         let mut members = nodes.iter().filter(|node| node.is_member());
         match members.any(|member| is_another(member.id)) {
@@ -115,7 +115,7 @@ impl Ground {
     /// Store and identity have to be of the same ring.
     fn check_cluster(&self, data: &DataDirectory) -> Result<(), ExitError> {
         let cluster = ClusterId(self.identity.cluster.as_u128());
-        let found = self.metadata.directory().cluster();
+        let found = self.metadata.view().cluster();
         let Some(found) = found.filter(|found| found.id != cluster) else {
             return Ok(());
         };
@@ -187,7 +187,7 @@ async fn open_metadata(
 
 struct SystemSeams(Arc<dyn Clock>);
 
-impl Seams for SystemSeams {
+impl MetadataDeps for SystemSeams {
     fn now(&self) -> UnixMillis {
         self.0.now()
     }

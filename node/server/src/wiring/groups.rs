@@ -80,7 +80,7 @@ async fn open_partitions(
         spawner: ArbiterSpawner::new(config.threads).map_err(ExitError::failure)?,
         node_log_bytes: Arc::default(),
     };
-    let (node, directory) = (ground.identity.node, ground.metadata.directory());
+    let (node, directory) = (ground.identity.node, ground.metadata.view());
     let (hosted, slots) = (directory.hosted_by(node), (*directory.slots()).clone());
     let machine = ground.fault.site_machine(ground.clock.now());
     let opened = Partitions::open(&ground.raft, slots, hosted, machine, seams, options).await;
@@ -121,7 +121,7 @@ async fn start_router(
         spawning: Spawning::OwnArbiters(config.threads),
     };
     ground.fault.before_spool(&data.spool());
-    let slots = ground.metadata.directory().slots();
+    let slots = ground.metadata.view().slots();
     let (routes, followers) = hosting.routes();
     let router = Router::start(options, (*slots).clone(), routes, seams).await;
     Ok((router.map_err(ExitError::failure)?, followers))

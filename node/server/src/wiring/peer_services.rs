@@ -21,7 +21,7 @@ pub(super) fn serve(
     salts: &Arc<dyn SaltStore>,
     sql: &Sql,
 ) -> Result<PeerServer, ExitError> {
-    let members = Members::new(deps.metadata.directory());
+    let members = Members::new(deps.metadata.view());
     let admission = Admission::server(
         deps.metadata.clone(),
         deps.peers.clone(),

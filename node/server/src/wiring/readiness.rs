@@ -31,7 +31,7 @@ impl Node {
         }
         // Again: the log may have told more than the store did.
         let level = self.description.feature_level;
-        check_feature_level(&self.metadata.directory(), level).map_err(exit_error)?;
+        check_feature_level(&self.metadata.view(), level).map_err(exit_error)?;
         if let Err(error) = self.settings.push_all().await {
             tracing::warn!(%error, "settings wait for the next push");
         }
@@ -91,7 +91,7 @@ async fn ensure_admin_token(
 ) -> Result<(), ExitError> {
     let secret = match data.admin_token().map_err(exit_error)? {
         Some(secret) => secret,
-        None if metadata.directory().key_count() > 0 || data.identity.node != FOUNDER => {
+        None if metadata.view().key_count() > 0 || data.identity.node != FOUNDER => {
             return Ok(());
         }
         None => {
@@ -106,7 +106,7 @@ async fn ensure_admin_token(
         site: None,
         expires: None,
     };
-    let is_known = metadata.directory().key_of_hash(&secret.hash()).is_some();
+    let is_known = metadata.view().key_of_hash(&secret.hash()).is_some();
     let adopted = metadata.adopt_key(key, &secret, actor, "first start").await;
     let adopted = adopted.map_err(ExitError::failure)?;
     if !is_known {
@@ -117,7 +117,7 @@ async fn ensure_admin_token(
 
 /// A token that was replaced may have been lost, or be another node's: only its owner knows whether it is to end.
 fn tell_of_former(metadata: &Metadata, adopted: &Key) {
-    let keys = metadata.directory().keys();
+    let keys = metadata.view().keys();
     let former = keys
         .iter()
         .filter(|key| key.name == adopted.name && key.id != adopted.id && !key.is_revoked);

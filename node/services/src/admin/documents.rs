@@ -1,7 +1,7 @@
 //! Builds the API documents of sites, goals and keys.
 
 use ringtail_api_model::{GoalDocument, KeyDocument, SiteDocument, TextId};
-use ringtail_metadata::{Domain, Goal, GoalCondition, Key, Site};
+use ringtail_metadata::{Domain, SiteGoal, GoalCondition, Key, Site};
 
 use crate::wire::{api_scope, api_time};
 
@@ -30,7 +30,7 @@ fn names(domains: &[Domain]) -> Vec<String> {
     domains.iter().map(ToString::to_string).collect()
 }
 
-pub(super) fn describe_goal(goal: &Goal, site: &Site) -> GoalDocument {
+pub(super) fn describe_goal(goal: &SiteGoal, site: &Site) -> GoalDocument {
     let (event, page) = match &goal.condition {
         GoalCondition::EventName(name) => (Some(name.clone()), None),
         GoalCondition::PagePattern(pattern) => (None, Some(pattern.clone())),
@@ -41,7 +41,7 @@ pub(super) fn describe_goal(goal: &Goal, site: &Site) -> GoalDocument {
         event,
         page,
         since: api_time(goal.since),
-        made_by: site.goal_makers.get(&goal.id).cloned(),
+        made_by: site.goal_creators.get(&goal.id).cloned(),
     }
 }
 

@@ -2,7 +2,7 @@
 
 use ringtail_api_model::{ApiTime, LinkDocument, NewLink, RecordOrigin};
 use ringtail_metadata::{
-    Annotation, GoalCondition, OpenedLink, Record, Recorded, Scope, Segment, SharedLink, Site,
+    Annotation, GoalCondition, SharedLinkRef, Record, Stored, Scope, Segment, SharedLink, Site,
     SiteRecords,
 };
 use ringtail_proto::{ErrorKind, UnixMillis};
@@ -141,7 +141,7 @@ impl Admin {
         let (link, random) = SharedLink::new(link.name, expires, self.metadata.random());
         let by = caller.actor();
         let link = self.metadata.put_record(site, None, link, &by, WHY).await?;
-        let secret = OpenedLink { site, id: link.id }.secret(&random);
+        let secret = SharedLinkRef { site, id: link.id }.secret(&random);
         Ok((link_document(link), secret))
     }
 }
@@ -157,8 +157,8 @@ fn expiry(link: &NewLink, now: UnixMillis) -> Result<Option<UnixMillis>, ApiErro
     }
 }
 
-impl<T> From<Recorded<T>> for RecordDocument<T> {
-    fn from(recorded: Recorded<T>) -> Self {
+impl<T> From<Stored<T>> for RecordDocument<T> {
+    fn from(recorded: Stored<T>) -> Self {
         Self {
             id: recorded.id,
             record: recorded.record,
@@ -168,7 +168,7 @@ impl<T> From<Recorded<T>> for RecordDocument<T> {
     }
 }
 
-fn link_document(link: Recorded<SharedLink>) -> LinkDocument {
+fn link_document(link: Stored<SharedLink>) -> LinkDocument {
     LinkDocument {
         origin: RecordOrigin {
             id: link.id,

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use futures::{StreamExt as _, stream};
-use ringtail_metadata::{Actor, Directory, LEVEL_5, Metadata, SettingsPush, settings_of};
+use ringtail_metadata::{Actor, MetadataView, LEVEL_5, Metadata, SettingsPush, settings_of};
 use ringtail_proto::{ErrorKind, SiteId, stored::site_command::Change};
 use ringtail_router::{RouteError, Router};
 
@@ -17,7 +17,7 @@ const IN_FLIGHT_MAX: usize = 256;
 /// Pushes settings: after each change, and at the start for whatever a crash left behind.
 pub struct SettingsPusher {
     metadata: Metadata,
-    directory: Arc<Directory>,
+    directory: Arc<MetadataView>,
     router: Router,
     node: Actor,
 }
@@ -25,7 +25,7 @@ pub struct SettingsPusher {
 impl SettingsPusher {
     /// Creates a pusher that writes through `router`.
     pub fn new(metadata: Metadata, router: Router, node: Actor) -> Self {
-        let directory = metadata.directory();
+        let directory = metadata.view();
         Self {
             metadata,
             directory,
@@ -46,7 +46,7 @@ impl SettingsPusher {
             return Ok(());
         }
         let settled = self.send(settings_of(&site)?).await?;
-        Ok(self.metadata.settle(vec![settled], &self.node).await?)
+        Ok(self.metadata.confirm_settings_delivered(vec![settled], &self.node).await?)
     }
 
     /// Pushes all settings that wait; returns the number of sites. What arrived is noted, whatever fails beside it.
@@ -71,7 +71,7 @@ impl SettingsPusher {
                 }
             }
             count += settled.len();
-            self.metadata.settle(settled, &self.node).await?;
+            self.metadata.confirm_settings_delivered(settled, &self.node).await?;
             if let Some(error) = failure {
                 return Err(error.into());
             }
@@ -86,7 +86,7 @@ impl SettingsPusher {
 
     async fn send(&self, mut push: SettingsPush) -> Result<(SiteId, u64), RouteError> {
         if let Some(Change::Settings(settings)) = &mut push.command.change {
-            settings.keeps_property_slots = self.directory.is_known_everywhere(LEVEL_5);
+            settings.keeps_property_slots = self.directory.is_feature_level_enabled(LEVEL_5);
         }
         self.router
             .command(push.site, push.command)?

@@ -3,14 +3,14 @@
 use std::{collections::BTreeMap, sync::Arc};
 
 use ringtail_history::{Removal, Removals, RemovedRows};
-use ringtail_metadata::{Directory, Erasure};
+use ringtail_metadata::{MetadataView, Erasure};
 use ringtail_proto::{SiteId, UnixMillis};
 
 use super::erased_rows::removal;
 
 /// What was decided about the past of sites.
 pub(super) struct DecidedRemovals {
-    pub(super) directory: Arc<Directory>,
+    pub(super) directory: Arc<MetadataView>,
 }
 
 impl Removals for DecidedRemovals {
@@ -34,7 +34,7 @@ impl Removals for DecidedRemovals {
 impl DecidedRemovals {
     fn of_site(&self, site: SiteId, open: &[Arc<Erasure>], now: UnixMillis) -> Vec<Removal> {
         // What a generation is being derived from has to stay, or replicas would derive different ones.
-        let past = self.directory.past(site);
+        let past = self.directory.generation_set(site);
         let is_needed = past.is_some_and(|past| past.next.is_some() || past.successor.is_some())
             || open.iter().any(|erasure| erasure.is_visible());
         let days = self.directory.archive_days(site).filter(|_| !is_needed);

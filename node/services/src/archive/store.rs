@@ -14,7 +14,7 @@ use ringtail_history::{
     PeerObjects, Room, Wishes,
 };
 use ringtail_membership::data_directory::{DataDirectory, read_archive, write_archive};
-use ringtail_metadata::Directory;
+use ringtail_metadata::MetadataView;
 use ringtail_partition::Partitions;
 use ringtail_peers::Peers;
 use ringtail_proto::{ErrorKind, SiteGeneration};
@@ -172,7 +172,7 @@ impl Past {
         &self,
         jobs: &mut JobRunner,
         partitions: &Arc<Partitions>,
-        directory: Arc<Directory>,
+        directory: Arc<MetadataView>,
         peers: &Peers,
     ) {
         let removals = DecidedRemovals {

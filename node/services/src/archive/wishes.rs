@@ -3,17 +3,17 @@
 use std::sync::Arc;
 
 use ringtail_history::{SiteWish, WantedGeneration, Wishes};
-use ringtail_metadata::{Directory, Erasure, ErasureSubject, SitePast};
+use ringtail_metadata::{MetadataView, Erasure, ErasureSubject, SiteGenerationSet};
 use ringtail_proto::{Generation, SiteGeneration, SiteId};
 
 /// What the metadata say about generations.
 pub(super) struct DecidedGenerations {
-    pub(super) directory: Arc<Directory>,
+    pub(super) directory: Arc<MetadataView>,
 }
 
 impl Wishes for DecidedGenerations {
     fn sites(&self) -> Vec<SiteId> {
-        let pasts = self.directory.pasts();
+        let pasts = self.directory.generation_sets();
         let deleted = self.directory.erasures();
         let deleted = deleted.iter().filter(|erasure| is_deletion(erasure));
         let pasts = pasts.iter().map(|past| past.site);
@@ -21,7 +21,7 @@ impl Wishes for DecidedGenerations {
     }
 
     fn of(&self, site: SiteId) -> Option<SiteWish> {
-        if let Some(past) = self.directory.past(site) {
+        if let Some(past) = self.directory.generation_set(site) {
             return Some(wish_of(&past));
         }
         let erasures = self.directory.erasures();
@@ -35,7 +35,7 @@ impl Wishes for DecidedGenerations {
     }
 
     fn is_paused(&self, site: SiteGeneration) -> bool {
-        let past = self.directory.past(site.site);
+        let past = self.directory.generation_set(site.site);
         let next = past.as_ref().and_then(|past| past.next.as_ref());
         next.is_some_and(|next| next.is_paused && next.record.generation == site.generation.0)
     }
@@ -46,8 +46,8 @@ fn is_deletion(erasure: &Erasure) -> bool {
     erasure.is_open() && erasure.subject == ErasureSubject::Site
 }
 
-fn wish_of(past: &SitePast) -> SiteWish {
-    let wanted = past.wanted().into_iter();
+fn wish_of(past: &SiteGenerationSet) -> SiteWish {
+    let wanted = past.desired_generations().into_iter();
     SiteWish {
         site: past.site,
         is_deleted: false,

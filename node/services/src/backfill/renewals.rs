@@ -4,7 +4,7 @@ use std::{collections::BTreeMap, sync::Arc};
 
 use parking_lot::Mutex;
 use ringtail_api_model::{BackfillsDocument, SiteBackfillDocument};
-use ringtail_metadata::Directory;
+use ringtail_metadata::MetadataView;
 use ringtail_proto::SiteId;
 
 /// Sites that are named to operators; all are counted.
@@ -78,7 +78,7 @@ impl Renewals {
     }
 
     /// How many sites are in each state, and the first of them.
-    pub(crate) fn document(&self, directory: &Directory) -> BackfillsDocument {
+    pub(crate) fn document(&self, directory: &MetadataView) -> BackfillsDocument {
         let sites = self.all();
         let [building, refused, waiting] = counts(&sites).map(|(_, sites)| sites);
         let mut sites: Vec<(&SiteId, &Renewal)> = sites.iter().collect();

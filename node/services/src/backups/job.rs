@@ -5,7 +5,7 @@ use std::{collections::BTreeMap, sync::Arc, time::Duration};
 use futures::{StreamExt as _, TryStreamExt as _, stream};
 use ringtail_archive::{BackupStore, BackupManifest, GroupBackup, BackupLease, StoreLocation};
 use ringtail_backup::{Progress, Uploader, Written};
-use ringtail_metadata::{Actor, Command, METADATA_GROUP, MetadataError, SitePast};
+use ringtail_metadata::{Actor, MetadataCommand, METADATA_GROUP, MetadataError, SiteGenerationSet};
 use ringtail_proto::{
     ErrorKind, GroupId, NodeId,
     wire::peer::{UploadReply, UploadRequest, backups_client::BackupsClient},
@@ -33,7 +33,7 @@ const RETRY: Backoff = Backoff::new(Duration::from_millis(500), Duration::from_s
 const WHY: &str = "asked through the API";
 
 /// The generations of a group's sites.
-type Pasts = Vec<Arc<SitePast>>;
+type Pasts = Vec<Arc<SiteGenerationSet>>;
 
 /// Makes one backup.
 pub(super) struct Job {
@@ -75,7 +75,7 @@ impl Job {
 
     /// Tells the audit log, as soon as all nodes know how: a ring that is being upgraded is backed up all the same.
     async fn note(&self) {
-        let command = Command::NoteBackup {
+        let command = MetadataCommand::RecordBackup {
             name: self.running.name.clone(),
             to: self.location.to_string(),
         };
@@ -87,7 +87,7 @@ impl Job {
     }
 
     async fn fill(&self, place: &BackupStore, lease: &BackupLease) -> Result<BackupManifest, ApiError> {
-        let directory = self.backups.metadata.directory();
+        let directory = self.backups.metadata.view();
         let cluster = directory.cluster().ok_or(MetadataError::NotInitialised)?;
         self.running.expect_groups(cluster.groups as usize + 1);
         let mut due: Vec<GroupId> = (1..=cluster.groups).map(GroupId).collect();
@@ -128,14 +128,14 @@ impl Job {
 
     /// The generations of a group's sites, as this node knows them.
     fn pasts(&self, group: GroupId) -> Pasts {
-        let directory = self.backups.metadata.directory();
-        let pasts = directory.pasts().into_iter();
+        let directory = self.backups.metadata.view();
+        let pasts = directory.generation_sets().into_iter();
         let of_group = pasts.filter(|past| directory.group_of(past.site) == group);
         of_group.collect()
     }
 
     async fn metadata(&self, place: &BackupStore) -> Result<GroupBackup, ApiError> {
-        let (cut, source) = self.backups.metadata.cut().await?;
+        let (cut, source) = self.backups.metadata.consistent_snapshot().await?;
         let uploader = Uploader {
             place: place.clone(),
             progress: Arc::new(Progress::default()),

@@ -22,7 +22,7 @@ use ringtail_checkpoint::{CheckpointStore, StoreError};
 use ringtail_history::HistoryError;
 use ringtail_log::{LogError, SegmentId};
 use ringtail_membership::{Hosting, Vitals};
-use ringtail_metadata::{Actor, Command, Erasure, ErasureId, Metadata, MetadataError};
+use ringtail_metadata::{Actor, MetadataCommand, Erasure, ErasureId, Metadata, MetadataError};
 use ringtail_partition::{PartitionError, Partitions};
 use ringtail_proto::{LogIndex, NodeId};
 use ringtail_raft::RaftNode;
@@ -170,7 +170,7 @@ impl Eraser {
         }
     }
 
-    async fn execute(&self, command: Command) -> Result<(), ErasingError> {
+    async fn execute(&self, command: MetadataCommand) -> Result<(), ErasingError> {
         let executed = self.metadata.execute(command, &self.actor, "").await;
         Ok(executed.map(drop)?)
     }

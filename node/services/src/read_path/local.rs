@@ -2,7 +2,7 @@
 
 use std::{sync::Arc, time::Duration};
 
-use ringtail_metadata::Directory;
+use ringtail_metadata::MetadataView;
 use ringtail_partition::Partitions;
 use ringtail_proto::{ErrorKind, GroupId, LogIndex, NodeId, SiteGeneration, SiteId};
 use ringtail_query::Seen;
@@ -24,7 +24,7 @@ const AHEAD_ENTRIES_MAX: u64 = 10_000;
 #[derive(Clone)]
 pub struct LocalReplicas {
     node: NodeId,
-    directory: Arc<Directory>,
+    directory: Arc<MetadataView>,
     partitions: Arc<Partitions>,
     raft: Arc<RaftNode>,
 }
@@ -32,7 +32,7 @@ pub struct LocalReplicas {
 impl LocalReplicas {
     pub(crate) fn new(
         node: NodeId,
-        directory: Arc<Directory>,
+        directory: Arc<MetadataView>,
         partitions: Arc<Partitions>,
         raft: Arc<RaftNode>,
     ) -> Self {

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use futures::future::{BoxFuture, join_all};
-use ringtail_metadata::Directory;
+use ringtail_metadata::MetadataView;
 use ringtail_peers::{PeerState, Peers};
 use ringtail_proto::{
     ErrorKind, GroupId, NodeId, SiteId,
@@ -28,13 +28,13 @@ type Answer<T> = BoxFuture<'static, Result<Response<T>, Status>>;
 /// Reads at the other nodes that hold a site's partition.
 #[derive(Clone)]
 pub(crate) struct PeerReplicas {
-    directory: Arc<Directory>,
+    directory: Arc<MetadataView>,
     local: LocalReplicas,
     peers: Peers,
 }
 
 impl PeerReplicas {
-    pub(crate) fn new(directory: Arc<Directory>, local: LocalReplicas, peers: Peers) -> Self {
+    pub(crate) fn new(directory: Arc<MetadataView>, local: LocalReplicas, peers: Peers) -> Self {
         Self {
             directory,
             local,

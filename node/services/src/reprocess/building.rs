@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use ringtail_api_model::{ActiveBuildDocument, BuildReason};
-use ringtail_metadata::{Directory, GenerationRecord, SitePast};
+use ringtail_metadata::{MetadataView, GenerationRecord, SiteGenerationSet};
 use ringtail_proto::SiteId;
 
 use super::Replicas;
@@ -13,11 +13,11 @@ use crate::ring::Survey;
 const SITES_MAX: usize = 100;
 
 /// Sites that have a generation which is built, or is built and waits for a word.
-pub(crate) struct Building(Vec<Arc<SitePast>>);
+pub(crate) struct Building(Vec<Arc<SiteGenerationSet>>);
 
 impl Building {
-    pub(crate) fn of(directory: &Directory) -> Self {
-        let pasts = directory.pasts().into_iter();
+    pub(crate) fn of(directory: &MetadataView) -> Self {
+        let pasts = directory.generation_sets().into_iter();
         let built = pasts.filter(|past| past.next.is_some() || past.successor.is_some());
         Self(built.take(SITES_MAX).collect())
     }
@@ -29,7 +29,7 @@ impl Building {
     /// How far each generation is, by what the nodes say of these sites.
     pub(crate) fn documents(
         &self,
-        directory: &Directory,
+        directory: &MetadataView,
         survey: &Survey,
     ) -> Vec<ActiveBuildDocument> {
         let pasts = self.0.iter();
@@ -39,8 +39,8 @@ impl Building {
 }
 
 fn documents_of(
-    past: &SitePast,
-    directory: &Directory,
+    past: &SiteGenerationSet,
+    directory: &MetadataView,
     survey: &Survey,
 ) -> Vec<ActiveBuildDocument> {
     let Some(site) = directory.site(past.site) else {

@@ -2,7 +2,7 @@
 
 use jiff::{Timestamp, civil::Date, tz::TimeZone};
 use ringtail_analytics::{PageRewrite, RuleFile, RuleSet, RuleSetError};
-use ringtail_metadata::{Directory, LEVEL_5, Site, zone};
+use ringtail_metadata::{MetadataView, LEVEL_5, Site, zone};
 use ringtail_proto::{ErrorKind, UnixMillis};
 
 use super::NewReprocess;
@@ -15,9 +15,9 @@ const RULED_GOAL_FIRST: u64 = 1 << 48;
 pub(super) fn encoded(
     wanted: &NewReprocess,
     site: &Site,
-    directory: &Directory,
+    directory: &MetadataView,
 ) -> Result<Vec<u8>, ApiError> {
-    let past = directory.past(site.id);
+    let past = directory.generation_set(site.id);
     let served = past
         .as_deref()
         .map(|past| past.serving.rules.as_slice())
@@ -54,15 +54,15 @@ pub(super) fn encoded(
     rules.settings.revision_max = site.settings.revision;
     rules.without = left_out(served)?;
     if rules.pages.contains(&PageRewrite::Decode) || rules.settings.keeps_source.is_some() {
-        directory.check_known_everywhere(LEVEL_5)?;
+        directory.check_feature_level(LEVEL_5)?;
     }
-    rules.is_of_level_5 = directory.is_known_everywhere(LEVEL_5);
+    rules.is_of_level_5 = directory.is_feature_level_enabled(LEVEL_5);
     rules.encode().map_err(ApiError::invalid)
 }
 
 /// The same rules for a new generation: where all nodes know how, it keeps the events of all of the past one by one.
-fn renewed(served: &[u8], directory: &Directory) -> Result<Vec<u8>, RuleSetError> {
-    if !directory.is_known_everywhere(LEVEL_5) {
+fn renewed(served: &[u8], directory: &MetadataView) -> Result<Vec<u8>, RuleSetError> {
+    if !directory.is_feature_level_enabled(LEVEL_5) {
         return Ok(served.to_vec());
     }
     let mut rules = RuleSet::of_generation(served)?;

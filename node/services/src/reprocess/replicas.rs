@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use ringtail_api_model::{BuildDocument, ReplicaBuildDocument, TextId};
-use ringtail_metadata::{Directory, Site};
+use ringtail_metadata::{MetadataView, Site};
 use ringtail_proto::{
     ErrorKind, GroupId, NodeId, SiteId, UnixMillis,
     wire::peer::{GenerationLook, GroupLook},
@@ -21,7 +21,7 @@ pub(super) struct Replicas {
 }
 
 impl Replicas {
-    pub(super) fn new(site: SiteId, directory: &Directory, survey: &Survey) -> Self {
+    pub(super) fn new(site: SiteId, directory: &MetadataView, survey: &Survey) -> Self {
         let group = directory.group_of(site);
         let placement = directory.placement();
         let place = placement.get(&group);

@@ -9,7 +9,7 @@ use ringtail_api_model::{
 use ringtail_membership::Vitals;
 use ringtail_metadata::{
     GroupPlacement, METADATA_GROUP, Metadata, Node, NodeState,
-    reconcile::{PlanOptions, Reconciler, drain_progress, under_replicated},
+    reconcile::{PlanOptions, PlacementReconciler, drain_progress, under_replicated},
 };
 use ringtail_proto::{GroupId, NodeId, wire::peer::GroupLook};
 
@@ -26,16 +26,16 @@ pub(super) struct Seen<'a> {
 
 impl Seen<'_> {
     pub(super) fn ring(&self, building: &Building) -> RingDocument {
-        let directory = self.metadata.directory();
+        let directory = self.metadata.view();
         let placement = directory.placement();
         let answering = self.survey.answering();
-        let plan = Reconciler::plan(self.metadata, &answering, PlanOptions::default());
+        let plan = PlacementReconciler::plan(self.metadata, &answering, PlanOptions::default());
         let nodes = directory.nodes();
         let few = under_replicated(&nodes, &answering, &placement, directory.replicas_max());
         let nodes = nodes.iter().map(|node| self.node(node));
         let groups = placement.iter();
         let groups = groups.map(|(group, place)| self.group(*group, place, few.contains(group)));
-        let moves = plan.unsettled.iter();
+        let moves = plan.unconverged.iter();
         let moves = moves.filter_map(|group| Some(self.moving(*group, placement.get(group)?)));
         RingDocument {
             replicas_max: directory.replicas_max(),
@@ -54,7 +54,7 @@ impl Seen<'_> {
     }
 
     pub(super) fn node(&self, node: &Node) -> RingNodeDocument {
-        let placement = self.metadata.directory().placement();
+        let placement = self.metadata.view().placement();
         let leaders = self.survey.leaders();
         let left = drain_progress(node.id, &placement, &leaders);
         let answer = self.survey.nodes.get(&node.id);
@@ -123,7 +123,7 @@ impl Seen<'_> {
             replicas: self.replicas(group, look),
             target: node_ids(&place.target),
             hosts: node_ids(&place.hosts),
-            settled: place.is_settled(group),
+            settled: place.is_converged(group),
             lacks_replicas,
         }
     }

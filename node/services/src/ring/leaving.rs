@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeSet, sync::Arc};
 
-use ringtail_metadata::{Node, NodeState, PlacementMap, reconcile::replicas_on};
+use ringtail_metadata::{Node, NodeState, PlacementMap, reconcile::desired_replicas};
 use ringtail_proto::NodeId;
 
 /// A node that is to go, and the ring that it leaves.
@@ -27,8 +27,8 @@ impl Leaving<'_> {
         let held = voters.max().unwrap_or_default();
         let left = others.iter().filter(|node| self.answering.contains(node));
         let left = left.count();
-        let before = replicas_on(active.count(), self.replicas_max, held);
-        let after = replicas_on(left, self.replicas_max, held);
+        let before = desired_replicas(active.count(), self.replicas_max, held);
+        let after = desired_replicas(left, self.replicas_max, held);
         if after >= before {
             return None;
         }

@@ -5,7 +5,7 @@ use std::{collections::BTreeSet, sync::Arc};
 use ringtail_membership::{Failures, Known, PeerHealth, Votes};
 use ringtail_metadata::{
     Metadata, Node, NodeState,
-    reconcile::{NodeHealth as _, PlanOptions, Reconciler, under_replicated},
+    reconcile::{NodeHealthSource as _, PlanOptions, PlacementReconciler, under_replicated},
 };
 use ringtail_proto::{GroupId, NodeId};
 use ringtail_raft::{Group, RaftNode};
@@ -25,13 +25,13 @@ pub(crate) struct Overview {
 
 impl Overview {
     pub(crate) fn known(&self) -> Known {
-        let directory = self.metadata.directory();
+        let directory = self.metadata.view();
         let (nodes, placement) = (directory.nodes(), directory.placement());
         let came = |node: &&Arc<Node>| node.is_member() && node.state != NodeState::Joining;
         let members: Vec<&Arc<Node>> = nodes.iter().filter(came).collect();
         let ids = members.iter().map(|node| node.id);
         let answering = ids.clone();
-        let answering = answering.filter(|node| self.health.up_for(*node).is_some());
+        let answering = answering.filter(|node| self.health.connected_for(*node).is_some());
         let answering: BTreeSet<NodeId> = answering.collect();
         // One that was drained may be off, and one whose address is another's by now is being replaced.
         let is_missed = |node: &&&Arc<Node>| {
@@ -39,7 +39,7 @@ impl Overview {
                 .values()
                 .any(|place| place.voters.contains(&node.id));
             let is_needed = node.is_active() || holds;
-            is_needed && !node.addresses.is_nowhere() && !answering.contains(&node.id)
+            is_needed && !node.addresses.is_lost() && !answering.contains(&node.id)
         };
         let votes = placement.values().map(|place| Votes {
             all: place.voters.len(),
@@ -88,11 +88,11 @@ impl Overview {
 
     /// Groups that are on their way, will be, or have no leader as far as the replica here knows.
     fn unsettled(&self, answering: &BTreeSet<NodeId>) -> usize {
-        let plan = Reconciler::plan(&self.metadata, answering, PlanOptions::default());
+        let plan = PlacementReconciler::plan(&self.metadata, answering, PlanOptions::default());
         let groups = self.raft.groups();
         let leaderless = groups.iter().filter(|group| group.leader().is_none());
         let mut unsettled: BTreeSet<GroupId> = leaderless.map(Group::id).collect();
-        unsettled.extend(plan.unsettled);
+        unsettled.extend(plan.unconverged);
         unsettled.extend(plan.all.moves.iter().map(|change| change.group));
         unsettled.len()
     }

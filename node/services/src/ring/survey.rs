@@ -45,7 +45,7 @@ impl Surveyor {
         let request = NodeLookRequest {
             sites: sites.iter().map(|site| site.0).collect(),
         };
-        let nodes = self.metadata.directory().nodes();
+        let nodes = self.metadata.view().nodes();
         let members = nodes.iter().filter(|node| node.is_member());
         let asked = members.map(|node| async { (node.id, self.put(node.id, &request).await) });
         let nodes = join_all(asked).await.into_iter().collect();

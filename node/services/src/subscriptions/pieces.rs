@@ -4,7 +4,7 @@ use std::{sync::Arc, time::Duration};
 
 use prost::Message as _;
 use ringtail_history::{EventFeed, EventPosition, Fed, FedSlice, FeedSource, HistoryError};
-use ringtail_metadata::Directory;
+use ringtail_metadata::MetadataView;
 use ringtail_proto::{GroupId, SiteId, wire::v1};
 use tokio::time::Instant;
 
@@ -47,7 +47,7 @@ impl Piece {
 
 /// Reads pieces from this node.
 pub(super) struct Pieces {
-    directory: Arc<Directory>,
+    directory: Arc<MetadataView>,
     feed: EventFeed,
     every_verdict: bool,
     /// Everything up to here is in pieces that were told, or in the one that is being made.

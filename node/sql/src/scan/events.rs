@@ -59,7 +59,7 @@ pub(super) fn pieces(scan: &Arc<GroupScan>) -> Result<Pieces> {
 
 /// Those of the generation that serves, where they change events.
 fn rules_of(scan: &GroupScan, site: SiteId) -> Result<Option<Rules>> {
-    let Some(past) = scan.ring().directory.past(site) else {
+    let Some(past) = scan.ring().directory.generation_set(site) else {
         return Ok(None);
     };
     let rules = Rules::decode(&past.serving.rules).map_err(|error| Kind::Internal.error(error))?;

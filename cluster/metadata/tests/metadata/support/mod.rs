@@ -1,4 +1,4 @@
-//! A replica of group 0 without a network: entries go in by hand, in the order of a log.
+//! A replica of group 0 without a network, to which tests apply entries directly in log order.
 
 pub(crate) mod peer_service;
 
@@ -7,7 +7,7 @@ use std::{collections::BTreeMap, ops::ControlFlow, sync::Arc};
 use bytes::Bytes;
 use ringtail_checkpoint::{CheckpointStore, GroupKey, MemoryStore};
 use ringtail_metadata::{
-    ClusterId, Command, Directory, Domain, Entry, Limits, MetadataError, MetadataMachine, Outcome,
+    ClusterId, MetadataCommand, MetadataView, Domain, MetadataEntry, Limits, MetadataError, MetadataMachine, CommandOutcome,
     SecretHash,
 };
 use ringtail_proto::{GroupId, LogIndex, NodeId, SiteId, UnixMillis};
@@ -22,27 +22,27 @@ pub(crate) struct Replica {
 }
 
 impl Replica {
-    /// A replica before the ring is made.
+    /// Returns a replica of a ring that is not bootstrapped.
     pub(crate) fn new() -> Self {
-        Self::over(MemoryStore::new())
+        Self::with_store(MemoryStore::new())
     }
 
-    /// A replica of a ring with these limits.
+    /// Returns a replica of a bootstrapped ring with these limits.
     pub(crate) fn initialised(limits: Limits) -> Self {
         let mut replica = Self::new();
-        let made = replica.run(Command::InitCluster {
+        let outcome = replica.run(MetadataCommand::InitCluster {
             cluster: ClusterId(7),
             groups: 16,
             limits,
         });
-        assert_eq!(made, Ok(Outcome::Done));
+        assert_eq!(outcome, Ok(CommandOutcome::Done));
         replica
     }
 
-    pub(crate) fn over(store: MemoryStore) -> Self {
+    pub(crate) fn with_store(store: MemoryStore) -> Self {
         let machine = MetadataMachine::open(Arc::new(store.clone())).unwrap();
-        // What the rows hold already stands in the log as blanks.
-        let log = match machine.floor_now().position {
+        // Entries that the rows already reflect are represented by blanks in the log.
+        let log = match machine.current_durable_index().position {
             None => Vec::new(),
             Some(position) => {
                 let body = EntryBody::Blank;
@@ -56,12 +56,12 @@ impl Replica {
         }
     }
 
-    pub(crate) fn directory(&self) -> Arc<Directory> {
-        self.machine.directory()
+    pub(crate) fn view(&self) -> Arc<MetadataView> {
+        self.machine.view()
     }
 
-    /// Appends a command to the log and applies it, a second after the one before.
-    pub(crate) fn run(&mut self, command: Command) -> Result<Outcome, MetadataError> {
+    /// Appends a command to the log and applies it, one second after the previous one.
+    pub(crate) fn run(&mut self, command: MetadataCommand) -> Result<CommandOutcome, MetadataError> {
         let at = UnixMillis(1_000 * (self.log.len() as i64 + 1));
         self.run_at(at, command)
     }
@@ -69,11 +69,11 @@ impl Replica {
     pub(crate) fn run_at(
         &mut self,
         at: UnixMillis,
-        command: Command,
-    ) -> Result<Outcome, MetadataError> {
+        command: MetadataCommand,
+    ) -> Result<CommandOutcome, MetadataError> {
         let entry = entry(at, command);
         let replies = self.apply(vec![EntryBody::Command(entry.to_log())]);
-        Outcome::from_reply(&replies[0])
+        CommandOutcome::from_reply(&replies[0])
     }
 
     pub(crate) fn apply(&mut self, bodies: Vec<EntryBody>) -> Vec<Bytes> {
@@ -94,7 +94,7 @@ impl Replica {
         apply(&self.machine, self.log[first..].to_vec())
     }
 
-    /// Loses the process; of the batches since the last persist the first `kept` survive. Then reads the rows again.
+    /// Simulates a crash in which the first `kept` batches since the last persist survive, then reloads the rows.
     pub(crate) fn crash(&mut self, kept: usize) {
         self.store.crash(kept);
         self.reopen();
@@ -104,19 +104,19 @@ impl Replica {
         self.machine = MetadataMachine::open(Arc::new(self.store.clone())).unwrap();
     }
 
-    /// Applies what the log holds behind the floor, as a group does when it is opened.
+    /// Applies the log entries after the durable index, as a group does when it is opened.
     pub(crate) fn catch_up(&mut self) {
-        let floor = self.machine.floor_now().position;
-        let rest = self
+        let durable_index = self.machine.current_durable_index().position;
+        let remaining = self
             .log
             .iter()
-            .filter(|entry| Some(entry.position) > floor)
+            .filter(|entry| Some(entry.position) > durable_index)
             .cloned()
             .collect();
-        apply(&self.machine, rest);
+        apply(&self.machine, remaining);
     }
 
-    /// All rows of the group by name.
+    /// Returns all rows of the group by key.
     pub(crate) fn rows(&self) -> BTreeMap<Bytes, Bytes> {
         let mut rows = BTreeMap::new();
         let last = GroupKey::Group(Bytes::from_static(&[0xff; 16]));
@@ -126,7 +126,7 @@ impl Replica {
             .snapshot()
             .range(&GroupKey::named(""), &last, &mut |key, value| {
                 let GroupKey::Group(name) = key else {
-                    panic!("{key:?} is no row of the group itself")
+                    panic!("{key:?} is not a group-level row")
                 };
                 rows.insert(name, value);
                 ControlFlow::Continue(())
@@ -135,49 +135,49 @@ impl Replica {
         rows
     }
 
-    /// Everything that readers can see, as text.
+    /// Returns the entire state that is visible to readers, as text.
     pub(crate) fn visible(&self) -> String {
-        let directory = self.directory();
-        let domains: Vec<_> = directory
+        let view = self.view();
+        let domains: Vec<_> = view
             .sites()
             .iter()
             .flat_map(|site| site.domains().cloned().collect::<Vec<_>>())
             .map(|domain| {
                 (
-                    directory.site_by_domain(&domain).map(|site| site.id),
+                    view.site_by_domain(&domain).map(|site| site.id),
                     domain,
                 )
             })
             .collect();
-        let sites = directory.sites();
+        let sites = view.sites();
         let records: Vec<_> = sites
             .iter()
-            .map(|site| directory.records(site.id))
+            .map(|site| view.records(site.id))
             .collect();
         format!(
             "{records:#?}\n{:#?}\n{:#?}\n{:#?}\n{domains:#?}\n{:#?}\n{:#?}\n{:#?}\n{:#?}\n{:#?}\n{:#?}\n{} {} {} {} {} {}\n{:?}",
-            directory.cluster(),
-            directory.sites(),
-            directory.erasures(),
-            directory.keys(),
-            directory.nodes(),
-            directory.join_tokens(),
-            directory.placement(),
+            view.cluster(),
+            view.sites(),
+            view.erasures(),
+            view.keys(),
+            view.nodes(),
+            view.join_tokens(),
+            view.placement(),
             self.machine.audit(usize::MAX).unwrap(),
-            self.machine.floor_now(),
-            directory.site_count(),
-            directory.key_count(),
-            directory.awaiting_settings_count(),
-            directory.replicas_max(),
-            directory.feature_gate(),
-            directory.feature_level(),
-            directory.retentions(),
+            self.machine.current_durable_index(),
+            view.site_count(),
+            view.key_count(),
+            view.awaiting_settings_count(),
+            view.replicas_max(),
+            view.feature_gate(),
+            view.feature_level(),
+            view.retentions(),
         )
     }
 }
 
-pub(crate) fn entry(at: UnixMillis, command: Command) -> Entry {
-    Entry {
+pub(crate) fn entry(at: UnixMillis, command: MetadataCommand) -> MetadataEntry {
+    MetadataEntry {
         who: "tester".to_owned(),
         at,
         why: "a test".to_owned(),
@@ -196,16 +196,16 @@ pub(crate) fn domain(text: &str) -> Domain {
     Domain::parse(text).unwrap()
 }
 
-pub(crate) fn add_site(name: &str) -> Command {
-    Command::AddSite {
+pub(crate) fn add_site(name: &str) -> MetadataCommand {
+    MetadataCommand::AddSite {
         domain: domain(name),
         timezone: "UTC".into(),
         sketch_key: 42,
     }
 }
 
-pub(crate) fn rename(site: u64, name: &str) -> Command {
-    Command::RenameSite {
+pub(crate) fn rename(site: u64, name: &str) -> MetadataCommand {
+    MetadataCommand::RenameSite {
         site: SiteId(site),
         domain: domain(name),
     }

@@ -1,4 +1,4 @@
-//! What a node answers its peers about the metadata, as a service.
+//! A gRPC service that exposes a node's metadata handlers to its peers.
 
 use async_trait::async_trait;
 use ringtail_metadata::Metadata;
@@ -11,7 +11,7 @@ use tonic::{Request, Response, Status};
 
 struct Service(Metadata);
 
-/// The service, ready to be mounted.
+/// Returns the service, ready to be added to a server.
 pub(crate) fn ring_server(metadata: Metadata) -> RingServer<impl Ring> {
     RingServer::new(Service(metadata))
 }
@@ -22,7 +22,7 @@ impl Ring for Service {
         &self,
         request: Request<ProposeRequest>,
     ) -> Result<Response<ProposeReply>, Status> {
-        let reply = self.0.answer_propose(request.into_inner()).await;
+        let reply = self.0.handle_propose(request.into_inner()).await;
         reply.map(Response::new)
     }
 
@@ -30,13 +30,13 @@ impl Ring for Service {
         &self,
         _request: Request<ReadIndexRequest>,
     ) -> Result<Response<ReadIndexReply>, Status> {
-        self.0.answer_read_index().await.map(Response::new)
+        self.0.handle_read_index().await.map(Response::new)
     }
 
     async fn fetch_salts(
         &self,
         _request: Request<FetchSaltsRequest>,
     ) -> Result<Response<FetchSaltsReply>, Status> {
-        Err(Status::unimplemented("not the metadata's"))
+        Err(Status::unimplemented("the test service does not serve salts"))
     }
 }

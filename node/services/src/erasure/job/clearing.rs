@@ -8,17 +8,17 @@ use std::{
 
 use ringtail_archive::{Archive, OrphanPlan};
 use ringtail_checkpoint::StoreError;
-use ringtail_metadata::{Command, Erasure, ErasurePlace, ErasureStage};
+use ringtail_metadata::{MetadataCommand, Erasure, ErasureLocation, ErasureStage};
 use ringtail_proto::{Generation, GroupId, NodeId, SiteId};
 use ringtail_runtime::spawn_blocking;
 
 use super::{Eraser, ErasingError, note};
 
 /// What has to be cleared before the log and the files of the store: clearing it leaves traces there.
-const BEFORE_FILES: [ErasurePlace; 3] = [
-    ErasurePlace::Spool,
-    ErasurePlace::State,
-    ErasurePlace::Archive,
+const BEFORE_FILES: [ErasureLocation; 3] = [
+    ErasureLocation::Spool,
+    ErasureLocation::State,
+    ErasureLocation::Archive,
 ];
 
 impl Eraser {
@@ -41,16 +41,16 @@ impl Eraser {
 
     /// When the oldest erasure that is not done was asked for; 0 when all are.
     fn show_oldest(&self) {
-        let erasures = self.metadata.directory().erasures();
+        let erasures = self.metadata.view().erasures();
         let open = erasures.iter().filter(|erasure| erasure.is_open());
-        let oldest = open.map(|erasure| erasure.asked.0 / 1_000).min();
+        let oldest = open.map(|erasure| erasure.requested_at.0 / 1_000).min();
         metrics::gauge!("ringtail_erasure_oldest_unix_seconds")
             .set(oldest.unwrap_or_default() as f64);
     }
 
     /// Clears one place after the other, up to the first one that has to wait.
     async fn clear_places(&self, erasure: &Erasure) -> Result<(), ErasingError> {
-        for place in BEFORE_FILES.into_iter().chain([ErasurePlace::Mirror]) {
+        for place in BEFORE_FILES.into_iter().chain([ErasureLocation::Mirror]) {
             let is_done = erasure.is_cleared(self.node, place);
             if !is_done && !self.clear_place(erasure, place).await? {
                 break;
@@ -60,13 +60,13 @@ impl Eraser {
     }
 
     fn clearing(&self) -> Vec<Arc<Erasure>> {
-        let mut erasures = self.metadata.directory().erasures();
+        let mut erasures = self.metadata.view().erasures();
         erasures.retain(|erasure| erasure.stage == ErasureStage::Clearing);
         erasures
     }
 
     /// Those whose places before the files are clear here, and one place of the files is not.
-    fn due(&self, place: ErasurePlace, before: &[ErasurePlace]) -> Vec<Arc<Erasure>> {
+    fn due(&self, place: ErasureLocation, before: &[ErasureLocation]) -> Vec<Arc<Erasure>> {
         let mut due = self.clearing();
         due.retain(|erasure| {
             let mut before = before.iter();
@@ -78,7 +78,7 @@ impl Eraser {
 
     /// Writes, seals and gives up the log of everything now instead of when it is due.
     async fn hurry(&self) -> Result<(), ErasingError> {
-        self.metadata.raise_floor(Arc::clone(&self.store)).await?;
+        self.metadata.advance_durable_index(Arc::clone(&self.store)).await?;
         self.partitions.settle().await?;
         if let Some(archivist) = self.past.archivist() {
             archivist.run_once(true).await;
@@ -91,15 +91,15 @@ impl Eraser {
     async fn clear_place(
         &self,
         erasure: &Erasure,
-        place: ErasurePlace,
+        place: ErasureLocation,
     ) -> Result<bool, ErasingError> {
         let group = self.partitions.slots().group_of(erasure.site);
         let is_clear = match place {
-            ErasurePlace::Spool => {
+            ErasureLocation::Spool => {
                 let oldest = self.router.oldest_spooled();
                 oldest.is_none_or(|oldest| oldest > erasure.until)
             }
-            ErasurePlace::State => {
+            ErasureLocation::State => {
                 let is_clear = self.is_state_clear(group, erasure)?;
                 if is_clear {
                     // What broke off on its way here is older than what is here.
@@ -107,15 +107,15 @@ impl Eraser {
                 }
                 is_clear
             }
-            ErasurePlace::Archive => self.is_archive_clear(group, erasure).await?,
-            ErasurePlace::Mirror => {
+            ErasureLocation::Archive => self.is_archive_clear(group, erasure).await?,
+            ErasureLocation::Mirror => {
                 let (site, wanted) = (erasure.site, self.wanted(erasure.site));
                 let before = erasure.cleared.get(&self.node);
-                let before = before.and_then(|places| places.get(&ErasurePlace::Archive));
+                let before = before.and_then(|places| places.get(&ErasureLocation::Archive));
                 let decided = before.copied();
                 self.mirroring.has_only(site, &wanted, decided).await
             }
-            ErasurePlace::Log | ErasurePlace::Store => false,
+            ErasureLocation::Log | ErasureLocation::Store => false,
         };
         if is_clear {
             self.note(erasure, place).await?;
@@ -123,38 +123,38 @@ impl Eraser {
         Ok(is_clear)
     }
 
-    async fn note(&self, erasure: &Erasure, place: ErasurePlace) -> Result<(), ErasingError> {
+    async fn note(&self, erasure: &Erasure, place: ErasureLocation) -> Result<(), ErasingError> {
         let (erasure, node) = (erasure.id, self.node);
         tracing::info!(%erasure, place = place.name(), "erase: cleared");
-        self.execute(Command::NoteCleared {
+        self.execute(MetadataCommand::RecordCleared {
             erasure,
             node,
-            place,
+            location: place,
         })
         .await
     }
 
     /// True for a group that this node has, or has to have.
     fn is_here(&self, group: GroupId) -> bool {
-        let wanted = self.metadata.directory().hosted_by(self.node);
+        let wanted = self.metadata.view().hosted_by(self.node);
         wanted.contains(&group) || self.partitions.hosted().contains(&group)
     }
 
     /// The nodes that have a group, or have to have it.
     fn hosts(&self, group: GroupId) -> Vec<NodeId> {
-        let placement = self.metadata.directory().placement();
+        let placement = self.metadata.view().placement();
         let place = placement.get(&group);
         place.map(|place| place.hosts.clone()).unwrap_or_default()
     }
 
     /// The generations that a site is to have; none when it is deleted.
     fn wanted(&self, site: SiteId) -> BTreeSet<Generation> {
-        let directory = self.metadata.directory();
-        match (directory.site(site), directory.past(site)) {
+        let directory = self.metadata.view();
+        match (directory.site(site), directory.generation_set(site)) {
             (None, _) => BTreeSet::new(),
             (Some(_), None) => BTreeSet::from([Generation(0)]),
             (Some(_), Some(past)) => {
-                let wanted = past.wanted().into_iter();
+                let wanted = past.desired_generations().into_iter();
                 wanted.map(|record| Generation(record.generation)).collect()
             }
         }
@@ -169,7 +169,7 @@ impl Eraser {
             return Ok(is_cleared_by(
                 erasure,
                 &self.hosts(group),
-                ErasurePlace::State,
+                ErasureLocation::State,
             ));
         }
         let site = erasure.site;
@@ -213,7 +213,7 @@ impl Eraser {
         if !self.past.is_own() {
             return Ok(true);
         }
-        if !is_cleared_by(erasure, &self.hosts(group), ErasurePlace::Archive) {
+        if !is_cleared_by(erasure, &self.hosts(group), ErasureLocation::Archive) {
             return Ok(false);
         }
         let left = OrphanPlan::find(archive, group, &BTreeMap::new(), u64::MAX).await?;
@@ -225,12 +225,12 @@ impl Eraser {
 
     /// Ends the segment that is being written, and waits until it and all before it have left the log.
     async fn clear_log(&self) -> Result<(), ErasingError> {
-        let mut due = self.due(ErasurePlace::Log, &BEFORE_FILES);
+        let mut due = self.due(ErasureLocation::Log, &BEFORE_FILES);
         // What another node has spooled comes into the log here.
-        let nodes = self.metadata.directory().nodes();
+        let nodes = self.metadata.view().nodes();
         let members = nodes.iter().filter(|node| node.is_member());
         let members: Vec<NodeId> = members.map(|node| node.id).collect();
-        due.retain(|erasure| is_cleared_by(erasure, &members, ErasurePlace::Spool));
+        due.retain(|erasure| is_cleared_by(erasure, &members, ErasureLocation::Spool));
         let log = self.raft.log();
         let is_new = |erasure: &&Arc<Erasure>| {
             let segments = self.traces.segments.lock();
@@ -253,14 +253,14 @@ impl Eraser {
             let log = Arc::clone(log);
             let removed = spawn_blocking(move || log.remove_kept()).await;
             removed.map_err(|_| ErasingError::Stopping)??;
-            self.note(erasure, ErasurePlace::Log).await?;
+            self.note(erasure, ErasureLocation::Log).await?;
         }
         Ok(())
     }
 
     /// Rewrites the store's files, once for all.
     async fn clear_store(&self) -> Result<(), ErasingError> {
-        let due = self.due(ErasurePlace::Store, &BEFORE_FILES);
+        let due = self.due(ErasureLocation::Store, &BEFORE_FILES);
         if due.is_empty() {
             return Ok(());
         }
@@ -273,14 +273,14 @@ impl Eraser {
         });
         if forgotten? {
             for erasure in &due {
-                self.note(erasure, ErasurePlace::Store).await?;
+                self.note(erasure, ErasureLocation::Store).await?;
             }
         }
         Ok(())
     }
 }
 
-fn is_cleared_by(erasure: &Erasure, nodes: &[NodeId], place: ErasurePlace) -> bool {
+fn is_cleared_by(erasure: &Erasure, nodes: &[NodeId], place: ErasureLocation) -> bool {
     let mut nodes = nodes.iter();
     nodes.all(|node| erasure.is_cleared(*node, place))
 }

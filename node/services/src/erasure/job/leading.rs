@@ -5,8 +5,8 @@ use std::{collections::BTreeSet, sync::Arc, time::Duration};
 
 use ringtail_analytics::{RuleSet, RuleSetError};
 use ringtail_metadata::{
-    Cleansed, Command, ERASED_VISITORS_MAX, Erasure, ErasureId, ErasureStage, LEVEL_5,
-    REASON_BYTES_MAX, Site, SitePast,
+    RedactedRules, MetadataCommand, ERASED_VISITORS_MAX, Erasure, ErasureId, ErasureStage, LEVEL_5,
+    REASON_BYTES_MAX, Site, SiteGenerationSet,
 };
 use ringtail_proto::{ErrorKind, SiteId};
 use tokio::time::Instant;
@@ -20,7 +20,7 @@ const ALL_THERE_AFTER: Duration = Duration::from_millis(AHEAD_MS_MAX as u64 + 1_
 impl Eraser {
     /// One look at the erasures of sites whose groups are led here; returns those whose subject has to be found.
     pub(super) async fn lead(&self) -> Vec<Arc<Erasure>> {
-        let mut erasures = self.metadata.directory().erasures();
+        let mut erasures = self.metadata.view().erasures();
         let slots = self.partitions.slots();
         erasures.retain(|erasure| {
             erasure.is_visible() && self.partitions.leads(slots.group_of(erasure.site))
@@ -32,8 +32,8 @@ impl Eraser {
         let (mut asked, mut known, mut building) = (Vec::new(), BTreeSet::new(), BTreeSet::new());
         for erasure in &erasures {
             match erasure.stage {
-                ErasureStage::Asked => asked.push(Arc::clone(erasure)),
-                ErasureStage::Known => {
+                ErasureStage::Requested => asked.push(Arc::clone(erasure)),
+                ErasureStage::Resolved => {
                     known.insert(erasure.site);
                 }
                 ErasureStage::Building => {
@@ -67,11 +67,11 @@ impl Eraser {
             let reason = format!("the user id stands for more than {ERASED_VISITORS_MAX} visitors");
             let erasure = id;
             return self
-                .execute(Command::RefuseErasure { erasure, reason })
+                .execute(MetadataCommand::RejectErasure { erasure, reason })
                 .await;
         }
         tracing::info!(erasure = %id, visitors = linked.visitors.len(), "erase: it is known who is meant");
-        self.execute(Command::ResolveErasure {
+        self.execute(MetadataCommand::ResolveErasure {
             erasure: id,
             visitors: linked.visitors.into_iter().collect(),
             until: linked.until,
@@ -81,18 +81,18 @@ impl Eraser {
 
     /// Begins the site's generations without all who are known by now; who comes later has to wait for the next ones.
     async fn begin(&self, site: SiteId, erasures: &[Arc<Erasure>]) -> Result<(), ErasingError> {
-        let directory = self.metadata.directory();
+        let directory = self.metadata.view();
         let Some(known) = directory.site(site) else {
             return Ok(());
         };
         if directory.is_erasing(site) {
             return Ok(());
         }
-        let past = directory.past(site);
+        let past = directory.generation_set(site);
         let checked = self.reprocess.check_past(&known).await;
         let known = erasures
             .iter()
-            .filter(|erasure| erasure.site == site && erasure.stage == ErasureStage::Known);
+            .filter(|erasure| erasure.site == site && erasure.stage == ErasureStage::Resolved);
         let mut known: Vec<&Erasure> = known.map(|erasure| &**erasure).collect();
         if let Err(error) = checked {
             // The archive may have given up events since somebody asked; a node that does not answer may do so later.
@@ -101,7 +101,7 @@ impl Eraser {
                 _ => Ok(()),
             };
         }
-        let is_of_level_5 = directory.is_known_everywhere(LEVEL_5);
+        let is_of_level_5 = directory.is_feature_level_enabled(LEVEL_5);
         let cleansed = match cleansed(past.as_deref(), &known, is_of_level_5) {
             // Perhaps there is room for one of them.
             Err(_) if known.len() > 1 => {
@@ -117,23 +117,23 @@ impl Eraser {
                 let reason = format!("nobody else can be left out of the site: {error}");
                 let erasure = erasure.id;
                 return self
-                    .execute(Command::RefuseErasure { erasure, reason })
+                    .execute(MetadataCommand::RejectErasure { erasure, reason })
                     .await;
             }
         };
         let erasures: Vec<ErasureId> = known.iter().map(|erasure| erasure.id).collect();
         let numbers: Vec<u64> = erasures.iter().map(|erasure| erasure.0).collect();
         tracing::info!(%site, erasures = ?numbers, "erase: a generation without who is erased begins");
-        self.execute(Command::BeginErasure {
+        self.execute(MetadataCommand::BeginErasure {
             site,
             erasures,
-            cleansed,
+            redacted_rules: cleansed,
         })
         .await
     }
 
     async fn enter(&self, site: SiteId, generation: u32) -> Result<(), ErasingError> {
-        let Some(known) = self.metadata.directory().site(site) else {
+        let Some(known) = self.metadata.view().site(site) else {
             return Ok(());
         };
         if let Err(error) = self.reprocess.check_complete(&known, generation).await {
@@ -141,7 +141,7 @@ impl Eraser {
             return self.give_up_impossible(&known, generation).await;
         }
         tracing::info!(%site, generation, "erase: who is erased is counted no more");
-        self.execute(Command::EnterErasure { site, generation })
+        self.execute(MetadataCommand::ActivateErasure { site, generation })
             .await
     }
 }
@@ -167,7 +167,7 @@ impl Eraser {
         let Err(error) = self.reprocess.check_past(site).await else {
             return Ok(());
         };
-        let erasures = self.metadata.directory().erasures();
+        let erasures = self.metadata.view().erasures();
         let mut erasures = erasures.iter();
         let building = erasures.find(|erasure| {
             let is_building = erasure.stage == ErasureStage::Building;
@@ -181,17 +181,17 @@ impl Eraser {
 
     async fn refuse(&self, erasure: ErasureId, error: &ApiError) -> Result<(), ErasingError> {
         let reason = error.message.chars().take(REASON_BYTES_MAX / 2).collect();
-        self.execute(Command::RefuseErasure { erasure, reason })
+        self.execute(MetadataCommand::RejectErasure { erasure, reason })
             .await
     }
 }
 
 /// The rules of a site's generations without the subjects of some erasures.
 pub(crate) fn cleansed(
-    past: Option<&SitePast>,
+    past: Option<&SiteGenerationSet>,
     erasures: &[&Erasure],
     is_of_level_5: bool,
-) -> Result<Cleansed, RuleSetError> {
+) -> Result<RedactedRules, RuleSetError> {
     let without = |rules: &[u8]| {
         let mut rules = RuleSet::of_generation(rules)?;
         for without in erasures.iter().flat_map(|erasure| withouts(erasure)) {
@@ -203,7 +203,7 @@ pub(crate) fn cleansed(
     let serving = past.map(|past| &past.serving);
     let next = past.and_then(|past| past.next.as_ref());
     let next = next.map(|next| Ok((next.record.generation, without(&next.record.rules)?)));
-    Ok(Cleansed {
+    Ok(RedactedRules {
         serving: serving.map_or(0, |serving| serving.generation),
         rules: without(serving.map_or(&[], |serving| &serving.rules))?,
         next: next.transpose()?,

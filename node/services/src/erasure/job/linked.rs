@@ -46,7 +46,7 @@ impl Eraser {
         let end = end.map(|position| position.index).unwrap_or_default();
         let mut linked = Linked {
             visitors: BTreeSet::new(),
-            until: UnixMillis(erasure.asked.0 + AHEAD_MS_MAX),
+            until: UnixMillis(erasure.requested_at.0 + AHEAD_MS_MAX),
         };
         let ErasureSubject::User(user) = &erasure.subject else {
             return Ok(linked);
@@ -79,7 +79,7 @@ impl Eraser {
     /// The visitors that an earlier erasure found to be the same user: the events that told so are gone, and who comes back
     /// without a login is still them.
     fn linked_before(&self, site: SiteId, user: [u8; 16]) -> Result<BTreeSet<u64>, ErasingError> {
-        let past = self.metadata.directory().past(site);
+        let past = self.metadata.view().generation_set(site);
         let rules = past.map(|past| past.serving.rules.clone());
         let Some(rules) = rules.filter(|rules| !rules.is_empty()) else {
             return Ok(BTreeSet::new());

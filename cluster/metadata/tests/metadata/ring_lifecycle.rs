@@ -1,7 +1,7 @@
-//! A ring's life: nodes join, are drained, leave, crash and come back in any order, while the planner and the keepers
-//! do their work. Groups are models; the metadata, the plan and the steps are the real ones.
+//! A model test in which nodes join, drain, leave, crash and restart in any order while the reconcilers run. The groups
+//! are simulated; the metadata, the plan and the steps are real.
 //!
-//! A failure prints its events; `PROPTEST_CASES=10000` runs more of them.
+//! A failure prints its events. Set `PROPTEST_CASES=10000` to run more cases.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -10,10 +10,10 @@ use std::{
 
 use proptest::{collection::vec, prelude::*};
 use ringtail_metadata::{
-    ClusterId, Command, GroupPlacement, JoinAttempt, JoinTokenId, Limits, METADATA_GROUP,
-    MetadataError, NodeAddresses, NodeState, Outcome,
+    ClusterId, MetadataCommand, GroupPlacement, JoinAttempt, JoinTokenId, Limits, METADATA_GROUP,
+    MetadataError, NodeAddresses, NodeState, CommandOutcome,
     reconcile::{
-        LogBounds, Observed, PlanOptions, ReconcilePlan, Step, StepOptions, drain_progress,
+        LogBounds, GroupObservation, PlanOptions, ReconcilePlan, ReconcileStep, StepOptions, drain_progress,
         next_step, plan,
     },
 };
@@ -31,12 +31,12 @@ type Nodes = BTreeSet<NodeId>;
 enum Event {
     Join,
     Drain(usize),
-    TakeBack(usize),
+    CancelDrain(usize),
     Remove(usize),
     RemoveByForce(usize),
     Crash(usize),
     Restart(usize),
-    /// The leader of a group is gone in the middle of its next change of voters.
+    /// The group's leader disappears in the middle of its next change of voters.
     AbandonNextChange(usize),
     Time(usize),
 }
@@ -45,7 +45,7 @@ fn events() -> impl Strategy<Value = Vec<Event>> {
     let event = prop_oneof![
         4 => Just(Event::Join),
         2 => any::<usize>().prop_map(Event::Drain),
-        1 => any::<usize>().prop_map(Event::TakeBack),
+        1 => any::<usize>().prop_map(Event::CancelDrain),
         2 => any::<usize>().prop_map(Event::Remove),
         1 => any::<usize>().prop_map(Event::RemoveByForce),
         3 => any::<usize>().prop_map(Event::Crash),
@@ -56,20 +56,20 @@ fn events() -> impl Strategy<Value = Vec<Event>> {
     vec(event, 1..60)
 }
 
-/// A group as Raft would run it.
+/// A model of a Raft group.
 #[derive(Clone, Debug, Default)]
-struct Group {
+struct ModelGroup {
     voters: Nodes,
-    /// The voters to be of a change that is half done: majorities of both are needed.
+    /// The new voters of an unfinished joint change, which needs a majority of both sets.
     next: Option<Nodes>,
     learners: Nodes,
     leader: Option<NodeId>,
-    /// Members that have nearly everything.
-    close: Nodes,
-    abandons: bool,
+    /// The members that are caught up.
+    caught_up: Nodes,
+    abandons_next_change: bool,
 }
 
-impl Group {
+impl ModelGroup {
     fn configurations(&self) -> Vec<&Nodes> {
         [Some(&self.voters), self.next.as_ref()]
             .into_iter()
@@ -85,7 +85,7 @@ impl Group {
             .collect()
     }
 
-    fn can_agree(&self, up: &Nodes) -> bool {
+    fn has_quorum(&self, up: &Nodes) -> bool {
         self.configurations()
             .iter()
             .all(|voters| 2 * voters.intersection(up).count() > voters.len())
@@ -95,7 +95,7 @@ impl Group {
 struct World {
     metadata: Replica,
     up: Nodes,
-    groups: BTreeMap<GroupId, Group>,
+    groups: BTreeMap<GroupId, ModelGroup>,
     moves: usize,
     tokens: u64,
 }
@@ -104,22 +104,22 @@ impl World {
     fn new() -> Self {
         let mut metadata = Replica::new();
         let first = Nodes::from([NodeId(1)]);
-        let init = Command::InitCluster {
+        let init = MetadataCommand::InitCluster {
             cluster: ClusterId(1),
             groups: GROUPS,
             limits: Limits::default(),
         };
         metadata.run(init).unwrap();
-        let register = Command::RegisterNode {
+        let register = MetadataCommand::RegisterNode {
             node: NodeId(1),
             addresses: NodeAddresses::default(),
         };
         metadata.run(register).unwrap();
-        let alone = Group {
+        let alone = ModelGroup {
             voters: first.clone(),
             leader: Some(NodeId(1)),
-            close: first.clone(),
-            ..Group::default()
+            caught_up: first.clone(),
+            ..ModelGroup::default()
         };
         Self {
             metadata,
@@ -132,18 +132,18 @@ impl World {
         }
     }
 
-    /// What the metadata say, if they can be changed at all.
-    fn change(&mut self, command: Command) -> Option<Result<Outcome, MetadataError>> {
-        let can_agree = self.groups[&METADATA_GROUP].can_agree(&self.up);
-        can_agree.then(|| self.metadata.run(command))
+    /// Executes a command, or returns `None` if the metadata group has no quorum.
+    fn change(&mut self, command: MetadataCommand) -> Option<Result<CommandOutcome, MetadataError>> {
+        let has_quorum = self.groups[&METADATA_GROUP].has_quorum(&self.up);
+        has_quorum.then(|| self.metadata.run(command))
     }
 
-    fn place(&self, group: GroupId) -> GroupPlacement {
-        self.metadata.directory().placement()[&group].clone()
+    fn placement_of(&self, group: GroupId) -> GroupPlacement {
+        self.metadata.view().placement()[&group].clone()
     }
 
     fn members(&self) -> Vec<NodeId> {
-        let nodes = self.metadata.directory().nodes();
+        let nodes = self.metadata.view().nodes();
         let members = nodes.iter().filter(|node| node.is_member());
         members.map(|node| node.id).collect()
     }
@@ -154,7 +154,7 @@ impl World {
     }
 
     fn set_state(&mut self, node: NodeId, state: NodeState, is_forced: bool) {
-        let command = Command::SetNodeState {
+        let command = MetadataCommand::SetNodeState {
             node,
             state,
             is_forced,
@@ -169,7 +169,7 @@ impl World {
     fn crash(&mut self, node: NodeId) {
         self.up.remove(&node);
         for group in self.groups.values_mut() {
-            group.close.remove(&node);
+            group.caught_up.remove(&node);
             if group.leader == Some(node) {
                 group.leader = None;
             }
@@ -180,7 +180,7 @@ impl World {
         if self.members().len() >= 8 {
             return;
         }
-        let token = Command::CreateJoinToken {
+        let token = MetadataCommand::CreateJoinToken {
             name: String::new(),
             secret_hash: hash(1),
             expires: UnixMillis(100_000_000),
@@ -189,7 +189,7 @@ impl World {
             return;
         }
         self.tokens += 1;
-        let join = Command::JoinNode {
+        let join = MetadataCommand::JoinNode {
             token: JoinTokenId(self.tokens),
             secret_hash: hash(1),
             attempt: JoinAttempt([1; 16]),
@@ -200,16 +200,16 @@ impl World {
             zone: String::new(),
             feature_level: 0,
         };
-        if let Some(Ok(Outcome::Node(node))) = self.change(join) {
+        if let Some(Ok(CommandOutcome::Node(node))) = self.change(join) {
             self.up.insert(node);
         }
     }
 
-    fn happen(&mut self, event: Event) {
+    fn apply_event(&mut self, event: Event) {
         match event {
             Event::Join => self.join(),
             Event::Drain(number) => self.set_state(self.pick(number), NodeState::Draining, false),
-            Event::TakeBack(number) => self.set_state(self.pick(number), NodeState::Active, false),
+            Event::CancelDrain(number) => self.set_state(self.pick(number), NodeState::Active, false),
             Event::Remove(number) => self.set_state(self.pick(number), NodeState::Left, false),
             Event::RemoveByForce(number) => {
                 self.set_state(self.pick(number), NodeState::Left, true);
@@ -218,7 +218,7 @@ impl World {
             Event::Restart(number) => _ = self.up.insert(self.pick(number)),
             Event::AbandonNextChange(number) => {
                 let group = GroupId((number % (GROUPS as usize + 1)) as u32);
-                self.groups.get_mut(&group).unwrap().abandons = true;
+                self.groups.get_mut(&group).unwrap().abandons_next_change = true;
             }
             Event::Time(ticks) => {
                 for _ in 0..ticks {
@@ -229,53 +229,53 @@ impl World {
         self.check();
     }
 
-    /// Everybody looks once. Returns false when nobody had anything to do.
+    /// Runs one poll of every reconciler and group. Returns false if there was nothing to do.
     fn tick(&mut self) -> bool {
         let mut is_busy = self.reconcile();
         for id in (0..=GROUPS).map(GroupId) {
             is_busy |= self.elect(id);
             is_busy |= self.catch_up(id);
-            is_busy |= self.keep(id);
+            is_busy |= self.reconcile_group(id);
             self.check();
         }
         is_busy
     }
 
     fn plan(&self) -> ReconcilePlan {
-        let directory = self.metadata.directory();
+        let view = self.metadata.view();
         plan(
-            &directory.nodes(),
+            &view.nodes(),
             &self.up,
-            &directory.placement(),
+            &view.placement(),
             &PlanOptions::default(),
         )
     }
 
     fn reconcile(&mut self) -> bool {
         let mut is_busy = false;
-        for node in self.metadata.directory().nodes() {
+        for node in self.metadata.view().nodes() {
             if node.state == NodeState::Joining && self.up.contains(&node.id) {
                 self.set_state(node.id, NodeState::Active, false);
                 is_busy = true;
             }
         }
         let plan = self.plan();
-        // Those that wait for a node that is down copy nothing.
-        let on_their_way = |world: &Self| {
-            let places = world.metadata.directory().placement();
-            let copying = |place: &&GroupPlacement| {
-                let mut target = place.target.iter();
-                target.all(|node| place.voters.contains(node) || world.up.contains(node))
+        // Groups that are waiting for a down node copy nothing, so they are not counted.
+        let moving_count = |world: &Self| {
+            let all_placements = world.metadata.view().placement();
+            let copying = |placement: &&GroupPlacement| {
+                let mut target = placement.target.iter();
+                target.all(|node| placement.voters.contains(node) || world.up.contains(node))
             };
-            let unsettled = world.plan().unsettled.into_iter();
-            unsettled
-                .filter_map(|group| places.get(&group))
+            let unconverged = world.plan().unconverged.into_iter();
+            unconverged
+                .filter_map(|group| all_placements.get(&group))
                 .filter(copying)
                 .count()
         };
-        let before = on_their_way(self);
+        let before = moving_count(self);
         for change in plan.next {
-            let command = Command::MoveGroup {
+            let command = MetadataCommand::MoveGroup {
                 group: change.group,
                 target: change.target,
             };
@@ -285,10 +285,10 @@ impl World {
                 is_busy = true;
             }
         }
-        let after = on_their_way(self);
+        let after = moving_count(self);
         assert!(
             after <= 4.max(before),
-            "{before} groups on their way, then {after}"
+            "{before} groups were moving, then {after}"
         );
         is_busy
     }
@@ -298,59 +298,59 @@ impl World {
         let group = self.groups.get_mut(&id).unwrap();
         let voters = group.all_voters();
         let leads = group.leader.is_some_and(|leader| voters.contains(&leader));
-        if leads || !group.can_agree(&up) {
+        if leads || !group.has_quorum(&up) {
             return false;
         }
-        // Whoever holds everything wins; among those that are up there is one, or all have come back.
+        // A caught-up voter wins. Either one is up, or all voters have restarted.
         let mut candidates: Vec<NodeId> = voters.intersection(&up).copied().collect();
-        candidates.sort_by_key(|node| !group.close.contains(node));
+        candidates.sort_by_key(|node| !group.caught_up.contains(node));
         group.leader = candidates.first().copied();
-        group.close.extend(group.leader);
+        group.caught_up.extend(group.leader);
         true
     }
 
     fn catch_up(&mut self, id: GroupId) -> bool {
         let group = self.groups.get_mut(&id).unwrap();
-        if group.leader.is_none() || !group.can_agree(&self.up) {
+        if group.leader.is_none() || !group.has_quorum(&self.up) {
             return false;
         }
         let members: Nodes = group.all_voters().union(&group.learners).copied().collect();
         let mut late = members
             .iter()
-            .filter(|node| self.up.contains(node) && !group.close.contains(node));
+            .filter(|node| self.up.contains(node) && !group.caught_up.contains(node));
         match late.next().copied() {
-            Some(node) => group.close.insert(node),
+            Some(node) => group.caught_up.insert(node),
             None => false,
         }
     }
 
-    fn keep(&mut self, id: GroupId) -> bool {
+    fn reconcile_group(&mut self, id: GroupId) -> bool {
         let group = self.groups[&id].clone();
         let Some(leader) = group.leader else {
             return false;
         };
-        let place = self.place(id);
-        let nodes = self.metadata.directory().nodes();
+        let placement = self.placement_of(id);
+        let nodes = self.metadata.view().nodes();
         let draining = nodes
             .iter()
             .filter(|node| node.state == NodeState::Draining);
         let linked = nodes
             .iter()
             .filter(|node| node.is_member() && self.up.contains(&node.id));
-        let observed = Observed {
+        let observed = GroupObservation {
             group: id,
             node: leader,
             voters: group.all_voters(),
             learners: group.learners.clone(),
             changing_for: group.next.is_some().then_some(LONG),
-            matched: group.close.iter().map(|node| (*node, LAST)).collect(),
+            matched: group.caught_up.iter().map(|node| (*node, LAST)).collect(),
             log: LogBounds {
                 purged: LogIndex(1),
                 last: LAST,
             },
-            target: place.target.clone(),
-            hosts: place.hosts.iter().copied().collect(),
-            is_settled: place.is_settled(id),
+            target: placement.target.clone(),
+            hosts: placement.hosts.iter().copied().collect(),
+            is_converged: placement.is_converged(id),
             unfit: draining.map(|node| node.id).collect(),
             links: linked
                 .filter(|node| node.id != leader)
@@ -359,67 +359,67 @@ impl World {
             since_transfer: LONG,
         };
         match next_step(&observed, &StepOptions::default()) {
-            Some(step) => self.take(id, &place, step),
+            Some(step) => self.execute_step(id, &placement, step),
             None => false,
         }
     }
 
-    fn take(&mut self, id: GroupId, place: &GroupPlacement, step: Step) -> bool {
+    fn execute_step(&mut self, id: GroupId, placement: &GroupPlacement, step: ReconcileStep) -> bool {
         let up = self.up.clone();
         let group = self.groups.get_mut(&id).unwrap();
-        let can_agree = group.can_agree(&up);
+        let has_quorum = group.has_quorum(&up);
         match step {
-            Step::Settle(voters) => {
+            ReconcileStep::ConfirmConverged(voters) => {
                 assert_eq!((&voters, &group.next), (&group.voters, &None));
-                let command = Command::SettleGroup {
+                let command = MetadataCommand::ConfirmGroupConverged {
                     group: id,
-                    revision: place.revision,
+                    revision: placement.revision,
                     voters: voters.into_iter().collect(),
                 };
                 return self.change(command).is_some_and(|result| result.is_ok());
             }
-            // Nothing that needs the others' consent comes about without it.
-            _ if !can_agree => return false,
-            Step::TransferLeader(node) => {
+            // All other steps need a quorum.
+            _ if !has_quorum => return false,
+            ReconcileStep::TransferLeader(node) => {
                 assert!(up.contains(&node) && group.voters.contains(&node));
                 group.leader = Some(node);
             }
-            Step::AddLearner(node) => {
+            ReconcileStep::AddLearner(node) => {
                 assert!(
-                    place.hosts.contains(&node),
+                    placement.hosts.contains(&node),
                     "node {node} does not host group {id}"
                 );
                 assert!(group.next.is_none() && group.learners.insert(node));
             }
-            Step::RemoveLearner(node) => {
+            ReconcileStep::RemoveLearner(node) => {
                 assert!(group.next.is_none() && group.learners.remove(&node));
-                group.close.remove(&node);
+                group.caught_up.remove(&node);
             }
-            Step::ChangeVoters {
+            ReconcileStep::ChangeVoters {
                 voters,
                 keep_learners,
             } => {
                 let leader = group.leader.unwrap();
                 assert!(voters.contains(&leader), "group {id} would lose its leader");
-                let of_new = voters.intersection(&up).count();
+                let new_voters_up = voters.intersection(&up).count();
                 assert!(
-                    2 * of_new > voters.len(),
-                    "group {id} could not work as {voters:?}"
+                    2 * new_voters_up > voters.len(),
+                    "group {id} would have no quorum with {voters:?}"
                 );
                 let before = group.all_voters();
                 let up_before: Nodes = before.intersection(&up).copied().collect();
                 let removed = up_before.difference(&voters).count();
                 assert!(
                     2 * removed <= up_before.len(),
-                    "{removed} of {up_before:?} go at once"
+                    "{removed} of {up_before:?} are removed at once"
                 );
                 for node in voters.difference(&before) {
-                    assert!(group.learners.contains(node) && group.close.contains(node));
+                    assert!(group.learners.contains(node) && group.caught_up.contains(node));
                 }
-                if group.abandons {
-                    group.abandons = false;
+                if group.abandons_next_change {
+                    group.abandons_next_change = false;
                     group.learners.retain(|node| !voters.contains(node));
-                    // From a change half done, the next one starts where that one was going.
+                    // After an unfinished change, the next one starts from that change's new voters.
                     if let Some(next) = group.next.take() {
                         group.voters = next;
                     }
@@ -430,7 +430,7 @@ impl World {
                 if keep_learners {
                     group.learners.extend(before.difference(&voters));
                 } else {
-                    group.close.retain(|node| voters.contains(node));
+                    group.caught_up.retain(|node| voters.contains(node));
                 }
                 group.learners.retain(|node| !voters.contains(node));
                 group.voters = voters;
@@ -440,45 +440,45 @@ impl World {
         true
     }
 
-    /// What holds at every moment.
+    /// Checks the invariants that hold at all times.
     fn check(&self) {
         let members: Nodes = self.members().into_iter().collect();
         for (id, group) in &self.groups {
-            let place = self.place(*id);
+            let placement = self.placement_of(*id);
             for voters in group.configurations() {
                 let remaining = voters.intersection(&members).count();
                 assert!(
                     2 * remaining > voters.len(),
-                    "group {id} is lost: {group:?} of {members:?}"
+                    "group {id} has lost its quorum: {group:?} of {members:?}"
                 );
             }
             if *id != METADATA_GROUP {
-                let hosts: Nodes = place.hosts.iter().copied().collect();
+                let hosts: Nodes = placement.hosts.iter().copied().collect();
                 let voters = group.all_voters();
                 assert!(
                     voters.is_subset(&hosts),
-                    "a voter of group {id} closed it: {group:?} {place:?}"
+                    "a voter of group {id} is not a host: {group:?} {placement:?}"
                 );
             }
         }
     }
 
-    /// Everybody comes back, and nobody disturbs any more.
-    fn come_to_rest(&mut self) -> usize {
+    /// Restarts all nodes and runs without further events until the ring is idle.
+    fn converge(&mut self) -> usize {
         self.up.extend(self.members());
         for ticks in 0..2_000 {
             if !self.tick() {
                 return ticks;
             }
         }
-        panic!("no rest: {} {:#?}", self.plan(), self.groups);
+        panic!("the ring does not converge: {} {:#?}", self.plan(), self.groups);
     }
 
-    fn check_at_rest(&self) {
+    fn check_converged(&self) {
         let plan = self.plan();
         assert!(plan.is_done(), "{plan}");
-        let directory = self.metadata.directory();
-        let nodes = directory.nodes();
+        let view = self.metadata.view();
+        let nodes = view.nodes();
         let mut loads: BTreeMap<NodeId, usize> = BTreeMap::new();
         let leaders = self
             .groups
@@ -486,10 +486,10 @@ impl World {
             .map(|(id, group)| (*id, group.leader.unwrap()))
             .collect();
         for (id, group) in &self.groups {
-            let place = self.place(*id);
-            let target: Nodes = place.target.iter().copied().collect();
+            let placement = self.placement_of(*id);
+            let target: Nodes = placement.target.iter().copied().collect();
             assert_eq!((&group.voters, &group.next), (&target, &None), "group {id}");
-            assert_eq!(group.leader, place.preferred(), "group {id}");
+            assert_eq!(group.leader, placement.preferred(), "group {id}");
             let expect: Nodes = match *id {
                 METADATA_GROUP => self
                     .members()
@@ -506,14 +506,14 @@ impl World {
             }
         }
         let active: Vec<_> = nodes.iter().filter(|node| node.is_active()).collect();
-        // On two nodes a group has one, or both that are left of three.
+        // With two nodes, a group has one replica, or two if it previously had three.
         let replicas = active.len().min(3);
-        let most = (GROUPS as usize * replicas * 125).div_ceil(100 * active.len());
+        let limit = (GROUPS as usize * replicas * 125).div_ceil(100 * active.len());
         for (node, load) in loads {
-            assert!(load <= most, "node {node} holds {load}, at most {most}");
+            assert!(load <= limit, "node {node} holds {load}, at most {limit}");
         }
         for node in nodes.iter().filter(|node| !node.is_active()) {
-            let left = drain_progress(node.id, &directory.placement(), &leaders);
+            let left = drain_progress(node.id, &view.placement(), &leaders);
             assert!(left.is_done(), "node {} is {}: {left}", node.id, node.state);
         }
     }
@@ -524,8 +524,8 @@ fn a_ring_grows_to_three_and_shrinks_again() {
     let mut world = World::new();
     world.join();
     world.join();
-    world.come_to_rest();
-    world.check_at_rest();
+    world.converge();
+    world.check_converged();
     let replicas = |world: &World| {
         world
             .groups
@@ -535,30 +535,30 @@ fn a_ring_grows_to_three_and_shrinks_again() {
     };
     assert_eq!(replicas(&world), [3; GROUPS as usize + 1]);
     world.set_state(NodeId(1), NodeState::Draining, false);
-    world.come_to_rest();
-    world.check_at_rest();
+    world.converge();
+    world.check_converged();
     world.set_state(NodeId(1), NodeState::Left, false);
     assert_eq!(world.members(), [NodeId(2), NodeId(3)]);
     assert_eq!(replicas(&world), [2; GROUPS as usize + 1]);
-    world.come_to_rest();
-    world.check_at_rest();
+    world.converge();
+    world.check_converged();
     world.set_state(NodeId(3), NodeState::Draining, false);
-    world.come_to_rest();
-    world.check_at_rest();
+    world.converge();
+    world.check_converged();
     assert_eq!(replicas(&world), [1; GROUPS as usize + 1]);
 }
 
 proptest! {
     #[test]
-    fn whatever_happens_the_ring_comes_to_rest(events in events()) {
+    fn ring_converges_after_any_sequence_of_events(events in events()) {
         let mut world = World::new();
         for event in &events {
-            world.happen(*event);
+            world.apply_event(*event);
         }
-        world.come_to_rest();
-        world.check_at_rest();
-        // Each event changes the set of nodes at most once, and each set sends a group somewhere at most a few times.
-        let most = 2 * (events.len() + 2) * (GROUPS as usize + 1);
-        prop_assert!(world.moves <= most, "{} moves, at most {}", world.moves, most);
+        world.converge();
+        world.check_converged();
+        // Each event changes the set of nodes at most once, and each set causes only a few moves per group.
+        let limit = 2 * (events.len() + 2) * (GROUPS as usize + 1);
+        prop_assert!(world.moves <= limit, "{} moves, at most {}", world.moves, limit);
     }
 }

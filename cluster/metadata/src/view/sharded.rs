@@ -1,4 +1,4 @@
-//! A map that many threads read while one changes it.
+//! A sharded map for many readers and one writer.
 
 use std::{
     borrow::Borrow,
@@ -8,10 +8,10 @@ use std::{
 use hashbrown::{DefaultHashBuilder, HashMap};
 use parking_lot::RwLock;
 
-/// Readers rarely meet the writer on the same shard, and a growing shard moves few entries at once.
+/// The number of shards. With this many, readers rarely contend with the writer, and a resize moves few entries.
 const SHARDS: usize = 64;
 
-/// A map in [`SHARDS`] parts with a lock each, held only for the time of one look-up or change.
+/// A map split into [`SHARDS`] shards, each with a lock that is held only for one lookup or change.
 pub(crate) struct Sharded<K, V> {
     hasher: DefaultHashBuilder,
     shards: Box<[RwLock<HashMap<K, V>>]>,
@@ -49,7 +49,7 @@ impl<K: Hash + Eq, V: Clone> Sharded<K, V> {
         self.shards.iter().map(|shard| shard.read().len()).sum()
     }
 
-    /// All values, in no order.
+    /// Returns all values in arbitrary order.
     pub(crate) fn values(&self) -> Vec<V> {
         let mut values = Vec::with_capacity(self.len());
         for shard in &self.shards {
@@ -58,15 +58,15 @@ impl<K: Hash + Eq, V: Clone> Sharded<K, V> {
         values
     }
 
-    /// Shows each value where it is; its shard waits with changes meanwhile.
-    pub(crate) fn for_each(&self, mut see: impl FnMut(&V)) {
+    /// Visits each value in place. Writes to a shard wait while it is being visited.
+    pub(crate) fn for_each(&self, mut visit: impl FnMut(&V)) {
         for shard in &self.shards {
-            shard.read().values().for_each(&mut see);
+            shard.read().values().for_each(&mut visit);
         }
     }
 
     fn shard<Q: Hash + ?Sized>(&self, key: &Q) -> &RwLock<HashMap<K, V>> {
-        // The low bits choose the bucket within the shard, so the shard is chosen by others.
+        // The low bits select the bucket within a shard, so the shard is selected by the high bits.
         let position = (self.hasher.hash_one(key) >> 32) as usize % SHARDS;
         self.shards
             .get(position)

@@ -13,13 +13,13 @@ use crate::{
     error::MetadataError,
     records::{
         cluster_record::{ClusterRecord, ClusterRow},
-        record::Recorded,
+        record::Stored,
     },
 };
 
 /// All [`ClusterRecord`]s, by id, name, site and parent. Records are parsed outside of the lock.
 ///
-/// A snapshot replaces this value, so get it from the [`Directory`](crate::Directory) for each request.
+/// A snapshot replaces this value, so get it from the [`MetadataView`](crate::Directory) for each request.
 #[derive(Debug, Default)]
 pub struct ClusterRecords(RwLock<Indexes>);
 
@@ -49,7 +49,7 @@ impl ClusterRecords {
     ///
     /// # Errors
     /// Fails if the kind has no such record, or if it cannot be parsed.
-    pub fn get<T: ClusterRecord>(&self, id: u64) -> Result<Recorded<T>, MetadataError> {
+    pub fn get<T: ClusterRecord>(&self, id: u64) -> Result<Stored<T>, MetadataError> {
         self.row(T::KIND, id)?.parse()
     }
 
@@ -60,7 +60,7 @@ impl ClusterRecords {
     pub fn by_name<T: ClusterRecord>(
         &self,
         name: &str,
-    ) -> Result<Option<Recorded<T>>, MetadataError> {
+    ) -> Result<Option<Stored<T>>, MetadataError> {
         self.row_by_name(T::KIND, name)
             .map(|row| row.parse())
             .transpose()
@@ -74,7 +74,7 @@ impl ClusterRecords {
         &self,
         after: &str,
         count_max: usize,
-    ) -> Result<Vec<Recorded<T>>, MetadataError> {
+    ) -> Result<Vec<Stored<T>>, MetadataError> {
         self.select(|index| {
             let names = index.by_name.range::<str, _>((Excluded(after), Unbounded));
             names.map(|(_, id)| *id).take(count_max).collect()
@@ -90,7 +90,7 @@ impl ClusterRecords {
         site: SiteId,
         after: u64,
         count_max: usize,
-    ) -> Result<Vec<Recorded<T>>, MetadataError> {
+    ) -> Result<Vec<Stored<T>>, MetadataError> {
         self.select(|index| {
             index
                 .owned_by(Owner::Site(site), after)
@@ -108,7 +108,7 @@ impl ClusterRecords {
         parent: u64,
         after: u64,
         count_max: usize,
-    ) -> Result<Vec<Recorded<T>>, MetadataError> {
+    ) -> Result<Vec<Stored<T>>, MetadataError> {
         self.select(|index| {
             index
                 .owned_by(Owner::Record(parent), after)
@@ -130,7 +130,7 @@ impl ClusterRecords {
     fn select<T: ClusterRecord>(
         &self,
         ids: impl FnOnce(&KindIndex) -> Vec<u64>,
-    ) -> Result<Vec<Recorded<T>>, MetadataError> {
+    ) -> Result<Vec<Stored<T>>, MetadataError> {
         let indexes = self.0.read();
         let ids = indexes.kinds.get(T::KIND).map(ids).unwrap_or_default();
         let rows: Vec<_> = ids

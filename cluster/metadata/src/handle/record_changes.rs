@@ -1,4 +1,4 @@
-//! Changes of records, from any node.
+//! Operations that change a site's records from any node.
 
 use ringtail_proto::{SettingsSchema, SiteId};
 use serde_json::{Map, Value};
@@ -7,28 +7,29 @@ use tokio::time::Instant;
 use crate::{
     error::MetadataError,
     handle::metadata::{Actor, Metadata},
-    machine::command::Command,
+    machine::command::MetadataCommand,
     records::{
         outbox::Outbox,
-        recipients::Sending,
-        record::{Record, RecordRow, Recorded, SiteRecords},
+        recipients::Notifier,
+        record::{Record, RecordRow, Stored, SiteRecords},
         stored_config::StoredConfig,
     },
 };
 
-/// What a decision over a site's records comes to.
-struct Decided<R> {
+/// A change that was computed from a site's current records.
+struct RecordChange<R> {
     rows: Vec<RecordRow>,
-    /// For the audit log.
-    what: String,
+    /// The description for the audit log.
+    summary: String,
     result: R,
 }
 
 impl Metadata {
-    /// Adds a record to a site, or replaces the one of this id, which keeps its maker.
+    /// Adds a record to a site, or replaces the record with the given id and keeps its creator.
     ///
     /// # Errors
-    /// Why it breaks the rules of its kind; [`MetadataError::UnknownRecord`]; else see [`Self::execute`].
+    /// Fails if the record is invalid for its kind, or with [`MetadataError::UnknownRecord`]. See also
+    /// [`Self::execute`].
     pub async fn put_record<T: Record>(
         &self,
         site: SiteId,
@@ -36,15 +37,15 @@ impl Metadata {
         record: T,
         by: &Actor,
         why: &str,
-    ) -> Result<Recorded<T>, MetadataError> {
-        let made_at = self.seams.now();
+    ) -> Result<Stored<T>, MetadataError> {
+        let made_at = self.deps.now();
         let decide = |records: &SiteRecords| -> Result<_, MetadataError> {
             let result = match id {
-                Some(id) => Recorded {
+                Some(id) => Stored {
                     record: record.clone(),
                     ..records.get(id)?
                 },
-                None => Recorded {
+                None => Stored {
                     id: records.next_id(),
                     made_by: by.who.clone(),
                     made_at,
@@ -52,19 +53,19 @@ impl Metadata {
                 },
             };
             let verb = if id.is_some() { "change" } else { "add" };
-            Ok(Decided {
+            Ok(RecordChange {
                 rows: vec![result.to_row()],
-                what: what(verb, &result, site),
+                summary: audit_summary(verb, &result, site),
                 result,
             })
         };
         self.change_records(site, by, why, decide).await
     }
 
-    /// Removes a record of a site, with its outbox.
+    /// Removes a record and its outbox from a site.
     ///
     /// # Errors
-    /// [`MetadataError::UnknownRecord`]; else see [`Self::execute`].
+    /// Fails with [`MetadataError::UnknownRecord`] if the record does not exist. See also [`Self::execute`].
     pub async fn remove_record<T: Record>(
         &self,
         site: SiteId,
@@ -76,30 +77,31 @@ impl Metadata {
             let former = records.get::<T>(id)?;
             let outbox = records.get::<Outbox>(id).map(|outbox| outbox.to_row());
             let rows = std::iter::once(former.to_row()).chain(outbox);
-            Ok(Decided {
+            Ok(RecordChange {
                 rows: rows.map(|row| RecordRow { value: None, ..row }).collect(),
-                what: what("remove", &former, site),
+                summary: audit_summary("remove", &former, site),
                 result: (),
             })
         };
         self.change_records(site, by, why, decide).await
     }
 
-    /// Replaces the outbox of a record, if both are still as they were seen: of two nodes that try, one succeeds.
+    /// Replaces a record's outbox if both the record and the outbox are unchanged (compare-and-swap). If two nodes
+    /// race, only one succeeds.
     ///
     /// # Errors
-    /// [`MetadataError::RecordsChanged`] when they are not; else see [`Self::execute`].
-    pub async fn swap_outbox<T: Sending>(
+    /// Fails with [`MetadataError::RecordsChanged`] if either has changed. See also [`Self::execute`].
+    pub async fn swap_outbox<T: Notifier>(
         &self,
         site: SiteId,
-        owner: &Recorded<T>,
+        owner: &Stored<T>,
         (seen, next): (&Outbox, &Outbox),
         by: &Actor,
     ) -> Result<(), MetadataError> {
-        let next = Recorded {
+        let next = Stored {
             id: owner.id,
             made_by: by.who.clone(),
-            made_at: self.seams.now(),
+            made_at: self.deps.now(),
             record: next.clone(),
         };
         let decide = |records: &SiteRecords| -> Result<_, MetadataError> {
@@ -107,9 +109,9 @@ impl Metadata {
             if !is_same_owner || records.outbox(owner.id)? != *seen {
                 return Err(MetadataError::RecordsChanged { site });
             }
-            Ok(Decided {
+            Ok(RecordChange {
                 rows: vec![next.to_row()],
-                what: String::new(),
+                summary: String::new(),
                 result: (),
             })
         };
@@ -132,13 +134,13 @@ impl Metadata {
         why: &str,
     ) -> Result<S, MetadataError> {
         if patch.is_empty() {
-            let directory = self.directory();
-            directory
+            let view = self.view();
+            view
                 .site(site)
                 .ok_or(MetadataError::UnknownSite { site })?;
-            return StoredConfig::of(&directory.records(site))?.parse();
+            return StoredConfig::of(&view.records(site))?.parse();
         }
-        let made_at = self.seams.now();
+        let made_at = self.deps.now();
         let decide = |records: &SiteRecords| -> Result<_, MetadataError> {
             let mut record = StoredConfig::of(records)?;
             record.patch::<S>(patch)?;
@@ -147,9 +149,9 @@ impl Metadata {
                 .iter()
                 .filter(|(name, _)| patch.contains_key(*name))
             {
-                self.directory().check_known_everywhere(*level)?;
+                self.view().check_feature_level(*level)?;
             }
-            let stored = Recorded {
+            let stored = Stored {
                 id: StoredConfig::ID,
                 made_by: by.who.clone(),
                 made_at,
@@ -157,33 +159,33 @@ impl Metadata {
             };
             // The audit log omits the values, which may be long or secret.
             let names: Vec<&str> = patch.keys().map(String::as_str).collect();
-            Ok(Decided {
+            Ok(RecordChange {
                 rows: vec![stored.to_row()],
-                what: format!("set {} of site {site}", names.join(", ")),
+                summary: format!("set {} of site {site}", names.join(", ")),
                 result,
             })
         };
         self.change_records(site, by, why, decide).await
     }
 
-    /// Decides over the newest records, and again whenever another change comes first.
+    /// Computes a change from the latest records and writes it. Retries if another change commits first.
     async fn change_records<R>(
         &self,
         site: SiteId,
         by: &Actor,
         why: &str,
-        decide: impl Fn(&SiteRecords) -> Result<Decided<R>, MetadataError>,
+        decide: impl Fn(&SiteRecords) -> Result<RecordChange<R>, MetadataError>,
     ) -> Result<R, MetadataError> {
         let deadline = Instant::now() + self.deadline;
         loop {
             self.read_barrier().await?;
-            let records = self.directory().records(site);
-            let Decided { rows, what, result } = decide(&records)?;
-            let command = Command::WriteRecords {
+            let records = self.view().records(site);
+            let RecordChange { rows, summary: what, result } = decide(&records)?;
+            let command = MetadataCommand::WriteRecords {
                 site,
                 revision: records.revision,
                 rows,
-                what,
+                summary: what,
             };
             match self.execute(command, by, why).await {
                 Err(MetadataError::RecordsChanged { .. }) if Instant::now() < deadline => {}
@@ -193,7 +195,7 @@ impl Metadata {
     }
 }
 
-fn what<T: Record>(verb: &str, record: &Recorded<T>, site: SiteId) -> String {
+fn audit_summary<T: Record>(verb: &str, record: &Stored<T>, site: SiteId) -> String {
     let (kind, name) = (T::KIND, record.record.name());
     format!("{verb} {kind} {} {name:?} of site {site}", record.id)
 }

@@ -1,8 +1,8 @@
-//! Nodes that have lost what they were: another one has come to their address.
+//! Removal of lost nodes, whose address has been taken over by another node.
 //!
-//! Such a node keeps its votes, and its place in the count of replicas, until somebody can take over from it; then it is
-//! drained like any other, and leaves once it holds nothing. So at no time are there fewer replicas than its end alone
-//! has cost.
+//! A lost node keeps its votes and counts as a replica until another node can replace it. It is then drained like any
+//! other node and leaves once it holds nothing. The removal therefore never costs more replicas than the loss itself
+//! did.
 
 use std::{collections::BTreeMap, sync::Arc};
 
@@ -15,27 +15,27 @@ use crate::{
     ring::{node::Node, placement_map::PlacementMap},
 };
 
-/// The next lost node that can go on, and what it becomes. A function of its arguments alone.
+/// Returns the next lost node that can change its state, and the new state. This is a pure function.
 #[must_use]
-pub fn next_of_lost(
+pub fn next_lost_node_transition(
     nodes: &[Arc<Node>],
     placement: &PlacementMap,
     replicas_max: usize,
 ) -> Option<(NodeId, NodeState)> {
     let active = nodes.iter().filter(|node| node.is_active()).count();
-    let can_do_without = |id: NodeId| {
+    let is_replaceable = |id: NodeId| {
         let others = |voters: &[NodeId]| voters.iter().filter(|voter| **voter != id).count();
-        let held = placement.values().map(|place| others(&place.voters));
-        active > 1 && replication_factor(active - 1, replicas_max) >= held.max().unwrap_or(0)
+        let remaining_voters = placement.values().map(|group_placement| others(&group_placement.voters));
+        active > 1 && replication_factor(active - 1, replicas_max) >= remaining_voters.max().unwrap_or(0)
     };
     let mut lost = nodes
         .iter()
-        .filter(|node| node.is_member() && node.addresses.is_nowhere());
+        .filter(|node| node.is_member() && node.addresses.is_lost());
     lost.find_map(|node| {
         let is_empty = || drain_progress(node.id, placement, &BTreeMap::new()).is_done();
         let next = match node.state {
-            NodeState::Active if can_do_without(node.id) => NodeState::Draining,
-            // It was never heard from and holds nothing.
+            NodeState::Active if is_replaceable(node.id) => NodeState::Draining,
+            // The node never connected and holds nothing.
             NodeState::Joining => NodeState::Left,
             NodeState::Draining if is_empty() => NodeState::Left,
             _ => return None,
@@ -51,12 +51,12 @@ mod tests {
     use super::*;
     use crate::ring::{group_placement::GroupPlacement, node::NodeAddresses};
 
-    /// Nodes from 1 on: whether each is lost, and its state.
+    /// Checks the next transition. `nodes` lists, for ids starting at 1, whether each node is lost and its state.
     fn check(nodes: &[(bool, NodeState)], hosts: &[u64], expect: Option<(u64, NodeState)>) {
         let nodes = nodes.iter().zip(1..).map(|((is_lost, state), id)| {
             let id = NodeId(id);
             let peer = match is_lost {
-                true => NodeAddresses::nowhere(id),
+                true => NodeAddresses::lost_peer_address(id),
                 false => format!("{id}.test:7000"),
             };
             Arc::new(Node {
@@ -73,41 +73,41 @@ mod tests {
         });
         let nodes: Vec<Arc<Node>> = nodes.collect();
         let hosts: Vec<NodeId> = hosts.iter().copied().map(NodeId).collect();
-        let place = GroupPlacement {
+        let group_placement = GroupPlacement {
             voters: hosts.clone(),
             hosts: hosts.clone(),
             ..GroupPlacement::default()
         };
-        let placement = PlacementMap::from([(GroupId(1), place)]);
-        let found = next_of_lost(&nodes, &placement, 3);
+        let placement = PlacementMap::from([(GroupId(1), group_placement)]);
+        let found = next_lost_node_transition(&nodes, &placement, 3);
         let expect = expect.map(|(node, state)| (NodeId(node), state));
         assert_eq!(found, expect, "{nodes:?} {hosts:?}");
     }
 
     #[test]
-    fn a_lost_node_goes_as_soon_as_another_can_take_over_and_leaves_empty() {
+    fn lost_node_is_drained_once_replaceable_and_leaves_once_empty() {
         use NodeState::{Active, Draining, Joining, Left};
-        let (lost, whole) = (|state| (true, state), |state| (false, state));
+        let (lost, healthy) = (|state| (true, state), |state| (false, state));
         check(
-            &[whole(Active), whole(Active), whole(Active)],
+            &[healthy(Active), healthy(Active), healthy(Active)],
             &[1, 2, 3],
             None,
         );
-        // Without it there would be one replica of each group.
-        let three = [whole(Active), whole(Active), lost(Active)];
+        // Without the lost node, each group would shrink to one replica.
+        let three = [healthy(Active), healthy(Active), lost(Active)];
         check(&three, &[1, 2, 3], None);
-        let coming = [three.as_slice(), &[whole(Joining)]].concat();
-        check(&coming, &[1, 2, 3], None);
-        let come = [three.as_slice(), &[whole(Active)]].concat();
-        check(&come, &[1, 2, 3], Some((3, Draining)));
-        let draining = [whole(Active), whole(Active), lost(Draining), whole(Active)];
+        let with_joining = [three.as_slice(), &[healthy(Joining)]].concat();
+        check(&with_joining, &[1, 2, 3], None);
+        let with_replacement = [three.as_slice(), &[healthy(Active)]].concat();
+        check(&with_replacement, &[1, 2, 3], Some((3, Draining)));
+        let draining = [healthy(Active), healthy(Active), lost(Draining), healthy(Active)];
         check(&draining, &[1, 2, 3, 4], None);
         check(&draining, &[1, 2, 4], Some((3, Left)));
-        check(&[whole(Active), lost(Left), whole(Active)], &[1], None);
-        check(&[whole(Active), lost(Joining)], &[1], Some((2, Left)));
-        // One of two is no loss of replicas.
-        check(&[whole(Active), lost(Active)], &[1], Some((2, Draining)));
-        // Whoever is alone stays.
+        check(&[healthy(Active), lost(Left), healthy(Active)], &[1], None);
+        check(&[healthy(Active), lost(Joining)], &[1], Some((2, Left)));
+        // Removing one of two nodes does not reduce the number of replicas.
+        check(&[healthy(Active), lost(Active)], &[1], Some((2, Draining)));
+        // The only node of a ring is never removed.
         check(&[lost(Active)], &[1], None);
     }
 }

@@ -1,4 +1,4 @@
-//! The loop that takes the groups that this node leads to their targets, step by step.
+//! The loop that moves the groups led by this node to their targets, step by step.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -13,83 +13,83 @@ use tokio::{
     time::{Instant, sleep, timeout},
 };
 
-use super::{GroupControl, NodeHealth, Observed, OpenGroups, Step, StepOptions, next_step};
+use super::{GroupControl, NodeHealthSource, GroupObservation, OpenGroups, ReconcileStep, StepOptions, next_step};
 use crate::{
     handle::metadata::{Actor, Metadata},
-    machine::command::Command,
+    machine::command::MetadataCommand,
     node_state::NodeState,
     ring::group_placement::GroupPlacement,
 };
 
-/// Bounds of the loop.
+/// Timings and limits of the group reconciler.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct KeeperOptions {
-    /// Bounds of the steps.
+pub struct GroupReconcilerOptions {
+    /// Timings and limits of the steps.
     pub step: StepOptions,
-    /// Time between two looks when nothing happens. Default 500 ms.
+    /// The time between polls when nothing changes. Default 500 ms.
     pub interval: Duration,
-    /// Time between two looks at least. Default 50 ms.
+    /// The minimum time between polls. Default 50 ms.
     pub pause: Duration,
-    /// Time for which a group whose step failed is left alone. Default 1 s.
-    pub rest: Duration,
-    /// Time that a step may take; what becomes of it then shows at a later look. Default 30 s.
+    /// The time for which a group is skipped after a failed step. Default 1 s.
+    pub failure_backoff: Duration,
+    /// The timeout of a step. A later poll observes the outcome of a step that timed out. Default 30 s.
     pub step_deadline: Duration,
-    /// Steps at once, each with a group of its own. Default 16.
+    /// The maximum number of concurrent steps, each for a different group. Default 16.
     pub steps_max: usize,
 }
 
-impl Default for KeeperOptions {
+impl Default for GroupReconcilerOptions {
     fn default() -> Self {
         Self {
             step: StepOptions::default(),
             interval: Duration::from_millis(500),
             pause: Duration::from_millis(50),
-            rest: Duration::from_secs(1),
+            failure_backoff: Duration::from_secs(1),
             step_deadline: Duration::from_secs(30),
             steps_max: 16,
         }
     }
 }
 
-/// Looks after the groups that this node leads.
-pub struct Keeper {
+/// Reconciles the membership and leadership of the groups that this node leads.
+pub struct GroupReconciler {
     node: NodeId,
     metadata: Metadata,
     groups: OpenGroups,
-    health: Arc<dyn NodeHealth>,
-    options: KeeperOptions,
+    health: Arc<dyn NodeHealthSource>,
+    options: GroupReconcilerOptions,
     actor: Actor,
-    led: BTreeMap<GroupId, Led>,
-    steps: JoinSet<Done>,
+    led: BTreeMap<GroupId, LedGroup>,
+    steps: JoinSet<StepResult>,
 }
 
-/// What is remembered of a group while this node leads it: times and nothing else, so that a crash loses nothing.
-struct Led {
-    /// Since this node leads, or last tried to give leadership away.
-    transfer: Instant,
-    /// Since a change of members is under way that nobody here waits for.
-    changing: Option<Instant>,
-    /// The group is left alone until then.
-    rest_until: Instant,
-    /// The step under way.
+/// The state of a group while this node leads it. It contains only timers, so a crash loses nothing essential.
+struct LedGroup {
+    /// The time at which this node became the leader or last attempted a leadership transfer.
+    last_transfer: Instant,
+    /// The time at which a membership change was first seen that no local step is waiting for.
+    changing_since: Option<Instant>,
+    /// The group is skipped until this time.
+    backoff_until: Instant,
+    /// The step in progress.
     step: Option<task::Id>,
 }
 
-/// The end of a step.
-struct Done {
+/// The result of a step.
+struct StepResult {
     is_transfer: bool,
     has_failed: bool,
 }
 
-impl Keeper {
-    /// A keeper on `node` for whatever groups it leads.
+impl GroupReconciler {
+    /// Creates a reconciler for the groups that `node` leads.
     #[must_use]
     pub fn new(
         node: NodeId,
         metadata: Metadata,
         groups: OpenGroups,
-        health: Arc<dyn NodeHealth>,
-        options: KeeperOptions,
+        health: Arc<dyn NodeHealthSource>,
+        options: GroupReconcilerOptions,
         actor: Actor,
     ) -> Self {
         Self {
@@ -104,28 +104,28 @@ impl Keeper {
         }
     }
 
-    /// Runs until it is dropped; steps under way are given up then, and taken up by whoever leads next.
+    /// Runs until the future is dropped. Steps in progress are then cancelled, and the next leader resumes them.
     #[boxed]
     pub async fn run(mut self) {
         let mut changes = self.metadata.changes();
         loop {
             changes.mark_unchanged();
-            self.look();
+            self.poll();
             sleep(self.options.pause).await;
             tokio::select! {
                 _ = changes.changed() => {}
-                Some(done) = self.steps.join_next_with_id() => self.note(done),
+                Some(done) = self.steps.join_next_with_id() => self.record_result(done),
                 () = sleep(self.options.interval) => {}
             }
             while let Some(done) = self.steps.try_join_next_with_id() {
-                self.note(done);
+                self.record_result(done);
             }
         }
     }
 
-    fn look(&mut self) {
+    fn poll(&mut self) {
         let groups = (self.groups)();
-        let placement = self.metadata.directory().placement();
+        let placements = self.metadata.view().placement();
         let led: BTreeSet<GroupId> = groups
             .iter()
             .filter(|group| group.is_leader())
@@ -135,41 +135,41 @@ impl Keeper {
         self.led.retain(|group, state| {
             let is_led = led.contains(group);
             if !is_led {
-                state.transfer = now;
+                state.last_transfer = now;
             }
             is_led || state.step.is_some()
         });
-        let others = Others::seen(&self.metadata, &*self.health, self.node);
+        let node_statuses = NodeStatuses::collect(&self.metadata, &*self.health, self.node);
         for group in groups {
             let id = group.id();
-            if let (true, Some(place)) = (led.contains(&id), placement.get(&id)) {
-                self.look_after(group, place, &others);
+            if let (true, Some(place)) = (led.contains(&id), placements.get(&id)) {
+                self.reconcile_group(group, place, &node_statuses);
             }
         }
     }
 
-    fn look_after(
+    fn reconcile_group(
         &mut self,
         group: Arc<dyn GroupControl>,
-        place: &GroupPlacement,
-        others: &Others,
+        placement: &GroupPlacement,
+        node_statuses: &NodeStatuses,
     ) {
         let now = Instant::now();
         let id = group.id();
-        let state = self.led.entry(id).or_insert(Led {
-            transfer: now,
-            changing: None,
-            rest_until: now,
+        let state = self.led.entry(id).or_insert(LedGroup {
+            last_transfer: now,
+            changing_since: None,
+            backoff_until: now,
             step: None,
         });
         if state.step.is_some()
-            || now < state.rest_until
+            || now < state.backoff_until
             || self.steps.len() >= self.options.steps_max
         {
             return;
         }
         let members = group.members();
-        state.changing = match (members.is_changing, state.changing) {
+        state.changing_since = match (members.is_changing, state.changing_since) {
             (true, None) => Some(now),
             (true, since) => since,
             (false, _) => None,
@@ -180,48 +180,48 @@ impl Keeper {
         let matched = replication
             .into_iter()
             .filter_map(|(node, index)| Some((node, index?)));
-        let observed = Observed {
+        let observed = GroupObservation {
             group: id,
             node: self.node,
-            changing_for: state.changing.map(|since| now - since),
-            since_transfer: now - state.transfer,
+            changing_for: state.changing_since.map(|since| now - since),
+            since_transfer: now - state.last_transfer,
             voters: members.voters,
             learners: members.learners,
             matched: matched.collect(),
             log: group.log_bounds(),
-            target: place.target.clone(),
-            hosts: place.hosts.iter().copied().collect(),
-            is_settled: place.is_settled(id),
-            unfit: others.unfit.clone(),
-            links: others.links.clone(),
+            target: placement.target.clone(),
+            hosts: placement.hosts.iter().copied().collect(),
+            is_converged: placement.is_converged(id),
+            unfit: node_statuses.unfit.clone(),
+            links: node_statuses.links.clone(),
         };
         if let Some(step) = next_step(&observed, &self.options.step) {
             tracing::info!(group = %id, %step, "keeper");
-            let task = self.begin(group, place.revision, step);
+            let task = self.spawn_step(group, placement.revision, step);
             if let Some(state) = self.led.get_mut(&id) {
                 state.step = Some(task);
             }
         }
     }
 
-    fn begin(&mut self, group: Arc<dyn GroupControl>, revision: u64, step: Step) -> task::Id {
+    fn spawn_step(&mut self, group: Arc<dyn GroupControl>, revision: u64, step: ReconcileStep) -> task::Id {
         let (metadata, actor) = (self.metadata.clone(), self.actor.clone());
         let deadline = self.options.step_deadline;
         let task = self.steps.spawn(async move {
             let id = group.id();
-            let is_transfer = matches!(step, Step::TransferLeader(_));
-            let taken = take(&*group, &metadata, &actor, revision, step);
-            let result = timeout(deadline, taken).await;
+            let is_transfer = matches!(step, ReconcileStep::TransferLeader(_));
+            let execution = execute_step(&*group, &metadata, &actor, revision, step);
+            let result = timeout(deadline, execution).await;
             let failure = match result {
                 Ok(Ok(())) => None,
                 Ok(Err(message)) => Some(message),
-                Err(_elapsed) => Some("it took too long".to_owned()),
+                Err(_elapsed) => Some("the step timed out".to_owned()),
             };
             if let Some(error) = &failure {
-                tracing::warn!(group = %id, %error, "keeper: the step failed");
+                tracing::warn!(group = %id, %error, "group reconciliation step failed");
             }
             metrics::counter!("ringtail_replicate_keeper_steps_total").increment(1);
-            Done {
+            StepResult {
                 is_transfer,
                 has_failed: failure.is_some(),
             }
@@ -229,12 +229,12 @@ impl Keeper {
         task.id()
     }
 
-    fn note(&mut self, done: Result<(task::Id, Done), JoinError>) {
+    fn record_result(&mut self, done: Result<(task::Id, StepResult), JoinError>) {
         let (task, done) = match done {
             Ok(done) => done,
             Err(error) => {
                 let (is_transfer, has_failed) = (false, true);
-                let done = Done {
+                let done = StepResult {
                     is_transfer,
                     has_failed,
                 };
@@ -245,63 +245,63 @@ impl Keeper {
         let mut states = self.led.values_mut();
         if let Some(state) = states.find(|state| state.step == Some(task)) {
             state.step = None;
-            state.changing = None;
+            state.changing_since = None;
             if done.is_transfer {
-                state.transfer = now;
+                state.last_transfer = now;
             }
             if done.has_failed {
-                state.rest_until = now + self.options.rest;
+                state.backoff_until = now + self.options.failure_backoff;
             }
         }
     }
 }
 
-async fn take(
+async fn execute_step(
     group: &dyn GroupControl,
     metadata: &Metadata,
     actor: &Actor,
     revision: u64,
-    step: Step,
+    step: ReconcileStep,
 ) -> Result<(), String> {
-    let taken = match step {
-        Step::AddLearner(node) => group.add_learner(node).await,
-        Step::RemoveLearner(node) => group.remove_learner(node).await,
-        Step::TransferLeader(node) => group.transfer_leader(node).await,
-        Step::ChangeVoters {
+    let execution = match step {
+        ReconcileStep::AddLearner(node) => group.add_learner(node).await,
+        ReconcileStep::RemoveLearner(node) => group.remove_learner(node).await,
+        ReconcileStep::TransferLeader(node) => group.transfer_leader(node).await,
+        ReconcileStep::ChangeVoters {
             voters,
             keep_learners,
         } => group.change_voters(&voters, keep_learners).await,
-        Step::Settle(voters) => {
-            let command = Command::SettleGroup {
+        ReconcileStep::ConfirmConverged(voters) => {
+            let command = MetadataCommand::ConfirmGroupConverged {
                 group: group.id(),
                 revision,
                 voters: voters.into_iter().collect(),
             };
-            let settled = metadata.execute(command, actor, "").await;
-            return settled.map(drop).map_err(|error| error.to_string());
+            let confirmed = metadata.execute(command, actor, "").await;
+            return confirmed.map(drop).map_err(|error| error.to_string());
         }
     };
-    taken.map_err(|error| error.to_string())
+    execution.map_err(|error| error.to_string())
 }
 
-/// What is known of the nodes, the same for all groups.
-struct Others {
+/// The status of the nodes, which is shared by all groups in one poll.
+struct NodeStatuses {
     /// Nodes that should not lead.
     unfit: BTreeSet<NodeId>,
-    /// For how long each other node has been connected.
+    /// The connection uptime of each other node.
     links: BTreeMap<NodeId, Duration>,
 }
 
-impl Others {
-    fn seen(metadata: &Metadata, health: &dyn NodeHealth, me: NodeId) -> Self {
-        let nodes = metadata.directory().nodes();
+impl NodeStatuses {
+    fn collect(metadata: &Metadata, health: &dyn NodeHealthSource, local_node: NodeId) -> Self {
+        let nodes = metadata.view().nodes();
         let unfit = nodes
             .iter()
             .filter(|node| node.state == NodeState::Draining || !health.may_lead(node.id));
         let links = nodes
             .iter()
-            .filter(|node| node.id != me && node.is_member())
-            .filter_map(|node| Some((node.id, health.up_for(node.id)?)));
+            .filter(|node| node.id != local_node && node.is_member())
+            .filter_map(|node| Some((node.id, health.connected_for(node.id)?)));
         Self {
             unfit: unfit.map(|node| node.id).collect(),
             links: links.collect(),

@@ -1,12 +1,12 @@
-//! The rules for the places of groups, and for what a node's leaving does to them.
+//! The rules for group placement and for the effect of a node's removal on it.
 
 use ringtail_proto::{GroupId, NodeId};
 
 use crate::{
     error::MetadataError,
     machine::{
-        command::Outcome,
-        decision::{Change, Decision, Rules},
+        command::CommandOutcome,
+        decision::{Change, Decision, CommandRules},
     },
     ring::{
         group_placement::{GroupPlacement, METADATA_GROUP, METADATA_VOTERS_MAX, set_of},
@@ -14,20 +14,20 @@ use crate::{
     },
 };
 
-impl Rules<'_> {
+impl CommandRules<'_> {
     pub(crate) fn set_replication_factor(
         &self,
         replicas_max: u8,
     ) -> Result<Decision, MetadataError> {
         self.cluster()?;
-        let ring = self.directory.ring_state();
-        let nodes = self.directory.nodes();
+        let ring = self.view.ring_state();
+        let nodes = self.view.nodes();
         let active = nodes.iter().filter(|node| node.is_active()).count();
         if ring.replicas_max == replicas_max {
-            return Decision::unchanged(Outcome::Done);
+            return Decision::unchanged(CommandOutcome::Done);
         }
         let is_default = replicas_max == RingState::default().replicas_max;
-        // The default grows into by itself; more than that is asked for by someone who should have the nodes.
+        // The ring grows into the default factor as nodes join. Any other factor requires enough active nodes.
         if !is_default && usize::from(replicas_max) > active {
             return Err(MetadataError::TooFewNodes {
                 replicas: u32::from(replicas_max),
@@ -38,7 +38,7 @@ impl Rules<'_> {
             replicas_max,
             ..ring
         };
-        Decision::change(Outcome::Done, Change::Ring(changed))
+        Decision::change(CommandOutcome::Done, Change::Ring(changed))
     }
 
     pub(crate) fn move_group(
@@ -46,10 +46,10 @@ impl Rules<'_> {
         group: GroupId,
         target: Vec<NodeId>,
     ) -> Result<Decision, MetadataError> {
-        let place = self.place(group)?;
+        let placement = self.group_placement(group)?;
         let replicas_max = match group {
             METADATA_GROUP => METADATA_VOTERS_MAX,
-            _ => self.directory.replicas_max(),
+            _ => self.view.replicas_max(),
         };
         if target.len() > replicas_max {
             let reason = format!("{} nodes are more than the ring keeps", target.len());
@@ -64,40 +64,40 @@ impl Rules<'_> {
                 });
             }
         }
-        if place.target == target {
-            return Decision::unchanged(Outcome::Done);
+        if placement.target == target {
+            return Decision::unchanged(CommandOutcome::Done);
         }
-        Decision::placement(group, place.moved_to(group, target))
+        Decision::placement(group, placement.moved_to(group, target))
     }
 
-    pub(crate) fn settle_group(
+    pub(crate) fn confirm_group_converged(
         &self,
         group: GroupId,
         revision: u64,
         voters: &[NodeId],
     ) -> Result<Decision, MetadataError> {
-        let place = self.place(group)?;
-        if place.revision != revision || set_of(voters) != set_of(&place.target) {
+        let placement = self.group_placement(group)?;
+        if placement.revision != revision || set_of(voters) != set_of(&placement.target) {
             return Err(MetadataError::MoveOutdated {
                 group,
-                revision: place.revision,
+                revision: placement.revision,
             });
         }
-        if place.is_settled(group) {
-            return Decision::unchanged(Outcome::Done);
+        if placement.is_converged(group) {
+            return Decision::unchanged(CommandOutcome::Done);
         }
-        Decision::placement(group, place.settled())
+        Decision::placement(group, placement.converged())
     }
 
-    /// Nothing may be lost with the node: it holds nothing any more, or, when forced, each of its groups keeps a
-    /// majority whoever votes in it by now.
-    pub(crate) fn can_be_missed(&self, id: NodeId, is_forced: bool) -> Result<(), MetadataError> {
-        let placement = self.directory.placement();
+    /// Fails unless the node can be removed without losing data: it holds no replicas or, if forced, each of its groups
+    /// keeps a majority in every possible voter set.
+    pub(crate) fn check_removable(&self, id: NodeId, is_forced: bool) -> Result<(), MetadataError> {
+        let placements = self.view.placement();
         let holds = |group: GroupId, place: &GroupPlacement| match group {
             METADATA_GROUP => place.voters.contains(&id) || place.target.contains(&id),
             _ => place.hosts.contains(&id),
         };
-        let held: Vec<_> = placement
+        let held: Vec<_> = placements
             .iter()
             .filter(|(group, place)| holds(**group, place))
             .collect();
@@ -105,7 +105,7 @@ impl Rules<'_> {
             return Ok(());
         };
         for (group, place) in &held {
-            self.keeps_majority(id, **group, place)?;
+            self.check_keeps_majority(id, **group, place)?;
         }
         if is_forced {
             return Ok(());
@@ -117,24 +117,25 @@ impl Rules<'_> {
         })
     }
 
-    /// The voters are those of before a move, or they include the target and perhaps some of before. The worst of the
-    /// latter: of those of before only the ones that are gone.
-    fn keeps_majority(
+    /// Fails unless the group keeps a majority without the node. During a move, the voters are either the previous
+    /// ones, or the target plus some previous ones. The worst case of the latter is the target plus only those previous
+    /// voters that have left.
+    fn check_keeps_majority(
         &self,
         leaving: NodeId,
         group: GroupId,
-        place: &GroupPlacement,
+        placement: &GroupPlacement,
     ) -> Result<(), MetadataError> {
-        if place.is_diverted {
+        if placement.is_diverted {
             let node = leaving;
             return Err(MetadataError::GroupDiverted { node, group });
         }
         let is_gone = |id: &NodeId| {
-            let node = self.directory.node(*id);
+            let node = self.view.node(*id);
             *id == leaving || node.is_none_or(|node| !node.is_member())
         };
-        let target = set_of(&place.target);
-        let before = set_of(&place.voters);
+        let target = set_of(&placement.target);
+        let before = set_of(&placement.voters);
         let gone = before.iter().filter(|id| is_gone(id)).copied();
         let worst = target.iter().copied().chain(gone).collect();
         for voters in [before, target, worst] {
@@ -151,9 +152,9 @@ impl Rules<'_> {
         Ok(())
     }
 
-    fn place(&self, group: GroupId) -> Result<GroupPlacement, MetadataError> {
-        let placement = self.directory.placement();
-        let place = placement.get(&group).cloned();
+    fn group_placement(&self, group: GroupId) -> Result<GroupPlacement, MetadataError> {
+        let placements = self.view.placement();
+        let place = placements.get(&group).cloned();
         place.ok_or(MetadataError::UnknownGroup { group })
     }
 }

@@ -1,4 +1,4 @@
-//! What every request asks: which site, which key, which group.
+//! The in-memory view of the metadata, in which every request looks up sites, keys and groups.
 
 pub(crate) mod cluster_records;
 pub(crate) mod opened_link;
@@ -20,10 +20,10 @@ use ringtail_ring::SlotTable;
 use crate::{
     access::{
         join_token::JoinToken,
-        key::{Key, KeyRefusal, Secret, SecretHash},
+        key::{Key, KeyRejection, Secret, SecretHash},
         key_index::KeyIndex,
     },
-    directory::{cluster_records::ClusterRecords, sharded::Sharded},
+    view::{cluster_records::ClusterRecords, sharded::Sharded},
     domain::Domain,
     error::MetadataError,
     ids::{ErasureId, JoinTokenId, KeyId},
@@ -39,25 +39,25 @@ use crate::{
         Site,
         erasure::{Erasure, ErasureStage},
         settings::{SettingsPush, settings_of},
-        site_past::SitePast,
+        generation_set::SiteGenerationSet,
         site_retention::SiteRetention,
     },
 };
 
-/// A key and its last use, which is noted in memory and written once a minute.
+/// A key and its last use, which is tracked in memory and persisted once a minute.
 #[derive(Clone)]
 struct KeyEntry {
     key: Arc<Key>,
     used: Arc<AtomicI64>,
 }
 
-/// A key that was never used.
+/// The last-use time of a key that was never used.
 const NEVER: i64 = i64::MIN;
 
-/// The replicated metadata as this node knows it. Reads take one short shard lock; a change touches only its own
-/// entries, however many sites there are.
-pub struct Directory {
-    /// Replaced as a whole when another node's state is received.
+/// This node's view of the replicated metadata. A read briefly locks one shard, and a change touches only its own
+/// entries, regardless of the number of sites.
+pub struct MetadataView {
+    /// Replaced as a whole when a snapshot is installed.
     tables: ArcSwap<Tables>,
 }
 
@@ -74,18 +74,18 @@ struct Tables {
     cluster: ArcSwapOption<Cluster>,
     slots: ArcSwap<SlotTable>,
     awaiting_settings: Mutex<BTreeSet<SiteId>>,
-    pasts: Sharded<SiteId, Arc<SitePast>>,
+    generation_sets: Sharded<SiteId, Arc<SiteGenerationSet>>,
     retentions: Sharded<SiteId, SiteRetention>,
     records: Sharded<SiteId, Arc<SiteRecords>>,
     cluster_records: Arc<ClusterRecords>,
-    /// By id.
+    /// Sorted by id.
     erasures: ArcSwap<Vec<Arc<Erasure>>>,
-    /// Kept beside the maps: counting locks every shard.
+    /// Stored separately, because counting the entries of a map locks every shard.
     site_count: AtomicUsize,
     key_count: AtomicUsize,
 }
 
-/// What the small tables are made of; few entries that seldom change.
+/// The source data of the small tables, which have few entries and rarely change.
 #[derive(Clone, Default)]
 struct RingTables {
     state: RingState,
@@ -111,7 +111,7 @@ impl Tables {
                 SlotTable::even(1).expect("a ring of one partition is possible"),
             ),
             awaiting_settings: Mutex::default(),
-            pasts: Sharded::new(),
+            generation_sets: Sharded::new(),
             retentions: Sharded::new(),
             records: Sharded::new(),
             cluster_records: Arc::default(),
@@ -122,7 +122,7 @@ impl Tables {
     }
 }
 
-impl Directory {
+impl MetadataView {
     pub(crate) fn new() -> Self {
         Self {
             tables: ArcSwap::from_pointee(Tables::new()),
@@ -133,8 +133,8 @@ impl Directory {
         self.tables.load()
     }
 
-    /// Shows another state from now on, whole. Uses of keys that are not written yet stay noted.
-    pub(crate) fn become_like(&self, other: Self) {
+    /// Atomically replaces the state with that of `other`. Key uses that are not persisted yet are kept.
+    pub(crate) fn replace_with(&self, other: Self) {
         let next = other.tables.load_full();
         for entry in self.tables().keys.values() {
             if let Some(kept) = next.keys.get(&entry.key.id) {
@@ -145,33 +145,33 @@ impl Directory {
         self.tables.store(next);
     }
 
-    /// The site of a domain or alias as people write it: in any case and script, with blanks around it, and with or without
-    /// `www.` where no site is called so.
+    /// Returns the site for a domain or alias as typed by a user: in any case or script and with surrounding
+    /// whitespace. Falls back to the name with `www.` added or removed.
     #[must_use]
     pub fn site_by_domain(&self, domain: &str) -> Option<Arc<Site>> {
         let domain = Domain::normalise(domain);
-        self.site_called(&domain)
-            .or_else(|| self.site_called(&Domain::twin(&domain)))
+        self.site_by_exact_domain(&domain)
+            .or_else(|| self.site_by_exact_domain(&Domain::toggle_www(&domain)))
     }
 
-    /// The site of exactly this domain or alias.
+    /// Returns the site with exactly this domain or alias.
     #[must_use]
-    pub fn site_called(&self, domain: &str) -> Option<Arc<Site>> {
+    pub fn site_by_exact_domain(&self, domain: &str) -> Option<Arc<Site>> {
         self.tables().domains.get(domain)
     }
 
-    /// True when all nodes that will ever read the log know a [level](crate::FEATURE_LEVEL) of features.
+    /// Returns true if every node that will ever read the log supports the given [feature level](crate::FEATURE_LEVEL).
     #[must_use]
-    pub fn is_known_everywhere(&self, level: u32) -> bool {
+    pub fn is_feature_level_enabled(&self, level: u32) -> bool {
         self.feature_gate() >= level
     }
 
-    /// Refuses what not all nodes know yet.
+    /// Checks that all nodes support the given feature level.
     ///
     /// # Errors
-    /// [`MetadataError::FeatureNotReady`].
-    pub fn check_known_everywhere(&self, needed: u32) -> Result<(), MetadataError> {
-        match self.is_known_everywhere(needed) {
+    /// Fails with [`MetadataError::FeatureNotReady`] otherwise.
+    pub fn check_feature_level(&self, needed: u32) -> Result<(), MetadataError> {
+        match self.is_feature_level_enabled(needed) {
             true => Ok(()),
             false => {
                 let gate = self.feature_gate();
@@ -180,19 +180,19 @@ impl Directory {
         }
     }
 
-    /// The site of a domain, once events of it may be logged: its partition's log holds its settings.
+    /// Returns the site for a domain if it can accept events, which requires its settings to be in its partition's log.
     #[must_use]
     pub fn site_for_events(&self, domain: &str) -> Option<Arc<Site>> {
-        self.site_by_domain(domain).filter(|site| site.is_settled())
+        self.site_by_domain(domain).filter(|site| site.has_delivered_settings())
     }
 
-    /// The site of this id.
+    /// Returns the site with this id.
     #[must_use]
     pub fn site(&self, site: SiteId) -> Option<Arc<Site>> {
         self.tables().sites.get(&site)
     }
 
-    /// All sites by id; for lists, not for requests.
+    /// Returns all sites, ordered by id. This is too slow for the request path.
     #[must_use]
     pub fn sites(&self) -> Vec<Arc<Site>> {
         let mut sites = self.tables().sites.values();
@@ -200,72 +200,73 @@ impl Directory {
         sites
     }
 
-    /// The number of sites.
+    /// Returns the number of sites.
     #[must_use]
     pub fn site_count(&self) -> usize {
         self.tables().site_count.load(Ordering::Relaxed)
     }
 
-    /// True for a ring that never had a site; one that was deleted leaves its erasure.
+    /// Returns true if the ring has never had a site. A deleted site is detected by its erasure.
     #[must_use]
     pub fn never_had_a_site(&self) -> bool {
         self.site_count() == 0 && self.tables().erasures.load().is_empty()
     }
 
-    /// The key of a secret that a client sent, and notes its use.
+    /// Returns the key for a secret that a client sent, and records its use.
     ///
     /// # Errors
-    /// When no key has it, or the key is revoked or has expired.
-    pub fn key_by_secret(&self, secret: &str, now: UnixMillis) -> Result<Arc<Key>, KeyRefusal> {
-        if !Secret::has_fitting_length(secret) {
-            return Err(KeyRefusal::Unknown);
+    /// Fails if no key has this secret, or if the key is revoked or has expired.
+    pub fn key_by_secret(&self, secret: &str, now: UnixMillis) -> Result<Arc<Key>, KeyRejection> {
+        if !Secret::has_valid_length(secret) {
+            return Err(KeyRejection::Unknown);
         }
         let entry = self
             .tables()
             .secrets
             .get(&SecretHash::of(secret))
             .and_then(|key| self.tables().keys.get(&key))
-            .ok_or(KeyRefusal::Unknown)?;
+            .ok_or(KeyRejection::Unknown)?;
         if entry.key.is_revoked {
-            return Err(KeyRefusal::Revoked(entry.key.id));
+            return Err(KeyRejection::Revoked(entry.key.id));
         }
         if entry.key.is_expired(now) {
-            return Err(KeyRefusal::Expired(entry.key.id));
+            return Err(KeyRejection::Expired(entry.key.id));
         }
         entry.used.fetch_max(now.0, Ordering::Relaxed);
         Ok(entry.key)
     }
 
-    /// The key of this id, with its last use.
+    /// Returns the key with this id, including its last use.
     #[must_use]
     pub fn key(&self, key: KeyId) -> Option<Arc<Key>> {
         self.tables().keys.get(&key).map(KeyEntry::with_last_use)
     }
 
-    /// The key whose secret has this hash, even when it is revoked or has expired.
+    /// Returns the id of the key whose secret has this hash, even if the key is revoked or has expired.
     #[must_use]
     pub fn key_of_hash(&self, hash: &SecretHash) -> Option<KeyId> {
         self.tables().secrets.get(hash)
     }
 
-    /// The keys of a site, by id, with their last use.
+    /// Returns a site's keys, ordered by id and including their last use.
     #[must_use]
     pub fn keys_of(&self, site: SiteId) -> Vec<Arc<Key>> {
         self.keys_after(Some(site), KeyId(0), usize::MAX).0
     }
 
-    /// The revoked key that gives way first.
+    /// Returns the revoked key that is evicted first.
     pub(crate) fn oldest_revoked_key(&self) -> Option<KeyId> {
         self.tables().key_index.lock().oldest_revoked()
     }
 
-    /// All keys by id, with their last use; there may be millions.
+    /// Returns all keys, ordered by id and including their last use. There may be millions.
     #[must_use]
     pub fn keys(&self) -> Vec<Arc<Key>> {
         self.keys_after(None, KeyId(0), usize::MAX).0
     }
 
-    /// Up to so many keys after an id, of a site or of all, with their last use; and after which one there are more.
+    /// Returns up to `count_max` keys after an id, of one site or of all sites, including their last use. Also returns
+    /// the id to continue after if there are more.
     #[must_use]
     pub fn keys_after(
         &self,
@@ -275,7 +276,7 @@ impl Directory {
     ) -> (Vec<Arc<Key>>, Option<KeyId>) {
         let first = KeyId(after.0.saturating_add(1));
         let (index, one_more) = (&self.tables().key_index, count_max.saturating_add(1));
-        let mut keys = index.lock().from(site, first, one_more);
+        let mut keys = index.lock().ids_from(site, first, one_more);
         let has_more = keys.len() > count_max;
         keys.truncate(count_max);
         let last = keys.last().copied().filter(|_| has_more);
@@ -283,14 +284,14 @@ impl Directory {
         (keys, last)
     }
 
-    /// The number of keys, revoked ones included.
+    /// Returns the number of keys, including revoked ones.
     #[must_use]
     pub fn key_count(&self) -> usize {
         self.tables().key_count.load(Ordering::Relaxed)
     }
 
-    /// Uses that are not written yet, at most `max` of them: first of the keys of which nothing was written for longest.
-    /// Looks at all keys.
+    /// Returns up to `max` key uses that are not persisted yet, starting with the keys whose persisted use is oldest.
+    /// Scans all keys.
     #[must_use]
     pub fn unwritten_uses(&self, max: usize) -> Vec<(KeyId, UnixMillis)> {
         let mut uses = Vec::new();
@@ -307,58 +308,58 @@ impl Directory {
         uses.collect()
     }
 
-    /// All nodes by id, those that left included.
+    /// Returns all nodes, ordered by id and including those that have left.
     #[must_use]
     pub fn nodes(&self) -> Vec<Arc<Node>> {
         self.tables().nodes.load().to_vec()
     }
 
-    /// The node of this id.
+    /// Returns the node with this id.
     #[must_use]
     pub fn node(&self, node: NodeId) -> Option<Arc<Node>> {
         let tables = self.tables();
         let nodes = tables.nodes.load();
-        let place = nodes.binary_search_by_key(&node, |node| node.id).ok()?;
-        nodes.get(place).cloned()
+        let entry = nodes.binary_search_by_key(&node, |node| node.id).ok()?;
+        nodes.get(entry).cloned()
     }
 
-    /// Join tokens by id, used and expired ones included.
+    /// Returns all join tokens, ordered by id and including used and expired ones.
     #[must_use]
     pub fn join_tokens(&self) -> Vec<Arc<JoinToken>> {
         self.tables().tokens.load().to_vec()
     }
 
-    /// Where each group is and where it should be, the metadata group included; empty before the first node is
-    /// registered.
+    /// Returns the current and target placement of each group, including the metadata group. The map is empty until the
+    /// first node is registered.
     #[must_use]
     pub fn placement(&self) -> Arc<PlacementMap> {
         self.tables().placement.load_full()
     }
 
-    /// The partitions of which a node has a replica, or has to have one.
+    /// Returns the partitions for which a node has or must have a replica.
     #[must_use]
     pub fn hosted_by(&self, node: NodeId) -> BTreeSet<GroupId> {
         let placement = self.placement();
-        let places = placement
+        let hosted = placement
             .iter()
-            .filter(|(group, place)| **group != METADATA_GROUP && place.hosts.contains(&node));
-        places.map(|(group, _)| *group).collect()
+            .filter(|(group, entry)| **group != METADATA_GROUP && entry.hosts.contains(&node));
+        hosted.map(|(group, _)| *group).collect()
     }
 
-    /// Those of the groups that a node holds alone since the birth of the ring, so that it may make itself their first
-    /// member. One that was elsewhere in between has members, whether or not this node knows them.
+    /// Returns those of the groups that only this node has held since bootstrap, so that it can initialize itself as
+    /// their first member. A group that has ever moved already has members, even if this node does not know them.
     #[must_use]
     pub fn never_moved(&self, node: NodeId, groups: &BTreeSet<GroupId>) -> BTreeSet<GroupId> {
         let placement = self.placement();
         let is_original = |group: &GroupId| {
             placement
                 .get(group)
-                .is_none_or(|place| place.revision == 0 && place.voters == [node])
+                .is_none_or(|entry| entry.revision == 0 && entry.voters == [node])
         };
         groups.iter().copied().filter(is_original).collect()
     }
 
-    /// Where the other nodes call each node that is in the ring and has said where it is.
+    /// Returns the peer address of each member that has announced one.
     #[must_use]
     pub fn peer_addresses(&self) -> BTreeMap<NodeId, String> {
         let nodes = self.nodes();
@@ -369,13 +370,14 @@ impl Directory {
             .collect()
     }
 
-    /// The most replicas of a group: 1, 3 or 5.
+    /// Returns the maximum number of replicas per group: 1, 3 or 5.
     #[must_use]
     pub fn replicas_max(&self) -> usize {
         usize::from(self.ring_state().replicas_max)
     }
 
-    /// The newest feature that every node of the ring knows: what may be written, whoever has to read it.
+    /// Returns the highest feature level that all members support, so that any of them can read data written at that
+    /// level.
     #[must_use]
     pub fn feature_level(&self) -> u32 {
         let tables = self.tables();
@@ -384,49 +386,51 @@ impl Directory {
         members.map(|node| node.feature_level).min().unwrap_or(0)
     }
 
-    /// Whether a node with a certificate of the ring may still use it: not once it has left. One that this node has not
-    /// heard of yet is newer than all that it knows; one that was forgotten is older.
+    /// Returns true unless the node has left the ring, after which its certificate is no longer accepted. An unknown
+    /// node is accepted if its id is higher than all allocated ids, because it may have just joined; otherwise it left
+    /// and was evicted.
     #[must_use]
-    pub fn may_call(&self, node: NodeId) -> bool {
+    pub fn is_peer_allowed(&self, node: NodeId) -> bool {
         let greatest = self.nodes().last().map_or(0, |node| node.id.0);
         match self.node(node) {
-            Some(known) => known.is_member(),
+            Some(existing) => existing.is_member(),
             None => node.0 > greatest.max(self.ring_state().last_node),
         }
     }
 
-    /// What a binary has to know to be in the ring: what has been written, so that it has to be read.
+    /// Returns the minimum feature level that a binary must support to be in the ring, because data may have been
+    /// written at that level.
     #[must_use]
     pub fn feature_gate(&self) -> u32 {
         self.ring_state().feature_gate
     }
 
-    /// The ring; none before it is made.
+    /// Returns the ring's description, or `None` before bootstrap.
     #[must_use]
     pub fn cluster(&self) -> Option<Arc<Cluster>> {
         self.tables().cluster.load_full()
     }
 
-    /// Which group each slot of the site space belongs to.
+    /// Returns the mapping from slots to groups.
     #[must_use]
     pub fn slots(&self) -> Arc<SlotTable> {
         self.tables().slots.load_full()
     }
 
-    /// The group of a site.
+    /// Returns the group of a site.
     #[must_use]
     pub fn group_of(&self, site: SiteId) -> GroupId {
         self.tables().slots.load().group_of(site)
     }
 
-    /// Settings that the partitions' logs lack, oldest sites first, at most `max` of them.
+    /// Returns up to `max` sites' settings that are missing from their partitions' logs, oldest sites first.
     ///
-    /// Metadata and partition logs have no common order. So whoever pushes these commits each to the partition of its
-    /// site first and then confirms it with [`crate::Metadata::settle`]; a crash in between pushes the same revision
-    /// again, which a partition ignores.
+    /// The metadata log and the partition logs have no common order. The caller therefore first commits each push to
+    /// the site's partition and then confirms it with [`crate::Metadata::confirm_settings_delivered`]. After a crash in
+    /// between, the same revision is pushed again, and the partition ignores it.
     ///
     /// # Errors
-    /// When a site's zone is not in this binary's database.
+    /// Fails if a site's time zone is not in this binary's database.
     pub fn settings_to_push(&self, max: usize) -> Result<Vec<SettingsPush>, MetadataError> {
         let sites: Vec<_> = self
             .tables()
@@ -443,41 +447,41 @@ impl Directory {
             .collect()
     }
 
-    /// The number of sites whose settings wait to be pushed.
+    /// Returns the number of sites whose settings are waiting to be pushed.
     #[must_use]
     pub fn awaiting_settings_count(&self) -> usize {
         self.tables().awaiting_settings.lock().len()
     }
 
-    /// The generations of a site, if it was ever reprocessed.
+    /// Returns a site's generations, or `None` if it was never reprocessed.
     #[must_use]
-    pub fn past(&self, site: SiteId) -> Option<Arc<SitePast>> {
-        self.tables().pasts.get(&site)
+    pub fn generation_set(&self, site: SiteId) -> Option<Arc<SiteGenerationSet>> {
+        self.tables().generation_sets.get(&site)
     }
 
-    /// The generations of all sites that were reprocessed, by site.
+    /// Returns the generations of all reprocessed sites, ordered by site.
     #[must_use]
-    pub fn pasts(&self) -> Vec<Arc<SitePast>> {
-        let mut pasts = self.tables().pasts.values();
-        pasts.sort_unstable_by_key(|past| past.site);
-        pasts
+    pub fn generation_sets(&self) -> Vec<Arc<SiteGenerationSet>> {
+        let mut generation_sets = self.tables().generation_sets.values();
+        generation_sets.sort_unstable_by_key(|generation_set| generation_set.site);
+        generation_sets
     }
 
-    /// The generation of a site that queries read.
+    /// Returns the generation of a site that queries read.
     #[must_use]
     pub fn serving(&self, site: SiteId) -> SiteGeneration {
-        let past = self.past(site);
-        past.map_or_else(|| SiteGeneration::first(site), |past| past.serving())
+        let generation_set = self.generation_set(site);
+        generation_set.map_or_else(|| SiteGeneration::first(site), |generation_set| generation_set.serving())
     }
 
-    /// How many days the archive keeps a site's past; none for ever.
+    /// Returns a site's archive retention in days, or `None` if it is unlimited.
     #[must_use]
     pub fn archive_days(&self, site: SiteId) -> Option<u32> {
         let retention = self.tables().retentions.get(&site);
         retention.map(|retention| retention.archive_days)
     }
 
-    /// The sites whose past the archive does not keep for ever, by site.
+    /// Returns the sites with a limited archive retention, ordered by site.
     #[must_use]
     pub fn retentions(&self) -> Vec<SiteRetention> {
         let mut retentions = self.tables().retentions.values();
@@ -493,7 +497,7 @@ impl Directory {
         };
     }
 
-    /// What people keep for a site.
+    /// Returns a site's records.
     #[must_use]
     pub fn records(&self, site: SiteId) -> Arc<SiteRecords> {
         self.tables().records.get(&site).unwrap_or_default()
@@ -530,13 +534,13 @@ impl Directory {
         Arc::clone(&self.tables().cluster_records)
     }
 
-    /// Erasures by id, finished ones included.
+    /// Returns all erasures, ordered by id and including finished ones.
     #[must_use]
     pub fn erasures(&self) -> Vec<Arc<Erasure>> {
         self.tables().erasures.load().to_vec()
     }
 
-    /// True while a generation of a site is built without somebody.
+    /// Returns true while a generation of the site is being built for an erasure.
     #[must_use]
     pub fn is_erasing(&self, site: SiteId) -> bool {
         let tables = self.tables();
@@ -545,7 +549,7 @@ impl Directory {
         erasures.any(|erasure| erasure.site == site && erasure.stage == ErasureStage::Building)
     }
 
-    /// The erasure of this id.
+    /// Returns the erasure with this id.
     #[must_use]
     pub fn erasure(&self, id: ErasureId) -> Option<Arc<Erasure>> {
         let tables = self.tables();
@@ -554,25 +558,25 @@ impl Directory {
         found.next().cloned()
     }
 
-    /// Only one thread applies commands, so nothing comes between the look and the change.
+    /// Inserts or replaces an erasure. Only one thread applies commands, so this read-modify-write cannot race.
     pub(crate) fn put_erasure(&self, erasure: Arc<Erasure>) {
         let mut erasures = self.erasures();
-        match erasures.binary_search_by_key(&erasure.id, |known| known.id) {
-            Ok(place) => erasures.splice(place..=place, [erasure]).for_each(drop),
-            Err(place) => erasures.insert(place, erasure),
+        match erasures.binary_search_by_key(&erasure.id, |existing| existing.id) {
+            Ok(entry) => erasures.splice(entry..=entry, [erasure]).for_each(drop),
+            Err(entry) => erasures.insert(entry, erasure),
         }
         self.tables().erasures.store(Arc::new(erasures));
     }
 
-    pub(crate) fn forget_erasure(&self, id: ErasureId) {
+    pub(crate) fn remove_erasure(&self, id: ErasureId) {
         let mut erasures = self.erasures();
         erasures.retain(|erasure| erasure.id != id);
         self.tables().erasures.store(Arc::new(erasures));
     }
 
-    pub(crate) fn forget_site(&self, site: SiteId) {
+    pub(crate) fn remove_site(&self, site: SiteId) {
         let tables = self.tables();
-        tables.pasts.remove(&site);
+        tables.generation_sets.remove(&site);
         tables.retentions.remove(&site);
         tables.records.remove(&site);
         tables.awaiting_settings.lock().remove(&site);
@@ -585,8 +589,8 @@ impl Directory {
         tables.site_count.fetch_sub(1, Ordering::Relaxed);
     }
 
-    pub(crate) fn put_past(&self, past: Arc<SitePast>) {
-        self.tables().pasts.insert(past.site, past);
+    pub(crate) fn put_generation_set(&self, generation_set: Arc<SiteGenerationSet>) {
+        self.tables().generation_sets.insert(generation_set.site, generation_set);
     }
 
     pub(crate) fn put_site(&self, site: Arc<Site>) {
@@ -630,20 +634,20 @@ impl Directory {
         }
     }
 
-    pub(crate) fn forget_key(&self, key: KeyId) {
+    pub(crate) fn remove_key(&self, key: KeyId) {
         if let Some(former) = self.tables().keys.remove(&key) {
             self.tables().secrets.remove(&former.key.secret_hash);
-            self.tables().key_index.lock().forget(&former.key);
+            self.tables().key_index.lock().remove(&former.key);
             self.tables().key_count.fetch_sub(1, Ordering::Relaxed);
         }
     }
 
-    /// The key as it is stored, without uses that are not written yet.
+    /// Returns the key as it is stored, without uses that are not persisted yet.
     pub(crate) fn stored_key(&self, key: KeyId) -> Option<Arc<Key>> {
         self.tables().keys.get(&key).map(|entry| entry.key)
     }
 
-    /// Nodes that did not leave.
+    /// Returns the number of nodes that have not left.
     pub(crate) fn member_count(&self) -> usize {
         let tables = self.tables();
         let nodes = tables.nodes.load();
@@ -665,59 +669,59 @@ impl Directory {
     pub(crate) fn put_node(&self, node: Arc<Node>) {
         let tables = self.tables();
         tables.ring.lock().nodes.insert(node.id, node);
-        tables.show_nodes();
+        tables.publish_nodes();
     }
 
-    pub(crate) fn forget_node(&self, node: NodeId) {
+    pub(crate) fn remove_node(&self, node: NodeId) {
         let tables = self.tables();
         tables.ring.lock().nodes.remove(&node);
-        tables.show_nodes();
+        tables.publish_nodes();
     }
 
     pub(crate) fn put_token(&self, token: Arc<JoinToken>) {
         let tables = self.tables();
         tables.ring.lock().tokens.insert(token.id, token);
-        tables.show_tokens();
+        tables.publish_tokens();
     }
 
-    pub(crate) fn forget_token(&self, token: JoinTokenId) {
+    pub(crate) fn remove_token(&self, token: JoinTokenId) {
         let tables = self.tables();
         tables.ring.lock().tokens.remove(&token);
-        tables.show_tokens();
+        tables.publish_tokens();
     }
 
-    /// Takes groups' places and shows them together.
+    /// Stores the placements and publishes them together.
     pub(crate) fn put_placements(
         &self,
         placements: impl IntoIterator<Item = (GroupId, Arc<GroupPlacement>)>,
     ) {
         let tables = self.tables();
         tables.ring.lock().placements.extend(placements);
-        tables.show_placement();
+        tables.publish_placement();
     }
 
     pub(crate) fn put_cluster(&self, cluster: Arc<Cluster>) {
         let tables = self.tables();
         tables.slots.store(Arc::new(cluster.slots.clone()));
         tables.cluster.store(Some(cluster));
-        tables.show_placement();
+        tables.publish_placement();
     }
 }
 
-/// Readers see each of the small tables as one value.
+/// Each small table is published to readers as a single value.
 impl Tables {
-    fn show_nodes(&self) {
+    fn publish_nodes(&self) {
         let nodes = self.ring.lock().nodes.values().cloned().collect();
         self.nodes.store(Arc::new(nodes));
-        self.show_placement();
+        self.publish_placement();
     }
 
-    fn show_tokens(&self) {
+    fn publish_tokens(&self) {
         let tokens = self.ring.lock().tokens.values().cloned().collect();
         self.tokens.store(Arc::new(tokens));
     }
 
-    fn show_placement(&self) {
+    fn publish_placement(&self) {
         let groups = self.cluster.load().as_ref().map(|cluster| cluster.groups);
         let ring = self.ring.lock();
         let placement = placement_of(groups, ring.nodes.values(), &ring.placements);

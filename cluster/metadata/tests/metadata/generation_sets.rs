@@ -1,6 +1,6 @@
-//! The generations of a site, command by command.
+//! Tests of the commands for a site's generations.
 
-use ringtail_metadata::{Command, Limits, MetadataError, NodeAddresses, Outcome};
+use ringtail_metadata::{MetadataCommand, Limits, MetadataError, NodeAddresses, CommandOutcome};
 use ringtail_proto::{ErrorKind, NodeId, SiteId};
 
 use crate::support::{Replica, add_site};
@@ -16,13 +16,13 @@ fn replica() -> Replica {
     };
     let node = NodeId(1);
     replica
-        .run(Command::RegisterNode {
+        .run(MetadataCommand::RegisterNode {
             node,
             addresses: addresses.clone(),
         })
         .unwrap();
     replica
-        .run(Command::DescribeNode {
+        .run(MetadataCommand::DescribeNode {
             node,
             addresses,
             zone: String::new(),
@@ -33,88 +33,88 @@ fn replica() -> Replica {
     replica
 }
 
-fn able() -> Replica {
+fn replica_with_generations_enabled() -> Replica {
     let mut replica = replica();
     let level = 2;
-    replica.run(Command::RaiseFeatureGate { level }).unwrap();
+    replica.run(MetadataCommand::RaiseFeatureGate { level }).unwrap();
     replica
 }
 
-fn reprocess(label: &str) -> Command {
-    Command::Reprocess {
+fn reprocess(label: &str) -> MetadataCommand {
+    MetadataCommand::Reprocess {
         site: SITE,
         rules: label.as_bytes().to_vec(),
         label: label.to_owned(),
     }
 }
 
-const fn switch(generation: u32) -> Command {
-    Command::SwitchGeneration {
+const fn switch(generation: u32) -> MetadataCommand {
+    MetadataCommand::SwitchGeneration {
         site: SITE,
         generation,
     }
 }
 
-const fn pause(is_paused: bool) -> Command {
-    Command::PauseReprocess {
+const fn pause(is_paused: bool) -> MetadataCommand {
+    MetadataCommand::PauseReprocess {
         site: SITE,
         is_paused,
     }
 }
 
-const fn cancel(generation: u32) -> Command {
-    Command::CancelReprocess {
+const fn cancel(generation: u32) -> MetadataCommand {
+    MetadataCommand::CancelReprocess {
         site: SITE,
         generation,
     }
 }
 
-const fn accept(former: u32) -> Command {
-    Command::AcceptGeneration { site: SITE, former }
+const fn accept(former: u32) -> MetadataCommand {
+    MetadataCommand::AcceptGeneration { site: SITE, former }
 }
 
-/// The generation that serves, the former and the next one, and all that have to be fed.
+/// Returns the serving, former and next generation, and all generations that must be active.
 fn generations(replica: &Replica) -> (u32, Option<u32>, Option<u32>, Vec<u32>) {
-    let directory = replica.directory();
-    let past = directory.past(SITE).unwrap();
-    assert_eq!(directory.serving(SITE), past.serving());
-    let former = past.former.as_ref().map(|former| former.generation);
-    let next = past.next.as_ref().map(|next| next.record.generation);
-    let wanted = past.wanted();
-    let wanted = wanted.iter().map(|record| record.generation).collect();
-    (past.serving.generation, former, next, wanted)
+    let view = replica.view();
+    let generation_set = view.generation_set(SITE).unwrap();
+    assert_eq!(view.serving(SITE), generation_set.serving());
+    let former = generation_set.former.as_ref().map(|former| former.generation);
+    let next = generation_set.next.as_ref().map(|next| next.record.generation);
+    let desired = generation_set.desired_generations();
+    let desired = desired.iter().map(|record| record.generation).collect();
+    (generation_set.serving.generation, former, next, desired)
 }
 
 #[test]
-fn a_site_goes_from_generation_to_generation_and_back() {
-    let mut replica = able();
-    assert_eq!(replica.directory().past(SITE), None);
-    assert_eq!(replica.directory().serving(SITE).generation.0, 0);
-    assert_eq!(replica.run(reprocess("one")), Ok(Outcome::Generation(1)));
+fn site_switches_between_generations_in_both_directions() {
+    let mut replica = replica_with_generations_enabled();
+    assert_eq!(replica.view().generation_set(SITE), None);
+    assert_eq!(replica.view().serving(SITE).generation.0, 0);
+    assert_eq!(replica.run(reprocess("one")), Ok(CommandOutcome::Generation(1)));
     assert_eq!(generations(&replica), (0, None, Some(1), vec![0, 1]));
     replica.run(switch(1)).unwrap();
     assert_eq!(generations(&replica), (1, Some(0), None, vec![0, 1]));
     replica.run(switch(0)).unwrap();
     assert_eq!(generations(&replica), (0, Some(1), None, vec![0, 1]));
     replica.run(switch(1)).unwrap();
-    assert_eq!(replica.run(reprocess("two")), Ok(Outcome::Generation(2)));
+    assert_eq!(replica.run(reprocess("two")), Ok(CommandOutcome::Generation(2)));
     assert_eq!(generations(&replica), (1, Some(0), Some(2), vec![0, 1, 2]));
     replica.run(accept(0)).unwrap();
     assert_eq!(generations(&replica), (1, None, Some(2), vec![1, 2]));
     replica.run(cancel(2)).unwrap();
     assert_eq!(generations(&replica), (1, None, None, vec![1]));
-    assert_eq!(replica.run(reprocess("three")), Ok(Outcome::Generation(3)));
+    assert_eq!(replica.run(reprocess("three")), Ok(CommandOutcome::Generation(3)));
     replica.crash(usize::MAX);
     assert_eq!(generations(&replica), (1, None, Some(3), vec![1, 3]));
-    let past = replica.directory().past(SITE).unwrap();
-    assert_eq!(past.serving.rules, b"one");
-    assert_eq!(past.switches, 3);
-    assert_eq!(past.next.as_ref().unwrap().record.label, "three");
+    let generation_set = replica.view().generation_set(SITE).unwrap();
+    assert_eq!(generation_set.serving.rules, b"one");
+    assert_eq!(generation_set.switches, 3);
+    assert_eq!(generation_set.next.as_ref().unwrap().record.label, "three");
 }
 
 #[test]
-fn what_makes_no_sense_is_refused_and_changes_nothing() {
-    let mut replica = able();
+fn invalid_generation_commands_are_rejected_and_change_nothing() {
+    let mut replica = replica_with_generations_enabled();
     let site = SITE;
     let unknown = |generation| MetadataError::UnknownGeneration { site, generation };
     for (command, expect) in [
@@ -139,17 +139,17 @@ fn what_makes_no_sense_is_refused_and_changes_nothing() {
         Err(MetadataError::UnknownGeneration { .. })
     ));
     assert_eq!(generations(&replica), (0, None, Some(1), vec![0, 1]));
-    let unknown = Command::CancelReprocess {
+    let unknown = MetadataCommand::CancelReprocess {
         site: SiteId(9),
         generation: 1,
     };
-    let refused = replica.run(unknown);
-    assert_eq!(refused, Err(MetadataError::UnknownSite { site: SiteId(9) }));
+    let rejected = replica.run(unknown);
+    assert_eq!(rejected, Err(MetadataError::UnknownSite { site: SiteId(9) }));
 }
 
 #[test]
-fn a_step_that_is_repeated_is_taken_once() {
-    let mut replica = able();
+fn generation_commands_are_idempotent() {
+    let mut replica = replica_with_generations_enabled();
     replica.run(reprocess("one")).unwrap();
     for _ in 0..2 {
         replica.run(switch(1)).unwrap();
@@ -166,24 +166,24 @@ fn a_step_that_is_repeated_is_taken_once() {
     replica.run(reprocess("three")).unwrap();
     replica.run(cancel(2)).unwrap();
     assert_eq!(generations(&replica), (1, None, Some(3), vec![1, 3]));
-    // Whoever means the one that serves now does not give up the other.
+    // Accepting with the number of the serving generation does not discard the former one.
     replica.run(switch(3)).unwrap();
     replica.run(switch(1)).unwrap();
-    let refused = replica.run(accept(1));
+    let rejected = replica.run(accept(1));
     assert!(matches!(
-        refused,
+        rejected,
         Err(MetadataError::UnknownGeneration { .. })
     ));
     assert_eq!(generations(&replica), (1, Some(3), None, vec![1, 3]));
 }
 
 #[test]
-fn a_pause_is_kept_until_it_ends() {
-    let mut replica = able();
+fn reprocessing_stays_paused_until_it_is_resumed() {
+    let mut replica = replica_with_generations_enabled();
     replica.run(reprocess("one")).unwrap();
     for is_paused in [true, true, false] {
         replica.run(pause(is_paused)).unwrap();
-        let past = replica.directory().past(SITE).unwrap();
-        assert_eq!(past.next.as_ref().unwrap().is_paused, is_paused);
+        let generation_set = replica.view().generation_set(SITE).unwrap();
+        assert_eq!(generation_set.next.as_ref().unwrap().is_paused, is_paused);
     }
 }

@@ -1,4 +1,4 @@
-//! Which generation of a site answers, and what is being made of its past.
+//! A site's generations: the one that serves queries and those that are being built or kept.
 
 use std::collections::BTreeMap;
 
@@ -8,69 +8,69 @@ use serde::{Deserialize, Serialize};
 
 use crate::error::MetadataError;
 
-/// Most bytes of a generation's rules.
+/// The maximum size of a generation's rules, in bytes.
 pub const RULES_BYTES_MAX: usize = 256 << 10;
-/// Most bytes of a generation's label.
+/// The maximum length of a generation's label, in bytes.
 pub const REPROCESS_LABEL_BYTES_MAX: usize = 200;
 
-/// All that is derived of a site's events under one set of rules.
+/// The description of a generation: the state derived from a site's events under one set of rules.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct GenerationRecord {
-    /// Its number; 0 is that of the site's birth, and none is used again.
+    /// The generation's number. The site's initial generation is 0, and numbers are never reused.
     pub generation: u32,
-    /// The rules, as the partition's log carries them; no bytes are no rules.
+    /// The rules, encoded as in the partition's log. Empty if there are no rules.
     pub rules: Vec<u8>,
-    /// What the rules are called, for people.
+    /// A human-readable name for the rules.
     pub label: String,
-    /// When it was asked for.
+    /// The time at which the generation was requested.
     pub created: UnixMillis,
 }
 
-/// A generation that is being built, or is built and waits to be switched to.
+/// A generation that is being built, or is complete and waiting for the switch.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[allow(missing_docs)]
 pub struct NextGeneration {
-    /// Which.
     pub record: GenerationRecord,
-    /// Nobody builds on while it is set; what is built stays.
+    /// While this is set, the build is paused and its progress is kept.
     pub is_paused: bool,
 }
 
-/// The generations of a site that was reprocessed at least once; a site without it has that of its birth alone.
+/// The generations of a site that was reprocessed at least once. Any other site has only its initial generation.
 ///
-/// The leader of the site's partition sees to it that exactly the generations that are named here are fed.
+/// The leader of the site's partition ensures that exactly these generations are active.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct SitePast {
-    /// The site.
+#[allow(missing_docs)]
+pub struct SiteGenerationSet {
     pub site: SiteId,
-    /// The highest number that was ever given.
+    /// The highest generation number assigned so far.
     pub last: u32,
-    /// How often queries were switched from one generation to another.
+    /// The number of times that queries were switched to another generation.
     pub switches: u64,
-    /// Queries read this one.
+    /// The generation that queries read.
     pub serving: GenerationRecord,
-    /// Queries read this one before; it is fed, so that it can be gone back to.
+    /// The previous serving generation. It stays active, so that queries can be switched back to it.
     pub former: Option<GenerationRecord>,
-    /// Made to replace the serving one.
+    /// The generation that is being built to replace the serving one.
     pub next: Option<NextGeneration>,
-    /// Takes the serving one's place by itself as soon as all replicas hold it: the same without somebody who is being erased,
-    /// or with all of its events one by one.
+    /// A rebuild of the serving generation that replaces it automatically once all replicas have it. It either excludes
+    /// an erasure's subject or is a backfill that stores all events individually.
     pub successor: Option<GenerationRecord>,
 }
 
-/// The rules of a site's generations once somebody is left out.
+/// The rules of a site's generations, extended to exclude the subjects of erasures.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Cleansed {
-    /// The generation that queries read when this was written.
+pub struct RedactedRules {
+    /// The serving generation at the time these rules were computed.
     pub serving: u32,
-    /// Its rules, and whom it has to leave out.
+    /// The serving generation's rules, with the exclusions added.
     pub rules: Vec<u8>,
-    /// The same for the generation that was being made then, if there was one.
+    /// The number and extended rules of the next generation, if one was being built.
     pub next: Option<(u32, Vec<u8>)>,
 }
 
-impl SitePast {
-    /// A site that was never reprocessed.
-    pub(crate) const fn birth(site: SiteId, created: UnixMillis) -> Self {
+impl SiteGenerationSet {
+    /// Returns the generation set of a site that was never reprocessed.
+    pub(crate) const fn initial(site: SiteId, created: UnixMillis) -> Self {
         Self {
             site,
             last: 0,
@@ -87,7 +87,7 @@ impl SitePast {
         }
     }
 
-    /// The generation that queries read.
+    /// Returns the generation that queries read.
     #[must_use]
     pub const fn serving(&self) -> SiteGeneration {
         SiteGeneration {
@@ -96,18 +96,19 @@ impl SitePast {
         }
     }
 
-    /// All generations that have to be fed, by number.
+    /// Returns all generations that must be active, ordered by number.
     #[must_use]
-    pub fn wanted(&self) -> Vec<&GenerationRecord> {
+    pub fn desired_generations(&self) -> Vec<&GenerationRecord> {
         let next = self.next.as_ref().map(|next| &next.record);
         let successor = self.successor.as_ref();
-        let wanted = [Some(&self.serving), self.former.as_ref(), next, successor];
-        let mut wanted: Vec<_> = wanted.into_iter().flatten().collect();
-        wanted.sort_unstable_by_key(|record| record.generation);
-        wanted
+        let desired = [Some(&self.serving), self.former.as_ref(), next, successor];
+        let mut desired: Vec<_> = desired.into_iter().flatten().collect();
+        desired.sort_unstable_by_key(|record| record.generation);
+        desired
     }
 
-    /// Begins another generation. A successor gives way to what somebody decides: who is erased is so before anything begins.
+    /// Starts the next generation and discards any successor. That can only be a backfill, because reprocessing is
+    /// rejected while an erasure's subject is visible.
     pub(crate) fn begin(
         &mut self,
         rules: Vec<u8>,
@@ -141,19 +142,19 @@ impl SitePast {
         Ok(())
     }
 
-    /// Gives up the next generation or the successor; one that is given up already stays so.
+    /// Discards the next generation or the successor. Succeeds if it was already discarded.
     pub(crate) fn cancel(&mut self, generation: u32) -> Result<(), MetadataError> {
         self.next
             .take_if(|next| next.record.generation == generation);
         self.successor
             .take_if(|successor| successor.generation == generation);
-        match self.is_gone(generation) {
+        match self.is_discarded(generation) {
             true => Ok(()),
-            false => Err(self.unknown(generation)),
+            false => Err(self.unknown_generation_error(generation)),
         }
     }
 
-    /// Queries read another generation from now on: the next or the former one.
+    /// Switches queries to the next or the former generation.
     pub(crate) fn switch(&mut self, generation: u32) -> Result<(), MetadataError> {
         if self.serving.generation == generation {
             return Ok(());
@@ -166,46 +167,46 @@ impl SitePast {
             .former
             .take_if(|former| former.generation == generation);
         let Some(to) = next.or(former) else {
-            return Err(self.unknown(generation));
+            return Err(self.unknown_generation_error(generation));
         };
         self.former = Some(std::mem::replace(&mut self.serving, to));
         self.switches += 1;
         Ok(())
     }
 
-    /// Gives up the former generation; one that is given up already stays so.
+    /// Discards the former generation. Succeeds if it was already discarded.
     pub(crate) fn accept(&mut self, former: u32) -> Result<(), MetadataError> {
-        let given_up = self.former.take_if(|known| known.generation == former);
-        match given_up {
+        let discarded = self.former.take_if(|known| known.generation == former);
+        match discarded {
             Some(_) => Ok(()),
-            None if self.is_gone(former) => Ok(()),
-            None => Err(self.unknown(former)),
+            None if self.is_discarded(former) => Ok(()),
+            None => Err(self.unknown_generation_error(former)),
         }
     }
 
-    /// Begins the serving generation anew, without somebody, and with it the one that is being made. The former one holds
-    /// the same somebody: nobody goes back to it.
+    /// Starts rebuilding the serving generation, and the next one if any, with the exclusions. The former generation
+    /// still contains the subject, so it is discarded.
     pub(crate) fn begin_successor(
         &mut self,
-        cleansed: Cleansed,
+        redacted_rules: RedactedRules,
         created: UnixMillis,
     ) -> Result<u32, MetadataError> {
         let next = self.next.as_ref().map(|next| next.record.generation);
-        let is_written_for = cleansed.serving == self.serving.generation
-            && cleansed.next.as_ref().map(|(generation, _)| *generation) == next;
-        if !is_written_for || self.successor.is_some() {
+        let is_current = redacted_rules.serving == self.serving.generation
+            && redacted_rules.next.as_ref().map(|(generation, _)| *generation) == next;
+        if !is_current || self.successor.is_some() {
             return Err(MetadataError::GenerationsChanged { site: self.site });
         }
         self.last += 1;
         let generation = self.last;
         self.successor = Some(GenerationRecord {
             generation,
-            rules: cleansed.rules,
+            rules: redacted_rules.rules,
             label: self.serving.label.clone(),
             created,
         });
         self.former = None;
-        if let (Some(next), Some((_, rules))) = (&mut self.next, cleansed.next) {
+        if let (Some(next), Some((_, rules))) = (&mut self.next, redacted_rules.next) {
             self.last += 1;
             next.record.generation = self.last;
             next.record.rules = rules;
@@ -213,26 +214,27 @@ impl SitePast {
         Ok(generation)
     }
 
-    /// Queries read the successor from now on; there is no way back.
-    pub(crate) fn enter_successor(&mut self, generation: u32) -> Result<(), MetadataError> {
+    /// Switches queries to the successor. This cannot be undone.
+    pub(crate) fn activate_successor(&mut self, generation: u32) -> Result<(), MetadataError> {
         if self.serving.generation == generation {
             return Ok(());
         }
-        let entered = self
+        let activated = self
             .successor
             .take_if(|successor| successor.generation == generation);
-        self.serving = entered.ok_or_else(|| self.unknown(generation))?;
+        self.serving = activated.ok_or_else(|| self.unknown_generation_error(generation))?;
         self.former = None;
         self.switches += 1;
         Ok(())
     }
 
-    /// Counts on no other generations than these, by number with their rules. Where queries should read another one they read
-    /// the nearest: that of before, or one that they were switched to since this was written.
-    pub(crate) fn hold_to(&mut self, held: &BTreeMap<u32, &Bytes>) {
+    /// Restricts the set to the restored generations, given by number with their rules. If the serving generation is
+    /// missing, the nearest one serves instead: the previous one, or one that queries were switched to after this set
+    /// was stored.
+    pub(crate) fn restrict_to(&mut self, restored: &BTreeMap<u32, &Bytes>) {
         let serving = self.serving.generation;
         let distance = |generation: &u32| generation.abs_diff(serving);
-        let nearest = held
+        let nearest = restored
             .iter()
             .min_by_key(|(generation, _)| distance(generation));
         if let Some((&generation, rules)) = nearest
@@ -244,27 +246,27 @@ impl SitePast {
                 label: String::new(),
                 created: self.serving.created,
             };
-            let mut known = self.wanted().into_iter().cloned();
+            let mut known = self.desired_generations().into_iter().cloned();
             let known = known.find(|record| record.generation == generation);
             self.serving = known.unwrap_or(unknown);
         }
         let serving = self.serving.generation;
         let is_lost = |record: &GenerationRecord| {
-            record.generation == serving || !held.contains_key(&record.generation)
+            record.generation == serving || !restored.contains_key(&record.generation)
         };
         self.former.take_if(|former| is_lost(former));
         self.next.take_if(|next| is_lost(&next.record));
         self.successor.take_if(|successor| is_lost(successor));
-        let last = held.last_key_value().map(|(generation, _)| *generation);
+        let last = restored.last_key_value().map(|(generation, _)| *generation);
         self.last = self.last.max(last.unwrap_or_default());
     }
 
-    fn is_gone(&self, generation: u32) -> bool {
-        let mut wanted = self.wanted().into_iter();
-        generation <= self.last && !wanted.any(|record| record.generation == generation)
+    fn is_discarded(&self, generation: u32) -> bool {
+        let mut desired = self.desired_generations().into_iter();
+        generation <= self.last && !desired.any(|record| record.generation == generation)
     }
 
-    const fn unknown(&self, generation: u32) -> MetadataError {
+    const fn unknown_generation_error(&self, generation: u32) -> MetadataError {
         MetadataError::UnknownGeneration {
             site: self.site,
             generation,
