@@ -73,7 +73,7 @@ impl<'a> Reading<'a> {
             view,
             reader,
             index,
-            stamp,
+            leader_time: stamp,
             ..
         } = &self.view;
         let standing = Standing {

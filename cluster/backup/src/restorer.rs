@@ -44,7 +44,7 @@ impl Restorer {
         self.objects(group, &listing.objects).await?;
         let membership = sole_membership(self.node, position(backup.floor))?;
         let renew: Renew = Arc::new(move |row| {
-            let row = ringtail_partition::row_of_new_ring(group, row, &membership);
+            let row = ringtail_partition::row_for_new_ring(group, row, &membership);
             Ok(row?)
         });
         self.rows(group, &listing, renew).await?;

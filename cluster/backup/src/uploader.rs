@@ -8,7 +8,7 @@ use ringtail_archive::{
 };
 use ringtail_checkpoint::RawRow;
 use ringtail_metadata::{METADATA_GROUP, MetadataSnapshotView, row_for_new_ring};
-use ringtail_partition::GroupCut;
+use ringtail_partition::GroupSnapshotView;
 use ringtail_proto::{GroupId, UnixMillis, stored::ArchiveObject};
 use ringtail_raft::{LogPosition, SnapshotSource};
 use ringtail_runtime::{boxed, spawn_blocking};
@@ -36,11 +36,11 @@ impl Uploader {
     #[boxed]
     pub async fn partition(
         &self,
-        mut cut: GroupCut,
+        mut cut: GroupSnapshotView,
         archive: Option<&Archive>,
     ) -> Result<GroupBackup, BackupError> {
         let log = self.log(&cut).await?;
-        cut.let_log_go();
+        cut.release_log();
         let objects = self.objects(&cut, archive).await?;
         let mut rows = Packing::new(self);
         let mut last = None;
@@ -51,12 +51,12 @@ impl Uploader {
             };
             last = Some(key.clone());
             // Also for what is there already: to read it takes the disk from ingest.
-            cut.keep_pace(bytes_of(&read)).await;
+            cut.throttle(bytes_of(&read)).await;
             rows.add(read).await?;
         }
         let rows = rows.finish().await?;
         let listing = PartListing { rows, log, objects };
-        self.group(cut.group, cut.floor, (cut.through, cut.stamp), &listing)
+        self.group(cut.group, cut.durable_index, (cut.through, cut.leader_time), &listing)
             .await
     }
 
@@ -86,9 +86,9 @@ impl Uploader {
             .await
     }
 
-    async fn log(&self, cut: &GroupCut) -> Result<Vec<BackupPart>, BackupError> {
+    async fn log(&self, cut: &GroupSnapshotView) -> Result<Vec<BackupPart>, BackupError> {
         let mut log = Packing::new(self);
-        let mut last = cut.floor.index;
+        let mut last = cut.durable_index.index;
         loop {
             let entries = cut.entries_after(last, READ_BYTES_MAX).await?;
             let Some(entry) = entries.last() else {
@@ -96,14 +96,14 @@ impl Uploader {
             };
             last = entry.position.index;
             let entries: Vec<RawRow> = entries.into_iter().map(to_record).collect();
-            cut.keep_pace(bytes_of(&entries)).await;
+            cut.throttle(bytes_of(&entries)).await;
             log.add(entries).await?;
         }
     }
 
     async fn objects(
         &self,
-        cut: &GroupCut,
+        cut: &GroupSnapshotView,
         archive: Option<&Archive>,
     ) -> Result<Vec<BackedUpObject>, BackupError> {
         let mut stored = Vec::with_capacity(cut.objects.len());
@@ -115,7 +115,7 @@ impl Uploader {
             })?;
             let (object, is_new) = self.object(object, archive).await?;
             if is_new {
-                cut.keep_pace(object.part.bytes).await;
+                cut.throttle(object.part.bytes).await;
             }
             stored.push(object);
         }

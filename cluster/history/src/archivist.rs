@@ -212,9 +212,9 @@ impl Archivist {
     }
 
     fn show(&self, group: GroupId, state: &ArchiveState) {
-        let settled = state.settled.unwrap_or_default().0;
-        let sealed = state.sealed.unwrap_or_default().0;
-        let lag = match state.is_ripe() {
+        let settled = state.checkpointed.unwrap_or_default().0;
+        let sealed = state.archived.unwrap_or_default().0;
+        let lag = match state.has_archivable_entries() {
             true => settled.saturating_sub(sealed),
             false => 0,
         };

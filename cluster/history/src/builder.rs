@@ -4,7 +4,7 @@ use std::{collections::BTreeMap, ops::RangeInclusive, sync::Arc, time::Duration}
 
 use parking_lot::Mutex;
 use ringtail_archive::{Archive, Replay, ReplayItem, ArchiveSelection};
-use ringtail_partition::{ApplyAt, GenerationBuild, Partitions, PastSlice, SiteChange, Unbuilt};
+use ringtail_partition::{ApplyAt, GenerationBuild, Partitions, ReplaySlice, SiteChange, PendingBuild};
 use ringtail_proto::{GroupId, LogIndex, SiteGeneration, SiteId};
 use ringtail_runtime::{boxed, ticker};
 
@@ -84,7 +84,7 @@ impl Builder {
         let mut built = 0;
         let mut unbuilt_now = Vec::new();
         for group in self.partitions.hosted() {
-            for unbuilt in self.partitions.unbuilt(group).unwrap_or_default() {
+            for unbuilt in self.partitions.pending_builds(group).unwrap_or_default() {
                 let site = unbuilt.site;
                 unbuilt_now.push(site);
                 if self.wishes.is_paused(site) {
@@ -109,12 +109,12 @@ impl Builder {
     }
 
     /// True when the generation is complete, false when it is paused.
-    async fn build(&self, group: GroupId, unbuilt: &Unbuilt) -> Result<bool, HistoryError> {
+    async fn build(&self, group: GroupId, unbuilt: &PendingBuild) -> Result<bool, HistoryError> {
         self.check_whole(group, unbuilt.site.site)?;
         let mut build = self.partitions.build(unbuilt.site).await?;
         loop {
             let state = self.partitions.archive_state(group)?;
-            let sealed = state.sealed.unwrap_or_default();
+            let sealed = state.archived.unwrap_or_default();
             let next = LogIndex(build.applied().0 + 1);
             let run = match next > sealed {
                 true => Run::Through,
@@ -136,7 +136,7 @@ impl Builder {
 
     /// Refuses to derive anything from a past without its beginning.
     fn check_whole(&self, group: GroupId, site: SiteId) -> Result<(), HistoryError> {
-        let carried = self.partitions.archive_manifest(group)?.carried;
+        let carried = self.partitions.archive_manifest(group)?.removal_progress;
         let retention = carried.get(&(site, Removal::RETENTION));
         match retention.is_some_and(|retention| retention.has_taken) {
             true => Err(HistoryError::Shortened { site }),
@@ -220,12 +220,12 @@ impl Step {
 /// A slice that the archive held.
 struct Archived(ReplayItem);
 
-impl PastSlice for Archived {
+impl ReplaySlice for Archived {
     fn at(&self) -> ApplyAt {
         let entry = self.0.entry();
         ApplyAt {
             index: entry.index,
-            stamp: entry.leader_time,
+            leader_time: entry.leader_time,
         }
     }
 

@@ -42,7 +42,7 @@ impl Archivist {
             return Ok(());
         };
         let mut plan = OrphanPlan::find(&self.archive, group, &manifest.objects, term).await?;
-        let missing = self.partitions.unheld(group)?;
+        let missing = self.partitions.missing_objects(group)?;
         let missing: Vec<ObjectPath> = missing.iter().filter_map(ObjectPath::from_object).collect();
         let kept_back = keep_back(&mut plan, work, &missing);
         if !purges {

@@ -28,7 +28,7 @@ impl Archivist {
     ) -> Result<(), HistoryError> {
         let mut failed = Ok(());
         forget_older(&mut work.unlike, UNLIKE_MAX);
-        for object in self.partitions.unheld(group)? {
+        for object in self.partitions.missing_objects(group)? {
             // What is left comes in the next rounds: seals wait for no more.
             if round.copies >= COPIES_MAX {
                 break;
@@ -38,7 +38,7 @@ impl Archivist {
                     round.copies += copies;
                     self.damaged.lock().remove(&object.path);
                     self.partitions
-                        .note_held(group, std::slice::from_ref(&object.path))?;
+                        .mark_objects_present(group, std::slice::from_ref(&object.path))?;
                 }
                 Err(error) => failed = Err(error),
             }
@@ -58,7 +58,7 @@ impl Archivist {
         if self.archive.options().location.is_shared() {
             return Ok(false);
         }
-        if !self.partitions.note_unheld(path.group, &object.path)? {
+        if !self.partitions.mark_object_missing(path.group, &object.path)? {
             return Ok(false);
         }
         self.damaged.lock().insert(object.path.clone());
@@ -148,7 +148,7 @@ impl Archivist {
 
     /// True when all verdicts that it tells are in rows here.
     fn is_settled(&self, group: GroupId, object: &ArchiveObject) -> Result<bool, HistoryError> {
-        let settled = self.partitions.archive_state(group)?.settled;
+        let settled = self.partitions.archive_state(group)?.checkpointed;
         Ok(settled.is_some_and(|settled| settled.0 >= object.last_index))
     }
 
@@ -156,7 +156,7 @@ impl Archivist {
     async fn rebuild(&self, group: GroupId, object: &ArchiveObject) -> Result<bool, HistoryError> {
         let (first, last) = (LogIndex(object.first_index), LogIndex(object.last_index));
         let limits = self.seal_limits();
-        let entries = self.partitions.sealed_entries(group, first, last, limits);
+        let entries = self.partitions.archived_entries(group, first, last, limits);
         let entries = entries.await?;
         let built = spawn_blocking(move || seal::build(group, &entries.entries, &entries.verdicts));
         let built = built.await.map_err(|_| HistoryError::Stopping)??;

@@ -5,7 +5,7 @@ use std::{collections::VecDeque, sync::Arc, time::Duration};
 use ringtail_archive::{
     Archive, ArchiveError, EntryHead, EventSlice, Replay, ReplayItem, ReplayStep, ArchiveSelection,
 };
-use ringtail_partition::{Logged, LoggedEntry, Partitions};
+use ringtail_partition::{LogRange, LoggedEntry, Partitions};
 use ringtail_proto::{
     GroupId, LogIndex, SiteId,
     stored::{EventBatch, SiteEvents},
@@ -207,19 +207,19 @@ impl EventFeed {
             true => self.position.index,
             false => LogIndex(self.position.index.0.saturating_sub(1)),
         };
-        match self.source.partitions.logged(self.group, after).await? {
-            Some(Logged::Entries { entries, through }) => {
+        match self.source.partitions.log_range(self.group, after).await? {
+            Some(LogRange::Entries { entries, through }) => {
                 for entry in entries {
                     self.take(entry);
                 }
                 self.logged_through = Some(through);
             }
-            Some(Logged::Sealed) => self.open_replay()?,
+            Some(LogRange::Archived) => self.open_replay()?,
             // Whoever begins takes what there is.
-            Some(Logged::Gone(through)) if self.position == EventPosition::default() => {
+            Some(LogRange::Purged(through)) if self.position == EventPosition::default() => {
                 self.position = EventPosition::end_of(through);
             }
-            Some(Logged::Gone(through)) => {
+            Some(LogRange::Purged(through)) => {
                 return Err(HistoryError::Gone {
                     group: self.group,
                     through,
@@ -236,7 +236,7 @@ impl EventFeed {
     fn take(&mut self, entry: LoggedEntry) {
         let head = EntryHead {
             index: entry.index,
-            leader_time: entry.stamp,
+            leader_time: entry.leader_time,
             version: entry.version,
         };
         let batch = Arc::new(entry.batch);
@@ -272,7 +272,7 @@ impl EventFeed {
         let archive = self.source.archive.clone();
         let archive = archive.ok_or(HistoryError::NotReached)?;
         let manifest = self.source.partitions.archive_manifest(self.group)?;
-        let sealed = manifest.sealed.unwrap_or_default();
+        let sealed = manifest.archived.unwrap_or_default();
         let selection = ArchiveSelection {
             site: self.site,
             indexes: self.position.index..=sealed,

@@ -54,7 +54,7 @@ impl GenerationKeeper {
     #[boxed]
     pub async fn run_once(&self) -> usize {
         let slots = self.partitions.slots();
-        let leads = |site: &SiteId| self.partitions.leads(slots.group_of(*site));
+        let leads = |site: &SiteId| self.partitions.is_leader(slots.group_of(*site));
         let wishes = self.wishes.sites().into_iter().filter(leads);
         let wishes: Vec<SiteWish> = wishes.filter_map(|site| self.wishes.of(site)).collect();
         let changed = stream::iter(wishes).map(|wish| async move {

@@ -61,7 +61,7 @@ impl Archivist {
         forget_older(&mut work.spared, SPARED_MAX);
         let manifest = self.partitions.archive_manifest(group)?;
         // The log's time, not a clock's: seals come in as long as it goes on.
-        let today = received_date(self.partitions.stamp(group)?);
+        let today = received_date(self.partitions.leader_time(group)?);
         let plan = MergePlan::new(manifest.objects.values(), today, self.options.merge);
         Ok(plan.excluding(|object| work.spared.contains_key(&object.path)))
     }

@@ -9,7 +9,7 @@ use std::{
 
 use bytes::Bytes;
 use ringtail_archive::{ArchiveSelection, TableKind};
-use ringtail_partition::{ArchiveManifest, CarriedRemovals};
+use ringtail_partition::{ArchiveManifest, RemovalProgressMap};
 use ringtail_proto::{
     LogIndex, SiteId, UnixMillis,
     stored::{ArchiveObject, CarriedRemoval},
@@ -31,7 +31,7 @@ pub(crate) struct PlanInputs {
     removals: Vec<(Name, UnixMillis)>,
     sealed: Option<LogIndex>,
     objects: Arc<BTreeMap<Bytes, ArchiveObject>>,
-    carried: Arc<CarriedRemovals>,
+    carried: Arc<RemovalProgressMap>,
 }
 
 impl PlanInputs {
@@ -40,9 +40,9 @@ impl PlanInputs {
         let removals = removals.map(|removal| (removal.full_name(), removal.before));
         Self {
             removals: removals.collect(),
-            sealed: manifest.sealed,
+            sealed: manifest.archived,
             objects: Arc::clone(&manifest.objects),
-            carried: Arc::clone(&manifest.carried),
+            carried: Arc::clone(&manifest.removal_progress),
         }
     }
 }
@@ -74,13 +74,13 @@ pub(crate) struct Suspect {
 
 impl RemovalPlan {
     pub(crate) fn new(removals: &[Removal], manifest: &ArchiveManifest, cleared: &Cleared) -> Self {
-        let Some(sealed) = manifest.sealed else {
+        let Some(sealed) = manifest.archived else {
             return Self::default();
         };
         let objects = manifest.objects.values();
         let suspects = objects.filter_map(|object| {
             let cleared = cleared.get(&object.path);
-            Suspect::new(object, removals, &manifest.carried, cleared)
+            Suspect::new(object, removals, &manifest.removal_progress, cleared)
         });
         let suspects: Vec<Suspect> = suspects.collect();
         let open: BTreeSet<Name> = suspects
@@ -99,7 +99,7 @@ impl RemovalPlan {
         let wanted: BTreeSet<Name> = removals.iter().map(Removal::full_name).collect();
         let done = removals.iter().filter_map(|removal| {
             let name = removal.full_name();
-            let is_noted = manifest.carried.get(&name).is_some_and(|noted| {
+            let is_noted = manifest.removal_progress.get(&name).is_some_and(|noted| {
                 (noted.through_index, noted.before_ms) == (sealed.0, removal.before.0)
             });
             // What spans alone tell need not be remembered.
@@ -113,7 +113,7 @@ impl RemovalPlan {
                 ..CarriedRemoval::default()
             })
         });
-        let over = manifest.carried.iter().filter(|(name, carried)| {
+        let over = manifest.removal_progress.iter().filter(|(name, carried)| {
             // That a site's past is not all there any more has to be known for ever.
             let is_lasting = name.1 == Removal::RETENTION && carried.has_taken;
             !wanted.contains(*name) && !is_lasting
@@ -135,7 +135,7 @@ impl Suspect {
     fn new(
         object: &ArchiveObject,
         removals: &[Removal],
-        carried: &CarriedRemovals,
+        carried: &RemovalProgressMap,
         cleared: Option<&BTreeMap<Name, UnixMillis>>,
     ) -> Option<Self> {
         let table = TableKind::from_stored(object.table);
@@ -226,8 +226,8 @@ mod tests {
         });
         let manifest = ArchiveManifest {
             objects: Arc::new(objects.map(|object| (object.path.clone(), object)).into()),
-            sealed: Some(LogIndex(30)),
-            carried: Arc::new(
+            archived: Some(LogIndex(30)),
+            removal_progress: Arc::new(
                 noted
                     .map(|noted| (removal.full_name(), noted))
                     .into_iter()

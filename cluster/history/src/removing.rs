@@ -45,14 +45,14 @@ impl Archivist {
         let state = self.partitions.archive_state(group)?;
         let manifest = self.partitions.archive_manifest(group)?;
         // Entries that say nothing to sites are never sealed.
-        let is_settled = state.settled >= Some(through)
-            && state.unsealed.is_none_or(|unsealed| unsealed > through);
-        let Some(carried) = manifest.carried.get(&(site, removal)) else {
+        let is_settled = state.checkpointed >= Some(through)
+            && state.first_unarchived.is_none_or(|unsealed| unsealed > through);
+        let Some(carried) = manifest.removal_progress.get(&(site, removal)) else {
             // A ring that began with a mirror may have sites that left nothing to archive.
-            let has_nothing = manifest.sealed.is_none() && manifest.objects.is_empty();
+            let has_nothing = manifest.archived.is_none() && manifest.objects.is_empty();
             return Ok(is_settled && has_nothing);
         };
-        let is_all_sealed = is_settled && Some(LogIndex(carried.through_index)) >= manifest.sealed;
+        let is_all_sealed = is_settled && Some(LogIndex(carried.through_index)) >= manifest.archived;
         let is_noted = carried.through_index >= through.0 || is_all_sealed;
         // In a shared archive it is noted once its leader has deleted everything.
         let is_shared = self.archive.options().location.is_shared();
@@ -77,7 +77,7 @@ impl Archivist {
             // What is noted tells of entries that are sealed; visits may be ahead of them.
             work.cleared.retain(|path, _| {
                 let object = manifest.objects.get(path);
-                object.is_some_and(|object| Some(LogIndex(object.last_index)) > manifest.sealed)
+                object.is_some_and(|object| Some(LogIndex(object.last_index)) > manifest.archived)
             });
             return Ok(());
         }
@@ -110,7 +110,7 @@ impl Archivist {
         };
         let slots = self.partitions.slots();
         // The log's time, not a clock's.
-        let now = self.partitions.stamp(group)?;
+        let now = self.partitions.leader_time(group)?;
         Ok(removals.of_group(&|site| slots.group_of(site) == group, now))
     }
 
@@ -195,7 +195,7 @@ impl Archivist {
         let path = object.path.clone();
         let taken = spawn_blocking(move || take_out(&object, bytes, likely));
         let (taken, found) = taken.await.map_err(|_| HistoryError::Stopping)??;
-        let noted = self.partitions.archive_manifest(group)?.carried;
+        let noted = self.partitions.archive_manifest(group)?.removal_progress;
         let carried = found.iter().map(|removal| CarriedRemoval {
             site: removal.site.0,
             removal: removal.name,

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use ringtail_archive::{ArchiveError, BuiltObject, EntryHead, ArchiveBuilder};
-use ringtail_partition::UnsealedEntry;
+use ringtail_partition::ArchivableEntry;
 use ringtail_proto::{GroupId, LogIndex, Verdict, stored::partition_entry::Body};
 
 /// The verdicts of those slices of which not every event was plainly accepted.
@@ -12,7 +12,7 @@ type Verdicts = BTreeMap<(LogIndex, u32), Vec<u8>>;
 /// The objects that hold a group's entries; equal entries with equal verdicts give equal objects.
 pub(crate) fn build(
     group: GroupId,
-    entries: &[UnsealedEntry],
+    entries: &[ArchivableEntry],
     verdicts: &Verdicts,
 ) -> Result<Vec<BuiltObject>, ArchiveError> {
     let mut builder = ArchiveBuilder::new(group);
@@ -25,11 +25,11 @@ pub(crate) fn build(
 fn add(
     builder: &mut ArchiveBuilder,
     verdicts: &Verdicts,
-    entry: &UnsealedEntry,
+    entry: &ArchivableEntry,
 ) -> Result<(), ArchiveError> {
     let head = EntryHead {
         index: entry.index,
-        leader_time: entry.stamp,
+        leader_time: entry.leader_time,
         version: entry.version,
     };
     match &entry.body {

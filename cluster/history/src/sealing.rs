@@ -4,7 +4,7 @@ use std::time::{Duration, Instant};
 
 use bytes::Bytes;
 use ringtail_archive::BuiltObject;
-use ringtail_partition::SealLimits;
+use ringtail_partition::ArchiveBatchLimits;
 use ringtail_proto::{
     GroupId,
     stored::{ArchiveChange, ArchiveObject, CarriedRemoval, Seal},
@@ -56,7 +56,7 @@ impl Archivist {
         work: &mut GroupWork,
     ) -> Result<bool, HistoryError> {
         let state = self.partitions.archive_state(group)?;
-        if !state.is_ripe() {
+        if !state.has_archivable_entries() {
             work.waiting = None;
             return Ok(false);
         }
@@ -70,8 +70,8 @@ impl Archivist {
             || state.log_bytes.saturating_sub(log_bytes) >= self.options.seal_log_bytes_max)
     }
 
-    pub(crate) const fn seal_limits(&self) -> SealLimits {
-        SealLimits {
+    pub(crate) const fn seal_limits(&self) -> ArchiveBatchLimits {
+        ArchiveBatchLimits {
             bytes_max: self.options.seal_bytes_max,
             events_max: self.options.seal_events_max,
         }
@@ -79,14 +79,14 @@ impl Archivist {
 
     /// True when a seal holds.
     async fn seal(&self, group: GroupId, term: u64) -> Result<bool, HistoryError> {
-        let Some(unsealed) = self.partitions.unsealed(group, self.seal_limits()).await? else {
+        let Some(unsealed) = self.partitions.unarchived_batch(group, self.seal_limits()).await? else {
             return Ok(false);
         };
         let begun = Instant::now();
-        let last = unsealed.seal.index;
+        let last = unsealed.range.index;
         let built = spawn_blocking(move || {
             let built = seal::build(group, &unsealed.entries, &unsealed.verdicts);
-            built.map(|built| (unsealed.seal, built))
+            built.map(|built| (unsealed.range, built))
         });
         let (seal, built) = built.await.map_err(|_| HistoryError::Stopping)??;
         let rows: u64 = built.iter().map(|built| built.object.rows).sum();
@@ -142,7 +142,7 @@ impl Archivist {
         };
         let holds = self.propose(group, change).await?;
         match holds {
-            true => self.partitions.note_held(group, &paths)?,
+            true => self.partitions.mark_objects_present(group, &paths)?,
             false => self.discard(group, &paths).await?,
         }
         Ok(holds)

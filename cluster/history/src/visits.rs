@@ -8,7 +8,7 @@ use std::{collections::BTreeMap, time::Duration};
 
 use bytes::Bytes;
 use ringtail_archive::{BuiltObject, ArchiveBuilder, TableKind, VisitRow};
-use ringtail_partition::{SiteHour, VisitsTurn};
+use ringtail_partition::{SiteHour, PendingVisits};
 use ringtail_proto::{GroupId, HourStart, LogIndex, UnixMillis, VisitPart};
 use ringtail_runtime::spawn_blocking;
 
@@ -45,7 +45,7 @@ impl Archivist {
         if !(work.visits.is_due || now) {
             return Ok(());
         }
-        let Some(turn) = self.partitions.visits_turn(group).await? else {
+        let Some(turn) = self.partitions.pending_visits(group).await? else {
             return Ok(());
         };
         let archived = self.partitions.archive_manifest(group)?.visits;
@@ -54,8 +54,8 @@ impl Archivist {
             // Which hours change meanwhile is known only since this turn: all of them are of one moment.
             work.visits.written.clear();
         }
-        let is_whole = now || is_first || work.visits.is_new_day(turn.stamp);
-        let wanted = work.visits.wanted(&turn.changed, turn.stamp, is_whole);
+        let is_whole = now || is_first || work.visits.is_new_day(turn.leader_time);
+        let wanted = work.visits.wanted(&turn.changed, turn.leader_time, is_whole);
         let mut left = wanted.as_slice();
         // Each object has an index of its own. Every change is an entry, so later turns have higher ones.
         for index in (turn.applied.0..).map(LogIndex) {
@@ -71,7 +71,7 @@ impl Archivist {
                 return Ok(());
             }
             round.visits += count;
-            work.visits.note(written, turn.stamp, is_done);
+            work.visits.note(written, turn.leader_time, is_done);
             if left.is_empty() || !(now || is_first) {
                 break;
             }
@@ -86,7 +86,7 @@ impl Archivist {
         &self,
         group: GroupId,
         term: u64,
-        turn: &VisitsTurn,
+        turn: &PendingVisits,
         rows: Vec<VisitRow>,
         through: Option<u64>,
     ) -> Result<bool, HistoryError> {
@@ -114,7 +114,7 @@ impl Archivist {
         work: &mut GroupWork,
     ) -> Result<(), HistoryError> {
         let patience = Duration::from_millis(self.options.lost_visits_ms_max);
-        let missing = self.partitions.unheld(group)?.into_iter();
+        let missing = self.partitions.missing_objects(group)?.into_iter();
         let lost = missing.filter(|object| {
             let since = work.unlike.get(&object.path);
             let is_lost = since.is_some_and(|since| since.elapsed() >= patience);
@@ -139,7 +139,7 @@ impl Archivist {
     async fn visit_rows(
         &self,
         group: GroupId,
-        turn: &VisitsTurn,
+        turn: &PendingVisits,
         wanted: &[(SiteHour, LogIndex)],
         index: LogIndex,
     ) -> Result<(Vec<VisitRow>, usize), HistoryError> {
@@ -158,10 +158,10 @@ impl Archivist {
     async fn visits_object(
         &self,
         group: GroupId,
-        turn: &VisitsTurn,
+        turn: &PendingVisits,
         rows: Vec<VisitRow>,
     ) -> Result<Vec<BuiltObject>, HistoryError> {
-        let stamp = turn.stamp;
+        let stamp = turn.leader_time;
         let built = spawn_blocking(move || {
             let mut builder = ArchiveBuilder::new(group).with_day(stamp);
             rows.into_iter().for_each(|row| builder.visit(row));

@@ -137,13 +137,13 @@ impl Hosting {
 
     async fn forget_group(&self, group: GroupId) -> Result<(), PartitionError> {
         self.raft.forget_group(group).await?;
-        self.partitions.forget_replica(group).await
+        self.partitions.remove_replica_data(group).await
     }
 
     /// A replica's log as the router sees it.
     fn log(&self, replica: Group) -> Arc<dyn ReplicatedLog> {
         let (id, partitions) = (replica.id(), Arc::clone(&self.partitions));
-        let stamp = Arc::new(move || partitions.stamp(id).unwrap_or_default());
+        let stamp = Arc::new(move || partitions.leader_time(id).unwrap_or_default());
         (self.log_of)(RaftLog::new(replica, stamp))
     }
 }

@@ -10,7 +10,7 @@ use futures::{StreamExt as _, stream::FuturesUnordered};
 use parking_lot::Mutex;
 use ringtail_cassandra::{Mirror, MirrorState};
 use ringtail_metadata::{MetadataView, LEVEL_5};
-use ringtail_partition::{MirrorTurn, Partitions};
+use ringtail_partition::{MirrorRoundInput, Partitions};
 use ringtail_proto::GroupId;
 use ringtail_runtime::{boxed, ticker};
 use tokio::{sync::Semaphore, time::timeout};
@@ -115,7 +115,7 @@ impl Mirrorer {
     }
 
     async fn take_turn(&self, group: GroupId) -> Result<Outcome, MirroringError> {
-        let Some(moment) = self.partitions.mirror_turn(group).await? else {
+        let Some(moment) = self.partitions.mirror_round_input(group).await? else {
             self.tenures.lock().remove(&group);
             self.shown.lock().remove(&group);
             return Ok(Outcome::default());
@@ -146,13 +146,13 @@ impl Mirrorer {
     }
 
     /// This node leads since a short while.
-    async fn begin(&self, group: GroupId, moment: &MirrorTurn) -> Result<Tenure, MirroringError> {
+    async fn begin(&self, group: GroupId, moment: &MirrorRoundInput) -> Result<Tenure, MirroringError> {
         let tenure = Tenure::begin(moment).await?;
         let directory = self.directory.as_ref();
         let keeps_notes = directory.is_none_or(|ring| ring.is_feature_level_enabled(LEVEL_5));
-        if moment.noted_since.is_none() && keeps_notes {
+        if moment.recorded_since.is_none() && keeps_notes {
             self.partitions
-                .note_noting_since(group, tenure.since)
+                .set_recorded_since(group, tenure.since)
                 .await?;
         }
         let (term, sites) = (tenure.term, tenure.unknown.len());
@@ -164,7 +164,7 @@ impl Mirrorer {
     async fn tell(
         &self,
         group: GroupId,
-        moment: &MirrorTurn,
+        moment: &MirrorRoundInput,
         tenure: &mut Tenure,
         outcome: &Outcome,
     ) -> Result<(), MirroringError> {
@@ -178,7 +178,7 @@ impl Mirrorer {
         if !is_useful || !is_due {
             return Ok(());
         }
-        let told = timeout(TELL_WAIT_MAX, self.partitions.note_mirrored(group, through)).await;
+        let told = timeout(TELL_WAIT_MAX, self.partitions.mark_mirrored(group, through)).await;
         told.map_err(|_| MirroringError::Undecided { group })??;
         tenure.told = Some((through, Instant::now()));
         Ok(())
@@ -187,13 +187,13 @@ impl Mirrorer {
     fn show(
         &self,
         group: GroupId,
-        moment: &MirrorTurn,
+        moment: &MirrorRoundInput,
         tenure: &Tenure,
         outcome: &Result<Outcome, MirroringError>,
     ) {
         let shown = GroupMirror {
             through: tenure.through,
-            settled: moment.settled,
+            settled: moment.checkpointed,
             sites_left: match outcome {
                 Ok(outcome) => outcome.left,
                 Err(_) => tenure.unknown.len(),

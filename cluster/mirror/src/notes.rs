@@ -8,7 +8,7 @@ use std::{
 
 use bytes::Bytes;
 use ringtail_checkpoint::{GroupKey, GroupSnapshot, StoreError};
-use ringtail_partition::Note;
+use ringtail_partition::ChangeRecord;
 use ringtail_proto::{LogIndex, SiteGeneration, SiteRow};
 use ringtail_runtime::spawn_blocking;
 
@@ -102,7 +102,7 @@ fn collect(rows: &dyn GroupSnapshot, wanted: &Wanted) -> Result<Noted, StoreErro
         {
             return ControlFlow::Continue(());
         }
-        match Note::decode(&value) {
+        match ChangeRecord::decode(&value) {
             Ok(note) => {
                 let before = noted.add(site, index, note.changed);
                 keys += before;
@@ -156,9 +156,9 @@ mod tests {
             .expect("memory has room");
         let mut batch = GroupBatch::new();
         for (number, index, hour) in notes {
-            let note = Note {
+            let note = ChangeRecord {
                 changed: [key(*number, *hour)].into(),
-                ..Note::default()
+                ..ChangeRecord::default()
             };
             let value = postcard::to_extend(&note, vec![1]).expect("memory has room");
             let row = SiteRow::ChangeRecord(LogIndex(*index), 0);

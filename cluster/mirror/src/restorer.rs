@@ -13,7 +13,7 @@ use ringtail_log::SegmentLog;
 use ringtail_metadata::{
     ClusterId, MetadataView, METADATA_GROUP, MetadataMachine, NewRing, begin_new_ring,
 };
-use ringtail_partition::{rows_without_past, rules_of_generations};
+use ringtail_partition::{rows_without_history, rules_of_generations};
 use ringtail_proto::{GroupId, LogIndex, NodeId, SiteGeneration, UnixMillis};
 use ringtail_raft::{RestoredLog, LogPosition, sole_membership};
 use ringtail_runtime::{boxed, spawn_blocking};
@@ -139,7 +139,7 @@ impl Restorer {
         drop(reading);
         restored.through = through.index;
         let membership = sole_membership(self.node, through)?;
-        let own = rows_without_past(through, state.stamp(), &membership, &sites, state.rows);
+        let own = rows_without_history(through, state.stamp(), &membership, &sites, state.rows);
         let committed = spawn_blocking(move || {
             commit(&*rows, own)?;
             rules_of_generations(&*rows.snapshot())

@@ -9,7 +9,7 @@ use std::{
 
 use futures::future::BoxFuture;
 use ringtail_checkpoint::{GroupKey, GroupSnapshot, StoreError};
-use ringtail_partition::MirrorTurn;
+use ringtail_partition::MirrorRoundInput;
 use ringtail_proto::{LogIndex, SiteGeneration, SiteRow};
 use ringtail_runtime::{Backoff, spawn_blocking};
 use tokio::task::JoinSet;
@@ -74,13 +74,13 @@ struct Failure {
 
 impl Tenure {
     /// Begins with all sites unknown.
-    pub(crate) async fn begin(turn: &MirrorTurn) -> Result<Self, MirroringError> {
+    pub(crate) async fn begin(turn: &MirrorRoundInput) -> Result<Self, MirroringError> {
         let rows = Arc::clone(&turn.rows);
         let sites = spawn_blocking(move || sites(&*rows)).await;
         Ok(Self {
             term: turn.term,
             since: turn.applied.index,
-            noted_since: turn.noted_since,
+            noted_since: turn.recorded_since,
             written: Arc::default(),
             layouts: BTreeMap::new(),
             unknown: sites.map_err(|_| MirroringError::Stopping)??,
@@ -98,7 +98,7 @@ impl Tenure {
     }
 
     /// A site's rows lack something that an earlier leader can have written of it.
-    pub(crate) fn waits_for_checkpoint(&self, turn: &MirrorTurn, site: SiteGeneration) -> bool {
+    pub(crate) fn waits_for_checkpoint(&self, turn: &MirrorRoundInput, site: SiteGeneration) -> bool {
         let dirty = turn.dirty.get(&site);
         dirty.is_some_and(|since| *since <= self.since)
     }

@@ -8,7 +8,7 @@ use std::{
 
 use futures::{FutureExt as _, StreamExt as _, future::BoxFuture, stream};
 use ringtail_cassandra::{Mirror, MirrorReader, MirrorState, MirrorWriter};
-use ringtail_partition::MirrorTurn;
+use ringtail_partition::MirrorRoundInput;
 use ringtail_proto::{Generation, GroupId, LogIndex, SiteGeneration, SiteId};
 use tokio::{sync::Semaphore, time::timeout};
 
@@ -26,7 +26,7 @@ pub(crate) const TELL_WAIT_MAX: Duration = Duration::from_secs(30);
 /// What one look at a group needs.
 pub(crate) struct Turn<'a> {
     pub(crate) group: GroupId,
-    pub(crate) moment: &'a MirrorTurn,
+    pub(crate) moment: &'a MirrorRoundInput,
     pub(crate) reader: MirrorReader,
     pub(crate) writer: MirrorWriter,
     pub(crate) mirror: &'a Mirror,
@@ -75,7 +75,7 @@ impl Turn<'_> {
             keys_max: self.options.noted_keys_max,
         };
         // One that was built since this node leads has left no notes.
-        for site in self.moment.later() {
+        for site in self.moment.reprocessed() {
             if !tenure.written.contains_key(&site) {
                 tenure.unknown.insert(site);
             }
@@ -109,14 +109,14 @@ impl Turn<'_> {
         let is_due = tenure
             .shown
             .is_none_or(|(known, at)| known < applied && at.elapsed() >= interval);
-        let is_fed = |site: &SiteGeneration| self.moment.is_fed(*site);
+        let is_fed = |site: &SiteGeneration| self.moment.is_active(*site);
         let named = tenure.named.iter().flatten();
         let has_news = tenure.has_news || !named.copied().all(|site| is_fed(&site));
         if !has_news || !is_due || tenure.unknown.iter().any(is_fed) {
             return Ok(());
         }
         let sites: BTreeSet<_> = tenure.written.keys().copied().filter(is_fed).collect();
-        let (position, stamp) = (self.moment.applied, self.moment.stamp);
+        let (position, stamp) = (self.moment.applied, self.moment.leader_time);
         let rows = self.moment.group_rows();
         let state = GroupState::new(position, stamp, sites.iter().copied(), rows);
         let written = self
@@ -133,10 +133,10 @@ impl Turn<'_> {
     /// The mirror has everything below the first note that it lacks, once nothing is unknown any more.
     fn advance(&self, tenure: &mut Tenure, outcome: &Outcome) {
         let mut unknown = tenure.unknown.iter();
-        if unknown.any(|site| self.moment.is_fed(*site)) {
+        if unknown.any(|site| self.moment.is_active(*site)) {
             return;
         }
-        let settled = self.moment.settled;
+        let settled = self.moment.checkpointed;
         let through = match outcome.lowest_left {
             Some(left) => settled.min(LogIndex(left.0.saturating_sub(1))),
             None => settled,
@@ -164,7 +164,7 @@ impl Turn<'_> {
         let mut due = Vec::new();
         for noted in sites {
             // What is still being built is written as a whole once it is complete.
-            if !self.moment.is_fed(noted.site) {
+            if !self.moment.is_active(noted.site) {
                 continue;
             }
             let is_waiting = tenure.waits_for_checkpoint(self.moment, noted.site);
@@ -198,7 +198,7 @@ impl Turn<'_> {
             rows: self.moment.reader(noted.site),
             reader: self.reader.clone(),
             writer: self.writer.clone(),
-            settled: self.moment.settled_of(noted.site),
+            settled: self.moment.checkpointed_index(noted.site),
             noted_since: tenure.noted_since,
             layout: tenure.layout(noted.site),
             is_new: !tenure.unknown.contains(&noted.site),
@@ -266,8 +266,8 @@ impl Turn<'_> {
         let mut known: Option<(SiteId, BTreeSet<Generation>)> = None;
         for site in self.moment.ended.iter().copied() {
             let mut unknown = tenure.unknown.iter();
-            if self.moment.is_fed(site)
-                || unknown.any(|other| other.site == site.site && self.moment.is_fed(*other))
+            if self.moment.is_active(site)
+                || unknown.any(|other| other.site == site.site && self.moment.is_active(*other))
                 || !tenure.can_be_removed(site, Instant::now())
             {
                 continue;

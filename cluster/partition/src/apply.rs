@@ -1,4 +1,4 @@
-//! The partition as Raft's machine: committed entries go to their sites, verdicts come back.
+//! The Raft state machine of a partition, which dispatches committed entries to sites and collects their verdicts.
 
 pub(crate) mod advance;
 pub(crate) mod verdict_counts;
@@ -15,20 +15,20 @@ use ringtail_runtime::Backoff;
 use tracing::Instrument as _;
 
 use crate::{
-    apply::{advance::Step, verdict_counts::count_verdicts},
+    apply::{advance::AppliedBatch, verdict_counts::count_verdicts},
     error::{PartitionError, SiteError},
     partition::Partition,
     site::{
-        entry::{Entry, Slice},
+        entry::{DecodedEntry, Slice},
         site_actor::Apply,
     },
     snapshot::snapshot_sink::StoreSink,
-    state::feeds::Feeds,
+    state::active_generations::ActiveGenerations,
 };
 
-/// A site that cannot read is asked again this many times before the partition stops.
+/// The maximum number of retries after a site's read error, after which the partition stops.
 const RETRIES_MAX: u32 = 10;
-/// Waits before each of them.
+/// The backoff between these retries.
 const RETRY: Backoff = Backoff::new(Duration::from_millis(50), Duration::from_secs(1));
 
 /// Applies a group's entries to its sites.
@@ -42,13 +42,13 @@ impl PartitionMachine {
     }
 
     async fn apply_entries(&self, entries: Vec<CommittedEntry>) -> Result<Vec<Bytes>, PartitionError> {
-        let _entrance = self.partition.enter().await?;
+        let _access = self.partition.acquire_shared().await?;
         let _applying = self.partition.applying.lock().await;
         self.partition.check_next(&entries)?;
         let mut replies = Vec::with_capacity(entries.len());
         let mut entries = VecDeque::from(entries);
         while !entries.is_empty() {
-            let plan = Plan::of(&self.partition, &mut entries)?;
+            let plan = ApplyPlan::take_from(&self.partition, &mut entries)?;
             self.apply_plan(plan, &mut replies).await?;
         }
         Ok(replies)
@@ -56,20 +56,20 @@ impl PartitionMachine {
 
     async fn apply_plan(
         &self,
-        mut plan: Plan,
+        mut plan: ApplyPlan,
         replies: &mut Vec<Bytes>,
     ) -> Result<(), PartitionError> {
-        self.partition.make_room(plan.sites.len()).await;
+        self.partition.evict_sites(plan.sites.len()).await;
         self.send(&mut plan).await?;
         metrics::counter!("ringtail_aggregate_entries_total").increment(plan.replies.len() as u64);
-        metrics::counter!("ringtail_aggregate_events_total").increment(plan.step.events);
-        metrics::counter!("ringtail_aggregate_log_bytes_total").increment(plan.step.log_bytes);
+        metrics::counter!("ringtail_aggregate_events_total").increment(plan.batch.events);
+        metrics::counter!("ringtail_aggregate_log_bytes_total").increment(plan.batch.log_bytes);
         self.record_verdicts(&plan);
-        let is_history = plan.step.history.is_some();
-        let holds = self.partition.advance(plan.step);
+        let is_history = plan.batch.history.is_some();
+        let took_effect = self.partition.advance(plan.batch);
         replies.extend(plan.replies.into_iter().map(BytesMut::freeze));
         if let Some(reply) = replies.last_mut().filter(|_| is_history) {
-            let verdict = match holds {
+            let verdict = match took_effect {
                 true => Verdict::Accepted,
                 false => Verdict::Duplicate,
             };
@@ -78,16 +78,17 @@ impl PartitionMachine {
         Ok(())
     }
 
-    /// Keeps what no note tells yet, before anybody learns that the entries are applied.
-    fn record_verdicts(&self, plan: &Plan) {
+    /// Caches verdicts that are not in a change record yet. This must happen before the entries are reported as
+    /// applied.
+    fn record_verdicts(&self, plan: &ApplyPlan) {
         let mut recent = self.partition.recent_verdicts.lock();
-        for (position, reply) in plan.step.positions.iter().zip(&plan.replies) {
+        for (position, reply) in plan.batch.positions.iter().zip(&plan.replies) {
             recent.record(position.index, reply);
         }
     }
 
-    /// Sends every site its slices at once, then waits for all of them.
-    async fn send(&self, plan: &mut Plan) -> Result<(), PartitionError> {
+    /// Sends each site its slices concurrently, then waits for all responses.
+    async fn send(&self, plan: &mut ApplyPlan) -> Result<(), PartitionError> {
         let sites = plan.sites.iter().map(|work| work.site);
         let addresses = self.partition.sites.addresses(sites);
         let sent: Vec<_> = plan
@@ -102,47 +103,47 @@ impl PartitionMachine {
             })
             .collect();
         for (work, (message, request)) in plan.sites.iter().zip(sent) {
-            let codes = self.answer(work.site, &message, request).await?;
-            scatter(work, &message.slices, &codes, &mut plan.replies)
+            let codes = self.await_response(work.site, &message, request).await?;
+            copy_codes_to_replies(work, &message.slices, &codes, &mut plan.replies)
                 .map_err(|error| self.partition.site_error(work.site, error))?;
         }
         Ok(())
     }
 
-    /// A site's codes. What the disk does not give now it may give later, so the site is asked again: nothing of a
-    /// message that failed stays in the site's state.
-    async fn answer(
+    /// Waits for a site's verdict codes and retries after transient read errors. Retrying is safe because a failed
+    /// message leaves no changes in the site's state.
+    async fn await_response(
         &self,
         site: SiteGeneration,
         message: &Apply,
         request: impl Future<Output = Result<<Apply as Message>::Result, MailboxError>>,
     ) -> Result<Vec<u8>, PartitionError> {
         let partition = &self.partition;
-        let mut answer = match request.await {
-            Ok(answer) => answer,
-            // The actor ended before it took the message; the next one takes it.
-            Err(_) => partition.sites.ask(site, || message.clone()).await?,
+        let mut response = match request.await {
+            Ok(response) => response,
+            // The actor stopped before it received the message, so send it to the replacement.
+            Err(_) => partition.sites.request(site, || message.clone()).await?,
         };
         for failures in 1..=RETRIES_MAX {
             let delay = RETRY.after(failures);
-            match &answer {
+            match &response {
                 Err(error) if error.is_transient() => {
-                    tracing::warn!(%site, %error, ?delay, "aggregate: a site is asked again");
+                    tracing::warn!(%site, %error, ?delay, "aggregate: retrying a site after a transient error");
                     metrics::counter!("ringtail_aggregate_site_retries_total").increment(1);
                 }
                 _ => break,
             }
-            partition.seams.clock.sleep(delay).await;
-            answer = partition.sites.ask(site, || message.clone()).await?;
+            partition.deps.clock.sleep(delay).await;
+            response = partition.sites.request(site, || message.clone()).await?;
         }
-        answer.map_err(|error| partition.site_error(site, error))
+        response.map_err(|error| partition.site_error(site, error))
     }
 }
 
 #[async_trait]
 impl Machine for PartitionMachine {
     async fn durable_index(&self) -> Result<DurableIndex, MachineError> {
-        Ok(self.partition.floor().map(DurableIndex::from).unwrap_or_default())
+        Ok(self.partition.durable_index().map(DurableIndex::from).unwrap_or_default())
     }
 
     async fn apply(&self, entries: Vec<CommittedEntry>) -> Result<Vec<Bytes>, MachineError> {
@@ -153,9 +154,9 @@ impl Machine for PartitionMachine {
         let span = tracing::debug_span!("aggregate", %group, entries = entries.len());
         let result = self.apply_entries(entries).instrument(span).await;
         result.map_err(|error| {
-            // One that leaves the node in order has not failed.
+            // A partition that is being moved off this node has not failed.
             if !matches!(error, PartitionError::NotHere(_)) {
-                tracing::error!(%group, %error, "aggregate: the partition stops");
+                tracing::error!(%group, %error, "aggregate: stopping the partition after an error");
                 self.partition.fail(&error);
             }
             error.into()
@@ -163,8 +164,8 @@ impl Machine for PartitionMachine {
     }
 
     async fn snapshot(&self) -> Result<(DurableIndex, Box<dyn SnapshotSource>), MachineError> {
-        let (floor, source) = self.partition.snapshot().await?;
-        Ok((floor, Box::new(source)))
+        let (durable_index, source) = self.partition.snapshot().await?;
+        Ok((durable_index, Box::new(source)))
     }
 
     async fn receive_snapshot(&self) -> Result<Box<dyn SnapshotSink>, MachineError> {
@@ -173,21 +174,21 @@ impl Machine for PartitionMachine {
     }
 }
 
-/// What a run of entries asks of each site, and where the answers go.
-struct Plan {
-    /// In the order in which the log first names them.
+/// The work that a batch of entries requires from each site, and the buffers for the replies.
+struct ApplyPlan {
+    /// The sites, in order of their first appearance in the log.
     sites: Vec<SiteWork>,
-    /// One for each entry: one code for each event, or one for a command.
+    /// One reply per entry, with one code per event or a single code for a command.
     replies: Vec<BytesMut>,
-    step: Step,
+    batch: AppliedBatch,
 }
 
-/// One generation's part of a run of entries.
+/// One generation's share of a batch of entries.
 struct SiteWork {
     site: SiteGeneration,
     slices: Vec<Slice>,
-    /// For each slice whose codes are the answer: which reply, and which part of it.
-    places: Vec<Option<(usize, Range<usize>)>>,
+    /// For each slice, the reply and the byte range that receive its codes, or `None` if the codes are not reported.
+    reply_ranges: Vec<Option<(usize, Range<usize>)>>,
 }
 
 impl SiteWork {
@@ -195,68 +196,68 @@ impl SiteWork {
         Self {
             site,
             slices: Vec::new(),
-            places: Vec::new(),
+            reply_ranges: Vec::new(),
         }
     }
 }
 
-impl Plan {
-    /// Takes entries up to and including the first one that says something about the group's past: which generations are
-    /// fed may be another matter behind it.
-    fn of(
+impl ApplyPlan {
+    /// Takes entries up to and including the first history command, because that command may change which generations
+    /// are active.
+    fn take_from(
         partition: &Partition,
         entries: &mut VecDeque<CommittedEntry>,
     ) -> Result<Self, PartitionError> {
         let mut plan = Self {
             sites: Vec::new(),
             replies: Vec::with_capacity(entries.len()),
-            step: Step::default(),
+            batch: AppliedBatch::default(),
         };
-        let feeds = partition.feeds();
+        let active_generations = partition.feeds();
         let mut positions: HashMap<SiteGeneration, usize> = HashMap::new();
         while let Some(committed) = entries.pop_front() {
             let index = committed.position.index;
-            plan.step.positions.push(committed.position);
+            plan.batch.positions.push(committed.position);
             let mut reply = BytesMut::new();
             match committed.body {
                 EntryBody::Blank => {}
-                EntryBody::Membership(membership) => plan.step.memberships.push((index, membership)),
+                EntryBody::Membership(membership) => plan.batch.memberships.push((index, membership)),
                 EntryBody::Command(command) => {
-                    plan.step.log_bytes += command.len() as u64;
-                    if let Some(entry) = Entry::decode(partition.group, index, command)? {
-                        plan.step.stamp = plan.step.stamp.max(entry.at.stamp);
-                        plan.step.history = entry.history();
-                        reply = plan.add(&feeds, index, &entry, &mut positions);
+                    plan.batch.log_bytes += command.len() as u64;
+                    if let Some(entry) = DecodedEntry::decode(partition.group, index, command)? {
+                        plan.batch.leader_time = plan.batch.leader_time.max(entry.at.leader_time);
+                        plan.batch.history = entry.history_command();
+                        reply = plan.add(&active_generations, index, &entry, &mut positions);
                     }
                 }
             }
             plan.replies.push(reply);
-            if plan.step.history.is_some() {
+            if plan.batch.history.is_some() {
                 break;
             }
         }
         Ok(plan)
     }
 
-    /// Hands the entry's slices to their sites; returns the reply, into which their codes go.
+    /// Assigns the entry's slices to their sites. Returns the reply buffer that will receive their codes.
     fn add(
         &mut self,
-        feeds: &Feeds,
+        active_generations: &ActiveGenerations,
         index: LogIndex,
-        entry: &Arc<Entry>,
+        entry: &Arc<DecodedEntry>,
         positions: &mut HashMap<SiteGeneration, usize>,
     ) -> BytesMut {
         let reply = self.replies.len();
-        if entry.says_something_to_sites() {
-            self.step.site_entries.push(index);
+        if entry.has_site_data() {
+            self.batch.site_entries.push(index);
         }
-        let mut answer = BytesMut::new();
+        let mut response = BytesMut::new();
         for (site, slice) in entry.slices() {
-            let (begin, end) = (answer.len(), answer.len() + slice.codes());
-            self.step.events += slice.events() as u64;
-            // What nobody takes is of a deleted site.
+            let (begin, end) = (response.len(), response.len() + slice.code_count());
+            self.batch.events += slice.event_count() as u64;
+            // If no generation takes the slice, the site has been deleted.
             let mut code = Verdict::Dropped(DropReason::Erased).code();
-            feeds.each(site, index, |site, is_primary| {
+            active_generations.for_each(site, index, |site, is_primary| {
                 code = 0;
                 let position = *positions.entry(site).or_insert_with(|| {
                     self.sites.push(SiteWork::new(site));
@@ -264,37 +265,37 @@ impl Plan {
                 });
                 if let Some(work) = self.sites.get_mut(position) {
                     work.slices.push(slice.clone());
-                    work.places.push(is_primary.then_some((reply, begin..end)));
+                    work.reply_ranges.push(is_primary.then_some((reply, begin..end)));
                 }
             });
-            answer.resize(end, code);
+            response.resize(end, code);
         }
-        answer
+        response
     }
 }
 
-/// Puts a site's codes where the entries' replies have their places.
-fn scatter(
+/// Copies a site's codes into their ranges in the entries' replies.
+fn copy_codes_to_replies(
     work: &SiteWork,
     slices: &[Slice],
     mut codes: &[u8],
     replies: &mut [BytesMut],
 ) -> Result<(), SiteError> {
-    for (place, slice) in work.places.iter().zip(slices) {
+    for (reply_range, slice) in work.reply_ranges.iter().zip(slices) {
         let mismatch = SiteError::Verdicts {
             index: slice.at().index,
             found: codes.len(),
-            expected: slice.codes(),
+            expected: slice.code_count(),
         };
-        let Some((own, rest)) = codes.split_at_checked(slice.codes()) else {
+        let Some((own, remainder)) = codes.split_at_checked(slice.code_count()) else {
             return Err(mismatch);
         };
-        codes = rest;
-        let Some((reply, place)) = place else {
+        codes = remainder;
+        let Some((reply, reply_range)) = reply_range else {
             continue;
         };
         let target = replies.get_mut(*reply);
-        match target.and_then(|reply| reply.get_mut(place.clone())) {
+        match target.and_then(|reply| reply.get_mut(reply_range.clone())) {
             Some(target) if target.len() == own.len() => {
                 target.copy_from_slice(own);
                 if !slice.is_command() {

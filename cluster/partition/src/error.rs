@@ -1,4 +1,4 @@
-//! What a partition could not do.
+//! Errors of partitions and site actors.
 
 use ringtail_checkpoint::StoreError;
 use ringtail_proto::{ErrorKind, GroupId, LogIndex, SiteGeneration};
@@ -6,105 +6,105 @@ use ringtail_raft::{MachineError, RaftError};
 
 use crate::machine::SiteMachineError;
 
-/// What a partition could not do.
+/// An error of a partition.
 #[derive(Clone, Debug, thiserror::Error)]
 pub enum PartitionError {
-    /// No partition of this group on this node, or none any more.
+    /// This node does not host the group, or no longer does.
     #[error("group {0} is not on this node")]
     NotHere(GroupId),
-    /// The partition is opened or closed right now.
-    #[error("group {0} is opened or closed right now")]
+    /// The partition is being opened or closed.
+    #[error("group {0} is being opened or closed")]
     Changing(GroupId),
-    /// The partition has no state yet: neither its log nor a snapshot has come.
-    #[error("group {0} is not whole on this node")]
-    NotWhole(GroupId),
-    /// The generation is not there, or not yet or no longer.
+    /// The partition has no state yet, because it has received neither log entries nor a snapshot.
+    #[error("group {0} has no state on this node yet")]
+    NotInitialized(GroupId),
+    /// The generation does not exist, is still being built, or has ended.
     #[error("generation {} of site {} is not built on this node", .0.generation, .0.site)]
     NotBuilt(SiteGeneration),
-    /// Entries came that do not follow on what was applied.
-    #[error("group {group}: entry {index} does not follow on {applied:?}, the last applied")]
+    /// An entry does not directly follow the last applied entry.
+    #[error("group {group}: entry {index} does not follow the last applied entry {applied:?}")]
     Gap {
-        /// The group.
+        /// The affected group.
         group: GroupId,
         /// The last applied entry.
         applied: Option<LogIndex>,
-        /// The entry that came.
+        /// The entry that was received.
         index: LogIndex,
     },
-    /// A site's rows are ahead of what was applied here since the start; ask again later.
-    #[error("group {group} has applied {applied}, its site {site} is at {index} already")]
+    /// A site's rows are ahead of the entries applied since the start. Retry later.
+    #[error("group {group} has applied entry {applied}, but its site {site} is already at entry {index}")]
     Behind {
-        /// The group.
+        /// The affected group.
         group: GroupId,
         /// The last applied entry.
         applied: LogIndex,
-        /// The site.
+        /// The affected site.
         site: SiteGeneration,
-        /// The last entry that the site's rows hold.
+        /// The last entry that the site's rows include.
         index: LogIndex,
     },
-    /// A snapshot could not be made or taken.
+    /// A snapshot could not be created or installed.
     #[error("snapshot of group {group}: {message}")]
     Snapshot {
-        /// The group.
+        /// The affected group.
         group: GroupId,
-        /// What is wrong.
+        /// A description of the problem.
         message: String,
     },
-    /// Too many questions wait; ask again later.
-    #[error("partition {group} has {questions_max} questions waiting")]
+    /// Too many queries are waiting. Retry later.
+    #[error("partition {group} already has {queries_max} queries waiting")]
     Overloaded {
-        /// The partition.
+        /// The affected group.
         group: GroupId,
-        /// The limit.
-        questions_max: usize,
+        /// The maximum number of waiting queries.
+        queries_max: usize,
     },
-    /// The node stops.
+    /// The node is stopping.
     #[error("partition {0} is stopping")]
     Stopping(GroupId),
-    /// A site could not do its part.
+    /// A site's actor failed.
     #[error("site {site}: {error}")]
     Site {
-        /// The site.
+        /// The affected site.
         site: SiteGeneration,
-        /// What happened.
+        /// The underlying error.
         error: SiteError,
     },
     /// The store failed.
     #[error(transparent)]
     Store(#[from] StoreError),
-    /// The group's floor row cannot be read.
-    #[error("floor of group {group} cannot be read: {message}")]
-    FloorRow {
-        /// The group.
+    /// The group's durable index row cannot be decoded.
+    #[error("cannot read the durable index of group {group}: {message}")]
+    DurableIndexRow {
+        /// The affected group.
         group: GroupId,
-        /// What was found.
+        /// A description of the problem.
         message: String,
     },
-    /// Raft did not take the floor.
-    #[error("floor of group {group} was not taken: {message}")]
-    Floor {
-        /// The group.
+    /// Raft did not accept the durable index.
+    #[error("cannot advance the durable index of group {group}: {message}")]
+    DurableIndex {
+        /// The affected group.
         group: GroupId,
-        /// What Raft said.
+        /// The error message from Raft.
         message: String,
     },
-    /// The log does not give what the archive or a build needs.
-    #[error("log of group {group} cannot be read for the archive: {message}")]
+    /// Log entries that the archive or a build needs cannot be read.
+    #[error("cannot read the log of group {group} for the archive: {message}")]
     Log {
-        /// The group.
+        /// The affected group.
         group: GroupId,
-        /// What was found.
+        /// A description of the problem.
         message: String,
     },
     /// An entry was written by a newer binary, so it cannot be applied here.
     #[error("entry {index} of group {group}: {message}")]
     Entry {
-        /// The group.
+        /// The affected group.
         group: GroupId,
-        /// The entry.
+        /// The index of the entry.
         index: LogIndex,
-        /// What was found.
+        /// A description of the problem.
         message: String,
     },
     /// Raft failed.
@@ -112,47 +112,47 @@ pub enum PartitionError {
     Raft(#[from] RaftError),
 }
 
-/// What a site's actor could not do.
+/// An error of a site's actor.
 #[derive(Clone, Debug, thiserror::Error)]
 pub enum SiteError {
-    /// The machine said no.
+    /// The site's state machine returned an error.
     #[error(transparent)]
     Machine(#[from] SiteMachineError),
-    /// The store did not take the rows.
+    /// The store rejected the rows.
     #[error(transparent)]
     Store(#[from] StoreError),
-    /// The machine panicked outside of apply.
+    /// The state machine panicked outside of `apply`.
     #[error("{stage} panicked: {message}")]
     Panicked {
-        /// What it was doing.
+        /// The operation that panicked.
         stage: &'static str,
-        /// The panic's text.
+        /// The panic message.
         message: String,
     },
-    /// The machine answered another number of verdicts than there were events.
+    /// The number of verdicts from the state machine differs from the number of events.
     #[error("entry {index}: {found} verdicts for {expected} events")]
     Verdicts {
-        /// The entry.
+        /// The index of the entry.
         index: LogIndex,
-        /// Verdicts.
+        /// The number of verdicts.
         found: usize,
-        /// Events.
+        /// The number of events.
         expected: usize,
     },
-    /// The log that the site needs to be rebuilt is not there.
-    #[error("log {from}..={to} is needed to rebuild the site: {message}")]
+    /// The log entries needed to rebuild the site are unavailable.
+    #[error("cannot rebuild the site from log entries {from}..={to}: {message}")]
     Log {
-        /// First entry needed.
+        /// The first entry needed.
         from: LogIndex,
-        /// Last entry needed.
+        /// The last entry needed.
         to: LogIndex,
-        /// What is wrong.
+        /// A description of the problem.
         message: String,
     },
 }
 
 impl SiteError {
-    /// The entry cannot be applied, whoever tries.
+    /// Returns true if the entry fails on every replica.
     pub(crate) const fn is_poison(&self) -> bool {
         matches!(
             self,
@@ -160,7 +160,7 @@ impl SiteError {
         )
     }
 
-    /// Asked again, the site may do it: the disk did not give what was needed.
+    /// Returns true if a read failed and a retry may succeed.
     pub(crate) const fn is_transient(&self) -> bool {
         matches!(
             self,
@@ -170,17 +170,17 @@ impl SiteError {
 }
 
 impl PartitionError {
-    /// The kind shown at interfaces.
+    /// Returns the error kind that is reported to clients and peers.
     #[must_use]
     pub fn kind(&self) -> ErrorKind {
         match self {
             Self::NotHere(_)
             | Self::Changing(_)
-            | Self::NotWhole(_)
+            | Self::NotInitialized(_)
             | Self::NotBuilt(_)
             | Self::Stopping(_)
             | Self::Behind { .. }
-            | Self::Floor { .. } => ErrorKind::Unavailable,
+            | Self::DurableIndex { .. } => ErrorKind::Unavailable,
             Self::Overloaded { .. } => ErrorKind::Overloaded,
             Self::Site {
                 error: SiteError::Store(error),
@@ -189,7 +189,7 @@ impl PartitionError {
             | Self::Store(error) => error.kind(),
             Self::Raft(error) => error.kind(),
             Self::Site { .. }
-            | Self::FloorRow { .. }
+            | Self::DurableIndexRow { .. }
             | Self::Entry { .. }
             | Self::Log { .. }
             | Self::Gap { .. }

@@ -1,11 +1,11 @@
-//! What the partitions tell to, and take from, those who carry history elsewhere: the archive's writer and the mirror.
+//! The partitions' interface to the archiver and the mirror.
 
 pub(crate) mod archive_objects;
-pub(crate) mod cut;
+pub(crate) mod snapshot_view;
 pub(crate) mod generation_build;
-pub(crate) mod logged;
-pub(crate) mod mirroring;
-pub(crate) mod past_slice;
+pub(crate) mod log_range;
+pub(crate) mod mirror;
+pub(crate) mod replay_slice;
 pub(crate) mod site_generations;
 pub(crate) mod verdicts;
 pub(crate) mod visits;
@@ -25,86 +25,87 @@ use crate::{
     partition::Partition,
     partitions::Partitions,
     rows::{
-        capped::CappedSince,
-        manifest::ArchiveBegan,
-        notes::{Note, each_note},
+        retention_bound::RetentionBound,
+        manifest::ArchiveStart,
+        change_record::{ChangeRecord, for_each_change_record},
     },
-    site::entry::{UnsealedEntry, decode_body},
+    site::entry::{ArchivableEntry, decode_body},
 };
 
-/// Notes removed in one batch.
-const BATCH_NOTES_MAX: usize = 4_096;
+/// The maximum number of change records removed in one batch.
+const BATCH_RECORDS_MAX: usize = 4_096;
 
-/// How far the archive of a group is.
+/// The archiving progress of a group.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct ArchiveState {
-    /// The last entry that the archive holds; none before the first seal.
-    pub sealed: Option<LogIndex>,
-    /// Where the archive begins, or will begin; none while entries have gone that no seal will hold.
-    pub began: Option<ArchiveBegan>,
-    /// The first entry that says something to sites and is in no seal.
-    pub unsealed: Option<LogIndex>,
-    /// The last entry whose verdicts are all in rows: a seal reaches no further.
-    pub settled: Option<LogIndex>,
-    /// Bytes of commands that the group applied since the process started.
+    /// The last archived entry, or `None` if nothing has been archived yet.
+    pub archived: Option<LogIndex>,
+    /// The point where the archive starts or will start. `None` if nothing is archived yet and entries have already
+    /// been purged.
+    pub start: Option<ArchiveStart>,
+    /// The first entry with site data that has not been archived.
+    pub first_unarchived: Option<LogIndex>,
+    /// The last entry whose verdicts are all checkpointed. Later entries cannot be archived yet.
+    pub checkpointed: Option<LogIndex>,
+    /// The bytes of commands that the group has applied since the process started.
     pub log_bytes: u64,
     /// The term in which this node leads the group, if it does.
     pub leading_term: Option<u64>,
 }
 
 impl ArchiveState {
-    /// True when a seal would hold something.
+    /// Returns true if at least one entry is ready to be archived.
     #[must_use]
-    pub fn is_ripe(&self) -> bool {
-        let (unsealed, settled) = (self.unsealed, self.settled);
-        unsealed.is_some_and(|first| settled.is_some_and(|settled| first <= settled))
+    pub fn has_archivable_entries(&self) -> bool {
+        let (unarchived, checkpointed) = (self.first_unarchived, self.checkpointed);
+        unarchived.is_some_and(|first| checkpointed.is_some_and(|checkpointed| first <= checkpointed))
     }
 }
 
-/// Entries that the archive needs, and what is known about them.
+/// A batch of entries to archive, with their verdicts.
 #[derive(Clone, Debug, PartialEq)]
-pub struct Unsealed {
-    /// What a seal of these entries says.
-    pub seal: Seal,
-    /// In the order of the log; those that say nothing to sites are left out.
-    pub entries: Vec<UnsealedEntry>,
-    /// The verdicts of those slices of which not every event was plainly accepted.
+pub struct UnarchivedBatch {
+    /// The description of the log range that these entries cover.
+    pub range: Seal,
+    /// The entries in log order. Entries without site data are omitted.
+    pub entries: Vec<ArchivableEntry>,
+    /// The verdicts of slices in which at least one event has a verdict other than `Accepted`.
     pub verdicts: BTreeMap<(LogIndex, u32), Vec<u8>>,
 }
 
-/// How much goes into one seal.
+/// Limits on the log range that is archived in one step.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct SealLimits {
-    /// Bytes of commands.
+pub struct ArchiveBatchLimits {
+    /// The maximum total size of the commands.
     pub bytes_max: u64,
-    /// Events: their rows are all in memory at once.
+    /// The maximum number of events. Their rows are all held in memory at once.
     pub events_max: u64,
 }
 
 impl Partitions {
-    /// How far the archive of a group is.
+    /// Returns the archiving progress of a group.
     ///
     /// # Errors
-    /// When the partition is not on this node.
+    /// Fails if the partition is not on this node.
     pub fn archive_state(&self, group: GroupId) -> Result<ArchiveState, PartitionError> {
         let replica = self.replica(group)?;
         let partition = &replica.partition;
-        let settled = partition.highest_floor();
+        let checkpointed = partition.highest_durable_index();
         let leadership = replica.raft.watch_leadership().current();
         let progress = partition.progress.lock();
-        // Before the first seal the log has everything where no floor ever went without the archive.
-        let is_whole = progress.capped_since == Some(CappedSince(LogIndex(0)));
-        let beginning = is_whole.then(ArchiveBegan::default);
+        // Before anything is archived, the log is complete if it has been retained for the archive from the start.
+        let is_log_complete = progress.retention_bound == Some(RetentionBound(LogIndex(0)));
+        let beginning = is_log_complete.then(ArchiveStart::default);
         Ok(ArchiveState {
             leading_term: leadership.is_leader.then_some(leadership.term),
-            sealed: progress
+            archived: progress
                 .history
                 .manifest
-                .sealed()
+                .archived()
                 .map(|row| row.position.index),
-            began: progress.history.manifest.began().or(beginning),
-            unsealed: progress.unsealed.first(),
-            settled: settled.map(|floor| floor.position.index),
+            start: progress.history.manifest.start().or(beginning),
+            first_unarchived: progress.unarchived.first(),
+            checkpointed: checkpointed.map(|durable_index| durable_index.position.index),
             log_bytes: partition
                 .counters
                 .log_bytes
@@ -112,33 +113,33 @@ impl Partitions {
         })
     }
 
-    /// True while this node leads a group.
+    /// Returns true if this node leads the group.
     #[must_use]
-    pub fn leads(&self, group: GroupId) -> bool {
+    pub fn is_leader(&self, group: GroupId) -> bool {
         let replica = self.replica(group);
         replica.is_ok_and(|replica| replica.raft.watch_leadership().current().is_leader)
     }
 
-    /// The next entries that the archive needs, as many as the limits allow and of one UTC day of stamps; none when there are
-    /// none whose verdicts are settled.
+    /// Returns the next entries to archive, within the limits and with leader timestamps from a single UTC day. Returns
+    /// `None` if no unarchived entry has checkpointed verdicts.
     ///
     /// # Errors
-    /// When the partition is not on this node, or log or rows cannot be read.
+    /// Fails if the partition is not on this node, or if the log or the rows cannot be read.
     #[boxed]
-    pub async fn unsealed(
+    pub async fn unarchived_batch(
         &self,
         group: GroupId,
-        limits: SealLimits,
-    ) -> Result<Option<Unsealed>, PartitionError> {
+        limits: ArchiveBatchLimits,
+    ) -> Result<Option<UnarchivedBatch>, PartitionError> {
         let partition = self.replica(group)?.partition.clone();
-        let _entrance = partition.enter().await?;
-        partition.unsealed(limits).await
+        let _access = partition.acquire_shared().await?;
+        partition.unarchived_batch(limits).await
     }
 
-    /// Proposes a change of the archive and waits until it is applied here; false when it was void.
+    /// Proposes a change to the archive and waits until it is applied locally. Returns false if it had no effect.
     ///
     /// # Errors
-    /// When this node does not lead the group or the change may or may not hold.
+    /// Fails if this node does not lead the group or the outcome is unknown.
     #[boxed]
     pub async fn change_archive(
         &self,
@@ -149,10 +150,11 @@ impl Partitions {
         self.change_history(group, change).await
     }
 
-    /// Proposes to begin or to end a generation and waits until that is applied here; false when it was void.
+    /// Proposes to begin or end a generation and waits until that is applied locally. Returns false if it had no
+    /// effect.
     ///
     /// # Errors
-    /// When this node does not lead the group or the change may or may not hold.
+    /// Fails if this node does not lead the group or the outcome is unknown.
     #[boxed]
     pub async fn change_generation(
         &self,
@@ -163,7 +165,7 @@ impl Partitions {
         self.change_history(group, change).await
     }
 
-    /// Proposes what the log says about the group's past and waits until it is applied here; false when it was void.
+    /// Proposes a history command and waits until it is applied locally. Returns false if it had no effect.
     async fn change_history(
         &self,
         group: GroupId,
@@ -174,7 +176,7 @@ impl Partitions {
             stamp_ms: replica.partition.applied().1.0,
             body: Some(body),
         };
-        // It is by these that the log shrinks: a full disk must not stop them.
+        // These entries allow the log to be purged, so a full disk must not block them.
         let proposal = replica.raft.propose_even_if_full(entry.to_log()).await?;
         let applied = proposal.applied().await?;
         Ok(applied.reply.first() == Some(&Verdict::Accepted.code()))
@@ -182,83 +184,83 @@ impl Partitions {
 }
 
 impl Partition {
-    pub(crate) async fn unsealed(
+    pub(crate) async fn unarchived_batch(
         &self,
-        limits: SealLimits,
-    ) -> Result<Option<Unsealed>, PartitionError> {
-        let Some(settled) = self.highest_floor().map(|floor| floor.position.index) else {
+        limits: ArchiveBatchLimits,
+    ) -> Result<Option<UnarchivedBatch>, PartitionError> {
+        let Some(checkpointed) = self.highest_durable_index().map(|durable_index| durable_index.position.index) else {
             return Ok(None);
         };
-        let (first, sealed) = {
+        let (first, archived) = {
             let progress = self.progress.lock();
-            if let Some((from, to)) = progress.hole() {
+            if let Some((from, to)) = progress.archive_gap() {
                 return Err(PartitionError::Log {
                     group: self.group,
                     message: format!(
-                        "entries {from}..={to} were given up here before they were sealed, \
-                         another replica has to lead to seal them"
+                        "entries {from}..={to} were purged on this node before they were archived; another \
+                         replica must become leader to archive them"
                     ),
                 });
             }
-            let sealed = progress
+            let archived = progress
                 .history
                 .manifest
-                .sealed()
+                .archived()
                 .map(|row| row.position.index);
-            (progress.unsealed.first(), sealed)
+            (progress.unarchived.first(), archived)
         };
-        let Some(first) = first.filter(|first| *first <= settled) else {
+        let Some(first) = first.filter(|first| *first <= checkpointed) else {
             return Ok(None);
         };
-        let entries = self.read_day(first, settled, limits).await?;
+        let entries = self.read_day(first, checkpointed, limits).await?;
         let Some(last) = entries.last().map(|entry| entry.index) else {
             return Ok(None);
         };
-        let (position, membership, stamp, began) = {
+        let (position, membership, leader_time, start) = {
             let progress = self.progress.lock();
             let position = progress.positions.at(last);
-            let began = progress.capped_since.map(|CappedSince(index)| index);
+            let start = progress.retention_bound.map(|RetentionBound(index)| index);
             (
                 position,
                 progress.memberships.at(last),
-                progress.stamp,
-                began,
+                progress.leader_time,
+                start,
             )
         };
-        let first_stamp = entries.first().map(|entry| entry.stamp);
-        // Sealed by another leader meanwhile.
+        let first_leader_time = entries.first().map(|entry| entry.leader_time);
+        // Another leader has archived these entries in the meantime.
         let Some(position) = position else {
             return Ok(None);
         };
-        let verdicts = self.verdicts_of(first, last, settled).await?;
-        let seal = Seal {
-            after_index: sealed.unwrap_or_default().0,
+        let verdicts = self.checkpointed_verdicts(first, last, checkpointed).await?;
+        let range = Seal {
+            after_index: archived.unwrap_or_default().0,
             term: position.term,
             node: position.node.0,
             index: last.0,
-            stamp_ms: stamp.0,
+            stamp_ms: leader_time.0,
             membership: membership.unwrap_or_default(),
-            began_index: sealed.is_none().then(|| began.unwrap_or_default().0),
-            began_ms: first_stamp
-                .filter(|_| sealed.is_none())
+            began_index: archived.is_none().then(|| start.unwrap_or_default().0),
+            began_ms: first_leader_time
+                .filter(|_| archived.is_none())
                 .unwrap_or_default()
                 .0,
         };
-        Ok(Some(Unsealed {
-            seal,
+        Ok(Some(UnarchivedBatch {
+            range,
             entries,
             verdicts,
         }))
     }
 
-    /// Entries of one UTC day of stamps, as many as the limits allow but at least one if there is any.
+    /// Reads entries whose leader timestamps are on one UTC day, within the limits but at least one if any exist.
     pub(crate) async fn read_day(
         &self,
         first: LogIndex,
         last: LogIndex,
-        limits: SealLimits,
-    ) -> Result<Vec<UnsealedEntry>, PartitionError> {
-        let mut entries: Vec<UnsealedEntry> = Vec::new();
+        limits: ArchiveBatchLimits,
+    ) -> Result<Vec<ArchivableEntry>, PartitionError> {
+        let mut entries: Vec<ArchivableEntry> = Vec::new();
         let (mut next, mut bytes, mut events) = (first, 0, 0);
         while next <= last && bytes < limits.bytes_max && events < limits.events_max {
             let read = self.read_log(next, last).await?;
@@ -273,15 +275,15 @@ impl Partition {
                 let size = command.len() as u64;
                 let decoded = decode_body(self.group, committed.position.index, command)?;
                 let Some(mut entry) = decoded else { continue };
-                self.empty_deleted(&mut entry.body);
-                let day = entry.stamp.utc_day();
-                let is_of_day = entries
+                self.clear_deleted_sites(&mut entry.body);
+                let day = entry.leader_time.utc_day();
+                let is_same_day = entries
                     .first()
-                    .is_none_or(|first| first.stamp.utc_day() == day);
+                    .is_none_or(|first| first.leader_time.utc_day() == day);
                 bytes += size;
-                events += events_of(&entry.body);
-                let is_over = bytes > limits.bytes_max || events > limits.events_max;
-                if !is_of_day || (is_over && !entries.is_empty()) {
+                events += event_count(&entry.body);
+                let is_over_limit = bytes > limits.bytes_max || events > limits.events_max;
+                if !is_same_day || (is_over_limit && !entries.is_empty()) {
                     return Ok(entries);
                 }
                 entries.push(entry);
@@ -290,15 +292,15 @@ impl Partition {
         Ok(entries)
     }
 
-    /// Takes out what concerns deleted sites: no archive gets it.
-    fn empty_deleted(&self, body: &mut partition_entry::Body) {
+    /// Clears the data of deleted sites so that it never reaches the archive.
+    fn clear_deleted_sites(&self, body: &mut partition_entry::Body) {
         let progress = self.progress.lock();
         let is_deleted = |site: u64| progress.history.generations.is_deleted(SiteId(site));
         match body {
             partition_entry::Body::Events(batch) => {
                 for events in &mut batch.sites {
                     if is_deleted(events.site) {
-                        // The places of the others among the slices stay.
+                        // Keep an empty slice so that the other slices keep their positions.
                         *events = SiteEvents {
                             site: events.site,
                             ..SiteEvents::default()
@@ -313,62 +315,62 @@ impl Partition {
         }
     }
 
-    /// The entries from one on, up to another or fewer.
+    /// Reads the entries in `from..=to`, or a prefix of them.
     pub(crate) async fn read_log(
         &self,
         from: LogIndex,
         to: LogIndex,
     ) -> Result<Vec<CommittedEntry>, PartitionError> {
-        self.read_log_of(from, to, self.options.rebuild_bytes_max)
+        self.read_log_limited(from, to, self.options.rebuild_bytes_max)
             .await
     }
 
-    /// The entries from one on, up to another or as many as have so many bytes.
-    pub(crate) async fn read_log_of(
+    /// Reads the entries in `from..=to`, stopping early at `bytes_max` bytes.
+    pub(crate) async fn read_log_limited(
         &self,
         from: LogIndex,
         to: LogIndex,
         bytes_max: u64,
     ) -> Result<Vec<CommittedEntry>, PartitionError> {
-        let read = self.seams.log.read(self.group, from, to, bytes_max).await;
+        let read = self.deps.log.read(self.group, from, to, bytes_max).await;
         read.map_err(|error| PartitionError::Log {
             group: self.group,
             message: error.to_string(),
         })
     }
 
-    /// Removes the notes that nobody needs any more; returns how many. Below the floor no entry waits for the archive, but
-    /// visits may.
-    pub(crate) async fn forget_old_notes(&self) -> Result<usize, PartitionError> {
-        let (floor, mirrored, visits) = {
+    /// Removes obsolete change records and returns their number. Entries below the durable index never wait for the
+    /// archive, but their visits may.
+    pub(crate) async fn remove_obsolete_change_records(&self) -> Result<usize, PartitionError> {
+        let (durable_index, mirrored, visits) = {
             let progress = self.progress.lock();
-            let floor = progress.floor.as_ref().map(|floor| floor.position.index);
+            let durable_index = progress.durable_index.as_ref().map(|durable_index| durable_index.position.index);
             let history = &progress.history;
-            (floor, history.mirrored, history.manifest.visits())
+            (durable_index, history.mirrored, history.manifest.visits())
         };
-        let through = match self.options.mirrors {
-            true => floor.min(mirrored),
-            false => floor,
+        let through = match self.options.is_mirror_enabled {
+            true => durable_index.min(mirrored),
+            false => durable_index,
         };
-        // Before the archive has had all visits once, nobody asks which changed.
-        let hours = visits.map_or(floor, |visits| floor.min(Some(visits)));
-        match floor {
-            Some(_) => self.forget_notes(through, hours).await,
+        // Changed hours are not needed before the first full export of visits.
+        let hours = visits.map_or(durable_index, |visits| durable_index.min(Some(visits)));
+        match durable_index {
+            Some(_) => self.remove_change_records(through, hours).await,
             None => Ok(0),
         }
     }
 
-    /// Removes the notes up to an entry, and those of hours up to another.
-    async fn forget_notes(
+    /// Removes checkpoint records up to `through` and records of changed hours up to `hours`.
+    async fn remove_change_records(
         &self,
         through: Option<LogIndex>,
         hours: Option<LogIndex>,
     ) -> Result<usize, PartitionError> {
         let rows = self.rows();
-        let forgotten = spawn_blocking(move || {
+        let removed = spawn_blocking(move || {
             let mut keys = Vec::new();
-            each_note(&*rows.snapshot(), &mut |key, index, _| {
-                let through = match Note::is_of_hours(&key) {
+            for_each_change_record(&*rows.snapshot(), &mut |key, index, _| {
+                let through = match ChangeRecord::is_hours_key(&key) {
                     true => hours,
                     false => through,
                 };
@@ -377,7 +379,7 @@ impl Partition {
                 }
                 Ok(())
             })?;
-            for keys in keys.chunks(BATCH_NOTES_MAX) {
+            for keys in keys.chunks(BATCH_RECORDS_MAX) {
                 let mut batch = GroupBatch::new();
                 for key in keys {
                     batch.remove(key);
@@ -386,12 +388,12 @@ impl Partition {
             }
             Ok::<_, StoreError>(keys.len())
         });
-        let forgotten = forgotten.await;
-        Ok(forgotten.map_err(|_| PartitionError::Stopping(self.group))??)
+        let removed = removed.await;
+        Ok(removed.map_err(|_| PartitionError::Stopping(self.group))??)
     }
 }
 
-fn events_of(body: &partition_entry::Body) -> u64 {
+fn event_count(body: &partition_entry::Body) -> u64 {
     match body {
         partition_entry::Body::Events(batch) => {
             let events = batch.sites.iter().map(|site| site.events.len() as u64);

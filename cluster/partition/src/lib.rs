@@ -34,7 +34,7 @@ mod machine;
 mod options;
 mod partition;
 mod partitions;
-mod places;
+mod replica_set;
 mod replica;
 mod rows;
 mod site;
@@ -46,32 +46,32 @@ mod status;
 #[cfg(test)]
 mod tests;
 
-pub use checkpoint::duties::DutyReport;
+pub use checkpoint::maintenance::MaintenanceReport;
 pub use error::{PartitionError, SiteError};
 pub use history::{
-    ArchiveState, SealLimits, Unsealed,
-    archive_objects::{ArchiveManifest, SealedEntries},
-    cut::{GroupCut, row_of_new_ring, rows_without_past, rules_of_generations},
+    ArchiveState, ArchiveBatchLimits, UnarchivedBatch,
+    archive_objects::{ArchiveManifest, ArchivedEntries},
+    snapshot_view::{GroupSnapshotView, row_for_new_ring, rows_without_history, rules_of_generations},
     generation_build::GenerationBuild,
-    logged::{Logged, LoggedEntry},
-    mirroring::MirrorTurn,
-    past_slice::PastSlice,
-    site_generations::{SiteGenerations, Unbuilt},
-    visits::{SiteHour, VisitsTurn, hours_changed_since},
+    log_range::{LogRange, LoggedEntry},
+    mirror::MirrorRoundInput,
+    replay_slice::ReplaySlice,
+    site_generations::{SiteGenerations, PendingBuild},
+    visits::{SiteHour, PendingVisits, hours_changed_since},
 };
-pub use log_source::{FloorSink, LogSource, SharedLog};
-pub use machine::{ApplyAt, SiteChange, SiteCondition, SiteMachine, SiteMachineError, SiteState};
+pub use log_source::{DurableIndexSink, LogSource, SharedLog};
+pub use machine::{ApplyAt, SiteChange, DirtyState, SiteMachine, SiteMachineError, SiteMachineState};
 pub use options::PartitionOptions;
 pub use partitions::Partitions;
 pub use rows::{
-    manifest::{ArchiveBegan, CarriedRemovals},
-    notes::{Note, SliceVerdicts},
+    manifest::{ArchiveStart, RemovalProgressMap},
+    change_record::{ChangeRecord, SliceVerdicts},
 };
 pub use site::{
-    entry::UnsealedEntry,
-    site_actor::{ViewAt, Written},
+    entry::ArchivableEntry,
+    site_actor::{ViewAt, CheckpointSummary},
 };
 pub use site_hashes::SiteHashes;
 pub use spawner::{ArbiterSpawner, LocalSpawner, Spawner, StartActor};
-pub use state::context::Seams;
+pub use state::context::PartitionDeps;
 pub use status::PartitionStatus;

@@ -1,4 +1,4 @@
-//! The group's log as the partition needs it beside apply.
+//! Interfaces through which a partition reads back and releases its log.
 
 use std::sync::Arc;
 
@@ -10,11 +10,11 @@ use ringtail_raft::{CommittedEntry, Group, LogPosition, MachineError, read_entri
 /// Reads committed entries again, to rebuild a site whose state in memory was lost.
 #[async_trait]
 pub trait LogSource: Send + Sync + 'static {
-    /// The entries of a group from `from` on without a gap: up to `to`, or fewer when they have more than `bytes_max`
-    /// bytes, but at least one.
+    /// Returns consecutive entries of a group from `from` up to `to`. Returns fewer if they exceed `bytes_max` bytes,
+    /// but at least one.
     ///
     /// # Errors
-    /// When one of them is not in the log any more or cannot be read.
+    /// Fails if an entry has been purged or cannot be read.
     async fn read(
         &self,
         group: GroupId,
@@ -44,25 +44,25 @@ impl LogSource for SharedLog {
             return Ok(entries);
         }
         Err(MachineError::new(format!(
-            "entry {from} of group {group} is not in the log, it is purged"
+            "entry {from} of group {group} has been purged from the log"
         )))
     }
 }
 
-/// Takes word of a floor: the log below it may go.
+/// Receives the durable index, below which the log can be purged.
 #[async_trait]
-pub trait FloorSink: Send + Sync + 'static {
-    /// State up to and including this entry is durable.
+pub trait DurableIndexSink: Send + Sync + 'static {
+    /// Reports that the state up to and including this entry is durable.
     ///
     /// # Errors
-    /// When the group has stopped.
-    async fn raise_floor(&self, floor: LogPosition) -> Result<(), MachineError>;
+    /// Fails if the group has stopped.
+    async fn advance_durable_index(&self, durable_index: LogPosition) -> Result<(), MachineError>;
 }
 
 #[async_trait]
-impl FloorSink for Group {
-    async fn raise_floor(&self, floor: LogPosition) -> Result<(), MachineError> {
-        Self::advance_durable_index(self, floor)
+impl DurableIndexSink for Group {
+    async fn advance_durable_index(&self, durable_index: LogPosition) -> Result<(), MachineError> {
+        Self::advance_durable_index(self, durable_index)
             .await
             .map_err(MachineError::new)
     }

@@ -1,4 +1,4 @@
-//! The seam between the cluster and what a site's state means.
+//! The interface between the cluster and the analytics state of a site.
 
 use std::any::Any;
 
@@ -8,57 +8,59 @@ use ringtail_proto::{
     stored::{EventBatch, SiteCommand, SiteEvents},
 };
 
-/// Makes the states of sites, and knows their rows.
+/// Loads site states and interprets their rows.
 ///
-/// No method of it or of a [`SiteState`] reads a clock, draws a random number or waits for anything but the store.
-/// Whatever two replicas are given alike they must turn into the same state, verdicts and rows.
+/// Methods of this trait and of [`SiteMachineState`] must not read a clock, use random numbers, or wait for anything
+/// other than the store. Given the same input, two replicas must produce the same state, verdicts and rows.
 pub trait SiteMachine: Send + Sync + 'static {
-    /// The state that the rows hold; absent rows are a site never seen. `rules` are those of the generation, encoded, as
-    /// whoever began it gave them; empty for none.
+    /// Loads a site's state from its rows. A site without rows is new. `rules` contains the generation's encoded rules
+    /// as they were given when it began, and is empty if there are none.
     ///
     /// # Errors
-    /// When the rows cannot be read or understood.
+    /// Fails if the rows cannot be read or decoded.
     fn load(
         &self,
         site: SiteGeneration,
         rules: &[u8],
         rows: &dyn RowReader,
-    ) -> Result<Box<dyn SiteState>, SiteMachineError>;
+    ) -> Result<Box<dyn SiteMachineState>, SiteMachineError>;
 
-    /// One piece of background work on rows that change no report: day and month pages. Empty when nothing is left to
-    /// do. Runs beside the site's actor; the rows are written only if no checkpoint came between.
+    /// Computes one step of day and month rollups, which do not change any report result. Returns no writes if no work
+    /// remains. This runs outside the site's actor, and the rows are written only if no checkpoint happened in the
+    /// meantime.
     ///
     /// # Errors
-    /// When the rows cannot be read or understood.
+    /// Fails if the rows cannot be read or decoded.
     fn roll_up(
         &self,
         site: SiteId,
         rows: &dyn RowReader,
     ) -> Result<Vec<RowWrite>, SiteMachineError>;
 
-    /// What visits did in an hour, from its row [`ringtail_proto::SiteRow::Rows`].
+    /// Decodes the visit activity of one hour from its [`ringtail_proto::SiteRow::Rows`] row.
     ///
     /// # Errors
-    /// When the row cannot be understood.
+    /// Fails if the row cannot be decoded.
     fn visits(&self, row: &[u8]) -> Result<Vec<VisitPart>, SiteMachineError>;
 }
 
-/// A site's state in memory, a pure function of the log: everything that alters it comes in through [`Self::apply`].
-pub trait SiteState: Send + Sync + 'static {
-    /// The index of the last entry that the state includes; 0 for a site never seen.
+/// A site's in-memory state. It is a pure function of the log, since every change goes through [`Self::apply`].
+pub trait SiteMachineState: Send + Sync + 'static {
+    /// Returns the index of the last entry that the state includes, or 0 for a new site.
     fn applied(&self) -> LogIndex;
 
-    /// Applies one slice of one entry and answers one verdict for each of its events, in order; a command has none.
+    /// Applies one slice of an entry and returns one verdict per event, in order. A command has no verdicts.
     ///
-    /// Slices come in the order of the log, each once: entries at or below [`Self::applied`] were skipped by the
-    /// caller. An entry may hold several slices of one site; they come one after the other with the same `at`, so an
-    /// index equal to [`Self::applied`] is no repetition. `rows` shows the site's rows as of its last checkpoint.
+    /// Each slice is delivered once, in log order, and the caller skips entries at or below [`Self::applied`]. An entry
+    /// may contain several slices for one site. These arrive consecutively with the same `at`, so an index equal to
+    /// [`Self::applied`] is not a duplicate. `rows` contains the site's rows as of its last checkpoint.
     ///
-    /// A panic is caught: the state is thrown away, rebuilt without the entry, and [`Self::skip_poisoned`] is called.
+    /// If this method panics, the state is discarded and rebuilt without the entry, and [`Self::skip_poisoned`] is
+    /// called.
     ///
     /// # Errors
-    /// [`SiteMachineError::Poisoned`] does the same as a panic. After [`SiteMachineError::Read`] the state is rebuilt and
-    /// the entry comes again, for some seconds. Any other error stops the partition on this node.
+    /// [`SiteMachineError::Poisoned`] has the same effect as a panic. After [`SiteMachineError::Read`], the state is
+    /// rebuilt and the entry is retried for a few seconds. Any other error stops the partition on this node.
     fn apply(
         &mut self,
         at: ApplyAt,
@@ -69,37 +71,37 @@ pub trait SiteState: Send + Sync + 'static {
     /// Moves the state past an entry that cannot be applied; afterwards [`Self::applied`] is `at.index`.
     fn skip_poisoned(&mut self, at: ApplyAt);
 
-    /// What the duties need to know; called after each change, so it must be cheap.
-    fn condition(&self) -> SiteCondition;
+    /// Returns the information needed to schedule checkpoints. This is called after every change, so it must be cheap.
+    fn dirty_state(&self) -> DirtyState;
 
-    /// The rows that bring the store from the last checkpoint to this state, [`ringtail_proto::SiteRow::Site`] with the
-    /// state's index among them. Afterwards the state counts them as written: it is clean.
+    /// Returns the writes that update the store from the last checkpoint to this state, including the
+    /// [`ringtail_proto::SiteRow::Site`] row with the state's index. Afterwards the state is clean.
     ///
-    /// When the store refuses the rows, the state is thrown away and rebuilt.
+    /// If the store rejects the writes, the state is discarded and rebuilt.
     ///
     /// # Errors
-    /// When rows to be merged with cannot be read or understood.
+    /// Fails if existing rows that must be merged cannot be read or decoded.
     fn checkpoint(&mut self, rows: &dyn RowReader) -> Result<Vec<RowWrite>, SiteMachineError>;
 
-    /// A handle for queries that later changes do not alter; cheap to take (copy-on-write). What it does not hold is in
-    /// the rows as of the same moment. Its type is known to whoever made the machine.
+    /// Returns an immutable view for queries, which is cheap to create (copy-on-write). Data that is not in the view is
+    /// in the rows as of the same moment. The creator of the state machine knows the view's concrete type.
     fn view(&self) -> Box<dyn Any + Send + Sync>;
 
-    /// The canonical hash of the state and its rows together: equal for equal sets of accepted events, whatever was
-    /// checkpointed, passivated or crashed.
+    /// Returns the canonical hash of the state and its rows. Equal sets of accepted events give equal hashes,
+    /// regardless of checkpoints, passivation and crashes.
     ///
     /// # Errors
-    /// When the rows cannot be read or understood.
+    /// Fails if the rows cannot be read or decoded.
     fn state_hash(&self, rows: &dyn RowReader) -> Result<[u8; 32], SiteMachineError>;
 }
 
-/// Where in the log a change stands.
+/// The log index and leader timestamp of a change.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ApplyAt {
     /// The entry's index in the partition's log.
     pub index: LogIndex,
-    /// The leader's stamp; never falls.
-    pub stamp: UnixMillis,
+    /// The leader timestamp, which never decreases.
+    pub leader_time: UnixMillis,
 }
 
 /// One change of a site.
@@ -112,45 +114,45 @@ pub enum SiteChange<'a> {
         /// One of the batch's slices.
         events: &'a SiteEvents,
     },
-    /// A change of what apply knows about the site.
+    /// A command that changes the site's settings or other inputs of `apply`.
     Command(&'a SiteCommand),
 }
 
-/// What the duties need to know about a state.
+/// The information about a site's state that is needed to schedule checkpoints.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct SiteCondition {
-    /// The first applied index that the rows do not hold; none when the state is clean.
+pub struct DirtyState {
+    /// The first applied index that the rows do not include, or `None` if the state is clean.
     pub dirty_since: Option<LogIndex>,
-    /// Late events that wait for the next checkpoint; they wait for at most five minutes.
+    /// The number of late events that wait for the next checkpoint. They wait at most five minutes.
     pub pending_late: usize,
-    /// A checkpoint is due now, whatever the clock says: the late list is full, or an import is finished.
-    pub wants_checkpoint: bool,
+    /// Whether a checkpoint is due immediately, because the list of late events is full or an import has finished.
+    pub is_checkpoint_requested: bool,
 }
 
-/// What a machine could not do.
+/// An error of a site's state machine.
 #[derive(Clone, Debug, thiserror::Error)]
 pub enum SiteMachineError {
-    /// The store did not answer.
+    /// A read from the store failed.
     #[error(transparent)]
     Read(#[from] RowReadError),
-    /// A row is not what was written.
+    /// A row is corrupt.
     #[error("row is damaged: {message}")]
     Damaged {
-        /// What was found.
+        /// A description of the damage.
         message: String,
     },
     /// A row was written by a newer binary.
-    #[error("row has version {found}, this binary knows up to {known}")]
+    #[error("row has version {found}, but this binary supports versions up to {known}")]
     Newer {
-        /// The version found.
+        /// The version of the row.
         found: u8,
-        /// The newest version known.
+        /// The newest supported version.
         known: u8,
     },
-    /// The entry cannot be applied, on any replica.
+    /// The entry cannot be applied on any replica.
     #[error("entry cannot be applied: {message}")]
     Poisoned {
-        /// Why.
+        /// The reason for the failure.
         message: String,
     },
 }

@@ -1,4 +1,4 @@
-//! One partition on this node: what its actors, its machine and its duties share.
+//! The state of one partition, shared by its actors, its Raft state machine and its maintenance task.
 
 use std::{
     ops::Deref,
@@ -19,45 +19,45 @@ use crate::{
     machine::SiteMachine,
     options::PartitionOptions,
     rows::{
-        capped::CappedSince, complete_generations::complete_generations, floor_row::FloorRow,
-        group_history::GroupHistory, noted_since::forget_noting,
+        retention_bound::RetentionBound, complete_generations::complete_generations, durable_index_row::DurableIndexRow,
+        group_history::GroupHistory, recorded_since::clear_recorded_since,
     },
-    site::sites::Sites,
+    site::sites::ActiveSites,
     state::{
-        context::{Counters, PartitionContext, Seams},
+        context::{Counters, PartitionContext, PartitionDeps},
         log_holds::LogHolds,
-        node_state::NodeState,
-        progress::Progress,
-        quiet::Quiet,
+        node_state::SharedNodeState,
+        progress::PartitionProgress,
+        last_data_index::LastDataIndex,
         recent_verdicts::RecentVerdicts,
-        roll_ups::RollUps,
-        verdict_book::VerdictBook,
+        roll_ups::RollUpQueue,
+        verdict_cache::VerdictCache,
     },
 };
 
-/// What one partition's actors, machine and duties share.
+/// The state shared by a partition's actors, Raft state machine and maintenance task.
 pub(crate) struct Partition {
     /// The state shared with the site actors. The partition dereferences to it.
     pub(crate) context: Arc<PartitionContext>,
-    pub(crate) node: Arc<NodeState>,
-    pub(crate) sites: Sites,
-    /// Sites that have background work left.
-    pub(crate) roll_ups: Mutex<RollUps>,
-    /// Held while entries are applied: who holds it otherwise sees all sites at one index.
+    pub(crate) node: Arc<SharedNodeState>,
+    pub(crate) sites: ActiveSites,
+    /// Sites with pending rollups.
+    pub(crate) roll_ups: Mutex<RollUpQueue>,
+    /// Held while entries are applied. Any other holder sees all sites at the same index.
     pub(crate) applying: tokio::sync::Mutex<()>,
-    /// Whatever works on the rows or the sites goes in; who changes all of them at once shuts it. Only the outermost
-    /// caller goes in: one that waits to shut it lets nobody else in, not even somebody who is in already.
-    gate: Gate<()>,
-    /// Held while a build writes rows, so that it writes none of a generation whose rows are removed.
+    /// Take the read lock to access rows or sites, and the write lock to replace them all. Only the outermost caller
+    /// may take the read lock, because a waiting writer blocks new readers, including those that already hold it.
+    state_lock: Gate<()>,
+    /// Held while a build writes rows, so that it does not write to a generation whose rows are being removed.
     pub(crate) building: tokio::sync::Mutex<()>,
-    /// Held while the floor is written: a lower one must not be written over a higher one.
-    pub(crate) floor_turn: tokio::sync::Mutex<()>,
-    /// While somebody reads the log as a whole, the floor stays where it is.
+    /// Held while the durable index is written, so that a lower value cannot overwrite a higher one.
+    pub(crate) durable_index_lock: tokio::sync::Mutex<()>,
+    /// Keeps the durable index from advancing while a consistent snapshot reads the log.
     pub(crate) log_holds: LogHolds,
     pub(crate) recent_verdicts: Mutex<RecentVerdicts>,
-    /// Read ahead by who seals.
-    pub(crate) verdict_book: Mutex<Option<VerdictBook>>,
-    /// Bytes of the snapshot that is being received.
+    /// The verdict cache, prefetched by the archiver.
+    pub(crate) verdict_cache: Mutex<Option<VerdictCache>>,
+    /// The number of bytes received of the current incoming snapshot.
     received_bytes: Mutex<Weak<AtomicU64>>,
 }
 
@@ -70,21 +70,21 @@ impl Deref for Partition {
 }
 
 impl Partition {
-    /// Reads the floor that the store holds.
+    /// Opens the partition at the durable index found in the store.
     pub(crate) fn open(
         group: GroupId,
         machine: Arc<dyn SiteMachine>,
-        seams: Seams,
+        deps: PartitionDeps,
         options: PartitionOptions,
-        node: Arc<NodeState>,
+        node: Arc<SharedNodeState>,
     ) -> Result<Arc<Self>, PartitionError> {
-        let rows = seams.store.group(group)?;
-        let progress = read_progress(group, &*rows, options.archives)?;
-        forget_noting(&*rows, options.mirrors)?;
+        let rows = deps.store.group(group)?;
+        let progress = read_progress(group, &*rows, options.is_archive_enabled)?;
+        clear_recorded_since(&*rows, options.is_mirror_enabled)?;
         let context = Arc::new(PartitionContext {
             group,
             machine,
-            seams,
+            deps,
             options,
             counters: Counters::default(),
             rows: RwLock::new(rows),
@@ -92,45 +92,44 @@ impl Partition {
             progress: Mutex::new(progress),
         });
         Ok(Arc::new(Self {
-            sites: Sites::new(context.clone()),
+            sites: ActiveSites::new(context.clone()),
             context,
             node,
             roll_ups: Mutex::default(),
             applying: tokio::sync::Mutex::default(),
-            gate: Gate::default(),
+            state_lock: Gate::default(),
             building: tokio::sync::Mutex::default(),
-            floor_turn: tokio::sync::Mutex::default(),
+            durable_index_lock: tokio::sync::Mutex::default(),
             log_holds: LogHolds::default(),
             recent_verdicts: Mutex::default(),
-            verdict_book: Mutex::default(),
+            verdict_cache: Mutex::default(),
             received_bytes: Mutex::default(),
         }))
     }
 
-    /// Goes in to work on rows and sites; see the gate.
-    pub(crate) async fn enter(&self) -> Result<Entrance<'_, ()>, PartitionError> {
-        let entrance = self.gate.read().await;
+    /// Takes the read lock of `state_lock` for access to rows and sites. Fails if the partition is closed.
+    pub(crate) async fn acquire_shared(&self) -> Result<Entrance<'_, ()>, PartitionError> {
+        let access = self.state_lock.read().await;
         match self.progress.lock().is_closed {
             true => Err(PartitionError::NotHere(self.group)),
-            false => Ok(entrance),
+            false => Ok(access),
         }
     }
 
-    /// Ends the partition's life on this node: waits until nobody works on it, then lets nobody in any more.
+    /// Closes the partition. Waits for running operations to finish and rejects all later ones.
     pub(crate) async fn close(&self) {
-        let _shut = self.gate.write().await;
+        let _exclusive = self.state_lock.write().await;
         self.progress.lock().is_closed = true;
         self.sites.clear();
     }
 
-    /// Takes over the rows that a snapshot brought. `switch` puts them in the place of the old ones; nobody works on
-    /// either meanwhile.
-    pub(crate) async fn take_over(
+    /// Installs the rows of a received snapshot. `switch` replaces the old rows while the write lock is held.
+    pub(crate) async fn install_snapshot(
         &self,
-        floor: FloorRow,
+        durable_index: DurableIndexRow,
         switch: impl FnOnce() -> Result<Arc<dyn GroupStore>, StoreError> + Send + 'static,
     ) -> Result<(), PartitionError> {
-        let _shut = self.gate.write().await;
+        let _exclusive = self.state_lock.write().await;
         let (applied, is_closed) = {
             let progress = self.progress.lock();
             (progress.applied, progress.is_closed)
@@ -138,65 +137,65 @@ impl Partition {
         if is_closed {
             return Err(PartitionError::NotHere(self.group));
         }
-        if applied > Some(floor.position) {
+        if applied > Some(durable_index.position) {
             return Err(self.snapshot_error(format!(
-                "its floor {} is below what is applied here, {}",
-                floor.position,
+                "its durable index {} is below the applied position {} of this replica",
+                durable_index.position,
                 applied.map_or_else(String::new, |position| position.to_string())
             )));
         }
-        let (group, archives) = (self.group, self.options.archives);
-        let mirrors = self.options.mirrors;
+        let (group, is_archive_enabled) = (self.group, self.options.is_archive_enabled);
+        let is_mirror_enabled = self.options.is_mirror_enabled;
         let switched = spawn_blocking(move || {
             let rows = switch()?;
-            let progress = read_progress(group, &*rows, archives)?;
-            forget_noting(&*rows, mirrors)?;
+            let progress = read_progress(group, &*rows, is_archive_enabled)?;
+            clear_recorded_since(&*rows, is_mirror_enabled)?;
             Ok::<_, PartitionError>((rows, progress))
         });
         let switched = switched.await;
         let (rows, mut switched) = switched.map_err(|_| PartitionError::Stopping(group))??;
         *self.rows.write() = rows;
-        *self.verdict_book.lock() = None;
-        self.recent_verdicts.lock().forget_older();
+        *self.verdict_cache.lock() = None;
+        self.recent_verdicts.lock().clear_inherited_through();
         let mut progress = self.progress.lock();
         switched.failure = progress.failure.take();
         *progress = switched;
         drop(progress);
         self.sites.clear();
-        *self.roll_ups.lock() = RollUps::default();
+        *self.roll_ups.lock() = RollUpQueue::default();
         Ok(())
     }
 
-    /// A snapshot begins to come; the caller counts its bytes for as long as it comes.
+    /// Registers an incoming snapshot. The caller updates the returned byte counter until the transfer ends.
     pub(crate) fn begin_receiving(&self) -> Arc<AtomicU64> {
         let bytes = Arc::new(AtomicU64::new(0));
         *self.received_bytes.lock() = Arc::downgrade(&bytes);
         bytes
     }
 
-    /// How much of a snapshot has come, while one comes.
+    /// Returns the number of bytes received so far if a snapshot is being received.
     pub(crate) fn received_bytes(&self) -> Option<u64> {
         let bytes = self.received_bytes.lock().upgrade()?;
         Some(bytes.load(Ordering::Relaxed))
     }
 
-    /// The state is that of some index: the log was applied from its beginning, or rows were read or received. What is
-    /// not whole has nothing to tell.
-    pub(crate) fn is_whole(&self) -> bool {
+    /// Returns true if the replica has a state, because it applied the log from the start or loaded or received rows.
+    /// An uninitialized replica cannot serve queries.
+    pub(crate) fn is_initialized(&self) -> bool {
         self.progress.lock().applied.is_some()
     }
 
-    /// Refuses questions that nothing can be told to.
-    pub(crate) fn check_whole(&self) -> Result<(), PartitionError> {
-        match self.is_whole() {
+    /// Fails if the replica has no state yet.
+    pub(crate) fn check_initialized(&self) -> Result<(), PartitionError> {
+        match self.is_initialized() {
             true => Ok(()),
-            false => Err(PartitionError::NotWhole(self.group)),
+            false => Err(PartitionError::NotInitialized(self.group)),
         }
     }
 
-    /// The floor that is on disk.
-    pub(crate) fn floor(&self) -> Option<FloorRow> {
-        self.progress.lock().floor.clone()
+    /// Returns the durable index that is stored on disk.
+    pub(crate) fn durable_index(&self) -> Option<DurableIndexRow> {
+        self.progress.lock().durable_index.clone()
     }
 
     pub(crate) fn failure(&self) -> Option<String> {
@@ -213,8 +212,8 @@ impl Partition {
             .set(|| format!("partition {group} has stopped: {error}"));
     }
 
-    /// A store that takes no more writes does so for all partitions, until it is opened again.
-    pub(crate) fn note_store_failure(&self, error: &PartitionError) {
+    /// Reports a poisoned store as a fatal error, because it rejects the writes of all partitions until it is reopened.
+    pub(crate) fn report_store_failure(&self, error: &PartitionError) {
         if let PartitionError::Store(store @ StoreError::Poisoned { .. })
         | PartitionError::Site {
             error: SiteError::Store(store @ StoreError::Poisoned { .. }),
@@ -247,22 +246,22 @@ impl Partition {
 fn read_progress(
     group: GroupId,
     rows: &dyn GroupStore,
-    archives: bool,
-) -> Result<Progress, PartitionError> {
+    is_archive_enabled: bool,
+) -> Result<PartitionProgress, PartitionError> {
     let snapshot = rows.snapshot();
-    let floor = snapshot.get(&FloorRow::KEY)?;
-    let floor = floor.map(|bytes| FloorRow::decode(group, bytes));
+    let durable_index = snapshot.get(&DurableIndexRow::KEY)?;
+    let durable_index = durable_index.map(|bytes| DurableIndexRow::decode(group, bytes));
     let history = GroupHistory::load(group, &*snapshot)?;
     let complete = complete_generations(&*snapshot)?;
-    let mut progress = Progress::at(floor.transpose()?, history, complete);
-    let floor = progress.floor.as_ref().map(|floor| floor.position.index);
-    progress.quiet = Quiet::load(snapshot.get(&Quiet::KEY)?, floor)?;
-    // Without an archive what the row says has ended.
-    if archives || progress.history.manifest.sealed().is_some() {
-        let capped = snapshot.get(&CappedSince::KEY)?;
-        let capped = capped.map(|row| CappedSince::decode(&row)).transpose()?;
-        progress.capped_since = capped;
-        progress.cap();
+    let mut progress = PartitionProgress::new(durable_index.transpose()?, history, complete);
+    let durable_index = progress.durable_index.as_ref().map(|durable_index| durable_index.position.index);
+    progress.last_data_index = LastDataIndex::load(snapshot.get(&LastDataIndex::KEY)?, durable_index)?;
+    // Without an archive, the stored retention bound no longer applies.
+    if is_archive_enabled || progress.history.manifest.archived().is_some() {
+        let bound = snapshot.get(&RetentionBound::KEY)?;
+        let bound = bound.map(|row| RetentionBound::decode(&row)).transpose()?;
+        progress.retention_bound = bound;
+        progress.retain_for_archive();
     }
     Ok(progress)
 }

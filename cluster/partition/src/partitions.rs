@@ -21,58 +21,59 @@ use ringtail_runtime::{BlockingTask, boxed, spawn_blocking};
 use tokio::task::JoinHandle;
 
 use crate::{
-    checkpoint::duties::DutyReport,
+    checkpoint::maintenance::MaintenanceReport,
     error::PartitionError,
     machine::SiteMachine,
     options::PartitionOptions,
     replica::Replica,
-    site::site_actor::{Hash, View, ViewAt, Written},
+    site::site_actor::{Hash, View, ViewAt, CheckpointSummary},
     site_hashes::SiteHashes,
-    state::{context::Seams, node_state::NodeState},
+    state::{context::PartitionDeps, node_state::SharedNodeState},
     status::PartitionStatus,
 };
 
-/// All partitions of one node: opened and closed while it runs, asked by site, stopped together.
+/// All partitions of one node. They can be opened and closed at runtime, are addressed by site, and shut down together.
 pub struct Partitions {
     pub(crate) machine: Arc<dyn SiteMachine>,
-    pub(crate) seams: Seams,
+    pub(crate) deps: PartitionDeps,
     pub(crate) options: PartitionOptions,
-    pub(crate) node: Arc<NodeState>,
-    pub(crate) places: RwLock<Places>,
+    pub(crate) node: Arc<SharedNodeState>,
+    pub(crate) replica_set: RwLock<ReplicaSet>,
 }
 
 impl Partitions {
-    /// Opens the partitions that this node hosts: reads floors, replays the logs above them, starts the duties.
+    /// Opens the partitions that this node hosts. Each reads its durable index, replays the log after it and starts its
+    /// maintenance task.
     ///
     /// # Errors
-    /// When a floor, a row or an entry cannot be read, or Raft cannot open a group.
+    /// Fails if a durable index, a row or an entry cannot be read, or if Raft cannot open a group.
     #[boxed]
     pub async fn open(
         raft: &RaftNode,
         slots: SlotTable,
         hosted: BTreeSet<GroupId>,
         machine: Arc<dyn SiteMachine>,
-        seams: Seams,
+        deps: PartitionDeps,
         options: PartitionOptions,
     ) -> Result<Arc<Self>, PartitionError> {
-        let node = Arc::new(NodeState::new(slots, &options));
+        let node = Arc::new(SharedNodeState::new(slots, &options));
         let partitions = Arc::new(Self {
             machine,
-            seams,
+            deps,
             options,
             node,
-            places: RwLock::default(),
+            replica_set: RwLock::default(),
         });
         let opening = hosted
             .into_iter()
             .map(|group| partitions.open_replica(raft, group))
             .collect();
-        let at_once = available_parallelism().map_or(1, NonZeroUsize::get);
-        open_all(opening, at_once).await?;
+        let concurrency = available_parallelism().map_or(1, NonZeroUsize::get);
+        open_all(opening, concurrency).await?;
         Ok(partitions)
     }
 
-    /// The partitions that are open here.
+    /// Returns the partitions that are open on this node.
     #[must_use]
     pub fn hosted(&self) -> BTreeSet<GroupId> {
         let replicas = self.replicas();
@@ -82,32 +83,33 @@ impl Partitions {
             .collect()
     }
 
-    /// The table from sites to partitions.
+    /// Returns the mapping from sites to partitions.
     #[must_use]
     pub fn slots(&self) -> &SlotTable {
         &self.node.slots
     }
 
-    /// The Raft group of a partition.
+    /// Returns the Raft group of a partition.
     ///
     /// # Errors
-    /// When the partition is not on this node.
+    /// Fails if the partition is not on this node.
     pub fn group(&self, group: GroupId) -> Result<Group, PartitionError> {
         Ok(self.replica(group)?.raft.clone())
     }
 
-    /// The highest stamp that a partition has applied: the next leader's stamps must not fall behind it.
+    /// Returns the highest leader timestamp that a partition has applied. The next leader's timestamps must not be
+    /// lower.
     ///
     /// # Errors
-    /// When the partition is not on this node.
-    pub fn stamp(&self, group: GroupId) -> Result<UnixMillis, PartitionError> {
+    /// Fails if the partition is not on this node.
+    pub fn leader_time(&self, group: GroupId) -> Result<UnixMillis, PartitionError> {
         Ok(self.replica(group)?.partition.applied().1)
     }
 
-    /// Makes this node the only member of these groups, of those that have no member yet: the birth of a ring of one.
+    /// Bootstraps a single-node ring by making this node the only member of each given group that has no members yet.
     ///
     /// # Errors
-    /// When a partition is not on this node or its group has stopped.
+    /// Fails if a partition is not on this node or its group has stopped.
     #[boxed]
     pub async fn initialize_single(&self, groups: BTreeSet<GroupId>) -> Result<(), PartitionError> {
         for group in groups {
@@ -116,10 +118,10 @@ impl Partitions {
         Ok(())
     }
 
-    /// Waits until every group that is open now has a leader and has applied what was committed before.
+    /// Waits until every open group has a leader and has applied all previously committed entries.
     ///
     /// # Errors
-    /// When a group has stopped.
+    /// Fails if a group has stopped.
     #[boxed]
     pub async fn ready(&self) -> Result<(), PartitionError> {
         let replicas = self.replicas();
@@ -127,15 +129,15 @@ impl Partitions {
         Ok(())
     }
 
-    /// A handle on the state of a site's generation and its rows, both of one moment.
+    /// Returns a consistent view of the in-memory state and the rows of a site's generation.
     ///
     /// # Errors
-    /// [`PartitionError::NotHere`], [`PartitionError::NotWhole`] and [`PartitionError::NotBuilt`] when another node has to
-    /// be asked,
-    /// [`PartitionError::Overloaded`] when too many questions wait; others when the site cannot be loaded.
+    /// Returns [`PartitionError::NotHere`], [`PartitionError::NotInitialized`] or [`PartitionError::NotBuilt`] if the
+    /// query must go to another node, and [`PartitionError::Overloaded`] if too many queries are waiting. Other errors
+    /// mean that the site cannot be loaded.
     ///
     /// # Panics
-    /// When the site machine gives views of another type.
+    /// Panics if the site machine's views are not of type `V`.
     pub async fn view<V: 'static>(
         &self,
         site: SiteGeneration,
@@ -148,185 +150,185 @@ impl Partitions {
         &self,
         site: SiteGeneration,
     ) -> Result<ViewAt<Box<dyn Any + Send + Sync>>, PartitionError> {
-        let replica = self.of(site.site)?;
+        let replica = self.replica_for_site(site.site)?;
         let partition = &replica.partition;
         let _permit = replica.permit()?;
-        let _entrance = partition.enter().await?;
-        partition.check_whole()?;
-        partition.check_fed(site)?;
-        let view = partition.sites.ask(site, || View).await?;
+        let _access = partition.acquire_shared().await?;
+        partition.check_initialized()?;
+        partition.check_active(site)?;
+        let view = partition.sites.request(site, || View).await?;
         view.map_err(|error| partition.site_error(site, error))
     }
 
-    /// Writes a site's state now and merges its late events: what is applied before the call is in rows and pages
-    /// after it.
+    /// Checkpoints a site now and merges its late events. Afterwards, the rows and rollups include every entry applied
+    /// before the call.
     ///
     /// # Errors
-    /// When the store does not take it; the state is kept.
+    /// Fails if the store rejects the write. No state is lost.
     #[boxed]
-    pub async fn checkpoint_site(&self, site: SiteId) -> Result<Written, PartitionError> {
-        let partition = &self.of(site)?.partition;
-        let _entrance = partition.enter().await?;
-        let mut all = Written::default();
-        for site in partition.feeds().of(site) {
+    pub async fn checkpoint_site(&self, site: SiteId) -> Result<CheckpointSummary, PartitionError> {
+        let partition = &self.replica_for_site(site)?.partition;
+        let _access = partition.acquire_shared().await?;
+        let mut all = CheckpointSummary::default();
+        for site in partition.feeds().for_site(site) {
             all.add(partition.checkpoint_site(site).await?);
         }
         Ok(all)
     }
 
-    /// The canonical hash of the state of a site's generation.
+    /// Returns the canonical hash of the state of a site's generation.
     ///
     /// # Errors
-    /// When the site cannot be loaded.
+    /// Fails if the site cannot be loaded.
     #[boxed]
     pub async fn state_hash(&self, site: SiteGeneration) -> Result<[u8; 32], PartitionError> {
-        let partition = &self.of(site.site)?.partition;
-        let _entrance = partition.enter().await?;
-        partition.check_whole()?;
-        partition.check_fed(site)?;
-        let hash = partition.sites.ask(site, || Hash).await?;
+        let partition = &self.replica_for_site(site.site)?.partition;
+        let _access = partition.acquire_shared().await?;
+        partition.check_initialized()?;
+        partition.check_active(site)?;
+        let hash = partition.sites.request(site, || Hash).await?;
         let hash = hash.map_err(|error| partition.site_error(site, error))?;
         Ok(hash.hash)
     }
 
-    /// The canonical hashes of all sites of a partition at one index; nothing is applied meanwhile. Replicas at the same
-    /// index answer the same.
+    /// Returns the canonical hashes of all sites of a partition at one index, pausing apply in the meantime. Replicas
+    /// at the same index return the same hashes.
     ///
     /// # Errors
-    /// When the partition is not here or not whole, or a site cannot be loaded.
+    /// Fails if the partition is not on this node or not initialized, or if a site cannot be loaded.
     #[boxed]
     pub async fn site_hashes(&self, group: GroupId) -> Result<SiteHashes, PartitionError> {
         self.replica(group)?.partition.site_hashes().await
     }
 
-    /// Runs one round of duties of every partition now.
+    /// Runs one maintenance round for every partition now.
     ///
     /// # Errors
-    /// When the store or a group failed.
+    /// Fails if the store or a group has failed.
     #[boxed]
-    pub async fn run_duties(&self) -> Result<Vec<DutyReport>, PartitionError> {
-        rounds(&self.replicas(), false).await
+    pub async fn run_maintenance(&self) -> Result<Vec<MaintenanceReport>, PartitionError> {
+        run_maintenance_rounds(&self.replicas(), false).await
     }
 
-    /// Writes every dirty site of every partition and raises all floors as far as that allows, whatever is due: their logs
-    /// can go up to there.
+    /// Checkpoints every dirty site and advances all durable indexes as far as possible, even if that is not due yet.
+    /// The logs can then be purged up to those indexes.
     ///
     /// # Errors
-    /// When the store or a group failed.
+    /// Fails if the store or a group has failed.
     #[boxed]
-    pub async fn settle(&self) -> Result<Vec<DutyReport>, PartitionError> {
-        rounds(&self.replicas(), true).await
+    pub async fn checkpoint_all(&self) -> Result<Vec<MaintenanceReport>, PartitionError> {
+        run_maintenance_rounds(&self.replicas(), true).await
     }
 
-    /// How the partitions are, by group.
+    /// Returns the status of each partition, sorted by group.
     #[must_use]
     pub fn status(&self) -> Vec<PartitionStatus> {
         let replicas = self.replicas();
         replicas.iter().map(|replica| replica.status()).collect()
     }
 
-    /// Resolves with the reason when a partition has stopped or the store takes no more writes: only a restart heals
-    /// that. While all is well it never does.
+    /// Waits until a partition stops or the store rejects all writes, and returns the reason. Both require a restart.
+    /// Never resolves while the node is healthy.
     #[boxed]
     pub async fn failed(&self) -> String {
         self.node.failure.wait().await
     }
 
-    /// Ends the duties, writes every dirty site, raises all floors, ends all actors. Call it when nothing is proposed
-    /// any more and before Raft is shut down.
+    /// Stops maintenance, checkpoints every dirty site, advances all durable indexes and stops all actors. Call this
+    /// after the last proposal and before Raft is shut down.
     ///
-    /// May be given a deadline: when the caller stops waiting, duties and actors end without writing the rest.
+    /// The future can be dropped at a deadline. Maintenance and actors then stop without writing the remaining sites.
     ///
     /// # Errors
-    /// When something could not be written; it is still in the log.
+    /// Fails if a write fails. The unwritten changes are still in the log.
     #[boxed]
     pub async fn shutdown(&self) -> Result<(), PartitionError> {
-        self.places.write().is_stopping = true;
+        self.replica_set.write().is_stopping = true;
         let replicas = self.replicas();
-        let stopped = replicas.iter().filter_map(|replica| replica.stop_rounds());
-        let mut ending = Ending {
+        let stopped = replicas.iter().filter_map(|replica| replica.stop_maintenance());
+        let mut shutdown_guard = ShutdownGuard {
             partitions: Some(self),
             loops: stopped.collect(),
         };
-        for running in &mut ending.loops {
+        for running in &mut shutdown_guard.loops {
             if let Err(error) = running.await {
-                tracing::error!(%error, "checkpoint: the duties of a partition failed");
+                tracing::error!(%error, "checkpoint: the maintenance task of a partition failed");
             }
         }
-        let result = rounds(&replicas, true).await;
-        ending.partitions = None;
-        if self.end_actors().await.is_err() {
-            tracing::error!("aggregate: the actors' threads could not be stopped");
+        let result = run_maintenance_rounds(&replicas, true).await;
+        shutdown_guard.partitions = None;
+        if self.stop_actors().await.is_err() {
+            tracing::error!("aggregate: failed to stop the actor threads");
         }
         result.map(drop)
     }
 
-    /// Ends all actors; ready once their threads are gone.
-    fn end_actors(&self) -> BlockingTask<()> {
+    /// Stops all actors. The result is ready once their threads have exited.
+    fn stop_actors(&self) -> BlockingTask<()> {
         for replica in self.replicas() {
             replica.partition.sites.clear();
         }
-        let spawner = self.seams.spawner.clone();
+        let spawner = self.deps.spawner.clone();
         spawn_blocking(move || spawner.stop())
     }
 
-    pub(crate) fn of(&self, site: SiteId) -> Result<Arc<Replica>, PartitionError> {
+    pub(crate) fn replica_for_site(&self, site: SiteId) -> Result<Arc<Replica>, PartitionError> {
         self.replica(self.node.slots.group_of(site))
     }
 }
 
-async fn rounds(
+async fn run_maintenance_rounds(
     replicas: &[Arc<Replica>],
     is_shutdown: bool,
-) -> Result<Vec<DutyReport>, PartitionError> {
+) -> Result<Vec<MaintenanceReport>, PartitionError> {
     let rounds = replicas
         .iter()
-        .map(|replica| replica.duties.run_once(is_shutdown));
-    // All of them end, whatever becomes of the others.
+        .map(|replica| replica.maintenance.run_once(is_shutdown));
+    // Let every round finish, even if another one fails.
     join_all(rounds).await.into_iter().collect()
 }
 
-/// Opens a few at a time: each replays its log, and what lies in memory for that is bounded.
+/// Opens a limited number of groups at a time, to bound the memory used for replaying their logs.
 async fn open_all<T, E>(
     opening: Vec<impl Future<Output = Result<T, E>>>,
-    at_once: usize,
+    concurrency: usize,
 ) -> Result<Vec<T>, E> {
-    let opened = stream::iter(opening).buffer_unordered(at_once);
+    let opened = stream::iter(opening).buffer_unordered(concurrency);
     opened.try_collect().await
 }
 
-/// Ends duties and actors when nobody waits for their orderly end any more.
-struct Ending<'a> {
-    /// None once the orderly end is there.
+/// Stops maintenance and actors if the graceful shutdown is cancelled.
+struct ShutdownGuard<'a> {
+    /// `None` once the graceful shutdown has completed.
     partitions: Option<&'a Partitions>,
     loops: Vec<JoinHandle<()>>,
 }
 
-impl Drop for Ending<'_> {
+impl Drop for ShutdownGuard<'_> {
     fn drop(&mut self) {
         let Some(partitions) = self.partitions else {
             return;
         };
-        tracing::warn!("checkpoint: ending without writing all sites; the log has them");
+        tracing::warn!("checkpoint: stopping without writing all sites; their changes remain in the log");
         for running in &self.loops {
             running.abort();
         }
-        // Nobody waits for the threads: they end by themselves.
-        drop(partitions.end_actors());
+        // The threads exit on their own, so there is no need to wait for them.
+        drop(partitions.stop_actors());
     }
 }
 
-/// Which partitions are here.
+/// The partitions on this node.
 #[derive(Default)]
-pub(crate) struct Places {
-    pub(crate) replicas: BTreeMap<GroupId, Place>,
-    /// The node stops: nothing is opened any more.
+pub(crate) struct ReplicaSet {
+    pub(crate) replicas: BTreeMap<GroupId, ReplicaEntry>,
+    /// Set when the node is stopping, after which no partition is opened.
     pub(crate) is_stopping: bool,
 }
 
-pub(crate) enum Place {
+pub(crate) enum ReplicaEntry {
     Open(Arc<Replica>),
-    /// It is opened or closed right now.
+    /// The partition is being opened or closed.
     Changing,
 }
 
@@ -337,11 +339,11 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn only_so_many_groups_are_opened_at_once_and_one_failure_fails_all() {
-        let (open, most) = (AtomicUsize::new(0), AtomicUsize::new(0));
-        let (open, most) = (&open, &most);
+    async fn open_all_limits_concurrency_and_fails_on_any_error() {
+        let (open, max) = (AtomicUsize::new(0), AtomicUsize::new(0));
+        let (open, max) = (&open, &max);
         let opening = |number: usize| async move {
-            most.fetch_max(open.fetch_add(1, Ordering::Relaxed) + 1, Ordering::Relaxed);
+            max.fetch_max(open.fetch_add(1, Ordering::Relaxed) + 1, Ordering::Relaxed);
             tokio::task::yield_now().await;
             open.fetch_sub(1, Ordering::Relaxed);
             if number == 16 {
@@ -355,7 +357,7 @@ mod tests {
             opened.sort_unstable();
         }
         assert_eq!(opened, Ok((0..16).collect()));
-        assert_eq!(most.load(Ordering::Relaxed), 3);
+        assert_eq!(max.load(Ordering::Relaxed), 3);
         assert_eq!(open_all(vec![opening(16)], 3).await, Err(16));
     }
 }

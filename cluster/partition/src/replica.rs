@@ -1,4 +1,4 @@
-//! One partition that is open on this node: its state, its Raft group, its duties.
+//! An open partition on this node, with its state, its Raft group and its maintenance task.
 
 use std::{
     sync::{Arc, atomic::Ordering},
@@ -16,13 +16,13 @@ use tokio::{
 
 use crate::{
     apply::PartitionMachine,
-    checkpoint::duties::Duties,
+    checkpoint::maintenance::Maintenance,
     error::PartitionError,
-    log_source::FloorSink,
+    log_source::DurableIndexSink,
     machine::SiteMachine,
     options::PartitionOptions,
     partition::Partition,
-    state::{context::Seams, node_state::NodeState},
+    state::{context::PartitionDeps, node_state::SharedNodeState},
     status::PartitionStatus,
 };
 
@@ -30,70 +30,70 @@ use crate::{
 pub(crate) struct Replica {
     pub(crate) partition: Arc<Partition>,
     pub(crate) raft: Group,
-    pub(crate) duties: Arc<Duties>,
-    questions: Semaphore,
+    pub(crate) maintenance: Arc<Maintenance>,
+    query_permits: Semaphore,
     stop: watch::Sender<bool>,
-    rounds: Mutex<Option<JoinHandle<()>>>,
+    maintenance_task: Mutex<Option<JoinHandle<()>>>,
 }
 
 impl Replica {
-    /// Reads the floor, replays the log above it, starts the duties.
+    /// Reads the durable index, replays the log after it and starts the maintenance task.
     pub(crate) async fn open(
         raft: &RaftNode,
         group: GroupId,
         machine: Arc<dyn SiteMachine>,
-        seams: &Seams,
+        deps: &PartitionDeps,
         options: &PartitionOptions,
-        node: &Arc<NodeState>,
+        node: &Arc<SharedNodeState>,
     ) -> Result<Arc<Self>, PartitionError> {
         let partition =
-            Partition::open(group, machine, seams.clone(), options.clone(), node.clone())?;
+            Partition::open(group, machine, deps.clone(), options.clone(), node.clone())?;
         let raft_machine = Arc::new(PartitionMachine::new(partition.clone()));
         let raft = match raft.open_group(group, raft_machine).await {
             Ok(raft) => raft,
             Err(error) => {
-                // It may have applied some of its log: its actors end.
+                // Part of the log may have been applied, so stop the actors.
                 partition.close().await;
                 return Err(error.into());
             }
         };
-        let floors: Arc<dyn FloorSink> = Arc::new(raft.clone());
-        let duties = Arc::new(Duties::new(partition.clone(), floors));
+        let durable_index_sink: Arc<dyn DurableIndexSink> = Arc::new(raft.clone());
+        let maintenance = Arc::new(Maintenance::new(partition.clone(), durable_index_sink));
         let (stop, stopped) = watch::channel(false);
-        let round = Duration::from_millis(options.round_interval_ms.max(1));
-        let rounds = tokio::spawn(run(duties.clone(), group, round, stopped));
+        let round_interval = Duration::from_millis(options.round_interval_ms.max(1));
+        let maintenance_task = tokio::spawn(maintenance_loop(maintenance.clone(), group, round_interval, stopped));
         Ok(Arc::new(Self {
-            duties,
+            maintenance,
             partition,
             raft,
-            questions: Semaphore::new(options.questions_max),
+            query_permits: Semaphore::new(options.queries_max),
             stop,
-            rounds: Mutex::new(Some(rounds)),
+            maintenance_task: Mutex::new(Some(maintenance_task)),
         }))
     }
 
     pub(crate) fn permit(&self) -> Result<SemaphorePermit<'_>, PartitionError> {
-        let permit = self.questions.try_acquire();
+        let permit = self.query_permits.try_acquire();
         permit.map_err(|_| PartitionError::Overloaded {
             group: self.partition.group,
-            questions_max: self.partition.options.questions_max,
+            queries_max: self.partition.options.queries_max,
         })
     }
 
-    /// Ends the rounds of duties after the one that is under way; the first caller gets them to wait for.
-    pub(crate) fn stop_rounds(&self) -> Option<JoinHandle<()>> {
-        // Only an error when they have ended.
+    /// Stops maintenance after the current round. The first caller receives the task's handle.
+    pub(crate) fn stop_maintenance(&self) -> Option<JoinHandle<()>> {
+        // Sending only fails if the task has already stopped.
         let _ = self.stop.send(true);
-        self.rounds.lock().take()
+        self.maintenance_task.lock().take()
     }
 
     pub(crate) fn status(&self) -> PartitionStatus {
         let partition = &self.partition;
-        let (applied, stamp) = partition.applied();
-        let readings = partition.sites.readings();
+        let (applied, leader_time) = partition.applied();
+        let statuses = partition.sites.statuses();
         let now_ms = partition.now_ms();
         let age = |since_ms: u64| now_ms.saturating_sub(since_ms);
-        let dirty: Vec<_> = readings
+        let dirty: Vec<_> = statuses
             .iter()
             .filter(|(_, reading)| reading.dirty_since.is_some())
             .map(|(_, reading)| *reading)
@@ -101,15 +101,15 @@ impl Replica {
         let count = |counter: &std::sync::atomic::AtomicU64| counter.load(Ordering::Relaxed);
         PartitionStatus {
             group: partition.group,
-            is_whole: partition.is_whole(),
+            is_initialized: partition.is_initialized(),
             received_bytes: partition.received_bytes(),
             applied: applied.map(|position| position.index),
-            stamp,
-            floor: partition.floor().map(|floor| floor.position.index),
+            leader_time,
+            durable_index: partition.durable_index().map(|durable_index| durable_index.position.index),
             is_leader: self.raft.is_leader(),
-            active_sites: readings.len(),
+            active_sites: statuses.len(),
             dirty_sites: dirty.len(),
-            failing_sites: readings
+            failing_sites: statuses
                 .iter()
                 .filter(|(_, reading)| reading.failures > 0)
                 .count(),
@@ -133,23 +133,24 @@ impl Replica {
     }
 }
 
-/// Rounds of duties until the end. A failed round is shown and repeated: the store says itself when it is beyond help.
-async fn run(
-    duties: Arc<Duties>,
+/// Runs maintenance rounds until stopped. A failed round is logged and retried, because the store reports fatal errors
+/// separately.
+async fn maintenance_loop(
+    maintenance: Arc<Maintenance>,
     group: GroupId,
-    round: Duration,
+    round_interval: Duration,
     mut stopped: watch::Receiver<bool>,
 ) {
-    let mut ticks = interval(round);
+    let mut ticks = interval(round_interval);
     ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
     loop {
         tokio::select! {
             _ = ticks.tick() => {}
             _ = stopped.wait_for(|is_stopped| *is_stopped) => return,
         }
-        if let Err(error) = duties.run_once(false).await {
+        if let Err(error) = maintenance.run_once(false).await {
             metrics::counter!("ringtail_checkpoint_round_failures_total").increment(1);
-            tracing::error!(%group, %error, "checkpoint: a round of duties failed");
+            tracing::error!(%group, %error, "checkpoint: a maintenance round failed");
         }
     }
 }

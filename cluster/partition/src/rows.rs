@@ -1,11 +1,11 @@
 //! The rows that a group stores beside those of its sites, and their encodings.
 
-pub(crate) mod capped;
+pub(crate) mod retention_bound;
 pub(crate) mod codec;
 pub(crate) mod complete_generations;
-pub(crate) mod floor_row;
+pub(crate) mod durable_index_row;
 pub(crate) mod generations;
 pub(crate) mod group_history;
 pub(crate) mod manifest;
-pub(crate) mod noted_since;
-pub(crate) mod notes;
+pub(crate) mod recorded_since;
+pub(crate) mod change_record;

@@ -3,5 +3,5 @@
 pub(crate) mod entry;
 pub(crate) mod lazy_rows;
 pub(crate) mod site_actor;
-pub(crate) mod site_gauge;
+pub(crate) mod site_status;
 pub(crate) mod sites;

@@ -13,7 +13,7 @@ use ringtail_runtime::spawn_blocking;
 use crate::{
     error::PartitionError,
     partition::Partition,
-    site::site_actor::{Hash, Rest},
+    site::site_actor::{Hash, Passivate},
 };
 
 /// The canonical hashes of a partition's sites at one index.
@@ -23,12 +23,12 @@ pub struct SiteHashes {
     pub index: LogIndex,
     /// All sites that have rows or state.
     pub sites: BTreeMap<SiteGeneration, [u8; 32]>,
-    /// Generations that are not complete on this replica, and may be on others.
+    /// Generations that are incomplete on this replica but may be complete on others.
     pub building: BTreeSet<SiteGeneration>,
 }
 
 impl SiteHashes {
-    /// The sites whose hashes two replicas at the same index do not share, though both have to.
+    /// Returns the sites whose hashes should be equal on two replicas at the same index but differ.
     #[must_use]
     pub fn differing(&self, other: &Self) -> BTreeSet<SiteGeneration> {
         let named = self.sites.keys().chain(other.sites.keys());
@@ -41,30 +41,31 @@ impl SiteHashes {
 }
 
 impl Partition {
-    /// Hashes all sites while nothing is applied. Sites that have no actor get one for that long.
+    /// Hashes all sites while apply is paused. Sites without an actor get a temporary one.
     pub(crate) async fn site_hashes(self: &Arc<Self>) -> Result<SiteHashes, PartitionError> {
-        let _entrance = self.enter().await?;
-        let _still = self.applying.lock().await;
-        self.check_whole()?;
+        let _access = self.acquire_shared().await?;
+        let _applying = self.applying.lock().await;
+        self.check_initialized()?;
         let applied = self
             .applied()
             .0
-            .ok_or(PartitionError::NotWhole(self.group))?;
+            .ok_or(PartitionError::NotInitialized(self.group))?;
         let index = applied.index;
         let mut hashes = SiteHashes {
             index,
             sites: BTreeMap::new(),
             building: {
                 let progress = self.progress.lock();
-                progress.unbuilt().map(|(site, _)| site).collect()
+                progress.pending_builds().map(|(site, _)| site).collect()
             },
         };
         for site in self.all_sites().await? {
             let was_active = self.sites.active_address(site).is_some();
-            let hash = self.sites.ask(site, || Hash).await?;
+            let hash = self.sites.request(site, || Hash).await?;
             let hash = hash.map_err(|error| self.site_error(site, error))?;
             if hash.index > index {
-                // Its rows came with a snapshot or outlived a restart; the log has not come that far again.
+                // The site's rows came from a snapshot or survived a restart, and the log replay has not caught up with
+                // them yet.
                 return Err(PartitionError::Behind {
                     group: self.group,
                     applied: index,
@@ -74,7 +75,7 @@ impl Partition {
             }
             hashes.sites.insert(site, hash.hash);
             if !was_active {
-                self.let_go(site).await;
+                self.passivate_site(site).await;
             }
         }
         Ok(hashes)
@@ -97,22 +98,22 @@ impl Partition {
         });
         let stored = stored.await;
         let mut sites = stored.map_err(|_| PartitionError::Stopping(self.group))??;
-        sites.extend(self.sites.readings().into_iter().map(|(site, _)| site));
-        // What is still being built, or has ended, differs between replicas.
-        let feeds = self.feeds();
-        sites.retain(|site| feeds.contains(*site));
+        sites.extend(self.sites.statuses().into_iter().map(|(site, _)| site));
+        // Generations that are being built or have ended differ between replicas.
+        let active_generations = self.feeds();
+        sites.retain(|site| active_generations.contains(*site));
         Ok(sites)
     }
 
-    async fn let_go(&self, site: SiteGeneration) {
+    async fn passivate_site(&self, site: SiteGeneration) {
         let Some(address) = self.sites.active_address(site) else {
             return;
         };
-        let rest = Rest {
+        let passivate = Passivate {
             used_at_ms_max: u64::MAX,
         };
-        if matches!(address.send(rest).await, Ok(true)) {
-            self.sites.forget(site, &address);
+        if matches!(address.send(passivate).await, Ok(true)) {
+            self.sites.remove_stopped(site, &address);
         }
     }
 }
@@ -123,7 +124,7 @@ mod tests {
 
     use super::*;
 
-    const fn of(generation: u32) -> SiteGeneration {
+    const fn site_generation(generation: u32) -> SiteGeneration {
         SiteGeneration {
             site: SiteId(7),
             generation: Generation(generation),
@@ -135,16 +136,16 @@ mod tests {
             index: LogIndex(9),
             sites: sites
                 .iter()
-                .map(|(generation, hash)| (of(*generation), [*hash; 32]))
+                .map(|(generation, hash)| (site_generation(*generation), [*hash; 32]))
                 .collect(),
-            building: building.iter().copied().map(of).collect(),
+            building: building.iter().copied().map(site_generation).collect(),
         }
     }
 
     #[test]
-    fn what_one_replica_still_builds_is_not_compared_and_all_else_is() {
+    fn comparison_ignores_only_generations_being_built() {
         let check = |left: SiteHashes, right: SiteHashes, expect: &[u32]| {
-            let expect: BTreeSet<_> = expect.iter().copied().map(of).collect();
+            let expect: BTreeSet<_> = expect.iter().copied().map(site_generation).collect();
             assert_eq!(left.differing(&right), expect);
             assert_eq!(right.differing(&left), expect);
         };

@@ -1,4 +1,4 @@
-//! Where actors run.
+//! Executors for site actors.
 
 use std::{
     io,
@@ -13,18 +13,18 @@ use tokio::sync::mpsc;
 /// Starts an actor on the thread it is called on.
 pub type StartActor = Box<dyn FnOnce() + Send>;
 
-/// Where actors run; a seam, so that a simulator can run them on its own thread.
+/// An executor for actors. A simulator replaces it to run them on its own thread.
 pub trait Spawner: Send + Sync + 'static {
-    /// Starts an actor on a lane: actors of one lane share a thread.
-    fn start(&self, lane: usize, start: StartActor);
+    /// Starts an actor on a worker. Actors with the same worker number share a thread.
+    fn start(&self, worker: usize, start: StartActor);
 
-    /// Ends all lanes with their actors. Blocks until they are gone.
+    /// Stops all workers and their actors, and blocks until they have exited.
     fn stop(&self);
 }
 
-/// Runs actors on threads of their own, one arbiter each.
+/// Runs actors on dedicated threads, with one arbiter per thread.
 pub struct ArbiterSpawner {
-    lanes: Vec<ArbiterHandle>,
+    workers: Vec<ArbiterHandle>,
     system: System,
     thread: Mutex<Option<JoinHandle<()>>>,
 }
@@ -33,15 +33,15 @@ impl ArbiterSpawner {
     /// Starts the threads.
     ///
     /// # Errors
-    /// When the system gives no thread.
-    pub fn new(lanes: usize) -> io::Result<Arc<Self>> {
+    /// Fails if a thread cannot be spawned.
+    pub fn new(workers: usize) -> io::Result<Arc<Self>> {
         let (sender, receiver) = std_mpsc::sync_channel(1);
-        // The actor system belongs to the thread that made it, which then only waits for its end.
+        // The actor system belongs to the thread that creates it. That thread then only waits for the system to stop.
         let thread = thread::Builder::new()
             .name("ringtail-actors".to_owned())
             .spawn(move || {
                 let runner = System::new();
-                let arbiters: Vec<Arbiter> = (0..lanes.max(1)).map(|_| Arbiter::new()).collect();
+                let arbiters: Vec<Arbiter> = (0..workers.max(1)).map(|_| Arbiter::new()).collect();
                 let handles = arbiters.iter().map(Arbiter::handle).collect::<Vec<_>>();
                 if sender.send((System::current(), handles)).is_err() {
                     return;
@@ -56,9 +56,9 @@ impl ArbiterSpawner {
                     }
                 }
             })?;
-        let (system, lanes) = receiver.recv().map_err(io::Error::other)?;
+        let (system, workers) = receiver.recv().map_err(io::Error::other)?;
         Ok(Arc::new(Self {
-            lanes,
+            workers,
             system,
             thread: Mutex::new(Some(thread)),
         }))
@@ -66,13 +66,13 @@ impl ArbiterSpawner {
 }
 
 impl Spawner for ArbiterSpawner {
-    fn start(&self, lane: usize, start: StartActor) {
-        let Some(arbiter) = self.lanes.get(lane % self.lanes.len().max(1)) else {
+    fn start(&self, worker: usize, start: StartActor) {
+        let Some(arbiter) = self.workers.get(worker % self.workers.len().max(1)) else {
             return;
         };
-        // A stopped arbiter drops the actor; whoever sends to it is told that its mailbox is closed.
+        // A stopped arbiter drops the actor, and senders then see a closed mailbox.
         if !arbiter.spawn_fn(start) {
-            tracing::debug!(lane, "aggregate: an actor came after the end");
+            tracing::debug!(worker, "aggregate: cannot start an actor after shutdown");
         }
     }
 
@@ -86,23 +86,23 @@ impl Spawner for ArbiterSpawner {
 }
 
 impl Drop for ArbiterSpawner {
-    /// Ends the threads without waiting: the last owner may be one of them.
+    /// Stops the threads without joining them, because the last owner may be one of them.
     fn drop(&mut self) {
         self.system.stop();
     }
 }
 
-/// Runs all actors on the thread and local set that it was made on.
+/// Runs all actors on the thread and local set on which it was created.
 pub struct LocalSpawner {
-    /// Not bounded: at most one message for each active site.
+    /// The channel is unbounded, but holds at most one message per active site.
     sender: Mutex<Option<mpsc::UnboundedSender<StartActor>>>,
 }
 
 impl LocalSpawner {
-    /// Runs actors on the current local set.
+    /// Creates a spawner for the current local set.
     ///
     /// # Panics
-    /// Outside of a local set.
+    /// Panics if called outside of a local set.
     #[must_use]
     pub fn new() -> Arc<Self> {
         let (sender, mut receiver) = mpsc::unbounded_channel::<StartActor>();
@@ -118,14 +118,14 @@ impl LocalSpawner {
 }
 
 impl Spawner for LocalSpawner {
-    fn start(&self, _lane: usize, start: StartActor) {
+    fn start(&self, _worker: usize, start: StartActor) {
         let sender = self.sender.lock();
         let is_gone = match sender.as_ref() {
             Some(sender) => sender.send(start).is_err(),
             None => true,
         };
         if is_gone {
-            tracing::debug!("aggregate: an actor came after the end");
+            tracing::debug!("aggregate: cannot start an actor after shutdown");
         }
     }
 

@@ -2,15 +2,15 @@
 
 pub(crate) mod context;
 pub(crate) mod failure;
-pub(crate) mod feeds;
+pub(crate) mod active_generations;
 pub(crate) mod index_runs;
 pub(crate) mod log_holds;
 pub(crate) mod memberships;
 pub(crate) mod node_state;
-pub(crate) mod pace;
+pub(crate) mod throttle;
 pub(crate) mod positions;
 pub(crate) mod progress;
-pub(crate) mod quiet;
+pub(crate) mod last_data_index;
 pub(crate) mod recent_verdicts;
 pub(crate) mod roll_ups;
-pub(crate) mod verdict_book;
+pub(crate) mod verdict_cache;

@@ -1,29 +1,29 @@
-//! How a partition is.
+//! The status of a partition.
 
 use ringtail_proto::{GroupId, LogIndex, UnixMillis};
 
-/// How a partition is, for `status`, tests and humans.
+/// The status of a partition, for the `status` command, tests and operators.
 #[derive(Clone, Debug, PartialEq)]
 pub struct PartitionStatus {
-    /// The partition.
+    /// The partition's group.
     pub group: GroupId,
-    /// There is a state to tell of; before, questions are refused.
-    pub is_whole: bool,
-    /// Bytes that came so far of a snapshot that is being received.
+    /// Whether the replica has a state. Queries are rejected until it does.
+    pub is_initialized: bool,
+    /// The number of bytes received so far if a snapshot is being received.
     pub received_bytes: Option<u64>,
     /// The last applied entry.
     pub applied: Option<LogIndex>,
-    /// The highest applied stamp.
-    pub stamp: UnixMillis,
-    /// Everything up to here is in the store, on disk.
-    pub floor: Option<LogIndex>,
-    /// This node leads the group.
+    /// The highest applied leader timestamp.
+    pub leader_time: UnixMillis,
+    /// The index up to which the state is stored on disk.
+    pub durable_index: Option<LogIndex>,
+    /// Whether this node leads the group.
     pub is_leader: bool,
-    /// Sites with an actor.
+    /// The number of sites with an actor.
     pub active_sites: usize,
-    /// Sites whose rows are behind their state.
+    /// The number of sites with changes that are not checkpointed.
     pub dirty_sites: usize,
-    /// Sites whose last checkpoint failed; each is tried again, less and less often.
+    /// The number of sites whose last checkpoint failed. Each is retried with increasing delays.
     pub failing_sites: usize,
     /// The longest time that a site has been dirty.
     pub dirty_age_ms: u64,
@@ -31,7 +31,7 @@ pub struct PartitionStatus {
     pub late_age_ms: u64,
     /// Bytes of commands applied since start.
     pub log_bytes: u64,
-    /// Bytes of values given to the store since start.
+    /// Bytes of values written to the store since start.
     pub value_bytes: u64,
     /// Events applied since start.
     pub events: u64,
@@ -39,12 +39,12 @@ pub struct PartitionStatus {
     pub checkpoints: u64,
     /// Entries skipped since start because a site could not apply them.
     pub poisoned_entries: u64,
-    /// Why the partition has stopped.
+    /// The error that stopped the partition, if any.
     pub failure: Option<String>,
 }
 
 impl PartitionStatus {
-    /// Value bytes given to the store for each byte of events logged; none before the first.
+    /// Returns the value bytes written to the store per byte of logged events, or `None` before the first event.
     #[must_use]
     pub fn write_amplification(&self) -> Option<f64> {
         (self.log_bytes > 0).then(|| self.value_bytes as f64 / self.log_bytes as f64)

@@ -1,16 +1,17 @@
-//! The partition over a small machine that adds numbers, on a log in memory that outlives its processes.
+//! Partition tests, using a small state machine that adds numbers and an in-memory log that survives simulated
+//! restarts.
 #![allow(clippy::unwrap_used, clippy::indexing_slicing)]
 
 mod adding_machine;
 mod archive;
 mod bad_snapshots;
 mod crashes;
-mod cuts;
-mod duties;
+mod snapshot_views;
+mod maintenance;
 mod generations;
-mod lives;
-mod logged;
-mod mirroring;
+mod convergence;
+mod log_range;
+mod mirror;
 mod poison;
 mod sites;
 mod snapshots;

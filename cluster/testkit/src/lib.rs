@@ -19,8 +19,8 @@ use parking_lot::Mutex;
 use ringtail_checkpoint::{EmbeddedOptions, EmbeddedStore};
 use ringtail_log::{LocalDisk, LogOptions, SegmentLog};
 use ringtail_partition::{
-    ApplyAt, ArbiterSpawner, PartitionOptions, Partitions, Seams, SharedLog, SiteChange,
-    SiteCondition, SiteMachine, SiteMachineError, SiteState,
+    ApplyAt, ArbiterSpawner, PartitionOptions, Partitions, PartitionDeps, SharedLog, SiteChange,
+    DirtyState, SiteMachine, SiteMachineError, SiteMachineState,
 };
 use ringtail_proto::{
     GroupId, HourStart, LogIndex, NodeId, RowReader, RowWrite, SiteGeneration, SiteId, SiteRow,
@@ -61,7 +61,7 @@ impl SiteMachine for Counter {
         _: SiteGeneration,
         _: &[u8],
         rows: &dyn RowReader,
-    ) -> Result<Box<dyn SiteState>, SiteMachineError> {
+    ) -> Result<Box<dyn SiteMachineState>, SiteMachineError> {
         Ok(Box::new(match rows.get(SiteRow::Site)? {
             None => Count::default(),
             Some(mut row) => Count {
@@ -91,7 +91,7 @@ impl SiteMachine for Counter {
     }
 }
 
-impl SiteState for Count {
+impl SiteMachineState for Count {
     fn applied(&self) -> LogIndex {
         LogIndex(self.index)
     }
@@ -116,10 +116,10 @@ impl SiteState for Count {
         self.dirty_since.get_or_insert(at.index);
     }
 
-    fn condition(&self) -> SiteCondition {
-        SiteCondition {
+    fn dirty_state(&self) -> DirtyState {
+        DirtyState {
             dirty_since: self.dirty_since,
-            ..SiteCondition::default()
+            ..DirtyState::default()
         }
     }
 
@@ -204,7 +204,7 @@ impl PartitionNode {
         nodes.lock().insert(NodeId(id), channel.connect_lazy());
         let store = EmbeddedStore::open(&directory.join("store"), EmbeddedOptions::default());
         let store = Arc::new(store.unwrap());
-        let seams = Seams {
+        let seams = PartitionDeps {
             store: store.clone(),
             log: Arc::new(SharedLog(log)),
             clock: Arc::new(SystemClock::new()),

@@ -7,7 +7,7 @@ use ringtail_analytics::{
     roll_up,
 };
 use ringtail_partition::{
-    ApplyAt, SiteChange, SiteCondition, SiteMachine, SiteMachineError, SiteState,
+    ApplyAt, SiteChange, DirtyState, SiteMachine, SiteMachineError, SiteMachineState,
 };
 use ringtail_proto::{LogIndex, RowReader, RowWrite, SiteGeneration, SiteId, Verdict, VisitPart};
 
@@ -26,7 +26,7 @@ impl SiteMachine for Aggregator {
         site: SiteGeneration,
         rules: &[u8],
         rows: &dyn RowReader,
-    ) -> Result<Box<dyn SiteState>, SiteMachineError> {
+    ) -> Result<Box<dyn SiteMachineState>, SiteMachineError> {
         let rules = shared_rules(rules).map_err(rules_error)?;
         let state = RuledState::load(site.site, rules, rows).map_err(state_error)?;
         Ok(Box::new(Aggregate(state)))
@@ -60,7 +60,7 @@ impl SiteMachine for Aggregator {
 /// The state of one site. Its views are [`ringtail_analytics::SiteView`].
 struct Aggregate(RuledState);
 
-impl SiteState for Aggregate {
+impl SiteMachineState for Aggregate {
     fn applied(&self) -> LogIndex {
         self.0.state().index()
     }
@@ -73,12 +73,12 @@ impl SiteState for Aggregate {
     ) -> Result<Vec<Verdict>, SiteMachineError> {
         match change {
             SiteChange::Events { batch, events } => {
-                let applied = self.0.apply_events(at.index, at.stamp, batch, events, rows);
+                let applied = self.0.apply_events(at.index, at.leader_time, batch, events, rows);
                 applied.map_err(state_error)
             }
             SiteChange::Command(command) => {
                 self.0
-                    .apply_command(at.index, at.stamp, command, rows)
+                    .apply_command(at.index, at.leader_time, command, rows)
                     .map_err(state_error)?;
                 Ok(Vec::new())
             }
@@ -86,15 +86,15 @@ impl SiteState for Aggregate {
     }
 
     fn skip_poisoned(&mut self, at: ApplyAt) {
-        self.0.skip_poisoned(at.index, at.stamp);
+        self.0.skip_poisoned(at.index, at.leader_time);
     }
 
-    fn condition(&self) -> SiteCondition {
+    fn dirty_state(&self) -> DirtyState {
         let state = self.0.state();
-        SiteCondition {
+        DirtyState {
             dirty_since: state.dirty_since(),
             pending_late: state.pending_late(),
-            wants_checkpoint: state.wants_checkpoint(),
+            is_checkpoint_requested: state.wants_checkpoint(),
         }
     }
 

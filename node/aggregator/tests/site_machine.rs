@@ -7,7 +7,7 @@ use std::{ops::ControlFlow, sync::Arc};
 use ringtail_aggregator::Aggregator;
 use ringtail_analytics::{RuleSet, SiteView, Subject, Without};
 use ringtail_checkpoint::{CheckpointStore, GroupBatch, GroupStore, MemoryStore, SiteReader};
-use ringtail_partition::{ApplyAt, SiteChange, SiteMachine, SiteMachineError, SiteState};
+use ringtail_partition::{ApplyAt, SiteChange, SiteMachine, SiteMachineError, SiteMachineState};
 use ringtail_proto::{
     Acquisition, ClientInfo, DropReason, Event, EventFlags, EventId, GroupId, HourStart, LogIndex,
     Geo, RowReader, RowWrite, SiteGeneration, SiteId, SiteRow, Text, UnixMillis, Verdict,
@@ -78,17 +78,17 @@ fn batch(visitor: u64, time: i64) -> EventBatch {
 fn at(index: u64, stamp: i64) -> ApplyAt {
     ApplyAt {
         index: LogIndex(index),
-        stamp: UnixMillis(stamp),
+        leader_time: UnixMillis(stamp),
     }
 }
 
-fn view_of(state: &dyn SiteState) -> SiteView {
+fn view_of(state: &dyn SiteMachineState) -> SiteView {
     *state.view().downcast().unwrap()
 }
 
 fn apply(
     store: &Store,
-    state: &mut Box<dyn SiteState>,
+    state: &mut Box<dyn SiteMachineState>,
     index: u64,
     batch: &EventBatch,
     stamp: i64,
@@ -109,7 +109,7 @@ fn a_checkpointed_state_loads_as_it_was() {
         .load(SiteGeneration::first(SITE), b"", &store.reader())
         .unwrap();
     assert_eq!(state.applied(), LogIndex(0));
-    assert_eq!(state.condition().dirty_since, None);
+    assert_eq!(state.dirty_state().dirty_since, None);
     let first = batch(1, START);
     assert_eq!(
         apply(&store, &mut state, 4, &first, START),
@@ -119,12 +119,12 @@ fn a_checkpointed_state_loads_as_it_was() {
         apply(&store, &mut state, 5, &first, START),
         [Verdict::Duplicate]
     );
-    assert_eq!(state.condition().dirty_since, Some(LogIndex(4)));
+    assert_eq!(state.dirty_state().dirty_since, Some(LogIndex(4)));
     let hash = state.state_hash(&store.reader()).unwrap();
     let writes = state.checkpoint(&store.reader()).unwrap();
     assert!(writes.iter().any(|write| write.row == SiteRow::Site));
     store.write(writes);
-    assert_eq!(state.condition().dirty_since, None);
+    assert_eq!(state.dirty_state().dirty_since, None);
     let mut loaded = Aggregator
         .load(SiteGeneration::first(SITE), b"", &store.reader())
         .unwrap();

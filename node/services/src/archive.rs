@@ -52,9 +52,9 @@ impl Archive {
             let objects = self.partitions.archive_objects(group).unwrap_or_default();
             groups.push(GroupArchiveDocument {
                 group: group.0,
-                sealed: state.sealed.map(|index| index.0),
-                settled: state.settled.map(|index| index.0),
-                unsealed: state.unsealed.map(|index| index.0),
+                sealed: state.archived.map(|index| index.0),
+                settled: state.checkpointed.map(|index| index.0),
+                unsealed: state.first_unarchived.map(|index| index.0),
                 objects: objects.iter().map(object_document).collect(),
             });
         }

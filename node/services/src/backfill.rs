@@ -65,7 +65,7 @@ impl Renewer {
         loop {
             let begun = Instant::now();
             let mut led = self.partitions.hosted();
-            led.retain(|group| self.partitions.leads(*group));
+            led.retain(|group| self.partitions.is_leader(*group));
             // The last search passed over the sites of a group that was won after it, as all are at a start.
             if !led.is_subset(&led_before) {
                 searched = None;
@@ -273,7 +273,7 @@ impl Renewer {
 
     fn leads(&self, site: SiteId) -> bool {
         self.partitions
-            .leads(self.partitions.slots().group_of(site))
+            .is_leader(self.partitions.slots().group_of(site))
     }
 
     async fn execute(&self, command: MetadataCommand) -> Result<(), ApiError> {

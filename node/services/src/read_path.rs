@@ -51,7 +51,7 @@ impl Reading {
     pub fn standing(&self) -> Standing {
         Standing {
             index: self.at.index,
-            stamp: self.at.stamp,
+            stamp: self.at.leader_time,
             is_fresh: self.is_fresh,
         }
     }

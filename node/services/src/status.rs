@@ -120,12 +120,12 @@ impl Status {
                 .map(|node| node.0),
             is_leader: partition.is_leader,
             applied: partition.applied.map(|index| index.0),
-            floor: partition.floor.map(|index| index.0),
+            floor: partition.durable_index.map(|index| index.0),
             purged: raft
                 .as_ref()
                 .and_then(|raft| raft.purged)
                 .map(|position| position.index.0),
-            stamp: api_time(partition.stamp),
+            stamp: api_time(partition.leader_time),
             sites_active: partition.active_sites,
             sites_dirty: partition.dirty_sites,
             sites_failing: partition.failing_sites,

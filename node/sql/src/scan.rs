@@ -165,7 +165,7 @@ impl Scanner {
         if !self
             .ring
             .partitions
-            .unheld(group)
+            .missing_objects(group)
             .map_err(unavailable)?
             .is_empty()
         {

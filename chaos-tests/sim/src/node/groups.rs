@@ -30,10 +30,10 @@ pub(super) async fn open_partitions(
         dirty_age_ms_max: 3_000,
         late_age_ms_max: 2_000,
         round_interval_ms: 1_000,
-        floor_age_ms_max: 2_000,
+        durable_index_age_ms_max: 2_000,
         ..PartitionOptions::default()
     };
-    let seams = ringtail_partition::Seams {
+    let seams = ringtail_partition::PartitionDeps {
         store: ring.bug.fault().store(Arc::clone(store)),
         log: Arc::new(SharedLog(Arc::clone(raft.log()))),
         clock: Arc::new(host.clock.clone()),

@@ -48,7 +48,7 @@ async fn seals_hold_over_a_change_of_leaders_and_every_node_has_every_object() {
         until("it has all objects", async || {
             node.archivist.run_once(false).await;
             let objects = node.objects();
-            objects == leader.objects() && node.partitions().unheld(GROUP).unwrap().is_empty()
+            objects == leader.objects() && node.partitions().missing_objects(GROUP).unwrap().is_empty()
         })
         .await;
         for object in node.objects().values() {
@@ -68,16 +68,16 @@ async fn the_log_goes_only_when_the_node_has_what_was_sealed() {
         .partitions()
         .archive_state(GROUP)
         .unwrap()
-        .sealed
+        .archived
         .unwrap();
     let floor = |node: &crate::support::RingNode| {
         let status = node.partitions().status();
         let status = status.iter().find(|status| status.group == GROUP).unwrap();
-        status.floor.unwrap_or_default()
+        status.durable_index.unwrap_or_default()
     };
     until("the second follows", async || {
         second.settle().await;
-        second.partitions().archive_state(GROUP).unwrap().sealed == Some(sealed)
+        second.partitions().archive_state(GROUP).unwrap().archived == Some(sealed)
     })
     .await;
     assert!(floor(&second) < sealed, "its objects are elsewhere");
@@ -106,7 +106,7 @@ async fn an_object_that_nobody_gives_is_made_again_from_the_log() {
             .partitions()
             .archive_manifest(GROUP)
             .unwrap()
-            .sealed
+            .archived
             .is_some()
     })
     .await;
@@ -127,7 +127,7 @@ async fn a_damaged_object_is_fetched_again() {
     first.seal().await;
     until("the second has all", async || {
         second.archivist.run_once(false).await;
-        second.objects() == first.objects() && second.partitions().unheld(GROUP).unwrap().is_empty()
+        second.objects() == first.objects() && second.partitions().missing_objects(GROUP).unwrap().is_empty()
     })
     .await;
     second.settle().await;
@@ -184,7 +184,7 @@ async fn a_merged_object_that_was_lost_with_its_leader_is_merged_again() {
             second.archivist.run_once(false).await;
             second.settle().await;
             second.objects() == first.objects()
-                && second.partitions().unheld(GROUP).unwrap().is_empty()
+                && second.partitions().missing_objects(GROUP).unwrap().is_empty()
         },
     )
     .await;
@@ -207,7 +207,7 @@ async fn a_merged_object_that_was_lost_with_its_leader_is_merged_again() {
     }
     until("the second has it, and nobody gave it", async || {
         second.archivist.run_once(false).await;
-        second.objects() == first.objects() && second.partitions().unheld(GROUP).unwrap().is_empty()
+        second.objects() == first.objects() && second.partitions().missing_objects(GROUP).unwrap().is_empty()
     })
     .await;
     second.assert_archived(1..4).await;
@@ -237,7 +237,7 @@ async fn an_object_that_is_gone_for_good_keeps_nothing_else_from_being_cleaned_u
             node.settle().await;
             node.archivist.run_once(true).await;
             let state = node.partitions().archive_state(GROUP).unwrap();
-            state.unsealed.is_none() && node.objects().len() == 2 && node.listed().await.len() == 1
+            state.first_unarchived.is_none() && node.objects().len() == 2 && node.listed().await.len() == 1
         },
     )
     .await;
@@ -260,19 +260,19 @@ async fn a_void_seal_leaves_nothing() {
         })
         .await;
         // The same entries are sealed meanwhile.
-        let limits = ringtail_partition::SealLimits {
+        let limits = ringtail_partition::ArchiveBatchLimits {
             bytes_max: u64::MAX,
             events_max: u64::MAX,
         };
         let unsealed = node
             .partitions()
-            .unsealed(GROUP, limits)
+            .unarchived_batch(GROUP, limits)
             .await
             .unwrap()
             .unwrap();
         let state = node.partitions().archive_state(GROUP).unwrap();
         let change = ArchiveChange {
-            seal: Some(unsealed.seal),
+            seal: Some(unsealed.range),
             term: state.leading_term.unwrap(),
             ..ArchiveChange::default()
         };
@@ -416,7 +416,7 @@ async fn on_a_nearly_full_disk_seals_go_on_and_merges_wait_and_nothing_is_lost()
             node.settle().await;
             node.archivist.run_once(true).await;
             let state = node.partitions().archive_state(GROUP).unwrap();
-            state.unsealed.is_none()
+            state.first_unarchived.is_none()
         })
         .await;
     }
@@ -456,7 +456,7 @@ async fn an_object_that_cannot_be_read_keeps_no_others_from_being_merged_and_is_
     let damaged = first.objects().into_values().next().unwrap();
     until("the second has it", async || {
         second.archivist.run_once(false).await;
-        second.objects() == first.objects() && second.partitions().unheld(GROUP).unwrap().is_empty()
+        second.objects() == first.objects() && second.partitions().missing_objects(GROUP).unwrap().is_empty()
     })
     .await;
     let file = |node: &crate::support::RingNode, object: &ArchiveObject| {

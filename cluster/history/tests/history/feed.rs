@@ -224,7 +224,7 @@ async fn a_subscriber_goes_from_node_to_node_over_a_change_of_leaders() {
         let node = &nodes[random.below(3) as usize];
         let most = random.below(40);
         match take(node, None, &mut position, &mut seen, most).await {
-            Ok(()) | Err(HistoryError::Partition(PartitionError::NotWhole(_))) => {}
+            Ok(()) | Err(HistoryError::Partition(PartitionError::NotInitialized(_))) => {}
             // Sealed elsewhere, and not fetched yet.
             Err(HistoryError::Archive(_)) => {}
             Err(error) => panic!("{error}"),
@@ -234,7 +234,7 @@ async fn a_subscriber_goes_from_node_to_node_over_a_change_of_leaders() {
     until("the first node has all of it", async || {
         nodes[0].archivist.run_once(false).await;
         let objects = nodes[0].objects();
-        let unheld = nodes[0].partitions().unheld(GROUP).unwrap();
+        let unheld = nodes[0].partitions().missing_objects(GROUP).unwrap();
         nodes.iter().all(|node| node.objects() == objects) && unheld.is_empty()
     })
     .await;
@@ -336,7 +336,7 @@ async fn one_object_of_the_past_is_in_memory_for_all_feeds_and_who_rests_lets_th
         .partitions()
         .archive_state(GROUP)
         .unwrap()
-        .sealed
+        .archived
         .unwrap();
     let turns = Arc::new(Semaphore::new(1));
     let open = || feed_in_turn(&node, None, EventPosition::default(), &turns);

@@ -33,7 +33,7 @@ fn older_goes(site: u64, before: i64) -> Removal {
 
 fn sealed(node: &RingNode) -> LogIndex {
     let state = node.partitions().archive_state(GROUP).unwrap();
-    state.sealed.unwrap()
+    state.archived.unwrap()
 }
 
 /// Two events of each visitor on each site, but for some.
@@ -84,7 +84,7 @@ async fn a_visitor_goes_from_all_nodes_at_once_and_later_events_follow_under_ano
     RingNode::lead_by_another(&nodes).await;
     RingNode::submit_by_any(&nodes, 2).await;
     RingNode::seal_by_any(&nodes).await;
-    let leader = nodes.iter().find(|node| node.partitions().leads(GROUP));
+    let leader = nodes.iter().find(|node| node.partitions().is_leader(GROUP));
     is_gone_up_to(sealed(leader.unwrap())).await;
     for node in &nodes {
         node.assert_tidy().await;
@@ -112,7 +112,7 @@ async fn what_is_too_old_goes_by_and_by_and_nothing_is_read_twice_for_it() {
         until("it is noted", async || {
             node.archivist.run_once(false).await;
             let manifest = node.partitions().archive_manifest(GROUP).unwrap();
-            let noted = manifest.carried.get(&(SiteId(site), Removal::RETENTION));
+            let noted = manifest.removal_progress.get(&(SiteId(site), Removal::RETENTION));
             noted.is_some_and(|noted| noted.has_taken && noted.before_ms == before)
         })
         .await;
@@ -128,5 +128,5 @@ async fn what_is_too_old_goes_by_and_by_and_nothing_is_read_twice_for_it() {
     ring.removals.0.lock().clear();
     node.archivist.run_once(false).await;
     let manifest = node.partitions().archive_manifest(GROUP).unwrap();
-    assert_eq!(manifest.carried.len(), 1, "that something went stays known");
+    assert_eq!(manifest.removal_progress.len(), 1, "that something went stays known");
 }

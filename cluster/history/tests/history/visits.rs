@@ -62,7 +62,7 @@ async fn visits_follow_the_rows_whoever_leads_and_rest_when_nothing_changes() {
     RingNode::seal_by_any(&nodes).await;
     let leader = nodes
         .iter()
-        .find(|node| node.partitions().leads(GROUP))
+        .find(|node| node.partitions().is_leader(GROUP))
         .unwrap();
     until("what changed is there again", async || {
         leader.settle().await;
@@ -75,7 +75,7 @@ async fn visits_follow_the_rows_whoever_leads_and_rest_when_nothing_changes() {
         until("every node has them", async || {
             node.archivist.run_once(false).await;
             node.objects() == leader.objects()
-                && node.partitions().unheld(GROUP).unwrap().is_empty()
+                && node.partitions().missing_objects(GROUP).unwrap().is_empty()
         })
         .await;
         node.assert_tidy().await;
@@ -97,7 +97,7 @@ async fn visits_that_were_lost_with_their_leader_are_written_again() {
             node.settle().await;
             node.archivist.run_once(false).await;
             has_all &= node.objects() == nodes[0].objects()
-                && node.partitions().unheld(GROUP).unwrap().is_empty();
+                && node.partitions().missing_objects(GROUP).unwrap().is_empty();
         }
         has_all
     })
@@ -117,7 +117,7 @@ async fn visits_that_were_lost_with_their_leader_are_written_again() {
     until("they are written again", async || {
         nodes[1].settle().await;
         nodes[1].archivist.run_once(true).await;
-        nodes[1].partitions().unheld(GROUP).unwrap().is_empty()
+        nodes[1].partitions().missing_objects(GROUP).unwrap().is_empty()
     })
     .await;
     assert_eq!(newest(&nodes[1]).await.len(), nodes[1].sites().len());

@@ -8,29 +8,30 @@ use ringtail_raft::{CommittedEntry, LogPosition};
 
 use crate::{error::PartitionError, partition::Partition, rows::group_history::HistoryCommand};
 
-/// What a run of entries did to the partition.
+/// The effects of a batch of entries on the partition.
 #[derive(Debug, Default)]
-pub(crate) struct Step {
+pub(crate) struct AppliedBatch {
     pub(crate) positions: Vec<LogPosition>,
-    pub(crate) stamp: UnixMillis,
+    pub(crate) leader_time: UnixMillis,
     pub(crate) memberships: Vec<(LogIndex, Bytes)>,
-    /// Entries that say something to sites.
+    /// The entries that contain site data.
     pub(crate) site_entries: Vec<LogIndex>,
-    /// What the last entry says about the group's past.
+    /// The history command of the last entry, if it has one.
     pub(crate) history: Option<HistoryCommand>,
     pub(crate) log_bytes: u64,
     pub(crate) events: u64,
 }
 
 impl Partition {
-    /// Refuses entries that do not follow on what was applied: state with a gap would be wrong for good.
+    /// Fails if the entries do not directly follow the last applied entry, because a gap would corrupt the state
+    /// permanently.
     pub(crate) fn check_next(&self, entries: &[CommittedEntry]) -> Result<(), PartitionError> {
         let mut applied = self.progress.lock().applied.map(|position| position.index);
         for entry in entries {
             let index = entry.position.index;
             let follows = match applied {
                 Some(applied) => index.0 == applied.0 + 1,
-                // A group's first entry has index 0, or 1 when nothing founded it.
+                // A group's first entry has index 0, or 1 if there is no bootstrap entry.
                 None => index.0 <= 1,
             };
             if !follows {
@@ -45,46 +46,48 @@ impl Partition {
         Ok(())
     }
 
-    /// All sites have answered: the partition is now here. Tells whether what the last entry says about the past holds.
-    pub(crate) fn advance(&self, step: Step) -> bool {
+    /// Advances the partition after all sites have responded. Returns true if the last entry is a history command that
+    /// took effect.
+    pub(crate) fn advance(&self, batch: AppliedBatch) -> bool {
         let mut progress = self.progress.lock();
-        for position in step.positions {
+        for position in batch.positions {
             progress.positions.record(position);
             progress.applied = Some(position);
         }
-        progress.stamp = progress.stamp.max(step.stamp);
-        for (index, membership) in step.memberships {
+        progress.leader_time = progress.leader_time.max(batch.leader_time);
+        for (index, membership) in batch.memberships {
             progress.memberships.record(index, membership);
         }
-        // A replica whose floor is below the last seal is given sealed entries again after a restart.
-        let sealed = progress.history.manifest.sealed();
-        let sealed = sealed.map(|row| row.position.index);
-        for index in step.site_entries {
-            progress.quiet.record(index);
-            if sealed.is_none_or(|sealed| index > sealed) {
-                progress.unsealed.record(index);
+        // After a restart, a replica whose durable index is below the archived index replays entries that are already
+        // archived.
+        let archived = progress.history.manifest.archived();
+        let archived = archived.map(|row| row.position.index);
+        for index in batch.site_entries {
+            progress.last_data_index.record(index);
+            if archived.is_none_or(|archived| index > archived) {
+                progress.unarchived.record(index);
             }
         }
-        let holds = match (&step.history, progress.applied) {
+        let took_effect = match (&batch.history, progress.applied) {
             (Some(command), Some(at)) => progress.history.apply(at, command),
             _ => false,
         };
-        if let Some(HistoryCommand::Archive(change)) = step.history.as_ref().filter(|_| holds) {
-            progress.follow_objects(change);
+        if let Some(HistoryCommand::Archive(change)) = batch.history.as_ref().filter(|_| took_effect) {
+            progress.on_objects_changed(change);
         }
-        if holds {
-            progress.follow_history();
+        if took_effect {
+            progress.on_history_changed();
         }
         drop(progress);
         self.counters
             .log_bytes
-            .fetch_add(step.log_bytes, Ordering::Relaxed);
+            .fetch_add(batch.log_bytes, Ordering::Relaxed);
         self.counters
             .events
-            .fetch_add(step.events, Ordering::Relaxed);
-        self.seams
+            .fetch_add(batch.events, Ordering::Relaxed);
+        self.deps
             .node_log_bytes
-            .fetch_add(step.log_bytes, Ordering::Relaxed);
-        holds
+            .fetch_add(batch.log_bytes, Ordering::Relaxed);
+        took_effect
     }
 }

@@ -1,4 +1,4 @@
-//! Counts what clients are told about their events.
+//! Metrics for the verdicts that are reported to clients.
 
 use ringtail_proto::Verdict;
 
@@ -26,7 +26,7 @@ pub(crate) fn count_verdicts(codes: &[u8]) {
         if events > 0 {
             metrics::counter!("ringtail_aggregate_verdicts_total", "verdict" => verdict)
                 .increment(events);
-            // Its former name, which dashboards may still ask for.
+            // The metric's former name, which dashboards may still query.
             metrics::counter!("ringtail_aggregate_events", "verdict" => verdict).increment(events);
         }
     }

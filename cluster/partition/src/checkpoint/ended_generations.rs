@@ -1,4 +1,4 @@
-//! What becomes of generations that are fed no longer.
+//! Cleanup of generations that have ended.
 
 use std::ops::ControlFlow;
 
@@ -10,46 +10,48 @@ use crate::{
     error::PartitionError, partition::Partition, rows::complete_generations::complete_key,
 };
 
-/// Rows removed in one batch.
+/// The maximum number of rows removed in one batch.
 const BATCH_ROWS_MAX: usize = 1_024;
 
 impl Partition {
-    /// Removes the rows of generations that have ended; returns how many. The floor is past their last entry, so their
-    /// state is in rows and their actors write nothing any more. Their notes stay until archive and mirror have them.
+    /// Removes the rows of ended generations and returns their number. The durable index has passed the last entry of
+    /// these generations, so their state is in the rows and their actors no longer write. Their change records are kept
+    /// until the archive and the mirror have processed them.
     pub(crate) async fn remove_ended(&self) -> Result<usize, PartitionError> {
         let mut removed = 0;
-        let past = self.progress.lock().past();
-        for site in past {
+        let ended = self.progress.lock().removable_generations();
+        for site in ended {
             self.sites.remove(site);
             let mut next = Some(SiteRow::Site);
             while let Some(first) = next {
-                // A build that has not noticed the end yet waits, and writes no rows after this.
+                // A build that has not yet noticed that its generation ended waits for this lock and writes no rows
+                // afterwards.
                 let _building = self.building.lock().await;
                 let rows = self.rows();
                 let done = spawn_blocking(move || remove_rows(&*rows, site, first)).await;
-                let (batch, rest) = done.map_err(|_| PartitionError::Stopping(self.group))??;
+                let (batch, resume_at) = done.map_err(|_| PartitionError::Stopping(self.group))??;
                 removed += batch;
-                next = rest;
+                next = resume_at;
             }
-            self.progress.lock().note_removed(site);
+            self.progress.lock().mark_removed(site);
         }
         Ok(removed)
     }
 }
 
-/// Removes rows from one on, up to as many as a batch takes; returns how many, and where to go on.
+/// Removes one batch of rows, starting at `first`. Returns the number of removed rows and the row at which to resume.
 fn remove_rows(
     rows: &dyn GroupStore,
     site: SiteGeneration,
     first: SiteRow,
 ) -> Result<(usize, Option<SiteRow>), StoreError> {
     let mut batch = GroupBatch::new();
-    let (mut removed, mut rest) = (0, None);
+    let (mut removed, mut resume_at) = (0, None);
     let reader = SiteReader::new(rows.snapshot(), site);
     let last = SiteRow::Lines(HourStart(i64::MAX), HourStart(i64::MAX));
     let read = reader.range(first, last, &mut |row, _| {
         if removed == BATCH_ROWS_MAX {
-            rest = Some(row);
+            resume_at = Some(row);
             return ControlFlow::Break(());
         }
         if !matches!(row, SiteRow::ChangeRecord(..)) {
@@ -61,9 +63,9 @@ fn remove_rows(
     read.map_err(|error| StoreError::Corrupt {
         message: error.to_string(),
     })?;
-    if rest.is_none() {
+    if resume_at.is_none() {
         batch.remove(&complete_key(site));
     }
     rows.commit(batch)?;
-    Ok((removed, rest))
+    Ok((removed, resume_at))
 }

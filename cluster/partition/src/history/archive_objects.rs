@@ -1,4 +1,4 @@
-//! The objects of a group's archive, as this node's replica knows them.
+//! The local replica's view of the objects in a group's archive.
 
 use std::{collections::BTreeMap, sync::Arc};
 
@@ -8,54 +8,54 @@ use ringtail_runtime::{boxed, spawn_blocking};
 
 use crate::{
     error::PartitionError,
-    history::SealLimits,
+    history::ArchiveBatchLimits,
     partition::Partition,
     partitions::Partitions,
-    rows::{manifest::CarriedRemovals, notes::noted},
-    site::entry::UnsealedEntry,
+    rows::{manifest::RemovalProgressMap, change_record::recorded_verdicts},
+    site::entry::ArchivableEntry,
 };
 
-/// The objects of a group's archive at one moment.
+/// A snapshot of the list of objects in a group's archive.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct ArchiveManifest {
-    /// By path.
+    /// The objects, keyed by path.
     pub objects: Arc<BTreeMap<Bytes, ArchiveObject>>,
-    /// Up to where they hold everything; none before the first seal.
-    pub sealed: Option<LogIndex>,
-    /// What was prepared in a term up to this one, and is not among the objects, never will be; none when that is not
-    /// known. On a leader it says nothing about its own term.
+    /// The index up to which the objects contain every entry, or `None` if nothing has been archived yet.
+    pub archived: Option<LogIndex>,
+    /// An object that was prepared in this term or an earlier one and is not in `objects` will never be added. `None`
+    /// if that is unknown. On a leader, this never includes the current term.
     pub decided_term: Option<u64>,
-    /// How far removals of rows are.
-    pub carried: Arc<CarriedRemovals>,
-    /// How many changes there were after which replaced objects have to go at once.
+    /// The progress of row removals.
+    pub removal_progress: Arc<RemovalProgressMap>,
+    /// The number of changes that required replaced objects to be deleted immediately.
     pub purges: u64,
-    /// The objects have what entries up to here did to visits; none before they had all of them once.
+    /// The index up to which changes to visits are archived, or `None` before the first full export of visits.
     pub visits: Option<LogIndex>,
 }
 
-/// Entries that a seal holds already, while this node has their log yet.
+/// Entries that are already archived but still in this node's log.
 #[derive(Clone, Debug, PartialEq)]
-pub struct SealedEntries {
-    /// In the order of the log; those that say nothing to sites are left out.
-    pub entries: Vec<UnsealedEntry>,
-    /// The verdicts of those slices of which not every event was plainly accepted.
+pub struct ArchivedEntries {
+    /// The entries in log order. Entries without site data are omitted.
+    pub entries: Vec<ArchivableEntry>,
+    /// The verdicts of slices in which at least one event has a verdict other than `Accepted`.
     pub verdicts: BTreeMap<(LogIndex, u32), Vec<u8>>,
 }
 
 impl Partitions {
-    /// What the archive holds of a group, by path.
+    /// Returns a group's archived objects, sorted by path.
     ///
     /// # Errors
-    /// When the partition is not on this node.
+    /// Fails if the partition is not on this node.
     pub fn archive_objects(&self, group: GroupId) -> Result<Vec<ArchiveObject>, PartitionError> {
         let manifest = self.archive_manifest(group)?;
         Ok(manifest.objects.values().cloned().collect())
     }
 
-    /// What the archive holds of a group, without a copy.
+    /// Returns a group's archive manifest without copying the objects.
     ///
     /// # Errors
-    /// When the partition is not on this node.
+    /// Fails if the partition is not on this node.
     pub fn archive_manifest(&self, group: GroupId) -> Result<ArchiveManifest, PartitionError> {
         let replica = self.replica(group)?;
         let leadership = replica.raft.watch_leadership().current();
@@ -66,8 +66,8 @@ impl Partitions {
             let leader = leadership
                 .leader
                 .filter(|leader| *leader != replica.raft.node() && leadership.term == applied.term);
-            // Another leader's entry has settled what was left of earlier ones, of the same term too. What it puts itself this
-            // node learns of by what is committed.
+            // Applying another leader's entry decides all proposals of earlier leaders, including those of the same
+            // term. This node learns of that leader's own proposals through the commit index.
             let is_caught_up = committed.is_some_and(|committed| committed <= applied);
             let is_decided = is_caught_up && leader == Some(applied.node);
             match is_decided {
@@ -77,102 +77,104 @@ impl Partitions {
         });
         Ok(ArchiveManifest {
             objects: Arc::clone(manifest.objects()),
-            sealed: manifest.sealed().map(|row| row.position.index),
+            archived: manifest.archived().map(|row| row.position.index),
             decided_term,
-            carried: Arc::clone(manifest.carried()),
+            removal_progress: Arc::clone(manifest.removal_progress()),
             purges: manifest.purges(),
             visits: manifest.visits(),
         })
     }
 
-    /// Objects of a group that this node has to have and is not known to, the latest first; see [`Self::note_held`].
+    /// Returns the objects of a group that this node must store but is not known to have, newest first. See
+    /// [`Self::mark_objects_present`].
     ///
     /// # Errors
-    /// When the partition is not on this node.
-    pub fn unheld(&self, group: GroupId) -> Result<Vec<ArchiveObject>, PartitionError> {
+    /// Fails if the partition is not on this node.
+    pub fn missing_objects(&self, group: GroupId) -> Result<Vec<ArchiveObject>, PartitionError> {
         let partition = &self.replica(group)?.partition;
-        if !partition.options.holds_objects {
+        if !partition.options.has_local_archive {
             return Ok(Vec::new());
         }
-        let (objects, unheld) = {
+        let (objects, missing_objects) = {
             let progress = partition.progress.lock();
             let objects = Arc::clone(progress.history.manifest.objects());
-            (objects, progress.unheld.clone())
+            (objects, progress.missing_objects.clone())
         };
-        let unheld = unheld.iter().filter_map(|path| objects.get(path));
-        let mut unheld: Vec<ArchiveObject> = unheld.cloned().collect();
-        unheld.sort_by_key(|object| std::cmp::Reverse(object.last_index));
-        Ok(unheld)
+        let missing_objects = missing_objects.iter().filter_map(|path| objects.get(path));
+        let mut missing_objects: Vec<ArchiveObject> = missing_objects.cloned().collect();
+        missing_objects.sort_by_key(|object| std::cmp::Reverse(object.last_index));
+        Ok(missing_objects)
     }
 
-    /// These objects are in reach of this node, so the log that they hold may go. Needed only where
-    /// [`PartitionOptions::holds_objects`](crate::PartitionOptions::holds_objects) says so, harmless elsewhere.
+    /// Records that this node can read these objects, so the log entries they contain can be purged. This is only
+    /// required if [`PartitionOptions::has_local_archive`](crate::PartitionOptions::has_local_archive) is set, and is
+    /// harmless otherwise.
     ///
     /// # Errors
-    /// When the partition is not on this node.
-    pub fn note_held(&self, group: GroupId, paths: &[Bytes]) -> Result<(), PartitionError> {
+    /// Fails if the partition is not on this node.
+    pub fn mark_objects_present(&self, group: GroupId, paths: &[Bytes]) -> Result<(), PartitionError> {
         let partition = &self.replica(group)?.partition;
         let mut progress = partition.progress.lock();
         for path in paths {
-            progress.unheld.remove(path);
+            progress.missing_objects.remove(path);
         }
         Ok(())
     }
 
-    /// An object that was in reach is not, or is not what it should be: it has to be got again. False for one that the
-    /// manifest does not name.
+    /// Records that an object is missing or damaged and must be fetched again. Returns false if the object is not in
+    /// the manifest.
     ///
     /// # Errors
-    /// When the partition is not on this node.
-    pub fn note_unheld(&self, group: GroupId, path: &Bytes) -> Result<bool, PartitionError> {
+    /// Fails if the partition is not on this node.
+    pub fn mark_object_missing(&self, group: GroupId, path: &Bytes) -> Result<bool, PartitionError> {
         let partition = &self.replica(group)?.partition;
         let mut progress = partition.progress.lock();
-        let is_named = progress.history.manifest.objects().contains_key(path);
-        if is_named {
-            progress.unheld.insert(path.clone());
+        let is_in_manifest = progress.history.manifest.objects().contains_key(path);
+        if is_in_manifest {
+            progress.missing_objects.insert(path.clone());
         }
-        Ok(is_named)
+        Ok(is_in_manifest)
     }
 
-    /// The entries that an object was made of, out of this node's own log.
+    /// Reads the entries from which an object was built from this node's own log.
     ///
     /// # Errors
-    /// When the partition is not on this node, or its log does not reach back so far.
+    /// Fails if the partition is not on this node or the entries have been purged.
     #[boxed]
-    pub async fn sealed_entries(
+    pub async fn archived_entries(
         &self,
         group: GroupId,
         first: LogIndex,
         last: LogIndex,
-        limits: SealLimits,
-    ) -> Result<SealedEntries, PartitionError> {
+        limits: ArchiveBatchLimits,
+    ) -> Result<ArchivedEntries, PartitionError> {
         let partition = self.replica(group)?.partition.clone();
-        let _entrance = partition.enter().await?;
-        partition.sealed_entries(first, last, limits).await
+        let _access = partition.acquire_shared().await?;
+        partition.archived_entries(first, last, limits).await
     }
 }
 
 impl Partition {
-    async fn sealed_entries(
+    async fn archived_entries(
         &self,
         first: LogIndex,
         last: LogIndex,
-        limits: SealLimits,
-    ) -> Result<SealedEntries, PartitionError> {
-        let floor = self.floor().map(|floor| floor.position.index);
-        if floor.is_some_and(|floor| first <= floor) {
+        limits: ArchiveBatchLimits,
+    ) -> Result<ArchivedEntries, PartitionError> {
+        let durable_index = self.durable_index().map(|durable_index| durable_index.position.index);
+        if durable_index.is_some_and(|durable_index| first <= durable_index) {
             return Err(PartitionError::Log {
                 group: self.group,
-                message: format!("entries from {first} on are given up here"),
+                message: format!("entries from {first} on have been purged on this node"),
             });
         }
         let entries = self.read_day(first, last, limits).await?;
         let rows = self.rows().snapshot();
-        let noted = spawn_blocking(move || noted(&*rows, first, last)).await;
-        let noted = noted.map_err(|_| PartitionError::Stopping(self.group))??;
-        Ok(SealedEntries {
+        let recorded = spawn_blocking(move || recorded_verdicts(&*rows, first, last)).await;
+        let recorded = recorded.map_err(|_| PartitionError::Stopping(self.group))??;
+        Ok(ArchivedEntries {
             entries,
-            verdicts: noted.verdicts,
+            verdicts: recorded.verdicts,
         })
     }
 }

@@ -1,4 +1,5 @@
-//! How a later generation of a site comes to be on this replica: built from the past beside the partition, then fed.
+//! The build of a new generation on this replica. History is replayed while the partition keeps running, and the
+//! generation then becomes active.
 
 use std::{collections::BTreeSet, ops::ControlFlow, sync::Arc};
 
@@ -9,40 +10,40 @@ use ringtail_runtime::{BlockingTask, boxed, spawn_background, spawn_blocking};
 
 use crate::{
     error::{PartitionError, SiteError},
-    history::past_slice::{PastSlice, apply_entry},
-    machine::{SiteMachineError, SiteState},
+    history::replay_slice::{ReplaySlice, apply_entry},
+    machine::{SiteMachineError, SiteMachineState},
     partition::Partition,
     partitions::Partitions,
-    rows::{complete_generations::complete_key, notes::Note},
-    site::{entry::slices_of, lazy_rows::LazyRows, site_actor::guard},
+    rows::{complete_generations::complete_key, change_record::ChangeRecord},
+    site::{entry::slices_of, lazy_rows::LazyRows, site_actor::catch_panic},
 };
 
-/// Entries that are still to be applied when the partition is made to wait for the end of a build.
-const LAST_ENTRIES_MAX: u64 = 64;
-/// Entries that a build takes from the log at a time.
+/// The maximum number of entries left to replay when the partition is paused to finish a build.
+const FINAL_ENTRIES_MAX: u64 = 64;
+/// The maximum number of log entries that a build reads at a time.
 const LOG_ENTRIES_MAX: u64 = 1_024;
 
-/// A generation that is being built. Dropped at any time, it goes on from its last checkpoint.
+/// A generation that is being built. It can be dropped at any time, and a new build resumes from its last checkpoint.
 pub struct GenerationBuild {
     partition: Arc<Partition>,
     site: SiteGeneration,
     rules: Bytes,
     rows: Arc<dyn GroupStore>,
-    /// None while a step has it, and after a step that failed.
-    state: Option<Box<dyn SiteState>>,
+    /// `None` while a step owns the state, and after a failed step.
+    state: Option<Box<dyn SiteMachineState>>,
     /// Entries that cannot be applied.
     poisoned: BTreeSet<LogIndex>,
-    /// The rows that the build has written: whoever carries visits on is told of all hours at once.
-    note: Note,
-    /// The partition waits for the end.
-    is_awaited: bool,
+    /// The rows that the build has written. The visits exporter is notified of all these hours at once.
+    change_record: ChangeRecord,
+    /// Whether the partition is paused until the build finishes.
+    is_blocking_apply: bool,
 }
 
 impl Partitions {
-    /// Begins to build a generation, or goes on with it.
+    /// Starts or resumes the build of a generation.
     ///
     /// # Errors
-    /// When the partition is not on this node or does not know the generation, or what was built already cannot be read.
+    /// Fails if the partition is not on this node, the generation is unknown, or the rows built so far cannot be read.
     #[boxed]
     pub async fn build(&self, site: SiteGeneration) -> Result<GenerationBuild, PartitionError> {
         let group = self.slots().group_of(site.site);
@@ -56,7 +57,7 @@ impl GenerationBuild {
         partition: Arc<Partition>,
         site: SiteGeneration,
     ) -> Result<Self, PartitionError> {
-        // A partition that was opened again may not have come to the generation's beginning yet.
+        // A reopened partition may not have applied the entry that begins the generation yet.
         let rules = partition.live_rules(site);
         let mut build = Self {
             rules: rules.ok_or(PartitionError::NotBuilt(site))?,
@@ -65,20 +66,20 @@ impl GenerationBuild {
             site,
             state: None,
             poisoned: BTreeSet::new(),
-            note: Note::default(),
-            is_awaited: false,
+            change_record: ChangeRecord::default(),
+            is_blocking_apply: false,
         };
         build.load().await?;
         Ok(build)
     }
 
-    /// What is built.
+    /// Returns the generation that is being built.
     #[must_use]
     pub const fn site(&self) -> SiteGeneration {
         self.site
     }
 
-    /// The last entry of the site that is in the build; the next one to apply comes after it.
+    /// Returns the index of the site's last entry in the build. The next entry to apply must come after it.
     #[must_use]
     pub fn applied(&self) -> LogIndex {
         let state = self.state.as_ref();
@@ -89,7 +90,7 @@ impl GenerationBuild {
         let (machine, site) = (self.partition.machine.clone(), self.site);
         let (rows, rules) = (self.rows.clone(), self.rules.clone());
         let loaded = self.blocking(move || {
-            guard("load", || {
+            catch_panic("load", || {
                 machine.load(site, &rules, &LazyRows::new(&*rows, site))
             })
         });
@@ -97,17 +98,19 @@ impl GenerationBuild {
         Ok(())
     }
 
-    /// Applies slices of the site's entries, in the order of the log and all slices of an entry together; entries that
-    /// are in the build already change nothing. False when an entry cannot be applied: then the build is back at its last
-    /// checkpoint, has to be given all entries behind that again, and skips this one as every replica does.
+    /// Applies slices of the site's entries. They must be in log order, and all slices of an entry must be passed
+    /// together. Entries that the build already includes are ignored.
+    ///
+    /// Returns false if an entry cannot be applied. The build is then reset to its last checkpoint, and the caller must
+    /// pass all later entries again. The failing entry is skipped on that attempt, as on every replica.
     ///
     /// # Errors
-    /// When rows cannot be read.
-    pub async fn apply<P: PastSlice>(&mut self, slices: Vec<P>) -> Result<bool, PartitionError> {
+    /// Fails if rows cannot be read.
+    pub async fn apply<P: ReplaySlice>(&mut self, slices: Vec<P>) -> Result<bool, PartitionError> {
         let (site, rows) = (self.site, self.rows.clone());
         let (state, poisoned) = (self.state.take(), self.poisoned.clone());
         let apply = move || {
-            let mut state = state.ok_or_else(unusable)?;
+            let mut state = state.ok_or_else(missing_state_error)?;
             let rows = LazyRows::new(&*rows, site);
             for entry in slices.chunk_by(|left, right| left.at().index == right.at().index) {
                 let applied = apply_entry(&mut *state, &poisoned, entry, &rows);
@@ -117,7 +120,7 @@ impl GenerationBuild {
             }
             Ok(Ok(state))
         };
-        let applied = match self.is_awaited {
+        let applied = match self.is_blocking_apply {
             true => spawn_blocking(apply),
             false => spawn_background(apply),
         };
@@ -138,8 +141,8 @@ impl GenerationBuild {
         }
     }
 
-    /// It may have ended meanwhile.
-    fn check_begun(&self) -> Result<(), PartitionError> {
+    /// Fails if the generation has ended in the meantime.
+    fn check_live(&self) -> Result<(), PartitionError> {
         let progress = self.partition.progress.lock();
         match progress.history.generations.is_live(self.site) {
             true => Ok(()),
@@ -147,46 +150,46 @@ impl GenerationBuild {
         }
     }
 
-    /// Writes what is built so far: one atomic batch.
+    /// Writes the state built so far in one atomic batch.
     ///
     /// # Errors
-    /// When the store does not take it; the build goes on from its last checkpoint then.
+    /// Fails if the store rejects the batch. The build then resumes from its last checkpoint.
     #[boxed]
     pub async fn checkpoint(&mut self) -> Result<(), PartitionError> {
         self.write(None).await
     }
 
-    /// Writes what is built so far, and that it is complete as of an entry.
+    /// Writes the state built so far and, if `complete` is set, marks the generation as complete at that entry.
     async fn write(&mut self, complete: Option<LogIndex>) -> Result<(), PartitionError> {
         let partition = self.partition.clone();
         let _building = partition.building.lock().await;
-        self.check_begun()?;
+        self.check_live()?;
         let (site, rows) = (self.site, self.rows.clone());
-        let (mut state, mut note) = (self.state.take(), std::mem::take(&mut self.note));
+        let (mut state, mut record) = (self.state.take(), std::mem::take(&mut self.change_record));
         let written = self.blocking(move || {
-            let state_now = state.as_mut().ok_or_else(unusable)?;
+            let state_now = state.as_mut().ok_or_else(missing_state_error)?;
             let reader = LazyRows::new(&*rows, site);
             let mut batch = GroupBatch::new();
-            if state_now.condition().dirty_since.is_some() {
-                let writes = guard("checkpoint", || state_now.checkpoint(&reader))?;
-                note.note_hours(site, writes.iter().map(|write| write.row));
+            if state_now.dirty_state().dirty_since.is_some() {
+                let writes = catch_panic("checkpoint", || state_now.checkpoint(&reader))?;
+                record.record_hours(site, writes.iter().map(|write| write.row));
                 for write in writes {
                     batch.write(site, write);
                 }
             }
             if let Some(index) = complete {
-                note.write(site, Note::hours_row(index), &mut batch);
+                record.write(site, ChangeRecord::hours_row(index), &mut batch);
                 batch.put(&complete_key(site), Bytes::new());
             }
             rows.commit(batch)?;
-            Ok((state, note))
+            Ok((state, record))
         });
-        (self.state, self.note) = written.await?;
+        (self.state, self.change_record) = written.await?;
         Ok(())
     }
 
-    /// Notes the hours that were written before this process went on with the build.
-    async fn note_older_hours(&mut self) -> Result<(), PartitionError> {
+    /// Adds the hours that were written before this process resumed the build to the change record.
+    async fn record_existing_hours(&mut self) -> Result<(), PartitionError> {
         let (site, rows) = (self.site, self.rows.clone());
         let hours = self.blocking(move || {
             let (first, last) = (HourStart(i64::MIN), HourStart(i64::MAX));
@@ -200,7 +203,7 @@ impl GenerationBuild {
             Ok(hours)
         });
         let hours = hours.await?;
-        self.note.note_hours(site, hours.into_iter());
+        self.change_record.record_hours(site, hours.into_iter());
         Ok(())
     }
 
@@ -220,8 +223,8 @@ impl GenerationBuild {
         done.map_err(|error| self.partition.site_error(self.site, error))
     }
 
-    /// Applies what the log has of the site in `next..=to`, and writes it.
-    pub(crate) async fn take_from_log(
+    /// Applies the site's log entries in `next..=to` and writes a checkpoint.
+    pub(crate) async fn replay_and_checkpoint(
         &mut self,
         next: LogIndex,
         to: LogIndex,
@@ -239,18 +242,19 @@ impl GenerationBuild {
             next = LogIndex(next.0 + entries.len() as u64);
             let slices = slices_of(group, self.site.site, entries)?;
             if !self.apply(slices).await? {
-                // What the checkpoint lacks from before this run is in it: a run begins behind a checkpoint.
+                // Every call starts after a checkpoint, so the checkpoint includes all entries before `first`.
                 next = first.max(LogIndex(self.applied().0 + 1));
             }
         }
         Ok(())
     }
 
-    /// Takes the rest from the log, beyond the last entry that was taken from elsewhere, and from then on the generation
-    /// is fed by the partition.
+    /// Applies the remaining log entries and activates the generation. `after` is the last entry that was replayed from
+    /// another source.
     ///
     /// # Errors
-    /// [`PartitionError::Log`] when the log does not reach back that far: the archive has more then.
+    /// Returns [`PartitionError::Log`] if the entries have been purged from the log. In that case the archive has more
+    /// entries to replay.
     #[boxed]
     pub async fn finish(mut self, after: LogIndex) -> Result<(), PartitionError> {
         let partition = self.partition.clone();
@@ -258,33 +262,34 @@ impl GenerationBuild {
             let applied = partition.applied().0.map(|position| position.index);
             applied.unwrap_or_default()
         };
-        // The log may be gone behind what was taken, as far as no site was told anything there.
-        let mut next = LogIndex(partition.quiet_through(after).0 + 1);
-        while applied().0.saturating_sub(next.0) > LAST_ENTRIES_MAX {
+        // Entries after `after` may have been purged if they contain no site data.
+        let mut next = LogIndex(partition.skip_purged_without_data(after).0 + 1);
+        while applied().0.saturating_sub(next.0) > FINAL_ENTRIES_MAX {
             let to = applied().min(LogIndex(next.0 + LOG_ENTRIES_MAX));
-            self.take_from_log(next, to).await?;
+            self.replay_and_checkpoint(next, to).await?;
             next = LogIndex(to.0 + 1);
         }
-        // What is long is done before the partition has to wait.
+        // Do the slow work before pausing the partition.
         if partition.notes_hours() {
-            self.note_older_hours().await?;
+            self.record_existing_hours().await?;
         }
         partition.persist().await?;
-        let _entrance = partition.enter().await?;
+        let _access = partition.acquire_shared().await?;
         let _applying = partition.applying.lock().await;
-        self.is_awaited = true;
-        self.check_begun()?;
+        self.is_blocking_apply = true;
+        self.check_live()?;
         self.catch_up(next, applied()).await?;
         self.write(Some(applied())).await?;
-        // Otherwise a power loss could leave a log that has ended the generation before and rows that lack this one.
+        // Without this sync, a power loss could leave a log that has ended the previous generation and rows that lack
+        // this one.
         partition.persist().await?;
-        partition.progress.lock().note_complete(self.site);
+        partition.progress.lock().mark_complete(self.site);
         partition.roll_ups.lock().push(self.site);
         Ok(())
     }
 }
 
-fn unusable() -> SiteError {
+fn missing_state_error() -> SiteError {
     SiteError::Panicked {
         stage: "build",
         message: "an earlier step failed".to_owned(),

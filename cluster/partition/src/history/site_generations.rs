@@ -1,4 +1,4 @@
-//! What a replica tells of the generations of its sites.
+//! Access to the generations of a replica's sites.
 
 use std::collections::BTreeSet;
 
@@ -6,86 +6,86 @@ use bytes::Bytes;
 use ringtail_proto::{Generation, GroupId, LogIndex, SiteGeneration, SiteId};
 
 use crate::{
-    error::PartitionError, partition::Partition, partitions::Partitions, rows::generations::Fed,
+    error::PartitionError, partition::Partition, partitions::Partitions, rows::generations::GenerationRecord,
 };
 
 /// A generation that this replica has to build.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Unbuilt {
-    /// Which.
+pub struct PendingBuild {
+    /// The site and generation to build.
     pub site: SiteGeneration,
-    /// Derived from the entries up to here and from those that came since.
-    pub begun: LogIndex,
+    /// The entry at which the generation began. It is built from the entries up to this index and all later ones.
+    pub begin_index: LogIndex,
 }
 
 /// The generations of a site, as a replica knows them.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct SiteGenerations {
-    /// The highest number that the partition's log ever gave.
+    /// The highest generation number that the partition's log has assigned.
     pub last: Generation,
-    /// Those that the log says are fed.
+    /// The generations that are active according to the log.
     pub live: BTreeSet<Generation>,
-    /// Those of them that this replica holds and feeds.
+    /// The generations that are fully built and receive entries on this replica.
     pub complete: BTreeSet<Generation>,
 }
 
 impl Partitions {
-    /// The generations that this replica of a group has to build yet.
+    /// Returns the generations that this replica of a group still has to build.
     ///
     /// # Errors
-    /// When the partition is not on this node.
-    pub fn unbuilt(&self, group: GroupId) -> Result<Vec<Unbuilt>, PartitionError> {
+    /// Fails if the partition is not on this node.
+    pub fn pending_builds(&self, group: GroupId) -> Result<Vec<PendingBuild>, PartitionError> {
         let partition = &self.replica(group)?.partition;
         let progress = partition.progress.lock();
-        let unbuilt = progress.unbuilt();
-        Ok(unbuilt
-            .map(|(site, begun)| Unbuilt { site, begun })
+        let pending_builds = progress.pending_builds();
+        Ok(pending_builds
+            .map(|(site, begin_index)| PendingBuild { site, begin_index })
             .collect())
     }
 
-    /// True when this replica has no row of a generation that the log says has ended.
+    /// Returns true if this replica has removed the rows of all ended generations of a site.
     ///
     /// # Errors
-    /// When the partition is not on this node.
+    /// Fails if the partition is not on this node.
     pub fn has_removed_ended(&self, site: SiteId) -> Result<bool, PartitionError> {
         let group = self.slots().group_of(site);
         let partition = &self.replica(group)?.partition;
         Ok(partition.progress.lock().has_removed_ended(site))
     }
 
-    /// The generations of a site.
+    /// Returns the generations of a site.
     ///
     /// # Errors
-    /// When the partition is not on this node.
+    /// Fails if the partition is not on this node.
     pub fn generations(&self, site: SiteId) -> Result<SiteGenerations, PartitionError> {
         let group = self.slots().group_of(site);
         let partition = &self.replica(group)?.partition;
         let progress = partition.progress.lock();
         let generations = &progress.history.generations;
-        let live = generations.fed(site).iter();
-        let live = live.filter(|fed| fed.ended.is_none());
+        let live = generations.records(site).iter();
+        let live = live.filter(|active| active.ended.is_none());
         Ok(SiteGenerations {
             last: generations.last(site),
-            live: live.map(Fed::generation).collect(),
-            complete: progress.feeds.of(site).map(|fed| fed.generation).collect(),
+            live: live.map(GenerationRecord::generation).collect(),
+            complete: progress.active_generations.for_site(site).map(|active| active.generation).collect(),
         })
     }
 }
 
 impl Partition {
-    /// Refuses questions about a generation that is not fed here.
-    pub(crate) fn check_fed(&self, site: SiteGeneration) -> Result<(), PartitionError> {
+    /// Fails if the generation is not active on this replica.
+    pub(crate) fn check_active(&self, site: SiteGeneration) -> Result<(), PartitionError> {
         match self.feeds().contains(site) {
             true => Ok(()),
             false => Err(PartitionError::NotBuilt(site)),
         }
     }
 
-    /// The rules of a generation that takes new entries; none of any other.
+    /// Returns the rules of a generation, or `None` if it does not receive new entries.
     pub(crate) fn live_rules(&self, site: SiteGeneration) -> Option<Bytes> {
         let progress = self.progress.lock();
-        let fed = progress.history.generations.get(site);
-        let live = fed.filter(|fed| fed.ended.is_none())?;
+        let active = progress.history.generations.get(site);
+        let live = active.filter(|active| active.ended.is_none())?;
         Some(live.rules.clone())
     }
 }

@@ -6,43 +6,43 @@ use ringtail_runtime::spawn_blocking;
 use crate::{
     error::PartitionError,
     partition::Partition,
-    rows::notes::noted,
-    state::verdict_book::{VerdictBook, Verdicts},
+    rows::change_record::recorded_verdicts,
+    state::verdict_cache::{VerdictCache, Verdicts},
 };
 
-/// Seals that are read ahead for.
-const SEALS_AHEAD: u64 = 15;
+/// The number of archive batches to prefetch.
+const PREFETCH_BATCHES: u64 = 15;
 
 impl Partition {
-    /// What notes tell of entries up to `settled`, and of some behind them for the next seals.
-    pub(crate) async fn verdicts_of(
+    /// Returns the verdicts of `first..=last` and prefetches those of the next batches, up to `checkpointed`.
+    pub(crate) async fn checkpointed_verdicts(
         &self,
         first: LogIndex,
         last: LogIndex,
-        settled: LogIndex,
+        checkpointed: LogIndex,
     ) -> Result<Verdicts, PartitionError> {
         let known = self
-            .verdict_book
+            .verdict_cache
             .lock()
             .as_ref()
-            .and_then(|book| book.of(first, last));
+            .and_then(|cache| cache.range(first, last));
         if let Some(known) = known {
             return Ok(known);
         }
         let entries = last.0.saturating_sub(first.0) + 1;
-        let ahead = last.0.saturating_add(entries.saturating_mul(SEALS_AHEAD));
-        let through = LogIndex(ahead).min(settled).max(last);
+        let ahead = last.0.saturating_add(entries.saturating_mul(PREFETCH_BATCHES));
+        let through = LogIndex(ahead).min(checkpointed).max(last);
         let rows = self.rows().snapshot();
-        let read = spawn_blocking(move || noted(&*rows, first, through)).await;
+        let read = spawn_blocking(move || recorded_verdicts(&*rows, first, through)).await;
         let read = read.map_err(|_| PartitionError::Stopping(self.group))??;
-        let book = VerdictBook {
+        let cache = VerdictCache {
             first,
             last: through,
             verdicts: read.verdicts,
         };
-        let known = book.of(first, last).unwrap_or_default();
-        // Nothing is read ahead for who has caught up.
-        *self.verdict_book.lock() = (through > last).then_some(book);
+        let known = cache.range(first, last).unwrap_or_default();
+        // Nothing is cached for a caller that has caught up.
+        *self.verdict_cache.lock() = (through > last).then_some(cache);
         Ok(known)
     }
 }

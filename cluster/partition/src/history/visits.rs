@@ -1,4 +1,4 @@
-//! Which hours' visits the archive lacks.
+//! The hours whose visits have not been archived yet.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -15,83 +15,84 @@ use ringtail_runtime::{boxed, spawn_blocking};
 
 use crate::{
     error::PartitionError,
-    history::mirroring::MirrorTurn,
+    history::mirror::MirrorRoundInput,
     partition::Partition,
     partitions::Partitions,
-    rows::notes::{Note, each_note},
-    site::site_actor::guard,
+    rows::change_record::{ChangeRecord, for_each_change_record},
+    site::site_actor::catch_panic,
 };
 
 /// An hour of a generation of a site.
 pub type SiteHour = (SiteGeneration, HourStart);
 
-/// What the archive lacks of a group's visits, as of one moment.
+/// A snapshot of a group's visits that still have to be archived.
 #[derive(Clone)]
-pub struct VisitsTurn {
+pub struct PendingVisits {
     /// The last entry that was applied.
     pub applied: LogIndex,
-    /// Its group's time.
-    pub stamp: UnixMillis,
-    /// Hours that changed, each with the last entry of a checkpoint that changed it.
+    /// The group's leader timestamp.
+    pub leader_time: UnixMillis,
+    /// The changed hours, each with the index of the last checkpoint that changed it.
     pub changed: BTreeMap<SiteHour, LogIndex>,
-    /// With these hours the archive has all changes by entries up to here.
+    /// Once these hours are written, the archive has all changes up to this index.
     pub through: LogIndex,
     rows: Arc<dyn GroupSnapshot>,
 }
 
 impl Partitions {
-    /// The hours whose visits changed since the archive's manifest says that it has them all; every hour when it never said
-    /// so. None unless this node leads the group.
+    /// Returns the hours whose visits changed after the manifest's visits index, or all hours if there is no such index
+    /// yet. Returns `None` unless this node leads the group.
     ///
     /// # Errors
-    /// When the partition is not on this node or its rows cannot be read.
+    /// Fails if the partition is not on this node or its rows cannot be read.
     #[boxed]
-    pub async fn visits_turn(&self, group: GroupId) -> Result<Option<VisitsTurn>, PartitionError> {
+    pub async fn pending_visits(&self, group: GroupId) -> Result<Option<PendingVisits>, PartitionError> {
         let partition = &self.replica(group)?.partition;
-        // Before the turn: one that is complete by then is in its rows.
-        let (archived, unbuilt) = {
+        // Read this before taking the snapshot, so that a generation that is complete by now is included in its rows.
+        let (archived, first_build) = {
             let progress = partition.progress.lock();
-            let begun = progress.unbuilt().map(|(_, begun)| begun).min();
-            (progress.history.manifest.visits(), begun)
+            let begin_index = progress.pending_builds().map(|(_, begin_index)| begin_index).min();
+            (progress.history.manifest.visits(), begin_index)
         };
-        let Some(turn) = self.mirror_turn(group).await? else {
+        let Some(input) = self.mirror_round_input(group).await? else {
             return Ok(None);
         };
-        // A generation that is being built tells of all its hours when it is complete: by then others may have forgotten.
-        let through = unbuilt.map_or(turn.settled, |begun| {
-            turn.settled.min(LogIndex(begun.0.saturating_sub(1)))
+        // A build records all its hours only when it completes. Stay below its first entry, because other replicas may
+        // have removed their records by then.
+        let through = first_build.map_or(input.checkpointed, |begin_index| {
+            input.checkpointed.min(LogIndex(begin_index.0.saturating_sub(1)))
         });
-        let stamp = partition.applied().1;
+        let leader_time = partition.applied().1;
         let changed = spawn_blocking(move || {
             let changed = match archived {
-                Some(archived) => changed_since(&turn, archived),
-                None => all_hours(&turn),
+                Some(archived) => changed_since(&input, archived),
+                None => all_hours(&input),
             };
-            changed.map(|changed| VisitsTurn {
-                applied: turn.applied.index,
-                stamp,
+            changed.map(|changed| PendingVisits {
+                applied: input.applied.index,
+                leader_time,
                 changed,
                 through,
-                rows: turn.rows,
+                rows: input.rows,
             })
         });
         let changed = changed.await.map_err(|_| PartitionError::Stopping(group))?;
         Ok(Some(changed?))
     }
 
-    /// What visits did in an hour, as of the turn.
+    /// Returns the visit activity of one hour, as of the given snapshot.
     ///
     /// # Errors
-    /// When the partition is not on this node or the hour cannot be read.
+    /// Fails if the partition is not on this node or the hour cannot be read.
     #[boxed]
     pub async fn visits_of(
         &self,
         group: GroupId,
-        turn: &VisitsTurn,
+        input: &PendingVisits,
         (site, hour): SiteHour,
     ) -> Result<Vec<VisitPart>, PartitionError> {
         let partition = self.replica(group)?.partition.clone();
-        let rows = Arc::clone(&turn.rows);
+        let rows = Arc::clone(&input.rows);
         let read = spawn_blocking(move || partition.visits_of(&*rows, site, hour));
         read.await.map_err(|_| PartitionError::Stopping(group))?
     }
@@ -108,31 +109,31 @@ impl Partition {
         let Some(row) = row else {
             return Ok(Vec::new());
         };
-        let visits = guard("visits", || self.machine.visits(&row));
+        let visits = catch_panic("visits", || self.machine.visits(&row));
         visits.map_err(|error| self.site_error(site, error))
     }
 }
 
-/// The hours of one site whose visits changed behind the entry up to which the archive has them all.
+/// Returns the hours of one site whose visits changed after `archived`, the index up to which all visits are archived.
 ///
 /// # Errors
-/// When its rows cannot be read.
+/// Fails if the site's rows cannot be read.
 pub fn hours_changed_since(
     rows: &dyn RowReader,
     archived: LogIndex,
 ) -> Result<BTreeSet<HourStart>, Box<dyn Error + Send + Sync>> {
-    let mut notes = Vec::new();
+    let mut records = Vec::new();
     let first = SiteRow::ChangeRecord(LogIndex(archived.0.saturating_add(1)), 0);
     let last = SiteRow::ChangeRecord(LogIndex(u64::MAX), u32::MAX);
     rows.range(first, last, &mut |row, value| {
-        if matches!(row, SiteRow::ChangeRecord(index, _) if row == Note::hours_row(index)) {
-            notes.push(value);
+        if matches!(row, SiteRow::ChangeRecord(index, _) if row == ChangeRecord::hours_row(index)) {
+            records.push(value);
         }
         ControlFlow::Continue(())
     })?;
     let mut hours = BTreeSet::new();
-    for note in notes {
-        for key in &Note::decode(&note)?.changed {
+    for record in records {
+        for key in &ChangeRecord::decode(&record)?.changed {
             if let GroupKey::Site(_, SiteRow::Rows(hour)) = GroupKey::decode(key)? {
                 hours.insert(hour);
             }
@@ -141,19 +142,19 @@ pub fn hours_changed_since(
     Ok(hours)
 }
 
-/// What notes tell.
+/// Returns the hours that changed after `archived`, according to the change records.
 fn changed_since(
-    turn: &MirrorTurn,
+    input: &MirrorRoundInput,
     archived: LogIndex,
 ) -> Result<BTreeMap<SiteHour, LogIndex>, StoreError> {
     let mut changed: BTreeMap<SiteHour, LogIndex> = BTreeMap::new();
-    each_note(&*turn.rows, &mut |key, index, value| {
-        if index <= archived || !Note::is_of_hours(&key) {
+    for_each_change_record(&*input.rows, &mut |key, index, value| {
+        if index <= archived || !ChangeRecord::is_hours_key(&key) {
             return Ok(());
         }
-        for key in &Note::decode(&value)?.changed {
+        for key in &ChangeRecord::decode(&value)?.changed {
             if let GroupKey::Site(site, SiteRow::Rows(hour)) = GroupKey::decode(key)?
-                && turn.is_fed(site)
+                && input.is_active(site)
             {
                 let last = changed.entry((site, hour)).or_default();
                 *last = index.max(*last);
@@ -164,13 +165,13 @@ fn changed_since(
     Ok(changed)
 }
 
-fn all_hours(turn: &MirrorTurn) -> Result<BTreeMap<SiteHour, LogIndex>, StoreError> {
+fn all_hours(input: &MirrorRoundInput) -> Result<BTreeMap<SiteHour, LogIndex>, StoreError> {
     let mut hours = BTreeMap::new();
     let first = GroupKey::Site(SiteGeneration::MIN, SiteRow::Rows(HourStart(i64::MIN)));
     let last = GroupKey::Site(SiteGeneration::MAX, SiteRow::Rows(HourStart(i64::MAX)));
-    turn.rows.range(&first, &last, &mut |key, _| {
+    input.rows.range(&first, &last, &mut |key, _| {
         if let GroupKey::Site(site, SiteRow::Rows(hour)) = key
-            && turn.is_fed(site)
+            && input.is_active(site)
         {
             hours.insert((site, hour), LogIndex(0));
         }

@@ -8,11 +8,11 @@ use ringtail_proto::LogIndex;
 
 const VERSION: u8 = 1;
 
-/// A row and its new value, none to remove it.
+/// A row key and its new value, or `None` to remove the row.
 pub(crate) type RowChange = (GroupKey, Option<Bytes>);
 
-/// Visits the rows whose names begin with a prefix.
-pub(crate) fn each_row(
+/// Calls `visit` for each group row whose name starts with `prefix`.
+pub(crate) fn for_each_row(
     rows: &dyn GroupSnapshot,
     prefix: &[u8],
     visit: &mut dyn FnMut(GroupKey, Bytes) -> Result<(), StoreError>,
@@ -30,12 +30,12 @@ pub(crate) fn each_row(
     failed.map_or(Ok(()), Err)
 }
 
-/// The bytes behind the version byte.
-pub(crate) fn versioned(value: &Bytes, known: u8) -> Result<Bytes, StoreError> {
+/// Checks the version byte and returns the bytes after it.
+pub(crate) fn strip_version(value: &Bytes, known: u8) -> Result<Bytes, StoreError> {
     match value.first() {
         Some(found) if *found == known => Ok(value.slice(1..)),
         Some(found) => Err(corrupt(format!(
-            "version {found} is unknown, this binary knows {known}"
+            "version {found} is not supported; this binary supports version {known}"
         ))),
         None => Err(corrupt("it is empty")),
     }
@@ -43,11 +43,11 @@ pub(crate) fn versioned(value: &Bytes, known: u8) -> Result<Bytes, StoreError> {
 
 pub(crate) fn corrupt(message: impl std::fmt::Display) -> StoreError {
     StoreError::Corrupt {
-        message: format!("a row of the group's history: {message}"),
+        message: format!("invalid group history row: {message}"),
     }
 }
 
-/// The value of a row that holds an index and nothing else.
+/// Encodes a row that contains only an index.
 pub(crate) fn index_row(index: LogIndex) -> Bytes {
     let mut value = BytesMut::with_capacity(9);
     value.put_u8(VERSION);
@@ -55,10 +55,10 @@ pub(crate) fn index_row(index: LogIndex) -> Bytes {
     value.freeze()
 }
 
-/// Reads what [`index_row`] wrote.
+/// Decodes a row that was encoded by [`index_row`].
 pub(crate) fn read_index(value: &Bytes) -> Result<LogIndex, StoreError> {
-    let body = versioned(value, VERSION)?;
+    let body = strip_version(value, VERSION)?;
     let index = <[u8; 8]>::try_from(&body[..]);
-    let index = index.map_err(|_| corrupt("its index is cut short"))?;
+    let index = index.map_err(|_| corrupt("the index is truncated"))?;
     Ok(LogIndex(u64::from_be_bytes(index)))
 }

@@ -1,21 +1,22 @@
-//! Which later generations are complete on this replica: a row for each, in the batch that completed it.
+//! Marker rows for the generations that were fully built on this replica. Each marker is written in the batch that
+//! completes the build.
 
 use std::collections::BTreeSet;
 
 use ringtail_checkpoint::{GroupKey, GroupSnapshot, StoreError};
 use ringtail_proto::{Generation, SiteGeneration, SiteId};
 
-use crate::rows::codec::{corrupt, each_row};
+use crate::rows::codec::{corrupt, for_each_row};
 
-/// In front of the number of a site and of its generation, whose rows hold all that it is derived from.
+/// The key prefix of a marker. The site id and the generation number follow it.
 const COMPLETE: &[u8] = b"complete/";
-/// Reads which later generations are complete.
+/// Reads the set of fully built generations, not counting initial generations.
 pub(crate) fn complete_generations(
     rows: &dyn GroupSnapshot,
 ) -> Result<BTreeSet<SiteGeneration>, StoreError> {
     let mut complete = BTreeSet::new();
-    each_row(rows, COMPLETE, &mut |key, _| {
-        let site = site_of(&key).ok_or_else(|| corrupt(format!("{key:?} names no generation")))?;
+    for_each_row(rows, COMPLETE, &mut |key, _| {
+        let site = site_of(&key).ok_or_else(|| corrupt(format!("key {key:?} does not name a generation")))?;
         complete.insert(site);
         Ok(())
     })?;
@@ -27,7 +28,7 @@ pub(crate) fn complete_key(site: SiteGeneration) -> GroupKey {
     GroupKey::Group([COMPLETE, name.as_bytes()].concat().into())
 }
 
-/// The generation that a row calls complete.
+/// Parses the generation from the key of a marker row.
 pub(crate) fn site_of(key: &GroupKey) -> Option<SiteGeneration> {
     let GroupKey::Group(name) = key else {
         return None;

@@ -1,4 +1,4 @@
-//! Which generations of a group's sites are fed.
+//! The replicated list of generations of each site in a group.
 
 use std::collections::BTreeMap;
 
@@ -10,62 +10,63 @@ use ringtail_proto::{
 };
 use serde::{Deserialize, Serialize};
 
-use crate::rows::codec::{RowChange, corrupt, each_row, versioned};
+use crate::rows::codec::{RowChange, corrupt, for_each_row, strip_version};
 
 const VERSION: u8 = 1;
-/// In front of a site's number.
-const SITE: &[u8] = b"generations/";
-/// Generations of one site that are fed at once, those aside that have ended.
-const FED_MAX: usize = 3;
-/// Longest encoded rules.
+/// The key prefix, which the site id follows.
+const KEY_PREFIX: &[u8] = b"generations/";
+/// The maximum number of simultaneously active generations of a site, not counting ended ones.
+const ACTIVE_GENERATIONS_MAX: usize = 3;
+/// The maximum size of a generation's encoded rules.
 const RULES_BYTES_MAX: usize = 256 << 10;
-/// Where a site without a row begins.
-static BIRTH: [Fed; 1] = [Fed {
+/// The generations of a site that has no row.
+static INITIAL: [GenerationRecord; 1] = [GenerationRecord {
     generation: 0,
-    begun: LogIndex(0),
+    begin_index: LogIndex(0),
     rules: Bytes::new(),
     ended: None,
 }];
 
-/// The sites that have others than the generation of their birth.
+/// The generations of all sites that were reprocessed or deleted.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(crate) struct Generations {
-    sites: BTreeMap<SiteId, FedGenerations>,
+    sites: BTreeMap<SiteId, GenerationList>,
 }
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-struct FedGenerations {
-    /// The highest number that was ever given.
+struct GenerationList {
+    /// The highest generation number ever assigned.
     last: u32,
-    /// By number; empty for a site that is deleted.
-    fed: Vec<Fed>,
+    /// The generations sorted by number. Empty for a deleted site.
+    records: Vec<GenerationRecord>,
 }
 
-/// A generation that is fed.
+/// A generation that is active or has recently ended.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub(crate) struct Fed {
+pub(crate) struct GenerationRecord {
     generation: u32,
-    /// It is derived from what was archived up to here, and fed from here on.
-    pub(crate) begun: LogIndex,
+    /// The generation is built from the archived entries up to this index and receives later entries directly.
+    pub(crate) begin_index: LogIndex,
     pub(crate) rules: Bytes,
-    /// The last entry that it takes. Its verdicts on entries up to there are those of the archive, so it is remembered
-    /// until these are sealed: a replica that restarts behind the entry feeds it as before.
+    /// The last entry that the generation receives. The archive uses its verdicts up to that entry, so the record is
+    /// kept until those entries are archived. A replica that restarts before that entry then applies them to this
+    /// generation again.
     pub(crate) ended: Option<LogIndex>,
 }
 
-impl Fed {
+impl GenerationRecord {
     pub(crate) const fn generation(&self) -> Generation {
         Generation(self.generation)
     }
 }
 
 impl Generations {
-    /// Reads what the rows say.
+    /// Loads the generations from the group's rows.
     pub(crate) fn load(rows: &dyn GroupSnapshot) -> Result<Self, StoreError> {
         let mut sites = BTreeMap::new();
-        each_row(rows, SITE, &mut |key, value| {
-            let site = site_of(&key).ok_or_else(|| corrupt(format!("{key:?} names no site")))?;
-            let body = versioned(&value, VERSION)?;
+        for_each_row(rows, KEY_PREFIX, &mut |key, value| {
+            let site = site_of(&key).ok_or_else(|| corrupt(format!("key {key:?} does not name a site")))?;
+            let body = strip_version(&value, VERSION)?;
             let generations = postcard::from_bytes(&body).map_err(corrupt)?;
             sites.insert(site, generations);
             Ok(())
@@ -73,64 +74,64 @@ impl Generations {
         Ok(Self { sites })
     }
 
-    /// All of it, as rows.
+    /// Encodes the generations of all sites as rows.
     pub(crate) fn rows(&self) -> impl Iterator<Item = RawRow> {
         let sites = self.sites.iter();
         sites.map(|(site, generations)| (key_of(*site).encode(), generations.encode()))
     }
 
-    /// The generations of a site that are fed or have ended not long ago, by number.
-    pub(crate) fn fed(&self, site: SiteId) -> &[Fed] {
-        self.sites.get(&site).map_or(&BIRTH, |found| &found.fed)
+    /// Returns the active and recently ended generations of a site, sorted by number.
+    pub(crate) fn records(&self, site: SiteId) -> &[GenerationRecord] {
+        self.sites.get(&site).map_or(&INITIAL, |found| &found.records)
     }
 
-    /// The highest number of a site that was ever given.
+    /// Returns the highest generation number ever assigned to a site.
     pub(crate) fn last(&self, site: SiteId) -> Generation {
         let generations = self.sites.get(&site);
         Generation(generations.map_or(0, |generations| generations.last))
     }
 
-    /// A generation that is remembered.
-    pub(crate) fn get(&self, site: SiteGeneration) -> Option<&Fed> {
-        let mut fed = self.fed(site.site).iter();
-        fed.find(|fed| fed.generation() == site.generation)
+    /// Returns the record of a generation, if it is still kept.
+    pub(crate) fn get(&self, site: SiteGeneration) -> Option<&GenerationRecord> {
+        let mut record = self.records(site.site).iter();
+        record.find(|record| record.generation() == site.generation)
     }
 
-    /// Sites that are deleted: nothing takes their entries.
+    /// Returns the deleted sites, whose entries are not applied to any generation.
     pub(crate) fn deleted(&self) -> impl Iterator<Item = SiteId> {
-        let deleted = self.sites.iter().filter(|(_, known)| known.fed.is_empty());
+        let deleted = self.sites.iter().filter(|(_, known)| known.records.is_empty());
         deleted.map(|(site, _)| *site)
     }
 
-    /// True for a site that is deleted.
+    /// Returns true if the site has been deleted.
     pub(crate) fn is_deleted(&self, site: SiteId) -> bool {
-        self.fed(site).is_empty()
+        self.records(site).is_empty()
     }
 
-    /// True while a generation takes new entries.
+    /// Returns true if the generation receives new entries.
     pub(crate) fn is_live(&self, site: SiteGeneration) -> bool {
-        self.get(site).is_some_and(|fed| fed.ended.is_none())
+        self.get(site).is_some_and(|record| record.ended.is_none())
     }
 
-    /// All that are remembered but those of sites that have only that of their birth.
-    pub(crate) fn later(&self) -> impl Iterator<Item = (SiteGeneration, &Fed)> {
+    /// Returns all records, except for sites that have only ever had their initial generation.
+    pub(crate) fn reprocessed(&self) -> impl Iterator<Item = (SiteGeneration, &GenerationRecord)> {
         self.sites.iter().flat_map(|(site, generations)| {
-            generations.fed.iter().map(|fed| {
-                let generation = fed.generation();
+            generations.records.iter().map(|record| {
+                let generation = record.generation();
                 let site = *site;
-                (SiteGeneration { site, generation }, fed)
+                (SiteGeneration { site, generation }, record)
             })
         })
     }
 
-    /// Those that took their last entry at or before a floor, whether or not they are still remembered.
-    pub(crate) fn ended_by(&self, floor: LogIndex) -> impl Iterator<Item = SiteGeneration> {
+    /// Returns the generations that ended at or before `durable_index`, including those whose record has been removed.
+    pub(crate) fn ended_by(&self, durable_index: LogIndex) -> impl Iterator<Item = SiteGeneration> {
         self.sites.iter().flat_map(move |(site, generations)| {
             let numbers = (0..=generations.last).map(Generation);
             let is_needed = move |generation: &Generation| {
-                let mut fed = generations.fed.iter();
-                let found = fed.find(|fed| fed.generation() == *generation);
-                found.is_some_and(|fed| fed.ended.is_none_or(|ended| ended > floor))
+                let mut record = generations.records.iter();
+                let found = record.find(|record| record.generation() == *generation);
+                found.is_some_and(|record| record.ended.is_none_or(|ended| ended > durable_index))
             };
             let ended = numbers.filter(move |generation| !is_needed(generation));
             ended.map(|generation| SiteGeneration {
@@ -140,11 +141,11 @@ impl Generations {
         })
     }
 
-    /// The archive holds the verdicts on all entries up to here: generations that ended by then need not be remembered, but
-    /// at sites where they are fed for want of others.
+    /// Removes the records of generations that ended at or before `archived`, because their verdicts are in the
+    /// archive. Sites for which `is_needed` returns true are skipped, since they have no other generation to use.
     pub(crate) fn forget_ended(
         &mut self,
-        sealed: LogIndex,
+        archived: LogIndex,
         is_needed: impl Fn(SiteId) -> bool,
     ) -> Vec<RowChange> {
         let mut rows = Vec::new();
@@ -152,17 +153,17 @@ impl Generations {
             if is_needed(*site) {
                 continue;
             }
-            let before = generations.fed.len();
-            let is_past = |fed: &Fed| fed.ended.is_some_and(|ended| ended <= sealed);
-            generations.fed.retain(|fed| !is_past(fed));
-            if generations.fed.len() < before {
+            let before = generations.records.len();
+            let is_obsolete = |record: &GenerationRecord| record.ended.is_some_and(|ended| ended <= archived);
+            generations.records.retain(|record| !is_obsolete(record));
+            if generations.records.len() < before {
                 rows.push((key_of(*site), Some(generations.encode())));
             }
         }
         rows
     }
 
-    /// Applies a command; tells which rows change, nothing when it is void.
+    /// Applies a command and returns the changed rows, or `None` if the command has no effect.
     pub(crate) fn apply(
         &mut self,
         index: LogIndex,
@@ -170,9 +171,9 @@ impl Generations {
     ) -> Option<Vec<RowChange>> {
         let site = SiteId(command.site);
         let present = self.sites.get(&site);
-        let mut next = present.cloned().unwrap_or_else(|| FedGenerations {
+        let mut next = present.cloned().unwrap_or_else(|| GenerationList {
             last: 0,
-            fed: BIRTH.to_vec(),
+            records: INITIAL.to_vec(),
         });
         match command.change.as_ref()? {
             Change::Begin(begin) => next.begin(index, begin)?,
@@ -185,19 +186,19 @@ impl Generations {
     }
 }
 
-impl FedGenerations {
+impl GenerationList {
     fn begin(&mut self, index: LogIndex, begin: &GenerationBegin) -> Option<()> {
         let is_allowed = begin.generation > self.last
-            && !self.fed.is_empty()
-            && self.live().count() < FED_MAX
+            && !self.records.is_empty()
+            && self.live().count() < ACTIVE_GENERATIONS_MAX
             && begin.rules.len() <= RULES_BYTES_MAX;
         if !is_allowed {
             return None;
         }
         self.last = begin.generation;
-        self.fed.push(Fed {
+        self.records.push(GenerationRecord {
             generation: begin.generation,
-            begun: index,
+            begin_index: index,
             rules: begin.rules.clone(),
             ended: None,
         });
@@ -208,41 +209,41 @@ impl FedGenerations {
         if self.live().count() == 1 {
             return None;
         }
-        let mut fed = self.fed.iter_mut();
-        let ending = fed.find(|fed| fed.generation == generation && fed.ended.is_none())?;
+        let mut record = self.records.iter_mut();
+        let ending = record.find(|record| record.generation == generation && record.ended.is_none())?;
         ending.ended = Some(index);
         Some(())
     }
 
     fn delete(&mut self) -> Option<()> {
-        let is_there = !self.fed.is_empty();
-        self.fed.clear();
-        is_there.then_some(())
+        let exists = !self.records.is_empty();
+        self.records.clear();
+        exists.then_some(())
     }
 
-    fn live(&self) -> impl Iterator<Item = &Fed> {
-        self.fed.iter().filter(|fed| fed.ended.is_none())
+    fn live(&self) -> impl Iterator<Item = &GenerationRecord> {
+        self.records.iter().filter(|record| record.ended.is_none())
     }
 
     fn encode(&self) -> Bytes {
         let mut value = BytesMut::new();
         value.put_u8(VERSION);
-        let body = postcard::to_allocvec(self).expect("memory takes what it is given");
+        let body = postcard::to_allocvec(self).expect("serializing to a Vec cannot fail");
         value.put_slice(&body);
         value.freeze()
     }
 }
 
 fn key_of(site: SiteId) -> GroupKey {
-    GroupKey::Group([SITE, site.to_string().as_bytes()].concat().into())
+    GroupKey::Group([KEY_PREFIX, site.to_string().as_bytes()].concat().into())
 }
 
-/// The site whose generations a row tells.
+/// Parses the site id from the key of a generations row.
 pub(crate) fn site_of(key: &GroupKey) -> Option<SiteId> {
     let GroupKey::Group(name) = key else {
         return None;
     };
-    let number = std::str::from_utf8(name.strip_prefix(SITE)?).ok()?;
+    let number = std::str::from_utf8(name.strip_prefix(KEY_PREFIX)?).ok()?;
     number.parse().ok().map(SiteId)
 }
 
@@ -271,46 +272,47 @@ mod tests {
 
     fn check(commands: &[GenerationCommand], live: &[u32], ended: &[u32]) {
         let mut generations = Generations::default();
-        let holds = |(index, command)| generations.apply(LogIndex(index), command).is_some();
-        let held: Vec<bool> = (1..).zip(commands).map(holds).collect();
-        assert_eq!(held.last(), Some(&true), "the last one holds");
-        let of = |number: u32| SiteGeneration {
+        let takes_effect = |(index, command)| generations.apply(LogIndex(index), command).is_some();
+        let results: Vec<bool> = (1..).zip(commands).map(takes_effect).collect();
+        assert_eq!(results.last(), Some(&true), "the last command takes effect");
+        let site_generation = |number: u32| SiteGeneration {
             site: FIRST,
             generation: Generation(number),
         };
         let found: Vec<u32> = (0..9)
-            .filter(|number| generations.is_live(of(*number)))
+            .filter(|number| generations.is_live(site_generation(*number)))
             .collect();
         assert_eq!(found, live);
-        let numbers = |floor: u64| -> Vec<u32> {
-            let ended = generations.ended_by(LogIndex(floor));
+        let numbers = |durable_index: u64| -> Vec<u32> {
+            let ended = generations.ended_by(LogIndex(durable_index));
             ended.map(|site| site.generation.0).collect()
         };
         assert_eq!(numbers(commands.len() as u64), ended);
-        // Those of a deleted site go whatever the floor is: what a restart would derive of them goes, too.
+        // A deleted site's generations are removed regardless of the durable index, because any state that a restart
+        // would derive from them is removed too.
         let before = match generations.is_deleted(FIRST) {
             true => ended,
             false => &[],
         };
-        assert_eq!(numbers(0), before, "the floor is below their end");
+        assert_eq!(numbers(0), before, "the durable index is below their end");
         generations.forget_ended(LogIndex(commands.len() as u64), |_| false);
         let left: Vec<u32> = generations
-            .fed(FIRST)
+            .records(FIRST)
             .iter()
-            .map(|fed| fed.generation)
+            .map(|record| record.generation)
             .collect();
-        assert_eq!(left, live, "sealed, the others are forgotten");
+        assert_eq!(left, live, "ended generations are removed once archived");
     }
 
     #[test]
-    fn generations_come_and_go_and_numbers_are_never_used_again() {
+    fn generations_begin_and_end_and_numbers_are_not_reused() {
         check(&[begin(1)], &[0, 1], &[]);
         check(&[begin(1), end(0)], &[1], &[0]);
         check(&[begin(1), end(1), begin(1), begin(2)], &[0, 2], &[1]);
     }
 
     #[test]
-    fn a_deleted_site_has_no_generation_and_never_gets_one() {
+    fn deleted_site_has_no_generations_and_cannot_begin_one() {
         let delete = GenerationCommand {
             site: 7,
             change: Some(Change::DeleteSite(true)),
@@ -320,13 +322,13 @@ mod tests {
         let mut generations = Generations::default();
         assert!(generations.apply(LogIndex(1), &delete).is_some());
         assert!(generations.is_deleted(FIRST) && !generations.is_deleted(SiteId(8)));
-        for void in [begin(1), end(0), delete] {
-            assert_eq!(generations.apply(LogIndex(2), &void), None, "{void:?}");
+        for invalid in [begin(1), end(0), delete] {
+            assert_eq!(generations.apply(LogIndex(2), &invalid), None, "{invalid:?}");
         }
     }
 
     #[test]
-    fn numbers_may_be_left_out() {
+    fn generation_numbers_can_be_skipped() {
         let mut generations = Generations::default();
         assert!(generations.apply(LogIndex(1), &begin(3)).is_some());
         assert_eq!(generations.apply(LogIndex(2), &begin(2)), None);
@@ -334,19 +336,19 @@ mod tests {
     }
 
     #[test]
-    fn a_command_that_makes_no_sense_is_void() {
+    fn invalid_command_has_no_effect() {
         let mut generations = Generations::default();
         let nothing = GenerationCommand {
             site: 7,
             change: None,
         };
-        for void in [begin(0), end(0), end(3), nothing] {
-            assert_eq!(generations.apply(LogIndex(1), &void), None, "{void:?}");
+        for invalid in [begin(0), end(0), end(3), nothing] {
+            assert_eq!(generations.apply(LogIndex(1), &invalid), None, "{invalid:?}");
         }
-        for generation in 1..FED_MAX as u32 {
-            let held = generations.apply(LogIndex(1), &begin(generation));
-            assert!(held.is_some());
+        for generation in 1..ACTIVE_GENERATIONS_MAX as u32 {
+            let results = generations.apply(LogIndex(1), &begin(generation));
+            assert!(results.is_some());
         }
-        assert_eq!(generations.apply(LogIndex(9), &begin(FED_MAX as u32)), None);
+        assert_eq!(generations.apply(LogIndex(9), &begin(ACTIVE_GENERATIONS_MAX as u32)), None);
     }
 }

@@ -1,7 +1,7 @@
-//! What is replicated about a group's past: what its archive holds, and which generations its sites have.
+//! The replicated history of a group: the contents of its archive and the generations of its sites.
 //!
-//! Changed by entries of the group's log alone, so it is alike on every replica. Rows hold it together with the index of
-//! the last entry that changed it: entries up to there say nothing new.
+//! Only entries of the group's log change it, so it is identical on every replica. It is stored together with the index
+//! of the last entry that changed it, and entries up to that index are ignored on replay.
 
 use std::collections::BTreeMap;
 
@@ -22,33 +22,33 @@ use crate::{
     },
 };
 
-/// The row that holds the index.
+/// The key of the row that stores the index of the last change.
 const INDEX: GroupKey = GroupKey::named("history");
 
-/// What an entry says about the group's past.
+/// A log command that changes the group's history.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) enum HistoryCommand {
     Archive(ArchiveChange),
     Generation(GenerationCommand),
-    /// The mirror has all changes of rows by entries up to here.
+    /// The mirror has all row changes made by entries up to this index.
     Mirrored(LogIndex),
 }
 
-/// What is replicated about a group's past.
+/// The replicated archive manifest and generation list of a group.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(crate) struct GroupHistory {
-    /// The last entry that changed it.
+    /// The last entry that changed the history.
     index: LogIndex,
     pub(crate) manifest: Manifest,
     pub(crate) generations: Generations,
-    /// Not in the rows: what is mirrored twice does no harm.
+    /// This is not persisted, because mirroring a change twice is harmless.
     pub(crate) mirrored: Option<LogIndex>,
-    /// What the rows do not say yet.
+    /// Changes that have not been written to the rows yet.
     unwritten: BTreeMap<GroupKey, Option<Bytes>>,
 }
 
 impl GroupHistory {
-    /// Reads what the rows say.
+    /// Loads the history from the group's rows.
     pub(crate) fn load(group: GroupId, rows: &dyn GroupSnapshot) -> Result<Self, PartitionError> {
         let index = match rows.get(&INDEX)? {
             Some(value) => read_index(&value)?,
@@ -63,7 +63,8 @@ impl GroupHistory {
         })
     }
 
-    /// Applies an entry; false when it is void. One that the rows held already is so, too: nobody waits for its answer.
+    /// Applies a command and returns false if it has no effect. That includes entries that the rows already contain,
+    /// for which no client is waiting.
     pub(crate) fn apply(&mut self, at: LogPosition, command: &HistoryCommand) -> bool {
         if let HistoryCommand::Mirrored(through) = command {
             self.mirrored = self.mirrored.max(Some(*through));
@@ -85,22 +86,22 @@ impl GroupHistory {
         true
     }
 
-    /// What has ended and is sealed is forgotten, but at sites where it is fed for want of others. Replicas may differ in
-    /// that: it decides nothing.
+    /// Removes generations that have ended and are archived, except for sites that have no other generation to use.
+    /// Replicas may differ in this, which has no effect on their results.
     pub(crate) fn forget_ended(&mut self, is_needed: impl Fn(SiteId) -> bool) {
-        if let Some(sealed) = self.manifest.sealed() {
-            let sealed = sealed.position.index;
-            let rows = self.generations.forget_ended(sealed, is_needed);
+        if let Some(archived) = self.manifest.archived() {
+            let archived = archived.position.index;
+            let rows = self.generations.forget_ended(archived, is_needed);
             self.unwritten.extend(rows);
         }
     }
 
-    /// The last entry that changed it.
+    /// Returns the index of the last entry that changed the history.
     pub(crate) const fn index(&self) -> LogIndex {
         self.index
     }
 
-    /// Adds what the rows do not say yet.
+    /// Adds the unwritten changes to the batch.
     pub(crate) fn write(&self, batch: &mut GroupBatch) {
         if self.unwritten.is_empty() {
             return;
@@ -114,9 +115,9 @@ impl GroupHistory {
         batch.put(&INDEX, index_row(self.index));
     }
 
-    /// The rows say what memory said when it had this index.
-    pub(crate) fn note_written(&mut self, index: LogIndex) {
-        // What changed since is written again together with what did not.
+    /// Records that the history as of `index` has been written.
+    pub(crate) fn mark_written(&mut self, index: LogIndex) {
+        // If the history has changed since then, all pending changes are written again.
         if self.index == index {
             self.unwritten.clear();
         }

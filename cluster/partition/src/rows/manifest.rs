@@ -1,4 +1,4 @@
-//! What the group's archive holds: part of the replicated state, changed by entries alone.
+//! The manifest of a group's archive. It is part of the replicated state, and only log entries change it.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -17,137 +17,137 @@ use ringtail_raft::LogPosition;
 use crate::{
     error::PartitionError,
     rows::{
-        codec::{RowChange, corrupt, each_row, index_row, read_index, versioned},
-        floor_row::FloorRow,
+        codec::{RowChange, corrupt, for_each_row, index_row, read_index, strip_version},
+        durable_index_row::DurableIndexRow,
     },
 };
 
 const VERSION: u8 = 1;
-/// The row that says how far the archive reaches, in the shape of a floor.
-const SEALED: GroupKey = GroupKey::named("archive");
-/// The row that says where the archive begins.
-const BEGAN: GroupKey = GroupKey::named("archive-began");
-/// The row that counts changes after which replaced objects have to go at once.
-const PURGES: GroupKey = GroupKey::named("archive-purges");
-/// The row that says up to which entry the archive has all visits.
-const VISITS: GroupKey = GroupKey::named("archive-visits");
-/// In front of an object's path.
-const OBJECT: &[u8] = b"archive/";
-/// In front of a removal's site and name.
-const REMOVAL: &[u8] = b"archive-removal/";
+/// The row that stores the last archived position, encoded like the durable index.
+const ARCHIVED_KEY: GroupKey = GroupKey::named("archive");
+/// The row that stores the start of the archive.
+const START_KEY: GroupKey = GroupKey::named("archive-began");
+/// The row that counts the changes that required replaced objects to be deleted immediately.
+const PURGES_KEY: GroupKey = GroupKey::named("archive-purges");
+/// The row that stores the index up to which all visits are archived.
+const VISITS_KEY: GroupKey = GroupKey::named("archive-visits");
+/// The key prefix, which an object's path follows.
+const OBJECT_PREFIX: &[u8] = b"archive/";
+/// The key prefix, which a removal's site id and removal id follow.
+const REMOVAL_PREFIX: &[u8] = b"archive-removal/";
 
-/// Where a group's archive begins.
+/// The point in the log where a group's archive starts.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct ArchiveBegan {
-    /// Entries up to here may be in no object; 0 when the group is archived from its first entry on.
+pub struct ArchiveStart {
+    /// Entries up to this index may be missing from the archive. It is 0 if the group is archived from its first entry.
     pub after: LogIndex,
-    /// The stamp of the first entry that is archived.
-    pub stamp: UnixMillis,
+    /// The leader timestamp of the first archived entry.
+    pub leader_time: UnixMillis,
 }
 
-impl ArchiveBegan {
+impl ArchiveStart {
     fn encode(self) -> Bytes {
         let mut value = BytesMut::with_capacity(17);
         value.put_u8(VERSION);
         value.put_u64(self.after.0);
-        value.put_i64(self.stamp.0);
+        value.put_i64(self.leader_time.0);
         value.freeze()
     }
 
     fn decode(value: &Bytes) -> Result<Self, StoreError> {
-        let mut body = versioned(value, VERSION)?;
+        let mut body = strip_version(value, VERSION)?;
         match (body.try_get_u64(), body.try_get_i64()) {
-            (Ok(after), Ok(stamp)) if body.is_empty() => Ok(Self {
+            (Ok(after), Ok(leader_time)) if body.is_empty() => Ok(Self {
                 after: LogIndex(after),
-                stamp: UnixMillis(stamp),
+                leader_time: UnixMillis(leader_time),
             }),
-            _ => Err(corrupt("where the archive begins has another length")),
+            _ => Err(corrupt("row `archive-began` has an invalid length")),
         }
     }
 }
 
-/// How far removals are, by site and name.
-pub type CarriedRemovals = BTreeMap<(SiteId, u64), CarriedRemoval>;
+/// The progress of removals, keyed by site and removal id.
+pub type RemovalProgressMap = BTreeMap<(SiteId, u64), CarriedRemoval>;
 
-/// The archive's objects, and up to where they hold the group's entries.
+/// The archive's objects and the position up to which they contain the group's entries.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(crate) struct Manifest {
-    sealed: Option<FloorRow>,
-    began: Option<ArchiveBegan>,
-    /// Shared with readers: a change copies it only while one of them looks at it.
+    archived: Option<DurableIndexRow>,
+    start: Option<ArchiveStart>,
+    /// Shared with readers. A change copies the map only if a reader still holds it.
     objects: Arc<BTreeMap<Bytes, ArchiveObject>>,
-    carried: Arc<CarriedRemovals>,
+    removal_progress: Arc<RemovalProgressMap>,
     purges: u64,
     visits: Option<LogIndex>,
 }
 
 impl Manifest {
-    /// Reads what the rows say.
+    /// Loads the manifest from the group's rows.
     pub(crate) fn load(group: GroupId, rows: &dyn GroupSnapshot) -> Result<Self, PartitionError> {
         let mut manifest = Self::default();
-        if let Some(sealed) = rows.get(&SEALED)? {
-            manifest.sealed = Some(FloorRow::decode(group, sealed)?);
+        if let Some(archived) = rows.get(&ARCHIVED_KEY)? {
+            manifest.archived = Some(DurableIndexRow::decode(group, archived)?);
         }
-        if let Some(began) = rows.get(&BEGAN)? {
-            manifest.began = Some(ArchiveBegan::decode(&began)?);
+        if let Some(start) = rows.get(&START_KEY)? {
+            manifest.start = Some(ArchiveStart::decode(&start)?);
         }
         let mut objects = BTreeMap::new();
-        each_row(rows, OBJECT, &mut |key, value| {
+        for_each_row(rows, OBJECT_PREFIX, &mut |key, value| {
             let object = read_object(&key, &value)?;
             objects.insert(object.path.clone(), object);
             Ok(())
         })?;
         manifest.objects = Arc::new(objects);
-        let mut carried = BTreeMap::new();
-        each_row(rows, REMOVAL, &mut |_, value| {
-            let removal = CarriedRemoval::decode(versioned(&value, VERSION)?);
+        let mut removal_progress = BTreeMap::new();
+        for_each_row(rows, REMOVAL_PREFIX, &mut |_, value| {
+            let removal = CarriedRemoval::decode(strip_version(&value, VERSION)?);
             let removal = removal.map_err(|error| corrupt(error.to_string()))?;
-            carried.insert((SiteId(removal.site), removal.removal), removal);
+            removal_progress.insert((SiteId(removal.site), removal.removal), removal);
             Ok(())
         })?;
-        manifest.carried = Arc::new(carried);
-        if let Some(purges) = rows.get(&PURGES)? {
+        manifest.removal_progress = Arc::new(removal_progress);
+        if let Some(purges) = rows.get(&PURGES_KEY)? {
             manifest.purges = read_index(&purges)?.0;
         }
-        if let Some(visits) = rows.get(&VISITS)? {
+        if let Some(visits) = rows.get(&VISITS_KEY)? {
             manifest.visits = Some(read_index(&visits)?);
         }
         Ok(manifest)
     }
 
-    /// Up to where the archive holds everything.
-    pub(crate) const fn sealed(&self) -> Option<&FloorRow> {
-        self.sealed.as_ref()
+    /// Returns the position up to which all entries are archived.
+    pub(crate) const fn archived(&self) -> Option<&DurableIndexRow> {
+        self.archived.as_ref()
     }
 
-    /// Where the archive begins; none before the first seal.
-    pub(crate) const fn began(&self) -> Option<ArchiveBegan> {
-        self.began
+    /// Returns the start of the archive, or `None` if nothing has been archived yet.
+    pub(crate) const fn start(&self) -> Option<ArchiveStart> {
+        self.start
     }
 
-    /// All objects, by path.
+    /// Returns all objects, keyed by path.
     pub(crate) const fn objects(&self) -> &Arc<BTreeMap<Bytes, ArchiveObject>> {
         &self.objects
     }
 
-    /// How far removals of rows are.
-    pub(crate) const fn carried(&self) -> &Arc<CarriedRemovals> {
-        &self.carried
+    /// Returns the progress of row removals.
+    pub(crate) const fn removal_progress(&self) -> &Arc<RemovalProgressMap> {
+        &self.removal_progress
     }
 
-    /// How many changes there were after which replaced objects have to go at once.
+    /// Returns the number of changes that required replaced objects to be deleted immediately.
     pub(crate) const fn purges(&self) -> u64 {
         self.purges
     }
 
-    /// The archive has what entries up to here did to visits; none before it had all of them once.
+    /// Returns the index up to which changes to visits are archived, or `None` before the first full export of visits.
     pub(crate) const fn visits(&self) -> Option<LogIndex> {
         self.visits
     }
 
-    /// Applies a change that was proposed in a term; tells which rows change, nothing when it is void.
+    /// Applies a change that was proposed in `term`. Returns the changed rows, or `None` if the change has no effect.
     pub(crate) fn apply(&mut self, term: u64, change: &ArchiveChange) -> Option<Vec<RowChange>> {
-        if change.term != term || !self.fits(change) {
+        if change.term != term || !self.is_valid(change) {
             return None;
         }
         let mut rows = Vec::new();
@@ -158,59 +158,59 @@ impl Manifest {
         }
         for object in &change.added {
             objects.insert(object.path.clone(), object.clone());
-            rows.push((object_key(&object.path), Some(stored(object))));
+            rows.push((object_key(&object.path), Some(encode_row(object))));
         }
         for removal in &change.carried {
-            rows.push(self.carry(removal));
+            rows.push(self.record_removal(removal));
         }
         if change.purges {
             self.purges += 1;
-            rows.push((PURGES, Some(index_row(LogIndex(self.purges)))));
+            rows.push((PURGES_KEY, Some(index_row(LogIndex(self.purges)))));
         }
         if let Some(visits) = change.visits_index.map(LogIndex) {
             self.visits = match visits {
                 LogIndex(0) => None,
                 visits => self.visits.max(Some(visits)),
             };
-            rows.push((VISITS, self.visits.map(index_row)));
+            rows.push((VISITS_KEY, self.visits.map(index_row)));
         }
-        if let Some(seal) = &change.seal {
-            if let Some(after) = seal.began_index.filter(|_| self.sealed.is_none()) {
-                let began = ArchiveBegan {
+        if let Some(range) = &change.seal {
+            if let Some(after) = range.began_index.filter(|_| self.archived.is_none()) {
+                let start = ArchiveStart {
                     after: LogIndex(after),
-                    stamp: UnixMillis(seal.began_ms),
+                    leader_time: UnixMillis(range.began_ms),
                 };
-                rows.push((BEGAN, Some(began.encode())));
-                self.began = Some(began);
+                rows.push((START_KEY, Some(start.encode())));
+                self.start = Some(start);
             }
-            let sealed = row_of(seal);
-            rows.push((SEALED, Some(sealed.encode())));
-            self.sealed = Some(sealed);
+            let archived = archived_row(range);
+            rows.push((ARCHIVED_KEY, Some(archived.encode())));
+            self.archived = Some(archived);
         }
         Some(rows)
     }
 
-    fn carry(&mut self, removal: &CarriedRemoval) -> RowChange {
-        let carried = Arc::make_mut(&mut self.carried);
+    fn record_removal(&mut self, removal: &CarriedRemoval) -> RowChange {
+        let removal_progress = Arc::make_mut(&mut self.removal_progress);
         let name = (SiteId(removal.site), removal.removal);
-        let before = carried.remove(&name);
+        let before = removal_progress.remove(&name);
         let value = (!removal.is_over).then(|| {
             let has_taken = before.is_some_and(|before| before.has_taken);
             let now = CarriedRemoval {
                 has_taken: removal.has_taken || has_taken,
                 ..*removal
             };
-            carried.insert(name, now);
-            stored(&now)
+            removal_progress.insert(name, now);
+            encode_row(&now)
         });
         (removal_key(removal), value)
     }
 
-    fn fits(&self, change: &ArchiveChange) -> bool {
-        let follows = change.seal.as_ref().is_none_or(|seal| {
-            let after = self.sealed.as_ref().map(|row| row.position.index);
-            seal.index > seal.after_index
-                && after.is_none_or(|after| after == LogIndex(seal.after_index))
+    fn is_valid(&self, change: &ArchiveChange) -> bool {
+        let follows = change.seal.as_ref().is_none_or(|range| {
+            let after = self.archived.as_ref().map(|row| row.position.index);
+            range.index > range.after_index
+                && after.is_none_or(|after| after == LogIndex(range.after_index))
         });
         let mut removed = change.removed.iter();
         let mut added = change.added.iter().map(|object| &object.path);
@@ -220,14 +220,15 @@ impl Manifest {
             && !self.would_overlap(change)
     }
 
-    /// True when two objects of a table would hold the same entries: nobody could read either in the order of the log.
+    /// Returns true if two objects of a table would cover the same entries, which would make it impossible to read them
+    /// in log order.
     fn would_overlap(&self, change: &ArchiveChange) -> bool {
         let removed: BTreeSet<&Bytes> = change.removed.iter().collect();
         let kept = self.objects.values();
         let kept = kept.filter(|object| !removed.contains(&object.path));
-        change.added.iter().enumerate().any(|(place, added)| {
-            let others = kept.clone().chain(change.added.iter().skip(place + 1));
-            // What names no table spans nothing.
+        change.added.iter().enumerate().any(|(position, added)| {
+            let others = kept.clone().chain(change.added.iter().skip(position + 1));
+            // An object without a table covers no entries.
             let mut others = others.filter(|other| other.table == added.table && added.table != 0);
             others.any(|other| {
                 other.first_index <= added.last_index && added.first_index <= other.last_index
@@ -236,24 +237,25 @@ impl Manifest {
     }
 }
 
-/// Longest path: a row's name has it behind a prefix.
-pub(crate) const PATH_BYTES_MAX: usize = ringtail_checkpoint::GROUP_NAME_BYTES_MAX - OBJECT.len();
+/// The maximum path length. The path and its prefix must fit into a row name.
+pub(crate) const PATH_BYTES_MAX: usize = ringtail_checkpoint::GROUP_NAME_BYTES_MAX - OBJECT_PREFIX.len();
 
-fn row_of(seal: &Seal) -> FloorRow {
-    FloorRow {
+fn archived_row(range: &Seal) -> DurableIndexRow {
+    DurableIndexRow {
         position: LogPosition {
-            term: seal.term,
-            node: NodeId(seal.node),
-            index: LogIndex(seal.index),
+            term: range.term,
+            node: NodeId(range.node),
+            index: LogIndex(range.index),
         },
-        stamp: UnixMillis(seal.stamp_ms),
-        membership: (!seal.membership.is_empty()).then(|| seal.membership.clone()),
+        leader_time: UnixMillis(range.stamp_ms),
+        membership: (!range.membership.is_empty()).then(|| range.membership.clone()),
     }
 }
 
-/// The row that says for ever that the archive lacks the beginning of a site: nothing is derived from what it has.
-pub(crate) fn without_beginning(site: SiteId) -> RawRow {
-    /// The removal of what is older than a site's archive keeps.
+/// Returns a row that permanently marks a site's archive as missing its oldest entries, so that no generation is built
+/// from it.
+pub(crate) fn truncated_archive_row(site: SiteId) -> RawRow {
+    /// The id of the removal that enforces a site's archive retention period.
     const RETENTION: u64 = 0;
     let removal = CarriedRemoval {
         site: site.0,
@@ -261,23 +263,23 @@ pub(crate) fn without_beginning(site: SiteId) -> RawRow {
         has_taken: true,
         ..CarriedRemoval::default()
     };
-    (removal_key(&removal).encode(), stored(&removal))
+    (removal_key(&removal).encode(), encode_row(&removal))
 }
 
 fn removal_key(removal: &CarriedRemoval) -> GroupKey {
     let site = removal.site.to_be_bytes();
     GroupKey::Group(
-        [REMOVAL, &site, &removal.removal.to_be_bytes()]
+        [REMOVAL_PREFIX, &site, &removal.removal.to_be_bytes()]
             .concat()
             .into(),
     )
 }
 
 fn object_key(path: &[u8]) -> GroupKey {
-    GroupKey::Group([OBJECT, path].concat().into())
+    GroupKey::Group([OBJECT_PREFIX, path].concat().into())
 }
 
-fn stored(message: &impl prost::Message) -> Bytes {
+fn encode_row(message: &impl prost::Message) -> Bytes {
     let mut value = BytesMut::with_capacity(1 + message.encoded_len());
     value.put_u8(VERSION);
     value.put_slice(&message.encode_to_vec());
@@ -285,11 +287,11 @@ fn stored(message: &impl prost::Message) -> Bytes {
 }
 
 fn read_object(key: &GroupKey, value: &Bytes) -> Result<ArchiveObject, StoreError> {
-    let object = ArchiveObject::decode(versioned(value, VERSION)?);
+    let object = ArchiveObject::decode(strip_version(value, VERSION)?);
     let object = object.map_err(|error| corrupt(error.to_string()))?;
     match object_key(&object.path) == *key {
         true => Ok(object),
-        false => Err(corrupt("an object lies under another's path")),
+        false => Err(corrupt("an object is stored under a different path")),
     }
 }
 

@@ -1,4 +1,4 @@
-//! A decoded entry and the parts of it that concern one site.
+//! Decoded log entries and their per-site slices.
 
 use std::sync::Arc;
 
@@ -20,44 +20,44 @@ use crate::{
 
 /// An entry of the partition's log, decoded once and shared by the actors of its sites.
 #[derive(Debug)]
-pub(crate) struct Entry {
+pub(crate) struct DecodedEntry {
     pub(crate) at: ApplyAt,
     body: EntryBody,
 }
 
-/// One slice of an entry: what it says to one site.
+/// The part of an entry that belongs to one site.
 #[derive(Clone, Debug)]
 pub(crate) struct Slice {
-    entry: Arc<Entry>,
+    entry: Arc<DecodedEntry>,
     position: usize,
 }
 
-impl Entry {
-    /// Reads a command. None for one that says nothing: it is broken alike on every replica, and the log has checked
-    /// that these are the bytes that were proposed.
+impl DecodedEntry {
+    /// Decodes a command. Returns `None` if it is empty or malformed. Skipping it is safe: the log has verified that
+    /// these are the proposed bytes, so every replica skips it.
     pub(crate) fn decode(
         group: GroupId,
         index: LogIndex,
         command: Bytes,
     ) -> Result<Option<Arc<Self>>, PartitionError> {
         let decoded = decode(group, index, command)?;
-        Ok(decoded.map(|(stamp, body)| {
-            let at = ApplyAt { index, stamp };
+        Ok(decoded.map(|(leader_time, body)| {
+            let at = ApplyAt { index, leader_time };
             Arc::new(Self { at, body })
         }))
     }
 
-    /// True when sites are told something.
-    pub(crate) const fn says_something_to_sites(&self) -> bool {
+    /// Returns true if the entry contains events or a site command.
+    pub(crate) const fn has_site_data(&self) -> bool {
         matches!(self.body, EntryBody::Events(_) | EntryBody::Site(_))
     }
 
-    /// What the entry says about the group's past.
-    pub(crate) fn history(&self) -> Option<HistoryCommand> {
+    /// Returns the entry's history command, if it has one.
+    pub(crate) fn history_command(&self) -> Option<HistoryCommand> {
         match &self.body {
             EntryBody::Archive(change) => Some(HistoryCommand::Archive(change.clone())),
             EntryBody::Generation(command) => Some(HistoryCommand::Generation(command.clone())),
-            // A leader of an older version has written nothing that this one reads.
+            // Leaders of older versions wrote the mirror in a format that this version does not read.
             EntryBody::Mirrored(mirrored) => mirrored
                 .is_plain
                 .then_some(HistoryCommand::Mirrored(LogIndex(mirrored.index))),
@@ -65,7 +65,7 @@ impl Entry {
         }
     }
 
-    /// The entry's slices in order, with their sites.
+    /// Returns the entry's slices in order, with their sites.
     pub(crate) fn slices(self: &Arc<Self>) -> impl Iterator<Item = (SiteId, Slice)> {
         let count = match &self.body {
             EntryBody::Events(batch) => batch.sites.len(),
@@ -94,32 +94,32 @@ impl Slice {
                 events: batch
                     .sites
                     .get(self.position)
-                    .expect("slices are made for the sites that a batch has"),
+                    .expect("a slice refers to a site in its batch"),
             },
             EntryBody::Site(command) => SiteChange::Command(command),
             EntryBody::Archive(_) | EntryBody::Generation(_) | EntryBody::Mirrored(_) => {
-                unreachable!("an entry about history has no slices")
+                unreachable!("a history entry has no slices")
             }
         }
     }
 
-    /// The number of codes that the slice is answered with: one for each event, one for a command.
-    pub(crate) fn codes(&self) -> usize {
+    /// Returns the number of codes in the reply to this slice: one per event, or one for a command.
+    pub(crate) fn code_count(&self) -> usize {
         match self.change() {
             SiteChange::Events { events, .. } => events.events.len(),
             SiteChange::Command(_) => 1,
         }
     }
 
-    /// The number of verdicts that the machine answers.
-    pub(crate) fn events(&self) -> usize {
+    /// Returns the number of events, which is the number of verdicts that the state machine returns.
+    pub(crate) fn event_count(&self) -> usize {
         match self.change() {
             SiteChange::Events { events, .. } => events.events.len(),
             SiteChange::Command(_) => 0,
         }
     }
 
-    /// Which of the entry's slices it is.
+    /// Returns the position of this slice within its entry.
     pub(crate) const fn position(&self) -> usize {
         self.position
     }
@@ -136,7 +136,7 @@ impl Slice {
     }
 }
 
-/// The slices of one site in entries that were read from the log again.
+/// Extracts the slices of one site from entries that were read back from the log.
 pub(crate) fn slices_of(
     group: GroupId,
     site: SiteId,
@@ -147,7 +147,7 @@ pub(crate) fn slices_of(
         let EntryBody::Command(command) = committed.body else {
             continue;
         };
-        if let Some(entry) = Entry::decode(group, committed.position.index, command)? {
+        if let Some(entry) = DecodedEntry::decode(group, committed.position.index, command)? {
             let own = entry.slices().filter(|(owner, _)| *owner == site);
             slices.extend(own.map(|(_, slice)| slice));
         }
@@ -155,19 +155,19 @@ pub(crate) fn slices_of(
     Ok(slices)
 }
 
-/// An entry for the archive; none for one that says nothing to sites.
+/// Decodes an entry for the archive. Returns `None` if it has no site data.
 pub(crate) fn decode_body(
     group: GroupId,
     index: LogIndex,
     command: Bytes,
-) -> Result<Option<UnsealedEntry>, PartitionError> {
+) -> Result<Option<ArchivableEntry>, PartitionError> {
     let version = command.first().copied().unwrap_or_default();
     let decoded = decode(group, index, command)?;
-    Ok(decoded.and_then(|(stamp, body)| match body {
-        EntryBody::Events(_) | EntryBody::Site(_) => Some(UnsealedEntry {
+    Ok(decoded.and_then(|(leader_time, body)| match body {
+        EntryBody::Events(_) | EntryBody::Site(_) => Some(ArchivableEntry {
             index,
             version,
-            stamp,
+            leader_time,
             body,
         }),
         EntryBody::Archive(_) | EntryBody::Generation(_) | EntryBody::Mirrored(_) => None,
@@ -185,7 +185,7 @@ fn decode(
             body: Some(body),
         }) => Ok(Some((UnixMillis(stamp_ms), body))),
         Ok(PartitionEntry { body: None, .. }) => {
-            tracing::error!(%group, %index, "aggregate: skipped an entry that says nothing");
+            tracing::error!(%group, %index, "aggregate: skipped an empty entry");
             Ok(None)
         }
         Err(error @ EntryError::Newer { .. }) => Err(PartitionError::Entry {
@@ -194,21 +194,21 @@ fn decode(
             message: error.to_string(),
         }),
         Err(error) => {
-            tracing::error!(%group, %index, %error, "aggregate: skipped a broken entry");
+            tracing::error!(%group, %index, %error, "aggregate: skipped a malformed entry");
             Ok(None)
         }
     }
 }
 
-/// An entry of the log that says something to sites.
+/// A log entry that contains site data.
 #[derive(Clone, Debug, PartialEq)]
-pub struct UnsealedEntry {
-    /// Its index.
+pub struct ArchivableEntry {
+    /// The entry's log index.
     pub index: LogIndex,
-    /// The version byte: which rules apply followed.
+    /// The version byte, which selects the rules used to apply the entry.
     pub version: u8,
-    /// The leader's stamp.
-    pub stamp: UnixMillis,
-    /// What it says.
+    /// The leader timestamp.
+    pub leader_time: UnixMillis,
+    /// The entry's contents.
     pub body: partition_entry::Body,
 }

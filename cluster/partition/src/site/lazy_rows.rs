@@ -1,4 +1,4 @@
-//! Rows that are looked up only when somebody asks.
+//! A row reader that takes its store snapshot on first use.
 
 use std::{ops::ControlFlow, sync::OnceLock};
 
@@ -6,7 +6,8 @@ use bytes::Bytes;
 use ringtail_checkpoint::{GroupStore, SiteReader};
 use ringtail_proto::{RowReadError, RowReader, SiteGeneration, SiteRow};
 
-/// A site's rows as of the first look. Most entries need no row, and a snapshot costs more than applying an event.
+/// A site's rows as of the first read. Most entries need no rows, and taking a snapshot costs more than applying an
+/// event.
 pub(crate) struct LazyRows<'a> {
     rows: &'a dyn GroupStore,
     site: SiteGeneration,

@@ -1,6 +1,6 @@
-//! One site's actor: a state in memory, and one handler for each message.
+//! The actor of one site, which owns the in-memory state and handles each message type.
 
-mod answer;
+mod response;
 mod messages;
 mod rebuild;
 
@@ -19,44 +19,44 @@ use ringtail_proto::{GroupId, LogIndex, RowWrite, SiteGeneration, SiteRow};
 use crate::{
     error::SiteError,
     log_source::LogSource,
-    machine::SiteState,
-    rows::notes::{Note, PendingVerdicts},
+    machine::SiteMachineState,
+    rows::change_record::{ChangeRecord, PendingVerdicts},
     site::{
         entry::{Slice, slices_of},
         lazy_rows::LazyRows,
-        site_gauge::SiteGauge,
+        site_status::SiteStatus,
     },
     state::context::PartitionContext,
 };
-use answer::Answer;
-use rebuild::Setback;
+use response::ActorResponse;
+use rebuild::ApplyFailure;
 
 pub(crate) use messages::{
-    Apply, BeginRewrite, Checkpoint, FinishRewrite, Hash, HashAt, Rest, View,
+    Apply, BeginRewrite, Checkpoint, FinishRewrite, Hash, HashAt, Passivate, View,
 };
-pub use messages::{ViewAt, Written};
-pub(crate) use rebuild::guard;
+pub use messages::{ViewAt, CheckpointSummary};
+pub(crate) use rebuild::catch_panic;
 
-/// Entries that a rebuild reads at a time.
+/// The maximum number of entries that a rebuild reads at a time.
 const REBUILD_ENTRIES_MAX: u64 = 256;
 
-/// One site. The state is loaded by the first message and lives until the site is put to rest.
+/// The actor of one site. Its state is loaded on the first message and kept until the site is passivated.
 pub(crate) struct SiteActor {
     site: SiteGeneration,
     partition: Arc<PartitionContext>,
-    /// The group's rows when the actor was made. Should they be replaced while it still has something to do, the store
-    /// takes nothing from it any more.
+    /// The group's rows at the time the actor was created. If a snapshot replaces them, the store rejects the actor's
+    /// remaining writes.
     rows: Arc<dyn GroupStore>,
-    gauge: Arc<SiteGauge>,
-    /// None before the first message and after a setback; then it is loaded or rebuilt.
-    /// Boxed, so that it need not be movable while the actor is.
-    state: Option<Box<dyn SiteState>>,
+    status: Arc<SiteStatus>,
+    /// `None` before the first message and after a failure, in which case the state is loaded or rebuilt. It is boxed
+    /// so that it stays in place when the actor moves.
+    state: Option<Box<dyn SiteMachineState>>,
     /// Entries since the last checkpoint that cannot be applied.
     poisoned: BTreeSet<LogIndex>,
-    /// Verdicts since the last checkpoint that its note will tell.
+    /// The verdicts since the last checkpoint, for the next change record.
     verdicts: PendingVerdicts,
-    /// Another one after each batch that changed the site's rows: background work based on older rows is not written,
-    /// not even when an actor that began it has been replaced meanwhile.
+    /// Changes with every batch that modifies the site's rows. Background work based on an older revision is discarded,
+    /// even if the actor that started it has since been replaced.
     revision: u64,
 }
 
@@ -68,13 +68,13 @@ impl SiteActor {
     pub(crate) fn new(
         site: SiteGeneration,
         partition: Arc<PartitionContext>,
-        gauge: Arc<SiteGauge>,
+        status: Arc<SiteStatus>,
     ) -> Self {
         Self {
             site,
             revision: partition.next_revision(),
             rows: partition.rows(),
-            gauge,
+            status,
             state: None,
             poisoned: BTreeSet::new(),
             verdicts: PendingVerdicts::default(),
@@ -82,21 +82,22 @@ impl SiteActor {
         }
     }
 
-    /// Runs a step that must not be repeated once it has begun; before it, when memory is behind, the log is read.
-    fn answer<T: 'static>(
+    /// Applies the slices and then runs `finish` at most once. If the in-memory state is behind, it is first rebuilt
+    /// from the log.
+    fn respond<T: 'static>(
         &mut self,
         mut slices: impl FnMut() -> Arc<[Slice]> + 'static,
         finish: impl FnOnce(&mut Self, Vec<u8>) -> Result<T, SiteError> + 'static,
-    ) -> Answer<Result<T, SiteError>> {
+    ) -> ActorResponse<Result<T, SiteError>> {
         let (from, to) = match self.run(None, &slices()) {
-            Ok(codes) => return Answer::Ready(finish(self, codes)),
-            Err(Setback::Failed(error)) => return Answer::Ready(Err(error)),
-            Err(Setback::Behind { from, to }) => (from, to),
+            Ok(codes) => return ActorResponse::Ready(finish(self, codes)),
+            Err(ApplyFailure::Failed(error)) => return ActorResponse::Ready(Err(error)),
+            Err(ApplyFailure::Behind { from, to }) => (from, to),
         };
         let (group, site) = (self.partition.group, self.site);
         tracing::warn!(%group, %site, %from, %to, "aggregate: rebuilding a site from the log");
         let bytes_max = self.partition.options.rebuild_bytes_max;
-        let log = self.partition.seams.log.clone();
+        let log = self.partition.deps.log.clone();
         let read = read_slices(log, group, site, (from, to), bytes_max);
         let rebuild = read
             .into_actor(self)
@@ -104,43 +105,43 @@ impl SiteActor {
                 let older = older.map_err(|message| SiteError::Log { from, to, message })?;
                 match actor.run(Some(&older), &slices()) {
                     Ok(codes) => finish(actor, codes),
-                    Err(Setback::Failed(error)) => Err(error),
-                    Err(Setback::Behind { from, to }) => Err(SiteError::Log {
+                    Err(ApplyFailure::Failed(error)) => Err(error),
+                    Err(ApplyFailure::Behind { from, to }) => Err(SiteError::Log {
                         from,
                         to,
                         message: "the site fell behind while it was rebuilt".to_owned(),
                     }),
                 }
             });
-        Answer::Later(Box::pin(rebuild))
+        ActorResponse::Pending(Box::pin(rebuild))
     }
 
-    /// Runs a step on the present state.
+    /// Runs a step on the current state, loading it if necessary.
     fn with_state<T: 'static>(
         &mut self,
         step: impl FnOnce(&mut Self) -> Result<T, SiteError> + 'static,
-    ) -> Answer<Result<T, SiteError>> {
+    ) -> ActorResponse<Result<T, SiteError>> {
         let none: Arc<[Slice]> = Arc::new([]);
-        self.answer(move || none.clone(), move |actor, _| step(actor))
+        self.respond(move || none.clone(), move |actor, _| step(actor))
     }
 
-    /// Tells the duties how the state is.
-    fn report(&self) {
+    /// Publishes the site's status for the maintenance task.
+    fn publish_status(&self) {
         let Some(state) = &self.state else { return };
         let partition = &self.partition;
-        self.gauge.advance(
+        self.status.advance(
             state.applied(),
-            state.condition(),
+            state.dirty_state(),
             partition.now_ms(),
-            partition.seams.node_log_bytes.load(Ordering::Relaxed),
+            partition.deps.node_log_bytes.load(Ordering::Relaxed),
         );
     }
 
-    /// Runs a step of the machine on the state. When it fails the state may be half changed, so it is thrown away.
-    fn on_state<T>(
+    /// Runs a step of the state machine. If it fails, the state may be partially modified and is discarded.
+    fn run_on_state<T>(
         &mut self,
         stage: &'static str,
-        step: impl FnOnce(&mut dyn SiteState, &LazyRows<'_>) -> Result<T, crate::SiteMachineError>,
+        step: impl FnOnce(&mut dyn SiteMachineState, &LazyRows<'_>) -> Result<T, crate::SiteMachineError>,
     ) -> Result<T, SiteError> {
         let Some(mut state) = self.state.take() else {
             let message = "the site has no state".to_owned();
@@ -148,7 +149,7 @@ impl SiteActor {
         };
         let rows = LazyRows::new(&*self.rows, self.site);
         let (result, state) = {
-            let result = guard(stage, || step(&mut *state, &rows));
+            let result = catch_panic(stage, || step(&mut *state, &rows));
             (result, state)
         };
         if result.is_ok() {
@@ -157,24 +158,24 @@ impl SiteActor {
         result
     }
 
-    fn checkpoint(&mut self) -> Result<Written, SiteError> {
-        let dirty = self.gauge.read().dirty_since;
+    fn checkpoint(&mut self) -> Result<CheckpointSummary, SiteError> {
+        let dirty = self.status.read().dirty_since;
         if dirty.is_none() {
-            return Ok(Written::default());
+            return Ok(CheckpointSummary::default());
         }
-        // Asked first: rows that the store refuses cost the state in memory.
+        // Check for free space first, because a rejected write discards the in-memory state.
         self.rows.check_free_space()?;
-        let writes = self.on_state("checkpoint", |state, rows| state.checkpoint(rows))?;
-        let mut written = Written {
+        let writes = self.run_on_state("checkpoint", |state, rows| state.checkpoint(rows))?;
+        let mut written = CheckpointSummary {
             rows: writes.len(),
-            ..Written::default()
+            ..CheckpointSummary::default()
         };
         written.has_pages = writes
             .iter()
             .any(|write| matches!(write.row, SiteRow::HourRollup(..)));
-        let note = self.verdicts.to_note();
+        let record = self.verdicts.to_change_record();
         let index = self.state.as_ref().map(|state| state.applied());
-        match self.commit(Some((note, index.unwrap_or_default())), writes) {
+        match self.commit(Some((record, index.unwrap_or_default())), writes) {
             Ok(value_bytes) => written.value_bytes = value_bytes,
             Err(error) => {
                 self.state = None;
@@ -183,7 +184,7 @@ impl SiteActor {
         }
         self.poisoned.clear();
         self.verdicts.clear();
-        self.report();
+        self.publish_status();
         self.partition
             .counters
             .checkpoints
@@ -191,22 +192,22 @@ impl SiteActor {
         Ok(written)
     }
 
-    /// Writes rows and the notes that tell of them.
+    /// Writes rows together with their change records.
     fn commit(
         &mut self,
-        note: Option<(Note, LogIndex)>,
+        record: Option<(ChangeRecord, LogIndex)>,
         writes: Vec<RowWrite>,
     ) -> Result<u64, SiteError> {
         let mut batch = GroupBatch::new();
-        if let Some((mut note, index)) = note {
-            if self.partition.options.mirrors {
-                note.note_changes(self.site, &writes);
+        if let Some((mut record, index)) = record {
+            if self.partition.options.is_mirror_enabled {
+                record.record_changes(self.site, &writes);
             }
-            note.write(self.site, Note::checkpoint_row(index), &mut batch);
+            record.write(self.site, ChangeRecord::checkpoint_row(index), &mut batch);
             if self.partition.notes_hours() {
-                let mut hours = Note::default();
-                hours.note_hours(self.site, writes.iter().map(|write| write.row));
-                hours.write(self.site, Note::hours_row(index), &mut batch);
+                let mut hours = ChangeRecord::default();
+                hours.record_hours(self.site, writes.iter().map(|write| write.row));
+                hours.write(self.site, ChangeRecord::hours_row(index), &mut batch);
             }
         }
         for write in writes {
@@ -227,8 +228,8 @@ impl SiteActor {
     }
 }
 
-/// Reads a site's slices in entries `from..=to` again, a bounded number of entries and bytes at a time: the log in
-/// between is mostly of other sites.
+/// Reads a site's slices in the entries `from..=to` back from the log. Each read is bounded in entries and bytes,
+/// because most of the log belongs to other sites.
 async fn read_slices(
     log: Arc<dyn LogSource>,
     group: GroupId,
@@ -244,7 +245,7 @@ async fn read_slices(
         let entries = entries.map_err(|error| error.to_string())?;
         let indexes = entries.iter().map(|entry| entry.position.index.0);
         if entries.is_empty() || !indexes.eq((next.0..=last.0).take(entries.len())) {
-            return Err(format!("entries {next}..={last} are not all there"));
+            return Err(format!("some of the entries {next}..={last} are missing"));
         }
         next = LogIndex(next.0 + entries.len() as u64);
         slices.extend(slices_of(group, site.site, entries).map_err(|error| error.to_string())?);
@@ -253,15 +254,15 @@ async fn read_slices(
 }
 
 impl Handler<Apply> for SiteActor {
-    type Result = Answer<Result<Vec<u8>, SiteError>>;
+    type Result = ActorResponse<Result<Vec<u8>, SiteError>>;
 
     fn handle(&mut self, message: Apply, _: &mut Self::Context) -> Self::Result {
-        self.gauge.touch(self.partition.now_ms());
+        self.status.touch(self.partition.now_ms());
         let slices = message.slices;
-        self.answer(
+        self.respond(
             move || slices.clone(),
             |actor, codes| {
-                actor.report();
+                actor.publish_status();
                 Ok(codes)
             },
         )
@@ -269,26 +270,26 @@ impl Handler<Apply> for SiteActor {
 }
 
 impl Handler<View> for SiteActor {
-    type Result = Answer<Result<ViewAt<Box<dyn Any + Send + Sync>>, SiteError>>;
+    type Result = ActorResponse<Result<ViewAt<Box<dyn Any + Send + Sync>>, SiteError>>;
 
     fn handle(&mut self, _: View, _: &mut Self::Context) -> Self::Result {
-        self.gauge.touch(self.partition.now_ms());
+        self.status.touch(self.partition.now_ms());
         self.with_state(|actor| {
-            // Read before the state: the site has answered every entry up to here.
-            let (applied, stamp) = actor.partition.applied();
-            let view = actor.on_state("view", |state, _| Ok((state.view(), state.applied())))?;
+            // Read this before the state, so that the site has applied every entry up to this index.
+            let (applied, leader_time) = actor.partition.applied();
+            let view = actor.run_on_state("view", |state, _| Ok((state.view(), state.applied())))?;
             Ok(ViewAt {
                 view: view.0,
                 reader: actor.reader(),
                 index: applied.map_or(view.1, |position| position.index.max(view.1)),
-                stamp,
+                leader_time,
             })
         })
     }
 }
 
 impl Handler<Checkpoint> for SiteActor {
-    type Result = Answer<Result<Written, SiteError>>;
+    type Result = ActorResponse<Result<CheckpointSummary, SiteError>>;
 
     fn handle(&mut self, _: Checkpoint, _: &mut Self::Context) -> Self::Result {
         self.with_state(Self::checkpoint)
@@ -296,45 +297,45 @@ impl Handler<Checkpoint> for SiteActor {
 }
 
 impl Handler<BeginRewrite> for SiteActor {
-    type Result = Answer<Result<(SiteReader, u64), SiteError>>;
+    type Result = ActorResponse<Result<(SiteReader, u64), SiteError>>;
 
     fn handle(&mut self, _: BeginRewrite, _: &mut Self::Context) -> Self::Result {
-        Answer::Ready(Ok((self.reader(), self.revision)))
+        ActorResponse::Ready(Ok((self.reader(), self.revision)))
     }
 }
 
 impl Handler<FinishRewrite> for SiteActor {
-    type Result = Answer<Result<bool, SiteError>>;
+    type Result = ActorResponse<Result<bool, SiteError>>;
 
     fn handle(&mut self, message: FinishRewrite, _: &mut Self::Context) -> Self::Result {
         if message.revision != self.revision {
-            return Answer::Ready(Ok(false));
+            return ActorResponse::Ready(Ok(false));
         }
-        // No note: what is rolled up follows from rows that have their notes.
+        // Rollups need no change record, because they are derived from rows that have one.
         let written = self.commit(None, message.writes);
-        Answer::Ready(written.map(|_| true))
+        ActorResponse::Ready(written.map(|_| true))
     }
 }
 
-impl Handler<Rest> for SiteActor {
+impl Handler<Passivate> for SiteActor {
     type Result = bool;
 
-    fn handle(&mut self, message: Rest, context: &mut Self::Context) -> bool {
-        let gauge = self.gauge.read();
-        let is_at_rest = gauge.dirty_since.is_none() && gauge.used_at_ms <= message.used_at_ms_max;
-        if is_at_rest {
+    fn handle(&mut self, message: Passivate, context: &mut Self::Context) -> bool {
+        let status = self.status.read();
+        let can_passivate = status.dirty_since.is_none() && status.used_at_ms <= message.used_at_ms_max;
+        if can_passivate {
             context.stop();
         }
-        is_at_rest
+        can_passivate
     }
 }
 
 impl Handler<Hash> for SiteActor {
-    type Result = Answer<Result<HashAt, SiteError>>;
+    type Result = ActorResponse<Result<HashAt, SiteError>>;
 
     fn handle(&mut self, _: Hash, _: &mut Self::Context) -> Self::Result {
         self.with_state(|actor| {
-            actor.on_state("state_hash", |state, rows| {
+            actor.run_on_state("state_hash", |state, rows| {
                 Ok(HashAt {
                     hash: state.state_hash(rows)?,
                     index: state.applied(),

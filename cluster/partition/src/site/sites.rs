@@ -11,27 +11,28 @@ use ringtail_proto::{LogIndex, SiteGeneration};
 use crate::{
     error::{PartitionError, SiteError},
     site::{
-        site_actor::{SiteActor, Written},
-        site_gauge::{Reading, SiteGauge},
+        site_actor::{SiteActor, CheckpointSummary},
+        site_status::{SiteStatusSnapshot, SiteStatus},
     },
     state::context::PartitionContext,
 };
 
-/// An actor that has ended is replaced this many times for one message; more than that, and the threads are gone.
+/// The maximum number of times a stopped actor is replaced for one message. More failures mean that the actor threads
+/// have exited.
 const REPLACEMENTS_MAX: usize = 8;
 
 /// The sites with an actor.
-pub(crate) struct Sites {
+pub(crate) struct ActiveSites {
     partition: Arc<PartitionContext>,
     active: Mutex<HashMap<SiteGeneration, ActiveSite>>,
 }
 
 struct ActiveSite {
     address: Addr<SiteActor>,
-    gauge: Arc<SiteGauge>,
+    status: Arc<SiteStatus>,
 }
 
-impl Sites {
+impl ActiveSites {
     pub(crate) fn new(partition: Arc<PartitionContext>) -> Self {
         Self {
             partition,
@@ -43,30 +44,30 @@ impl Sites {
         self.active.lock().len()
     }
 
-    /// All gauges, by site.
-    pub(crate) fn readings(&self) -> Vec<(SiteGeneration, Reading)> {
+    /// Returns the status of every active site, sorted by site.
+    pub(crate) fn statuses(&self) -> Vec<(SiteGeneration, SiteStatusSnapshot)> {
         let active = self.active.lock();
-        let mut readings: Vec<_> = active
+        let mut statuses: Vec<_> = active
             .iter()
-            .map(|(site, entry)| (*site, entry.gauge.read()))
+            .map(|(site, entry)| (*site, entry.status.read()))
             .collect();
         drop(active);
-        readings.sort_unstable_by_key(|(site, _)| *site);
-        readings
+        statuses.sort_unstable_by_key(|(site, _)| *site);
+        statuses
     }
 
-    /// The first index that only memory holds, over all sites.
+    /// Returns the lowest index that any site has not checkpointed.
     pub(crate) fn dirty_since(&self) -> Option<LogIndex> {
         let active = self.active.lock();
-        let dirty = active.values().map(|entry| entry.gauge.read().dirty_since);
+        let dirty = active.values().map(|entry| entry.status.read().dirty_since);
         dirty.flatten().min()
     }
 
-    /// Notes on a site's gauge how its checkpoint went.
-    pub(crate) fn note_checkpoint(
+    /// Records the outcome of a checkpoint in the site's status.
+    pub(crate) fn record_checkpoint(
         &self,
         site: SiteGeneration,
-        written: Result<&Written, &SiteError>,
+        written: Result<&CheckpointSummary, &SiteError>,
         now_ms: u64,
     ) {
         let active = self.active.lock();
@@ -74,35 +75,35 @@ impl Sites {
             return;
         };
         match written {
-            Ok(_) => entry.gauge.note_success(),
-            // Asked before anything is done, and the same for all sites.
+            Ok(_) => entry.status.record_success(),
+            // A full disk is detected before any work is done and affects all sites, so no backoff is needed.
             Err(SiteError::Store(StoreError::Full { .. })) => {}
-            Err(_) => entry.gauge.note_failure(now_ms),
+            Err(_) => entry.status.record_failure(now_ms),
         }
     }
 
-    /// Forgets a site whose actor has ended, unless another one runs by now.
-    pub(crate) fn forget(&self, site: SiteGeneration, ended: &Addr<SiteActor>) {
+    /// Removes a site whose actor has stopped, unless a new actor has replaced it.
+    pub(crate) fn remove_stopped(&self, site: SiteGeneration, stopped: &Addr<SiteActor>) {
         let mut active = self.active.lock();
         if active
             .get(&site)
-            .is_some_and(|entry| entry.address == *ended)
+            .is_some_and(|entry| entry.address == *stopped)
         {
             active.remove(&site);
         }
     }
 
-    /// Lets go of a site's actor; it ends when it has answered what it was asked.
+    /// Drops the address of a site's actor, which stops after handling its pending messages.
     pub(crate) fn remove(&self, site: SiteGeneration) {
         self.active.lock().remove(&site);
     }
 
-    /// Lets go of all actors; they end when they have answered what they were asked.
+    /// Drops the addresses of all actors, which stop after handling their pending messages.
     pub(crate) fn clear(&self) {
         self.active.lock().clear();
     }
 
-    /// The addresses of sites, in their order; those that have no actor get one.
+    /// Returns the addresses of the sites in the given order, starting actors where necessary.
     pub(crate) fn addresses(
         &self,
         sites: impl Iterator<Item = SiteGeneration>,
@@ -111,10 +112,10 @@ impl Sites {
         sites
             .map(|site| {
                 let entry = active.entry(site).or_insert_with(|| {
-                    let gauge = Arc::new(SiteGauge::new(self.partition.now_ms()));
+                    let status = Arc::new(SiteStatus::new(self.partition.now_ms()));
                     ActiveSite {
-                        address: self.start(site, gauge.clone()),
-                        gauge,
+                        address: self.start(site, status.clone()),
+                        status,
                     }
                 });
                 entry.address.clone()
@@ -122,17 +123,17 @@ impl Sites {
             .collect()
     }
 
-    /// The address of a site that has an actor.
+    /// Returns the address of a site's actor, if it has one.
     pub(crate) fn active_address(&self, site: SiteGeneration) -> Option<Addr<SiteActor>> {
         let active = self.active.lock();
         active.get(&site).map(|entry| entry.address.clone())
     }
 
-    /// Asks a site, starting its actor if need be.
-    pub(crate) async fn ask<Q>(
+    /// Sends a message to a site and waits for the response, starting its actor if necessary.
+    pub(crate) async fn request<Q>(
         &self,
         site: SiteGeneration,
-        mut question: impl FnMut() -> Q,
+        mut message: impl FnMut() -> Q,
     ) -> Result<Q::Result, PartitionError>
     where
         Q: Message + Send + 'static,
@@ -145,8 +146,8 @@ impl Sites {
             .next()
             .expect("one site has one address");
         for _ in 0..REPLACEMENTS_MAX {
-            match address.send(question()).await {
-                Ok(answer) => return Ok(answer),
+            match address.send(message()).await {
+                Ok(response) => return Ok(response),
                 Err(MailboxError::Closed | MailboxError::Timeout) => {
                     address = self.replace(site, &address);
                 }
@@ -155,24 +156,25 @@ impl Sites {
         Err(PartitionError::Stopping(self.partition.group))
     }
 
-    /// The site's actor after this one has ended. The gauge stays: it knows what the actor had applied.
-    fn replace(&self, site: SiteGeneration, ended: &Addr<SiteActor>) -> Addr<SiteActor> {
+    /// Returns the replacement of a stopped actor. The status is kept, because it records which entries the old actor
+    /// applied.
+    fn replace(&self, site: SiteGeneration, stopped: &Addr<SiteActor>) -> Addr<SiteActor> {
         let mut active = self.active.lock();
         let entry = active.entry(site).or_insert_with(|| ActiveSite {
-            address: ended.clone(),
-            gauge: Arc::new(SiteGauge::new(self.partition.now_ms())),
+            address: stopped.clone(),
+            status: Arc::new(SiteStatus::new(self.partition.now_ms())),
         });
-        if entry.address == *ended {
-            entry.address = self.start(site, entry.gauge.clone());
+        if entry.address == *stopped {
+            entry.address = self.start(site, entry.status.clone());
         }
         entry.address.clone()
     }
 
-    fn start(&self, site: SiteGeneration, gauge: Arc<SiteGauge>) -> Addr<SiteActor> {
+    fn start(&self, site: SiteGeneration, status: Arc<SiteStatus>) -> Addr<SiteActor> {
         let (sender, receiver) = channel::channel(self.partition.options.mailbox_messages_max);
-        let actor = SiteActor::new(site, self.partition.clone(), gauge);
+        let actor = SiteActor::new(site, self.partition.clone(), status);
         let lane = self.partition.group.0 as usize;
-        self.partition.seams.spawner.start(
+        self.partition.deps.spawner.start(
             lane,
             Box::new(move || {
                 let context = Context::with_receiver(receiver);

@@ -1,25 +1,26 @@
-//! Rows in a snapshot's parts.
+//! The encoding of rows in snapshot parts.
 //!
-//! A row travels as it rests: its key and its value. What a value has beyond one part follows in pieces, each under the
-//! row's key, a zero byte and the piece's number in four bytes, big-endian, from 1 on. That sorts behind the row and
-//! before the next one: no key of a site's row begins with another one, and no name of a group's row holds a zero byte.
+//! A row is sent as it is stored, as a key and a value. If a value does not fit into one part, the remainder follows in
+//! chunks. A chunk's key consists of the row's key, a zero byte and the chunk number (four bytes, big-endian, starting
+//! at 1). Chunks sort between their row and the next one, because no site row key is a prefix of another and no group
+//! row name contains a zero byte.
 
 use bytes::{BufMut, Bytes, BytesMut};
 
-const MARK: u8 = 0;
+const SEPARATOR: u8 = 0;
 
-/// The key of a piece of a row's value.
-pub(crate) fn piece_key(key: &[u8], piece: u32) -> Bytes {
+/// Returns the key of a chunk of a row's value.
+pub(crate) fn chunk_key(key: &[u8], chunk: u32) -> Bytes {
     let mut bytes = BytesMut::with_capacity(key.len() + 5);
     bytes.put_slice(key);
-    bytes.put_u8(MARK);
-    bytes.put_u32(piece);
+    bytes.put_u8(SEPARATOR);
+    bytes.put_u32(chunk);
     bytes.freeze()
 }
 
-/// The number of the piece that `key` names, if it is one of the row `of`.
-pub(crate) fn piece_of(key: &[u8], of: &[u8]) -> Option<u32> {
-    let [MARK, number @ ..] = key.strip_prefix(of)? else {
+/// Returns the chunk number in `key` if it is a chunk of the row `row_key`.
+pub(crate) fn chunk_number(key: &[u8], row_key: &[u8]) -> Option<u32> {
+    let [SEPARATOR, number @ ..] = key.strip_prefix(row_key)? else {
         return None;
     };
     number.try_into().ok().map(u32::from_be_bytes)
@@ -30,12 +31,12 @@ mod tests {
     use super::*;
 
     #[test]
-    fn pieces_name_their_row_and_sort_behind_it() {
+    fn chunk_keys_identify_their_row_and_sort_after_it() {
         let row = &b"\x02row"[..];
-        let pieces = [piece_key(row, 1), piece_key(row, 2), piece_key(row, 256)];
-        assert!(*row < pieces[0][..] && pieces.is_sorted());
-        assert!(pieces[2] < b"\x02row\x01"[..] && pieces[2] < b"\x02rox"[..]);
-        let numbers = pieces.map(|piece| piece_of(&piece, row));
+        let chunks = [chunk_key(row, 1), chunk_key(row, 2), chunk_key(row, 256)];
+        assert!(*row < chunks[0][..] && chunks.is_sorted());
+        assert!(chunks[2] < b"\x02row\x01"[..] && chunks[2] < b"\x02rox"[..]);
+        let numbers = chunks.map(|chunk| chunk_number(&chunk, row));
         assert_eq!(numbers, [Some(1), Some(2), Some(256)]);
         for other in [
             &b"\x02row"[..],
@@ -43,7 +44,7 @@ mod tests {
             b"\x02row\0\0\0\x01",
             b"\x02rox\0\0\0\0\x01",
         ] {
-            assert_eq!(piece_of(other, row), None);
+            assert_eq!(chunk_number(other, row), None);
         }
     }
 }

@@ -1,4 +1,4 @@
-//! A peer's rows on their way into the place of this replica's rows.
+//! The receiver of a peer's snapshot, which replaces this replica's rows.
 
 use std::sync::{
     Arc,
@@ -12,71 +12,71 @@ use ringtail_raft::{DurableIndex, MachineError, SNAPSHOT_PART_BYTES_MAX, Snapsho
 use ringtail_runtime::spawn_blocking;
 
 use crate::{
-    error::PartitionError, partition::Partition, rows::floor_row::FloorRow,
-    snapshot::snapshot_row::piece_of,
+    error::PartitionError, partition::Partition, rows::durable_index_row::DurableIndexRow,
+    snapshot::snapshot_row::chunk_number,
 };
 
-/// Gathers rows beside those that the replica has. Dropped without finish it leaves the replica as it was: one that was
-/// empty is empty.
+/// Stages received rows next to the replica's current rows. Dropping it before `finish` leaves the replica unchanged,
+/// even if it was empty.
 pub(crate) struct StoreSink {
     partition: Arc<Partition>,
-    /// None after an error: then only dropping is left.
+    /// `None` after an error, when the sink can only be dropped.
     replacement: Option<Box<dyn GroupReplacement>>,
-    /// The last row: the next part may go on with its value.
-    open: Option<OpenRow>,
-    floor: Option<FloorRow>,
-    /// What has come so far.
+    /// The last received row, whose value may continue in the next part.
+    partial_row: Option<PartialRow>,
+    durable_index: Option<DurableIndexRow>,
+    /// The number of bytes received so far.
     received_bytes: Arc<AtomicU64>,
 }
 
-/// A row whose value may go on.
-struct OpenRow {
+/// A row whose value may continue in further chunks.
+struct PartialRow {
     key: Bytes,
     value: BytesMut,
-    pieces: u32,
+    chunks: u32,
 }
 
 impl StoreSink {
     pub(crate) async fn begin(partition: Arc<Partition>) -> Result<Self, PartitionError> {
-        let (store, group) = (partition.seams.store.clone(), partition.group);
-        let begun = spawn_blocking(move || store.replace_group(group)).await;
-        let replacement = begun.map_err(|_| PartitionError::Stopping(group))??;
+        let (store, group) = (partition.deps.store.clone(), partition.group);
+        let result = spawn_blocking(move || store.replace_group(group)).await;
+        let replacement = result.map_err(|_| PartitionError::Stopping(group))??;
         Ok(Self {
             received_bytes: partition.begin_receiving(),
             partition,
             replacement: Some(replacement),
-            open: None,
-            floor: None,
+            partial_row: None,
+            durable_index: None,
         })
     }
 
-    async fn take(&mut self, part: SnapshotPart) -> Result<(), PartitionError> {
+    async fn receive_part(&mut self, part: SnapshotPart) -> Result<(), PartitionError> {
         let bytes: usize = part
             .rows
             .iter()
             .map(|(key, value)| key.len() + value.len())
             .sum();
         if bytes > SNAPSHOT_PART_BYTES_MAX {
-            return Err(self.refuse(format!(
+            return Err(self.reject(format!(
                 "a part has {bytes} bytes, at most {SNAPSHOT_PART_BYTES_MAX} are allowed"
             )));
         }
         let mut rows = Vec::with_capacity(part.rows.len());
         for (key, value) in part.rows {
-            match self.open.as_mut() {
-                Some(open) if piece_of(&key, &open.key) == Some(open.pieces + 1) => {
-                    open.pieces += 1;
+            match self.partial_row.as_mut() {
+                Some(open) if chunk_number(&key, &open.key) == Some(open.chunks + 1) => {
+                    open.chunks += 1;
                     open.value.extend_from_slice(&value);
                     self.check_value()?;
                 }
                 _ => {
-                    let next = OpenRow {
+                    let next = PartialRow {
                         key,
                         value: BytesMut::from(value),
-                        pieces: 0,
+                        chunks: 0,
                     };
-                    if let Some(row) = self.open.replace(next) {
-                        rows.push(self.close(row)?);
+                    if let Some(row) = self.partial_row.replace(next) {
+                        rows.push(self.finish_row(row)?);
                     }
                 }
             }
@@ -89,33 +89,33 @@ impl StoreSink {
         Ok(())
     }
 
-    /// Refuses a value before it takes all memory.
+    /// Rejects an oversized value before it exhausts memory.
     fn check_value(&self) -> Result<(), PartitionError> {
-        let open = self.open.as_ref();
+        let open = self.partial_row.as_ref();
         let bytes = open.map_or(0, |open| open.value.len() as u64);
         let bytes_max = VALUE_BYTES_MAX.min(self.partition.options.snapshot_value_bytes_max);
         match bytes > bytes_max {
-            true => Err(self.refuse(format!(
+            true => Err(self.reject(format!(
                 "a value has {bytes} bytes, at most {bytes_max} are allowed"
             ))),
             false => Ok(()),
         }
     }
 
-    /// A row whose value is complete.
-    fn close(&mut self, row: OpenRow) -> Result<RawRow, PartitionError> {
+    /// Validates and returns a row whose value is complete.
+    fn finish_row(&mut self, row: PartialRow) -> Result<RawRow, PartitionError> {
         let (key, value) = (row.key, row.value.freeze());
-        let decoded = GroupKey::decode(&key).map_err(|error| self.refuse(error.to_string()))?;
+        let decoded = GroupKey::decode(&key).map_err(|error| self.reject(error.to_string()))?;
         match decoded {
             GroupKey::Site(site, _) => {
                 let owner = self.partition.node.slots.group_of(site.site);
                 if owner != self.partition.group {
                     let message = format!("it has a row of site {site}, which is in group {owner}");
-                    return Err(self.refuse(message));
+                    return Err(self.reject(message));
                 }
             }
-            row if row == FloorRow::KEY => {
-                self.floor = Some(FloorRow::decode(self.partition.group, value.clone())?);
+            row if row == DurableIndexRow::KEY => {
+                self.durable_index = Some(DurableIndexRow::decode(self.partition.group, value.clone())?);
             }
             GroupKey::Group(_) => {}
         }
@@ -127,7 +127,7 @@ impl StoreSink {
             return Ok(());
         }
         let Some(mut replacement) = self.replacement.take() else {
-            return Err(self.refuse("an earlier part was refused".to_owned()));
+            return Err(self.reject("an earlier part was rejected".to_owned()));
         };
         let written = spawn_blocking(move || replacement.put(rows).map(|()| replacement)).await;
         let written = written.map_err(|_| PartitionError::Stopping(self.partition.group))?;
@@ -136,27 +136,27 @@ impl StoreSink {
     }
 
     async fn complete(mut self) -> Result<DurableIndex, PartitionError> {
-        if let Some(row) = self.open.take() {
-            let row = self.close(row)?;
+        if let Some(row) = self.partial_row.take() {
+            let row = self.finish_row(row)?;
             self.write(vec![row]).await?;
         }
-        let Some(floor) = self.floor.take() else {
-            return Err(self.refuse("it has no floor row".to_owned()));
+        let Some(durable_index) = self.durable_index.take() else {
+            return Err(self.reject("it has no durable index row".to_owned()));
         };
         let Some(replacement) = self.replacement.take() else {
-            return Err(self.refuse("an earlier part was refused".to_owned()));
+            return Err(self.reject("an earlier part was rejected".to_owned()));
         };
-        let (store, group) = (self.partition.seams.store.clone(), self.partition.group);
+        let (store, group) = (self.partition.deps.store.clone(), self.partition.group);
         let switch = move || {
             replacement.finish()?;
             store.group(group)
         };
-        self.partition.take_over(floor.clone(), switch).await?;
-        tracing::info!(%group, floor = %floor.position, "checkpoint: a snapshot has taken the place of the rows");
-        Ok(floor.into())
+        self.partition.install_snapshot(durable_index.clone(), switch).await?;
+        tracing::info!(%group, floor = %durable_index.position, "checkpoint: replaced the rows with a snapshot");
+        Ok(durable_index.into())
     }
 
-    fn refuse(&self, message: String) -> PartitionError {
+    fn reject(&self, message: String) -> PartitionError {
         self.partition.snapshot_error(message)
     }
 }
@@ -164,21 +164,22 @@ impl StoreSink {
 #[async_trait]
 impl SnapshotSink for StoreSink {
     async fn put(&mut self, part: SnapshotPart) -> Result<(), MachineError> {
-        let taken = self.take(part).await;
-        taken.map_err(|error| {
+        let result = self.receive_part(part).await;
+        result.map_err(|error| {
             self.replacement = None;
-            self.partition.note_store_failure(&error);
+            self.partition.report_store_failure(&error);
             error.into()
         })
     }
 
     async fn finish(self: Box<Self>) -> Result<DurableIndex, MachineError> {
         let partition = self.partition.clone();
-        // Once begun it comes to its end, whether or not somebody waits: the partition must know what the store holds.
+        // Run this in its own task so that it cannot be cancelled. The partition's state must match the contents of the
+        // store.
         let completed = tokio::spawn(self.complete()).await;
         let completed = completed.unwrap_or(Err(PartitionError::Stopping(partition.group)));
         completed.map_err(|error| {
-            partition.note_store_failure(&error);
+            partition.report_store_failure(&error);
             error.into()
         })
     }

@@ -1,4 +1,4 @@
-//! A group's rows on their way to a peer.
+//! The source of a snapshot that sends a group's rows to a peer.
 
 use std::{sync::Arc, time::Duration};
 
@@ -8,25 +8,25 @@ use ringtail_checkpoint::{GroupSnapshot, RawRow};
 use ringtail_raft::{MachineError, SNAPSHOT_PART_BYTES_MAX, SnapshotPart, SnapshotSource};
 use ringtail_runtime::{Clock, spawn_blocking};
 
-use crate::{snapshot::snapshot_row::piece_key, state::node_state::NodeState};
+use crate::{snapshot::snapshot_row::chunk_key, state::node_state::SharedNodeState};
 
-/// Reads a snapshot of the store in the order of its keys, no faster than the node may send.
+/// Reads a snapshot of the store in key order, throttled to the node's rate limit.
 pub(crate) struct StoreSource {
     snapshot: Arc<dyn GroupSnapshot>,
-    node: Arc<NodeState>,
+    node: Arc<SharedNodeState>,
     clock: Arc<dyn Clock>,
     /// The last row's key.
     last: Option<Bytes>,
-    /// What the last row's value has beyond what was sent, and the number of its next piece.
-    rest: Bytes,
-    next_piece: u32,
+    /// The unsent remainder of the last row's value, followed by the number of its next chunk.
+    remainder: Bytes,
+    next_chunk_number: u32,
     pause: Duration,
 }
 
 impl StoreSource {
     pub(crate) fn new(
         snapshot: Arc<dyn GroupSnapshot>,
-        node: Arc<NodeState>,
+        node: Arc<SharedNodeState>,
         clock: Arc<dyn Clock>,
     ) -> Self {
         Self {
@@ -34,17 +34,17 @@ impl StoreSource {
             node,
             clock,
             last: None,
-            rest: Bytes::new(),
-            next_piece: 1,
+            remainder: Bytes::new(),
+            next_chunk_number: 1,
             pause: Duration::ZERO,
         }
     }
 
     async fn next_rows(&mut self) -> Result<Vec<RawRow>, MachineError> {
-        if let (Some(last), false) = (&self.last, self.rest.is_empty()) {
-            let key = piece_key(last, self.next_piece);
-            self.next_piece += 1;
-            return Ok(vec![(key.clone(), self.cut(&key))]);
+        if let (Some(last), false) = (&self.last, self.remainder.is_empty()) {
+            let key = chunk_key(last, self.next_chunk_number);
+            self.next_chunk_number += 1;
+            return Ok(vec![(key.clone(), self.next_chunk(&key))]);
         }
         let (snapshot, last) = (self.snapshot.clone(), self.last.clone());
         let bytes_max = SNAPSHOT_PART_BYTES_MAX as u64;
@@ -54,20 +54,20 @@ impl StoreSource {
             .map_err(MachineError::new)?;
         if let Some((key, value)) = rows.last_mut() {
             self.last = Some(key.clone());
-            // Rows that come together fit; only one that stands alone may be too large.
+            // Several rows that were read together always fit. Only a single row can be too large.
             if key.len() + value.len() > SNAPSHOT_PART_BYTES_MAX {
-                self.rest = std::mem::take(value);
-                self.next_piece = 1;
-                *value = self.cut(key);
+                self.remainder = std::mem::take(value);
+                self.next_chunk_number = 1;
+                *value = self.next_chunk(key);
             }
         }
         Ok(rows)
     }
 
-    /// As much of the rest as goes into a part together with the key.
-    fn cut(&mut self, key: &[u8]) -> Bytes {
-        let room = SNAPSHOT_PART_BYTES_MAX.saturating_sub(key.len());
-        self.rest.split_to(self.rest.len().min(room))
+    /// Splits off as much of the remainder as fits into a part together with the key.
+    fn next_chunk(&mut self, key: &[u8]) -> Bytes {
+        let capacity = SNAPSHOT_PART_BYTES_MAX.saturating_sub(key.len());
+        self.remainder.split_to(self.remainder.len().min(capacity))
     }
 }
 
@@ -83,13 +83,13 @@ impl SnapshotSource for StoreSource {
         }
         let bytes = rows.iter().map(|(key, value)| key.len() + value.len());
         let bytes = bytes.sum::<usize>() as u64;
-        self.pause = self.node.pace.spend(self.clock.monotonic_ms(), bytes);
+        self.pause = self.node.throttle.spend(self.clock.monotonic_ms(), bytes);
         Ok(Some(SnapshotPart { rows }))
     }
 
     fn record_skipped_bytes(&mut self, bytes: u64) {
         if bytes > 0 {
-            self.pause = self.node.pace.give_back(self.clock.monotonic_ms(), bytes);
+            self.pause = self.node.throttle.refund(self.clock.monotonic_ms(), bytes);
         }
     }
 }

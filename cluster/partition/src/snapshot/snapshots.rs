@@ -7,56 +7,56 @@ use ringtail_raft::DurableIndex;
 use ringtail_runtime::spawn_blocking;
 
 use crate::{
-    error::PartitionError, partition::Partition, rows::floor_row::FloorRow,
+    error::PartitionError, partition::Partition, rows::durable_index_row::DurableIndexRow,
     snapshot::snapshot_source::StoreSource,
 };
 
 impl Partition {
-    /// The rows of one moment, and the floor that is among them. Single sites may be ahead of the floor; whoever applies
-    /// the log from there on skips what they hold already.
+    /// Returns a snapshot of the rows and the durable index stored in them. Individual sites may be ahead of that
+    /// index; the receiver skips the entries that they already include.
     pub(crate) async fn snapshot(self: &Arc<Self>) -> Result<(DurableIndex, StoreSource), PartitionError> {
-        let _entrance = self.enter().await?;
-        self.check_whole()?;
-        self.ensure_floor().await?;
+        let _access = self.acquire_shared().await?;
+        self.check_initialized()?;
+        self.ensure_durable_index().await?;
         let group = self.group;
-        let (snapshot, floor) = self.rows_with_floor().await?;
-        tracing::info!(%group, floor = %floor.position, "checkpoint: a peer is sent the rows");
-        let clock = self.seams.clock.clone();
+        let (snapshot, durable_index) = self.rows_with_durable_index().await?;
+        tracing::info!(%group, floor = %durable_index.position, "checkpoint: sending a snapshot to a peer");
+        let clock = self.deps.clock.clone();
         let source = StoreSource::new(snapshot, self.node.clone(), clock);
-        Ok((floor.into(), source))
+        Ok((durable_index.into(), source))
     }
 
-    /// The rows as they are now, and the floor among them.
-    pub(crate) async fn rows_with_floor(
+    /// Returns a snapshot of the current rows and the durable index stored in them.
+    pub(crate) async fn rows_with_durable_index(
         &self,
-    ) -> Result<(Arc<dyn GroupSnapshot>, FloorRow), PartitionError> {
+    ) -> Result<(Arc<dyn GroupSnapshot>, DurableIndexRow), PartitionError> {
         let (rows, group) = (self.rows(), self.group);
-        let taken = spawn_blocking(move || {
+        let result = spawn_blocking(move || {
             let snapshot = rows.snapshot();
-            let row = snapshot.get(&FloorRow::KEY)?;
-            let floor = row.map(|row| FloorRow::decode(group, row)).transpose()?;
-            Ok::<_, PartitionError>((snapshot, floor))
+            let row = snapshot.get(&DurableIndexRow::KEY)?;
+            let durable_index = row.map(|row| DurableIndexRow::decode(group, row)).transpose()?;
+            Ok::<_, PartitionError>((snapshot, durable_index))
         });
-        let taken = taken.await;
-        let (snapshot, floor) = taken.map_err(|_| PartitionError::Stopping(group))??;
-        let floor = floor.ok_or_else(|| {
-            self.snapshot_error("no floor can be written, a site cannot be checkpointed".to_owned())
+        let result = result.await;
+        let (snapshot, durable_index) = result.map_err(|_| PartitionError::Stopping(group))??;
+        let durable_index = durable_index.ok_or_else(|| {
+            self.snapshot_error("cannot write a durable index because a site cannot be checkpointed".to_owned())
         })?;
-        Ok((snapshot, floor))
+        Ok((snapshot, durable_index))
     }
 
-    /// Writes what only memory holds unless there is a floor to begin from.
-    pub(crate) async fn ensure_floor(self: &Arc<Self>) -> Result<(), PartitionError> {
-        if self.floor().is_some() {
+    /// Checkpoints all dirty sites and writes a durable index, unless one already exists.
+    pub(crate) async fn ensure_durable_index(self: &Arc<Self>) -> Result<(), PartitionError> {
+        if self.durable_index().is_some() {
             return Ok(());
         }
-        for (site, reading) in self.sites.readings() {
-            if reading.dirty_since.is_some() {
+        for (site, status) in self.sites.statuses() {
+            if status.dirty_since.is_some() {
                 self.checkpoint_site(site).await?;
             }
         }
-        let stored = self.store_floor().await;
-        stored.inspect_err(|error| self.note_store_failure(error))?;
+        let stored = self.store_durable_index().await;
+        stored.inspect_err(|error| self.report_store_failure(error))?;
         Ok(())
     }
 }

@@ -17,7 +17,7 @@ use crate::{
     machine::SiteMachine,
     options::PartitionOptions,
     spawner::Spawner,
-    state::{feeds::Feeds, progress::Progress},
+    state::{active_generations::ActiveGenerations, progress::PartitionProgress},
 };
 
 /// The part of a partition that its site actors use.
@@ -26,35 +26,35 @@ use crate::{
 pub(crate) struct PartitionContext {
     pub(crate) group: GroupId,
     pub(crate) machine: Arc<dyn SiteMachine>,
-    pub(crate) seams: Seams,
+    pub(crate) deps: PartitionDeps,
     pub(crate) options: PartitionOptions,
     pub(crate) counters: Counters,
     pub(crate) rows: RwLock<Arc<dyn GroupStore>>,
     pub(crate) revisions: AtomicU64,
-    pub(crate) progress: Mutex<Progress>,
+    pub(crate) progress: Mutex<PartitionProgress>,
 }
 
-/// What a partition is given by the composition root.
+/// The dependencies of a partition.
 #[derive(Clone)]
-pub struct Seams {
-    /// Where rows rest.
+pub struct PartitionDeps {
+    /// The store for the rows.
     pub store: Arc<dyn CheckpointStore>,
     /// The log, for rebuilding a site.
     pub log: Arc<dyn LogSource>,
-    /// How old things are.
+    /// The clock for scheduling maintenance.
     pub clock: Arc<dyn Clock>,
-    /// Where actors run.
+    /// The executor for site actors.
     pub spawner: Arc<dyn Spawner>,
-    /// Bytes of commands applied by all partitions of the node.
+    /// The bytes of commands applied by all partitions of the node.
     pub node_log_bytes: Arc<AtomicU64>,
 }
 
-/// Counts since the process started.
+/// Counters since the process started.
 #[derive(Debug, Default)]
 pub(crate) struct Counters {
     /// Bytes of applied commands.
     pub(crate) log_bytes: AtomicU64,
-    /// Bytes of values that checkpoints and roll-ups gave to the store.
+    /// Bytes of values that checkpoints and rollups wrote to the store.
     pub(crate) value_bytes: AtomicU64,
     pub(crate) events: AtomicU64,
     pub(crate) checkpoints: AtomicU64,
@@ -62,40 +62,42 @@ pub(crate) struct Counters {
 }
 
 impl PartitionContext {
-    /// The group's rows. A handle that is kept takes no batches once a snapshot has brought other rows.
+    /// Returns the group's rows. The handle rejects writes once a snapshot has replaced the rows.
     pub(crate) fn rows(&self) -> Arc<dyn GroupStore> {
         self.rows.read().clone()
     }
 
     pub(crate) fn now_ms(&self) -> u64 {
-        self.seams.clock.monotonic_ms()
+        self.deps.clock.monotonic_ms()
     }
 
-    /// A revision of a site's rows that no site of the partition had before, whichever of its actors asks.
+    /// Returns a new row revision that is unique across all sites and actors of the partition.
     pub(crate) fn next_revision(&self) -> u64 {
         self.revisions.fetch_add(1, Ordering::Relaxed)
     }
 
-    /// The last applied entry and the highest stamp so far.
+    /// Returns the last applied entry and the highest leader timestamp so far.
     pub(crate) fn applied(&self) -> (Option<LogPosition>, UnixMillis) {
         let progress = self.progress.lock();
-        (progress.applied, progress.stamp)
+        (progress.applied, progress.leader_time)
     }
 
-    /// Who archives has to know which hours changed; once the archive has visits, also while this node archives nothing.
+    /// Returns true if changed hours must be recorded for the archiver. Once the archive contains visits, this is
+    /// required even if archiving is disabled on this node.
     pub(crate) fn notes_hours(&self) -> bool {
-        self.options.archives || self.progress.lock().history.manifest.visits().is_some()
+        self.options.is_archive_enabled || self.progress.lock().history.manifest.visits().is_some()
     }
 
-    /// Which generations take entries now.
-    pub(crate) fn feeds(&self) -> Feeds {
-        self.progress.lock().feeds.clone()
+    /// Returns the generations that currently receive entries.
+    pub(crate) fn feeds(&self) -> ActiveGenerations {
+        self.progress.lock().active_generations.clone()
     }
 
-    /// The rules of a generation that has an actor; one that was forgotten since its end is fed nothing more.
+    /// Returns the rules of a generation that has an actor. They are empty if its record has been removed, in which
+    /// case it receives no more entries.
     pub(crate) fn rules(&self, site: SiteGeneration) -> Bytes {
         let progress = self.progress.lock();
-        let fed = progress.history.generations.get(site);
-        fed.map(|fed| fed.rules.clone()).unwrap_or_default()
+        let active = progress.history.generations.get(site);
+        active.map(|active| active.rules.clone()).unwrap_or_default()
     }
 }

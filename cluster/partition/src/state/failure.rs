@@ -1,14 +1,14 @@
-//! The one failure that ends the node's partitions, for everyone who waits for it.
+//! The first fatal error of the node's partitions, which other tasks can wait for.
 
 use tokio::sync::watch;
 
-/// Holds the first failure that only a restart heals.
+/// Holds the first error that requires a restart.
 #[derive(Debug)]
-pub(crate) struct Failure {
+pub(crate) struct FatalError {
     message: watch::Sender<Option<String>>,
 }
 
-impl Default for Failure {
+impl Default for FatalError {
     fn default() -> Self {
         Self {
             message: watch::Sender::new(None),
@@ -16,8 +16,8 @@ impl Default for Failure {
     }
 }
 
-impl Failure {
-    /// Keeps the message, unless there was a failure before.
+impl FatalError {
+    /// Stores the message unless an earlier error is already stored.
     pub(crate) fn set(&self, message: impl FnOnce() -> String) {
         self.message.send_if_modified(|failure| {
             let is_first = failure.is_none();
@@ -26,7 +26,7 @@ impl Failure {
         });
     }
 
-    /// Resolves with the first failure; without one, never.
+    /// Waits for the first error. Never resolves if there is none.
     pub(crate) async fn wait(&self) -> String {
         let mut message = self.message.subscribe();
         let failure = message.wait_for(Option::is_some).await;

@@ -1,18 +1,19 @@
-//! Which entries of a log say something to sites.
+//! A compact set of the indexes of log entries that contain site data.
 
 use std::collections::VecDeque;
 
 use ringtail_proto::LogIndex;
 
-/// Entries that say something to sites, ascending. With others a quiet group keeps itself alive; nobody needs those.
+/// The ascending indexes of entries with site data. Other entries, such as those that keep an idle group alive, are not
+/// tracked.
 #[derive(Debug, Default)]
 pub(crate) struct IndexRuns {
-    /// First and last index of runs of such entries.
+    /// The first and last index of each run of consecutive entries.
     runs: VecDeque<(LogIndex, LogIndex)>,
 }
 
 impl IndexRuns {
-    /// Takes the next entry that says something to a site.
+    /// Appends the index of the next entry with site data.
     pub(crate) fn record(&mut self, index: LogIndex) {
         match self.runs.back_mut() {
             Some((_, last)) if last.0 + 1 == index.0 => *last = index,
@@ -20,25 +21,25 @@ impl IndexRuns {
         }
     }
 
-    /// Those up to here matter no more.
-    pub(crate) fn forget_through(&mut self, sealed: LogIndex) {
+    /// Removes all indexes up to and including `through`.
+    pub(crate) fn forget_through(&mut self, through: LogIndex) {
         while let Some((first, last)) = self.runs.front_mut() {
-            if *last > sealed {
-                *first = LogIndex(sealed.0 + 1).max(*first);
+            if *last > through {
+                *first = LogIndex(through.0 + 1).max(*first);
                 break;
             }
             self.runs.pop_front();
         }
     }
 
-    /// The last such entry up to another one.
+    /// Returns the highest recorded index that is at most `index`.
     pub(crate) fn last_through(&self, index: LogIndex) -> Option<LogIndex> {
         let mut runs = self.runs.iter().rev();
         let run = runs.find(|(first, _)| *first <= index);
         run.map(|(_, last)| index.min(*last))
     }
 
-    /// The first one.
+    /// Returns the lowest recorded index.
     pub(crate) fn first(&self) -> Option<LogIndex> {
         self.runs.front().map(|(first, _)| *first)
     }
@@ -49,13 +50,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_first_unsealed_entry_is_known_after_every_seal() {
-        let mut unsealed = IndexRuns::default();
-        assert_eq!(unsealed.first(), None);
+    fn first_unarchived_entry_is_tracked_as_the_archive_advances() {
+        let mut unarchived = IndexRuns::default();
+        assert_eq!(unarchived.first(), None);
         for index in [3, 4, 5, 9, 12] {
-            unsealed.record(LogIndex(index));
+            unarchived.record(LogIndex(index));
         }
-        for (sealed, first) in [
+        for (through, first) in [
             (2, Some(3)),
             (3, Some(4)),
             (4, Some(5)),
@@ -64,10 +65,10 @@ mod tests {
             (11, Some(12)),
             (12, None),
         ] {
-            let last = unsealed.last_through(LogIndex(sealed));
-            assert!(last.is_none_or(|last| last.0 <= sealed), "sealed {sealed}");
-            unsealed.forget_through(LogIndex(sealed));
-            assert_eq!(unsealed.first(), first.map(LogIndex), "sealed {sealed}");
+            let last = unarchived.last_through(LogIndex(through));
+            assert!(last.is_none_or(|last| last.0 <= through), "archived through {through}");
+            unarchived.forget_through(LogIndex(through));
+            assert_eq!(unarchived.first(), first.map(LogIndex), "archived through {through}");
         }
     }
 }

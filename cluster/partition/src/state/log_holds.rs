@@ -2,15 +2,15 @@
 
 use std::sync::{Arc, Weak};
 
-/// While one lives, the group's floor does not rise, so that the log behind it stays.
+/// A guard that keeps the group's durable index from advancing, so that the log after it is not purged.
 pub(crate) type LogHold = Arc<()>;
 
-/// Counts the holds of a partition.
+/// Tracks the log holds of a partition.
 #[derive(Debug, Default)]
 pub(crate) struct LogHolds(parking_lot::Mutex<Weak<()>>);
 
 impl LogHolds {
-    pub(crate) fn take(&self) -> LogHold {
+    pub(crate) fn acquire(&self) -> LogHold {
         let mut held = self.0.lock();
         let hold = held.upgrade().unwrap_or_default();
         *held = Arc::downgrade(&hold);

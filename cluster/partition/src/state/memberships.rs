@@ -1,32 +1,32 @@
-//! Who was in the group when: from an index back to the membership that held there.
+//! A lookup from a log index to the group membership in effect at that index.
 
 use std::collections::VecDeque;
 
 use bytes::Bytes;
 use ringtail_proto::LogIndex;
 
-/// The memberships since the floor, and the one that held at it.
+/// The membership at the durable index and all later memberships.
 #[derive(Debug, Default)]
 pub(crate) struct Memberships {
     entries: VecDeque<(LogIndex, Bytes)>,
 }
 
 impl Memberships {
-    /// Takes the next one; `index` is its entry's, or one at which it held already.
+    /// Appends a membership. `index` is the index of its entry, or a later index at which it was still in effect.
     pub(crate) fn record(&mut self, index: LogIndex, membership: Bytes) {
         self.entries.push_back((index, membership));
     }
 
-    /// The one that held at an entry.
+    /// Returns the membership in effect at an entry.
     pub(crate) fn at(&self, index: LogIndex) -> Option<Bytes> {
         let mut entries = self.entries.iter().rev();
         let (_, membership) = entries.find(|(first, _)| *first <= index)?;
         Some(membership.clone())
     }
 
-    /// Forgets those that did not hold at the floor or later.
-    pub(crate) fn forget_below(&mut self, floor: LogIndex) {
-        while self.entries.get(1).is_some_and(|(next, _)| *next <= floor) {
+    /// Removes memberships that were superseded at or before the durable index.
+    pub(crate) fn forget_below(&mut self, durable_index: LogIndex) {
+        while self.entries.get(1).is_some_and(|(next, _)| *next <= durable_index) {
             self.entries.pop_front();
         }
     }
@@ -37,7 +37,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_entry_has_the_last_membership_at_or_below_it() {
+    fn lookup_returns_last_membership_at_or_below_the_index() {
         let mut memberships = Memberships::default();
         assert_eq!(memberships.at(LogIndex(5)), None);
         for (index, name) in [(2, "a"), (5, "b"), (9, "c")] {

@@ -1,4 +1,4 @@
-//! What all partitions of a node share.
+//! State shared by all partitions of a node.
 
 use std::sync::atomic::{AtomicUsize, Ordering};
 
@@ -6,28 +6,28 @@ use ringtail_ring::SlotTable;
 
 use crate::{
     options::PartitionOptions,
-    state::{failure::Failure, pace::Pace},
+    state::{failure::FatalError, throttle::Throttle},
 };
 
-/// What all partitions of a node share.
-pub(crate) struct NodeState {
-    /// Which sites belong to which partition.
+/// State shared by all partitions of a node.
+pub(crate) struct SharedNodeState {
+    /// The mapping from sites to partitions.
     pub(crate) slots: SlotTable,
-    /// One that has stopped only goes on after a restart.
-    pub(crate) failure: Failure,
-    /// How fast snapshots leave the node.
-    pub(crate) pace: Pace,
+    /// The first fatal error. A stopped partition only resumes after a restart.
+    pub(crate) failure: FatalError,
+    /// The rate limit for outgoing snapshots.
+    pub(crate) throttle: Throttle,
     sites_active_max: usize,
-    /// Partitions on this node now.
+    /// The current number of partitions on this node.
     replicas: AtomicUsize,
 }
 
-impl NodeState {
+impl SharedNodeState {
     pub(crate) fn new(slots: SlotTable, options: &PartitionOptions) -> Self {
         Self {
             slots,
-            failure: Failure::default(),
-            pace: Pace::new(options.snapshot_bytes_per_second_max),
+            failure: FatalError::default(),
+            throttle: Throttle::new(options.snapshot_bytes_per_second_max),
             sites_active_max: options.sites_active_max,
             replicas: AtomicUsize::new(0),
         }
@@ -37,7 +37,8 @@ impl NodeState {
         self.replicas.store(replicas, Ordering::Relaxed);
     }
 
-    /// Sites that one partition may keep active. The limit is the node's; sites spread evenly over partitions.
+    /// Returns the maximum number of active sites per partition. The configured limit is per node, and sites are spread
+    /// evenly over the partitions.
     pub(crate) fn sites_active_max(&self) -> usize {
         let replicas = self.replicas.load(Ordering::Relaxed).max(1);
         self.sites_active_max.div_ceil(replicas)
@@ -49,13 +50,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_budget_of_sites_follows_the_number_of_partitions() {
+    fn site_limit_is_divided_among_partitions() {
         let options = PartitionOptions {
             sites_active_max: 100,
             ..PartitionOptions::default()
         };
         let slots = SlotTable::even(4).expect("four groups");
-        let node = NodeState::new(slots, &options);
+        let node = SharedNodeState::new(slots, &options);
         for (replicas, expected) in [(0, 100), (1, 100), (3, 34), (4, 25), (2, 50)] {
             node.set_replicas(replicas);
             assert_eq!(node.sites_active_max(), expected);

@@ -1,11 +1,11 @@
-//! Who led when: from an index back to the whole position.
+//! A lookup from a log index to its full position, including term and leader.
 
 use std::collections::VecDeque;
 
 use ringtail_proto::{LogIndex, NodeId};
 use ringtail_raft::LogPosition;
 
-/// The positions of all entries since the floor, kept as one run for each leader.
+/// The positions of all entries since the durable index, stored as one run per leader.
 #[derive(Debug, Default)]
 pub(crate) struct Positions {
     runs: VecDeque<Run>,
@@ -20,7 +20,7 @@ struct Run {
 }
 
 impl Positions {
-    /// Takes the next entry's position.
+    /// Appends the position of the next entry.
     pub(crate) fn record(&mut self, position: LogPosition) {
         self.last = Some(position.index);
         let leader = (position.term, position.node);
@@ -33,7 +33,7 @@ impl Positions {
         }
     }
 
-    /// The position of a recorded entry.
+    /// Returns the position of a recorded entry.
     pub(crate) fn at(&self, index: LogIndex) -> Option<LogPosition> {
         if self.last.is_none_or(|last| index > last) {
             return None;
@@ -46,9 +46,9 @@ impl Positions {
         })
     }
 
-    /// Forgets entries below the floor.
-    pub(crate) fn forget_below(&mut self, floor: LogIndex) {
-        while self.runs.get(1).is_some_and(|next| next.first <= floor) {
+    /// Removes the runs that end below the durable index.
+    pub(crate) fn forget_below(&mut self, durable_index: LogIndex) {
+        while self.runs.get(1).is_some_and(|next| next.first <= durable_index) {
             self.runs.pop_front();
         }
     }
@@ -67,7 +67,7 @@ mod tests {
     }
 
     #[test]
-    fn every_recorded_index_has_its_leader_back() {
+    fn lookup_returns_the_position_of_every_recorded_index() {
         let all = [(1, 5), (1, 6), (2, 7), (4, 8), (4, 9), (4, 10)];
         let mut positions = Positions::default();
         assert_eq!(positions.at(LogIndex(5)), None);

@@ -1,4 +1,4 @@
-//! How far a partition is, and how it goes on.
+//! The progress of a partition and the logic that advances it.
 
 use std::collections::BTreeSet;
 
@@ -10,136 +10,137 @@ use ringtail_proto::{
 use ringtail_raft::LogPosition;
 
 use crate::{
-    rows::{capped::CappedSince, floor_row::FloorRow, group_history::GroupHistory},
+    rows::{retention_bound::RetentionBound, durable_index_row::DurableIndexRow, group_history::GroupHistory},
     state::{
-        feeds::{Feeds, is_complete},
+        active_generations::{ActiveGenerations, is_complete},
         index_runs::IndexRuns,
         memberships::Memberships,
         positions::Positions,
-        quiet::Quiet,
+        last_data_index::LastDataIndex,
     },
 };
 
-/// How far the partition is.
+/// The applied, durable and archived progress of a partition.
 #[derive(Debug, Default)]
-pub(crate) struct Progress {
+pub(crate) struct PartitionProgress {
     pub(crate) applied: Option<LogPosition>,
-    pub(crate) stamp: UnixMillis,
+    pub(crate) leader_time: UnixMillis,
     pub(crate) memberships: Memberships,
     pub(crate) positions: Positions,
-    pub(crate) floor: Option<FloorRow>,
-    /// Set while floors wait for the archive.
-    pub(crate) capped_since: Option<CappedSince>,
-    /// What is replicated about the group's past.
+    pub(crate) durable_index: Option<DurableIndexRow>,
+    /// Set while the log is retained for the archive.
+    pub(crate) retention_bound: Option<RetentionBound>,
+    /// The group's replicated history.
     pub(crate) history: GroupHistory,
-    /// Later generations whose rows here hold all entries that they are derived from: these are fed.
+    /// The non-initial generations that are fully built on this replica and can therefore receive entries.
     complete: BTreeSet<SiteGeneration>,
-    /// What follows from that and from the history; new after every change of either.
-    pub(crate) feeds: Feeds,
-    /// Generations that have ended and have no rows here.
+    /// Derived from `complete` and `history`, and recomputed whenever either changes.
+    pub(crate) active_generations: ActiveGenerations,
+    /// Ended generations whose rows have been removed from this replica.
     removed: BTreeSet<SiteGeneration>,
-    /// Objects of the archive that are not known to be in reach of this node.
-    pub(crate) unheld: BTreeSet<Bytes>,
-    /// What the archive still needs.
-    pub(crate) unsealed: IndexRuns,
-    /// Since when nothing was said to sites.
-    pub(crate) quiet: Quiet,
-    /// Set when apply failed: nothing is applied after it.
+    /// Archived objects that this node is not known to be able to read.
+    pub(crate) missing_objects: BTreeSet<Bytes>,
+    /// The entries that still have to be archived.
+    pub(crate) unarchived: IndexRuns,
+    /// The index of the last entry with site data.
+    pub(crate) last_data_index: LastDataIndex,
+    /// Set when applying an entry failed. No further entries are applied.
     pub(crate) failure: Option<String>,
-    /// The partition leaves this node.
+    /// Set when the partition is closed on this node.
     pub(crate) is_closed: bool,
 }
 
-impl Progress {
-    /// What the rows hold, and nothing else.
-    pub(crate) fn at(
-        floor: Option<FloorRow>,
+impl PartitionProgress {
+    /// Creates the progress from the stored state alone.
+    pub(crate) fn new(
+        durable_index: Option<DurableIndexRow>,
         history: GroupHistory,
         complete: BTreeSet<SiteGeneration>,
     ) -> Self {
         let mut progress = Self {
-            unheld: history.manifest.objects().keys().cloned().collect(),
-            feeds: Feeds::new(&history.generations, &complete),
+            missing_objects: history.manifest.objects().keys().cloned().collect(),
+            active_generations: ActiveGenerations::new(&history.generations, &complete),
             complete,
             history,
             ..Self::default()
         };
-        if let Some(floor) = floor {
-            let position = floor.position;
+        if let Some(durable_index) = durable_index {
+            let position = durable_index.position;
             progress.applied = Some(position);
-            progress.stamp = floor.stamp;
+            progress.leader_time = durable_index.leader_time;
             progress.positions.record(position);
-            if let Some(membership) = floor.membership.clone() {
+            if let Some(membership) = durable_index.membership.clone() {
                 progress.memberships.record(position.index, membership);
             }
-            progress.floor = Some(floor);
+            progress.durable_index = Some(durable_index);
         }
         progress
     }
 }
 
-impl Progress {
-    /// Floors wait for the archive from here on, unless they do already.
-    pub(crate) fn cap(&mut self) {
-        let floor = self.floor.as_ref().map(|floor| floor.position.index);
-        self.capped_since
-            .get_or_insert(CappedSince(floor.unwrap_or_default()));
+impl PartitionProgress {
+    /// Starts retaining the log for the archive at the current durable index, unless it is already retained.
+    pub(crate) fn retain_for_archive(&mut self) {
+        let durable_index = self.durable_index.as_ref().map(|durable_index| durable_index.position.index);
+        self.retention_bound
+            .get_or_insert(RetentionBound(durable_index.unwrap_or_default()));
     }
 
-    /// What lies between the last seal and what this replica has of the log for certain.
-    pub(crate) fn hole(&self) -> Option<(LogIndex, LogIndex)> {
-        let sealed = self.history.manifest.sealed()?.position.index;
-        let CappedSince(since) = self.capped_since?;
-        (since > sealed).then_some((LogIndex(sealed.0 + 1), since))
+    /// Returns the range between the last archived entry and the first entry that this replica's log is guaranteed to
+    /// have.
+    pub(crate) fn archive_gap(&self) -> Option<(LogIndex, LogIndex)> {
+        let archived = self.history.manifest.archived()?.position.index;
+        let RetentionBound(since) = self.retention_bound?;
+        (since > archived).then_some((LogIndex(archived.0 + 1), since))
     }
 
-    /// What the log says about the past is another matter now.
-    pub(crate) fn follow_history(&mut self) {
+    /// Updates the derived state after the history has changed.
+    pub(crate) fn on_history_changed(&mut self) {
         let generations = &self.history.generations;
         let is_live_here = |site: SiteId| {
-            let mut live = generations.fed(site).iter();
-            live.any(|fed| {
-                let generation = fed.generation();
-                fed.ended.is_none()
+            let mut live = generations.records(site).iter();
+            live.any(|active| {
+                let generation = active.generation();
+                active.ended.is_none()
                     && is_complete(&self.complete, SiteGeneration { site, generation })
             })
         };
         let live_here: BTreeSet<SiteId> = generations
-            .later()
+            .reprocessed()
             .map(|(site, _)| site.site)
             .filter(|site| is_live_here(*site))
             .collect();
         self.history.forget_ended(|site| !live_here.contains(&site));
-        self.feeds = Feeds::new(&self.history.generations, &self.complete);
-        if let Some(sealed) = self.history.manifest.sealed() {
-            let index = sealed.position.index;
-            self.unsealed.forget_through(index);
-            self.cap();
+        self.active_generations = ActiveGenerations::new(&self.history.generations, &self.complete);
+        if let Some(archived) = self.history.manifest.archived() {
+            let index = archived.position.index;
+            self.unarchived.forget_through(index);
+            self.retain_for_archive();
         }
     }
 
-    /// A later generation holds all that it is derived from.
-    pub(crate) fn note_complete(&mut self, site: SiteGeneration) {
+    /// Records that a generation is fully built.
+    pub(crate) fn mark_complete(&mut self, site: SiteGeneration) {
         self.complete.insert(site);
-        self.feeds = Feeds::new(&self.history.generations, &self.complete);
+        self.active_generations = ActiveGenerations::new(&self.history.generations, &self.complete);
     }
 
-    /// Generations that took their last entry at or below the floor and may have rows here.
-    pub(crate) fn past(&self) -> Vec<SiteGeneration> {
-        let floor = self.floor.as_ref().map(|floor| floor.position.index);
-        let ended = self.history.generations.ended_by(floor.unwrap_or_default());
-        let is_left =
-            |site: &SiteGeneration| !self.removed.contains(site) && !self.feeds.contains(*site);
-        ended.filter(is_left).collect()
+    /// Returns the generations that ended at or below the durable index and may still have rows on this replica.
+    pub(crate) fn removable_generations(&self) -> Vec<SiteGeneration> {
+        let durable_index = self.durable_index.as_ref().map(|durable_index| durable_index.position.index);
+        let ended = self.history.generations.ended_by(durable_index.unwrap_or_default());
+        let is_removable =
+            |site: &SiteGeneration| !self.removed.contains(site) && !self.active_generations.contains(*site);
+        ended.filter(is_removable).collect()
     }
 
-    /// A generation that has ended has no rows here any more.
-    pub(crate) fn note_removed(&mut self, site: SiteGeneration) {
+    /// Records that the rows of an ended generation have been removed.
+    pub(crate) fn mark_removed(&mut self, site: SiteGeneration) {
         self.complete.remove(&site);
         self.removed.insert(site);
     }
 
-    /// True when no generation of a site that has ended has rows here.
+    /// Returns true if the rows of all ended generations of a site have been removed from this replica.
     pub(crate) fn has_removed_ended(&self, site: SiteId) -> bool {
         let generations = &self.history.generations;
         let mut all = (0..=generations.last(site).0).map(|generation| SiteGeneration {
@@ -149,30 +150,31 @@ impl Progress {
         all.all(|site| generations.is_live(site) || self.removed.contains(&site))
     }
 
-    /// Later generations that have begun and are not complete here.
-    pub(crate) fn unbuilt(&self) -> impl Iterator<Item = (SiteGeneration, LogIndex)> {
-        let later = self.history.generations.later();
-        let unbuilt =
-            later.filter(|(site, fed)| fed.ended.is_none() && !is_complete(&self.complete, *site));
-        unbuilt.map(|(site, fed)| (site, fed.begun))
+    /// Returns the generations that have begun but are not fully built on this replica.
+    pub(crate) fn pending_builds(&self) -> impl Iterator<Item = (SiteGeneration, LogIndex)> {
+        let later = self.history.generations.reprocessed();
+        let pending_builds =
+            later.filter(|(site, active)| active.ended.is_none() && !is_complete(&self.complete, *site));
+        pending_builds.map(|(site, active)| (site, active.begin_index))
     }
 
-    /// What the archive got has to be looked for, what it gave up is not missed.
-    pub(crate) fn follow_objects(&mut self, change: &ArchiveChange) {
+    /// Marks added objects as missing until they are found, and stops tracking removed objects.
+    pub(crate) fn on_objects_changed(&mut self, change: &ArchiveChange) {
         for path in &change.removed {
-            self.unheld.remove(path);
+            self.missing_objects.remove(path);
         }
         let added = change.added.iter().map(|object| object.path.clone());
-        self.unheld.extend(added);
+        self.missing_objects.extend(added);
     }
 
-    /// The first entry behind the floor of which only an object out of reach tells. Visits are written again out of the rows.
-    pub(crate) fn first_unheld_above(&self, floor: LogIndex) -> Option<LogIndex> {
+    /// Returns the first entry above the durable index that is archived only in a missing object. Visit objects are
+    /// ignored, because they can be rewritten from the rows.
+    pub(crate) fn first_missing_above(&self, durable_index: LogIndex) -> Option<LogIndex> {
         let objects = self.history.manifest.objects();
-        let unheld = self.unheld.iter().filter_map(|path| objects.get(path));
-        let unheld = unheld.filter(|object| object.table() != ArchiveTable::Visits);
-        let unheld = unheld.filter(|object| object.last_index > floor.0);
-        let first = unheld.map(|object| object.first_index).min()?;
-        Some(LogIndex(first.max(floor.0 + 1)))
+        let missing_objects = self.missing_objects.iter().filter_map(|path| objects.get(path));
+        let missing_objects = missing_objects.filter(|object| object.table() != ArchiveTable::Visits);
+        let missing_objects = missing_objects.filter(|object| object.last_index > durable_index.0);
+        let first = missing_objects.map(|object| object.first_index).min()?;
+        Some(LogIndex(first.max(durable_index.0 + 1)))
     }
 }

@@ -1,34 +1,34 @@
-//! The sites that have background work left.
+//! The queue of sites with pending rollups.
 
 use std::collections::VecDeque;
 
 use hashbrown::HashSet;
 use ringtail_proto::SiteGeneration;
 
-/// Sites that wait at most; further ones come back with their next pages.
+/// The maximum length of the queue. Further sites are queued with their next hourly rollups.
 const WAITING_SITES_MAX: usize = 65_536;
 
-/// Sites with work left, each once, the longest waiting first.
+/// A FIFO queue of sites with pending rollups, without duplicates.
 #[derive(Debug, Default)]
-pub(crate) struct RollUps {
+pub(crate) struct RollUpQueue {
     waiting: VecDeque<SiteGeneration>,
-    known: HashSet<SiteGeneration>,
+    queued: HashSet<SiteGeneration>,
 }
 
-impl RollUps {
-    /// Puts a site behind all others, unless it waits already.
+impl RollUpQueue {
+    /// Appends a site unless it is already queued.
     pub(crate) fn push(&mut self, site: SiteGeneration) {
         if self.waiting.len() >= WAITING_SITES_MAX {
             metrics::counter!("ringtail_checkpoint_roll_ups_forgotten_total").increment(1);
-        } else if self.known.insert(site) {
+        } else if self.queued.insert(site) {
             self.waiting.push_back(site);
         }
     }
 
-    /// Takes the site that has waited longest.
+    /// Removes and returns the site that has waited longest.
     pub(crate) fn pop(&mut self) -> Option<SiteGeneration> {
         let site = self.waiting.pop_front()?;
-        self.known.remove(&site);
+        self.queued.remove(&site);
         Some(site)
     }
 
@@ -48,15 +48,15 @@ mod tests {
     }
 
     #[test]
-    fn every_site_waits_once_and_in_turn_up_to_the_limit() {
-        let mut roll_ups = RollUps::default();
+    fn queue_is_fifo_deduplicated_and_bounded() {
+        let mut roll_ups = RollUpQueue::default();
         for number in [3, 1, 3, 2] {
             roll_ups.push(site(number));
         }
         assert_eq!(roll_ups.pop(), Some(site(3)));
         roll_ups.push(site(3));
-        let rest: Vec<_> = std::iter::from_fn(|| roll_ups.pop()).collect();
-        assert_eq!(rest, [1, 2, 3].map(site));
+        let remainder: Vec<_> = std::iter::from_fn(|| roll_ups.pop()).collect();
+        assert_eq!(remainder, [1, 2, 3].map(site));
         for number in 0..2 * WAITING_SITES_MAX as u64 {
             roll_ups.push(site(number));
         }

@@ -1,4 +1,4 @@
-//! A machine that adds numbers, each id once; it can be told to fail.
+//! A test state machine that adds numbers, counts each id once and supports injected failures.
 
 use std::{
     any::Any,
@@ -18,32 +18,32 @@ use ringtail_proto::{
 
 use super::world::take_one;
 use crate::machine::{
-    ApplyAt, SiteChange, SiteCondition, SiteMachine, SiteMachineError, SiteState,
+    ApplyAt, SiteChange, DirtyState, SiteMachine, SiteMachineError, SiteMachineState,
 };
 
-/// What an event makes the machine do, besides adding; in the field `engaged_ms`.
+/// Actions that an event triggers in addition to adding. They are passed in the field `engaged_ms`.
 pub(super) const ADD: u32 = 0;
 pub(super) const PANIC: u32 = 1;
-pub(super) const REFUSE: u32 = 2;
-pub(super) const WANT_CHECKPOINT: u32 = 3;
+pub(super) const REJECT: u32 = 2;
+pub(super) const REQUEST_CHECKPOINT: u32 = 3;
 pub(super) const LATE: u32 = 4;
 
 const DAY: SiteRow = SiteRow::DayRollup(HourStart(0), 0);
 
 #[derive(Default)]
 pub(super) struct AddingMachine {
-    /// Kills the next actor that tells its condition: a panic that nobody catches.
+    /// Kills the next actor that reads its dirty state, with an uncaught panic.
     pub(super) kills_actor: Arc<AtomicBool>,
-    /// The next checkpoint panics.
+    /// Makes the next checkpoint panic.
     pub(super) panics_at_checkpoint: Arc<AtomicBool>,
     pub(super) loads: AtomicUsize,
-    /// So many loads fail because the store does not answer.
+    /// The number of loads that will fail with a read error.
     pub(super) failing_loads: AtomicU64,
-    /// The next load finds a damaged row.
+    /// Makes the next load report a damaged row.
     pub(super) finds_damage: AtomicBool,
 }
 
-/// Ids since the last checkpoint are in memory, older ones in rows.
+/// A site's state. Ids since the last checkpoint are in memory, and older ones are in rows.
 #[derive(Debug, Default)]
 pub(super) struct Adder {
     index: LogIndex,
@@ -59,7 +59,7 @@ pub(super) struct Adder {
     panics_at_checkpoint: Arc<AtomicBool>,
 }
 
-/// What queries see.
+/// The view that queries receive.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct Sum {
     pub(super) index: u64,
@@ -86,14 +86,14 @@ impl SiteMachine for AddingMachine {
         _: SiteGeneration,
         _: &[u8],
         rows: &dyn RowReader,
-    ) -> Result<Box<dyn SiteState>, SiteMachineError> {
+    ) -> Result<Box<dyn SiteMachineState>, SiteMachineError> {
         self.loads.fetch_add(1, Ordering::Relaxed);
         if take_one(&self.failing_loads) {
-            let message = "told not to read".to_owned();
+            let message = "injected read error".to_owned();
             return Err(RowReadError { message }.into());
         }
         if self.finds_damage.swap(false, Ordering::Relaxed) {
-            let message = "told so".to_owned();
+            let message = "injected damage".to_owned();
             return Err(SiteMachineError::Damaged { message });
         }
         let Some(mut row) = rows.get(SiteRow::Site)? else {
@@ -109,7 +109,7 @@ impl SiteMachine for AddingMachine {
         }))
     }
 
-    /// The day's page tells the number of pages; one piece of work brings it up to date.
+    /// Updates the day rollup, which stores the number of hourly rollups, in a single step.
     fn roll_up(&self, _: SiteId, rows: &dyn RowReader) -> Result<Vec<RowWrite>, SiteMachineError> {
         let value = Some(Bytes::from(pages(rows)?.to_string()));
         let row = DAY;
@@ -119,13 +119,13 @@ impl SiteMachine for AddingMachine {
         })
     }
 
-    /// The machine writes no hours.
+    /// Returns no visits, because this machine writes no hour rows.
     fn visits(&self, _: &[u8]) -> Result<Vec<VisitPart>, SiteMachineError> {
         Ok(Vec::new())
     }
 }
 
-impl SiteState for Adder {
+impl SiteMachineState for Adder {
     fn applied(&self) -> LogIndex {
         self.index
     }
@@ -158,15 +158,15 @@ impl SiteState for Adder {
         self.poisoned += 1;
     }
 
-    fn condition(&self) -> SiteCondition {
+    fn dirty_state(&self) -> DirtyState {
         assert!(
             !self.kills_actor.swap(false, Ordering::Relaxed),
             "killed by the test"
         );
-        SiteCondition {
+        DirtyState {
             dirty_since: self.dirty_since,
             pending_late: self.late,
-            wants_checkpoint: self.wants_checkpoint,
+            is_checkpoint_requested: self.wants_checkpoint,
         }
     }
 
@@ -174,7 +174,7 @@ impl SiteState for Adder {
         let ids = std::mem::take(&mut self.new_ids);
         assert!(
             !self.panics_at_checkpoint.swap(false, Ordering::Relaxed),
-            "half way, by the test"
+            "injected panic during a checkpoint"
         );
         let mut row = BytesMut::new();
         for number in [
@@ -246,11 +246,11 @@ impl Adder {
         self.sum += event.visitor;
         self.count += 1;
         match event.engaged_ms {
-            PANIC => panic!("told to panic"),
-            REFUSE => Err(SiteMachineError::Poisoned {
-                message: "told to refuse".to_owned(),
+            PANIC => panic!("injected panic"),
+            REJECT => Err(SiteMachineError::Poisoned {
+                message: "injected poisoned entry".to_owned(),
             }),
-            WANT_CHECKPOINT => {
+            REQUEST_CHECKPOINT => {
                 self.wants_checkpoint = true;
                 Ok(Verdict::Accepted)
             }
@@ -265,7 +265,7 @@ impl Adder {
 
 pub(super) const POISONED: Verdict = Verdict::Dropped(DropReason::Poisoned);
 
-/// All ids in the rows.
+/// Returns all ids in the rows.
 pub(super) fn stored_ids(rows: &dyn RowReader) -> Result<BTreeSet<u64>, SiteMachineError> {
     let mut ids = BTreeSet::new();
     rows.range(
@@ -281,7 +281,7 @@ pub(super) fn stored_ids(rows: &dyn RowReader) -> Result<BTreeSet<u64>, SiteMach
     Ok(ids)
 }
 
-/// The number of pages in the rows.
+/// Returns the number of hourly rollups in the rows.
 pub(super) fn pages(rows: &dyn RowReader) -> Result<usize, SiteMachineError> {
     let mut pages = 0;
     rows.range(
@@ -295,7 +295,7 @@ pub(super) fn pages(rows: &dyn RowReader) -> Result<usize, SiteMachineError> {
     Ok(pages)
 }
 
-/// The number of pages that the day's page knows.
+/// Returns the number of hourly rollups that the day rollup has recorded.
 pub(super) fn rolled_up_pages(rows: &dyn RowReader) -> Option<String> {
     let page = rows.get(DAY).unwrap()?;
     Some(String::from_utf8(page.to_vec()).unwrap())

@@ -1,4 +1,4 @@
-//! What the archive needs, and what it has.
+//! Tests of log retention for the archive and of the archive manifest.
 
 use std::{ops::ControlFlow, sync::atomic::Ordering};
 
@@ -19,28 +19,28 @@ use super::{
     snapshots::{joiner, transfer},
     world::{Process, TestEvent, World, add, run},
 };
-use crate::history::{SealLimits, Unsealed, generation_build::GenerationBuild};
+use crate::history::{ArchiveBatchLimits, UnarchivedBatch, generation_build::GenerationBuild};
 
-const LIMITS: SealLimits = SealLimits {
+const LIMITS: ArchiveBatchLimits = ArchiveBatchLimits {
     bytes_max: 1 << 20,
     events_max: 1 << 20,
 };
 
-fn archived() -> World {
+fn world_with_archive() -> World {
     let mut world = World::new();
-    world.options.archives = true;
+    world.options.is_archive_enabled = true;
     world
 }
 
-async fn unsealed(process: &Process) -> Option<Unsealed> {
-    process.partition.unsealed(LIMITS).await.unwrap()
+async fn unarchived(process: &Process) -> Option<UnarchivedBatch> {
+    process.partition.unarchived_batch(LIMITS).await.unwrap()
 }
 
-/// The change that a sealer proposes for what it was given.
-fn seal_of(unsealed: &Unsealed) -> ArchiveChange {
-    let path = format!("{}-{}", unsealed.entries[0].index, unsealed.seal.index);
+/// Returns the change that the archiver would propose for a batch.
+fn archive_change(unarchived: &UnarchivedBatch) -> ArchiveChange {
+    let path = format!("{}-{}", unarchived.entries[0].index, unarchived.range.index);
     ArchiveChange {
-        seal: Some(unsealed.seal.clone()),
+        seal: Some(unarchived.range.clone()),
         added: vec![ArchiveObject {
             path: Bytes::from(path),
             ..ArchiveObject::default()
@@ -49,87 +49,87 @@ fn seal_of(unsealed: &Unsealed) -> ArchiveChange {
     }
 }
 
-fn floor(world: &World) -> u64 {
-    world.log.floor.load(Ordering::Relaxed)
+fn durable_index(world: &World) -> u64 {
+    world.log.durable_index.load(Ordering::Relaxed)
 }
 
-async fn checkpointed(world: &World, process: &Process) {
-    world.pass(10);
-    process.duties().await;
+async fn run_checkpoint(world: &World, process: &Process) {
+    world.advance_clock(10);
+    process.run_maintenance().await;
 }
 
 #[test]
-fn the_log_is_kept_until_the_archive_has_it() {
+fn log_is_retained_until_it_is_archived() {
     run(async {
-        let world = archived();
+        let world = world_with_archive();
         let process = world.start().await;
         process.apply(world.log.append(EntryBody::Blank)).await;
         process.apply(world.log.append_events(&[add(1, 1)])).await;
         process.apply(world.log.append_events(&[add(2, 2)])).await;
-        checkpointed(&world, &process).await;
-        assert_eq!(floor(&world), 1, "the blank entry says nothing to sites");
-        let found = unsealed(&process).await.unwrap();
-        assert_eq!(found.seal.index, 3);
+        run_checkpoint(&world, &process).await;
+        assert_eq!(durable_index(&world), 1, "the blank entry has no site data");
+        let found = unarchived(&process).await.unwrap();
+        assert_eq!(found.range.index, 3);
         process.apply(world.log.append_events(&[add(1, 3)])).await;
-        let change = world.log.append_change(seal_of(&found));
+        let change = world.log.append_change(archive_change(&found));
         assert_eq!(process.apply(change).await, [Accepted]);
-        checkpointed(&world, &process).await;
-        assert_eq!(floor(&world), 3, "entry 4 is in no seal");
+        run_checkpoint(&world, &process).await;
+        assert_eq!(durable_index(&world), 3, "entry 4 is not archived");
         process.kill().await;
         world.memory.crash(0);
         let process = world.start().await;
-        let found = unsealed(&process).await;
-        assert_eq!(found.map(|found| found.seal.after_index), Some(3));
+        let found = unarchived(&process).await;
+        assert_eq!(found.map(|found| found.range.after_index), Some(3));
     });
 }
 
 #[test]
-fn entries_that_say_nothing_to_sites_need_no_seal() {
+fn entries_without_site_data_need_no_archiving() {
     run(async {
-        let world = archived();
+        let world = world_with_archive();
         let process = world.start().await;
         process.apply(world.log.append_events(&[add(1, 1)])).await;
-        checkpointed(&world, &process).await;
-        let found = unsealed(&process).await.unwrap();
-        let change = world.log.append_change(seal_of(&found));
+        run_checkpoint(&world, &process).await;
+        let found = unarchived(&process).await.unwrap();
+        let change = world.log.append_change(archive_change(&found));
         process.apply(change).await;
         process.apply(world.log.append(EntryBody::Blank)).await;
-        checkpointed(&world, &process).await;
-        assert_eq!(floor(&world), 3, "the seal itself and the blank entry");
-        assert_eq!(unsealed(&process).await, None);
+        run_checkpoint(&world, &process).await;
+        assert_eq!(durable_index(&world), 3, "the archive entry itself and the blank entry");
+        assert_eq!(unarchived(&process).await, None);
     });
 }
 
 #[test]
-fn a_second_seal_of_the_same_entries_is_void() {
+fn archiving_the_same_entries_twice_has_no_effect() {
     run(async {
-        let world = archived();
+        let world = world_with_archive();
         let process = world.start().await;
         process.apply(world.log.append_events(&[add(1, 1)])).await;
-        checkpointed(&world, &process).await;
-        let found = unsealed(&process).await.unwrap();
-        let first = world.log.append_change(seal_of(&found));
-        let second = world.log.append_change(seal_of(&found));
+        run_checkpoint(&world, &process).await;
+        let found = unarchived(&process).await.unwrap();
+        let first = world.log.append_change(archive_change(&found));
+        let second = world.log.append_change(archive_change(&found));
         assert_eq!(process.apply(first).await, [Accepted]);
         assert_eq!(process.apply(second).await, [Duplicate]);
     });
 }
 
 #[test]
-fn a_seal_of_another_leader_s_term_is_void() {
+fn archive_change_from_another_term_has_no_effect() {
     run(async {
-        let world = archived();
+        let world = world_with_archive();
         let process = world.start().await;
         process.apply(world.log.append_events(&[add(1, 1)])).await;
-        checkpointed(&world, &process).await;
-        let found = unsealed(&process).await.unwrap();
+        run_checkpoint(&world, &process).await;
+        let found = unarchived(&process).await.unwrap();
         // The term is 1 up to entry 6.
         while process.partition.applied().0.unwrap().index < LogIndex(6) {
             process.apply(world.log.append(EntryBody::Blank)).await;
         }
         let late = ArchiveChange {
             term: 1,
-            ..seal_of(&found)
+            ..archive_change(&found)
         };
         let entry = ringtail_proto::stored::PartitionEntry {
             stamp_ms: 0,
@@ -137,15 +137,15 @@ fn a_seal_of_another_leader_s_term_is_void() {
         };
         let entry = world.log.append(EntryBody::Command(entry.to_log()));
         assert_eq!(process.apply(entry).await, [Duplicate]);
-        let now = world.log.append_change(seal_of(&found));
+        let now = world.log.append_change(archive_change(&found));
         assert_eq!(process.apply(now).await, [Accepted]);
     });
 }
 
 #[test]
-fn verdicts_outlive_the_process_that_gave_them() {
+fn verdicts_survive_a_restart() {
     run(async {
-        let world = archived();
+        let world = world_with_archive();
         let process = world.start().await;
         process
             .apply(world.log.append_events(&[add(1, 1), add(2, 2)]))
@@ -153,12 +153,12 @@ fn verdicts_outlive_the_process_that_gave_them() {
         let events = [add(1, 1), add(1, 5), TestEvent(2, 6, 6, LATE)];
         let given = process.apply(world.log.append_events(&events)).await;
         assert_eq!(given, [Duplicate, Accepted, Late]);
-        checkpointed(&world, &process).await;
+        run_checkpoint(&world, &process).await;
         process.apply(world.log.append_events(&[add(1, 5)])).await;
         process.kill().await;
         let process = world.start().await;
-        checkpointed(&world, &process).await;
-        let found = unsealed(&process).await.unwrap();
+        run_checkpoint(&world, &process).await;
+        let found = unarchived(&process).await.unwrap();
         let verdicts: Vec<_> = found
             .verdicts
             .into_iter()
@@ -178,9 +178,9 @@ fn verdicts_outlive_the_process_that_gave_them() {
 }
 
 #[test]
-fn verdicts_of_a_generation_that_has_ended_are_sealed() {
+fn verdicts_of_an_ended_generation_are_archived() {
     run(async {
-        let world = archived();
+        let world = world_with_archive();
         let process = world.start().await;
         let begin = Change::Begin(GenerationBegin {
             generation: 1,
@@ -200,11 +200,11 @@ fn verdicts_of_a_generation_that_has_ended_are_sealed() {
         let end = world.log.append_generation(1, Change::End(0));
         assert_eq!(process.apply(end).await, [Accepted]);
         process.apply(world.log.append_events(&[add(1, 3)])).await;
-        // Neither what was said before the end nor after it is in rows yet.
+        // No verdict from before or after the end of the generation has been checkpointed yet.
         process.kill().await;
         let process = world.start().await;
-        checkpointed(&world, &process).await;
-        let found = unsealed(&process).await.unwrap();
+        run_checkpoint(&world, &process).await;
+        let found = unarchived(&process).await.unwrap();
         let [duplicate, accepted] = [Duplicate, Accepted].map(|verdict| verdict.code());
         let verdicts: Vec<_> = found
             .verdicts
@@ -216,21 +216,21 @@ fn verdicts_of_a_generation_that_has_ended_are_sealed() {
             verdicts,
             [(3, 0, vec![duplicate, accepted]), (5, 0, vec![duplicate])]
         );
-        // Once they are sealed nothing of it is left.
+        // Once the verdicts are archived, all rows of the ended generation are removed.
         process
-            .apply(world.log.append_change(seal_of(&found)))
+            .apply(world.log.append_change(archive_change(&found)))
             .await;
-        checkpointed(&world, &process).await;
-        checkpointed(&world, &process).await;
-        let birth = SiteGeneration::first(SiteId(1));
+        run_checkpoint(&world, &process).await;
+        run_checkpoint(&world, &process).await;
+        let initial = SiteGeneration::first(SiteId(1));
         let rows = process.partition.rows().snapshot();
         let (first, last) = (
-            GroupKey::Site(birth, SiteRow::Site),
-            GroupKey::Site(birth, SiteRow::ChangeRecord(LogIndex(u64::MAX), u32::MAX)),
+            GroupKey::Site(initial, SiteRow::Site),
+            GroupKey::Site(initial, SiteRow::ChangeRecord(LogIndex(u64::MAX), u32::MAX)),
         );
         let mut left = Vec::new();
         rows.range(&first, &last, &mut |key, _| {
-            if matches!(key, GroupKey::Site(site, _) if site == birth) {
+            if matches!(key, GroupKey::Site(site, _) if site == initial) {
                 left.push(key);
             }
             ControlFlow::Continue(())
@@ -241,14 +241,14 @@ fn verdicts_of_a_generation_that_has_ended_are_sealed() {
 }
 
 #[test]
-fn entries_that_are_sealed_are_not_sealed_again_after_a_restart_from_a_lower_floor() {
+fn archived_entries_are_not_archived_again_after_replay() {
     run(async {
-        let world = archived();
+        let world = world_with_archive();
         let process = world.start().await;
         for id in 1..=3 {
             process.apply(world.log.append_events(&[add(1, id)])).await;
         }
-        // Another replica leads, and has settled more.
+        // Another replica is the leader and has checkpointed further.
         let change = ArchiveChange {
             seal: Some(Seal {
                 index: 2,
@@ -258,44 +258,44 @@ fn entries_that_are_sealed_are_not_sealed_again_after_a_restart_from_a_lower_flo
             }),
             ..ArchiveChange::default()
         };
-        let sealed = process.apply(world.log.append_change(change)).await;
-        assert_eq!(sealed, [Accepted]);
-        let report = process.duties().await;
-        assert!(!report.has_raised_floor, "the site is dirty since entry 1");
+        let archived = process.apply(world.log.append_change(change)).await;
+        assert_eq!(archived, [Accepted]);
+        let report = process.run_maintenance().await;
+        assert!(!report.has_advanced_durable_index, "the site is dirty since entry 1");
         process.kill().await;
         let process = world.start().await;
-        checkpointed(&world, &process).await;
-        let found = unsealed(&process).await.unwrap();
+        run_checkpoint(&world, &process).await;
+        let found = unarchived(&process).await.unwrap();
         let indexes: Vec<u64> = found.entries.iter().map(|entry| entry.index.0).collect();
-        assert_eq!((found.seal.after_index, indexes), (2, vec![3]));
+        assert_eq!((found.range.after_index, indexes), (2, vec![3]));
     });
 }
 
 #[test]
-fn a_seal_ends_where_verdicts_are_not_settled_yet() {
+fn archive_batch_ends_at_the_last_checkpointed_entry() {
     run(async {
-        let world = archived();
+        let world = world_with_archive();
         let process = world.start().await;
         process.apply(world.log.append_events(&[add(1, 1)])).await;
-        assert_eq!(unsealed(&process).await, None, "only memory has it");
-        checkpointed(&world, &process).await;
+        assert_eq!(unarchived(&process).await, None, "the entry is not checkpointed yet");
+        run_checkpoint(&world, &process).await;
         process.apply(world.log.append_events(&[add(1, 2)])).await;
-        let found = unsealed(&process).await.unwrap();
-        assert_eq!(found.seal.index, 1);
+        let found = unarchived(&process).await.unwrap();
+        assert_eq!(found.range.index, 1);
     });
 }
 
 #[test]
-fn a_replica_that_gave_up_entries_before_there_was_an_archive_seals_nothing_over_the_hole() {
+fn replica_with_purged_unarchived_entries_does_not_archive_across_the_gap() {
     run(async {
         let mut world = World::new();
         let process = world.start().await;
         for id in 1..=3 {
             process.apply(world.log.append_events(&[add(1, id)])).await;
         }
-        checkpointed(&world, &process).await;
-        assert_eq!(floor(&world), 3);
-        // Another replica, which archives, has begun with entry 1 and leads no more.
+        run_checkpoint(&world, &process).await;
+        assert_eq!(durable_index(&world), 3);
+        // Another replica with archiving enabled archived entry 1 and then lost leadership.
         let change = ArchiveChange {
             seal: Some(Seal {
                 index: 1,
@@ -306,74 +306,74 @@ fn a_replica_that_gave_up_entries_before_there_was_an_archive_seals_nothing_over
             ..ArchiveChange::default()
         };
         process.apply(world.log.append_change(change)).await;
-        process.duties().await;
+        process.run_maintenance().await;
         process.kill().await;
-        world.options.archives = true;
+        world.options.is_archive_enabled = true;
         let process = world.start().await;
         process.apply(world.log.append_events(&[add(1, 4)])).await;
-        checkpointed(&world, &process).await;
-        let error = process.partition.unsealed(LIMITS).await.unwrap_err();
+        run_checkpoint(&world, &process).await;
+        let error = process.partition.unarchived_batch(LIMITS).await.unwrap_err();
         assert!(error.to_string().contains("entries 2..=3"), "{error}");
     });
 }
 
 #[test]
-fn a_seal_is_bounded_and_has_at_least_one_entry() {
+fn archive_batch_is_bounded_and_has_at_least_one_entry() {
     run(async {
-        let world = archived();
+        let world = world_with_archive();
         let process = world.start().await;
         for id in 1..=4 {
             process.apply(world.log.append_events(&[add(1, id)])).await;
         }
-        checkpointed(&world, &process).await;
-        let all = unsealed(&process).await.unwrap();
+        run_checkpoint(&world, &process).await;
+        let all = unarchived(&process).await.unwrap();
         assert_eq!(all.entries.len(), 4);
         for (bytes_max, events_max, expect) in [(1, 99, 1), (99_999, 1, 1), (99_999, 3, 3)] {
-            let limits = SealLimits {
+            let limits = ArchiveBatchLimits {
                 bytes_max,
                 events_max,
             };
-            let some = process.partition.unsealed(limits).await.unwrap().unwrap();
+            let some = process.partition.unarchived_batch(limits).await.unwrap().unwrap();
             assert_eq!(some.entries.len(), expect, "{limits:?}");
-            assert_eq!(some.seal.index, expect as u64);
+            assert_eq!(some.range.index, expect as u64);
         }
     });
 }
 
 #[test]
-fn notes_go_once_the_archive_has_what_they_tell() {
+fn change_records_are_removed_once_archived() {
     run(async {
-        let world = archived();
+        let world = world_with_archive();
         let process = world.start().await;
         process
             .apply(world.log.append_events(&[add(1, 1), add(1, 1)]))
             .await;
-        world.pass(10);
-        let report = process.duties().await;
-        assert_eq!(report.forgotten_notes, 0);
-        let found = unsealed(&process).await.unwrap();
+        world.advance_clock(10);
+        let report = process.run_maintenance().await;
+        assert_eq!(report.removed_change_records, 0);
+        let found = unarchived(&process).await.unwrap();
         assert_eq!(found.verdicts.len(), 1);
-        let change = world.log.append_change(seal_of(&found));
+        let change = world.log.append_change(archive_change(&found));
         process.apply(change).await;
-        let forgotten = process.duties().await.forgotten_notes;
+        let forgotten = process.run_maintenance().await.removed_change_records;
         assert_eq!(forgotten, 1);
     });
 }
 
 #[test]
-fn a_joiner_has_the_manifest_and_the_log_that_no_seal_holds() {
+fn joining_replica_receives_the_manifest_and_the_unarchived_log() {
     run(async {
-        let world = archived();
+        let world = world_with_archive();
         let process = world.start().await;
         process.apply(world.log.append_events(&[add(1, 1)])).await;
-        checkpointed(&world, &process).await;
-        let found = unsealed(&process).await.unwrap();
-        let change = world.log.append_change(seal_of(&found));
+        run_checkpoint(&world, &process).await;
+        let found = unarchived(&process).await.unwrap();
+        let change = world.log.append_change(archive_change(&found));
         process.apply(change).await;
         process
             .apply(world.log.append_events(&[add(1, 2), add(1, 1)]))
             .await;
-        checkpointed(&world, &process).await;
+        run_checkpoint(&world, &process).await;
         let other = joiner(&world);
         other.log.copy(&world.log);
         let joiner = other.start_unapplied().await;
@@ -381,9 +381,9 @@ fn a_joiner_has_the_manifest_and_the_log_that_no_seal_holds() {
         for entry in world.log.after(2) {
             joiner.apply(entry).await;
         }
-        let theirs = unsealed(&process).await.unwrap();
-        assert_eq!(theirs.seal.after_index, 1);
-        assert_eq!(unsealed(&joiner).await, Some(theirs));
+        let theirs = unarchived(&process).await.unwrap();
+        assert_eq!(theirs.range.after_index, 1);
+        assert_eq!(unarchived(&joiner).await, Some(theirs));
         assert_eq!(joiner.hash(1).await, process.hash(1).await);
     });
 }

@@ -1,4 +1,4 @@
-//! Crashes at any point: what was acknowledged counts exactly once.
+//! Tests that acknowledged events count exactly once after a crash at any point.
 
 use std::{collections::BTreeMap, sync::Arc};
 
@@ -8,41 +8,41 @@ use ringtail_proto::Verdict;
 use ringtail_raft::Machine as _;
 
 use super::{
-    adding_machine::{PANIC, POISONED, REFUSE, stored_ids},
+    adding_machine::{PANIC, POISONED, REJECT, stored_ids},
     world::{TestEvent, World, run},
 };
 
 const SITES: u64 = 4;
 
-/// One step of a history.
+/// One step of a test scenario.
 #[derive(Clone, Debug)]
 enum Step {
-    /// Entries that Raft hands over together: (site, id, what to do) for each event.
+    /// Entries that Raft delivers together, with a (site, id, action) tuple for each event.
     Apply(Vec<Vec<(u64, u64, u32)>>),
-    /// Time passes, then a round of duties.
-    Duties(u64),
-    /// Power is lost; of what was not persisted this much survives.
+    /// Time passes, and then a maintenance round runs.
+    Maintenance(u64),
+    /// Power is lost, and this many unsynced writes survive.
     Crash(usize),
-    /// The process is killed; the operating system keeps what was written.
+    /// The process is killed, and the operating system keeps all written data.
     Kill,
-    /// An orderly end.
+    /// A graceful shutdown.
     Shutdown,
 }
 
 fn any_step() -> impl Strategy<Value = Step> {
-    let action = prop_oneof![20 => Just(0_u32), 1 => Just(PANIC), 1 => Just(REFUSE), 1 => Just(3_u32), 2 => Just(4_u32)];
+    let action = prop_oneof![20 => Just(0_u32), 1 => Just(PANIC), 1 => Just(REJECT), 1 => Just(3_u32), 2 => Just(4_u32)];
     let event = (1..=SITES, 1..60_u64, action);
     let entry = proptest::collection::vec(event, 1..8);
     prop_oneof![
         8 => proptest::collection::vec(entry, 1..4).prop_map(Step::Apply),
-        3 => (0..30_u64).prop_map(Step::Duties),
+        3 => (0..30_u64).prop_map(Step::Maintenance),
         2 => (0..6_usize).prop_map(Step::Crash),
         1 => Just(Step::Kill),
         1 => Just(Step::Shutdown),
     ]
 }
 
-/// What must come out: the plain reading of the rules, without partitions, actors or stores.
+/// The reference model, which implements the rules without partitions, actors or stores.
 #[derive(Default)]
 struct Model {
     sites: BTreeMap<u64, BTreeMap<u64, u64>>,
@@ -50,7 +50,7 @@ struct Model {
 }
 
 impl Model {
-    /// One entry; the verdicts of its events. An entry is poisoned for a site as a whole.
+    /// Applies one entry and returns the verdicts of its events. A poisoned entry is skipped for the whole site.
     fn apply(&mut self, events: &[TestEvent]) -> Vec<Verdict> {
         let mut verdicts = vec![Verdict::Accepted; events.len()];
         for site in 1..=SITES {
@@ -65,7 +65,7 @@ impl Model {
                 verdicts[*position] = match counted.insert(id, number) {
                     Some(_) => Verdict::Duplicate,
                     None => {
-                        is_poisoned |= action == PANIC || action == REFUSE;
+                        is_poisoned |= action == PANIC || action == REJECT;
                         match action {
                             4 => Verdict::Late,
                             _ => Verdict::Accepted,
@@ -109,9 +109,9 @@ async fn check_history(steps: Vec<Step>) {
                 let replies: Vec<_> = replies.iter().map(super::world::verdicts).collect();
                 assert_eq!(replies, expected);
             }
-            Step::Duties(ms) => {
-                world.pass(ms);
-                process.duties().await;
+            Step::Maintenance(ms) => {
+                world.advance_clock(ms);
+                process.run_maintenance().await;
             }
             Step::Crash(kept) => {
                 process.kill().await;
@@ -123,7 +123,7 @@ async fn check_history(steps: Vec<Step>) {
                 process = world.start().await;
             }
             Step::Shutdown => {
-                process.duties.run_once(true).await.unwrap();
+                process.run_maintenance.run_once(true).await.unwrap();
                 process.kill().await;
                 world.memory.crash(0);
                 process = world.start().await;
@@ -138,7 +138,7 @@ async fn check_history(steps: Vec<Step>) {
         let poisoned = model.poisoned.get(&site).copied().unwrap_or_default();
         assert_eq!(view.view.poisoned, poisoned);
         let mut ids = stored_ids(&view.reader).unwrap();
-        assert!(ids.is_disjoint(&view.view.new_ids), "counted in both");
+        assert!(ids.is_disjoint(&view.view.new_ids), "an id is both in memory and in rows");
         ids.extend(&view.view.new_ids);
         assert!(ids.iter().eq(expected.keys()));
         let hashes = (process.hash(site).await, reference.hash(site).await);
@@ -153,7 +153,7 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(192))]
 
     #[test]
-    fn what_was_acknowledged_counts_exactly_once_through_any_crash(
+    fn acknowledged_events_count_exactly_once_after_any_crash(
         steps in proptest::collection::vec(any_step(), 1..40)
     ) {
         run(check_history(steps));
@@ -161,7 +161,7 @@ proptest! {
 }
 
 #[test]
-fn the_embedded_store_keeps_a_site_through_kills_and_checkpoints() {
+fn embedded_store_preserves_a_site_across_kills_and_checkpoints() {
     let directory = tempfile::tempdir().unwrap();
     let open = || {
         let store = EmbeddedStore::open(directory.path(), EmbeddedOptions::default());
@@ -171,22 +171,22 @@ fn the_embedded_store_keeps_a_site_through_kills_and_checkpoints() {
         let world = World::new();
         let mut expected = 0;
         for round in 0..6_u64 {
-            let process = world.start_over(open()).await.unwrap();
+            let process = world.start_with_store(open()).await.unwrap();
             for entry in 0..10_u64 {
                 let id = round * 100 + entry;
                 let events = [TestEvent(1, id, id, 0), TestEvent(2, id, 1, 0)];
                 process.apply(world.log.append_events(&events)).await;
                 expected += id;
                 if entry == 5 && round % 2 == 0 {
-                    world.pass(20);
-                    let report = process.duties().await;
-                    assert_eq!((report.checkpoints, report.has_raised_floor), (2, true));
+                    world.advance_clock(20);
+                    let report = process.run_maintenance().await;
+                    assert_eq!((report.checkpoints, report.has_advanced_durable_index), (2, true));
                 }
             }
             assert_eq!(process.sum(1).await.sum, expected);
             process.kill().await;
         }
-        let process = world.start_over(open()).await.unwrap();
+        let process = world.start_with_store(open()).await.unwrap();
         assert_eq!(process.sum(1).await.sum, expected);
         assert_eq!(process.sum(2).await.count, 60);
         process.kill().await;

@@ -1,4 +1,4 @@
-//! Later generations of a site: built beside it, then fed, then gone.
+//! Tests of building, activating and removing generations of a site.
 
 use std::sync::atomic::Ordering;
 
@@ -30,60 +30,60 @@ fn begin(generation: u32) -> Change {
     })
 }
 
-/// The second generation's build.
-async fn begun(process: &Process) -> Result<GenerationBuild, PartitionError> {
+/// Starts the build of the second generation.
+async fn begin_build(process: &Process) -> Result<GenerationBuild, PartitionError> {
     GenerationBuild::begin(process.partition.clone(), SECOND).await
 }
 
 async fn build(process: &Process) -> Result<(), PartitionError> {
-    let build = begun(process).await?;
+    let build = begin_build(process).await?;
     let from = build.applied();
     build.finish(from).await
 }
 
-fn fed(process: &Process) -> Vec<u32> {
-    let feeds = process.partition.feeds();
-    feeds
-        .of(SiteId(SITE))
+fn active_numbers(process: &Process) -> Vec<u32> {
+    let active_generations = process.partition.feeds();
+    active_generations
+        .for_site(SiteId(SITE))
         .map(|site| site.generation.0)
         .collect()
 }
 
 #[test]
-fn a_generation_that_is_built_goes_on_with_live_entries() {
+fn built_generation_receives_live_entries() {
     run(async {
         let world = World::new();
         let process = world.start().await;
         process
             .apply(world.log.append_events(&[add(SITE, 1), add(2, 2)]))
             .await;
-        let begun = process
+        let verdicts = process
             .apply(world.log.append_generation(SITE, begin(1)))
             .await;
-        assert_eq!(begun, [Accepted]);
+        assert_eq!(verdicts, [Accepted]);
         process
             .apply(world.log.append_events(&[add(SITE, 4)]))
             .await;
-        assert_eq!(fed(&process), [0], "it is not built yet");
+        assert_eq!(active_numbers(&process), [0], "it is not built yet");
         build(&process).await.unwrap();
-        assert_eq!(fed(&process), [0, 1]);
+        assert_eq!(active_numbers(&process), [0, 1]);
         let given = process
             .apply(world.log.append_events(&[add(SITE, 8), add(SITE, 8)]))
             .await;
-        assert_eq!(given, [Accepted, Duplicate], "one answer for each event");
+        assert_eq!(given, [Accepted, Duplicate], "one verdict for each event");
         assert_eq!(process.hash_of(SECOND).await, process.hash(SITE).await);
-        world.pass(10);
-        process.duties().await;
+        world.advance_clock(10);
+        process.run_maintenance().await;
         process.kill().await;
         world.memory.crash(0);
         let process = world.start().await;
-        assert_eq!(fed(&process), [0, 1]);
+        assert_eq!(active_numbers(&process), [0, 1]);
         assert_eq!(process.hash_of(SECOND).await, process.hash(SITE).await);
     });
 }
 
 #[test]
-fn a_build_that_was_cut_off_goes_on_where_it_was() {
+fn interrupted_build_resumes_from_its_checkpoint() {
     run(async {
         let world = World::new();
         let process = world.start().await;
@@ -95,23 +95,23 @@ fn a_build_that_was_cut_off_goes_on_where_it_was() {
         process
             .apply(world.log.append_generation(SITE, begin(1)))
             .await;
-        let half = begun(&process).await;
+        let half = begin_build(&process).await;
         half.unwrap()
-            .take_from_log(LogIndex(1), LogIndex(2))
+            .replay_and_checkpoint(LogIndex(1), LogIndex(2))
             .await
             .unwrap();
         process.kill().await;
         let process = world.start().await;
-        assert_eq!(fed(&process), [0]);
-        let rest = begun(&process).await.unwrap();
-        assert_eq!(rest.applied(), LogIndex(2));
-        rest.finish(LogIndex(2)).await.unwrap();
+        assert_eq!(active_numbers(&process), [0]);
+        let resumed = begin_build(&process).await.unwrap();
+        assert_eq!(resumed.applied(), LogIndex(2));
+        resumed.finish(LogIndex(2)).await.unwrap();
         assert_eq!(process.hash_of(SECOND).await, process.hash(SITE).await);
     });
 }
 
 #[test]
-fn a_build_skips_what_the_site_skipped() {
+fn build_skips_poisoned_entries() {
     run(async {
         let world = World::new();
         let process = world.start().await;
@@ -132,7 +132,7 @@ fn a_build_skips_what_the_site_skipped() {
 }
 
 #[test]
-fn an_ended_generation_leaves_nothing_and_its_number_is_not_used_again() {
+fn ended_generation_is_removed_and_its_number_is_not_reused() {
     run(async {
         let world = World::new();
         let process = world.start().await;
@@ -143,36 +143,36 @@ fn an_ended_generation_leaves_nothing_and_its_number_is_not_used_again() {
             .apply(world.log.append_generation(SITE, begin(1)))
             .await;
         build(&process).await.unwrap();
-        world.pass(10);
-        process.duties().await;
+        world.advance_clock(10);
+        process.run_maintenance().await;
         let ended = process
             .apply(world.log.append_generation(SITE, Change::End(0)))
             .await;
         assert_eq!(ended, [Accepted]);
-        let given = process
+        let verdicts = process
             .apply(world.log.append_events(&[add(SITE, 1), add(SITE, 2)]))
             .await;
-        assert_eq!(given, [Duplicate, Accepted], "the other one answers now");
-        world.pass(10);
-        let report = process.duties().await;
+        assert_eq!(verdicts, [Duplicate, Accepted], "the new generation is now the primary");
+        world.advance_clock(10);
+        let report = process.run_maintenance().await;
         assert!(report.removed_rows > 0);
-        assert_eq!(process.duties().await.removed_rows, 0);
-        for (change, holds) in [(begin(1), Duplicate), (begin(2), Accepted)] {
+        assert_eq!(process.run_maintenance().await.removed_rows, 0);
+        for (change, expected) in [(begin(1), Duplicate), (begin(2), Accepted)] {
             let entry = world.log.append_generation(SITE, change);
-            assert_eq!(process.apply(entry).await, [holds]);
+            assert_eq!(process.apply(entry).await, [expected]);
         }
-        let refused = process
+        let rejected = process
             .partition
-            .check_fed(SiteGeneration::first(SiteId(SITE)));
-        assert!(matches!(refused, Err(PartitionError::NotBuilt(_))));
+            .check_active(SiteGeneration::first(SiteId(SITE)));
+        assert!(matches!(rejected, Err(PartitionError::NotBuilt(_))));
         process.kill().await;
         let process = world.start().await;
-        assert_eq!(fed(&process), [1]);
+        assert_eq!(active_numbers(&process), [1]);
     });
 }
 
 #[test]
-fn a_build_goes_on_where_the_log_begins_and_skips_what_the_site_skips_there() {
+fn build_resumes_at_the_start_of_the_log_and_skips_a_poisoned_entry_there() {
     run(async {
         let world = World::new();
         let process = world.start().await;
@@ -182,10 +182,10 @@ fn a_build_goes_on_where_the_log_begins_and_skips_what_the_site_skips_there() {
         process
             .apply(world.log.append_generation(SITE, begin(1)))
             .await;
-        let mut build = begun(&process).await.unwrap();
-        build.take_from_log(LogIndex(1), LogIndex(1)).await.unwrap();
-        world.pass(10);
-        process.duties().await;
+        let mut build = begin_build(&process).await.unwrap();
+        build.replay_and_checkpoint(LogIndex(1), LogIndex(1)).await.unwrap();
+        world.advance_clock(10);
+        process.run_maintenance().await;
         let poisoned = [TestEvent(SITE, 2, 2, PANIC)];
         process.apply(world.log.append_events(&poisoned)).await;
         process
@@ -197,7 +197,7 @@ fn a_build_goes_on_where_the_log_begins_and_skips_what_the_site_skips_there() {
 }
 
 #[test]
-fn a_build_ends_although_the_log_behind_it_went_in_a_quiet_time() {
+fn build_finishes_if_only_entries_without_site_data_were_purged() {
     run(async {
         let world = World::new();
         let process = world.start().await;
@@ -209,67 +209,67 @@ fn a_build_ends_although_the_log_behind_it_went_in_a_quiet_time() {
         process
             .apply(world.log.append_generation(SITE, begin(1)))
             .await;
-        let mut build = begun(&process).await.unwrap();
-        build.take_from_log(LogIndex(1), LogIndex(3)).await.unwrap();
+        let mut build = begin_build(&process).await.unwrap();
+        build.replay_and_checkpoint(LogIndex(1), LogIndex(3)).await.unwrap();
         for _ in 0..3 {
             process.apply(world.log.append(EntryBody::Blank)).await;
         }
-        world.pass(10);
-        process.duties().await;
-        assert_eq!(world.log.floor.load(Ordering::Relaxed), 6);
+        world.advance_clock(10);
+        process.run_maintenance().await;
+        assert_eq!(world.log.durable_index.load(Ordering::Relaxed), 6);
         build.finish(LogIndex(3)).await.unwrap();
         assert_eq!(process.hash_of(SECOND).await, process.hash(SITE).await);
-        // What sites were told is never passed over.
+        // Purged entries that contain site data are never skipped.
         process
             .apply(world.log.append_generation(SITE, begin(2)))
             .await;
         process
             .apply(world.log.append_events(&[add(SITE, 3)]))
             .await;
-        world.pass(10);
-        process.duties().await;
+        world.advance_clock(10);
+        process.run_maintenance().await;
         let third = SiteGeneration {
             generation: Generation(2),
             ..SECOND
         };
         let build = GenerationBuild::begin(process.partition.clone(), third).await;
-        let refused = build.unwrap().finish(LogIndex(7)).await;
+        let rejected = build.unwrap().finish(LogIndex(7)).await;
         assert!(
-            matches!(refused, Err(PartitionError::Log { .. })),
-            "{refused:?}"
+            matches!(rejected, Err(PartitionError::Log { .. })),
+            "{rejected:?}"
         );
     });
 }
 
 #[test]
-fn a_build_whose_generation_ends_leaves_no_rows() {
+fn build_of_an_ended_generation_leaves_no_rows() {
     run(async {
         let world = World::new();
         let process = world.start().await;
         process
             .apply(world.log.append_events(&[add(SITE, 1), add(SITE, 2)]))
             .await;
-        let unknown = begun(&process).await;
+        let unknown = begin_build(&process).await;
         assert!(matches!(unknown, Err(PartitionError::NotBuilt(_))));
         process
             .apply(world.log.append_generation(SITE, begin(1)))
             .await;
-        let mut build = begun(&process).await.unwrap();
-        build.take_from_log(LogIndex(1), LogIndex(1)).await.unwrap();
+        let mut build = begin_build(&process).await.unwrap();
+        build.replay_and_checkpoint(LogIndex(1), LogIndex(1)).await.unwrap();
         process
             .apply(world.log.append_generation(SITE, Change::End(1)))
             .await;
-        world.pass(10);
-        assert!(process.duties().await.removed_rows > 0);
-        let refused = build.finish(LogIndex(1)).await;
-        assert!(matches!(refused, Err(PartitionError::NotBuilt(_))));
-        assert_eq!(process.duties().await.removed_rows, 0);
-        assert_eq!(fed(&process), [0]);
+        world.advance_clock(10);
+        assert!(process.run_maintenance().await.removed_rows > 0);
+        let rejected = build.finish(LogIndex(1)).await;
+        assert!(matches!(rejected, Err(PartitionError::NotBuilt(_))));
+        assert_eq!(process.run_maintenance().await.removed_rows, 0);
+        assert_eq!(active_numbers(&process), [0]);
     });
 }
 
 #[test]
-fn what_was_built_is_on_disk_before_it_counts() {
+fn finished_build_is_durable_before_it_becomes_active() {
     run(async {
         let world = World::new();
         let process = world.start().await;
@@ -283,12 +283,12 @@ fn what_was_built_is_on_disk_before_it_counts() {
         process.kill().await;
         world.memory.crash(0);
         let process = world.start().await;
-        assert_eq!(fed(&process), [0, 1]);
+        assert_eq!(active_numbers(&process), [0, 1]);
     });
 }
 
 #[test]
-fn one_that_has_ended_goes_on_until_the_next_one_is_built_here() {
+fn ended_generation_stays_active_until_its_successor_is_built_locally() {
     run(async {
         let world = World::new();
         let process = world.start().await;
@@ -303,21 +303,21 @@ fn one_that_has_ended_goes_on_until_the_next_one_is_built_here() {
             .await;
         let again = world.log.append_events(&[add(SITE, 1), add(SITE, 4)]);
         assert_eq!(process.apply(again).await, [Duplicate, Accepted]);
-        assert_eq!(process.duties().await.removed_rows, 0);
-        assert_eq!(fed(&process), [0]);
+        assert_eq!(process.run_maintenance().await.removed_rows, 0);
+        assert_eq!(active_numbers(&process), [0]);
         build(&process).await.unwrap();
-        assert_eq!(fed(&process), [1]);
-        let given = process
+        assert_eq!(active_numbers(&process), [1]);
+        let verdicts = process
             .apply(world.log.append_events(&[add(SITE, 4)]))
             .await;
-        assert_eq!(given, [Duplicate]);
-        world.pass(10);
-        assert!(process.duties().await.removed_rows > 0);
+        assert_eq!(verdicts, [Duplicate]);
+        world.advance_clock(10);
+        assert!(process.run_maintenance().await.removed_rows > 0);
     });
 }
 
 #[test]
-fn a_peer_s_rows_bring_built_generations_with_them() {
+fn snapshot_includes_built_generations() {
     run(async {
         let world = World::new();
         let process = world.start().await;
@@ -328,43 +328,43 @@ fn a_peer_s_rows_bring_built_generations_with_them() {
             .apply(world.log.append_generation(SITE, begin(1)))
             .await;
         build(&process).await.unwrap();
-        world.pass(10);
-        process.duties().await;
+        world.advance_clock(10);
+        process.run_maintenance().await;
         let other = joiner(&world);
         other.log.copy(&world.log);
         let joiner = other.start_unapplied().await;
         transfer(&process, &joiner).await;
-        assert_eq!(fed(&joiner), [0, 1]);
+        assert_eq!(active_numbers(&joiner), [0, 1]);
         assert_eq!(joiner.hash_of(SECOND).await, process.hash_of(SECOND).await);
     });
 }
 
 #[test]
-fn a_deleted_site_leaves_nothing_and_takes_nothing_and_others_go_on() {
+fn deleted_site_is_removed_and_drops_events_while_other_sites_continue() {
     run(async {
         let world = World::new();
         let process = world.start().await;
         process
             .apply(world.log.append_events(&[add(SITE, 1), add(2, 2)]))
             .await;
-        world.pass(10);
-        process.duties().await;
+        world.advance_clock(10);
+        process.run_maintenance().await;
         process
             .apply(world.log.append_events(&[add(SITE, 4), add(2, 8)]))
             .await;
         let delete = || Change::DeleteSite(true);
-        for holds in [Accepted, Duplicate] {
+        for expected in [Accepted, Duplicate] {
             let entry = world.log.append_generation(SITE, delete());
-            assert_eq!(process.apply(entry).await, [holds]);
+            assert_eq!(process.apply(entry).await, [expected]);
         }
         let erased = Dropped(DropReason::Erased);
         for round in 0..2_u64 {
             let late = [add(SITE, 16 + round), add(2, 32 + round)];
-            let given = process.apply(world.log.append_events(&late)).await;
-            assert_eq!(given, [erased, Accepted], "round {round}");
-            assert!(fed(&process).is_empty());
-            world.pass(10);
-            let report = process.duties().await;
+            let verdicts = process.apply(world.log.append_events(&late)).await;
+            assert_eq!(verdicts, [erased, Accepted], "round {round}");
+            assert!(active_numbers(&process).is_empty());
+            world.advance_clock(10);
+            let report = process.run_maintenance().await;
             assert_eq!(report.removed_rows > 0, round == 0);
         }
         let entry = world.log.append_generation(SITE, begin(1));
@@ -376,7 +376,7 @@ fn a_deleted_site_leaves_nothing_and_takes_nothing_and_others_go_on() {
         assert!(has_removed());
         process.kill().await;
         let process = world.start().await;
-        assert!(fed(&process).is_empty());
+        assert!(active_numbers(&process).is_empty());
         assert_eq!(process.sum(2).await.sum, 2 + 8 + 32 + 33);
     });
 }

@@ -1,4 +1,4 @@
-//! Entries that cannot be applied, and states that were lost.
+//! Tests of poisoned entries and lost in-memory state.
 
 use std::sync::atomic::Ordering;
 
@@ -9,13 +9,13 @@ use ringtail_proto::Verdict::{Accepted, Duplicate};
 use ringtail_raft::{EntryBody, Machine as _};
 
 use super::{
-    adding_machine::{PANIC, POISONED, REFUSE},
+    adding_machine::{PANIC, POISONED, REJECT},
     world::{TestEvent, World, add, run},
 };
 
 #[test]
-fn a_poisoned_entry_is_skipped_for_its_site_alone() {
-    for action in [PANIC, REFUSE] {
+fn poisoned_entry_is_skipped_only_for_its_site() {
+    for action in [PANIC, REJECT] {
         run(async {
             let world = World::new();
             let process = world.start().await;
@@ -23,7 +23,7 @@ fn a_poisoned_entry_is_skipped_for_its_site_alone() {
             process
                 .apply(world.log.append_events(&[add(1, 2), add(2, 2)]))
                 .await;
-            // Half of the site's slice is applied when it fails; another slice of the site stands behind.
+            // The failure occurs halfway through the site's slice, and another slice of the site follows.
             let events = [add(1, 3), TestEvent(1, 4, 4, action), add(2, 5), add(1, 6)];
             let verdicts = process.apply(world.log.append_events(&events)).await;
             assert_eq!(verdicts, [POISONED, POISONED, Accepted, POISONED]);
@@ -40,7 +40,7 @@ fn a_poisoned_entry_is_skipped_for_its_site_alone() {
 }
 
 #[test]
-fn a_rebuild_reads_a_bounded_piece_of_the_log_at_a_time() {
+fn rebuild_reads_the_log_in_bounded_batches() {
     run(async {
         let mut world = World::new();
         world.options.rebuild_bytes_max = 1;
@@ -54,12 +54,12 @@ fn a_rebuild_reads_a_bounded_piece_of_the_log_at_a_time() {
         process.apply(world.log.append_events(&events)).await;
         assert_eq!(process.sum(1).await.sum, 21);
         let reads = world.log.reads.load(Ordering::Relaxed);
-        assert_eq!(reads, 6, "each entry is more than the bound");
+        assert_eq!(reads, 6, "each entry exceeds the limit");
     });
 }
 
 #[test]
-fn a_replay_skips_what_was_poisoned_before() {
+fn replay_skips_previously_poisoned_entries() {
     run(async {
         let world = World::new();
         let process = world.start().await;
@@ -83,8 +83,8 @@ fn a_clean_site_is_rebuilt_without_the_log() {
         let world = World::new();
         let process = world.start().await;
         process.apply(world.log.append_events(&[add(1, 1)])).await;
-        world.pass(20);
-        assert_eq!(process.duties().await.checkpoints, 1);
+        world.advance_clock(20);
+        assert_eq!(process.run_maintenance().await.checkpoints, 1);
         process
             .apply(world.log.append_events(&[TestEvent(1, 2, 2, PANIC)]))
             .await;
@@ -123,27 +123,27 @@ fn a_checkpoint_that_fails_half_way_loses_nothing() {
             .machine
             .panics_at_checkpoint
             .store(true, Ordering::Relaxed);
-        world.pass(20);
-        let report = process.duties().await;
+        world.advance_clock(20);
+        let report = process.run_maintenance().await;
         assert_eq!((report.checkpoints, report.checkpoint_failures), (1, 1));
         assert!(
-            !report.has_raised_floor,
+            !report.has_advanced_durable_index,
             "one site is still dirty at the first entry"
         );
         let verdicts = process
             .apply(world.log.append_events(&[add(1, 1), add(1, 2)]))
             .await;
         assert_eq!(verdicts, [Duplicate, Accepted]);
-        assert_eq!(process.duties().await.checkpoints, 0, "too early");
-        world.pass(2_000);
-        let report = process.duties().await;
-        assert_eq!((report.checkpoints, report.has_raised_floor), (1, true));
+        assert_eq!(process.run_maintenance().await.checkpoints, 0, "too early");
+        world.advance_clock(2_000);
+        let report = process.run_maintenance().await;
+        assert_eq!((report.checkpoints, report.has_advanced_durable_index), (1, true));
         assert_eq!(process.sum(1).await.sum, 3);
     });
 }
 
 #[test]
-fn a_full_disk_keeps_states_in_memory_until_there_is_room() {
+fn full_disk_keeps_states_in_memory_until_space_is_free() {
     run(async {
         let world = World::new();
         let process = world.start().await;
@@ -152,17 +152,17 @@ fn a_full_disk_keeps_states_in_memory_until_there_is_room() {
             free_bytes: 0,
             reserve_bytes: 1,
         }));
-        world.pass(20);
-        let report = process.duties().await;
+        world.advance_clock(20);
+        let report = process.run_maintenance().await;
         assert_eq!(
-            (report.checkpoint_failures, report.has_raised_floor),
+            (report.checkpoint_failures, report.has_advanced_durable_index),
             (1, false)
         );
         process.apply(world.log.append_events(&[add(1, 2)])).await;
         assert_eq!(process.sum(1).await.sum, 3);
         world.memory.fail_with(None);
-        let report = process.duties().await;
-        assert_eq!((report.checkpoints, report.has_raised_floor), (1, true));
+        let report = process.run_maintenance().await;
+        assert_eq!((report.checkpoints, report.has_advanced_durable_index), (1, true));
         assert_eq!(
             process.machine.loads.load(Ordering::Relaxed),
             1,
@@ -172,12 +172,12 @@ fn a_full_disk_keeps_states_in_memory_until_there_is_room() {
 }
 
 #[test]
-fn a_failed_persist_raises_no_floor() {
+fn failed_persist_does_not_advance_the_durable_index() {
     run(async {
         let world = World::new();
         let process = world.start().await;
         process.apply(world.log.append_events(&[add(1, 1)])).await;
-        world.pass(20);
+        world.advance_clock(20);
         process
             .partition
             .checkpoint_site(ringtail_proto::SiteGeneration::first(
@@ -188,13 +188,13 @@ fn a_failed_persist_raises_no_floor() {
         let cause = "disk".to_owned();
         world.memory.fail_with(Some(StoreError::Poisoned { cause }));
         assert!(process.node.failure.wait().now_or_never().is_none());
-        process.duties.run_once(false).await.unwrap_err();
+        process.run_maintenance.run_once(false).await.unwrap_err();
         assert_eq!(
             process.node.failure.wait().await,
             "store takes no writes since an earlier one failed: disk"
         );
-        assert_eq!(world.log.floor.load(Ordering::Relaxed), 0);
-        assert_eq!(process.partition.floor(), None);
+        assert_eq!(world.log.durable_index.load(Ordering::Relaxed), 0);
+        assert_eq!(process.partition.durable_index(), None);
         process.kill().await;
         world.memory.crash(0);
         let process = world.start().await;
@@ -229,7 +229,7 @@ fn broken_entries_are_skipped_and_newer_ones_stop_the_partition() {
 }
 
 #[test]
-fn a_command_is_answered_with_one_code() {
+fn command_reply_has_one_code() {
     run(async {
         let world = World::new();
         let process = world.start().await;
@@ -240,7 +240,7 @@ fn a_command_is_answered_with_one_code() {
 }
 
 #[test]
-fn a_read_that_fails_for_a_while_delays_the_partition_and_stops_nothing() {
+fn transient_read_failure_delays_the_partition_without_stopping_it() {
     run(async {
         let world = World::new();
         let process = world.start().await;
@@ -250,7 +250,7 @@ fn a_read_that_fails_for_a_while_delays_the_partition_and_stops_nothing() {
             .apply(world.log.append_events(&[add(1, 1), add(2, 1)]))
             .await;
         assert_eq!(verdicts, [Accepted, Accepted]);
-        // The next actor needs rows and log; neither answers at first.
+        // The replacement actor needs the rows and the log, and both fail at first.
         machine.kills_actor.store(true, Ordering::Relaxed);
         machine.failing_loads.store(2, Ordering::Relaxed);
         world.log.failing_reads.store(2, Ordering::Relaxed);
@@ -264,7 +264,7 @@ fn a_read_that_fails_for_a_while_delays_the_partition_and_stops_nothing() {
 }
 
 #[test]
-fn a_read_that_keeps_failing_stops_the_partition_and_so_does_damage_at_once() {
+fn persistent_read_failure_or_damaged_row_stops_the_partition() {
     run(async {
         let world = World::new();
         let process = world.start().await;
@@ -292,25 +292,25 @@ fn a_read_that_keeps_failing_stops_the_partition_and_so_does_damage_at_once() {
 }
 
 #[test]
-fn a_site_that_keeps_failing_is_tried_less_and_less_often() {
+fn failing_checkpoint_is_retried_with_backoff() {
     run(async {
         let world = World::new();
         let process = world.start().await;
         process.apply(world.log.append_events(&[add(1, 1)])).await;
-        let failing = || process.partition.sites.readings()[0].1.failures;
+        let failing = || process.partition.sites.statuses()[0].1.failures;
         for second in 1..=1_000 {
             let machine = &process.machine;
             machine.panics_at_checkpoint.store(true, Ordering::Relaxed);
-            world.pass(1_000);
-            let report = process.duties().await;
+            world.advance_clock(1_000);
+            let report = process.run_maintenance().await;
             assert_eq!(report.checkpoints, 0, "second {second}");
         }
-        // Tried at second 1, 3, 7, 15 ... 511, then every 300.
+        // Attempts happen at seconds 1, 3, 7, 15, ..., 511, and then every 300 seconds.
         assert_eq!(failing(), 10);
         let machine = &process.machine;
         machine.panics_at_checkpoint.store(false, Ordering::Relaxed);
-        world.pass(300_000);
-        assert_eq!(process.duties().await.checkpoints, 1);
+        world.advance_clock(300_000);
+        assert_eq!(process.run_maintenance().await.checkpoints, 1);
         assert_eq!(failing(), 0);
     });
 }

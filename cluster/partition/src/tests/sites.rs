@@ -1,4 +1,4 @@
-//! Actors: rest, budget, mailboxes, views.
+//! Tests of site actors: passivation, the site limit, mailboxes and views.
 
 use std::sync::{Arc, atomic::Ordering};
 
@@ -9,19 +9,19 @@ use ringtail_raft::Machine as _;
 use super::world::{World, add, run};
 
 #[test]
-fn a_clean_idle_site_rests_and_comes_back() {
+fn idle_clean_site_is_passivated_and_reloaded() {
     run(async {
         let world = World::new();
         let process = world.start().await;
         process
             .apply(world.log.append_events(&[add(1, 1), add(2, 1)]))
             .await;
-        world.pass(20);
-        assert_eq!(process.duties().await.rests, 0, "written, but not idle yet");
-        world.pass(60);
+        world.advance_clock(20);
+        assert_eq!(process.run_maintenance().await.passivations, 0, "written, but not idle yet");
+        world.advance_clock(60);
         process.apply(world.log.append_events(&[add(2, 2)])).await;
-        world.pass(60);
-        assert_eq!(process.duties().await.rests, 1);
+        world.advance_clock(60);
+        assert_eq!(process.run_maintenance().await.passivations, 1);
         assert_eq!(process.partition.sites.len(), 1);
         process
             .apply(world.log.append_events(&[add(1, 2), add(1, 1)]))
@@ -32,7 +32,7 @@ fn a_clean_idle_site_rests_and_comes_back() {
 }
 
 #[test]
-fn the_budget_of_active_sites_holds_and_loses_nothing() {
+fn active_site_limit_is_enforced_without_data_loss() {
     run(async {
         let mut world = World::new();
         world.options.sites_active_max = 8;
@@ -40,7 +40,7 @@ fn the_budget_of_active_sites_holds_and_loses_nothing() {
         let process = world.start().await;
         for round in 0..3_u64 {
             for site in 1..=50 {
-                world.pass(1);
+                world.advance_clock(1);
                 process
                     .apply(world.log.append_events(&[add(site, round * 100 + site)]))
                     .await;
@@ -51,8 +51,8 @@ fn the_budget_of_active_sites_holds_and_loses_nothing() {
             let sum = process.sum(site).await;
             assert_eq!((sum.sum, sum.count), (300 + 3 * site, 3));
         }
-        process.duties().await;
-        assert!(process.partition.sites.len() <= 8, "questions count, too");
+        process.run_maintenance().await;
+        assert!(process.partition.sites.len() <= 8, "sites activated by queries also count");
     });
 }
 
@@ -83,19 +83,19 @@ fn full_mailboxes_delay_and_never_drop() {
 }
 
 #[test]
-fn a_view_keeps_its_moment_and_knows_where_it_is() {
+fn view_is_immutable_and_reports_its_index() {
     run(async {
         let world = World::new();
         let process = world.start().await;
         process.apply(world.log.append_events(&[add(1, 1)])).await;
         process.apply(world.log.append_events(&[add(2, 1)])).await;
         let old = process.view(1).await;
-        assert_eq!((old.index, old.stamp), (LogIndex(2), UnixMillis(1_001)));
+        assert_eq!((old.index, old.leader_time), (LogIndex(2), UnixMillis(1_001)));
         process.apply(world.log.append_events(&[add(1, 2)])).await;
-        world.pass(20);
-        process.duties().await;
+        world.advance_clock(20);
+        process.run_maintenance().await;
         let ids = super::adding_machine::stored_ids(&old.reader).unwrap();
-        assert!(ids.is_empty(), "the rows are those of the view's moment");
+        assert!(ids.is_empty(), "the rows are as of the view's creation");
         assert_eq!(old.view.new_ids.len(), 1);
         let new = process.view(1).await;
         assert_eq!(
@@ -109,7 +109,7 @@ fn a_view_keeps_its_moment_and_knows_where_it_is() {
 }
 
 #[test]
-fn entries_that_come_together_cost_one_message_per_site() {
+fn batch_of_entries_sends_one_message_per_site() {
     run(async {
         let world = World::new();
         let process = world.start().await;
@@ -132,23 +132,23 @@ fn entries_that_come_together_cost_one_message_per_site() {
 }
 
 #[test]
-fn room_is_made_by_writing_only_what_has_to_go() {
+fn eviction_checkpoints_only_the_evicted_sites() {
     run(async {
         let mut world = World::new();
         world.options.sites_active_max = 8;
         let process = world.start().await;
         for site in 1..=8 {
-            world.pass(1);
+            world.advance_clock(1);
             process
                 .apply(world.log.append_events(&[add(site, 1)]))
                 .await;
         }
-        // All of them are due, one has to go.
-        world.pass(20);
+        // All sites are due for a checkpoint, but only one has to be evicted.
+        world.advance_clock(20);
         process.apply(world.log.append_events(&[add(9, 1)])).await;
         let checkpoints = &process.partition.counters.checkpoints;
         assert_eq!(checkpoints.load(Ordering::Relaxed), 1);
         assert_eq!(process.partition.sites.len(), 8);
-        assert_eq!(process.duties().await.checkpoints, 7);
+        assert_eq!(process.run_maintenance().await.checkpoints, 7);
     });
 }

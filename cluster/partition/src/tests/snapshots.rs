@@ -1,4 +1,4 @@
-//! Snapshots: a replica that got a peer's rows is the same as one that applied everything.
+//! Tests that a replica restored from a snapshot equals one that applied the whole log.
 
 use std::sync::{Arc, atomic::Ordering};
 
@@ -9,7 +9,7 @@ use ringtail_proto::{GroupId, HourStart, LogIndex, SiteGeneration, SiteId, SiteR
 use ringtail_raft::{EntryBody, DurableIndex, Machine as _, SNAPSHOT_PART_BYTES_MAX, SnapshotPart};
 
 use super::{
-    adding_machine::{PANIC, REFUSE, stored_ids},
+    adding_machine::{PANIC, REJECT, stored_ids},
     world::{GROUP, Process, TestEvent, World, add, run},
 };
 use crate::{
@@ -17,14 +17,14 @@ use crate::{
     site::site_actor::Checkpoint,
 };
 
-/// All parts that a replica sends, and the floor that it names.
-pub(super) async fn sent(from: &Process) -> (DurableIndex, Vec<SnapshotPart>) {
-    let (floor, mut source) = from.raft.snapshot().await.unwrap();
+/// Returns the durable index and all parts of a replica's snapshot.
+pub(super) async fn snapshot_parts(from: &Process) -> (DurableIndex, Vec<SnapshotPart>) {
+    let (durable_index, mut source) = from.raft.snapshot().await.unwrap();
     let mut parts = Vec::new();
     while let Some(part) = source.next().await.unwrap() {
         parts.push(part);
     }
-    (floor, parts)
+    (durable_index, parts)
 }
 
 pub(super) async fn receive(to: &Process, parts: Vec<SnapshotPart>) -> Result<DurableIndex, String> {
@@ -37,16 +37,16 @@ pub(super) async fn receive(to: &Process, parts: Vec<SnapshotPart>) -> Result<Du
     sink.finish().await.map_err(|error| error.to_string())
 }
 
-/// Hands over the rows, and the log as far as it is kept.
+/// Transfers a snapshot and returns its durable index.
 pub(super) async fn transfer(from: &Process, to: &Process) -> u64 {
-    let (floor, parts) = sent(from).await;
+    let (durable_index, parts) = snapshot_parts(from).await;
     let received = receive(to, parts).await.unwrap();
-    assert_eq!(received, floor);
-    assert_eq!(to.raft.durable_index().await.unwrap(), floor);
-    floor.position.unwrap().index.0
+    assert_eq!(received, durable_index);
+    assert_eq!(to.raft.durable_index().await.unwrap(), durable_index);
+    durable_index.position.unwrap().index.0
 }
 
-/// A replica of its own, that has nothing yet.
+/// Returns the world of a separate, empty replica.
 pub(super) fn joiner(world: &World) -> World {
     World {
         options: world.options.clone(),
@@ -54,11 +54,11 @@ pub(super) fn joiner(world: &World) -> World {
     }
 }
 
-async fn catch_up(process: &Process, world: &World, from: &World, at_once: usize) {
+async fn catch_up(process: &Process, world: &World, from: &World, batch_size: usize) {
     world.log.copy(&from.log);
     let applied = process.partition.applied().0;
     let applied = applied.map_or(0, |position| position.index.0);
-    for run in world.log.after(applied).chunks(at_once) {
+    for run in world.log.after(applied).chunks(batch_size) {
         process.raft.apply(run.to_vec()).await.unwrap();
     }
 }
@@ -68,41 +68,41 @@ pub(super) fn rows_of(group: &dyn GroupStore) -> Vec<(Bytes, Bytes)> {
 }
 
 #[test]
-fn sites_that_are_ahead_of_the_floor_skip_what_they_hold() {
+fn sites_ahead_of_the_durable_index_skip_entries_they_include() {
     run(async {
         let mut world = World::new();
-        world.options.floor_age_ms_max = 50;
+        world.options.durable_index_age_ms_max = 50;
         let process = world.start().await;
         for id in 1..=5 {
             let events = [add(1, id), add(2, id), add(3, id)];
             process.apply(world.log.append_events(&events)).await;
         }
-        world.pass(60);
-        assert!(process.duties().await.has_raised_floor);
+        world.advance_clock(60);
+        assert!(process.run_maintenance().await.has_advanced_durable_index);
         for id in 10..=15 {
             let events = [
                 add(1, id),
-                TestEvent(2, id, id, [0, PANIC, REFUSE][id as usize % 3]),
+                TestEvent(2, id, id, [0, PANIC, REJECT][id as usize % 3]),
             ];
             process.apply(world.log.append_events(&events)).await;
         }
         process.apply(world.log.append_command(3)).await;
-        world.pass(20);
-        let report = process.duties().await;
-        assert_eq!((report.checkpoints, report.has_raised_floor), (3, false));
+        world.advance_clock(20);
+        let report = process.run_maintenance().await;
+        assert_eq!((report.checkpoints, report.has_advanced_durable_index), (3, false));
         process
             .apply(world.log.append_events(&[add(1, 20), add(4, 1)]))
             .await;
 
         let other = joiner(&world);
         let joined = other.start().await;
-        assert!(!joined.partition.is_whole());
-        let floor = transfer(&process, &joined).await;
-        assert_eq!(floor, 5);
-        assert!(joined.partition.is_whole());
+        assert!(!joined.partition.is_initialized());
+        let durable_index = transfer(&process, &joined).await;
+        assert_eq!(durable_index, 5);
+        assert!(joined.partition.is_initialized());
         assert_eq!(
             joined.partition.applied().1,
-            process.partition.floor().unwrap().stamp
+            process.partition.durable_index().unwrap().leader_time
         );
         let ahead = joined.partition.site_hashes().await.unwrap_err();
         assert!(matches!(ahead, PartitionError::Behind { .. }), "{ahead}");
@@ -128,14 +128,14 @@ fn a_received_snapshot_survives_a_crash_and_an_unfinished_one_leaves_nothing() {
         process
             .apply(world.log.append_events(&[add(1, 1), add(2, 2)]))
             .await;
-        let (floor, parts) = sent(&process).await;
+        let (durable_index, parts) = snapshot_parts(&process).await;
 
         let other = joiner(&world);
         let joined = other.start().await;
         let mut sink = joined.raft.receive_snapshot().await.unwrap();
         sink.put(parts[0].clone()).await.unwrap();
         assert!(joined.partition.received_bytes().unwrap() > 0);
-        assert!(!joined.partition.is_whole());
+        assert!(!joined.partition.is_initialized());
         drop(sink);
         joined.kill().await;
         other.memory.crash(0);
@@ -148,32 +148,32 @@ fn a_received_snapshot_survives_a_crash_and_an_unfinished_one_leaves_nothing() {
         joined.kill().await;
         other.memory.crash(0);
         let joined = other.start().await;
-        assert_eq!(joined.raft.durable_index().await.unwrap(), floor);
+        assert_eq!(joined.raft.durable_index().await.unwrap(), durable_index);
         assert_eq!(joined.hash(1).await, process.hash(1).await);
         assert_eq!(joined.sum(2).await.sum, 2);
     });
 }
 
 #[test]
-fn a_replica_without_a_floor_makes_one_and_one_without_state_has_nothing_to_send() {
+fn snapshot_creates_a_missing_durable_index_and_fails_without_state() {
     run(async {
         let world = World::new();
         let process = world.start().await;
         let error = process.raft.snapshot().await.err().unwrap();
-        assert_eq!(error.to_string(), "group 1 is not whole on this node");
+        assert_eq!(error.to_string(), "group 1 has no state on this node yet");
         process.apply(world.log.append_events(&[add(1, 1)])).await;
         process.apply(world.log.append_events(&[add(2, 1)])).await;
-        assert_eq!(process.partition.floor(), None);
-        let (floor, _) = sent(&process).await;
-        assert_eq!(floor.position.unwrap().index, LogIndex(2));
+        assert_eq!(process.partition.durable_index(), None);
+        let (durable_index, _) = snapshot_parts(&process).await;
+        assert_eq!(durable_index.position.unwrap().index, LogIndex(2));
         process.apply(world.log.append_events(&[add(1, 2)])).await;
-        let (again, _) = sent(&process).await;
-        assert_eq!(again, floor, "a floor that is there is good enough");
+        let (again, _) = snapshot_parts(&process).await;
+        assert_eq!(again, durable_index, "an existing durable index is reused");
     });
 }
 
 #[test]
-fn large_values_travel_in_bounded_parts_at_a_bounded_pace() {
+fn large_values_are_sent_in_bounded_parts_at_a_limited_rate() {
     run(async {
         let mut world = World::new();
         world.options.snapshot_bytes_per_second_max = 1 << 20;
@@ -200,7 +200,7 @@ fn large_values_travel_in_bounded_parts_at_a_bounded_pace() {
         }
         process.partition.rows().commit(batch).unwrap();
         let before_ms = world.clock.0.load(Ordering::Relaxed);
-        let (_, parts) = sent(&process).await;
+        let (_, parts) = snapshot_parts(&process).await;
         let took_ms = world.clock.0.load(Ordering::Relaxed) - before_ms;
         assert!((7_000..10_000).contains(&took_ms), "{took_ms} ms for 9 MB");
         let mut last = Bytes::new();
@@ -221,19 +221,19 @@ fn large_values_travel_in_bounded_parts_at_a_bounded_pace() {
 }
 
 #[test]
-fn views_keep_their_moment_and_actors_of_old_rows_write_nothing_more() {
+fn installing_a_snapshot_keeps_old_views_and_rejects_writes_of_old_actors() {
     run(async {
         let world = World::new();
         let process = world.start().await;
         for id in 1..=4 {
             process.apply(world.log.append_events(&[add(1, id)])).await;
         }
-        let (_, parts) = sent(&process).await;
+        let (_, parts) = snapshot_parts(&process).await;
         let behind = joiner(&world);
         let lagging = behind.start().await;
         lagging.apply(behind.log.append_events(&[add(1, 1)])).await;
-        behind.pass(20);
-        lagging.duties().await;
+        behind.advance_clock(20);
+        lagging.run_maintenance().await;
         lagging.apply(behind.log.append_events(&[add(1, 2)])).await;
         let view = lagging.view(1).await;
         let old = lagging
@@ -246,7 +246,7 @@ fn views_keep_their_moment_and_actors_of_old_rows_write_nothing_more() {
         assert_eq!(stored_ids(&view.reader).unwrap().len(), 1);
         assert_eq!((view.view.sum, view.index), (3, LogIndex(2)));
         let before = rows_of(&*lagging.partition.rows());
-        // Somebody had asked it and stopped waiting.
+        // Simulate a request whose sender has stopped waiting.
         let written = old.send(Checkpoint).await.unwrap();
         let expected = StoreError::Replaced { group: GROUP };
         assert!(matches!(written, Err(SiteError::Store(error)) if error == expected));
@@ -258,7 +258,7 @@ fn views_keep_their_moment_and_actors_of_old_rows_write_nothing_more() {
 }
 
 #[test]
-fn a_snapshot_is_taken_over_in_the_middle_of_duties_and_questions() {
+fn snapshot_is_installed_during_maintenance_and_queries() {
     run(async {
         let world = World::new();
         let process = world.start().await;
@@ -266,26 +266,26 @@ fn a_snapshot_is_taken_over_in_the_middle_of_duties_and_questions() {
             let events: Vec<_> = (1..=10).map(|site| add(site, id)).collect();
             process.apply(world.log.append_events(&events)).await;
         }
-        let (_, parts) = sent(&process).await;
+        let (_, parts) = snapshot_parts(&process).await;
         let other = joiner(&world);
         let joined = other.start().await;
         for id in 1..=5 {
             let events: Vec<_> = (1..=10).map(|site| add(site, id)).collect();
             joined.apply(other.log.append_events(&events)).await;
         }
-        other.pass(20);
-        let duties = joined.duties.run_once(false);
-        let questions = async {
+        other.advance_clock(20);
+        let maintenance = joined.run_maintenance.run_once(false);
+        let queries = async {
             for _ in 0..50 {
-                let _entrance = joined.partition.enter().await.unwrap();
+                let _access = joined.partition.acquire_shared().await.unwrap();
                 let sum = joined.sum(3).await.sum;
-                assert!(sum == 15 || sum == 210, "{sum} is half of something");
+                assert!(sum == 15 || sum == 210, "sum {sum} comes from a partially installed snapshot");
             }
         };
-        let taken = receive(&joined, parts);
-        let (report, (), taken) = join3(duties, questions, taken).await;
+        let installed = receive(&joined, parts);
+        let (report, (), installed) = join3(maintenance, queries, installed).await;
         report.unwrap();
-        taken.unwrap();
+        installed.unwrap();
         for site in 1..=10 {
             assert_eq!(joined.hash(site).await, process.hash(site).await);
         }
@@ -293,7 +293,7 @@ fn a_snapshot_is_taken_over_in_the_middle_of_duties_and_questions() {
 }
 
 #[test]
-fn the_floors_membership_is_never_of_a_later_entry() {
+fn durable_index_never_has_the_membership_of_a_later_entry() {
     run(async {
         let world = World::new();
         let process = world.start().await;
@@ -307,30 +307,30 @@ fn the_floors_membership_is_never_of_a_later_entry() {
             .machine
             .panics_at_checkpoint
             .store(true, Ordering::Relaxed);
-        world.pass(20);
+        world.advance_clock(20);
         process
             .raft
             .apply(vec![world.log.append(membership("second"))])
             .await
             .unwrap();
-        // The site cannot be written, so the floor stays below it.
-        assert!(process.duties().await.has_raised_floor);
-        let (floor, _) = sent(&process).await;
-        assert_eq!(floor.position.unwrap().index, LogIndex(1));
-        assert_eq!(floor.membership.as_deref(), Some(&b"first"[..]));
-        world.pass(10_000);
-        assert!(process.duties().await.has_raised_floor);
-        let (floor, _) = sent(&process).await;
-        assert_eq!(floor.position.unwrap().index, LogIndex(3));
-        assert_eq!(floor.membership.as_deref(), Some(&b"second"[..]));
+        // The site cannot be checkpointed, so the durable index stays below its entry.
+        assert!(process.run_maintenance().await.has_advanced_durable_index);
+        let (durable_index, _) = snapshot_parts(&process).await;
+        assert_eq!(durable_index.position.unwrap().index, LogIndex(1));
+        assert_eq!(durable_index.membership.as_deref(), Some(&b"first"[..]));
+        world.advance_clock(10_000);
+        assert!(process.run_maintenance().await.has_advanced_durable_index);
+        let (durable_index, _) = snapshot_parts(&process).await;
+        assert_eq!(durable_index.position.unwrap().index, LogIndex(3));
+        assert_eq!(durable_index.membership.as_deref(), Some(&b"second"[..]));
         process.kill().await;
         let process = world.start().await;
         process.apply(world.log.append_events(&[add(1, 2)])).await;
-        world.pass(20);
-        process.duties().await;
-        let (later, _) = sent(&process).await;
+        world.advance_clock(20);
+        process.run_maintenance().await;
+        let (later, _) = snapshot_parts(&process).await;
         assert_eq!(later.position.unwrap().index, LogIndex(4));
-        assert_eq!(later.membership, floor.membership);
+        assert_eq!(later.membership, durable_index.membership);
     });
 }
 
@@ -347,7 +347,7 @@ fn entries_that_leave_a_gap_stop_the_partition() {
             process.raft.apply(vec![first]).await.is_err(),
             "it has stopped"
         );
-        assert!(!process.partition.is_whole());
+        assert!(!process.partition.is_initialized());
     });
 }
 
@@ -376,7 +376,7 @@ fn hashes_of_all_sites_are_taken_between_entries() {
             .await;
             applied.unwrap();
             let hashes = match hashes {
-                Err(PartitionError::NotWhole(_)) if round == 0 => continue,
+                Err(PartitionError::NotInitialized(_)) if round == 0 => continue,
                 hashes => hashes.unwrap(),
             };
             let applied = untouched
@@ -390,11 +390,11 @@ fn hashes_of_all_sites_are_taken_between_entries() {
             }
             assert_eq!(untouched.partition.site_hashes().await.unwrap(), hashes);
         }
-        // Sites at rest are hashed, too, and rest on.
+        // Passivated sites are hashed too, and stay passivated.
         world.options.dirty_age_ms_max = 10;
-        process.duties.run_once(true).await.unwrap();
-        world.pass(1_000);
-        process.duties().await;
+        process.run_maintenance.run_once(true).await.unwrap();
+        world.advance_clock(1_000);
+        process.run_maintenance().await;
         assert_eq!(process.partition.sites.len(), 0);
         assert_eq!(
             process.partition.site_hashes().await.unwrap().sites.len(),
@@ -405,15 +405,15 @@ fn hashes_of_all_sites_are_taken_between_entries() {
 }
 
 #[test]
-fn a_group_that_is_gone_lets_nobody_in() {
+fn closed_partition_rejects_all_access() {
     run(async {
         let world = World::new();
         let process = world.start().await;
         process.apply(world.log.append_events(&[add(1, 1)])).await;
         process.partition.close().await;
-        let entered = process.partition.enter().await.map(drop);
+        let entered = process.partition.acquire_shared().await.map(drop);
         assert!(matches!(entered, Err(PartitionError::NotHere(GroupId(1)))));
-        assert!(process.duties.run_once(false).await.is_err());
+        assert!(process.run_maintenance.run_once(false).await.is_err());
         let late = world.log.append_events(&[add(1, 2)]);
         assert!(process.raft.apply(vec![late]).await.is_err());
         assert_eq!(process.partition.sites.len(), 0);

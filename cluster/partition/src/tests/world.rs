@@ -1,4 +1,4 @@
-//! What outlives a process: the log, the store, the clock. And a process over them.
+//! Test fixtures: the log, store and clock that survive restarts, and a simulated process that uses them.
 
 use std::{
     collections::BTreeMap,
@@ -30,19 +30,19 @@ use ringtail_runtime::Clock;
 use super::adding_machine::{ADD, AddingMachine, Sum};
 use crate::{
     apply::PartitionMachine,
-    checkpoint::duties::{Duties, DutyReport},
+    checkpoint::maintenance::{Maintenance, MaintenanceReport},
     error::PartitionError,
-    log_source::{FloorSink, LogSource},
+    log_source::{DurableIndexSink, LogSource},
     options::PartitionOptions,
     partition::Partition,
     site::site_actor::{Hash, View, ViewAt},
     spawner::LocalSpawner,
-    state::{context::Seams, node_state::NodeState},
+    state::{context::PartitionDeps, node_state::SharedNodeState},
 };
 
 pub(super) const GROUP: GroupId = GroupId(1);
 
-/// Runs a test on one thread: whatever it waits for, it waits for a condition.
+/// Runs a test on a single thread. Tests wait for conditions, never for real time.
 pub(super) fn run<T>(test: impl Future<Output = T>) -> T {
     let runtime = tokio::runtime::Builder::new_current_thread()
         .enable_all()
@@ -51,7 +51,7 @@ pub(super) fn run<T>(test: impl Future<Output = T>) -> T {
     tokio::task::LocalSet::new().block_on(&runtime, test)
 }
 
-/// One event: site, id, number, and what the machine shall do.
+/// A test event, consisting of site, id, number and the action for the machine.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct TestEvent(
     pub(super) u64,
@@ -60,19 +60,19 @@ pub(super) struct TestEvent(
     pub(super) u32,
 );
 
-/// An event that adds its own id.
+/// Returns an event that adds its own id.
 pub(super) fn add(site: u64, id: u64) -> TestEvent {
     TestEvent(site, id, id, ADD)
 }
 
-/// A log in memory. Below the floor it keeps nothing, so that a floor that claims too much shows.
+/// An in-memory log. It drops all entries up to the durable index, so that an index that is too high is detected.
 #[derive(Default)]
 pub(super) struct TestLog {
     entries: Mutex<BTreeMap<u64, CommittedEntry>>,
     last: AtomicU64,
-    pub(super) floor: AtomicU64,
+    pub(super) durable_index: AtomicU64,
     pub(super) reads: AtomicU64,
-    /// So many reads fail.
+    /// The number of reads that will fail.
     pub(super) failing_reads: AtomicU64,
 }
 
@@ -88,13 +88,13 @@ impl LogSource for TestLog {
         assert_eq!(group, GROUP);
         self.reads.fetch_add(1, Ordering::Relaxed);
         if take_one(&self.failing_reads) {
-            return Err(MachineError::new("told not to read"));
+            return Err(MachineError::new("injected read error"));
         }
         let entries = self.entries.lock();
         let (mut read, mut bytes) = (Vec::new(), 0);
         for index in from.0..=to.0 {
             let entry = entries.get(&index).cloned();
-            let entry = entry.ok_or_else(|| MachineError::new(format!("entry {index} is gone")))?;
+            let entry = entry.ok_or_else(|| MachineError::new(format!("entry {index} has been purged")))?;
             if let EntryBody::Command(command) = &entry.body {
                 bytes += command.len() as u64;
             }
@@ -108,17 +108,17 @@ impl LogSource for TestLog {
 }
 
 #[async_trait]
-impl FloorSink for TestLog {
-    async fn raise_floor(&self, floor: LogPosition) -> Result<(), MachineError> {
-        let index = floor.index.0;
-        assert_eq!(floor.term, term_of(index));
-        assert!(self.floor.fetch_max(index, Ordering::Relaxed) < index);
+impl DurableIndexSink for TestLog {
+    async fn advance_durable_index(&self, durable_index: LogPosition) -> Result<(), MachineError> {
+        let index = durable_index.index.0;
+        assert_eq!(durable_index.term, term_of(index));
+        assert!(self.durable_index.fetch_max(index, Ordering::Relaxed) < index);
         self.entries.lock().retain(|kept, _| *kept > index);
         Ok(())
     }
 }
 
-/// Counts down; true until it is zero.
+/// Decrements the counter. Returns false if it is already zero.
 pub(super) fn take_one(left: &AtomicU64) -> bool {
     let taken = left.fetch_update(Ordering::Relaxed, Ordering::Relaxed, |left| {
         left.checked_sub(1)
@@ -126,7 +126,7 @@ pub(super) fn take_one(left: &AtomicU64) -> bool {
     taken.is_ok()
 }
 
-/// Leaders change now and then.
+/// Returns the term of an entry. The leader changes every seven entries.
 fn term_of(index: u64) -> u64 {
     1 + index / 7
 }
@@ -144,13 +144,13 @@ impl TestLog {
         entry
     }
 
-    /// One entry; events of one site that stand together become one slice.
+    /// Appends one entry. Consecutive events of the same site form one slice.
     pub(super) fn append_events(&self, events: &[TestEvent]) -> CommittedEntry {
         let slices = events.chunk_by(|left, right| left.0 == right.0);
         let sites = slices
             .map(|slice| SiteEvents {
                 site: slice[0].0,
-                events: slice.iter().map(stored).collect(),
+                events: slice.iter().map(stored_event).collect(),
                 import: None,
             })
             .collect();
@@ -165,7 +165,7 @@ impl TestLog {
         self.append_entry(EntryBody::Site(SiteCommand { site, change: None }))
     }
 
-    /// A change of the archive by whoever leads when the entry is appended.
+    /// Appends an archive change from the leader of the entry's term.
     pub(super) fn append_change(&self, change: ArchiveChange) -> CommittedEntry {
         let term = term_of(self.last.load(Ordering::Relaxed) + 1);
         self.append_entry(EntryBody::Archive(ArchiveChange { term, ..change }))
@@ -176,7 +176,7 @@ impl TestLog {
         self.append_entry(EntryBody::Generation(GenerationCommand { site, change }))
     }
 
-    /// The mirror has what entries up to this one changed.
+    /// Appends an entry that marks all changes up to `index` as mirrored.
     pub(super) fn append_mirrored(&self, index: u64) -> CommittedEntry {
         self.append_entry(EntryBody::Mirrored(Mirrored {
             index,
@@ -192,7 +192,7 @@ impl TestLog {
         self.append(EntryBody::Command(entry.to_log()))
     }
 
-    /// Takes over what the other log keeps.
+    /// Replaces the entries with those of another log.
     pub(super) fn copy(&self, other: &Self) {
         let entries = other.entries.lock().clone();
         *self.entries.lock() = entries;
@@ -209,7 +209,7 @@ impl TestLog {
     }
 }
 
-fn stored(event: &TestEvent) -> StoredEvent {
+fn stored_event(event: &TestEvent) -> StoredEvent {
     StoredEvent {
         id_low: event.1,
         visitor: event.2,
@@ -230,7 +230,7 @@ impl Clock for TestClock {
         Duration::from_millis(self.0.load(Ordering::Relaxed))
     }
 
-    /// Time passes at once.
+    /// Advances the clock instead of waiting.
     fn sleep(&self, duration: Duration) -> BoxFuture<'static, ()> {
         let ms = duration.as_millis() as u64;
         self.0.fetch_add(ms, Ordering::Relaxed);
@@ -238,19 +238,19 @@ impl Clock for TestClock {
     }
 }
 
-/// What outlives a process.
+/// The state that survives the restart of a simulated process.
 #[derive(Clone)]
 pub(super) struct World {
     pub(super) log: Arc<TestLog>,
     pub(super) memory: MemoryStore,
     pub(super) clock: Arc<TestClock>,
     pub(super) options: PartitionOptions,
-    /// Groups that the sites are spread over.
+    /// The number of groups over which the sites are spread.
     pub(super) groups: u32,
 }
 
 impl World {
-    /// Rounds of duties do everything that could be done.
+    /// Creates a world with short limits, so that maintenance rounds do all possible work.
     pub(super) fn new() -> Self {
         Self {
             groups: 1,
@@ -261,45 +261,45 @@ impl World {
                 dirty_age_ms_max: 10,
                 late_age_ms_max: 5,
                 site_idle_ms_max: 100,
-                floor_age_ms_max: 0,
+                durable_index_age_ms_max: 0,
                 ..PartitionOptions::default()
             },
         }
     }
 
-    pub(super) fn pass(&self, ms: u64) {
+    pub(super) fn advance_clock(&self, ms: u64) {
         self.clock.0.fetch_add(ms, Ordering::Relaxed);
     }
 
-    /// Starts a process over the store in memory.
+    /// Starts a process on the in-memory store.
     pub(super) async fn start(&self) -> Process {
-        self.start_over(Arc::new(self.memory.clone()))
+        self.start_with_store(Arc::new(self.memory.clone()))
             .await
             .unwrap()
     }
 
-    /// Starts a process: opens the store, replays the log above the floor.
-    pub(super) async fn start_over(
+    /// Starts a process on the given store and replays the log after the durable index.
+    pub(super) async fn start_with_store(
         &self,
         store: Arc<dyn CheckpointStore>,
     ) -> Result<Process, PartitionError> {
         let process = self.open(store).await?;
-        let floor = process.raft.durable_index().await.unwrap().position;
-        let floor = floor.map_or(0, |position| position.index.0);
-        for run in self.log.after(floor).chunks(5) {
+        let durable_index = process.raft.durable_index().await.unwrap().position;
+        let durable_index = durable_index.map_or(0, |position| position.index.0);
+        for run in self.log.after(durable_index).chunks(5) {
             process.raft.apply(run.to_vec()).await.unwrap();
         }
         Ok(process)
     }
 
-    /// Starts a process over the store in memory that has not replayed anything yet.
+    /// Starts a process on the in-memory store without replaying the log.
     pub(super) async fn start_unapplied(&self) -> Process {
         self.open(Arc::new(self.memory.clone())).await.unwrap()
     }
 
     async fn open(&self, store: Arc<dyn CheckpointStore>) -> Result<Process, PartitionError> {
         let machine = Arc::new(AddingMachine::default());
-        let seams = Seams {
+        let deps = PartitionDeps {
             store,
             log: self.log.clone(),
             clock: self.clock.clone(),
@@ -307,26 +307,26 @@ impl World {
             node_log_bytes: Arc::default(),
         };
         let slots = SlotTable::even(self.groups).unwrap();
-        let node = Arc::new(NodeState::new(slots, &self.options));
+        let node = Arc::new(SharedNodeState::new(slots, &self.options));
         let partition = Partition::open(
             GROUP,
             machine.clone(),
-            seams,
+            deps,
             self.options.clone(),
             node.clone(),
         )?;
         let process = Process {
             raft: PartitionMachine::new(partition.clone()),
-            duties: Duties::new(partition.clone(), self.log.clone()),
+            run_maintenance: Maintenance::new(partition.clone(), self.log.clone()),
             machine,
             partition,
             node,
         };
-        let floor = process.raft.durable_index().await.unwrap().position;
-        let floor = floor.map_or(0, |position| position.index.0);
+        let durable_index = process.raft.durable_index().await.unwrap().position;
+        let durable_index = durable_index.map_or(0, |position| position.index.0);
         assert!(
-            floor >= self.log.floor.load(Ordering::Relaxed),
-            "the log was given up above the floor that the store has"
+            durable_index >= self.log.durable_index.load(Ordering::Relaxed),
+            "the log was purged beyond the stored durable index"
         );
         Ok(process)
     }
@@ -337,12 +337,12 @@ pub(super) struct Process {
     pub(super) machine: Arc<AddingMachine>,
     pub(super) partition: Arc<Partition>,
     pub(super) raft: PartitionMachine,
-    pub(super) duties: Duties,
-    pub(super) node: Arc<NodeState>,
+    pub(super) run_maintenance: Maintenance,
+    pub(super) node: Arc<SharedNodeState>,
 }
 
 impl Process {
-    /// Applies one entry; the verdicts of its events.
+    /// Applies one entry and returns the verdicts of its events.
     pub(super) async fn apply(&self, entry: CommittedEntry) -> Vec<Verdict> {
         let replies = self.raft.apply(vec![entry]).await.unwrap();
         verdicts(&replies[0])
@@ -352,7 +352,7 @@ impl Process {
         let view = self
             .partition
             .sites
-            .ask(SiteGeneration::first(SiteId(site)), || View)
+            .request(SiteGeneration::first(SiteId(site)), || View)
             .await
             .unwrap();
         view.unwrap().typed()
@@ -367,24 +367,24 @@ impl Process {
     }
 
     pub(super) async fn hash_of(&self, site: SiteGeneration) -> [u8; 32] {
-        let hash = self.partition.sites.ask(site, || Hash).await.unwrap();
+        let hash = self.partition.sites.request(site, || Hash).await.unwrap();
         hash.unwrap().hash
     }
 
-    pub(super) async fn duties(&self) -> DutyReport {
-        self.duties.run_once(false).await.unwrap()
+    pub(super) async fn run_maintenance(&self) -> MaintenanceReport {
+        self.run_maintenance.run_once(false).await.unwrap()
     }
 
-    /// Ends without writing anything. Returns when nobody holds the store any more.
+    /// Stops the process without writing anything. Returns once all references to the store are dropped.
     pub(super) async fn kill(self) {
         let Self {
             partition,
             raft,
-            duties,
+            run_maintenance: maintenance,
             machine,
             node: _,
         } = self;
-        drop((raft, duties, machine));
+        drop((raft, maintenance, machine));
         partition.sites.clear();
         let context = partition.context.clone();
         drop(partition);

@@ -1,4 +1,4 @@
-//! Partitions over real groups, the real log and the embedded store.
+//! Integration tests of partitions with real Raft groups, the real log and the embedded store.
 
 #![allow(clippy::indexing_slicing, clippy::unwrap_used)]
 

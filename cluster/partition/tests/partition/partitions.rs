@@ -1,4 +1,4 @@
-//! All partitions of a node over real Raft groups, the real log and the embedded store.
+//! Tests of a node's partitions with real Raft groups, the real log and the embedded store.
 
 use ringtail_checkpoint::{CheckpointStore as _, EmbeddedOptions, EmbeddedStore};
 use ringtail_partition::PartitionError;
@@ -9,7 +9,7 @@ use ringtail_proto::{
 use ringtail_cluster_testkit::{PartitionNode, SITES, groups};
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_node_counts_restarts_and_goes_on_counting() {
+async fn node_keeps_counting_after_a_restart() {
     let directory = tempfile::tempdir().unwrap();
     let mut expected = vec![0; SITES as usize];
     for round in 1..=2 {
@@ -33,14 +33,14 @@ async fn a_node_counts_restarts_and_goes_on_counting() {
         assert_eq!(events, 2 * SITES + 2);
         let poisoned: u64 = status.iter().map(|group| group.poisoned_entries).sum();
         assert_eq!(poisoned, 1);
-        let stamps = (1..=4).map(|group| node.partitions.stamp(GroupId(group)).unwrap().0);
-        assert!(stamps.min().unwrap() >= 1_000 + round as i64);
+        let leader_times = (1..=4).map(|group| node.partitions.leader_time(GroupId(group)).unwrap().0);
+        assert!(leader_times.min().unwrap() >= 1_000 + round as i64);
         node.stop().await;
     }
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn an_orderly_end_leaves_nothing_to_replay() {
+async fn graceful_shutdown_leaves_nothing_to_replay() {
     let directory = tempfile::tempdir().unwrap();
     let node = PartitionNode::start(directory.path()).await;
     for site in 1..=SITES {
@@ -55,25 +55,25 @@ async fn an_orderly_end_leaves_nothing_to_replay() {
     node.stop().await;
     let node = PartitionNode::start(directory.path()).await;
     for (partition, before) in node.partitions.status().iter().zip(applied) {
-        assert_eq!(partition.floor, before);
+        assert_eq!(partition.durable_index, before);
         assert_eq!(partition.events, 0, "an entry was replayed");
-        assert!(partition.stamp.0 >= 1_001);
+        assert!(partition.leader_time.0 >= 1_001);
     }
     assert_eq!(node.counts().await, vec![2; SITES as usize]);
     node.stop().await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_site_of_a_group_that_is_elsewhere_is_an_error() {
+async fn accessing_a_group_on_another_node_is_an_error() {
     let directory = tempfile::tempdir().unwrap();
     let node = PartitionNode::start(directory.path()).await;
-    let error = node.partitions.stamp(GroupId(9)).unwrap_err();
+    let error = node.partitions.leader_time(GroupId(9)).unwrap_err();
     assert_eq!(error.to_string(), "group 9 is not on this node");
     node.stop().await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_shutdown_that_runs_out_of_time_lets_go_of_everything() {
+async fn cancelled_shutdown_releases_all_resources() {
     let directory = tempfile::tempdir().unwrap();
     let node = PartitionNode::start(directory.path()).await;
     for site in 1..=SITES {
@@ -152,11 +152,11 @@ async fn partitions_are_closed_and_opened_while_the_node_runs() {
             .into_iter()
             .find(|status| status.group == group)
             .unwrap();
-        assert!(status.is_whole && status.is_leader);
+        assert!(status.is_initialized && status.is_leader);
         assert_eq!(status.events, 0, "everything was written before");
         assert_eq!(node.counts().await, vec![2; SITES as usize]);
     }
-    // One that has left leaves nothing behind, and readers that are under way keep what they read.
+    // A removed partition leaves no data behind, and existing views stay readable.
     let (gone, site) = (
         GroupId(3),
         here.iter()
@@ -171,7 +171,7 @@ async fn partitions_are_closed_and_opened_while_the_node_runs() {
     partitions.close_replica(gone, closing).await.unwrap();
     node.raft.forget_group(gone).await.unwrap();
     assert_eq!(node.raft.log().group(gone).last(), None);
-    partitions.forget_replica(gone).await.unwrap();
+    partitions.remove_replica_data(gone).await.unwrap();
     let rows = node
         .store
         .group(gone)
@@ -182,7 +182,7 @@ async fn partitions_are_closed_and_opened_while_the_node_runs() {
     assert!(view.reader.get(SiteRow::Site).unwrap().is_some());
     drop(view);
     assert_eq!(partitions.hosted().len(), 3);
-    // Opening what is open is nothing.
+    // Opening an open partition has no effect.
     partitions.open_replica(&node.raft, group).await.unwrap();
     node.submit(away[0].0, 2).await;
     assert_eq!(

@@ -1,4 +1,4 @@
-//! Replicas on several nodes, over real connections: joining, leaving, and equal state at equal index.
+//! Tests of replicas on several nodes with real connections: joining, leaving, and equal state at equal indexes.
 
 use std::{collections::BTreeSet, path::Path, time::Duration};
 
@@ -8,14 +8,14 @@ use tokio::time::timeout;
 
 use ringtail_cluster_testkit::{NodeChannels, PartitionNode, SITES, groups};
 
-/// Nothing here takes longer, or something is wrong.
-const PATIENCE: Duration = Duration::from_secs(60);
+/// The time after which a wait fails the test.
+const TIMEOUT: Duration = Duration::from_secs(60);
 
-/// Every round of duties writes everything and gives the log up below it.
+/// Returns options with which every maintenance round checkpoints all sites and purges the log.
 fn eager() -> PartitionOptions {
     PartitionOptions {
         dirty_age_ms_max: 0,
-        floor_age_ms_max: 0,
+        durable_index_age_ms_max: 0,
         ..PartitionOptions::default()
     }
 }
@@ -30,8 +30,8 @@ async fn start(
     PartitionNode::start_in(nodes, id, &directory, hosted, eager()).await
 }
 
-/// The founder of a ring, with events whose log is given up already.
-async fn founder(nodes: &NodeChannels, path: &Path) -> PartitionNode {
+/// Bootstraps a ring, submits events and waits until their log is purged.
+async fn bootstrap_node(nodes: &NodeChannels, path: &Path) -> PartitionNode {
     let node = start(nodes, 1, path, groups()).await;
     node.partitions.initialize_single(groups()).await.unwrap();
     node.partitions.ready().await.unwrap();
@@ -40,7 +40,7 @@ async fn founder(nodes: &NodeChannels, path: &Path) -> PartitionNode {
             node.submit(site, visitor).await;
         }
     }
-    node.partitions.run_duties().await.unwrap();
+    node.partitions.run_maintenance().await.unwrap();
     for group in groups() {
         let raft = node.partitions.group(group).unwrap();
         let purged = async {
@@ -52,21 +52,21 @@ async fn founder(nodes: &NodeChannels, path: &Path) -> PartitionNode {
                 tokio::task::yield_now().await;
             }
         };
-        timeout(PATIENCE, purged)
+        timeout(TIMEOUT, purged)
             .await
-            .expect("the log is given up");
+            .expect("the log is purged");
     }
     node
 }
 
-/// The hashes of a group here once it has applied an entry.
+/// Returns a group's hashes on a node once it has applied the given entry.
 async fn hashes_at(node: &PartitionNode, group: GroupId, index: LogIndex) -> SiteHashes {
     let raft = node.partitions.group(group).unwrap();
     let mut applied = raft.watch_applied();
     let reached = applied.wait_for(|applied| applied.is_some_and(|at| at.index >= index));
-    timeout(PATIENCE, reached)
+    timeout(TIMEOUT, reached)
         .await
-        .expect("it catches up")
+        .expect("the replica catches up")
         .unwrap();
     node.partitions.site_hashes(group).await.unwrap()
 }
@@ -83,10 +83,10 @@ async fn assert_equal(nodes: &[&PartitionNode], group: GroupId) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_joiner_gets_rows_and_log_and_becomes_equal() {
+async fn joining_replica_receives_rows_and_log_and_converges() {
     let directory = tempfile::tempdir().unwrap();
     let nodes = NodeChannels::default();
-    let first = founder(&nodes, directory.path()).await;
+    let first = bootstrap_node(&nodes, directory.path()).await;
     let second = start(&nodes, 2, directory.path(), BTreeSet::new()).await;
     for group in groups() {
         second
@@ -105,13 +105,13 @@ async fn a_joiner_gets_rows_and_log_and_becomes_equal() {
             .await
             .err()
             .unwrap();
-        assert!(matches!(error, PartitionError::NotWhole(_)), "{error}");
+        assert!(matches!(error, PartitionError::NotInitialized(_)), "{error}");
         let leader = first.partitions.group(group).unwrap();
-        timeout(PATIENCE, leader.add_learner(NodeId(2)))
+        timeout(TIMEOUT, leader.add_learner(NodeId(2)))
             .await
             .unwrap()
             .unwrap();
-        // Events go on while the rows are on their way.
+        // Events keep arriving during the snapshot transfer.
         first.submit(site.0, 4).await;
         assert_equal(&[&first, &second], group).await;
         let (here, there) = (
@@ -126,15 +126,15 @@ async fn a_joiner_gets_rows_and_log_and_becomes_equal() {
                 .await
                 .unwrap(),
         );
-        assert_eq!((here.view, here.stamp), (8, there.stamp));
+        assert_eq!((here.view, here.leader_time), (8, there.leader_time));
         assert_eq!(here.view, there.view);
     }
     for status in second.partitions.status() {
-        assert!(status.is_whole && !status.is_leader);
+        assert!(status.is_initialized && !status.is_leader);
         assert_eq!(status.received_bytes, None);
-        assert!(status.events <= 8, "the rows came as rows: {status:?}");
+        assert!(status.events <= 8, "the state arrived as a snapshot: {status:?}");
     }
-    // It keeps what it got, and both go on being equal after it comes back.
+    // The second node keeps its data across a restart, and both nodes converge again.
     second.stop().await;
     for site in 1..=SITES {
         first.submit(site, 5).await;
@@ -148,14 +148,14 @@ async fn a_joiner_gets_rows_and_log_and_becomes_equal() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_replica_that_lags_behind_the_log_is_brought_back_by_a_snapshot() {
+async fn replica_behind_the_purged_log_catches_up_from_a_snapshot() {
     let directory = tempfile::tempdir().unwrap();
     let nodes = NodeChannels::default();
-    let first = founder(&nodes, directory.path()).await;
+    let first = bootstrap_node(&nodes, directory.path()).await;
     let second = start(&nodes, 2, directory.path(), groups()).await;
     let group = GroupId(1);
     let leader = first.partitions.group(group).unwrap();
-    timeout(PATIENCE, leader.add_learner(NodeId(2)))
+    timeout(TIMEOUT, leader.add_learner(NodeId(2)))
         .await
         .unwrap()
         .unwrap();
@@ -167,7 +167,7 @@ async fn a_replica_that_lags_behind_the_log_is_brought_back_by_a_snapshot() {
         for site in 1..=SITES {
             first.submit(site, visitor).await;
         }
-        first.partitions.run_duties().await.unwrap();
+        first.partitions.run_maintenance().await.unwrap();
     }
     let purged = async {
         while leader
@@ -178,15 +178,15 @@ async fn a_replica_that_lags_behind_the_log_is_brought_back_by_a_snapshot() {
             tokio::task::yield_now().await;
         }
     };
-    timeout(PATIENCE, purged)
+    timeout(TIMEOUT, purged)
         .await
-        .expect("the log is given up");
+        .expect("the log is purged");
     let second = start(&nodes, 2, directory.path(), groups()).await;
     assert_equal(&[&first, &second], group).await;
     let status = second.partitions.status();
     assert!(
         status[0].events < 2 * SITES,
-        "the rows came as rows: {status:?}"
+        "the state arrived as a snapshot: {status:?}"
     );
     second.stop().await;
     first.stop().await;

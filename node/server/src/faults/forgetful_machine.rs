@@ -5,7 +5,7 @@ use std::{any::Any, ops::ControlFlow};
 use bytes::Bytes;
 use ringtail_aggregator::Aggregator;
 use ringtail_partition::{
-    ApplyAt, SiteChange, SiteCondition, SiteMachine, SiteMachineError, SiteState,
+    ApplyAt, SiteChange, DirtyState, SiteMachine, SiteMachineError, SiteMachineState,
 };
 use ringtail_proto::{
     LogIndex, RowReadError, RowReader, RowWrite, SiteGeneration, SiteId, SiteRow, UnixMillis,
@@ -23,7 +23,7 @@ impl SiteMachine for ForgetfulMachine {
         site: SiteGeneration,
         rules: &[u8],
         rows: &dyn RowReader,
-    ) -> Result<Box<dyn SiteState>, SiteMachineError> {
+    ) -> Result<Box<dyn SiteMachineState>, SiteMachineError> {
         let state = Aggregator.load(site, rules, &WithoutIds(rows))?;
         Ok(Box::new(ForgetfulState {
             state,
@@ -45,11 +45,11 @@ impl SiteMachine for ForgetfulMachine {
 }
 
 struct ForgetfulState {
-    state: Box<dyn SiteState>,
+    state: Box<dyn SiteMachineState>,
     started: UnixMillis,
 }
 
-impl SiteState for ForgetfulState {
+impl SiteMachineState for ForgetfulState {
     fn applied(&self) -> LogIndex {
         self.state.applied()
     }
@@ -62,7 +62,7 @@ impl SiteState for ForgetfulState {
     ) -> Result<Vec<Verdict>, SiteMachineError> {
         let rows = &WithoutIds(rows);
         match change {
-            SiteChange::Events { batch, events } if at.stamp < self.started => {
+            SiteChange::Events { batch, events } if at.leader_time < self.started => {
                 let events = &under_other_ids(events);
                 self.state
                     .apply(at, SiteChange::Events { batch, events }, rows)
@@ -75,8 +75,8 @@ impl SiteState for ForgetfulState {
         self.state.skip_poisoned(at);
     }
 
-    fn condition(&self) -> SiteCondition {
-        self.state.condition()
+    fn dirty_state(&self) -> DirtyState {
+        self.state.dirty_state()
     }
 
     fn checkpoint(&mut self, rows: &dyn RowReader) -> Result<Vec<RowWrite>, SiteMachineError> {

@@ -68,12 +68,12 @@ async fn open_partitions(
         dirty_age_ms_max: config.checkpoint_dirty_seconds_max * 1_000,
         site_idle_ms_max: config.site_idle_seconds_max * 1_000,
         snapshot_bytes_per_second_max: config.snapshot_bytes_per_second_max,
-        archives: past.is_archived(),
-        holds_objects: past.is_own(),
-        mirrors: mirroring.is_on(),
+        is_archive_enabled: past.is_archived(),
+        has_local_archive: past.is_own(),
+        is_mirror_enabled: mirroring.is_on(),
         ..PartitionOptions::default()
     };
-    let seams = ringtail_partition::Seams {
+    let seams = ringtail_partition::PartitionDeps {
         store: ground.fault.store(Arc::clone(&ground.store)),
         log: Arc::clone(log),
         clock: Arc::clone(&ground.clock),

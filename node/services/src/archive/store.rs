@@ -148,7 +148,7 @@ impl Past {
         let hosted = partitions.hosted().into_iter();
         let waiting = hosted.filter(|group| {
             let state = partitions.archive_state(*group);
-            state.is_ok_and(|state| state.sealed.is_some())
+            state.is_ok_and(|state| state.archived.is_some())
         });
         let groups = waiting.count();
         if groups > 0 {

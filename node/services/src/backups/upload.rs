@@ -87,7 +87,7 @@ impl Uploads {
         let place = BackupStore::open_for(location, &self.cluster).await?;
         // A directory may be another one on each node.
         place.check_writing(&wanted.name).await?;
-        let cut = self.partitions.cut(wanted.group).await?;
+        let cut = self.partitions.snapshot_view(wanted.group).await?;
         let uploader = Uploader { place, progress };
         let archive = self.past.archive();
         uploader.partition(cut, archive.as_deref()).await

@@ -74,9 +74,9 @@ impl LookService {
             // A replica that is on its way here knows nothing yet.
             let state = self.partitions.archive_state(group).unwrap_or_default();
             peer::ArchiveLook {
-                sealed: state.sealed.map(|index| index.0),
-                began_after: state.began.map(|began| began.after.0),
-                began_ms: state.began.unwrap_or_default().stamp.0,
+                sealed: state.archived.map(|index| index.0),
+                began_after: state.start.map(|began| began.after.0),
+                began_ms: state.start.unwrap_or_default().leader_time.0,
             }
         })
     }
@@ -86,7 +86,7 @@ impl LookService {
             return Vec::new();
         };
         let is_shortened = |site: &u64| {
-            let retention = manifest.carried.get(&(SiteId(*site), Removal::RETENTION));
+            let retention = manifest.removal_progress.get(&(SiteId(*site), Removal::RETENTION));
             retention.is_some_and(|retention| retention.has_taken)
         };
         let sites = request.sites.iter().take(SITES_MAX).copied();

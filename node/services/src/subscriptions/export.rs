@@ -75,7 +75,7 @@ impl Subscriptions {
         });
         let first = objects.map(|object| object.first_index).min();
         let before = first.map(|first| LogIndex(first.saturating_sub(1)));
-        match before.or(manifest.sealed) {
+        match before.or(manifest.archived) {
             None | Some(LogIndex(0)) => Beginning::First,
             Some(before) => {
                 let mut cursor = Cursor::new(Some(site));

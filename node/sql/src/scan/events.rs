@@ -43,7 +43,7 @@ pub(super) fn pieces(scan: &Arc<GroupScan>) -> Result<Pieces> {
     if as_they_came.is_empty() {
         return Ok(stream::iter(fed).boxed());
     }
-    let tail = feed(scan, &archive, scan.only_site(), manifest.sealed);
+    let tail = feed(scan, &archive, scan.only_site(), manifest.archived);
     fed.push(Ok(Following::piece(scan, tail, as_they_came.clone(), None)));
     let objects = scan.objects(&manifest, TableKind::Events, scan.times.0);
     let archived = objects.pieces(&archive, &scan.archive_columns(&DECIDING));
@@ -71,7 +71,7 @@ fn before_first(scan: &GroupScan, manifest: &ArchiveManifest) -> Option<LogIndex
     let objects = scan.objects(manifest, TableKind::Events, scan.times.0).objects;
     let first = objects.iter().map(|object| object.first_index).min();
     let before = first.map(|first| LogIndex(first.saturating_sub(1)));
-    before.or(manifest.sealed)
+    before.or(manifest.archived)
 }
 
 fn feed(

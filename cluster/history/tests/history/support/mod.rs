@@ -188,9 +188,9 @@ impl Ring {
         let path = self.path(id);
         let options = PartitionOptions {
             dirty_age_ms_max: 0,
-            floor_age_ms_max: 0,
-            archives: true,
-            holds_objects: !archive.options().location.is_shared(),
+            durable_index_age_ms_max: 0,
+            is_archive_enabled: true,
+            has_local_archive: !archive.options().location.is_shared(),
             ..PartitionOptions::default()
         };
         let hosted: BTreeSet<GroupId> = hosted.iter().copied().collect();
@@ -332,7 +332,7 @@ impl RingNode {
             }
             nodes.iter().any(|node| {
                 let state = node.partitions().archive_state(GROUP).unwrap();
-                state.leading_term.is_some() && state.unsealed.is_none()
+                state.leading_term.is_some() && state.first_unarchived.is_none()
             })
         })
         .await;
@@ -340,7 +340,7 @@ impl RingNode {
 
     /// Makes another node lead than does.
     pub(crate) async fn lead_by_another(nodes: &[Self]) {
-        let leads = |node: &&Self| node.partitions().leads(GROUP);
+        let leads = |node: &&Self| node.partitions().is_leader(GROUP);
         let old = nodes.iter().find(leads).map_or(0, |node| node.id);
         until("leadership moves", async || {
             for node in nodes.iter().filter(leads) {
@@ -358,7 +358,7 @@ impl RingNode {
 
     /// Writes everything that is applied.
     pub(crate) async fn settle(&self) {
-        self.partitions().run_duties().await.unwrap();
+        self.partitions().run_maintenance().await.unwrap();
     }
 
     /// Settles and seals all that this node, which leads, has applied.
@@ -369,7 +369,7 @@ impl RingNode {
             self.partitions()
                 .archive_state(GROUP)
                 .unwrap()
-                .unsealed
+                .first_unarchived
                 .is_none()
         })
         .await;

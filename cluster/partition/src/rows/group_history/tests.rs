@@ -45,10 +45,10 @@ fn generation() -> HistoryCommand {
 }
 
 #[test]
-fn rows_hold_it_and_an_entry_that_they_hold_changes_nothing() {
+fn history_round_trips_and_ignores_replayed_entries() {
     let store = MemoryStore::new();
     let rows = store.group(GROUP).expect("open");
-    let seal = HistoryCommand::Archive(ArchiveChange {
+    let archive_range = HistoryCommand::Archive(ArchiveChange {
         seal: Some(Seal {
             index: 9,
             ..Seal::default()
@@ -57,7 +57,7 @@ fn rows_hold_it_and_an_entry_that_they_hold_changes_nothing() {
         ..ArchiveChange::default()
     });
     let commands = [
-        seal,
+        archive_range,
         archive(&[], &["a", "b"]),
         archive(&["a"], &["c"]),
         generation(),
@@ -69,10 +69,10 @@ fn rows_hold_it_and_an_entry_that_they_hold_changes_nothing() {
     let mut batch = GroupBatch::new();
     history.write(&mut batch);
     rows.commit(batch).expect("commit");
-    history.note_written(LogIndex(13));
+    history.mark_written(LogIndex(13));
     let mut loaded = GroupHistory::load(GROUP, &*rows.snapshot()).expect("load");
     assert_eq!(loaded, history);
-    assert_eq!(loaded.generations.fed(SiteId(7)).len(), 2);
+    assert_eq!(loaded.generations.records(SiteId(7)).len(), 2);
     for (index, command) in (10..).zip(&commands) {
         assert!(!loaded.apply(at(index), command));
     }
@@ -83,19 +83,19 @@ fn rows_hold_it_and_an_entry_that_they_hold_changes_nothing() {
 }
 
 #[test]
-fn a_change_during_the_write_is_written_next() {
+fn change_during_a_write_is_included_in_the_next_write() {
     let mut history = GroupHistory::default();
     assert!(history.apply(at(10), &archive(&[], &["a"])));
     let written = history.index();
     assert!(history.apply(at(11), &generation()));
-    history.note_written(written);
+    history.mark_written(written);
     let mut batch = GroupBatch::new();
     history.write(&mut batch);
-    assert_eq!(batch.len(), 3, "the object, the site, the index");
+    assert_eq!(batch.len(), 3, "one row each for the object, the site and the index");
 }
 
 #[test]
-fn damaged_rows_are_refused() {
+fn damaged_rows_are_rejected() {
     let check = |name: &'static str, value: &'static [u8], expect: &str| {
         let rows = MemoryStore::new().group(GROUP).expect("open");
         let mut batch = GroupBatch::new();
@@ -104,9 +104,9 @@ fn damaged_rows_are_refused() {
         let error = GroupHistory::load(GROUP, &*rows.snapshot()).expect_err("damaged");
         assert!(error.to_string().contains(expect), "{error}");
     };
-    check("history", b"", "it is empty");
+    check("history", b"", "the row is empty");
     check("history", b"\x09", "version 9");
-    check("history", b"\x01abc", "cut short");
-    check("generations/x", b"\x01", "names no site");
+    check("history", b"\x01abc", "truncated");
+    check("generations/x", b"\x01", "does not name a site");
     check("generations/7", b"\x01\xff", "history");
 }

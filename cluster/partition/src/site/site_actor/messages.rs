@@ -1,4 +1,4 @@
-//! What a site's actor is asked.
+//! The messages that a site's actor handles.
 
 use std::{any::Any, sync::Arc};
 
@@ -8,10 +8,10 @@ use ringtail_proto::{LogIndex, RowWrite, UnixMillis};
 
 use crate::{error::SiteError, site::entry::Slice};
 
-/// Applies slices in order; answers one code for each event.
+/// Applies slices in order and returns one code for each event.
 #[derive(Clone)]
 pub(crate) struct Apply {
-    /// Shared, so that it can be sent again to a new actor when this one has ended.
+    /// Shared, so that the message can be resent to a new actor if this one has stopped.
     pub(crate) slices: Arc<[Slice]>,
 }
 
@@ -19,58 +19,58 @@ impl Message for Apply {
     type Result = Result<Vec<u8>, SiteError>;
 }
 
-/// Takes a handle for a query together with the rows of the same moment.
+/// Requests a view of the state together with the rows of the same moment.
 pub(crate) struct View;
 
 impl Message for View {
     type Result = Result<ViewAt<Box<dyn Any + Send + Sync>>, SiteError>;
 }
 
-/// A handle on a site's state, and its rows as of the same moment.
+/// A view of a site's in-memory state and its rows as of the same moment.
 pub struct ViewAt<V> {
-    /// The state in memory, of the type that the site machine gives.
+    /// The in-memory state, in the type that the site machine provides.
     pub view: V,
-    /// Everything else.
+    /// The site's checkpointed rows.
     pub reader: SiteReader,
-    /// All entries of the partition up to here are included.
+    /// The view includes all entries of the partition up to this index.
     pub index: LogIndex,
-    /// The highest stamp up to there.
-    pub stamp: UnixMillis,
+    /// The highest leader timestamp up to that index.
+    pub leader_time: UnixMillis,
 }
 
 impl ViewAt<Box<dyn Any + Send + Sync>> {
-    /// With the type that the site machine gives.
+    /// Downcasts the view to the site machine's concrete type.
     pub(crate) fn typed<V: 'static>(self) -> ViewAt<V> {
         let view = self.view.downcast();
         ViewAt {
-            view: *view.expect("a site machine gives views of one type"),
+            view: *view.expect("a site machine returns views of a single type"),
             reader: self.reader,
             index: self.index,
-            stamp: self.stamp,
+            leader_time: self.leader_time,
         }
     }
 }
 
-/// Writes a dirty state.
+/// Writes the state to the store if it is dirty.
 pub(crate) struct Checkpoint;
 
 impl Message for Checkpoint {
-    type Result = Result<Written, SiteError>;
+    type Result = Result<CheckpointSummary, SiteError>;
 }
 
-/// What a checkpoint wrote.
+/// A summary of the writes of a checkpoint.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Written {
-    /// Rows put or removed; 0 when the site was clean.
+pub struct CheckpointSummary {
+    /// The number of rows written or removed, which is 0 if the site was clean.
     pub rows: usize,
-    /// Bytes of values.
+    /// The total size of the written values.
     pub value_bytes: u64,
-    /// Pages are among the rows, so days or months may want rolling up.
+    /// Whether hourly rollups were written, in which case day or month rollups may need an update.
     pub has_pages: bool,
 }
 
-impl Written {
-    /// Takes another one into account.
+impl CheckpointSummary {
+    /// Adds another summary to this one.
     pub(crate) fn add(&mut self, other: Self) {
         self.rows += other.rows;
         self.value_bytes += other.value_bytes;
@@ -78,14 +78,14 @@ impl Written {
     }
 }
 
-/// Asks for the rows that background work starts from, and their revision.
+/// Requests the rows that background work starts from, and their revision.
 pub(crate) struct BeginRewrite;
 
 impl Message for BeginRewrite {
     type Result = Result<(SiteReader, u64), SiteError>;
 }
 
-/// Writes what background work gave, unless the rows have changed since; answers whether it did.
+/// Writes the result of background work unless the rows have changed since it began. Returns true if it was written.
 pub(crate) struct FinishRewrite {
     pub(crate) revision: u64,
     pub(crate) writes: Vec<RowWrite>,
@@ -95,16 +95,16 @@ impl Message for FinishRewrite {
     type Result = Result<bool, SiteError>;
 }
 
-/// Ends the actor when the site is clean and was not used after this time; answers whether it did.
-pub(crate) struct Rest {
+/// Stops the actor if the site is clean and was not used after the given time. Returns true if it stopped.
+pub(crate) struct Passivate {
     pub(crate) used_at_ms_max: u64,
 }
 
-impl Message for Rest {
+impl Message for Passivate {
     type Result = bool;
 }
 
-/// Asks for the canonical hash.
+/// Requests the canonical hash.
 pub(crate) struct Hash;
 
 impl Message for Hash {

@@ -79,10 +79,10 @@ impl Eraser {
     /// Writes, seals and gives up the log of everything now instead of when it is due.
     async fn hurry(&self) -> Result<(), ErasingError> {
         self.metadata.advance_durable_index(Arc::clone(&self.store)).await?;
-        self.partitions.settle().await?;
+        self.partitions.checkpoint_all().await?;
         if let Some(archivist) = self.past.archivist() {
             archivist.run_once(true).await;
-            self.partitions.settle().await?;
+            self.partitions.checkpoint_all().await?;
         }
         Ok(())
     }
@@ -193,7 +193,7 @@ impl Eraser {
             return self.forget_objects(group, erasure, &archive).await;
         }
         // Rows are removed up to here, so everything before is settled: whoever counted the subject has ended by then.
-        let settled = self.partitions.archive_state(group)?.settled;
+        let settled = self.partitions.archive_state(group)?.checkpointed;
         let through = *self
             .traces
             .settled

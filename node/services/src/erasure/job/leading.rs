@@ -23,7 +23,7 @@ impl Eraser {
         let mut erasures = self.metadata.view().erasures();
         let slots = self.partitions.slots();
         erasures.retain(|erasure| {
-            erasure.is_visible() && self.partitions.leads(slots.group_of(erasure.site))
+            erasure.is_visible() && self.partitions.is_leader(slots.group_of(erasure.site))
         });
         self.traces.asked.lock().retain(|id, _| {
             let mut open = erasures.iter();

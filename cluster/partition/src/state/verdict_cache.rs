@@ -1,23 +1,24 @@
-//! What notes tell of some entries, so that a sealer that catches up does not read all notes again for each seal.
+//! A cache of verdicts from change records, so that an archiver that is catching up does not reread all records for
+//! each batch.
 
 use std::collections::BTreeMap;
 
 use ringtail_proto::LogIndex;
 
-/// The verdicts of slices of which not every event was plainly accepted.
+/// The verdicts of slices in which at least one event has a verdict other than `Accepted`.
 pub(crate) type Verdicts = BTreeMap<(LogIndex, u32), Vec<u8>>;
 
-/// What notes tell of settled entries: it changes no more.
+/// The verdicts of a range of checkpointed entries, which no longer change.
 #[derive(Debug)]
-pub(crate) struct VerdictBook {
+pub(crate) struct VerdictCache {
     pub(crate) first: LogIndex,
     pub(crate) last: LogIndex,
     pub(crate) verdicts: Verdicts,
 }
 
-impl VerdictBook {
-    /// What it tells of these entries; none when it does not know of all of them.
-    pub(crate) fn of(&self, first: LogIndex, last: LogIndex) -> Option<Verdicts> {
+impl VerdictCache {
+    /// Returns the verdicts of `first..=last`, or `None` if the cache does not cover the whole range.
+    pub(crate) fn range(&self, first: LogIndex, last: LogIndex) -> Option<Verdicts> {
         let is_known = self.first <= first && last <= self.last;
         is_known.then(|| {
             let verdicts = self.verdicts.range((first, 0)..=(last, u32::MAX));
@@ -31,9 +32,9 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_book_tells_of_the_entries_that_it_knows_and_of_no_others() {
+    fn cache_returns_only_ranges_that_it_fully_covers() {
         let at = |index| (LogIndex(index), 0);
-        let book = VerdictBook {
+        let cache = VerdictCache {
             first: LogIndex(10),
             last: LogIndex(20),
             verdicts: [(at(10), vec![2]), (at(15), vec![1]), (at(20), vec![0, 2])].into(),
@@ -46,8 +47,8 @@ mod tests {
             (11, 20, Some(2)),
             (10, 20, Some(3)),
         ] {
-            let told = book.of(LogIndex(first), LogIndex(last));
-            assert_eq!(told.map(|told| told.len()), expect, "{first}..={last}");
+            let cached = cache.range(LogIndex(first), LogIndex(last));
+            assert_eq!(cached.map(|cached| cached.len()), expect, "{first}..={last}");
         }
     }
 }

@@ -1,18 +1,18 @@
-//! How fast bytes may leave.
+//! A rate limiter for outgoing bytes.
 
 use std::time::Duration;
 
 use parking_lot::Mutex;
 
-/// Spreads bytes over time. Whoever has sent some asks how long to wait before sending more; all share one rate.
+/// Limits the combined rate of all senders. After each send, the sender is given a delay to wait before it sends more.
 #[derive(Debug)]
-pub(crate) struct Pace {
+pub(crate) struct Throttle {
     bytes_per_second_max: u64,
-    /// When everything that was sent so far may have been sent, in nanoseconds of the clock.
+    /// The clock time in nanoseconds at which the bytes sent so far are within the rate limit.
     free_at_ns: Mutex<u64>,
 }
 
-impl Pace {
+impl Throttle {
     pub(crate) const fn new(bytes_per_second_max: u64) -> Self {
         Self {
             bytes_per_second_max,
@@ -20,7 +20,7 @@ impl Pace {
         }
     }
 
-    /// Counts bytes that go now; the time from now on until the next ones may go.
+    /// Accounts for bytes that are sent now. Returns the delay before the next send.
     pub(crate) fn spend(&self, now_ms: u64, bytes: u64) -> Duration {
         let now_ns = now_ms.saturating_mul(1_000_000);
         let cost_ns = self.cost_ns(bytes);
@@ -29,8 +29,8 @@ impl Pace {
         Duration::from_nanos(*free_at_ns - now_ns)
     }
 
-    /// Takes back bytes that did not go after all; the time from now on until the next ones may go.
-    pub(crate) fn give_back(&self, now_ms: u64, bytes: u64) -> Duration {
+    /// Refunds bytes that were not sent after all. Returns the delay before the next send.
+    pub(crate) fn refund(&self, now_ms: u64, bytes: u64) -> Duration {
         let now_ns = now_ms.saturating_mul(1_000_000);
         let cost_ns = self.cost_ns(bytes);
         let mut free_at_ns = self.free_at_ns.lock();
@@ -50,15 +50,15 @@ mod tests {
     use super::*;
 
     #[test]
-    fn all_senders_together_keep_to_the_rate_and_rest_is_not_saved_up() {
-        let pace = Pace::new(1_000);
-        assert_eq!(pace.spend(0, 500), Duration::from_millis(500));
-        assert_eq!(pace.spend(0, 500), Duration::from_secs(1), "another sender");
-        assert_eq!(pace.spend(900, 100), Duration::from_millis(200));
-        assert_eq!(pace.give_back(900, 100), Duration::from_millis(100));
-        assert_eq!(pace.spend(60_000, 1_000), Duration::from_secs(1));
+    fn senders_share_the_rate_and_idle_time_does_not_accumulate() {
+        let throttle = Throttle::new(1_000);
+        assert_eq!(throttle.spend(0, 500), Duration::from_millis(500));
+        assert_eq!(throttle.spend(0, 500), Duration::from_secs(1), "another sender");
+        assert_eq!(throttle.spend(900, 100), Duration::from_millis(200));
+        assert_eq!(throttle.refund(900, 100), Duration::from_millis(100));
+        assert_eq!(throttle.spend(60_000, 1_000), Duration::from_secs(1));
         assert_eq!(
-            Pace::new(0).spend(u64::MAX, 5),
+            Throttle::new(0).spend(u64::MAX, 5),
             Duration::ZERO,
             "no overflow"
         );

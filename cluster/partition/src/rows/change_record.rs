@@ -1,7 +1,7 @@
-//! Notes: what a batch of a site's rows did, for those who carry history elsewhere.
+//! Change records, which describe a batch of a site's rows for the archiver and the mirror.
 //!
-//! A note lies beside the rows that it tells of, written in the same atomic batch. It goes when archive and mirror have
-//! what it names.
+//! A change record is stored next to the rows that it describes and is written in the same atomic batch. It is removed
+//! once the archive and the mirror have processed it.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -14,15 +14,15 @@ use ringtail_proto::{LogIndex, RowWrite, SiteGeneration, SiteRow, Verdict};
 use serde::{Deserialize, Serialize};
 
 const VERSION: u8 = 1;
-/// The note of a checkpoint; there is one for each index at which a site was written.
+/// The kind of record that describes a checkpoint. There is one for each index at which a site was written.
 const CHECKPOINT: u32 = 0;
-/// The note of the hours that a checkpoint changed: it stays until the archive has their visits.
+/// The kind of record that lists the hours a checkpoint changed. It is kept until their visits are archived.
 const HOURS: u32 = 1;
 
-/// What one batch of a site's rows did.
+/// A description of one batch of writes to a site's rows.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Note {
-    /// The codes of slices of which not every event was plainly accepted, since the checkpoint before.
+pub struct ChangeRecord {
+    /// The verdicts since the previous checkpoint, for slices with at least one verdict other than `Accepted`.
     pub verdicts: Vec<SliceVerdicts>,
     /// The encoded keys of the rows that the batch changed.
     pub changed: BTreeSet<Bytes>,
@@ -31,16 +31,16 @@ pub struct Note {
 /// The verdicts of one slice of an entry.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SliceVerdicts {
-    /// The entry.
+    /// The index of the entry.
     pub index: LogIndex,
-    /// Which of the entry's slices.
+    /// The position of the slice within the entry.
     pub slice: u32,
-    /// A code and how many events in a row have it.
+    /// The run-length encoded verdicts, as pairs of code and count.
     runs: Vec<(u8, u32)>,
 }
 
 impl SliceVerdicts {
-    fn of(index: LogIndex, slice: u32, codes: &[u8]) -> Self {
+    fn new(index: LogIndex, slice: u32, codes: &[u8]) -> Self {
         let runs = codes.chunk_by(|left, right| left == right);
         let runs = runs.filter_map(|run| Some((*run.first()?, run.len() as u32)));
         Self {
@@ -50,26 +50,26 @@ impl SliceVerdicts {
         }
     }
 
-    /// One code for each event of the slice.
+    /// Returns one code for each event of the slice.
     pub fn codes(&self) -> impl Iterator<Item = u8> + '_ {
         let runs = self.runs.iter();
         runs.flat_map(|(code, count)| std::iter::repeat_n(*code, *count as usize))
     }
 }
 
-impl Note {
-    /// The row that holds the note of a checkpoint at an index.
+impl ChangeRecord {
+    /// Returns the row of the change record for the checkpoint at `index`.
     pub(crate) const fn checkpoint_row(index: LogIndex) -> SiteRow {
         SiteRow::ChangeRecord(index, CHECKPOINT)
     }
 
-    /// The row that holds the note of the hours that a checkpoint at an index changed.
+    /// Returns the row that lists the hours changed by the checkpoint at `index`.
     pub(crate) const fn hours_row(index: LogIndex) -> SiteRow {
         SiteRow::ChangeRecord(index, HOURS)
     }
 
-    /// True for the row of a note of hours.
-    pub(crate) const fn is_of_hours(key: &GroupKey) -> bool {
+    /// Returns true if the key belongs to a record of changed hours.
+    pub(crate) const fn is_hours_key(key: &GroupKey) -> bool {
         matches!(key, GroupKey::Site(_, SiteRow::ChangeRecord(_, HOURS)))
     }
 
@@ -77,25 +77,26 @@ impl Note {
         self.verdicts.is_empty() && self.changed.is_empty()
     }
 
-    /// Notes that the batch changes these rows; rolled-up pages follow from hour pages, so nobody needs to know of them.
-    pub(crate) fn note_changes(&mut self, site: SiteGeneration, writes: &[RowWrite]) {
+    /// Records the rows that the batch changes. Day and month rollups are omitted, because they are derived from hourly
+    /// rollups.
+    pub(crate) fn record_changes(&mut self, site: SiteGeneration, writes: &[RowWrite]) {
         let rows = writes.iter().map(|write| write.row);
         let is_rolled_up =
             |row: &SiteRow| matches!(row, SiteRow::DayRollup(..) | SiteRow::MonthRollup(..));
-        self.note_rows(site, rows.filter(|row| !is_rolled_up(row)));
+        self.record_rows(site, rows.filter(|row| !is_rolled_up(row)));
     }
 
-    /// Notes of these rows only those that hold an hour's visits: that is all that the archive wants to know.
-    pub(crate) fn note_hours(&mut self, site: SiteGeneration, rows: impl Iterator<Item = SiteRow>) {
-        self.note_rows(site, rows.filter(|row| matches!(row, SiteRow::Rows(_))));
+    /// Records only the rows that contain an hour's visits, which are all that the archiver needs.
+    pub(crate) fn record_hours(&mut self, site: SiteGeneration, rows: impl Iterator<Item = SiteRow>) {
+        self.record_rows(site, rows.filter(|row| matches!(row, SiteRow::Rows(_))));
     }
 
-    fn note_rows(&mut self, site: SiteGeneration, keys: impl Iterator<Item = SiteRow>) {
+    fn record_rows(&mut self, site: SiteGeneration, keys: impl Iterator<Item = SiteRow>) {
         let keys = keys.map(|row| GroupKey::Site(site, row).encode());
         self.changed.extend(keys);
     }
 
-    /// Adds the note to the batch that it tells of.
+    /// Adds the record to the batch that it describes.
     pub(crate) fn write(&self, site: SiteGeneration, row: SiteRow, batch: &mut GroupBatch) {
         if !self.is_empty() {
             batch.put(&GroupKey::Site(site, row), self.encode());
@@ -103,46 +104,46 @@ impl Note {
     }
 
     fn encode(&self) -> Bytes {
-        let plain = postcard::to_extend(self, vec![VERSION]);
-        plain.expect("memory takes what it is given").into()
+        let encoded = postcard::to_extend(self, vec![VERSION]);
+        encoded.expect("serializing to a Vec cannot fail").into()
     }
 
-    /// Reads the value of a note's row.
+    /// Decodes a change record from its row.
     ///
     /// # Errors
-    /// [`StoreError::Corrupt`] for what is no note of this version.
+    /// Returns [`StoreError::Corrupt`] if the value is not a change record of this version.
     pub fn decode(value: &[u8]) -> Result<Self, StoreError> {
         let corrupt = |message: String| StoreError::Corrupt { message };
         match value.split_first() {
             Some((&VERSION, body)) => postcard::from_bytes(body)
-                .map_err(|error| corrupt(format!("a note cannot be read: {error}"))),
+                .map_err(|error| corrupt(format!("a change record cannot be read: {error}"))),
             Some((found, _)) => Err(corrupt(format!(
-                "a note has version {found}, this binary knows {VERSION}"
+                "a change record has version {found}, but this binary supports version {VERSION}"
             ))),
-            None => Err(corrupt("a note is empty".to_owned())),
+            None => Err(corrupt("a change record is empty".to_owned())),
         }
     }
 }
 
-/// Nothing but plainly accepted events: no note tells of them.
-pub(crate) fn is_plain(codes: &[u8]) -> bool {
+/// Returns true if every verdict is `Accepted`. Such slices are omitted from change records.
+pub(crate) fn are_all_accepted(codes: &[u8]) -> bool {
     codes.iter().all(|code| *code == Verdict::Accepted.code())
 }
 
-/// The verdicts that the next note of a site tells.
+/// The verdicts for a site's next change record.
 #[derive(Debug, Default)]
 pub(crate) struct PendingVerdicts {
-    /// By entry and slice, so that an entry that is applied again replaces what it said before.
+    /// Keyed by entry and slice, so that reapplying an entry replaces its earlier verdicts.
     slices: BTreeMap<(LogIndex, u32), SliceVerdicts>,
 }
 
 impl PendingVerdicts {
-    /// Takes the codes of a slice's events.
-    pub(crate) fn note(&mut self, index: LogIndex, slice: u32, codes: &[u8]) {
-        if is_plain(codes) {
+    /// Records the verdict codes of a slice's events.
+    pub(crate) fn record(&mut self, index: LogIndex, slice: u32, codes: &[u8]) {
+        if are_all_accepted(codes) {
             self.slices.remove(&(index, slice));
         } else {
-            let verdicts = SliceVerdicts::of(index, slice, codes);
+            let verdicts = SliceVerdicts::new(index, slice, codes);
             self.slices.insert((index, slice), verdicts);
         }
     }
@@ -151,57 +152,57 @@ impl PendingVerdicts {
         self.slices.is_empty()
     }
 
-    pub(crate) fn to_note(&self) -> Note {
-        Note {
+    pub(crate) fn to_change_record(&self) -> ChangeRecord {
+        ChangeRecord {
             verdicts: self.slices.values().cloned().collect(),
             changed: BTreeSet::new(),
         }
     }
 
-    /// They are in the rows.
+    /// Clears the verdicts after they have been written.
     pub(crate) fn clear(&mut self) {
         self.slices.clear();
     }
 }
 
-/// What notes tell.
+/// Verdicts that were read from change records.
 #[derive(Debug, Default)]
-pub(crate) struct Noted {
-    /// Of the entries that were asked for.
+pub(crate) struct RecordedVerdicts {
+    /// The verdicts of the requested entries.
     pub(crate) verdicts: BTreeMap<(LogIndex, u32), Vec<u8>>,
-    /// No note tells of a later entry.
+    /// The highest index that any change record covers.
     pub(crate) through: LogIndex,
 }
 
-/// What the notes tell of entries `first..=last`.
-pub(crate) fn noted(
+/// Reads the verdicts of the entries `first..=last` from the change records.
+pub(crate) fn recorded_verdicts(
     rows: &dyn GroupSnapshot,
     first: LogIndex,
     last: LogIndex,
-) -> Result<Noted, StoreError> {
-    let mut noted = Noted::default();
-    each_note(rows, &mut |key, index, value| {
-        if Note::is_of_hours(&key) {
+) -> Result<RecordedVerdicts, StoreError> {
+    let mut recorded = RecordedVerdicts::default();
+    for_each_change_record(rows, &mut |key, index, value| {
+        if ChangeRecord::is_hours_key(&key) {
             return Ok(());
         }
-        noted.through = noted.through.max(index);
-        // A note tells of entries up to its index.
+        recorded.through = recorded.through.max(index);
+        // A change record covers entries up to its own index.
         if index < first {
             return Ok(());
         }
-        for slice in Note::decode(&value)?.verdicts {
+        for slice in ChangeRecord::decode(&value)?.verdicts {
             if (first..=last).contains(&slice.index) {
                 let at = (slice.index, slice.slice);
-                noted.verdicts.insert(at, slice.codes().collect());
+                recorded.verdicts.insert(at, slice.codes().collect());
             }
         }
         Ok(())
     })?;
-    Ok(noted)
+    Ok(recorded)
 }
 
-/// Visits every note of the group with the index of its batch.
-pub(crate) fn each_note(
+/// Calls `visit` for every change record of the group, with the index of its batch.
+pub(crate) fn for_each_change_record(
     rows: &dyn GroupSnapshot,
     visit: &mut dyn FnMut(GroupKey, LogIndex, Bytes) -> Result<(), StoreError>,
 ) -> Result<(), StoreError> {
@@ -236,16 +237,16 @@ mod tests {
     const DUPLICATE: u8 = Verdict::Duplicate.code();
 
     #[test]
-    fn only_what_is_not_plain_is_noted_and_the_last_word_counts() {
+    fn fully_accepted_slices_are_omitted_and_latest_verdicts_win() {
         let mut pending = PendingVerdicts::default();
-        pending.note(LogIndex(3), 0, &[ACCEPTED, ACCEPTED]);
-        pending.note(LogIndex(4), 1, &[ACCEPTED, DUPLICATE, DUPLICATE]);
-        pending.note(LogIndex(5), 0, &[DUPLICATE]);
+        pending.record(LogIndex(3), 0, &[ACCEPTED, ACCEPTED]);
+        pending.record(LogIndex(4), 1, &[ACCEPTED, DUPLICATE, DUPLICATE]);
+        pending.record(LogIndex(5), 0, &[DUPLICATE]);
         let poisoned = Verdict::Dropped(DropReason::Poisoned).code();
-        pending.note(LogIndex(4), 1, &[poisoned; 3]);
-        pending.note(LogIndex(5), 0, &[ACCEPTED]);
-        let note = Note::decode(&pending.to_note().encode()).expect("just encoded");
-        let found: Vec<_> = note
+        pending.record(LogIndex(4), 1, &[poisoned; 3]);
+        pending.record(LogIndex(5), 0, &[ACCEPTED]);
+        let record = ChangeRecord::decode(&pending.to_change_record().encode()).expect("just encoded");
+        let found: Vec<_> = record
             .verdicts
             .iter()
             .map(|slice| {
@@ -258,23 +259,23 @@ mod tests {
             .collect();
         assert_eq!(found, [(4, 1, vec![poisoned; 3])]);
         pending.clear();
-        assert!(pending.to_note().is_empty());
+        assert!(pending.to_change_record().is_empty());
     }
 
     #[test]
-    fn a_note_names_the_rows_of_its_batch() {
+    fn change_record_lists_the_rows_of_its_batch() {
         let site = SiteGeneration::first(SiteId(7));
-        let mut note = Note::default();
+        let mut record = ChangeRecord::default();
         let row = SiteRow::Site;
         let rolled_up = SiteRow::DayRollup(HourStart(0), 1);
-        note.note_changes(
+        record.record_changes(
             site,
             &[row, rolled_up].map(|row| RowWrite { row, value: None }),
         );
         let mut batch = GroupBatch::new();
-        note.write(site, Note::checkpoint_row(LogIndex(9)), &mut batch);
+        record.write(site, ChangeRecord::checkpoint_row(LogIndex(9)), &mut batch);
         assert_eq!(batch.len(), 1);
-        let read = Note::decode(&note.encode()).expect("just encoded");
+        let read = ChangeRecord::decode(&record.encode()).expect("just encoded");
         let keys: Vec<_> = read
             .changed
             .iter()
@@ -284,14 +285,14 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_note_is_refused() {
+    fn invalid_change_records_are_rejected() {
         let newer = [VERSION + 1];
         for (bytes, expect) in [
             (&b""[..], "empty"),
             (&newer, "version 2"),
             (&[VERSION, 9], "cannot be read"),
         ] {
-            let error = Note::decode(bytes).expect_err("no note").to_string();
+            let error = ChangeRecord::decode(bytes).expect_err("the record is invalid").to_string();
             assert!(error.contains(expect), "{error}");
         }
     }

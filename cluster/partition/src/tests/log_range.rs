@@ -1,4 +1,4 @@
-//! The log with its verdicts, and who is told that it has gone.
+//! Tests of reading the log with its verdicts, including purged ranges.
 
 use ringtail_proto::{
     LogIndex,
@@ -11,22 +11,22 @@ use super::{
     adding_machine::LATE,
     world::{Process, TestEvent, World, add, run},
 };
-use crate::history::{SealLimits, Unsealed, logged::Logged};
+use crate::history::{ArchiveBatchLimits, UnarchivedBatch, log_range::LogRange};
 
-/// Entry and codes of each slice.
-type Told = Vec<(u64, Vec<u8>)>;
+/// The entry index and verdict codes of each slice.
+type SliceCodes = Vec<(u64, Vec<u8>)>;
 
-async fn logged(process: &Process, after: u64) -> Option<Logged> {
-    process.partition.logged(LogIndex(after)).await.unwrap()
+async fn log_range(process: &Process, after: u64) -> Option<LogRange> {
+    process.partition.log_range(LogIndex(after)).await.unwrap()
 }
 
-/// What the log tells from its beginning on.
-async fn told(process: &Process) -> Told {
-    let Some(Logged::Entries { entries, through }) = logged(process, 0).await else {
-        panic!("the log has gone")
+/// Reads the verdict codes of the whole log.
+async fn codes_from_log(process: &Process) -> SliceCodes {
+    let Some(LogRange::Entries { entries, through }) = log_range(process, 0).await else {
+        panic!("the log has been purged")
     };
     let applied = process.partition.applied().0.unwrap();
-    assert_eq!(through, applied.index, "all of it is read at once");
+    assert_eq!(through, applied.index, "the whole log is read at once");
     let slices = entries.into_iter().flat_map(|entry| {
         entry
             .codes
@@ -36,44 +36,44 @@ async fn told(process: &Process) -> Told {
     slices.collect()
 }
 
-async fn unsealed(process: &Process) -> Unsealed {
-    let limits = SealLimits {
+async fn unarchived_batch(process: &Process) -> UnarchivedBatch {
+    let limits = ArchiveBatchLimits {
         bytes_max: 1 << 20,
         events_max: 1 << 20,
     };
-    let unsealed = process.partition.unsealed(limits).await.unwrap();
-    unsealed.expect("something is settled")
+    let unarchived = process.partition.unarchived_batch(limits).await.unwrap();
+    unarchived.expect("some entries are checkpointed")
 }
 
-/// What a seal would say of the same entries.
-async fn sealed(process: &Process) -> Told {
-    let found = unsealed(process).await;
+/// Returns the verdict codes that the archive would store for the same entries.
+async fn codes_for_archive(process: &Process) -> SliceCodes {
+    let found = unarchived_batch(process).await;
     let mut slices = Vec::new();
     for entry in found.entries {
         let ringtail_proto::stored::partition_entry::Body::Events(batch) = entry.body else {
             continue;
         };
         for (slice, events) in (0..).zip(&batch.sites) {
-            let noted = found.verdicts.get(&(entry.index, slice));
-            let plain = vec![Accepted.code(); events.events.len()];
-            slices.push((entry.index.0, noted.cloned().unwrap_or(plain)));
+            let recorded = found.verdicts.get(&(entry.index, slice));
+            let all_accepted = vec![Accepted.code(); events.events.len()];
+            slices.push((entry.index.0, recorded.cloned().unwrap_or(all_accepted)));
         }
     }
     slices
 }
 
-async fn checkpointed(world: &World, process: &Process) {
-    world.pass(10);
-    process.duties().await;
+async fn run_checkpoint(world: &World, process: &Process) {
+    world.advance_clock(10);
+    process.run_maintenance().await;
 }
 
 #[test]
-fn the_log_tells_the_verdicts_that_the_archive_will_tell() {
+fn log_and_archive_report_the_same_verdicts() {
     run(async {
         let mut world = World::new();
-        world.options.archives = true;
+        world.options.is_archive_enabled = true;
         let mut process = world.start().await;
-        let mut given = Told::new();
+        let mut expected = SliceCodes::new();
         let [duplicate, accepted, late] = [Duplicate, Accepted, Late].map(|verdict| verdict.code());
         for round in 0..4_u64 {
             let fresh = 100 * round;
@@ -93,39 +93,39 @@ fn the_log_tells_the_verdicts_that_the_archive_will_tell() {
             ] {
                 let entry = world.log.append_events(&events);
                 let index = entry.position.index.0;
-                given.extend(codes.into_iter().map(|codes| (index, codes)));
+                expected.extend(codes.into_iter().map(|codes| (index, codes)));
                 process.apply(entry).await;
-                assert_eq!(told(&process).await, given, "only memory has it");
+                assert_eq!(codes_from_log(&process).await, expected, "verdicts from memory");
             }
-            // Of what the next process finds in rows and notes, some has been told by this one and some has not.
+            // The next process finds some of these verdicts in change records and has to recompute the others.
             if round % 2 == 0 {
-                checkpointed(&world, &process).await;
-                assert_eq!(told(&process).await, given, "notes tell it");
-                assert_eq!(sealed(&process).await, given);
+                run_checkpoint(&world, &process).await;
+                assert_eq!(codes_from_log(&process).await, expected, "verdicts from change records");
+                assert_eq!(codes_for_archive(&process).await, expected);
             }
             let more = world.log.append_events(&[add(1, 1), add(3, 7 + round)]);
             let index = more.position.index.0;
-            given.extend([(index, vec![duplicate]), (index, vec![accepted])]);
+            expected.extend([(index, vec![duplicate]), (index, vec![accepted])]);
             process.apply(more).await;
             process.kill().await;
             process = world.start().await;
-            assert_eq!(told(&process).await, given, "another process tells it");
+            assert_eq!(codes_from_log(&process).await, expected, "verdicts after a restart");
         }
-        checkpointed(&world, &process).await;
-        assert_eq!(sealed(&process).await, given);
-        assert_eq!(told(&process).await, given);
+        run_checkpoint(&world, &process).await;
+        assert_eq!(codes_for_archive(&process).await, expected);
+        assert_eq!(codes_from_log(&process).await, expected);
     });
 }
 
 #[test]
-fn who_has_caught_up_needs_no_notes() {
+fn up_to_date_reader_needs_no_change_records() {
     run(async {
         let world = World::new();
         let process = world.start().await;
         process
             .apply(world.log.append_events(&[add(1, 1), add(1, 1)]))
             .await;
-        told(&process).await;
+        codes_from_log(&process).await;
         for id in 2..5 {
             process
                 .apply(world.log.append_events(&[add(1, id), add(1, 1)]))
@@ -135,8 +135,8 @@ fn who_has_caught_up_needs_no_notes() {
                 .partition
                 .recent_verdicts
                 .lock()
-                .of(applied, applied);
-            assert!(known.are_all);
+                .range(applied, applied);
+            assert!(known.is_complete);
             assert_eq!(
                 known.replies[&applied][..],
                 [Accepted.code(), Duplicate.code()]
@@ -146,7 +146,7 @@ fn who_has_caught_up_needs_no_notes() {
 }
 
 #[test]
-fn who_heard_everything_before_a_quiet_time_misses_nothing_when_the_log_has_gone() {
+fn reader_misses_nothing_if_only_entries_without_site_data_were_purged() {
     run(async {
         let world = World::new();
         let process = world.start().await;
@@ -155,21 +155,21 @@ fn who_heard_everything_before_a_quiet_time_misses_nothing_when_the_log_has_gone
         for _ in 0..3 {
             process.apply(world.log.append(EntryBody::Blank)).await;
         }
-        checkpointed(&world, &process).await;
+        run_checkpoint(&world, &process).await;
         process.apply(world.log.append(EntryBody::Blank)).await;
         let mut process = process;
         for _ in 0..2 {
-            let nothing = Logged::Entries {
+            let nothing = LogRange::Entries {
                 entries: Vec::new(),
                 through: LogIndex(5),
             };
             for (after, expect) in [
-                (0, Logged::Gone(LogIndex(5))),
-                (1, Logged::Gone(LogIndex(5))),
+                (0, LogRange::Purged(LogIndex(5))),
+                (1, LogRange::Purged(LogIndex(5))),
                 (2, nothing.clone()),
                 (4, nothing),
             ] {
-                assert_eq!(logged(&process, after).await, Some(expect), "{after}");
+                assert_eq!(log_range(&process, after).await, Some(expect), "{after}");
             }
             process.kill().await;
             world.memory.crash(0);
@@ -179,33 +179,33 @@ fn who_heard_everything_before_a_quiet_time_misses_nothing_when_the_log_has_gone
 }
 
 #[test]
-fn what_was_given_up_before_the_archive_began_is_refused_before_and_after_the_first_seal() {
+fn entries_purged_before_the_archive_started_are_reported_as_purged() {
     run(async {
         let mut world = World::new();
         let process = world.start().await;
         for id in 1..4 {
             process.apply(world.log.append_events(&[add(1, id)])).await;
         }
-        checkpointed(&world, &process).await;
+        run_checkpoint(&world, &process).await;
         process.kill().await;
-        world.options.archives = true;
+        world.options.is_archive_enabled = true;
         let process = world.start().await;
         process.apply(world.log.append_events(&[add(1, 4)])).await;
-        checkpointed(&world, &process).await;
-        let refused = Some(Logged::Gone(LogIndex(3)));
+        run_checkpoint(&world, &process).await;
+        let purged = Some(LogRange::Purged(LogIndex(3)));
         for after in [0, 1, 2] {
-            assert_eq!(logged(&process, after).await, refused, "{after}");
+            assert_eq!(log_range(&process, after).await, purged, "{after}");
         }
-        let found = unsealed(&process).await;
+        let found = unarchived_batch(&process).await;
         let change = ArchiveChange {
-            seal: Some(found.seal),
+            seal: Some(found.range),
             ..ArchiveChange::default()
         };
         let change = world.log.append_change(change);
         assert_eq!(process.apply(change).await, [Accepted]);
         for after in [0, 1, 2] {
-            assert_eq!(logged(&process, after).await, refused, "{after}");
+            assert_eq!(log_range(&process, after).await, purged, "{after}");
         }
-        assert_eq!(logged(&process, 3).await, Some(Logged::Sealed));
+        assert_eq!(log_range(&process, 3).await, Some(LogRange::Archived));
     });
 }

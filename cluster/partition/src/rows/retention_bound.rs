@@ -1,4 +1,4 @@
-//! Since when a replica's floor waits for the archive.
+//! The index from which a replica retains its log until it is archived.
 
 use bytes::Bytes;
 use ringtail_checkpoint::{GroupKey, StoreError};
@@ -6,12 +6,12 @@ use ringtail_proto::LogIndex;
 
 use crate::rows::codec::{index_row, read_index};
 
-/// The floor that a replica had when its floors began to wait for the archive. Of entries up to it that no seal holds it
-/// may have given up some; of later ones it has given up none.
+/// The durable index at the time when a replica began to retain its log for the archive. Unarchived entries up to this
+/// index may have been purged. Later unarchived entries are always retained.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct CappedSince(pub(crate) LogIndex);
+pub(crate) struct RetentionBound(pub(crate) LogIndex);
 
-impl CappedSince {
+impl RetentionBound {
     pub(crate) const KEY: GroupKey = GroupKey::named("capped");
 
     pub(crate) fn encode(self) -> Bytes {

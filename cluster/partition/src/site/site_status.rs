@@ -1,4 +1,4 @@
-//! What a site's actor lets the duties see without asking it.
+//! The status that a site's actor shares with the maintenance task without exchanging messages.
 
 use std::{
     sync::atomic::{AtomicBool, AtomicU32, AtomicU64, Ordering},
@@ -8,47 +8,47 @@ use std::{
 use ringtail_proto::LogIndex;
 use ringtail_runtime::Backoff;
 
-use crate::machine::SiteCondition;
+use crate::machine::DirtyState;
 
-/// Stands for "never" and for "clean": larger than any index and any time.
+/// The sentinel for "never" and "clean". It is larger than any index or time.
 const NONE: u64 = u64::MAX;
 
-/// Waits after failed checkpoints.
+/// The backoff after failed checkpoints.
 const RETRY: Backoff = Backoff::new(Duration::from_secs(2), Duration::from_secs(5 * 60));
 
-/// Written by the site's actor, read by the duties. It outlives an actor that died, so that the next one knows how far
-/// the site had come.
+/// Written by the site's actor and read by the maintenance task. It outlives a crashed actor, so the replacement knows
+/// which entries were applied.
 #[derive(Debug)]
-pub(crate) struct SiteGauge {
+pub(crate) struct SiteStatus {
     applied: AtomicU64,
     dirty_since: AtomicU64,
     dirty_at_ms: AtomicU64,
     dirty_at_log_bytes: AtomicU64,
     late_at_ms: AtomicU64,
-    wants_checkpoint: AtomicBool,
+    is_checkpoint_requested: AtomicBool,
     used_at_ms: AtomicU64,
-    /// Checkpoints that failed one after the other.
+    /// The number of consecutive failed checkpoints.
     failures: AtomicU32,
     retry_at_ms: AtomicU64,
 }
 
-/// A reading of the gauge.
+/// A point-in-time copy of a site's status.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Reading {
-    /// The first index that only memory holds.
+pub(crate) struct SiteStatusSnapshot {
+    /// The first index that has not been checkpointed.
     pub(crate) dirty_since: Option<LogIndex>,
     pub(crate) dirty_at_ms: u64,
     pub(crate) dirty_at_log_bytes: u64,
     pub(crate) late_at_ms: Option<u64>,
-    pub(crate) wants_checkpoint: bool,
+    pub(crate) is_checkpoint_requested: bool,
     pub(crate) used_at_ms: u64,
-    /// Checkpoints that failed one after the other.
+    /// The number of consecutive failed checkpoints.
     pub(crate) failures: u32,
-    /// The next one is not tried before; 0 when none failed.
+    /// The earliest time for the next checkpoint, or 0 if the last one did not fail.
     pub(crate) retry_at_ms: u64,
 }
 
-impl SiteGauge {
+impl SiteStatus {
     pub(crate) const fn new(now_ms: u64) -> Self {
         Self {
             applied: AtomicU64::new(0),
@@ -56,28 +56,28 @@ impl SiteGauge {
             dirty_at_ms: AtomicU64::new(NONE),
             dirty_at_log_bytes: AtomicU64::new(NONE),
             late_at_ms: AtomicU64::new(NONE),
-            wants_checkpoint: AtomicBool::new(false),
+            is_checkpoint_requested: AtomicBool::new(false),
             used_at_ms: AtomicU64::new(now_ms),
             failures: AtomicU32::new(0),
             retry_at_ms: AtomicU64::new(0),
         }
     }
 
-    /// The last entry of the site that this process has applied; 0 when it has applied none.
+    /// Returns the site's last entry that this process has applied, or 0 if there is none.
     pub(crate) fn applied(&self) -> LogIndex {
         LogIndex(self.applied.load(Ordering::Acquire))
     }
 
-    /// The actor has come this far. The order matters: whoever sees the partition's new applied index also sees that
-    /// the site is dirty.
+    /// Publishes the actor's progress. The order of the stores matters: a reader that sees the partition's new applied
+    /// index must also see that the site is dirty.
     pub(crate) fn advance(
         &self,
         applied: LogIndex,
-        condition: SiteCondition,
+        dirty_state: DirtyState,
         now_ms: u64,
         log_bytes: u64,
     ) {
-        match condition.dirty_since {
+        match dirty_state.dirty_since {
             Some(index) => {
                 if self.dirty_since.load(Ordering::Relaxed) == NONE {
                     self.dirty_at_ms.store(now_ms, Ordering::Relaxed);
@@ -87,43 +87,44 @@ impl SiteGauge {
             }
             None => self.dirty_since.store(NONE, Ordering::Release),
         }
-        if condition.pending_late == 0 {
+        if dirty_state.pending_late == 0 {
             self.late_at_ms.store(NONE, Ordering::Relaxed);
         } else if self.late_at_ms.load(Ordering::Relaxed) == NONE {
             self.late_at_ms.store(now_ms, Ordering::Relaxed);
         }
-        self.wants_checkpoint
-            .store(condition.wants_checkpoint, Ordering::Relaxed);
+        self.is_checkpoint_requested
+            .store(dirty_state.is_checkpoint_requested, Ordering::Relaxed);
         self.applied.fetch_max(applied.0, Ordering::AcqRel);
     }
 
-    /// Somebody needs the site.
+    /// Records that the site was used.
     pub(crate) fn touch(&self, now_ms: u64) {
         self.used_at_ms.store(now_ms, Ordering::Relaxed);
     }
 
-    /// A checkpoint failed and cost the state in memory: rebuilding it takes long, so each further try waits longer.
-    pub(crate) fn note_failure(&self, now_ms: u64) {
+    /// Records a failed checkpoint, which discarded the in-memory state. Rebuilding is slow, so the delay grows with
+    /// each failure.
+    pub(crate) fn record_failure(&self, now_ms: u64) {
         let before = self.failures.fetch_add(1, Ordering::Relaxed);
         let delay_ms = RETRY.after(before.saturating_add(1)).as_millis() as u64;
         self.retry_at_ms
             .store(now_ms.saturating_add(delay_ms), Ordering::Relaxed);
     }
 
-    /// A checkpoint was written.
-    pub(crate) fn note_success(&self) {
+    /// Resets the backoff after a successful checkpoint.
+    pub(crate) fn record_success(&self) {
         self.failures.store(0, Ordering::Relaxed);
         self.retry_at_ms.store(0, Ordering::Relaxed);
     }
 
-    pub(crate) fn read(&self) -> Reading {
+    pub(crate) fn read(&self) -> SiteStatusSnapshot {
         let index = |value: u64| (value != NONE).then_some(value);
-        Reading {
+        SiteStatusSnapshot {
             dirty_since: index(self.dirty_since.load(Ordering::Acquire)).map(LogIndex),
             dirty_at_ms: self.dirty_at_ms.load(Ordering::Relaxed),
             dirty_at_log_bytes: self.dirty_at_log_bytes.load(Ordering::Relaxed),
             late_at_ms: index(self.late_at_ms.load(Ordering::Relaxed)),
-            wants_checkpoint: self.wants_checkpoint.load(Ordering::Relaxed),
+            is_checkpoint_requested: self.is_checkpoint_requested.load(Ordering::Relaxed),
             used_at_ms: self.used_at_ms.load(Ordering::Relaxed),
             failures: self.failures.load(Ordering::Relaxed),
             retry_at_ms: self.retry_at_ms.load(Ordering::Relaxed),

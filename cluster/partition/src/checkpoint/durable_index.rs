@@ -1,0 +1,123 @@
+//! The durable index, up to which a group's state is stored on disk.
+
+use ringtail_checkpoint::GroupBatch;
+use ringtail_proto::LogIndex;
+use ringtail_raft::LogPosition;
+use ringtail_runtime::spawn_blocking;
+
+use crate::{
+    error::PartitionError,
+    partition::Partition,
+    rows::{retention_bound::RetentionBound, durable_index_row::DurableIndexRow},
+    state::last_data_index::LastDataIndex,
+};
+
+impl Partition {
+    /// Returns the highest durable index that the committed rows allow, which is just below the first entry that exists
+    /// only in memory.
+    ///
+    /// The applied index is read before the site statuses, so a site that becomes dirty in between does so at a higher
+    /// index.
+    pub(crate) fn highest_durable_index(&self) -> Option<DurableIndexRow> {
+        let applied = self.applied().0?.index;
+        let index = match self.sites.dirty_since() {
+            Some(dirty) => applied.min(LogIndex(dirty.0.saturating_sub(1))),
+            None => applied,
+        };
+        let progress = self.progress.lock();
+        Some(DurableIndexRow {
+            position: progress.positions.at(index)?,
+            leader_time: progress.leader_time,
+            // Do not use a later membership: Raft assumes that a snapshot's membership is at or below its position.
+            membership: progress.memberships.at(index),
+        })
+    }
+
+    /// Writes the highest durable index that the rows allow, or returns `None` if it cannot advance. The rows that it
+    /// covers are synced to disk before the index is written.
+    pub(crate) async fn store_durable_index(&self) -> Result<Option<LogPosition>, PartitionError> {
+        let _lock = self.durable_index_lock.lock().await;
+        self.forget_recent_verdicts();
+        // Compute this before reading the history, so that the durable index covers no entry that is missing from the
+        // batch.
+        let durable_index = self.next_durable_index();
+        let (mut batch, history_index) = {
+            let mut batch = GroupBatch::new();
+            let history = &self.progress.lock().history;
+            history.write(&mut batch);
+            (batch, history.index())
+        };
+        if batch.is_empty() && durable_index.is_none() {
+            return Ok(None);
+        }
+        self.persist().await?;
+        if let Some(durable_index) = &durable_index {
+            batch.put(&DurableIndexRow::KEY, durable_index.encode());
+            match self.progress.lock().retention_bound {
+                Some(since) => batch.put(&RetentionBound::KEY, since.encode()),
+                None => batch.remove(&RetentionBound::KEY),
+            }
+            let last_data_row = self.progress.lock().last_data_index.row(durable_index.position.index);
+            batch.put(&LastDataIndex::KEY, last_data_row);
+        }
+        self.rows().commit(batch)?;
+        self.persist().await?;
+        self.progress.lock().history.mark_written(history_index);
+        let Some(durable_index) = durable_index else {
+            return Ok(None);
+        };
+        let position = durable_index.position;
+        self.set_durable_index(durable_index);
+        metrics::counter!("ringtail_checkpoint_floors_total").increment(1);
+        let group = self.group;
+        tracing::debug!(%group, floor = %position, "checkpoint: durable index advanced");
+        Ok(Some(position))
+    }
+
+    /// Returns the durable index that can be written now, if it is higher than the one on disk. The log below it is
+    /// purged, so it stays below the first entry that the archive still needs.
+    fn next_durable_index(&self) -> Option<DurableIndexRow> {
+        if self.log_holds.is_held() {
+            return None;
+        }
+        let highest = self.highest_durable_index()?;
+        let progress = self.progress.lock();
+        let is_retained = progress.retention_bound.is_some();
+        let unarchived = progress.unarchived.first().filter(|_| is_retained);
+        let written = progress.durable_index.as_ref().map(|durable_index| durable_index.position.index);
+        let first_missing = match self.options.has_local_archive {
+            true => progress.first_missing_above(written.unwrap_or_default()),
+            false => None,
+        };
+        let needed = unarchived.into_iter().chain(first_missing).min();
+        let durable_index = match needed {
+            Some(needed) if needed <= highest.position.index => {
+                let index = LogIndex(needed.0.checked_sub(1)?);
+                DurableIndexRow {
+                    position: progress.positions.at(index)?,
+                    leader_time: highest.leader_time,
+                    membership: progress.memberships.at(index),
+                }
+            }
+            _ => highest,
+        };
+        (Some(durable_index.position.index) > written).then_some(durable_index)
+    }
+
+    pub(crate) async fn persist(&self) -> Result<(), PartitionError> {
+        let store = self.deps.store.clone();
+        match spawn_blocking(move || store.persist()).await {
+            Ok(result) => Ok(result?),
+            Err(_) => Err(PartitionError::Stopping(self.group)),
+        }
+    }
+
+    /// Updates the in-memory state after the durable index has been written to disk.
+    fn set_durable_index(&self, durable_index: DurableIndexRow) {
+        let mut progress = self.progress.lock();
+        progress.positions.forget_below(durable_index.position.index);
+        progress.memberships.forget_below(durable_index.position.index);
+        progress.last_data_index.advance(durable_index.position.index);
+        progress.durable_index = Some(durable_index);
+    }
+}

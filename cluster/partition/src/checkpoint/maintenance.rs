@@ -1,0 +1,334 @@
+//! Background maintenance of a partition: checkpoints, the durable index, rollups and passivation.
+
+use std::sync::{Arc, atomic::Ordering};
+
+use parking_lot::Mutex;
+use ringtail_proto::SiteGeneration;
+use ringtail_raft::LogPosition;
+use ringtail_runtime::spawn_blocking;
+
+use crate::{
+    checkpoint::maintenance_plan::{MaintenancePlan, MaintenanceInput},
+    error::{PartitionError, SiteError},
+    log_source::DurableIndexSink,
+    partition::Partition,
+    site::site_actor::{BeginRewrite, Checkpoint, FinishRewrite, Passivate, CheckpointSummary, catch_panic},
+};
+
+/// The maximum number of rollup steps per site in one round. A long history takes several rounds.
+const SITE_ROLL_UPS_MAX: usize = 32;
+
+/// The background maintenance of one partition, which runs in rounds.
+pub(crate) struct Maintenance {
+    partition: Arc<Partition>,
+    durable_index_sink: Arc<dyn DurableIndexSink>,
+    last_advance: Mutex<LastAdvance>,
+}
+
+/// The time and the log counters when the durable index last advanced.
+#[derive(Clone, Copy, Debug, Default)]
+struct LastAdvance {
+    at_ms: u64,
+    log_bytes: u64,
+    node_log_bytes: u64,
+}
+
+/// The result of rolling up one site.
+struct RollUpProgress {
+    steps: usize,
+    /// False only if a step found no remaining work.
+    has_more: bool,
+}
+
+/// The result of one maintenance round.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct MaintenanceReport {
+    /// The number of sites that were checkpointed.
+    pub checkpoints: usize,
+    /// The number of sites whose checkpoint failed. They are retried later.
+    pub checkpoint_failures: usize,
+    /// The number of rollup steps that were written.
+    pub roll_ups: usize,
+    /// The number of sites that were passivated.
+    pub passivations: usize,
+    /// Whether the durable index advanced.
+    pub has_advanced_durable_index: bool,
+    /// The number of rows removed from ended generations.
+    pub removed_rows: usize,
+    /// The number of obsolete change records that were removed.
+    pub removed_change_records: usize,
+}
+
+impl Maintenance {
+    pub(crate) fn new(partition: Arc<Partition>, durable_index_sink: Arc<dyn DurableIndexSink>) -> Self {
+        let last_advance = Mutex::new(LastAdvance {
+            at_ms: partition.now_ms(),
+            log_bytes: 0,
+            node_log_bytes: 0,
+        });
+        Self {
+            partition,
+            durable_index_sink,
+            last_advance,
+        }
+    }
+
+    /// Runs one round. A failed checkpoint is counted and retried in a later round.
+    pub(crate) async fn run_once(&self, is_shutdown: bool) -> Result<MaintenanceReport, PartitionError> {
+        let partition = &self.partition;
+        let mut report = MaintenanceReport::default();
+        let access = partition.acquire_shared().await?;
+        let plan = partition.maintenance_plan(is_shutdown);
+        tracing::debug!(group = %partition.group, %plan, "checkpoint: starting a maintenance round");
+        self.checkpoint(&plan, &mut report).await;
+        let stored = self.store_durable_index(is_shutdown).await;
+        let stored = stored.inspect_err(|error| partition.report_store_failure(error))?;
+        // Release the lock before calling Raft, which may be waiting for it to install a snapshot.
+        drop(access);
+        if let Some(position) = stored {
+            self.notify_raft(position).await?;
+            report.has_advanced_durable_index = true;
+        }
+        let _access = partition.acquire_shared().await?;
+        if report.has_advanced_durable_index {
+            report.removed_change_records = partition.remove_obsolete_change_records().await?;
+        }
+        if !is_shutdown {
+            report.roll_ups = self.roll_up().await;
+            report.removed_rows = partition.remove_ended().await?;
+        }
+        report.passivations = partition.passivate(&plan).await;
+        self.update_metrics(&report);
+        Ok(report)
+    }
+
+    async fn checkpoint(&self, plan: &MaintenancePlan, report: &mut MaintenanceReport) {
+        let partition = &self.partition;
+        for (site, _) in &plan.checkpoints {
+            match partition.checkpoint_site(*site).await {
+                Ok(written) => {
+                    report.checkpoints += 1;
+                    if written.has_pages {
+                        partition.roll_ups.lock().push(*site);
+                    }
+                }
+                Err(error) => {
+                    report.checkpoint_failures += 1;
+                    tracing::error!(%site, %error, "checkpoint: failed to write a site");
+                }
+            }
+        }
+    }
+
+    /// Returns the number of sites with pending rollups.
+    #[cfg(test)]
+    pub(crate) fn roll_ups_left(&self) -> usize {
+        self.partition.roll_ups.lock().len()
+    }
+
+    /// Writes the durable index if that is due or forced.
+    async fn store_durable_index(&self, is_forced: bool) -> Result<Option<LogPosition>, PartitionError> {
+        let partition = &self.partition;
+        if !is_forced && !self.is_durable_index_due() {
+            return Ok(None);
+        }
+        let stored = partition.store_durable_index().await?;
+        if stored.is_some() {
+            *self.last_advance.lock() = LastAdvance {
+                at_ms: partition.now_ms(),
+                log_bytes: partition.counters.log_bytes.load(Ordering::Relaxed),
+                node_log_bytes: partition.deps.node_log_bytes.load(Ordering::Relaxed),
+            };
+        }
+        Ok(stored)
+    }
+
+    /// Notifies Raft that the durable index is on disk, so the log below it can be purged.
+    async fn notify_raft(&self, position: LogPosition) -> Result<(), PartitionError> {
+        let raised = self.durable_index_sink.advance_durable_index(position).await;
+        raised.map_err(|error| PartitionError::DurableIndex {
+            group: self.partition.group,
+            message: error.to_string(),
+        })
+    }
+
+    fn is_durable_index_due(&self) -> bool {
+        let partition = &self.partition;
+        let last = *self.last_advance.lock();
+        let log_bytes = partition.counters.log_bytes.load(Ordering::Relaxed);
+        let node_log_bytes = partition.deps.node_log_bytes.load(Ordering::Relaxed);
+        let options = &partition.options;
+        partition.now_ms().saturating_sub(last.at_ms) >= options.durable_index_age_ms_max
+            || log_bytes.saturating_sub(last.log_bytes) >= options.durable_index_log_bytes_max
+            || node_log_bytes.saturating_sub(last.node_log_bytes)
+                >= options.durable_index_node_log_bytes_max
+    }
+
+    /// Builds day and month rollups for sites that wrote hourly rollups in this or an earlier round. A failure only
+    /// slows down queries, and the site is queued again with its next hourly rollups.
+    async fn roll_up(&self) -> usize {
+        let mut left = self.partition.options.round_roll_ups_max;
+        let mut steps = 0;
+        let waiting = self.partition.roll_ups.lock().len();
+        for _ in 0..waiting {
+            let site = match left {
+                0 => None,
+                _ => self.partition.roll_ups.lock().pop(),
+            };
+            let Some(site) = site else { break };
+            if !self.partition.feeds().contains(site) {
+                continue;
+            }
+            let done = match self.roll_up_site(site, left.min(SITE_ROLL_UPS_MAX)).await {
+                Ok(RollUpProgress { steps, has_more }) => {
+                    if has_more {
+                        self.partition.roll_ups.lock().push(site);
+                    }
+                    steps
+                }
+                Err(error) => {
+                    self.partition.report_store_failure(&error);
+                    tracing::error!(%site, %error, "checkpoint: rollup failed");
+                    0
+                }
+            };
+            steps += done;
+            // A check that finds no work also counts against the budget.
+            left -= done.max(1);
+        }
+        steps
+    }
+
+    async fn roll_up_site(
+        &self,
+        site: SiteGeneration,
+        max: usize,
+    ) -> Result<RollUpProgress, PartitionError> {
+        let partition = &self.partition;
+        for steps in 0..max {
+            let snapshot = partition.sites.request(site, || BeginRewrite).await?;
+            let (reader, revision) = snapshot.map_err(|error| partition.site_error(site, error))?;
+            let machine = partition.machine.clone();
+            let work = move || catch_panic("roll_up", || machine.roll_up(site.site, &reader));
+            let writes = match spawn_blocking(work).await {
+                Ok(result) => result.map_err(|error| partition.site_error(site, error))?,
+                Err(_) => return Err(PartitionError::Stopping(partition.group)),
+            };
+            let mut rolled_up = RollUpProgress {
+                steps,
+                has_more: false,
+            };
+            if writes.is_empty() {
+                return Ok(rolled_up);
+            }
+            let finish = || FinishRewrite {
+                revision,
+                writes: writes.clone(),
+            };
+            let finished = partition.sites.request(site, finish).await?;
+            let is_written = finished.map_err(|error| partition.site_error(site, error))?;
+            if !is_written {
+                rolled_up.has_more = true;
+                return Ok(rolled_up);
+            }
+        }
+        Ok(RollUpProgress {
+            steps: max,
+            has_more: true,
+        })
+    }
+
+    fn update_metrics(&self, report: &MaintenanceReport) {
+        let group = self.partition.group.to_string();
+        let statuses = self.partition.sites.statuses();
+        let dirty = statuses
+            .iter()
+            .filter(|(_, status)| status.dirty_since.is_some())
+            .count();
+        let failing = statuses
+            .iter()
+            .filter(|(_, status)| status.failures > 0)
+            .count();
+        metrics::gauge!("ringtail_checkpoint_sites_failing", "group" => group.clone())
+            .set(failing as f64);
+        metrics::gauge!("ringtail_aggregate_sites_active", "group" => group.clone())
+            .set(statuses.len() as f64);
+        metrics::gauge!("ringtail_checkpoint_sites_dirty", "group" => group).set(dirty as f64);
+        metrics::counter!("ringtail_checkpoint_sites_total").increment(report.checkpoints as u64);
+        metrics::counter!("ringtail_checkpoint_site_failures_total")
+            .increment(report.checkpoint_failures as u64);
+        metrics::counter!("ringtail_checkpoint_roll_ups_total").increment(report.roll_ups as u64);
+        metrics::counter!("ringtail_aggregate_sites_rested_total").increment(report.passivations as u64);
+    }
+}
+
+impl Partition {
+    fn maintenance_plan(&self, is_shutdown: bool) -> MaintenancePlan {
+        let input = MaintenanceInput {
+            now_ms: self.now_ms(),
+            node_log_bytes: self.deps.node_log_bytes.load(Ordering::Relaxed),
+            is_shutdown,
+            sites_max: self.node.sites_active_max(),
+        };
+        MaintenancePlan::compute(&self.sites.statuses(), input, &self.options)
+    }
+
+    /// Writes a dirty site in one atomic batch. The batch is visible immediately and durable after the next persist.
+    pub(crate) async fn checkpoint_site(
+        self: &Arc<Self>,
+        site: SiteGeneration,
+    ) -> Result<CheckpointSummary, PartitionError> {
+        let written = self.sites.request(site, || Checkpoint).await?;
+        self.sites
+            .record_checkpoint(site, written.as_ref(), self.now_ms());
+        let written = written.map_err(|error: SiteError| self.site_error(site, error));
+        let written = written.inspect_err(|error| self.report_store_failure(error))?;
+        metrics::counter!("ringtail_checkpoint_rows_total").increment(written.rows as u64);
+        metrics::counter!("ringtail_checkpoint_site_value_bytes_total")
+            .increment(written.value_bytes);
+        Ok(written)
+    }
+
+    /// Passivates the planned sites that are clean and have not been used since the plan was made.
+    async fn passivate(self: &Arc<Self>, plan: &MaintenancePlan) -> usize {
+        let mut passivated = 0;
+        for (site, used_at_ms_max) in &plan.passivations {
+            let Some(address) = self.sites.active_address(*site) else {
+                continue;
+            };
+            let passivate = Passivate {
+                used_at_ms_max: *used_at_ms_max,
+            };
+            // An actor that stopped on its own may have been dirty, so its site is not removed here.
+            if matches!(address.send(passivate).await, Ok(true)) {
+                self.sites.remove_stopped(*site, &address);
+                passivated += 1;
+            }
+        }
+        passivated
+    }
+
+    /// Checkpoints and passivates the least recently used sites if `incoming` more would exceed the limit. If that
+    /// fails, for example on a full disk, memory use grows instead, because applying never waits for the disk.
+    pub(crate) async fn evict_sites(self: &Arc<Self>, incoming: usize) {
+        let sites_max = self.node.sites_active_max();
+        if self.sites.len() + incoming <= sites_max || self.sites.len() <= sites_max / 2 {
+            return;
+        }
+        let input = MaintenanceInput {
+            now_ms: self.now_ms(),
+            node_log_bytes: self.deps.node_log_bytes.load(Ordering::Relaxed),
+            is_shutdown: false,
+            sites_max: sites_max.saturating_sub(incoming).max(sites_max / 2),
+        };
+        let plan = MaintenancePlan::for_eviction(&self.sites.statuses(), input, &self.options);
+        tracing::info!(group = %self.group, %plan, "checkpoint: evicting sites");
+        for (site, _) in &plan.checkpoints {
+            if let Err(error) = self.checkpoint_site(*site).await {
+                tracing::error!(%site, %error, "checkpoint: failed to write a site for eviction");
+            }
+        }
+        let passivated = self.passivate(&plan).await;
+        metrics::counter!("ringtail_aggregate_sites_rested_total").increment(passivated as u64);
+    }
+}

@@ -1,0 +1,376 @@
+//! The plan of a maintenance round, which is computed, logged and then executed.
+
+use std::fmt;
+
+use ringtail_proto::SiteGeneration;
+
+use crate::{options::PartitionOptions, site::site_status::SiteStatusSnapshot};
+
+/// The checkpoints and passivations of one maintenance round.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(crate) struct MaintenancePlan {
+    /// Dirty sites to write, the most urgent first.
+    pub(crate) checkpoints: Vec<(SiteGeneration, CheckpointReason)>,
+    /// Sites to passivate once they are clean, least recently used first, with the time of their last use.
+    pub(crate) passivations: Vec<(SiteGeneration, u64)>,
+}
+
+/// The reason for a checkpoint. Variants are ordered by urgency.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum CheckpointReason {
+    /// The site's state requested it.
+    Requested,
+    /// Late events have reached their maximum waiting time.
+    Late,
+    /// Too much log would have to be replayed.
+    LogBytes,
+    /// The site has been dirty for the maximum time.
+    Age,
+    /// The site is being evicted.
+    Eviction,
+    /// The node is stopping.
+    Shutdown,
+}
+
+/// The inputs of a plan other than the sites.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct MaintenanceInput {
+    pub(crate) now_ms: u64,
+    pub(crate) node_log_bytes: u64,
+    pub(crate) is_shutdown: bool,
+    /// The maximum number of active sites in the partition.
+    pub(crate) sites_max: usize,
+}
+
+impl MaintenancePlan {
+    /// Computes the plan. This is a pure function.
+    pub(crate) fn compute(
+        statuses: &[(SiteGeneration, SiteStatusSnapshot)],
+        input: MaintenanceInput,
+        options: &PartitionOptions,
+    ) -> Self {
+        let mut due: Vec<(CheckpointReason, u64, SiteGeneration)> = statuses
+            .iter()
+            .filter_map(|(site, status)| {
+                let reason = checkpoint_reason(status, input, options)?;
+                Some((reason, status.dirty_at_ms, *site))
+            })
+            .collect();
+        due.sort_unstable();
+        if !input.is_shutdown {
+            due.truncate(options.round_checkpoints_max);
+        }
+        let mut plan = Self {
+            checkpoints: due
+                .into_iter()
+                .map(|(reason, _, site)| (site, reason))
+                .collect(),
+            passivations: passivations(statuses, input, options),
+        };
+        plan.checkpoint_before_passivation(statuses);
+        plan
+    }
+
+    /// Computes a plan that only evicts sites, so the caller does not wait for unrelated checkpoints.
+    pub(crate) fn for_eviction(
+        statuses: &[(SiteGeneration, SiteStatusSnapshot)],
+        input: MaintenanceInput,
+        options: &PartitionOptions,
+    ) -> Self {
+        let mut plan = Self {
+            checkpoints: Vec::new(),
+            passivations: passivations(statuses, input, options),
+        };
+        plan.checkpoint_before_passivation(statuses);
+        plan
+    }
+
+    /// Adds a checkpoint for each dirty site that is to be passivated, regardless of its age.
+    fn checkpoint_before_passivation(&mut self, statuses: &[(SiteGeneration, SiteStatusSnapshot)]) {
+        let planned: hashbrown::HashSet<SiteGeneration> =
+            self.checkpoints.iter().map(|(site, _)| *site).collect();
+        for (site, _) in &self.passivations {
+            let status = statuses.binary_search_by_key(site, |(site, _)| *site);
+            let status = status.ok().and_then(|position| statuses.get(position));
+            let is_dirty = status.is_some_and(|(_, status)| status.dirty_since.is_some());
+            if is_dirty && !planned.contains(site) {
+                self.checkpoints.push((*site, CheckpointReason::Eviction));
+            }
+        }
+    }
+}
+
+fn checkpoint_reason(status: &SiteStatusSnapshot, input: MaintenanceInput, options: &PartitionOptions) -> Option<CheckpointReason> {
+    status.dirty_since?;
+    if is_backing_off(status, input) {
+        return None;
+    }
+    let age = |since_ms: u64| input.now_ms.saturating_sub(since_ms);
+    let log_bytes = input
+        .node_log_bytes
+        .saturating_sub(status.dirty_at_log_bytes);
+    if status.is_checkpoint_requested {
+        Some(CheckpointReason::Requested)
+    } else if status
+        .late_at_ms
+        .is_some_and(|since_ms| age(since_ms) >= options.late_age_ms_max)
+    {
+        Some(CheckpointReason::Late)
+    } else if log_bytes >= options.dirty_log_bytes_max {
+        Some(CheckpointReason::LogBytes)
+    } else if age(status.dirty_at_ms) >= options.dirty_age_ms_max {
+        Some(CheckpointReason::Age)
+    } else {
+        input.is_shutdown.then_some(CheckpointReason::Shutdown)
+    }
+}
+
+/// Returns true if the last checkpoint failed and the retry is not due yet. A shutdown ignores the backoff.
+const fn is_backing_off(status: &SiteStatusSnapshot, input: MaintenanceInput) -> bool {
+    input.now_ms < status.retry_at_ms && !input.is_shutdown
+}
+
+/// Selects the sites to passivate: clean sites that have been idle for long and, if there are too many sites, the least
+/// recently used ones, except for dirty sites that are backing off.
+fn passivations(
+    statuses: &[(SiteGeneration, SiteStatusSnapshot)],
+    input: MaintenanceInput,
+    options: &PartitionOptions,
+) -> Vec<(SiteGeneration, u64)> {
+    let mut by_use: Vec<(u64, SiteGeneration, bool)> = statuses
+        .iter()
+        .filter(|(_, status)| status.dirty_since.is_none() || !is_backing_off(status, input))
+        .map(|(site, status)| {
+            let unused_ms = input.now_ms.saturating_sub(status.used_at_ms);
+            let is_idle = status.dirty_since.is_none() && unused_ms >= options.site_idle_ms_max;
+            (status.used_at_ms, *site, is_idle)
+        })
+        .collect();
+    by_use.sort_unstable();
+    // Evict an extra eighth of the limit, so that not every new site triggers an eviction.
+    let excess = match statuses.len() > input.sites_max {
+        true => statuses.len() - input.sites_max + input.sites_max / 8,
+        false => 0,
+    };
+    by_use
+        .into_iter()
+        .enumerate()
+        .filter(|(position, (_, _, is_idle))| *is_idle || *position < excess)
+        .map(|(_, (used_at_ms, site, _))| (site, used_at_ms))
+        .collect()
+}
+
+impl fmt::Display for MaintenancePlan {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let count = |requested: CheckpointReason| {
+            let reasons = self.checkpoints.iter().map(|(_, reason)| *reason);
+            reasons.filter(|reason| *reason == requested).count()
+        };
+        write!(formatter, "checkpoint {} sites", self.checkpoints.len())?;
+        for (reason, name) in [
+            (CheckpointReason::Requested, "wanted"),
+            (CheckpointReason::Late, "late"),
+            (CheckpointReason::LogBytes, "log bytes"),
+            (CheckpointReason::Age, "age"),
+            (CheckpointReason::Eviction, "room"),
+            (CheckpointReason::Shutdown, "shutdown"),
+        ] {
+            let sites = count(reason);
+            if sites > 0 {
+                write!(formatter, ", {sites} for {name}")?;
+            }
+        }
+        write!(formatter, "; passivate {} sites", self.passivations.len())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use ringtail_proto::{LogIndex, SiteId};
+
+    use super::*;
+
+    const CLEAN: SiteStatusSnapshot = SiteStatusSnapshot {
+        dirty_since: None,
+        dirty_at_ms: 0,
+        dirty_at_log_bytes: 0,
+        late_at_ms: None,
+        is_checkpoint_requested: false,
+        used_at_ms: 0,
+        failures: 0,
+        retry_at_ms: 0,
+    };
+
+    const DIRTY: SiteStatusSnapshot = SiteStatusSnapshot {
+        dirty_since: Some(LogIndex(5)),
+        ..CLEAN
+    };
+
+    fn options() -> PartitionOptions {
+        PartitionOptions {
+            site_idle_ms_max: 100,
+            dirty_age_ms_max: 50,
+            late_age_ms_max: 20,
+            dirty_log_bytes_max: 1_000,
+            round_checkpoints_max: 2,
+            ..PartitionOptions::default()
+        }
+    }
+
+    const INPUT: MaintenanceInput = MaintenanceInput {
+        now_ms: 0,
+        node_log_bytes: 0,
+        is_shutdown: false,
+        sites_max: 100,
+    };
+
+    const fn site(number: u64) -> SiteGeneration {
+        SiteGeneration::first(SiteId(number))
+    }
+
+    fn check(statuses: &[SiteStatusSnapshot], input: MaintenanceInput, expect: &str) {
+        let statuses: Vec<_> = (1..).map(site).zip(statuses.iter().copied()).collect();
+        let plan = MaintenancePlan::compute(&statuses, input, &options());
+        assert_eq!(plan.to_string(), expect);
+    }
+
+    #[test]
+    fn dirty_site_is_checkpointed_when_a_limit_is_reached() {
+        let at = |now_ms| MaintenanceInput { now_ms, ..INPUT };
+        let nothing = "checkpoint 0 sites; passivate 0 sites";
+        check(&[DIRTY, CLEAN], at(49), nothing);
+        check(
+            &[DIRTY, CLEAN],
+            at(50),
+            "checkpoint 1 sites, 1 for age; passivate 0 sites",
+        );
+        let log_bytes = |node_log_bytes| MaintenanceInput {
+            node_log_bytes,
+            ..INPUT
+        };
+        check(&[DIRTY], log_bytes(999), nothing);
+        check(
+            &[DIRTY],
+            log_bytes(1_000),
+            "checkpoint 1 sites, 1 for log bytes; passivate 0 sites",
+        );
+        let late = SiteStatusSnapshot {
+            late_at_ms: Some(10),
+            ..DIRTY
+        };
+        check(&[late], at(29), nothing);
+        check(
+            &[late],
+            at(30),
+            "checkpoint 1 sites, 1 for late; passivate 0 sites",
+        );
+        let requested = SiteStatusSnapshot {
+            is_checkpoint_requested: true,
+            ..DIRTY
+        };
+        check(
+            &[requested],
+            at(0),
+            "checkpoint 1 sites, 1 for wanted; passivate 0 sites",
+        );
+    }
+
+    #[test]
+    fn round_checkpoints_oldest_sites_up_to_limit_and_shutdown_checkpoints_all() {
+        let dirty_at = |dirty_at_ms| SiteStatusSnapshot {
+            dirty_at_ms,
+            ..DIRTY
+        };
+        let statuses = [
+            (site(1), dirty_at(3)),
+            (site(2), dirty_at(1)),
+            (site(3), dirty_at(2)),
+        ];
+        let input = MaintenanceInput {
+            now_ms: 60,
+            ..INPUT
+        };
+        let plan = MaintenancePlan::compute(&statuses, input, &options());
+        let sites: Vec<u64> = plan
+            .checkpoints
+            .iter()
+            .map(|(site, _)| site.site.0)
+            .collect();
+        assert_eq!(sites, [2, 3]);
+        let shutdown = MaintenanceInput {
+            is_shutdown: true,
+            ..INPUT
+        };
+        check(
+            &[DIRTY, CLEAN, DIRTY, DIRTY],
+            shutdown,
+            "checkpoint 3 sites, 3 for shutdown; passivate 0 sites",
+        );
+    }
+
+    #[test]
+    fn failing_site_backs_off_and_is_not_evicted() {
+        let failing = SiteStatusSnapshot {
+            failures: 3,
+            retry_at_ms: 80,
+            ..DIRTY
+        };
+        let at = |now_ms| MaintenanceInput {
+            now_ms,
+            sites_max: 1,
+            ..INPUT
+        };
+        let other = SiteStatusSnapshot {
+            dirty_at_ms: 79,
+            used_at_ms: 1,
+            ..DIRTY
+        };
+        check(
+            &[failing, other],
+            at(79),
+            "checkpoint 1 sites, 1 for room; passivate 1 sites",
+        );
+        check(
+            &[failing],
+            at(80),
+            "checkpoint 1 sites, 1 for age; passivate 0 sites",
+        );
+        let shutdown = MaintenanceInput {
+            is_shutdown: true,
+            ..at(0)
+        };
+        check(
+            &[failing],
+            shutdown,
+            "checkpoint 1 sites, 1 for shutdown; passivate 0 sites",
+        );
+    }
+
+    #[test]
+    fn idle_clean_sites_are_passivated_and_dirty_sites_only_on_eviction() {
+        let at = |now_ms| MaintenanceInput { now_ms, ..INPUT };
+        let young_dirty = SiteStatusSnapshot {
+            dirty_at_ms: 90,
+            ..DIRTY
+        };
+        check(
+            &[CLEAN, young_dirty],
+            at(99),
+            "checkpoint 0 sites; passivate 0 sites",
+        );
+        check(
+            &[CLEAN, young_dirty],
+            at(100),
+            "checkpoint 0 sites; passivate 1 sites",
+        );
+        let crowded = MaintenanceInput {
+            sites_max: 2,
+            ..INPUT
+        };
+        check(
+            &[DIRTY, CLEAN, CLEAN, CLEAN],
+            crowded,
+            "checkpoint 1 sites, 1 for room; passivate 2 sites",
+        );
+    }
+}
