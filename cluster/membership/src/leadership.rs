@@ -80,8 +80,8 @@ impl GroupLeadership for RouteLeadership {
         .boxed()
     }
 
-    fn missed(&self, asked: NodeId, told: Option<NodeId>) {
-        self.hinted.missed(asked, told);
+    fn report_miss(&self, asked: NodeId, told: Option<NodeId>) {
+        self.hinted.report_miss(asked, told);
     }
 }
 

@@ -1,6 +1,6 @@
-//! The actor that turns one group's submissions into entries and sees them to the group's leader.
+//! The actor that batches one group's submissions into entries and delivers them to the group's leader.
 
-mod journey;
+mod delivery;
 mod messages;
 
 use std::{collections::BTreeMap, sync::Arc};
@@ -13,45 +13,45 @@ use tokio::sync::oneshot;
 use self::messages::Wake;
 use crate::{
     GroupLeadership, LeaderLink, ReplicatedLog, RouteError, RouterOptions,
-    entry::Journey,
-    lane_state::{Outage, Pipeline},
-    queue::Queue,
+    entry::InFlightEntry,
+    batcher_state::{Outage, Pipeline},
+    queue::SubmissionQueue,
     spool::Spool,
     stage_metrics::ReplicateMetrics,
 };
 
 pub(crate) use messages::{Drain, SetLocal, Started, Stop, Submit};
 
-/// One group's batcher. While the pipeline is full, submissions gather, so entries grow with the load and a single
-/// event never waits for company.
+/// One group's batcher. Submissions accumulate only while the pipeline is full, so entries grow with the load and a
+/// single event is never delayed.
 ///
-/// Entries leave in order. One that is tried again may be overtaken by those behind it: state is a function of the set
-/// of events, a newer revision of settings stands against an older one, and imports go one by one.
+/// Entries are sent in order. A retried entry may be overtaken by later ones. That is safe because state is a function
+/// of the set of events, a newer settings revision wins over an older one, and imports are sent one at a time.
 pub(crate) struct Batcher {
-    seams: LaneSeams,
+    deps: BatcherDeps,
     log: Option<Arc<dyn ReplicatedLog>>,
-    queue: Queue,
-    /// Entries that wait for another try, in order.
-    again: BTreeMap<u64, Journey>,
+    queue: SubmissionQueue,
+    /// Entries that wait for a retry, by sequence number.
+    retries: BTreeMap<u64, InFlightEntry>,
     pipeline: Pipeline,
     outage: Outage,
-    /// Nothing leaves until this timer rings.
+    /// The backoff timer. Nothing is sent until it fires.
     pause: Option<SpawnHandle>,
-    /// The number of the last entry.
-    number: u64,
-    /// What jitter comes from.
+    /// The sequence number of the last entry.
+    last_sequence: u64,
+    /// The state of the random generator for jitter.
     random: u64,
-    /// The last stamp given; see [`Batcher::next_stamp`].
-    stamp: UnixMillis,
-    /// Nothing more is taken.
+    /// The last leader timestamp assigned; see [`Batcher::next_leader_time`].
+    leader_time: UnixMillis,
+    /// True once new submissions are rejected.
     is_draining: bool,
-    /// Those who wait until nothing is left.
-    drained: Vec<oneshot::Sender<()>>,
+    /// Notified when all submissions have been processed.
+    drain_waiters: Vec<oneshot::Sender<()>>,
 }
 
-/// What a lane sees of the world.
+/// The dependencies of a batcher.
 #[derive(Clone)]
-pub(crate) struct LaneSeams {
+pub(crate) struct BatcherDeps {
     pub(crate) group: GroupId,
     pub(crate) leadership: Arc<dyn GroupLeadership>,
     pub(crate) link: Arc<dyn LeaderLink>,
@@ -65,8 +65,8 @@ impl Actor for Batcher {
     type Context = Context<Self>;
 
     fn started(&mut self, context: &mut Self::Context) {
-        // The places in line bound the submissions; the mailbox only has to be no narrower.
-        context.set_mailbox_capacity(self.seams.options.group_submissions_max);
+        // The admission limit bounds the submissions; the mailbox only has to be at least as large.
+        context.set_mailbox_capacity(self.deps.options.group_submissions_max);
         self.follow_leader(context);
     }
 }
@@ -82,14 +82,14 @@ impl Handler<Submit> for Batcher {
 
     fn handle(&mut self, Submit(item): Submit, context: &mut Self::Context) {
         if self.is_draining {
-            item.refuse(&RouteError::Stopping);
+            item.reject(&RouteError::Stopping);
             return;
         }
         self.queue.push(item);
         let pipeline = &mut self.pipeline;
-        let options = &self.seams.options;
-        let has_room = pipeline.has_room(options) || pipeline.has_room_for_written(options);
-        let is_ready = !pipeline.is_proposing && has_room;
+        let options = &self.deps.options;
+        let has_capacity = pipeline.has_capacity(options) || pipeline.has_capacity_for_encoded(options);
+        let is_ready = !pipeline.is_proposing && has_capacity;
         if !pipeline.is_woken && is_ready {
             pipeline.is_woken = true;
             context.notify(Wake);
@@ -120,7 +120,7 @@ impl Handler<Drain> for Batcher {
 
     fn handle(&mut self, Drain(done): Drain, context: &mut Self::Context) {
         self.is_draining = true;
-        self.drained.push(done);
+        self.drain_waiters.push(done);
         self.propose_next(context);
         self.finish_draining();
     }
@@ -135,34 +135,35 @@ impl Handler<Stop> for Batcher {
 }
 
 impl Batcher {
-    pub(crate) fn new(seams: LaneSeams, log: Option<Arc<dyn ReplicatedLog>>) -> Self {
+    pub(crate) fn new(deps: BatcherDeps, log: Option<Arc<dyn ReplicatedLog>>) -> Self {
         Self {
-            random: u64::from(seams.group.0) << 32 | 0x9e37_79b9,
-            seams,
+            random: u64::from(deps.group.0) << 32 | 0x9e37_79b9,
+            deps,
             log,
-            queue: Queue::default(),
-            again: BTreeMap::new(),
+            queue: SubmissionQueue::default(),
+            retries: BTreeMap::new(),
             pipeline: Pipeline::default(),
             outage: Outage::default(),
             pause: None,
-            number: 0,
-            stamp: UnixMillis(0),
+            last_sequence: 0,
+            leader_time: UnixMillis(0),
             is_draining: false,
-            drained: Vec::new(),
+            drain_waiters: Vec::new(),
         }
     }
 
-    /// The clock may jump back and another node may have led before: the stamp never falls.
-    fn next_stamp(&self, log: &dyn ReplicatedLog) -> UnixMillis {
-        self.stamp.max(log.stamp()).max(self.seams.clock.now())
+    /// Returns the next leader timestamp. It never decreases, even if the clock jumps back or another node was the
+    /// leader before.
+    fn next_leader_time(&self, log: &dyn ReplicatedLog) -> UnixMillis {
+        self.leader_time.max(log.leader_time()).max(self.deps.clock.now())
     }
 
     fn finish_draining(&mut self) {
         if !self.queue.is_empty() || !self.pipeline.is_empty() {
             return;
         }
-        for done in self.drained.drain(..) {
-            // Whoever stopped waiting has its own deadline.
+        for done in self.drain_waiters.drain(..) {
+            // The receiver may have timed out.
             let _ = done.send(());
         }
     }

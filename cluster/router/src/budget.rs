@@ -1,4 +1,4 @@
-//! What is on its way, for each site and in all: bounded, so that a flash crowd hurts itself first.
+//! Limits on in-flight data, per site and in total, so that a traffic spike affects its own site first.
 
 use std::sync::{
     Arc,
@@ -11,20 +11,20 @@ use ringtail_proto::SiteId;
 
 use crate::{RouteError, RouterOptions};
 
-/// A submission locks one of these for a moment.
+/// The number of shards of the per-site counters. A submission locks one shard briefly.
 const SHARDS: usize = 64;
 
-/// Counts what is between submission and verdict.
+/// Counts the events and bytes between submission and verdict.
 pub(crate) struct Budget {
     site_events_max: usize,
     bytes_max: usize,
     bytes: AtomicUsize,
-    /// Events of each site that has any on their way.
+    /// The number of in-flight events of each site that has any.
     sites: Box<[Mutex<HashMap<SiteId, usize>>]>,
 }
 
-/// A submission's share; given back when dropped.
-pub(crate) struct Charge {
+/// A submission's share of the budget, released on drop.
+pub(crate) struct BudgetPermit {
     budget: Arc<Budget>,
     site: SiteId,
     events: usize,
@@ -41,16 +41,16 @@ impl Budget {
         })
     }
 
-    pub(crate) fn charge(
+    pub(crate) fn reserve(
         self: &Arc<Self>,
         site: SiteId,
         events: usize,
         bytes: usize,
-    ) -> Result<Charge, RouteError> {
-        self.take_events(site, events)?;
+    ) -> Result<BudgetPermit, RouteError> {
+        self.reserve_events(site, events)?;
         let before = self.bytes.fetch_add(bytes, Ordering::Relaxed);
-        // From here on dropping the charge gives both back.
-        let charge = Charge {
+        // From here on, dropping the permit releases both the events and the bytes.
+        let budget_permit = BudgetPermit {
             budget: Arc::clone(self),
             site,
             events,
@@ -61,19 +61,19 @@ impl Budget {
                 bytes_max: self.bytes_max,
             });
         }
-        Ok(charge)
+        Ok(budget_permit)
     }
 
-    /// Bytes of an entry whose events were counted where they came in.
-    pub(crate) fn charge_bytes(self: &Arc<Self>, bytes: usize) -> Result<Charge, RouteError> {
-        self.charge(SiteId(0), 0, bytes)
+    /// Reserves only bytes, for an entry whose events were counted by the node that received them.
+    pub(crate) fn reserve_bytes(self: &Arc<Self>, bytes: usize) -> Result<BudgetPermit, RouteError> {
+        self.reserve(SiteId(0), 0, bytes)
     }
 
     pub(crate) fn bytes_in_flight(&self) -> usize {
         self.bytes.load(Ordering::Relaxed)
     }
 
-    fn take_events(&self, site: SiteId, events: usize) -> Result<(), RouteError> {
+    fn reserve_events(&self, site: SiteId, events: usize) -> Result<(), RouteError> {
         let mut sites = self.shard(site).lock();
         let in_flight = sites.entry(site).or_insert(0);
         if in_flight.saturating_add(events) > self.site_events_max {
@@ -86,7 +86,7 @@ impl Budget {
         Ok(())
     }
 
-    fn give_events(&self, site: SiteId, events: usize) {
+    fn release_events(&self, site: SiteId, events: usize) {
         if let Entry::Occupied(mut entry) = self.shard(site).lock().entry(site) {
             *entry.get_mut() = entry.get().saturating_sub(events);
             if *entry.get() == 0 {
@@ -103,9 +103,9 @@ impl Budget {
     }
 }
 
-impl Drop for Charge {
+impl Drop for BudgetPermit {
     fn drop(&mut self) {
-        self.budget.give_events(self.site, self.events);
+        self.budget.release_events(self.site, self.events);
         self.budget.bytes.fetch_sub(self.bytes, Ordering::Relaxed);
     }
 }
@@ -123,33 +123,33 @@ mod tests {
     }
 
     #[test]
-    fn a_busy_site_is_refused_and_its_neighbour_is_not() {
+    fn busy_site_is_rejected_without_affecting_others() {
         let budget = budget(10, 1_000);
-        let (crowd, neighbour) = (SiteId(1), SiteId(2));
-        let first = budget.charge(crowd, 6, 1).unwrap();
-        let refused = budget.charge(crowd, 5, 1).err();
+        let (busy_site, neighbour) = (SiteId(1), SiteId(2));
+        let first = budget.reserve(busy_site, 6, 1).unwrap();
+        let rejected = budget.reserve(busy_site, 5, 1).err();
         assert_eq!(
-            refused,
+            rejected,
             Some(RouteError::SiteBusy {
-                site: crowd,
+                site: busy_site,
                 events_max: 10
             })
         );
-        let second = budget.charge(crowd, 4, 1).unwrap();
-        let other = budget.charge(neighbour, 10, 1).unwrap();
+        let second = budget.reserve(busy_site, 4, 1).unwrap();
+        let other = budget.reserve(neighbour, 10, 1).unwrap();
         drop((first, second));
-        budget.charge(crowd, 10, 1).unwrap();
+        budget.reserve(busy_site, 10, 1).unwrap();
         drop(other);
     }
 
     #[test]
-    fn all_sites_share_the_bytes_and_a_refusal_takes_nothing() {
+    fn byte_budget_is_shared_and_rejection_reserves_nothing() {
         let budget = budget(10, 100);
-        let first = budget.charge(SiteId(1), 1, 60).unwrap();
-        let refused = budget.charge(SiteId(2), 10, 41).err();
-        assert_eq!(refused, Some(RouteError::BytesBusy { bytes_max: 100 }));
+        let first = budget.reserve(SiteId(1), 1, 60).unwrap();
+        let rejected = budget.reserve(SiteId(2), 10, 41).err();
+        assert_eq!(rejected, Some(RouteError::BytesBusy { bytes_max: 100 }));
         assert_eq!(budget.bytes_in_flight(), 60);
-        let second = budget.charge(SiteId(2), 10, 40).unwrap();
+        let second = budget.reserve(SiteId(2), 10, 40).unwrap();
         drop((first, second));
         assert_eq!(budget.bytes_in_flight(), 0);
     }
@@ -158,7 +158,7 @@ mod tests {
     fn an_idle_site_takes_no_memory() {
         let budget = budget(10, 100);
         for site in 0..1_000 {
-            drop(budget.charge(SiteId(site), 1, 1).unwrap());
+            drop(budget.reserve(SiteId(site), 1, 1).unwrap());
         }
         let sites: usize = budget.sites.iter().map(|shard| shard.lock().len()).sum();
         assert_eq!(sites, 0);

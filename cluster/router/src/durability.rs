@@ -1,18 +1,18 @@
-//! What a submission of events is answered with.
+//! The responses to a submission of events.
 
 use ringtail_proto::Verdict;
 
-/// What became of events.
+/// The result of applying events.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Applied {
-    /// A verdict for each, in order. An event that had to be sent a second time may be called a duplicate of itself.
+    /// One verdict per event, in order. An event that was retried may be reported as a duplicate of itself.
     Verdicts(Vec<Verdict>),
-    /// They are durable and will be counted once, but what apply says of each is not known to this node.
+    /// The events are durable and will be counted once, but this node does not know their verdicts.
     Pending,
 }
 
 impl Applied {
-    /// The verdicts, if they are known.
+    /// Returns the verdicts, if they are known.
     #[must_use]
     pub fn verdicts(self) -> Option<Vec<Verdict>> {
         match self {

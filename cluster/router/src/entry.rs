@@ -1,4 +1,4 @@
-//! An encoded entry on its way, which may take several attempts.
+//! An encoded entry in flight, whose delivery may take several attempts.
 
 use bytes::{BufMut as _, Bytes, BytesMut};
 use prost::encoding::encode_varint;
@@ -10,43 +10,43 @@ use tokio::time::Instant;
 
 use crate::{
     RouteError,
-    draft::Draft,
-    waiting::{Waiter, Waiting},
+    pending_batch::PendingBatch,
+    waiters::{EventsWaiter, EntryWaiters},
 };
 
-/// The key of `PartitionEntry.stamp_ms` and the longest number behind it.
-const STAMP_KEY: u8 = 1 << 3;
-const STAMP_BYTES_MAX: usize = 11;
+/// The Protobuf key of `PartitionEntry.stamp_ms`, and the maximum size of that key and its value.
+const LEADER_TIME_KEY: u8 = 1 << 3;
+const LEADER_TIME_BYTES_MAX: usize = 11;
 
-/// An encoded entry and whoever waits for it.
-pub(crate) struct Entry {
-    pub(crate) bytes: Unstamped,
+/// An encoded entry and the submissions that wait for it.
+pub(crate) struct OutgoingEntry {
+    pub(crate) bytes: UntimedEntry,
     pub(crate) events: usize,
     pub(crate) kind: EntryKind,
-    /// When its events came.
+    /// The time at which the events were received.
     pub(crate) received: UnixMillis,
-    pub(crate) waiting: Waiting,
+    pub(crate) waiting: EntryWaiters,
 }
 
-/// What an entry holds and where it comes from, which decide what becomes of it when it finds no leader.
+/// The content and origin of an entry, which determine how it is handled when there is no leader.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum EntryKind {
-    /// Events of this node's clients: tried again, spooled at the deadline.
+    /// Events from this node's clients. They are retried, and spooled at the deadline.
     Live,
-    /// Events with import marks: tried again, never spooled. The import itself resumes, and marks out of order would
-    /// be refused; so one such entry goes at a time.
+    /// Events with import marks. They are retried but never spooled, because the import resumes by itself. Marks out of
+    /// order are rejected, so only one such entry is in flight at a time.
     Import,
-    /// A command: tried again.
+    /// A command. It is retried.
     Command,
-    /// From another node: tried once, and here only.
+    /// An entry from another node. It is tried once, and only on this node.
     Peer,
-    /// From the spool, which tries again by itself.
+    /// An entry from the spool, which does its own retries.
     Spool,
 }
 
 impl EntryKind {
-    /// True when the entry may go to another node; what came from one may not.
-    pub(crate) const fn may_travel(self) -> bool {
+    /// Returns true if the entry may be forwarded. An entry from another node may not.
+    pub(crate) const fn is_forwardable(self) -> bool {
         !matches!(self, Self::Peer)
     }
 
@@ -55,28 +55,28 @@ impl EntryKind {
     }
 }
 
-/// An entry that waits for its attempts, with what the lane knows of it.
-pub(crate) struct Journey {
-    /// Position in the lane's order.
-    pub(crate) number: u64,
-    /// Without a quorum until then, it goes no further.
+/// An entry that is being delivered, with its retry state.
+pub(crate) struct InFlightEntry {
+    /// The position in the batcher's order.
+    pub(crate) sequence: u64,
+    /// The time at which delivery is abandoned if no quorum has the entry.
     pub(crate) deadline: Instant,
-    /// An attempt ended in doubt.
+    /// True if the outcome of an earlier attempt is unknown.
     pub(crate) may_be_written: bool,
-    /// What the last attempt ended with.
+    /// The error of the last attempt.
     pub(crate) failure: Option<RouteError>,
-    pub(crate) entry: Entry,
+    pub(crate) entry: OutgoingEntry,
 }
 
-/// A log entry without its stamp, which whoever leads appends.
+/// A log entry without its leader timestamp, which the leader appends.
 ///
-/// Fields of a message come in any order, and encodings of one message joined together are the encoding of it: so an
-/// entry without a stamp needs nothing but the field behind it.
+/// Protobuf fields may come in any order, and concatenated encodings decode as one message, so appending the field is
+/// sufficient.
 #[derive(Clone, Debug)]
-pub(crate) struct Unstamped(Bytes);
+pub(crate) struct UntimedEntry(Bytes);
 
-impl Unstamped {
-    /// Takes an entry that carries no stamp; see [`PartitionEntry::to_log`].
+impl UntimedEntry {
+    /// Wraps an entry that has no leader timestamp; see [`PartitionEntry::to_log`].
     pub(crate) const fn new(entry: Bytes) -> Self {
         Self(entry)
     }
@@ -89,87 +89,88 @@ impl Unstamped {
         self.0.len()
     }
 
-    /// The entry under this stamp. Copies only when somebody else holds the bytes, so not at the first attempt.
-    pub(crate) fn stamped(&mut self, stamp: UnixMillis) -> Bytes {
+    /// Returns the entry with the given leader timestamp. Copies the bytes only if they are shared, which is not the
+    /// case on the first attempt.
+    pub(crate) fn with_leader_time(&mut self, leader_time: UnixMillis) -> Bytes {
         let plain = std::mem::take(&mut self.0);
         let len = plain.len();
         let mut bytes = plain.try_into_mut().unwrap_or_else(|shared| {
-            let mut copy = BytesMut::with_capacity(len + STAMP_BYTES_MAX);
+            let mut copy = BytesMut::with_capacity(len + LEADER_TIME_BYTES_MAX);
             copy.put_slice(&shared);
             copy
         });
-        bytes.put_u8(STAMP_KEY);
-        encode_varint(stamp.0 as u64, &mut bytes);
-        let stamped = bytes.freeze();
-        self.0 = stamped.slice(..len);
-        stamped
+        bytes.put_u8(LEADER_TIME_KEY);
+        encode_varint(leader_time.0 as u64, &mut bytes);
+        let timed = bytes.freeze();
+        self.0 = timed.slice(..len);
+        timed
     }
 }
 
-impl Draft {
-    /// Encodes the entry, without a stamp.
-    pub(crate) fn encode(self, group: GroupId, received: UnixMillis) -> Entry {
+impl PendingBatch {
+    /// Encodes the entry without a leader timestamp.
+    pub(crate) fn encode(self, group: GroupId, received: UnixMillis) -> OutgoingEntry {
         match self {
             Self::Command {
                 command,
-                mut ticket,
+                mut reply_sender,
             } => {
-                ticket.mark_proposed();
+                reply_sender.mark_proposed();
                 let entry = PartitionEntry {
                     stamp_ms: 0,
                     body: Some(Body::Site(command)),
                 };
-                Entry {
-                    bytes: Unstamped::new(entry.to_log()),
+                OutgoingEntry {
+                    bytes: UntimedEntry::new(entry.to_log()),
                     events: 0,
                     kind: EntryKind::Command,
                     received,
-                    waiting: Waiting::Whole(ticket),
+                    waiting: EntryWaiters::Single(reply_sender),
                 }
             }
-            Self::Encoded { entry, mut ticket } => {
-                ticket.mark_proposed();
-                Entry {
+            Self::Encoded { entry, mut reply_sender } => {
+                reply_sender.mark_proposed();
+                OutgoingEntry {
                     bytes: entry.bytes,
                     events: entry.events,
                     kind: entry.kind,
                     received,
-                    waiting: Waiting::Whole(ticket),
+                    waiting: EntryWaiters::Single(reply_sender),
                 }
             }
-            Self::Events(draft) => {
+            Self::Events(pending) => {
                 let mut writer = BatchWriter::new();
-                let mut offsets = Vec::with_capacity(draft.slices.len());
-                for slice in &draft.slices {
+                let mut offsets = Vec::with_capacity(pending.slices.len());
+                for slice in &pending.slices {
                     offsets.push(writer.events());
-                    writer.add_all(slice.site, &slice.pieces, slice.import.clone());
+                    writer.add_all(slice.site, &slice.chunks, slice.import.clone());
                 }
-                let bytes = Unstamped::new(writer.into_log(UnixMillis(0)));
-                let kind = match draft.is_import {
+                let bytes = UntimedEntry::new(writer.into_log(UnixMillis(0)));
+                let kind = match pending.is_import {
                     true => EntryKind::Import,
                     false => EntryKind::Live,
                 };
-                // The writer knows attribute groups by their address: only now may the events go.
-                drop(draft.slices);
-                let parts = draft.parts.into_iter().map(|part| {
-                    let mut ticket = part.ticket;
-                    ticket.mark_proposed();
-                    let offset = offsets.get(part.slice).expect("each part lies in a slice");
-                    Waiter {
-                        first: offset + part.first,
-                        count: part.count,
-                        ticket,
+                // The writer identifies attribute groups by their address, so the events must not be dropped earlier.
+                drop(pending.slices);
+                let waiters = pending.ranges.into_iter().map(|range| {
+                    let mut reply_sender = range.reply_sender;
+                    reply_sender.mark_proposed();
+                    let offset = offsets.get(range.slice).expect("each range lies in a slice");
+                    EventsWaiter {
+                        first: offset + range.first,
+                        count: range.count,
+                        reply_sender,
                     }
                 });
-                Entry {
+                OutgoingEntry {
                     bytes,
-                    events: draft.events,
+                    events: pending.events,
                     kind,
                     received,
-                    waiting: Waiting::Events {
+                    waiting: EntryWaiters::Events {
                         group,
-                        waiters: parts.collect(),
-                        events: draft.events,
+                        waiters: waiters.collect(),
+                        events: pending.events,
                     },
                 }
             }
@@ -199,28 +200,28 @@ mod tests {
     }
 
     #[test]
-    fn an_appended_stamp_is_the_entrys_stamp() {
-        for stamp in [0, 1, 127, 128, 1_700_000_000_000, i64::MAX, -1, i64::MIN] {
-            let mut unstamped = Unstamped::new(entry(0).to_log());
-            let stamped = unstamped.stamped(UnixMillis(stamp));
-            assert_eq!(PartitionEntry::from_log(stamped), Ok(entry(stamp)));
-            let again = unstamped.stamped(UnixMillis(stamp.wrapping_add(1)));
+    fn appended_leader_time_is_decoded() {
+        for leader_time in [0, 1, 127, 128, 1_700_000_000_000, i64::MAX, -1, i64::MIN] {
+            let mut untimed = UntimedEntry::new(entry(0).to_log());
+            let timed = untimed.with_leader_time(UnixMillis(leader_time));
+            assert_eq!(PartitionEntry::from_log(timed), Ok(entry(leader_time)));
+            let again = untimed.with_leader_time(UnixMillis(leader_time.wrapping_add(1)));
             assert_eq!(
                 PartitionEntry::from_log(again),
-                Ok(entry(stamp.wrapping_add(1)))
+                Ok(entry(leader_time.wrapping_add(1)))
             );
             assert_eq!(
-                unstamped.bytes(),
+                untimed.bytes(),
                 &entry(0).to_log(),
-                "the entry itself stays as it was"
+                "the original entry is unchanged"
             );
         }
     }
 
     #[test]
-    fn the_last_stamp_wins() {
-        let mut forged = Unstamped::new(entry(5).to_log());
-        let stamped = forged.stamped(UnixMillis(9));
-        assert_eq!(PartitionEntry::from_log(stamped), Ok(entry(9)));
+    fn last_leader_time_wins() {
+        let mut forged = UntimedEntry::new(entry(5).to_log());
+        let timed = forged.with_leader_time(UnixMillis(9));
+        assert_eq!(PartitionEntry::from_log(timed), Ok(entry(9)));
     }
 }

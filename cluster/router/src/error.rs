@@ -1,40 +1,40 @@
-//! Why events did not get into a log.
+//! Errors of the router.
 
 use ringtail_proto::{ErrorKind, GroupId, NodeId, SiteId};
 
-/// Why events did not get into a log, or why that is unknown.
+/// The reason why events were not written to a log, or why the outcome is unknown.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum RouteError {
-    /// The submission has more events or bytes than an entry may have.
+    /// The submission exceeds the maximum number of events or bytes of an entry.
     #[error(
         "submission of {events} events and {bytes} bytes is over the limit of {events_max} events and {bytes_max} bytes"
     )]
     TooLarge {
-        /// Its events.
+        /// The number of events in the submission.
         events: usize,
-        /// Its bytes.
+        /// The size of the submission in bytes.
         bytes: usize,
         /// The limit on events.
         events_max: usize,
         /// The limit on bytes.
         bytes_max: usize,
     },
-    /// The site has as many events on their way as it may; others go on.
-    #[error("site {site} has {events_max} events on their way, the most it may")]
+    /// The site has reached its limit of in-flight events. Other sites are not affected.
+    #[error("site {site} has reached the limit of {events_max} events in flight")]
     SiteBusy {
         /// The site.
         site: SiteId,
         /// The limit.
         events_max: usize,
     },
-    /// The node has as many bytes on their way as it may.
-    #[error("{bytes_max} bytes are on their way, the most there may be")]
+    /// The node has reached its limit of in-flight bytes.
+    #[error("the node has reached the limit of {bytes_max} bytes in flight")]
     BytesBusy {
         /// The limit.
         bytes_max: usize,
     },
-    /// The group has as many submissions waiting as it may.
-    #[error("group {group} has {submissions_max} submissions waiting, the most it may")]
+    /// The group has reached its limit of waiting submissions.
+    #[error("group {group} has reached the limit of {submissions_max} waiting submissions")]
     GroupBusy {
         /// The group.
         group: GroupId,
@@ -44,10 +44,10 @@ pub enum RouteError {
     /// The disk is near its limit.
     #[error("the disk is near its limit")]
     StorageFull,
-    /// The node stops.
+    /// The node is stopping.
     #[error("the node is stopping")]
     Stopping,
-    /// Another node leads the group, or nobody does. Nothing was written.
+    /// Another node leads the group, or the group has no leader. Nothing was written.
     #[error("this node does not lead group {group}{}", leader.map(|node| format!(", node {node} does")).unwrap_or_default())]
     NotLeader {
         /// The group.
@@ -60,26 +60,26 @@ pub enum RouteError {
     Unavailable {
         /// The group.
         group: GroupId,
-        /// What the group said.
+        /// The cause.
         message: String,
     },
-    /// The write may have committed, or may yet.
-    #[error("whether group {group} takes the write is unknown: {message}")]
+    /// The write may have committed, or may still commit.
+    #[error("the outcome of the write to group {group} is unknown: {message}")]
     InDoubt {
         /// The group.
         group: GroupId,
-        /// What the group said.
+        /// The cause.
         message: String,
     },
-    /// The group refused the entry. Nothing was written.
-    #[error("group {group} refused the entry: {message}")]
-    Refused {
+    /// The group rejected the entry. Nothing was written.
+    #[error("group {group} rejected the entry: {message}")]
+    Rejected {
         /// The group.
         group: GroupId,
-        /// What the group said.
+        /// The cause.
         message: String,
     },
-    /// The group has no quorum and the spool has no room. Nothing was written.
+    /// The group has no quorum and the spool is full. Nothing was written.
     #[error("group {group} has no quorum and the spool is at its limit of {bytes_max} bytes")]
     SpoolFull {
         /// The group.
@@ -88,35 +88,35 @@ pub enum RouteError {
         bytes_max: u64,
     },
     /// The group has no quorum and the spool's disk failed. Nothing was acknowledged.
-    #[error("group {group} has no quorum and the spool could not take the events: {message}")]
+    #[error("group {group} has no quorum and the spool could not store the events: {message}")]
     SpoolFailed {
         /// The group.
         group: GroupId,
-        /// What the disk said.
+        /// The I/O error.
         message: String,
     },
     /// The spool's directory cannot be used.
     #[error("the spool cannot be opened: {0}")]
     SpoolUnusable(String),
-    /// The events are in the log, but the answer of apply is not one verdict for each.
-    #[error("group {group} answered {replies} verdicts to {events} events")]
+    /// The events are in the log, but the reply from apply does not have one verdict per event.
+    #[error("group {group} returned {replies} verdicts for {events} events")]
     MalformedReply {
         /// The group.
         group: GroupId,
-        /// Events of the entry.
+        /// The number of events in the entry.
         events: usize,
-        /// Bytes of the reply.
+        /// The size of the reply in bytes.
         replies: usize,
     },
-    /// A bound of the router makes no sense.
-    #[error("router option {option} is {value}, it has to be at least {floor}")]
+    /// A router option is below its minimum.
+    #[error("router option {option} is {value}, but must be at least {minimum}")]
     InvalidOption {
-        /// Name of the option.
+        /// The name of the option.
         option: &'static str,
-        /// Its value.
+        /// The configured value.
         value: usize,
-        /// The least it may be.
-        floor: usize,
+        /// The minimum value.
+        minimum: usize,
     },
     /// A slot belongs to a group for which there is no log.
     #[error("group {0} has slots but no log")]
@@ -124,7 +124,7 @@ pub enum RouteError {
 }
 
 impl RouteError {
-    /// The kind that interfaces answer with.
+    /// Returns the error kind that the APIs report.
     #[must_use]
     pub const fn kind(&self) -> ErrorKind {
         match self {
@@ -139,7 +139,7 @@ impl RouteError {
             | Self::Unavailable { .. }
             | Self::SpoolFailed { .. } => ErrorKind::Unavailable,
             Self::InDoubt { .. } => ErrorKind::InDoubt,
-            Self::Refused { .. }
+            Self::Rejected { .. }
             | Self::SpoolUnusable(_)
             | Self::MalformedReply { .. }
             | Self::InvalidOption { .. }
@@ -147,7 +147,8 @@ impl RouteError {
         }
     }
 
-    /// True when the write may be in the log, now or later, although it failed: retry with the same event ids only.
+    /// Returns true if the write may be in the log, now or later, despite the error. Retry only with the same event
+    /// ids.
     #[must_use]
     pub const fn may_commit(&self) -> bool {
         matches!(self, Self::InDoubt { .. } | Self::MalformedReply { .. })

@@ -4,8 +4,8 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use crate::RouteError;
 
-/// Set by whoever watches the disk; asked by every submission of events. Commands pass: they are few, and the reserve
-/// on disk is kept for them.
+/// The switch that the disk monitor sets and every submission of events checks. Commands are not affected by a full
+/// disk: they are few, and the disk reserve is meant for them.
 #[derive(Debug, Default)]
 pub struct IngestGate {
     is_storage_full: AtomicBool,
@@ -13,19 +13,19 @@ pub struct IngestGate {
 }
 
 impl IngestGate {
-    /// Says whether the disk is near its limit.
+    /// Sets whether the disk is near its limit.
     pub fn set_storage_full(&self, is_storage_full: bool) {
         self.is_storage_full
             .store(is_storage_full, Ordering::Release);
     }
 
-    /// True while events are shed because of the disk.
+    /// Returns true while events are shed because the disk is near its limit.
     #[must_use]
     pub fn is_storage_full(&self) -> bool {
         self.is_storage_full.load(Ordering::Acquire)
     }
 
-    /// From now on nothing is taken, neither events nor commands.
+    /// Rejects all further events and commands.
     pub fn stop(&self) {
         self.is_stopping.store(true, Ordering::Release);
     }

@@ -1,4 +1,4 @@
-//! Who leads a group, as a seam.
+//! The abstraction that tracks a group's leader.
 
 mod hinted;
 
@@ -12,20 +12,20 @@ use tokio::sync::watch;
 
 pub use hinted::HintedLeadership;
 
-/// Who leads a group, as far as this node knows.
+/// The leader of a group, as far as this node knows.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Leader {
     /// This node.
     Here,
     /// Another node.
     Peer(NodeId),
-    /// Nobody knows.
+    /// The leader is not known.
     #[default]
     Unknown,
 }
 
 impl Leader {
-    /// The other node that leads.
+    /// Returns the leader if it is another node.
     #[must_use]
     pub const fn peer(self) -> Option<NodeId> {
         match self {
@@ -35,19 +35,20 @@ impl Leader {
     }
 }
 
-/// Follows who leads one group: from its replica, or from hints where this node has none.
+/// Tracks the leader of one group, using the local replica or, if there is none, hints from other nodes.
 pub trait GroupLeadership: Send + Sync + 'static {
-    /// Who leads now.
+    /// Returns the current leader.
     fn leader(&self) -> Leader;
 
-    /// Answers as soon as it is no longer the one that was seen; at once, if it changed already.
+    /// Completes when the leader differs from `seen`, immediately if it already does.
     fn changed(&self, seen: Leader) -> BoxFuture<'static, ()>;
 
-    /// A node that was asked as the leader is not, or did not answer; it may have told who is.
-    fn missed(&self, _asked: NodeId, _told: Option<NodeId>) {}
+    /// Reports that a node that was tried as the leader is not the leader or did not respond. The hint is the leader
+    /// that the node named, if any.
+    fn report_miss(&self, _tried: NodeId, _hint: Option<NodeId>) {}
 }
 
-/// It never changes.
+/// A fixed leader.
 impl GroupLeadership for Leader {
     fn leader(&self) -> Leader {
         *self
@@ -61,7 +62,7 @@ impl GroupLeadership for Leader {
     }
 }
 
-/// Whoever holds the sender says who leads.
+/// A leader that is set through the channel's sender.
 impl GroupLeadership for watch::Receiver<Leader> {
     fn leader(&self) -> Leader {
         *self.borrow()
@@ -71,7 +72,7 @@ impl GroupLeadership for watch::Receiver<Leader> {
         let mut leader = self.clone();
         async move {
             let is_changed = leader.wait_for(|leader| *leader != seen).await.is_ok();
-            // Nobody will say anything more.
+            // The sender is gone, so the leader never changes again.
             if !is_changed {
                 pending::<()>().await;
             }
@@ -87,7 +88,7 @@ pub struct RaftLeadership {
 }
 
 impl RaftLeadership {
-    /// The group's leadership, seen from this node.
+    /// Creates a view of the group's leadership from the given node.
     #[must_use]
     pub const fn new(node: NodeId, group: Group) -> Self {
         Self { node, group }

@@ -16,14 +16,14 @@
 
 mod batcher;
 mod budget;
-mod draft;
+mod pending_batch;
 mod durability;
 mod entry;
 mod error;
 mod gate;
-mod lane_state;
+mod batcher_state;
 mod leadership;
-mod line;
+mod admission;
 mod link;
 mod options;
 mod queue;
@@ -35,7 +35,7 @@ mod spool;
 mod spool_metrics;
 mod stage_metrics;
 mod submission;
-mod waiting;
+mod waiters;
 mod weight;
 
 pub use durability::Applied;
@@ -43,12 +43,12 @@ pub use error::RouteError;
 pub use gate::IngestGate;
 pub use leadership::{GroupLeadership, HintedLeadership, Leader, RaftLeadership};
 pub use link::{
-    Channels, FileFates, LeaderLink, LinkError, NoPeers, PeerNodes, SpoolLink, TonicLink,
+    Channels, SpoolFileStates, LeaderLink, LinkError, NoPeers, PeerNodes, SpoolLink, TonicLink,
 };
 pub use options::RouterOptions;
 pub use replicated_log::{Proposed, RaftLog, ReplicatedLog};
 pub use ringtail_proto::Durability;
-pub use router::{GroupRoute, Router, RouterSeams, Spawning};
+pub use router::{GroupRoute, Router, RouterDeps, Executor};
 pub use service::{Callers, EventsService};
-pub use spool::SpoolPlace;
+pub use spool::SpoolLocation;
 pub use submission::{CommandSubmission, EntrySubmission, Submission};

@@ -1,4 +1,4 @@
-//! The seam to the other nodes, and its implementation over gRPC.
+//! The traits for communication with other nodes, and their gRPC implementation.
 
 mod forward_stream;
 mod peer;
@@ -16,12 +16,12 @@ use crate::{Proposed, RouteError};
 pub use ringtail_raft::Channels;
 pub use tonic_link::{PeerNodes, TonicLink};
 
-/// Takes entries to the node that leads their group.
+/// Forwards entries to the node that leads their group.
 pub trait LeaderLink: Send + Sync + 'static {
-    /// Waits for room and sends an entry, without its stamp, on its way. Entries of one group keep the order of the
-    /// calls while nothing is lost.
+    /// Waits for capacity and sends an entry without its leader timestamp. Entries of one group arrive in call order
+    /// unless one is lost.
     ///
-    /// An error means that nothing was written. Whoever drops the answer gives up waiting.
+    /// An error means that nothing was written. Dropping the result stops waiting for the entry.
     fn forward(
         &self,
         leader: NodeId,
@@ -30,54 +30,55 @@ pub trait LeaderLink: Send + Sync + 'static {
     ) -> BoxFuture<'static, Result<Box<dyn Proposed>, RouteError>>;
 }
 
-/// Keeps copies of spooled events on other nodes.
+/// Stores copies of spooled events on other nodes.
 pub trait SpoolLink: Send + Sync + 'static {
-    /// Nodes that may keep a copy.
+    /// Returns the nodes that can store a copy.
     fn peers(&self) -> Vec<NodeId>;
 
-    /// Has a copy of this node's spool file kept; it is on disk there when this answers.
-    fn keep(
+    /// Stores a copy of one of this node's spool files on `holder`. The copy is on disk when the future completes.
+    fn store_copy(
         &self,
-        keeper: NodeId,
+        holder: NodeId,
         file: u64,
         content: Bytes,
     ) -> BoxFuture<'static, Result<(), LinkError>>;
 
-    /// Says that the events of these files of this node are in their logs.
+    /// Notifies `holder` that the events of these files are in their logs, so that it deletes its copies.
     fn drop_copies(
         &self,
-        keeper: NodeId,
+        holder: NodeId,
         files: Vec<u64>,
     ) -> BoxFuture<'static, Result<(), LinkError>>;
 
-    /// Asks the owner what became of these files of its own.
-    fn ask(
+    /// Requests the states of these files from their owner.
+    fn file_states(
         &self,
         owner: NodeId,
         files: Vec<u64>,
-    ) -> BoxFuture<'static, Result<FileFates, LinkError>>;
+    ) -> BoxFuture<'static, Result<SpoolFileStates, LinkError>>;
 }
 
-/// What an owner says about files of which another node keeps copies; the others still wait.
+/// The states that an owner reports for files of which another node has copies. Files in neither list are still
+/// pending.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct FileFates {
-    /// Their events are in their logs.
+pub struct SpoolFileStates {
+    /// Files whose events are in their logs.
     pub done: Vec<u64>,
-    /// The owner lost them: it is for the keeper to forward them.
+    /// Files that the owner has lost. The holder of the copies must forward them.
     pub lost: Vec<u64>,
 }
 
-/// Another node could not be asked, or said no.
+/// Another node was unreachable or rejected the request.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("node {peer}: {message}")]
 pub struct LinkError {
     /// The node.
     pub peer: NodeId,
-    /// What happened.
+    /// The cause.
     pub message: String,
 }
 
-/// The link of a node that is alone.
+/// The link of a single node without peers.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct NoPeers;
 
@@ -88,7 +89,7 @@ impl LeaderLink for NoPeers {
         group: GroupId,
         _: Bytes,
     ) -> BoxFuture<'static, Result<Box<dyn Proposed>, RouteError>> {
-        let message = format!("there is no way to node {leader}");
+        let message = format!("there is no connection to node {leader}");
         ready(Err(RouteError::Unavailable { group, message })).boxed()
     }
 }
@@ -98,24 +99,24 @@ impl SpoolLink for NoPeers {
         Vec::new()
     }
 
-    fn keep(&self, peer: NodeId, _: u64, _: Bytes) -> BoxFuture<'static, Result<(), LinkError>> {
-        ready(Err(LinkError::alone(peer))).boxed()
+    fn store_copy(&self, peer: NodeId, _: u64, _: Bytes) -> BoxFuture<'static, Result<(), LinkError>> {
+        ready(Err(LinkError::no_peers(peer))).boxed()
     }
 
     fn drop_copies(&self, peer: NodeId, _: Vec<u64>) -> BoxFuture<'static, Result<(), LinkError>> {
-        ready(Err(LinkError::alone(peer))).boxed()
+        ready(Err(LinkError::no_peers(peer))).boxed()
     }
 
-    fn ask(&self, peer: NodeId, _: Vec<u64>) -> BoxFuture<'static, Result<FileFates, LinkError>> {
-        ready(Err(LinkError::alone(peer))).boxed()
+    fn file_states(&self, peer: NodeId, _: Vec<u64>) -> BoxFuture<'static, Result<SpoolFileStates, LinkError>> {
+        ready(Err(LinkError::no_peers(peer))).boxed()
     }
 }
 
 impl LinkError {
-    fn alone(peer: NodeId) -> Self {
+    fn no_peers(peer: NodeId) -> Self {
         Self {
             peer,
-            message: "this node is alone".to_owned(),
+            message: "this node has no peers".to_owned(),
         }
     }
 }

@@ -1,54 +1,55 @@
-//! Bounds of the router.
+//! Limits of the router.
 
 use crate::RouteError;
 
-/// Bounds of the router. Reaching one is a typed error, a metric and an answer.
+/// Limits of the router. Reaching one produces a typed error, a metric and a response.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct RouterOptions {
-    /// Events of one entry, and of one submission.
+    /// The maximum number of events in one entry, and in one submission.
     pub batch_events_max: usize,
-    /// Bytes of one entry, and of one submission, counted before attributes are shared.
+    /// The maximum size of one entry, and of one submission, measured before attributes are deduplicated.
     pub batch_bytes_max: usize,
-    /// Entries of one group on their way to the disk; while they are, submissions gather into the next.
+    /// The maximum number of uncommitted entries per group. At the limit, submissions accumulate into the next entry.
     ///
-    /// More than one makes entries small and no acknowledgement earlier: the first to come after a sync has begun takes
-    /// the place in the next one alone, and all others wait for the sync after that.
+    /// A value above one makes entries smaller without making acknowledgements faster: the first submission after a
+    /// sync has started takes the slot in the next sync alone, and all others wait for the sync after that.
     pub entries_in_flight_max: usize,
-    /// Entries from other nodes and from the spool that are on their way to the disk of one group.
+    /// The maximum number of uncommitted entries per group that come from other nodes or from the spool.
     pub written_entries_in_flight_max: usize,
-    /// Entries of one group that are on disk but not applied.
+    /// The maximum number of entries per group that are on disk but not yet applied.
     pub entries_unapplied_max: usize,
-    /// Submissions of one group that wait for their entry.
+    /// The maximum number of submissions per group that wait for an entry.
     pub group_submissions_max: usize,
-    /// Events of one site between submission and verdict.
+    /// The maximum number of events per site between submission and verdict.
     pub site_events_in_flight_max: usize,
-    /// Bytes of all sites between submission and verdict.
+    /// The maximum number of bytes of all sites between submission and verdict.
     pub bytes_in_flight_max: usize,
-    /// How long events wait for a quorum, in milliseconds; then they are spooled, and commands and imports refused.
+    /// How long an entry waits for a quorum, in milliseconds. After that, events are spooled, and commands and imports
+    /// are rejected.
     pub quorum_wait_ms_max: u64,
-    /// How long whoever submitted waits for the verdict on what is committed, in milliseconds.
+    /// How long a submitter waits for the verdicts of committed events, in milliseconds.
     pub applied_wait_ms_max: u64,
-    /// The longest pause between two attempts of a lane, in milliseconds; a new leader is asked at once.
+    /// The maximum pause between two attempts of a batcher, in milliseconds. A new leader is tried at once.
     pub retry_pause_ms_max: u64,
-    /// Entries on their way to one peer, and from one.
+    /// The maximum number of entries in flight to one peer, and from one peer.
     pub forward_entries_max: usize,
-    /// Bytes on their way to one peer.
+    /// The maximum number of bytes in flight to one peer.
     pub forward_bytes_max: usize,
-    /// Failures in a row after which a peer is given a rest.
+    /// The number of consecutive failures that opens a peer's circuit breaker.
     pub breaker_failures_max: u32,
-    /// How long such a rest is, in milliseconds.
+    /// How long the circuit breaker stays open, in milliseconds.
     pub breaker_open_ms: u64,
-    /// Own files in the spool; of copies as many again.
+    /// The maximum number of this node's files in the spool. The same limit applies separately to copies.
     pub spool_files_max: usize,
-    /// Bytes of own files in the spool.
+    /// The maximum total size of this node's files in the spool.
     pub spool_bytes_max: u64,
-    /// Bytes of copies of other nodes' files.
+    /// The maximum total size of the copies of other nodes' files.
     pub spool_copies_bytes_max: u64,
-    /// How long a node may take to keep a copy, in milliseconds.
+    /// The timeout for storing a copy on another node, in milliseconds.
     pub spool_copy_wait_ms_max: u64,
-    /// How long the owner of copies has to be gone before their keeper forwards them, in seconds.
+    /// How long the owner of copies must be unreachable before their holder forwards them, in seconds.
     pub spool_adopt_seconds_min: u64,
-    /// How fast each group's spooled events are forwarded.
+    /// The maximum rate at which each group's spooled events are forwarded.
     pub spool_forward_bytes_per_second_max: u64,
 }
 
@@ -81,12 +82,13 @@ impl Default for RouterOptions {
 }
 
 impl RouterOptions {
-    /// Checks that the bounds leave room for one largest submission.
+    /// Checks that the limits allow one submission of the maximum size.
     ///
     /// # Errors
-    /// [`RouteError::InvalidOption`] names the first that does not.
+    ///
+    /// Returns [`RouteError::InvalidOption`] for the first limit that is too low.
     pub fn check(&self) -> Result<(), RouteError> {
-        let floors = [
+        let minimums = [
             ("batch_events_max", self.batch_events_max, 1),
             ("batch_bytes_max", self.batch_bytes_max, 1),
             ("entries_in_flight_max", self.entries_in_flight_max, 1),
@@ -124,11 +126,11 @@ impl RouterOptions {
             ),
             ("spool_files_max", self.spool_files_max, 1),
         ];
-        match floors.into_iter().find(|(_, value, floor)| value < floor) {
-            Some((option, value, floor)) => Err(RouteError::InvalidOption {
+        match minimums.into_iter().find(|(_, value, minimum)| value < minimum) {
+            Some((option, value, minimum)) => Err(RouteError::InvalidOption {
                 option,
                 value,
-                floor,
+                minimum,
             }),
             None => Ok(()),
         }

@@ -1,4 +1,4 @@
-//! What waits for the next entry. Pure: no actor, no clock.
+//! The queue of submissions that wait for the next entry. It uses no actor and no clock.
 
 use std::collections::VecDeque;
 
@@ -10,111 +10,111 @@ use ringtail_proto::{
 
 use crate::{
     Applied, RouteError, RouterOptions,
-    draft::{Draft, EncodedEntry, EventsDraft},
-    line::Place,
-    submission::Ticket,
+    pending_batch::{PendingBatch, EncodedEntry, PendingEvents},
+    admission::AdmissionPermit,
+    submission::ReplySender,
 };
 
-/// One submission in line.
-pub(crate) enum Item {
+/// One queued submission.
+pub(crate) enum QueuedSubmission {
     Events {
         site: SiteId,
         events: Vec<Event>,
         import: Option<ImportMark>,
         bytes: usize,
-        ticket: Ticket<Applied>,
-        place: Place,
+        reply_sender: ReplySender<Applied>,
+        admission_permit: AdmissionPermit,
     },
     Command {
         command: SiteCommand,
-        ticket: Ticket<Bytes>,
-        place: Place,
+        reply_sender: ReplySender<Bytes>,
+        admission_permit: AdmissionPermit,
     },
     Encoded {
         entry: EncodedEntry,
-        ticket: Ticket<Bytes>,
-        place: Place,
+        reply_sender: ReplySender<Bytes>,
+        admission_permit: AdmissionPermit,
     },
 }
 
-impl Item {
-    pub(crate) fn refuse(self, error: &RouteError) {
+impl QueuedSubmission {
+    pub(crate) fn reject(self, error: &RouteError) {
         match self {
-            Self::Events { ticket, .. } => ticket.refuse(error),
-            Self::Command { ticket, .. } | Self::Encoded { ticket, .. } => ticket.refuse(error),
+            Self::Events { reply_sender, .. } => reply_sender.reject(error),
+            Self::Command { reply_sender, .. } | Self::Encoded { reply_sender, .. } => reply_sender.reject(error),
         }
     }
 }
 
 /// Submissions of one group that wait for the next entry, in order.
 #[derive(Default)]
-pub(crate) struct Queue {
-    items: VecDeque<Item>,
-    /// Entries from other nodes and from the spool: a line of their own.
-    written: VecDeque<Item>,
+pub(crate) struct SubmissionQueue {
+    items: VecDeque<QueuedSubmission>,
+    /// A separate queue for entries from other nodes and from the spool.
+    encoded: VecDeque<QueuedSubmission>,
 }
 
-impl Queue {
-    pub(crate) fn push(&mut self, item: Item) {
+impl SubmissionQueue {
+    pub(crate) fn push(&mut self, item: QueuedSubmission) {
         match item {
-            Item::Encoded { .. } => self.written.push_back(item),
-            Item::Events { .. } | Item::Command { .. } => self.items.push_back(item),
+            QueuedSubmission::Encoded { .. } => self.encoded.push_back(item),
+            QueuedSubmission::Events { .. } | QueuedSubmission::Command { .. } => self.items.push_back(item),
         }
     }
 
     pub(crate) fn is_empty(&self) -> bool {
-        self.items.is_empty() && self.written.is_empty()
+        self.items.is_empty() && self.encoded.is_empty()
     }
 
-    /// True when the next entry would carry an import.
+    /// Returns true if the next entry would contain an import.
     pub(crate) fn is_import_next(&self) -> bool {
         matches!(
             self.items.front(),
-            Some(Item::Events {
+            Some(QueuedSubmission::Events {
                 import: Some(_),
                 ..
             })
         )
     }
 
-    /// Takes an entry that somebody else has written.
-    pub(crate) fn take_written(&mut self) -> Option<Draft> {
-        match self.written.pop_front()? {
-            Item::Encoded {
+    /// Takes the next entry that is already encoded.
+    pub(crate) fn take_encoded(&mut self) -> Option<PendingBatch> {
+        match self.encoded.pop_front()? {
+            QueuedSubmission::Encoded {
                 entry,
-                ticket,
-                place,
+                reply_sender,
+                admission_permit,
             } => {
-                drop(place);
-                Some(Draft::Encoded { entry, ticket })
+                drop(admission_permit);
+                Some(PendingBatch::Encoded { entry, reply_sender })
             }
-            Item::Events { .. } | Item::Command { .. } => None,
+            QueuedSubmission::Events { .. } | QueuedSubmission::Command { .. } => None,
         }
     }
 
-    /// Takes what fits into one entry from the front: a command alone, or events up to the bounds.
-    pub(crate) fn take_entry(&mut self, options: &RouterOptions) -> Option<Draft> {
-        let mut draft = EventsDraft::default();
+    /// Takes the contents of one entry from the front: a single command, or events up to the limits.
+    pub(crate) fn take_entry(&mut self, options: &RouterOptions) -> Option<PendingBatch> {
+        let mut pending = PendingEvents::default();
         while let Some(item) = self.items.pop_front() {
             match item {
-                Item::Command {
+                QueuedSubmission::Command {
                     command,
-                    ticket,
-                    place,
-                } if draft.is_empty() => {
-                    drop(place);
-                    return Some(Draft::Command { command, ticket });
+                    reply_sender,
+                    admission_permit,
+                } if pending.is_empty() => {
+                    drop(admission_permit);
+                    return Some(PendingBatch::Command { command, reply_sender });
                 }
-                Item::Events {
+                QueuedSubmission::Events {
                     site,
                     events,
                     import,
                     bytes,
-                    ticket,
-                    place,
-                } if draft.has_room(events.len(), bytes, import.is_some(), options) => {
-                    drop(place);
-                    draft.add(site, events, import, bytes, ticket);
+                    reply_sender,
+                    admission_permit,
+                } if pending.has_capacity(events.len(), bytes, import.is_some(), options) => {
+                    drop(admission_permit);
+                    pending.add(site, events, import, bytes, reply_sender);
                 }
                 next => {
                     self.items.push_front(next);
@@ -122,7 +122,7 @@ impl Queue {
                 }
             }
         }
-        (!draft.is_empty()).then_some(Draft::Events(draft))
+        (!pending.is_empty()).then_some(PendingBatch::Events(pending))
     }
 }
 

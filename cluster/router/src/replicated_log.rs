@@ -1,4 +1,4 @@
-//! The seam to a partition's replicated log.
+//! The abstraction of a partition's replicated log.
 
 use std::sync::Arc;
 
@@ -11,36 +11,36 @@ use crate::RouteError;
 
 /// One group's log as the router sees it.
 pub trait ReplicatedLog: Send + Sync + 'static {
-    /// Waits for room and puts an entry in line. The router awaits this before it proposes the next, so entries commit
-    /// in the order of the calls.
+    /// Waits for capacity and enqueues an entry. The router awaits this before it proposes the next entry, so entries
+    /// commit in call order.
     ///
     /// An error means that nothing was written.
     fn propose(&self, entry: Bytes) -> BoxFuture<'static, Result<Box<dyn Proposed>, RouteError>>;
 
-    /// The highest stamp that this node has applied: no later entry may carry a lower one.
-    fn stamp(&self) -> UnixMillis;
+    /// Returns the highest leader timestamp that this node has applied. No later entry may have a lower one.
+    fn leader_time(&self) -> UnixMillis;
 }
 
-/// An entry on its way.
+/// An entry that has been proposed.
 pub trait Proposed: Send {
-    /// Answers once a quorum holds the entry on disk; asked once, before [`Self::applied`].
+    /// Completes once a quorum has the entry on disk. It is called once, before [`Self::applied`].
     fn committed(&mut self) -> BoxFuture<'_, Result<(), RouteError>>;
 
-    /// Answers once this node has applied it, with apply's reply.
+    /// Completes with the reply from apply once this node has applied the entry.
     fn applied(self: Box<Self>) -> BoxFuture<'static, Result<Bytes, RouteError>>;
 }
 
 /// A Raft group as the router's log.
 pub struct RaftLog {
     group: Group,
-    stamp: Arc<dyn Fn() -> UnixMillis + Send + Sync>,
+    leader_time: Arc<dyn Fn() -> UnixMillis + Send + Sync>,
 }
 
 impl RaftLog {
-    /// The group, and who knows the highest stamp that its machine has applied.
+    /// Wraps a group. `leader_time` returns the highest leader timestamp that its state machine has applied.
     #[must_use]
-    pub fn new(group: Group, stamp: Arc<dyn Fn() -> UnixMillis + Send + Sync>) -> Self {
-        Self { group, stamp }
+    pub fn new(group: Group, leader_time: Arc<dyn Fn() -> UnixMillis + Send + Sync>) -> Self {
+        Self { group, leader_time }
     }
 }
 
@@ -62,8 +62,8 @@ impl ReplicatedLog for RaftLog {
         .boxed()
     }
 
-    fn stamp(&self) -> UnixMillis {
-        (self.stamp)()
+    fn leader_time(&self) -> UnixMillis {
+        (self.leader_time)()
     }
 }
 
@@ -107,6 +107,6 @@ fn route_error(group: GroupId, error: &RaftError) -> RouteError {
     match error.kind() {
         ErrorKind::StorageFull => RouteError::StorageFull,
         ErrorKind::Unavailable => RouteError::Unavailable { group, message },
-        _ => RouteError::Refused { group, message },
+        _ => RouteError::Rejected { group, message },
     }
 }

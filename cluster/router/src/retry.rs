@@ -1,8 +1,8 @@
-//! Whether an entry is tried again. Pure.
+//! The decision whether to retry an entry.
 
 use crate::RouteError;
 
-/// Why an entry is tried again.
+/// The reason for a retry.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum RetryReason {
     NotLeader,
@@ -13,7 +13,7 @@ pub(crate) enum RetryReason {
 impl RetryReason {
     pub(crate) const ALL: [Self; 3] = [Self::NotLeader, Self::Unavailable, Self::InDoubt];
 
-    /// The label in metrics.
+    /// Returns the metric label.
     pub(crate) const fn name(self) -> &'static str {
         match self {
             Self::NotLeader => "not_leader",
@@ -22,11 +22,11 @@ impl RetryReason {
         }
     }
 
-    /// The reason to try again after this error; none when another try would end alike.
+    /// Returns the reason to retry after this error, or `None` if a retry would fail the same way.
     ///
-    /// An entry in doubt may be in the log already. It goes again as the same bytes: apply knows events by their ids,
-    /// imports by their marks and settings by their revision, and to finish an import twice is to finish it.
-    pub(crate) const fn of(error: &RouteError) -> Option<Self> {
+    /// An entry in doubt may already be in the log. Resending the same bytes is safe: apply deduplicates events by id,
+    /// imports by mark and settings by revision, and finishing an import is idempotent.
+    pub(crate) const fn from_error(error: &RouteError) -> Option<Self> {
         match error {
             RouteError::NotLeader { .. } => Some(Self::NotLeader),
             RouteError::Unavailable { .. } => Some(Self::Unavailable),
@@ -36,8 +36,8 @@ impl RetryReason {
     }
 }
 
-/// A number that looks random: the next of a xorshift sequence, which needs no source of randomness.
-pub(crate) const fn scramble(mut state: u64) -> u64 {
+/// Returns the next pseudorandom number of a xorshift sequence, which needs no entropy source.
+pub(crate) const fn xorshift(mut state: u64) -> u64 {
     state ^= state << 13;
     state ^= state >> 7;
     state ^ state << 17

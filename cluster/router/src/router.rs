@@ -1,8 +1,8 @@
-//! From a site to the log of its group.
+//! The router, which delivers a site's submissions to the log of its group.
 
-mod lane;
+mod group_queue;
 mod start;
-mod written;
+mod encoded;
 
 use std::{sync::Arc, time::Duration};
 
@@ -17,69 +17,69 @@ use ringtail_ring::SlotTable;
 use ringtail_runtime::{Clock, boxed};
 use tokio::sync::oneshot;
 
-use self::lane::Lane;
+use self::group_queue::GroupQueue;
 use crate::{
     CommandSubmission, GroupLeadership, IngestGate, LeaderLink, ReplicatedLog, RouteError,
-    RouterOptions, SpoolLink, SpoolPlace, Submission,
+    RouterOptions, SpoolLink, SpoolLocation, Submission,
     batcher::{Drain, SetLocal, Stop},
-    budget::{Budget, Charge},
-    queue::Item,
+    budget::{Budget, BudgetPermit},
+    queue::QueuedSubmission,
     spool::Spool,
     stage_metrics::RouteMetrics,
-    submission::Ticket,
-    weight::bytes_of,
+    submission::ReplySender,
+    weight::estimate_bytes,
 };
 
-/// A command is small; this stands for its bytes in the budget.
+/// The size that a command counts as in the budget. Commands are small, so they are not measured.
 const COMMAND_BYTES: usize = 16 << 10;
 
-/// A group and the ways to it.
+/// The log and the leader tracking of one group.
 pub struct GroupRoute {
     /// The group.
     pub group: GroupId,
-    /// Its log, if this node has a replica; see [`Router::set_local`].
+    /// The group's log, if this node has a replica; see [`Router::set_local`].
     pub log: Option<Arc<dyn ReplicatedLog>>,
-    /// Who leads it.
+    /// The source of the group's current leader.
     pub leadership: Arc<dyn GroupLeadership>,
 }
 
-/// What the router sees of the world.
-pub struct RouterSeams {
+/// The dependencies of the router.
+pub struct RouterDeps {
     /// This node.
     pub node: NodeId,
-    /// Time.
+    /// The clock.
     pub clock: Arc<dyn Clock>,
-    /// The way to leaders elsewhere.
+    /// The link to leaders on other nodes.
     pub leaders: Arc<dyn LeaderLink>,
-    /// The way to those who keep copies of what is spooled.
+    /// The link to the nodes that store copies of spool files.
     pub copies: Arc<dyn SpoolLink>,
-    /// Where events wait while their group has no quorum.
-    pub spool: SpoolPlace,
+    /// The location of the spool, which stores events while their group has no quorum.
+    pub spool: SpoolLocation,
     /// Where the batchers run.
-    pub spawning: Spawning,
+    pub executor: Executor,
 }
 
 /// Where the batchers run.
-pub enum Spawning {
-    /// On this many threads of their own, which end with [`Router::shutdown`]. Needs a running actix system.
+pub enum Executor {
+    /// On this many dedicated threads, which stop with [`Router::shutdown`]. Requires a running actix system.
     OwnArbiters(usize),
-    /// On these arbiters, in turns.
+    /// On these arbiters, assigned round-robin.
     Arbiters(Vec<ArbiterHandle>),
     /// On the calling thread's local set, for simulators.
     CurrentThread,
 }
 
-/// Takes events and commands and sees them into the log of their site's group. Clones are the same router.
+/// Accepts events and commands and delivers them to the log of their site's group. Clones share the same state.
 #[derive(Clone)]
 pub struct Router {
-    inner: Arc<Inner>,
+    inner: Arc<RouterInner>,
 }
 
-struct Inner {
+struct RouterInner {
     options: RouterOptions,
     slots: SlotTable,
-    /// By group, ascending.
-    lanes: Vec<Lane>,
+    /// Sorted by group.
+    group_queues: Vec<GroupQueue>,
     budget: Arc<Budget>,
     gate: Arc<IngestGate>,
     spool: Arc<Spool>,
@@ -88,16 +88,17 @@ struct Inner {
 }
 
 impl Router {
-    /// Says that a group's replica on this node came or went.
+    /// Sets or clears the log of a group's replica on this node.
     ///
     /// # Errors
-    /// When the group has no route.
+    ///
+    /// Fails if the group has no route.
     pub fn set_local(
         &self,
         group: GroupId,
         log: Option<Arc<dyn ReplicatedLog>>,
     ) -> Result<(), RouteError> {
-        self.lane(group)?.batcher.do_send(SetLocal(log));
+        self.group_queue(group)?.batcher.do_send(SetLocal(log));
         Ok(())
     }
 
@@ -105,46 +106,47 @@ impl Router {
         &self.inner.options
     }
 
-    /// Files of events that wait in the spool to be forwarded by this node.
+    /// Returns the number of spool files that this node has yet to forward.
     #[must_use]
     pub fn spool_files_waiting(&self) -> usize {
         self.inner.spool.files_waiting()
     }
 
-    /// When the oldest file came that is in the spool, copies for other nodes among them.
+    /// Returns the receive time of the oldest spool file, including copies stored for other nodes.
     #[must_use]
     pub fn oldest_spooled(&self) -> Option<UnixMillis> {
         self.inner.spool.oldest()
     }
 
-    /// True while nothing waits in the spool for its group.
+    /// Returns true if no spool file waits to be forwarded.
     #[must_use]
     pub fn is_spool_drained(&self) -> bool {
         self.inner.spool.is_drained()
     }
 
-    /// The switch that sheds events while the disk is near its limit.
+    /// Returns the switch that sheds events while the disk is near its limit.
     #[must_use]
     pub fn gate(&self) -> Arc<IngestGate> {
         Arc::clone(&self.inner.gate)
     }
 
-    /// Bytes between submission and verdict.
+    /// Returns the number of bytes between submission and verdict.
     #[must_use]
     pub fn bytes_in_flight(&self) -> usize {
         self.inner.budget.bytes_in_flight()
     }
 
-    /// The group of a site.
+    /// Returns the group of a site.
     #[must_use]
     pub fn group_of(&self, site: SiteId) -> GroupId {
         self.inner.slots.group_of(site)
     }
 
-    /// Sends events of one site on their way; never waits. An import's mark may come without events.
+    /// Submits events of one site without blocking. An import mark may be submitted without events.
     ///
     /// # Errors
-    /// Nothing was written: see [`RouteError::kind`].
+    ///
+    /// An error means that nothing was written; see [`RouteError::kind`].
     pub fn submit(
         &self,
         site: SiteId,
@@ -152,48 +154,50 @@ impl Router {
         import: Option<ImportMark>,
     ) -> Result<Submission, RouteError> {
         let submitted = self.try_submit(site, events, import);
-        self.count_refusal(submitted)
+        self.count_rejection(submitted)
     }
 
-    /// Sends a command to one site on its way, in order with its events; never waits.
+    /// Submits a command for one site without blocking, in order with the site's events.
     ///
     /// # Errors
-    /// Nothing was written: see [`RouteError::kind`].
+    ///
+    /// An error means that nothing was written; see [`RouteError::kind`].
     pub fn command(
         &self,
         site: SiteId,
         command: SiteCommand,
     ) -> Result<CommandSubmission, RouteError> {
         let submitted = self.try_command(site, command);
-        self.count_refusal(submitted)
+        self.count_rejection(submitted)
     }
 
-    /// Takes nothing more, sees what was taken through, into the spool if need be, and stops. Whatever is left after the
-    /// deadline is answered: refused if it was not proposed, in doubt if it was. What is in the spool stays there.
+    /// Rejects new submissions, completes the accepted ones, spooling them if necessary, and stops. Submissions that
+    /// remain after the deadline get an error: a rejection if they were not proposed, or an unknown outcome if they
+    /// were. Spooled events stay in the spool.
     ///
-    /// Returns false when the deadline came first.
+    /// Returns false if the deadline passed first.
     #[boxed]
     pub async fn shutdown(&self, deadline: Duration) -> bool {
         self.inner.gate.stop();
         self.inner.spool.stop();
-        let draining = self.inner.lanes.iter().map(|lane| {
+        let draining = self.inner.group_queues.iter().map(|group_queue| {
             let (sender, done) = oneshot::channel();
-            lane.batcher.do_send(Drain(sender));
+            group_queue.batcher.do_send(Drain(sender));
             done
         });
         let drained = join_all(draining.collect::<Vec<_>>());
         let is_drained = tokio::time::timeout(deadline, drained).await.is_ok();
         if !is_drained {
-            tracing::warn!(?deadline, "router stops with entries in flight");
+            tracing::warn!(?deadline, "router is stopping with entries in flight");
         }
-        let stopping = self.inner.lanes.iter().map(|lane| lane.batcher.send(Stop));
-        // A batcher that is gone has stopped.
+        let stopping = self.inner.group_queues.iter().map(|group_queue| group_queue.batcher.send(Stop));
+        // Sending fails only if the batcher has already stopped.
         drop(join_all(stopping.collect::<Vec<_>>()).await);
         let arbiters = std::mem::take(&mut *self.inner.own_arbiters.lock());
         let joined = ringtail_runtime::spawn_blocking(move || {
             for arbiter in arbiters {
                 arbiter.stop();
-                // A panic of an arbiter's thread was reported when it happened.
+                // A panic in an arbiter's thread was reported when it happened.
                 drop(arbiter.join());
             }
         });
@@ -212,7 +216,7 @@ impl Router {
         self.inner.gate.check_events()?;
         let (count, bytes) = (
             events.len(),
-            bytes_of(&events) + bytes_of_mark(import.as_ref()),
+            estimate_bytes(&events) + import_mark_bytes(import.as_ref()),
         );
         let RouterOptions {
             batch_events_max,
@@ -227,21 +231,21 @@ impl Router {
                 bytes_max: batch_bytes_max,
             });
         }
-        let lane = self.lane(self.group_of(site))?;
-        let charge = self.charge(site, count, bytes)?;
-        let place = lane.line.take_place()?;
-        let (ticket, submission) = Ticket::for_events(lane.group, charge);
+        let group_queue = self.group_queue(self.group_of(site))?;
+        let budget_permit = self.reserve_budget(site, count, bytes)?;
+        let admission_permit = group_queue.admission.acquire()?;
+        let (reply_sender, submission) = ReplySender::for_events(group_queue.group, budget_permit);
         if count == 0 && import.is_none() {
-            ticket.answer_nothing();
+            reply_sender.reply_empty();
             return Ok(submission);
         }
-        lane.enqueue(Item::Events {
+        group_queue.enqueue(QueuedSubmission::Events {
             site,
             events,
             import,
             bytes,
-            ticket,
-            place,
+            reply_sender,
+            admission_permit,
         })?;
         self.inner.metrics.submitted(count, self.bytes_in_flight());
         Ok(submission)
@@ -253,39 +257,39 @@ impl Router {
         command: SiteCommand,
     ) -> Result<CommandSubmission, RouteError> {
         self.inner.gate.check_commands()?;
-        let lane = self.lane(self.group_of(site))?;
-        let charge = self.charge(site, 0, COMMAND_BYTES)?;
-        let place = lane.line.take_place()?;
-        let (ticket, submission) = Ticket::for_command(lane.group, charge);
-        lane.enqueue(Item::Command {
+        let group_queue = self.group_queue(self.group_of(site))?;
+        let budget_permit = self.reserve_budget(site, 0, COMMAND_BYTES)?;
+        let admission_permit = group_queue.admission.acquire()?;
+        let (reply_sender, submission) = ReplySender::for_command(group_queue.group, budget_permit);
+        group_queue.enqueue(QueuedSubmission::Command {
             command,
-            ticket,
-            place,
+            reply_sender,
+            admission_permit,
         })?;
         Ok(submission)
     }
 
-    fn charge(&self, site: SiteId, events: usize, bytes: usize) -> Result<Charge, RouteError> {
-        self.inner.budget.charge(site, events, bytes)
+    fn reserve_budget(&self, site: SiteId, events: usize, bytes: usize) -> Result<BudgetPermit, RouteError> {
+        self.inner.budget.reserve(site, events, bytes)
     }
 
-    fn lane(&self, group: GroupId) -> Result<&Lane, RouteError> {
-        let lanes = &self.inner.lanes;
-        let position = lanes.binary_search_by_key(&group, |lane| lane.group);
-        let lane = position.ok().and_then(|position| lanes.get(position));
-        lane.ok_or(RouteError::UnknownGroup(group))
+    fn group_queue(&self, group: GroupId) -> Result<&GroupQueue, RouteError> {
+        let group_queues = &self.inner.group_queues;
+        let position = group_queues.binary_search_by_key(&group, |group_queue| group_queue.group);
+        let group_queue = position.ok().and_then(|position| group_queues.get(position));
+        group_queue.ok_or(RouteError::UnknownGroup(group))
     }
 
-    fn count_refusal<T>(&self, result: Result<T, RouteError>) -> Result<T, RouteError> {
+    fn count_rejection<T>(&self, result: Result<T, RouteError>) -> Result<T, RouteError> {
         if let Err(error) = &result {
-            self.inner.metrics.refused(error);
+            self.inner.metrics.rejected(error);
         }
         result
     }
 }
 
-fn bytes_of_mark(import: Option<&ImportMark>) -> usize {
-    // A line's position takes five bytes at most.
+fn import_mark_bytes(import: Option<&ImportMark>) -> usize {
+    // A line's position takes at most five bytes.
     import.map_or(0, |mark| {
         mark.source.len() + mark.prefix_hash.len() + 5 * mark.lines.len() + 64
     })

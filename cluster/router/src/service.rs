@@ -1,4 +1,4 @@
-//! What other nodes ask of this one's router: `ringtail.peer.v1.Events`.
+//! The router's gRPC service for other nodes: `ringtail.peer.v1.Events`.
 
 use std::sync::Arc;
 
@@ -16,17 +16,17 @@ use tokio::sync::{Semaphore, mpsc};
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::{Request, Response, Status, Streaming};
 
-use crate::{FileFates, RouteError, Router, spool::KeepRefusal, submission::EntrySubmission};
+use crate::{SpoolFileStates, RouteError, Router, spool::StoreCopyError, submission::EntrySubmission};
 
-/// Who sends a request, as its connection proves.
+/// A function that returns the authenticated sender of a request.
 pub type Callers = Arc<dyn Fn(&Request<()>) -> Result<NodeId, Status> + Send + Sync>;
 
-/// Files of one message about spooled events.
+/// The maximum number of files in one message about spooled events.
 const FILES_MAX: usize = 10_000;
-/// What a message takes beside its entry.
+/// The size allowed for a message in addition to its entry.
 const FRAME_BYTES: usize = 4 << 10;
 
-/// The service over a [`Router`].
+/// The gRPC service backed by a [`Router`].
 #[derive(Clone)]
 pub struct EventsService {
     router: Router,
@@ -35,7 +35,7 @@ pub struct EventsService {
 }
 
 impl EventsService {
-    /// The service.
+    /// Creates the service.
     #[must_use]
     pub fn new(router: Router, callers: Callers) -> Self {
         let forwarded = counter!("ringtail_route_forwarded_here_total");
@@ -46,7 +46,7 @@ impl EventsService {
         }
     }
 
-    /// The service, ready to be mounted, with the bound of a message.
+    /// Creates a server that is ready to be mounted, with the message size limit set.
     #[must_use]
     pub fn server(router: Router, callers: Callers) -> EventsServer<Self> {
         let bytes_max = router.entry_bytes_max() + FRAME_BYTES;
@@ -56,11 +56,11 @@ impl EventsService {
     fn caller<T>(&self, request: Request<T>) -> Result<(NodeId, T), Status> {
         let (metadata, extensions, body) = request.into_parts();
         let caller = (self.callers)(&Request::from_parts(metadata, extensions, ()));
-        Ok((caller.inspect_err(|_| count_hostile("caller"))?, body))
+        Ok((caller.inspect_err(|_| count_invalid_request("caller"))?, body))
     }
 
-    /// Takes one entry, or says why not.
-    fn begin(&self, request: ForwardRequest) -> Result<EntrySubmission, RouteError> {
+    /// Submits one forwarded entry and updates the metrics.
+    fn submit(&self, request: ForwardRequest) -> Result<EntrySubmission, RouteError> {
         let submission = self
             .router
             .submit_forwarded(GroupId(request.group), request.entry);
@@ -71,11 +71,11 @@ impl EventsService {
                 counter!("ringtail_route_forwarded_refused_total", "kind" => kind).increment(1);
                 if matches!(
                     error,
-                    RouteError::Refused { .. }
+                    RouteError::Rejected { .. }
                         | RouteError::TooLarge { .. }
                         | RouteError::UnknownGroup(_)
                 ) {
-                    tracing::warn!(%error, "route: another node sent an entry that cannot be");
+                    tracing::warn!(%error, "route: another node sent an invalid entry");
                 }
             }
         }
@@ -93,12 +93,12 @@ impl Events for EventsService {
     ) -> Result<Response<Self::ForwardStream>, Status> {
         let (caller, requests) = self.caller(request)?;
         let entries_max = self.router.options().forward_entries_max;
-        let (answers, replies) = mpsc::channel(entries_max);
+        let (responses, replies) = mpsc::channel(entries_max);
         tokio::spawn(run_stream(
             self.clone(),
             caller,
             requests,
-            answers,
+            responses,
             entries_max,
         ));
         Ok(Response::new(ReceiverStream::new(replies)))
@@ -117,8 +117,8 @@ impl Events for EventsService {
             },
         ) = self.caller(request)?;
         check_owner(caller, owner)?;
-        let kept = self.router.spool().keep_for(caller, file, content).await;
-        kept.map_err(|refusal| keep_status(&refusal))?;
+        let stored = self.router.spool().store_copy(caller, file, content).await;
+        stored.map_err(|rejection| store_copy_status(&rejection))?;
         Ok(Response::new(KeepSpooledReply {}))
     }
 
@@ -129,7 +129,7 @@ impl Events for EventsService {
         let (caller, DropSpooledRequest { owner, files }) = self.caller(request)?;
         check_owner(caller, owner)?;
         check_files(&files)?;
-        self.router.spool().drop_for(caller, &files).await;
+        self.router.spool().drop_copies(caller, &files).await;
         Ok(Response::new(DropSpooledReply {}))
     }
 
@@ -139,73 +139,74 @@ impl Events for EventsService {
     ) -> Result<Response<AskSpooledReply>, Status> {
         let (_, AskSpooledRequest { files }) = self.caller(request)?;
         check_files(&files)?;
-        let FileFates { done, lost } = self.router.spool().fates(&files);
+        let SpoolFileStates { done, lost } = self.router.spool().file_states(&files);
         Ok(Response::new(AskSpooledReply { done, lost }))
     }
 }
 
-/// Takes entries while fewer than `entries_max` wait for their answers. What was taken goes on without the caller.
+/// Accepts entries while fewer than `entries_max` wait for their responses. Accepted entries are processed even if the
+/// caller disconnects.
 async fn run_stream(
     service: EventsService,
     caller: NodeId,
     mut requests: Streaming<ForwardRequest>,
-    answers: mpsc::Sender<Result<ForwardReply, Status>>,
+    responses: mpsc::Sender<Result<ForwardReply, Status>>,
     entries_max: usize,
 ) {
-    let room = Arc::new(Semaphore::new(entries_max));
+    let permits = Arc::new(Semaphore::new(entries_max));
     loop {
-        // It fails only once it is closed, and nobody closes it.
-        let Ok(permit) = Arc::clone(&room).acquire_owned().await else {
+        // Acquiring fails only on a closed semaphore, and this one is never closed.
+        let Ok(permit) = Arc::clone(&permits).acquire_owned().await else {
             return;
         };
         let request = match requests.message().await {
             Ok(Some(request)) => request,
             Ok(None) => return,
             Err(status) => {
-                tracing::debug!(%caller, %status, "route: a stream of entries broke");
+                tracing::debug!(%caller, %status, "route: a stream of entries failed");
                 return;
             }
         };
         let sequence = request.sequence;
-        let begun = service.begin(request);
-        let answers = answers.clone();
+        let submitted = service.submit(request);
+        let responses = responses.clone();
         tokio::spawn(async move {
-            let answer = match begun {
-                Ok(submission) => see_through(sequence, submission, &answers).await,
-                Err(error) => refused(&error),
+            let response = match submitted {
+                Ok(submission) => await_outcome(sequence, submission, &responses).await,
+                Err(error) => rejection_response(&error),
             };
-            send(sequence, answer, &answers).await;
+            send(sequence, response, &responses).await;
             drop(permit);
         });
     }
 }
 
-/// Tells when the entry is committed; returns what it is answered with in the end.
-async fn see_through(
+/// Sends a response when the entry is committed, and returns the final response.
+async fn await_outcome(
     sequence: u64,
     mut submission: EntrySubmission,
-    answers: &mpsc::Sender<Result<ForwardReply, Status>>,
+    responses: &mpsc::Sender<Result<ForwardReply, Status>>,
 ) -> Answer {
     if let Err(error) = submission.committed().await {
-        return refused(&error);
+        return rejection_response(&error);
     }
-    send(sequence, Answer::Committed(Committed {}), answers).await;
+    send(sequence, Answer::Committed(Committed {}), responses).await;
     match submission.applied().await {
         Ok(reply) => Answer::Applied(reply),
-        Err(error) => refused(&error),
+        Err(error) => rejection_response(&error),
     }
 }
 
-async fn send(sequence: u64, answer: Answer, answers: &mpsc::Sender<Result<ForwardReply, Status>>) {
+async fn send(sequence: u64, response: Answer, responses: &mpsc::Sender<Result<ForwardReply, Status>>) {
     let reply = ForwardReply {
         sequence,
-        answer: Some(answer),
+        answer: Some(response),
     };
-    // A caller that is gone asks again, with the same ids.
-    drop(answers.send(Ok(reply)).await);
+    // A caller that has disconnected retries with the same ids.
+    drop(responses.send(Ok(reply)).await);
 }
 
-fn refused(error: &RouteError) -> Answer {
+fn rejection_response(error: &RouteError) -> Answer {
     let leader = match error {
         RouteError::NotLeader { leader, .. } => leader.map(|node| node.0),
         _ => None,
@@ -222,9 +223,9 @@ fn check_owner(caller: NodeId, owner: u64) -> Result<(), Status> {
     if caller.0 == owner {
         return Ok(());
     }
-    count_hostile("owner");
+    count_invalid_request("owner");
     Err(Status::permission_denied(
-        "a node speaks for its own files only",
+        "a node may only manage its own spool files",
     ))
 }
 
@@ -232,25 +233,25 @@ fn check_files(files: &[u64]) -> Result<(), Status> {
     if files.len() <= FILES_MAX {
         return Ok(());
     }
-    count_hostile("files");
+    count_invalid_request("files");
     Err(Status::invalid_argument(format!(
-        "at most {FILES_MAX} files"
+        "a request may list at most {FILES_MAX} files"
     )))
 }
 
-fn keep_status(refusal: &KeepRefusal) -> Status {
-    let kind = match refusal {
-        KeepRefusal::Damaged(_) | KeepRefusal::Own | KeepRefusal::Taken => {
-            count_hostile("copy");
+fn store_copy_status(rejection: &StoreCopyError) -> Status {
+    let kind = match rejection {
+        StoreCopyError::Damaged(_) | StoreCopyError::OwnFile | StoreCopyError::NumberInUse => {
+            count_invalid_request("copy");
             ErrorKind::InvalidRequest
         }
-        KeepRefusal::Full { .. } => ErrorKind::Overloaded,
-        KeepRefusal::Disk(_) => ErrorKind::StorageFull,
+        StoreCopyError::Full { .. } => ErrorKind::Overloaded,
+        StoreCopyError::Disk(_) => ErrorKind::StorageFull,
     };
-    Status::new(kind.grpc_code(), refusal.to_string())
+    Status::new(kind.grpc_code(), rejection.to_string())
 }
 
-/// Counts what no honest node sends.
-fn count_hostile(what: &'static str) {
-    counter!("ringtail_route_peer_refused_total", "what" => what).increment(1);
+/// Counts a request that a correct node would never send.
+fn count_invalid_request(reason: &'static str) {
+    counter!("ringtail_route_peer_refused_total", "what" => reason).increment(1);
 }

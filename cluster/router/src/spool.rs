@@ -1,14 +1,15 @@
-//! Where events wait while their group has no quorum: on this node's disk, and on one other's.
+//! The spool, which stores events while their group has no quorum: on this node's disk and on that of one other node.
 //!
-//! A file is on disk, name and all, before anybody is told so. It goes only once its events are in their log. What
-//! comes back after a crash, or is forwarded by a keeper of a copy as well, apply knows by its ids.
+//! A file and its directory entry are synced before the events are acknowledged. The file is deleted only once its
+//! events are in their log. If a file reappears after a crash, or the holder of a copy also forwards it, apply
+//! deduplicates the events by id.
 
 mod directory;
 mod file;
 mod forwarder;
 mod index;
-mod keeper;
-mod receipt;
+mod copies;
+mod receive_time;
 
 use std::{path::PathBuf, sync::Arc, time::Duration};
 
@@ -25,61 +26,61 @@ use tokio::{
 };
 
 use self::{
-    directory::{Directory, FileKey},
+    directory::{SpoolDirectory, FileKey},
     file::Header,
-    index::Index,
+    index::SpoolIndex,
 };
 use crate::{RouteError, RouterOptions, SpoolLink, spool_metrics::SpoolMetrics};
 
 pub(crate) use file::SpooledEntry;
 pub(crate) use forwarder::forward_spooled;
 pub(crate) use index::Usage;
-pub(crate) use keeper::{KeepRefusal, look_after_copies};
+pub(crate) use copies::{StoreCopyError, maintain_copies};
 
-/// A node that kept no copy is not asked for so long.
-const REST: Duration = Duration::from_secs(2);
-/// Nodes asked to keep one copy.
-const KEEPERS_ASKED_MAX: usize = 2;
+/// How long a node is skipped after it failed to store a copy.
+const HOLDER_COOLDOWN: Duration = Duration::from_secs(2);
+/// The maximum number of nodes that are tried for one copy.
+const HOLDERS_TRIED_MAX: usize = 2;
 
-/// Where the spool's files are.
+/// The location of the spool's files.
 #[derive(Clone)]
-pub struct SpoolPlace {
+pub struct SpoolLocation {
     /// The disk.
     pub disk: Arc<dyn Disk>,
-    /// The directory on it; nothing else may write there.
+    /// The directory on the disk. Nothing else may write to it.
     pub directory: PathBuf,
 }
 
-/// Where events wait while their group has no quorum.
+/// Stores events while their group has no quorum.
 pub(crate) struct Spool {
     node: NodeId,
     options: RouterOptions,
     clock: Arc<dyn Clock>,
     link: Arc<dyn SpoolLink>,
-    directory: Arc<Directory>,
-    index: Mutex<Index>,
-    /// Nodes that were asked to keep copies.
-    keepers: Mutex<HashMap<NodeId, Breaker>>,
-    /// Something waits to be forwarded, or may be forwarded now.
-    news: Notify,
+    directory: Arc<SpoolDirectory>,
+    index: Mutex<SpoolIndex>,
+    /// The circuit breakers of the nodes that were requested to store copies.
+    holders: Mutex<HashMap<NodeId, Breaker>>,
+    /// Signals that a file was added or that forwarding may succeed now.
+    wakeup: Notify,
     stopping: watch::Sender<bool>,
     metrics: SpoolMetrics,
 }
 
 impl Spool {
-    /// Opens the spool with whatever an earlier run left in it.
+    /// Opens the spool and loads the files that an earlier run left in it.
     pub(crate) async fn open(
         node: NodeId,
         options: RouterOptions,
         clock: Arc<dyn Clock>,
         link: Arc<dyn SpoolLink>,
-        place: SpoolPlace,
+        location: SpoolLocation,
     ) -> Result<Arc<Self>, RouteError> {
-        let opening = move || Directory::open(place.disk, &place.directory);
+        let opening = move || SpoolDirectory::open(location.disk, &location.directory);
         let (directory, found) = blocking(opening)
             .await
             .map_err(|error| RouteError::SpoolUnusable(error.to_string()))?;
-        let mut index = Index::new(node);
+        let mut index = SpoolIndex::new(node);
         for (key, header) in found.files {
             index.reserve(key, header.file_bytes());
             index.insert(key, header);
@@ -87,7 +88,7 @@ impl Spool {
         let metrics = SpoolMetrics::new();
         for key in found.damaged {
             metrics.damaged();
-            index.lose(key);
+            index.mark_lost(key);
         }
         let spool = Self {
             node,
@@ -96,17 +97,17 @@ impl Spool {
             link,
             directory: Arc::new(directory),
             index: Mutex::new(index),
-            keepers: Mutex::default(),
-            news: Notify::new(),
+            holders: Mutex::default(),
+            wakeup: Notify::new(),
             stopping: watch::Sender::new(false),
             metrics,
         };
-        spool.show();
+        spool.update_metrics();
         Ok(Arc::new(spool))
     }
 
-    /// Writes events down; they are on disk when this answers, and on another node's if one is within reach.
-    pub(crate) fn keep(
+    /// Stores events. On completion they are on this node's disk, and on another node's if one is reachable.
+    pub(crate) fn store(
         self: &Arc<Self>,
         entry: SpooledEntry,
     ) -> BoxFuture<'static, Result<(), RouteError>> {
@@ -120,51 +121,51 @@ impl Spool {
                 group,
                 bytes_max: spool.options.spool_bytes_max,
             })?;
-            let (written, keeper) = futures::join!(
+            let (written, holder) = futures::join!(
                 spool.write(key, content.clone()),
-                spool.keep_copy(key, content)
+                spool.store_remote_copy(key, content)
             );
             if let Err(error) = written {
-                spool.index.lock().give_up(key, header.file_bytes());
-                tracing::error!(%group, %error, "route: the spool could not take events");
+                spool.index.lock().cancel_reservation(key, header.file_bytes());
+                tracing::error!(%group, %error, "route: the spool could not store events");
                 return Err(failed(error.to_string()));
             }
             {
                 let mut index = spool.index.lock();
                 index.insert(key, header);
-                if let Some(keeper) = keeper {
-                    index.set_keeper(key, keeper);
+                if let Some(holder) = holder {
+                    index.set_holder(key, holder);
                 }
             }
-            spool.metrics.spooled(events, keeper.is_some());
-            spool.show();
+            spool.metrics.spooled(events, holder.is_some());
+            spool.update_metrics();
             spool.wake();
             Ok(())
         }
         .boxed()
     }
 
-    /// A leader may be there again, or something new waits.
+    /// Wakes the forwarder, because there is a new file or there may be a leader again.
     pub(crate) fn wake(&self) {
-        self.news.notify_one();
+        self.wakeup.notify_one();
     }
 
-    /// Ends what goes on in the background.
+    /// Stops the background tasks.
     pub(crate) fn stop(&self) {
         self.stopping.send_replace(true);
     }
 
-    /// Files that this node has to forward, own and adopted ones.
+    /// Returns the number of own and adopted files that this node has yet to forward.
     pub(crate) fn files_waiting(&self) -> usize {
         self.index.lock().files_waiting()
     }
 
-    /// True while no file waits to be forwarded.
+    /// Returns true if no file waits to be forwarded.
     pub(crate) fn is_drained(&self) -> bool {
         self.index.lock().is_drained()
     }
 
-    /// When the oldest file came that is here, copies for other nodes among them.
+    /// Returns the receive time of the oldest file, including copies stored for other nodes.
     pub(crate) fn oldest(&self) -> Option<UnixMillis> {
         self.index.lock().oldest_of_all()
     }
@@ -179,7 +180,7 @@ impl Spool {
         let mut index = self.index.lock();
         if !index
             .own()
-            .has_room(bytes, spool_files_max, spool_bytes_max)
+            .has_capacity(bytes, spool_files_max, spool_bytes_max)
         {
             self.metrics.full();
             return None;
@@ -194,45 +195,45 @@ impl Spool {
         blocking(move || directory.write(key, &content)).await
     }
 
-    /// Has a copy kept elsewhere; returns by whom.
-    async fn keep_copy(&self, key: FileKey, content: Bytes) -> Option<NodeId> {
+    /// Stores a copy on another node and returns that node.
+    async fn store_remote_copy(&self, key: FileKey, content: Bytes) -> Option<NodeId> {
         let wait = Duration::from_millis(self.options.spool_copy_wait_ms_max);
-        for keeper in self.possible_keepers(key.file) {
-            let kept = timeout(wait, self.link.keep(keeper, key.file, content.clone())).await;
-            let is_kept = matches!(kept, Ok(Ok(())));
-            if let Ok(Err(error)) = kept {
-                tracing::debug!(%keeper, %error, "route: no copy of a spool file");
+        for holder in self.candidate_holders(key.file) {
+            let stored = timeout(wait, self.link.store_copy(holder, key.file, content.clone())).await;
+            let is_stored = matches!(stored, Ok(Ok(())));
+            if let Ok(Err(error)) = stored {
+                tracing::debug!(%holder, %error, "route: could not store a copy of a spool file");
             }
             let now = self.clock.elapsed();
-            if let Some(breaker) = self.keepers.lock().get_mut(&keeper) {
-                match is_kept {
+            if let Some(breaker) = self.holders.lock().get_mut(&holder) {
+                match is_stored {
                     true => breaker.succeeded(),
                     false => breaker.failed(now, 0.0),
                 }
             }
-            if is_kept {
-                return Some(keeper);
+            if is_stored {
+                return Some(holder);
             }
         }
         None
     }
 
-    /// The nodes to ask, in turns.
-    fn possible_keepers(&self, file: u64) -> Vec<NodeId> {
+    /// Returns the nodes to try as holders of a copy, rotated by file number.
+    fn candidate_holders(&self, file: u64) -> Vec<NodeId> {
         let mut peers = self.link.peers();
         peers.sort_unstable();
-        let turn = file as usize % peers.len().max(1);
-        peers.rotate_left(turn);
+        let rotation = file as usize % peers.len().max(1);
+        peers.rotate_left(rotation);
         let now = self.clock.elapsed();
-        let mut keepers = self.keepers.lock();
-        let is_awake = |peer: &NodeId| {
-            let breaker = keepers
+        let mut holders = self.holders.lock();
+        let is_available = |peer: &NodeId| {
+            let breaker = holders
                 .entry(*peer)
-                .or_insert_with(|| Breaker::new(1, Backoff::new(REST, REST), REST));
+                .or_insert_with(|| Breaker::new(1, Backoff::new(HOLDER_COOLDOWN, HOLDER_COOLDOWN), HOLDER_COOLDOWN));
             breaker.admit(now).is_ok()
         };
-        let awake = peers.into_iter().filter(is_awake);
-        awake.take(KEEPERS_ASKED_MAX).collect()
+        let available = peers.into_iter().filter(is_available);
+        available.take(HOLDERS_TRIED_MAX).collect()
     }
 
     /// Removes files whose events are in their logs.
@@ -240,9 +241,9 @@ impl Spool {
         if keys.is_empty() {
             return;
         }
-        let (directory, gone) = (Arc::clone(&self.directory), keys.clone());
-        if let Err(error) = blocking(move || directory.remove(&gone)).await {
-            tracing::warn!(%error, "route: spool files stay and will be forwarded again");
+        let (directory, to_remove) = (Arc::clone(&self.directory), keys.clone());
+        if let Err(error) = blocking(move || directory.remove(&to_remove)).await {
+            tracing::warn!(%error, "route: spool files could not be removed and will be forwarded again");
         }
         {
             let mut index = self.index.lock();
@@ -250,10 +251,10 @@ impl Spool {
                 index.remove(key);
             }
         }
-        self.show();
+        self.update_metrics();
     }
 
-    /// Moves a file to where nobody forwards it.
+    /// Moves a file to the `damaged` directory, from which it is not forwarded.
     async fn set_aside(&self, key: FileKey) {
         let directory = Arc::clone(&self.directory);
         if let Err(error) = blocking(move || directory.set_aside(key)).await {
@@ -261,22 +262,22 @@ impl Spool {
         }
         let mut index = self.index.lock();
         index.remove(key);
-        index.lose(key);
+        index.mark_lost(key);
     }
 
-    fn show(&self) {
+    fn update_metrics(&self) {
         let index = self.index.lock();
         let age = index.oldest_received().map(|received| {
             let age_ms = self.clock.now().0.saturating_sub(received.0).max(0);
             Duration::from_millis(age_ms as u64)
         });
-        self.metrics.show(index.own(), index.copies(), age);
+        self.metrics.set_gauges(index.own(), index.copies(), age);
     }
 }
 
 async fn encode(entry: SpooledEntry) -> Result<Bytes, String> {
     let encoding = move || {
-        let bytes = receipt::settle_times(entry.bytes, entry.received)?;
+        let bytes = receive_time::fix_event_times(entry.bytes, entry.received)?;
         Ok::<_, ringtail_proto::stored::EntryError>(SpooledEntry { bytes, ..entry }.encode())
     };
     match spawn_blocking(encoding).await {

@@ -1,4 +1,4 @@
-//! What the spool tells about itself.
+//! Metrics of the spool.
 
 use std::time::Duration;
 
@@ -14,9 +14,9 @@ pub(crate) struct SpoolMetrics {
     copies_files: Gauge,
     copies_bytes: Gauge,
     spooled: Counter,
-    spooled_alone: Counter,
+    spooled_without_copy: Counter,
     forwarded: Counter,
-    refused: Counter,
+    rejected: Counter,
     full: Counter,
     damaged: Counter,
     adopted: Counter,
@@ -31,16 +31,16 @@ impl SpoolMetrics {
             copies_files: gauge!("ringtail_route_spool_copies_files"),
             copies_bytes: gauge!("ringtail_route_spool_copies_bytes"),
             spooled: counter!("ringtail_route_spooled_events_total"),
-            spooled_alone: counter!("ringtail_route_spooled_without_copy_events_total"),
+            spooled_without_copy: counter!("ringtail_route_spooled_without_copy_events_total"),
             forwarded: counter!("ringtail_route_spool_forwarded_events_total"),
-            refused: counter!("ringtail_route_spool_refused_events_total"),
+            rejected: counter!("ringtail_route_spool_refused_events_total"),
             full: counter!("ringtail_route_spool_full_total"),
             damaged: counter!("ringtail_route_spool_damaged_files_total"),
             adopted: counter!("ringtail_route_spool_adopted_files_total"),
         }
     }
 
-    pub(crate) fn show(&self, own: Usage, copies: Usage, oldest: Option<Duration>) {
+    pub(crate) fn set_gauges(&self, own: Usage, copies: Usage, oldest: Option<Duration>) {
         self.files.set(own.files as f64);
         self.bytes.set(own.bytes as f64);
         self.copies_files.set(copies.files as f64);
@@ -52,7 +52,7 @@ impl SpoolMetrics {
     pub(crate) fn spooled(&self, events: usize, has_copy: bool) {
         self.spooled.increment(events as u64);
         if !has_copy {
-            self.spooled_alone.increment(events as u64);
+            self.spooled_without_copy.increment(events as u64);
         }
     }
 
@@ -60,9 +60,9 @@ impl SpoolMetrics {
         self.forwarded.increment(events as u64);
     }
 
-    /// The group took the events for malformed.
-    pub(crate) fn refused(&self, events: usize) {
-        self.refused.increment(events as u64);
+    /// Counts events that the group rejected as malformed.
+    pub(crate) fn rejected(&self, events: usize) {
+        self.rejected.increment(events as u64);
     }
 
     pub(crate) fn full(&self) {

@@ -1,4 +1,4 @@
-//! What the stages *route* and *replicate* tell about themselves. No metric names a site.
+//! Metrics of the *route* and *replicate* stages. No metric has a site label.
 
 use std::time::Duration;
 
@@ -28,7 +28,7 @@ impl RouteMetrics {
         self.bytes_in_flight.set(bytes_in_flight as f64);
     }
 
-    pub(crate) fn refused(&self, error: &RouteError) {
+    pub(crate) fn rejected(&self, error: &RouteError) {
         counter!("ringtail_route_refused_total", "kind" => error.kind().name()).increment(1);
     }
 }
@@ -63,12 +63,12 @@ impl ReplicateMetrics {
         self.entry_bytes.record(bytes as f64);
     }
 
-    pub(crate) fn committed(&self, after: Duration) {
-        self.commit_seconds.record(after);
+    pub(crate) fn committed(&self, elapsed: Duration) {
+        self.commit_seconds.record(elapsed);
     }
 
-    pub(crate) fn applied(&self, after: Duration) {
-        self.apply_seconds.record(after);
+    pub(crate) fn applied(&self, elapsed: Duration) {
+        self.apply_seconds.record(elapsed);
     }
 
     pub(crate) fn retried(&self, reason: RetryReason) {

@@ -1,110 +1,116 @@
-//! The two answers that a submission waits for.
+//! The two responses to a submission: committed and applied.
 
 use bytes::Bytes;
 use ringtail_proto::GroupId;
 use ringtail_runtime::boxed;
 use tokio::sync::oneshot;
 
-use crate::{Applied, Durability, RouteError, budget::Charge};
+use crate::{Applied, Durability, RouteError, budget::BudgetPermit};
 
-/// Events on their way into a log.
+/// A handle to submitted events.
 #[derive(Debug)]
 pub struct Submission {
-    answers: Answers<Applied>,
+    responses: ReplyReceiver<Applied>,
 }
 
 impl Submission {
-    /// Waits until a quorum or a spool holds the events on disk: from then on they are never lost.
+    /// Waits until a quorum or a spool has the events on disk. After that they are never lost.
     ///
     /// # Errors
-    /// Why they are not; see [`RouteError::may_commit`].
+    ///
+    /// Fails if the events are not known to be durable; see [`RouteError::may_commit`].
     #[boxed]
     pub async fn committed(&mut self) -> Result<Durability, RouteError> {
-        self.answers.committed().await
+        self.responses.committed().await
     }
 
-    /// Waits until the events are applied or spooled, and tells what became of each, in order, if that is known.
+    /// Waits until the events are applied or spooled, and returns their verdicts in order if they are known.
     ///
     /// # Errors
-    /// Why that is unknown; see [`RouteError::may_commit`].
+    ///
+    /// Fails if the events were rejected or the outcome is unknown; see [`RouteError::may_commit`].
     #[boxed]
     pub async fn applied(self) -> Result<Applied, RouteError> {
-        self.answers.applied().await
+        self.responses.applied().await
     }
 }
 
-/// A command on its way into a log.
+/// A handle to a submitted command.
 #[derive(Debug)]
 pub struct CommandSubmission {
-    answers: Answers<Bytes>,
+    responses: ReplyReceiver<Bytes>,
 }
 
 impl CommandSubmission {
-    /// Waits until a quorum holds the command on disk.
+    /// Waits until a quorum has the command on disk.
     ///
     /// # Errors
+    ///
     /// See [`Submission::committed`].
     #[boxed]
     pub async fn committed(&mut self) -> Result<(), RouteError> {
-        self.answers.committed().await.map(drop)
+        self.responses.committed().await.map(drop)
     }
 
-    /// Waits until the command is applied, and hands out apply's reply.
+    /// Waits until the command is applied, and returns the reply from apply.
     ///
     /// # Errors
+    ///
     /// See [`Submission::applied`].
     #[boxed]
     pub async fn applied(self) -> Result<Bytes, RouteError> {
-        self.answers.applied().await
+        self.responses.applied().await
     }
 }
 
-/// A whole entry from another node or from the spool, on its way into a log.
+/// A handle to a submitted entry from another node or from the spool.
 #[derive(Debug)]
 pub struct EntrySubmission {
-    answers: Answers<Bytes>,
+    responses: ReplyReceiver<Bytes>,
 }
 
 impl EntrySubmission {
-    /// Waits until a quorum holds the entry on disk.
+    /// Waits until a quorum has the entry on disk.
     ///
     /// # Errors
+    ///
     /// See [`Submission::committed`].
     #[boxed]
     pub async fn committed(&mut self) -> Result<(), RouteError> {
-        self.answers.committed().await.map(drop)
+        self.responses.committed().await.map(drop)
     }
 
-    /// Apply's reply: a verdict's code for each event, or a command's answer.
+    /// Returns the reply from apply: a verdict code for each event, or the response to a command.
     ///
     /// # Errors
+    ///
     /// See [`Submission::applied`].
     #[boxed]
     pub async fn applied(self) -> Result<Bytes, RouteError> {
-        self.answers.applied().await
+        self.responses.applied().await
     }
 }
 
 #[derive(Debug)]
-struct Answers<T> {
+struct ReplyReceiver<T> {
     group: GroupId,
     committed: oneshot::Receiver<Result<Durability, RouteError>>,
     applied: oneshot::Receiver<Result<T, RouteError>>,
-    /// The first answer, kept for whoever asks again.
-    is_committed: Option<Result<Durability, RouteError>>,
+    /// The cached commit result, for repeated calls.
+    commit_result: Option<Result<Durability, RouteError>>,
 }
 
-impl<T> Answers<T> {
+impl<T> ReplyReceiver<T> {
     async fn committed(&mut self) -> Result<Durability, RouteError> {
-        if let Some(answer) = &self.is_committed {
-            return answer.clone();
+        if let Some(response) = &self.commit_result {
+            return response.clone();
         }
-        let answer = match (&mut self.committed).await {
-            Ok(answer) => answer,
+        let response = match (&mut self.committed).await {
+            Ok(response) => response,
             Err(_) => Err(self.lost()),
         };
-        self.is_committed = Some(answer.clone());
-        answer
+        self.commit_result = Some(response.clone());
+        response
     }
 
     async fn applied(self) -> Result<T, RouteError> {
@@ -112,103 +118,104 @@ impl<T> Answers<T> {
         self.applied.await.unwrap_or(Err(lost))
     }
 
-    /// A ticket answers when it is dropped, so this is what a torn-down process would see, if anything.
+    /// Returns the error for a closed channel. A `ReplySender` replies when it is dropped, so this can happen only
+    /// while the process is torn down.
     fn lost(&self) -> RouteError {
         RouteError::InDoubt {
             group: self.group,
-            message: "the answer was lost".to_owned(),
+            message: "the response was lost".to_owned(),
         }
     }
 }
 
-/// The other end of a submission. It answers for certain: when it is dropped without an answer, it says whether the
-/// entry may have been written.
-pub(crate) struct Ticket<T> {
+/// The sending side of a submission. It always replies: if it is dropped early, it sends an error that shows whether
+/// the entry may have been written.
+pub(crate) struct ReplySender<T> {
     group: GroupId,
     committed: Option<oneshot::Sender<Result<Durability, RouteError>>>,
     applied: Option<oneshot::Sender<Result<T, RouteError>>>,
     is_proposed: bool,
-    charge: Option<Charge>,
+    budget_permit: Option<BudgetPermit>,
 }
 
-impl Ticket<Applied> {
-    pub(crate) fn for_events(group: GroupId, charge: Charge) -> (Self, Submission) {
-        let (ticket, answers) = pair(group, charge);
-        (ticket, Submission { answers })
+impl ReplySender<Applied> {
+    pub(crate) fn for_events(group: GroupId, budget_permit: BudgetPermit) -> (Self, Submission) {
+        let (reply_sender, responses) = reply_channel(group, budget_permit);
+        (reply_sender, Submission { responses })
     }
 
-    /// Answers a submission without events, which needs no entry.
-    pub(crate) fn answer_nothing(mut self) {
-        self.answer_committed(Ok(Durability::Quorum));
+    /// Completes a submission without events, which needs no entry.
+    pub(crate) fn reply_empty(mut self) {
+        self.reply_committed(Ok(Durability::Quorum));
         self.send_applied(Ok(Applied::Verdicts(Vec::new())));
     }
 }
 
-impl Ticket<Bytes> {
-    pub(crate) fn for_entry(group: GroupId, charge: Charge) -> (Self, EntrySubmission) {
-        let (ticket, answers) = pair(group, charge);
-        (ticket, EntrySubmission { answers })
+impl ReplySender<Bytes> {
+    pub(crate) fn for_entry(group: GroupId, budget_permit: BudgetPermit) -> (Self, EntrySubmission) {
+        let (reply_sender, responses) = reply_channel(group, budget_permit);
+        (reply_sender, EntrySubmission { responses })
     }
 
-    pub(crate) fn for_command(group: GroupId, charge: Charge) -> (Self, CommandSubmission) {
-        let (ticket, answers) = pair(group, charge);
-        (ticket, CommandSubmission { answers })
+    pub(crate) fn for_command(group: GroupId, budget_permit: BudgetPermit) -> (Self, CommandSubmission) {
+        let (reply_sender, responses) = reply_channel(group, budget_permit);
+        (reply_sender, CommandSubmission { responses })
     }
 }
 
-fn pair<T>(group: GroupId, charge: Charge) -> (Ticket<T>, Answers<T>) {
+fn reply_channel<T>(group: GroupId, budget_permit: BudgetPermit) -> (ReplySender<T>, ReplyReceiver<T>) {
     let (committed_sender, committed) = oneshot::channel();
     let (applied_sender, applied) = oneshot::channel();
-    let ticket = Ticket {
+    let reply_sender = ReplySender {
         group,
         committed: Some(committed_sender),
         applied: Some(applied_sender),
         is_proposed: false,
-        charge: Some(charge),
+        budget_permit: Some(budget_permit),
     };
     (
-        ticket,
-        Answers {
+        reply_sender,
+        ReplyReceiver {
             group,
             committed,
             applied,
-            is_committed: None,
+            commit_result: None,
         },
     )
 }
 
-impl<T> Ticket<T> {
-    /// From now on the entry may be written, whatever happens to this ticket.
+impl<T> ReplySender<T> {
+    /// Records that the entry may be written from now on, even if this sender is dropped.
     pub(crate) fn mark_proposed(&mut self) {
         self.is_proposed = true;
     }
 
-    pub(crate) fn answer_committed(&mut self, answer: Result<Durability, RouteError>) {
+    pub(crate) fn reply_committed(&mut self, response: Result<Durability, RouteError>) {
         if let Some(sender) = self.committed.take() {
-            // Whoever submitted may have gone; the events go on without them.
-            drop(sender.send(answer));
+            // The submitter may be gone; the events are processed anyway.
+            drop(sender.send(response));
         }
     }
 
-    pub(crate) fn answer_applied(mut self, answer: Result<T, RouteError>) {
-        self.send_applied(answer);
+    pub(crate) fn reply_applied(mut self, response: Result<T, RouteError>) {
+        self.send_applied(response);
     }
 
-    pub(crate) fn refuse(mut self, error: &RouteError) {
-        self.answer_committed(Err(error.clone()));
+    pub(crate) fn reject(mut self, error: &RouteError) {
+        self.reply_committed(Err(error.clone()));
         self.send_applied(Err(error.clone()));
     }
 
-    fn send_applied(&mut self, answer: Result<T, RouteError>) {
-        // Whoever has the answer may submit again at once, so its share is free before.
-        self.charge = None;
+    fn send_applied(&mut self, response: Result<T, RouteError>) {
+        // Release the budget first, because the receiver may submit again at once.
+        self.budget_permit = None;
         if let Some(sender) = self.applied.take() {
-            drop(sender.send(answer));
+            drop(sender.send(response));
         }
     }
 }
 
-impl<T> Drop for Ticket<T> {
+impl<T> Drop for ReplySender<T> {
     fn drop(&mut self) {
         if self.committed.is_none() && self.applied.is_none() {
             return;
@@ -217,10 +224,10 @@ impl<T> Drop for Ticket<T> {
             false => RouteError::Stopping,
             true => RouteError::InDoubt {
                 group: self.group,
-                message: "the node stopped before the answer came".to_owned(),
+                message: "the node stopped before the response arrived".to_owned(),
             },
         };
-        self.answer_committed(Err(error.clone()));
+        self.reply_committed(Err(error.clone()));
         self.send_applied(Err(error));
     }
 }

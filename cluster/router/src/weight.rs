@@ -1,15 +1,15 @@
-//! How many bytes events take in memory and, at most, in an entry.
+//! Estimates of the size of events in memory, which are upper bounds of their size in an entry.
 
 use ringtail_proto::{Acquisition, ClientInfo, Event, Geo};
 
-/// Numbers, tags and lengths of one event, rounded up.
+/// The size of one event's numbers, tags and lengths, rounded up.
 const FIXED_BYTES: usize = 160;
 
-/// Tags, lengths and two positions of one property.
+/// The size of one property's tags, lengths and two table indexes.
 const PROPERTY_BYTES: usize = 32;
 
-/// An upper bound of what the events add to an entry: attributes that events share are counted for each.
-pub(crate) fn bytes_of(events: &[Event]) -> usize {
+/// Returns an upper bound of the bytes that the events add to an entry. Shared attributes are counted for each event.
+pub(crate) fn estimate_bytes(events: &[Event]) -> usize {
     events.iter().map(bytes_of_event).sum()
 }
 

@@ -9,7 +9,7 @@ use ringtail_partition::{LocalSpawner, PartitionOptions, Partitions, SharedLog};
 use ringtail_proto::NodeId;
 use ringtail_raft::RaftNode;
 use ringtail_router::{
-    PeerNodes, Router, RouterOptions, RouterSeams, Spawning, SpoolPlace, TonicLink,
+    PeerNodes, Router, RouterOptions, RouterDeps, Executor, SpoolLocation, TonicLink,
 };
 use tokio::task::JoinHandle;
 
@@ -77,16 +77,16 @@ pub(super) async fn start_router(
         peers.channels(),
         others,
     ));
-    let seams = RouterSeams {
+    let seams = RouterDeps {
         node,
         clock,
         leaders: link.clone(),
         copies: link,
-        spool: SpoolPlace {
+        spool: SpoolLocation {
             disk: ring.bug.spool_disk(host.disk()),
             directory: "/spool".into(),
         },
-        spawning: Spawning::CurrentThread,
+        executor: Executor::CurrentThread,
     };
     let router = Router::start(options, (*slots).clone(), routes, seams).await?;
     Ok((router, followers))

@@ -1,38 +1,38 @@
-//! What a batcher is told.
+//! The messages that a batcher handles.
 
 use std::sync::Arc;
 
 use actix::Message;
 use tokio::sync::oneshot;
 
-use crate::{ReplicatedLog, queue::Item};
+use crate::{ReplicatedLog, queue::QueuedSubmission};
 
 /// A submission.
 #[derive(Message)]
 #[rtype(result = "()")]
-pub(crate) struct Submit(pub(crate) Item);
+pub(crate) struct Submit(pub(crate) QueuedSubmission);
 
-/// Answers once the actor handles messages with its own mailbox bound.
+/// Completes once the actor is running with its configured mailbox capacity.
 #[derive(Message)]
 #[rtype(result = "()")]
 pub(crate) struct Started;
 
-/// The group's replica on this node came or went.
+/// Reports that the group's replica on this node was added or removed.
 #[derive(Message)]
 #[rtype(result = "()")]
 pub(crate) struct SetLocal(pub(crate) Option<Arc<dyn ReplicatedLog>>);
 
-/// Take no more, and answer when nothing is left.
+/// Rejects new submissions and responds when all earlier ones have been processed.
 #[derive(Message)]
 #[rtype(result = "()")]
 pub(crate) struct Drain(pub(crate) oneshot::Sender<()>);
 
-/// Look at the queue. Sent behind the submissions that are in the mailbox already, so that they share an entry.
+/// Makes the batcher check its queue. It follows the submissions already in the mailbox, so that they share an entry.
 #[derive(Message)]
 #[rtype(result = "()")]
 pub(super) struct Wake;
 
-/// Stop now. What is left is answered as it is dropped.
+/// Stops the batcher immediately. Remaining submissions get an error when they are dropped.
 #[derive(Message)]
 #[rtype(result = "()")]
 pub(crate) struct Stop;

@@ -10,40 +10,40 @@ use tokio::sync::watch;
 
 use super::{GroupLeadership, Leader};
 
-/// A guess among the nodes that host a group, made better by what they answer: one that does not lead says who does,
-/// and when it does not know either, the next is asked.
+/// Guesses the leader among the nodes that host a group. A node that is not the leader responds with a hint; without a
+/// hint, the next host is tried.
 pub struct HintedLeadership {
-    state: Mutex<State>,
+    state: Mutex<LeaderGuess>,
     /// Counts changes of the hosts.
     changes: watch::Sender<u64>,
 }
 
 #[derive(Default)]
-struct State {
+struct LeaderGuess {
     hosts: Vec<NodeId>,
     guess: Option<NodeId>,
 }
 
 impl HintedLeadership {
-    /// Guesses the first of these hosts.
+    /// Starts with the first host as the guess.
     #[must_use]
     pub fn new(hosts: Vec<NodeId>) -> Self {
         let guess = hosts.first().copied();
         Self {
-            state: Mutex::new(State { hosts, guess }),
+            state: Mutex::new(LeaderGuess { hosts, guess }),
             changes: watch::Sender::new(0),
         }
     }
 
-    /// The group is hosted elsewhere now; the guess stays, if it still may be right.
+    /// Replaces the hosts. The current guess is retained if it is still a host.
     pub fn set_hosts(&self, hosts: Vec<NodeId>) {
         {
             let mut state = self.state.lock();
             if state.hosts == hosts {
                 return;
             }
-            let stays = state.guess.filter(|guess| hosts.contains(guess));
-            state.guess = stays.or(hosts.first().copied());
+            let retained = state.guess.filter(|guess| hosts.contains(guess));
+            state.guess = retained.or(hosts.first().copied());
             state.hosts = hosts;
         }
         self.changes.send_modify(|changes| *changes += 1);
@@ -58,7 +58,7 @@ impl GroupLeadership for HintedLeadership {
             .map_or(Leader::Unknown, Leader::Peer)
     }
 
-    /// Answers when the hosts change only: a lane looks again by itself after each answer.
+    /// Completes only when the hosts change. A batcher checks the leader itself after each response.
     fn changed(&self, seen: Leader) -> BoxFuture<'static, ()> {
         let mut changes = self.changes.subscribe();
         let is_new = self.leader() != seen;
@@ -71,15 +71,15 @@ impl GroupLeadership for HintedLeadership {
         .boxed()
     }
 
-    fn missed(&self, asked: NodeId, told: Option<NodeId>) {
+    fn report_miss(&self, tried: NodeId, hint: Option<NodeId>) {
         let mut state = self.state.lock();
-        if state.guess != Some(asked) {
+        if state.guess != Some(tried) {
             return;
         }
-        let position = state.hosts.iter().position(|host| *host == asked);
+        let position = state.hosts.iter().position(|host| *host == tried);
         let next = position.map_or(0, |position| position + 1);
         let next = state.hosts.get(next).or(state.hosts.first()).copied();
-        state.guess = told.or(next);
+        state.guess = hint.or(next);
     }
 }
 
@@ -92,10 +92,10 @@ mod tests {
     }
 
     #[test]
-    fn hints_are_followed_and_without_one_the_next_host_is_asked() {
+    fn follows_hints_and_otherwise_tries_the_next_host() {
         let leadership = HintedLeadership::new(vec![NodeId(4), NodeId(5), NodeId(6)]);
         let mut guesses = vec![leadership.leader()];
-        for (asked, told) in [
+        for (tried, hint) in [
             (4, Some(6)),
             (6, None),
             (4, None),
@@ -103,10 +103,10 @@ mod tests {
             (5, Some(9)),
             (9, None),
         ] {
-            leadership.missed(NodeId(asked), told.map(NodeId));
+            leadership.report_miss(NodeId(tried), hint.map(NodeId));
             guesses.push(leadership.leader());
         }
-        // An answer about a node that is no longer the guess changes nothing.
+        // A report about a node that is no longer the guess changes nothing.
         assert_eq!(guesses, [4, 6, 4, 5, 5, 9, 4].map(peer));
         leadership.set_hosts(vec![NodeId(5), NodeId(4)]);
         assert_eq!(leadership.leader(), peer(4));

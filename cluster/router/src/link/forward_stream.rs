@@ -1,4 +1,4 @@
-//! One stream of entries to one peer: what was sent waits here for its answers.
+//! A stream of entries to one peer, which matches responses to the entries that were sent.
 
 use bytes::Bytes;
 use hashbrown::HashMap;
@@ -14,7 +14,7 @@ use crate::RouteError;
 /// One stream of entries to one peer.
 pub(crate) struct ForwardStream {
     requests: mpsc::Sender<ForwardRequest>,
-    /// By sequence; none once the stream is lost.
+    /// The waiters by sequence number, or `None` once the stream is lost.
     waiting: Mutex<Option<HashMap<u64, Waiter>>>,
 }
 
@@ -24,8 +24,8 @@ struct Waiter {
     applied: oneshot::Sender<Result<Bytes, RouteError>>,
 }
 
-/// The answers to one entry.
-pub(crate) struct Answers {
+/// The responses to one entry.
+pub(crate) struct ResponseReceivers {
     pub(crate) committed: oneshot::Receiver<Result<(), RouteError>>,
     pub(crate) applied: oneshot::Receiver<Result<Bytes, RouteError>>,
 }
@@ -42,8 +42,8 @@ impl ForwardStream {
         self.waiting.lock().is_none()
     }
 
-    /// Expects answers to an entry; none when the stream is lost.
-    pub(crate) fn expect(&self, sequence: u64, group: GroupId) -> Option<Answers> {
+    /// Registers a waiter for an entry's responses. Returns `None` if the stream is lost.
+    pub(crate) fn register(&self, sequence: u64, group: GroupId) -> Option<ResponseReceivers> {
         let (committed_sender, committed) = oneshot::channel();
         let (applied_sender, applied) = oneshot::channel();
         let waiter = Waiter {
@@ -52,31 +52,31 @@ impl ForwardStream {
             applied: applied_sender,
         };
         self.waiting.lock().as_mut()?.insert(sequence, waiter);
-        Some(Answers { committed, applied })
+        Some(ResponseReceivers { committed, applied })
     }
 
-    /// Sends an entry as soon as there is room; false when the stream is lost.
+    /// Sends an entry as soon as there is capacity. Returns false if the stream is lost.
     pub(crate) async fn send(&self, request: ForwardRequest) -> bool {
         self.requests.send(request).await.is_ok()
     }
 
-    /// Nobody waits for this entry any more.
-    pub(crate) fn forget(&self, sequence: u64) {
+    /// Removes the waiter of an entry.
+    pub(crate) fn unregister(&self, sequence: u64) {
         if let Some(waiting) = self.waiting.lock().as_mut() {
             waiting.remove(&sequence);
         }
     }
 
-    /// Hands an answer to whoever waits for it; false when nobody does, or it says nothing.
-    pub(crate) fn answer(&self, reply: ForwardReply) -> bool {
+    /// Delivers a reply to its waiter. Returns false if there is no waiter or the reply is empty.
+    pub(crate) fn deliver(&self, reply: ForwardReply) -> bool {
         let mut waiting = self.waiting.lock();
         let Some(waiting) = waiting.as_mut() else {
             return false;
         };
-        let Some(answer) = reply.answer else {
+        let Some(response) = reply.answer else {
             return false;
         };
-        if let Answer::Committed(_) = answer {
+        if let Answer::Committed(_) = response {
             let Some(waiter) = waiting.get_mut(&reply.sequence) else {
                 return false;
             };
@@ -86,24 +86,24 @@ impl ForwardStream {
         let Some(mut waiter) = waiting.remove(&reply.sequence) else {
             return false;
         };
-        let applied = match answer {
+        let applied = match response {
             Answer::Applied(reply) => {
                 waiter.commit(Ok(()));
                 Ok(reply)
             }
-            Answer::Refused(refused) => Err(waiter.refusal(&refused)),
+            Answer::Refused(rejected) => Err(waiter.rejection_error(&rejected)),
             Answer::Committed(_) => return true,
         };
         if let Err(error) = &applied {
             waiter.commit(Err(error.clone()));
         }
-        // Whoever gave up waiting is gone.
+        // The receiver may have stopped waiting.
         drop(waiter.applied.send(applied));
         true
     }
 
-    /// The stream is lost: whatever waits is in doubt.
-    pub(crate) fn lose(&self, peer: NodeId, reason: &str) {
+    /// Marks the stream as lost. The outcome of all waiting entries is unknown.
+    pub(crate) fn mark_lost(&self, peer: NodeId, reason: &str) {
         let Some(waiting) = self.waiting.lock().take() else {
             return;
         };
@@ -119,22 +119,22 @@ impl ForwardStream {
 }
 
 impl Waiter {
-    fn commit(&mut self, answer: Result<(), RouteError>) {
+    fn commit(&mut self, response: Result<(), RouteError>) {
         if let Some(sender) = self.committed.take() {
-            drop(sender.send(answer));
+            drop(sender.send(response));
         }
     }
 
-    /// What a refusal means on this side.
-    fn refusal(&self, refused: &Refused) -> RouteError {
+    /// Converts the peer's rejection to an error.
+    fn rejection_error(&self, rejected: &Refused) -> RouteError {
         let group = self.group;
-        let message = refused.message.clone();
-        if refused.may_commit {
+        let message = rejected.message.clone();
+        if rejected.may_commit {
             return RouteError::InDoubt { group, message };
         }
-        let is_kind = |kind: ErrorKind| refused.kind == kind.name();
-        if refused.leader.is_some() {
-            let leader = refused.leader.map(NodeId);
+        let is_kind = |kind: ErrorKind| rejected.kind == kind.name();
+        if rejected.leader.is_some() {
+            let leader = rejected.leader.map(NodeId);
             return RouteError::NotLeader { group, leader };
         }
         if is_kind(ErrorKind::StorageFull) {
@@ -143,6 +143,6 @@ impl Waiter {
         if is_kind(ErrorKind::Unavailable) || is_kind(ErrorKind::Overloaded) {
             return RouteError::Unavailable { group, message };
         }
-        RouteError::Refused { group, message }
+        RouteError::Rejected { group, message }
     }
 }

@@ -1,4 +1,4 @@
-//! What is on its way to one peer: bounded, on one stream, behind a breaker.
+//! Forwarding to one peer: one bounded stream behind a circuit breaker.
 
 use std::{
     sync::{
@@ -24,21 +24,21 @@ use tokio::{
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::transport::Channel;
 
-use super::forward_stream::{Answers, ForwardStream};
+use super::forward_stream::{ResponseReceivers, ForwardStream};
 use crate::{Proposed, RouteError, RouterOptions};
 
-/// What an answer takes beside its verdicts.
-const REPLY_BYTES: usize = 64 << 10;
+/// The size allowed for a reply in addition to its verdicts.
+const REPLY_OVERHEAD_BYTES: usize = 64 << 10;
 
-/// What is on its way to one peer.
+/// The forwarding state of one peer.
 pub(crate) struct Peer {
     node: NodeId,
     clock: Arc<dyn Clock>,
     runtime: Handle,
     options: RouterOptions,
     breaker: Mutex<Breaker>,
-    /// When the peer last answered, in milliseconds of [`Clock::elapsed`].
-    heard_ms: AtomicU64,
+    /// The time of the peer's last response, in milliseconds of [`Clock::elapsed`].
+    last_response_ms: AtomicU64,
     sequence: AtomicU64,
     stream: Mutex<Option<Arc<ForwardStream>>>,
     entries: Arc<Semaphore>,
@@ -62,7 +62,7 @@ impl Peer {
             runtime,
             options,
             breaker: Mutex::new(breaker),
-            heard_ms: AtomicU64::new(0),
+            last_response_ms: AtomicU64::new(0),
             sequence: AtomicU64::new(0),
             stream: Mutex::new(None),
             entries: Arc::new(Semaphore::new(options.forward_entries_max)),
@@ -72,7 +72,7 @@ impl Peer {
         }
     }
 
-    /// Waits for room and sends an entry; see [`crate::LeaderLink::forward`].
+    /// Waits for capacity and sends an entry; see [`crate::LeaderLink::forward`].
     pub(crate) async fn forward(
         self: Arc<Self>,
         channel: Option<Channel>,
@@ -80,31 +80,31 @@ impl Peer {
         entry: Bytes,
     ) -> Result<Box<dyn Proposed>, RouteError> {
         let unavailable = |message: String| RouteError::Unavailable { group, message };
-        if !self.try_pass() {
+        if !self.try_admit() {
             counter!("ringtail_route_breaker_refused_total").increment(1);
-            let message = format!("node {} is given a rest", self.node);
+            let message = format!("the circuit breaker for node {} is open", self.node);
             return Err(unavailable(message));
         }
         let Some(channel) = channel else {
-            self.failed();
+            self.record_failure();
             let message = format!("there is no connection to node {}", self.node);
             return Err(unavailable(message));
         };
-        let room = self.take_room(entry.len()).await;
+        let permits = self.acquire_permits(entry.len()).await;
         let sequence = self.sequence.fetch_add(1, Ordering::Relaxed);
         let lost = || unavailable(format!("the connection to node {} was lost", self.node));
         let stream = self.stream(channel);
-        let answers = stream.expect(sequence, group).ok_or_else(lost)?;
-        // From here on dropping it forgets the sequence.
+        let responses = stream.register(sequence, group).ok_or_else(lost)?;
+        // From here on, dropping `forwarded` unregisters the sequence number.
         let forwarded = Forwarded {
             peer: Arc::clone(&self),
             stream: Arc::clone(&stream),
             group,
             sequence,
             sent_ms: self.now_ms(),
-            is_answered: false,
-            answers: Some(answers),
-            _room: room,
+            has_response: false,
+            responses: Some(responses),
+            _permits: permits,
         };
         let request = ForwardRequest {
             sequence,
@@ -118,21 +118,21 @@ impl Peer {
         Ok(Box::new(forwarded))
     }
 
-    fn try_pass(&self) -> bool {
+    fn try_admit(&self) -> bool {
         let mut breaker = self.breaker.lock();
-        let may_pass = breaker.admit(self.clock.elapsed()).is_ok();
+        let is_admitted = breaker.admit(self.clock.elapsed()).is_ok();
         self.breaker_gauge.set(breaker.gauge());
-        may_pass
+        is_admitted
     }
 
-    pub(crate) fn failed(&self) {
+    pub(crate) fn record_failure(&self) {
         let mut breaker = self.breaker.lock();
         breaker.failed(self.clock.elapsed(), 0.0);
         self.breaker_gauge.set(breaker.gauge());
     }
 
-    pub(crate) fn succeeded(&self) {
-        self.heard_ms.store(self.now_ms(), Ordering::Relaxed);
+    pub(crate) fn record_success(&self) {
+        self.last_response_ms.store(self.now_ms(), Ordering::Relaxed);
         let mut breaker = self.breaker.lock();
         breaker.succeeded();
         self.breaker_gauge.set(breaker.gauge());
@@ -142,15 +142,15 @@ impl Peer {
         self.clock.elapsed().as_millis() as u64
     }
 
-    async fn take_room(&self, bytes: usize) -> Room {
+    async fn acquire_permits(&self, bytes: usize) -> ForwardPermits {
         let bytes = bytes.min(self.options.forward_bytes_max) as u32;
         let entry = Arc::clone(&self.entries).acquire_owned().await;
         let bytes = Arc::clone(&self.bytes).acquire_many_owned(bytes).await;
-        // They fail only once they are closed, and nobody closes them.
-        Room(entry.ok(), bytes.ok())
+        // Acquiring fails only on a closed semaphore, and these are never closed.
+        ForwardPermits(entry.ok(), bytes.ok())
     }
 
-    /// The stream, a new one if the last was lost.
+    /// Returns the current stream, or opens a new one if it was lost.
     fn stream(self: &Arc<Self>, channel: Channel) -> Arc<ForwardStream> {
         let mut current = self.stream.lock();
         if let Some(stream) = current.as_ref().filter(|stream| !stream.is_lost()) {
@@ -165,14 +165,14 @@ impl Peer {
     }
 }
 
-/// Carries one stream until it is lost.
+/// Runs one stream until it is lost.
 async fn run(
     peer: Arc<Peer>,
     stream: Arc<ForwardStream>,
     channel: Channel,
     requests: mpsc::Receiver<ForwardRequest>,
 ) {
-    let reply_bytes_max = peer.options.batch_events_max + REPLY_BYTES;
+    let reply_bytes_max = peer.options.batch_events_max + REPLY_OVERHEAD_BYTES;
     let mut client = EventsClient::new(channel).max_decoding_message_size(reply_bytes_max);
     let reason = match client.forward(ReceiverStream::new(requests)).await {
         Err(status) => status.to_string(),
@@ -181,49 +181,50 @@ async fn run(
             loop {
                 match replies.message().await {
                     Ok(Some(reply)) => {
-                        peer.succeeded();
-                        if !stream.answer(reply) {
+                        peer.record_success();
+                        if !stream.deliver(reply) {
                             counter!("ringtail_route_unexpected_replies_total").increment(1);
                         }
                     }
-                    Ok(None) => break "it was closed".to_owned(),
+                    Ok(None) => break "the stream was closed".to_owned(),
                     Err(status) => break status.to_string(),
                 }
             }
         }
     };
     tracing::debug!(peer = %peer.node, %reason, "route: stream of entries ended");
-    peer.failed();
-    stream.lose(peer.node, &reason);
+    peer.record_failure();
+    stream.mark_lost(peer.node, &reason);
 }
 
-/// An entry's share of what may be on its way to the peer.
-struct Room(
+/// An entry's share of the limits on data in flight to the peer.
+struct ForwardPermits(
     #[allow(dead_code, reason = "held")] Option<OwnedSemaphorePermit>,
     #[allow(dead_code, reason = "held")] Option<OwnedSemaphorePermit>,
 );
 
-/// An entry at the peer. Dropping it gives up waiting; a peer that was silent all the while has failed.
+/// An entry that was sent to the peer. Dropping it stops waiting, and counts as a failure if the peer has not responded
+/// to anything since.
 struct Forwarded {
     peer: Arc<Peer>,
     stream: Arc<ForwardStream>,
     group: GroupId,
     sequence: u64,
     sent_ms: u64,
-    is_answered: bool,
-    answers: Option<Answers>,
-    _room: Room,
+    has_response: bool,
+    responses: Option<ResponseReceivers>,
+    _permits: ForwardPermits,
 }
 
 impl Proposed for Forwarded {
     fn committed(&mut self) -> BoxFuture<'_, Result<(), RouteError>> {
         async move {
             let lost = lost(self.group);
-            let Some(answers) = &mut self.answers else {
+            let Some(responses) = &mut self.responses else {
                 return Err(lost);
             };
-            let committed = (&mut answers.committed).await;
-            self.is_answered = true;
+            let committed = (&mut responses.committed).await;
+            self.has_response = true;
             committed.unwrap_or(Err(lost))
         }
         .boxed()
@@ -232,10 +233,10 @@ impl Proposed for Forwarded {
     fn applied(mut self: Box<Self>) -> BoxFuture<'static, Result<Bytes, RouteError>> {
         async move {
             let lost = lost(self.group);
-            let Some(answers) = self.answers.take() else {
+            let Some(responses) = self.responses.take() else {
                 return Err(lost);
             };
-            answers.applied.await.unwrap_or(Err(lost))
+            responses.applied.await.unwrap_or(Err(lost))
         }
         .boxed()
     }
@@ -243,10 +244,10 @@ impl Proposed for Forwarded {
 
 impl Drop for Forwarded {
     fn drop(&mut self) {
-        self.stream.forget(self.sequence);
-        let is_silent = self.peer.heard_ms.load(Ordering::Relaxed) < self.sent_ms;
-        if !self.is_answered && is_silent {
-            self.peer.failed();
+        self.stream.unregister(self.sequence);
+        let is_silent = self.peer.last_response_ms.load(Ordering::Relaxed) < self.sent_ms;
+        if !self.has_response && is_silent {
+            self.peer.record_failure();
         }
     }
 }
@@ -254,6 +255,6 @@ impl Drop for Forwarded {
 fn lost(group: GroupId) -> RouteError {
     RouteError::InDoubt {
         group,
-        message: "the answer was lost".to_owned(),
+        message: "the response was lost".to_owned(),
     }
 }

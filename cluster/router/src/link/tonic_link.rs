@@ -18,13 +18,13 @@ use tokio::{runtime::Handle, time::timeout};
 use tonic::{Status, transport::Channel};
 
 use super::peer::Peer;
-use crate::{FileFates, LeaderLink, LinkError, Proposed, RouteError, RouterOptions, SpoolLink};
+use crate::{SpoolFileStates, LeaderLink, LinkError, Proposed, RouteError, RouterOptions, SpoolLink};
 
-/// The other nodes of the ring.
+/// A function that returns the other nodes of the ring.
 pub type PeerNodes = Arc<dyn Fn() -> Vec<NodeId> + Send + Sync>;
 
-/// How long a node may take to answer about spooled files.
-const ANSWER_MS_MAX: u64 = 5_000;
+/// The timeout of requests about spool files.
+const RESPONSE_MS_MAX: u64 = 5_000;
 
 /// The link over gRPC: one stream of entries for each peer.
 pub struct TonicLink {
@@ -38,7 +38,7 @@ pub struct TonicLink {
 }
 
 impl TonicLink {
-    /// The link of this node. Streams run on the calling runtime.
+    /// Creates the link of this node. Streams run on the caller's runtime.
     #[must_use]
     pub fn new(
         node: NodeId,
@@ -67,7 +67,7 @@ impl TonicLink {
         Arc::clone(peer)
     }
 
-    /// Asks a node within bounded time.
+    /// Sends a request to a node, with a timeout.
     fn call<T: Send + 'static>(
         &self,
         node: NodeId,
@@ -78,14 +78,14 @@ impl TonicLink {
             message,
         };
         let Some(channel) = (self.channels)(node) else {
-            return async move { Err(error("there is no connection".to_owned())) }.boxed();
+            return async move { Err(error("not connected".to_owned())) }.boxed();
         };
         let calling = call(EventsClient::new(channel));
         async move {
-            match timeout(Duration::from_millis(ANSWER_MS_MAX), calling).await {
-                Ok(Ok(answer)) => Ok(answer),
+            match timeout(Duration::from_millis(RESPONSE_MS_MAX), calling).await {
+                Ok(Ok(response)) => Ok(response),
                 Ok(Err(status)) => Err(error(status.to_string())),
-                Err(_elapsed) => Err(error("it does not answer".to_owned())),
+                Err(_elapsed) => Err(error("the request timed out".to_owned())),
             }
         }
         .boxed()
@@ -111,14 +111,14 @@ impl SpoolLink for TonicLink {
         nodes
     }
 
-    fn keep(
+    fn store_copy(
         &self,
-        keeper: NodeId,
+        holder: NodeId,
         file: u64,
         content: Bytes,
     ) -> BoxFuture<'static, Result<(), LinkError>> {
         let owner = self.node.0;
-        self.call(keeper, move |mut client| {
+        self.call(holder, move |mut client| {
             let request = KeepSpooledRequest {
                 owner,
                 file,
@@ -130,26 +130,26 @@ impl SpoolLink for TonicLink {
 
     fn drop_copies(
         &self,
-        keeper: NodeId,
+        holder: NodeId,
         files: Vec<u64>,
     ) -> BoxFuture<'static, Result<(), LinkError>> {
         let owner = self.node.0;
-        self.call(keeper, move |mut client| {
+        self.call(holder, move |mut client| {
             let request = DropSpooledRequest { owner, files };
             async move { client.drop_spooled(request).await.map(drop) }.boxed()
         })
     }
 
-    fn ask(
+    fn file_states(
         &self,
         owner: NodeId,
         files: Vec<u64>,
-    ) -> BoxFuture<'static, Result<FileFates, LinkError>> {
+    ) -> BoxFuture<'static, Result<SpoolFileStates, LinkError>> {
         self.call(owner, move |mut client| {
             let request = AskSpooledRequest { files };
             async move {
                 let reply = client.ask_spooled(request).await?.into_inner();
-                Ok(FileFates {
+                Ok(SpoolFileStates {
                     done: reply.done,
                     lost: reply.lost,
                 })

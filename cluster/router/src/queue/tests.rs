@@ -1,4 +1,4 @@
-//! What becomes of submissions that share entries.
+//! Tests of submissions that share entries.
 
 use futures::FutureExt as _;
 use proptest::{collection::vec, prelude::*};
@@ -8,7 +8,7 @@ use ringtail_proto::{
 };
 
 use super::*;
-use crate::{Submission, budget::Budget, line::Line};
+use crate::{Submission, budget::Budget, admission::AdmissionLimit};
 
 const GROUP: GroupId = GroupId(3);
 
@@ -37,25 +37,25 @@ fn event(id: u128) -> Event {
 /// One submission: a site, its number of events, whether it is an import.
 type Shape = (u64, usize, bool);
 
-fn submit(queue: &mut Queue, shape: Shape, first_id: u128) -> Submission {
+fn submit(queue: &mut SubmissionQueue, shape: Shape, first_id: u128) -> Submission {
     let (site, count, is_import) = shape;
     let options = RouterOptions::default();
-    let charge = Budget::new(&options).charge(SiteId(site), count, 1);
-    let (ticket, submission) = Ticket::for_events(GROUP, charge.expect("the budget is empty"));
-    queue.push(Item::Events {
+    let budget_permit = Budget::new(&options).reserve(SiteId(site), count, 1);
+    let (reply_sender, submission) = ReplySender::for_events(GROUP, budget_permit.expect("the budget is empty"));
+    queue.push(QueuedSubmission::Events {
         site: SiteId(site),
         events: (0..count as u128)
             .map(|offset| event(first_id + offset))
             .collect(),
         import: is_import.then(ImportMark::default),
         bytes: 10,
-        ticket,
-        place: Line::new(GROUP, 1).take_place().expect("the line is empty"),
+        reply_sender,
+        admission_permit: AdmissionLimit::new(GROUP, 1).acquire().expect("the line is empty"),
     });
     submission
 }
 
-/// The verdict that the test's apply gives: it depends on the event alone.
+/// Returns the verdict that the test's apply gives, which depends only on the event.
 fn verdict_of(id: u128) -> Verdict {
     match id % 3 {
         0 => Verdict::Accepted,
@@ -94,24 +94,24 @@ proptest! {
         batch_events_max in 1..30usize,
     ) {
         let options = RouterOptions { batch_events_max, ..RouterOptions::default() };
-        let mut queue = Queue::default();
-        let mut expect = Vec::new();
+        let mut queue = SubmissionQueue::default();
+        let mut expected = Vec::new();
         let mut next_id = 0;
         for shape in &shapes {
             let submission = submit(&mut queue, *shape, next_id);
             let ids: Vec<_> = (next_id..next_id + shape.1 as u128).collect();
             next_id += shape.1 as u128;
-            expect.push((submission, ids));
+            expected.push((submission, ids));
         }
         let mut ids_by_site = std::collections::BTreeMap::<u64, Vec<u128>>::new();
-        while let Some(draft) = queue.take_entry(&options) {
-            let entry = draft.encode(GROUP, UnixMillis(1));
+        while let Some(pending) = queue.take_entry(&options) {
+            let entry = pending.encode(GROUP, UnixMillis(1));
             let (reply, slices) = apply(entry.bytes.bytes());
             prop_assert_eq!(reply.len(), entry.events);
             prop_assert!(entry.events <= batch_events_max.max(5));
             let live = slices.iter().filter(|(_, is_import, _)| !is_import).map(|(site, ..)| *site);
             let imports = slices.iter().filter(|(_, is_import, _)| *is_import).count();
-            prop_assert!(imports == 0 || imports == slices.len(), "imports travel alone");
+            prop_assert!(imports == 0 || imports == slices.len(), "imports do not share an entry with live events");
             if imports == 0 {
                 let mut sites: Vec<_> = live.collect();
                 let slices = sites.len();
@@ -122,12 +122,12 @@ proptest! {
             for (site, _, ids) in slices {
                 ids_by_site.entry(site).or_default().extend(ids);
             }
-            entry.waiting.answer_applied(reply);
+            entry.waiting.reply_applied(reply);
         }
         for ids in ids_by_site.values() {
             prop_assert!(ids.is_sorted(), "a site's events changed their order: {ids:?}");
         }
-        for (submission, ids) in expect {
+        for (submission, ids) in expected {
             let verdicts: Vec<_> = ids.into_iter().map(verdict_of).collect();
             prop_assert_eq!(submission.applied().now_or_never(), Some(Ok(Applied::Verdicts(verdicts))));
         }
@@ -135,47 +135,47 @@ proptest! {
 }
 
 #[test]
-fn a_command_stands_alone_and_keeps_its_place() {
-    let mut queue = Queue::default();
+fn command_gets_its_own_entry_in_order() {
+    let mut queue = SubmissionQueue::default();
     let options = RouterOptions::default();
     let first = submit(&mut queue, (1, 2, false), 0);
-    let charge = Budget::new(&options)
-        .charge(SiteId(1), 0, 1)
+    let budget_permit = Budget::new(&options)
+        .reserve(SiteId(1), 0, 1)
         .expect("the budget is empty");
-    let (ticket, _submission) = Ticket::for_command(GROUP, charge);
+    let (reply_sender, _submission) = ReplySender::for_command(GROUP, budget_permit);
     let command = SiteCommand {
         site: 1,
         change: None,
     };
-    let place = Line::new(GROUP, 1).take_place().expect("the line is empty");
-    queue.push(Item::Command {
+    let admission_permit = AdmissionLimit::new(GROUP, 1).acquire().expect("the line is empty");
+    queue.push(QueuedSubmission::Command {
         command,
-        ticket,
-        place,
+        reply_sender,
+        admission_permit,
     });
     let last = submit(&mut queue, (1, 2, false), 2);
     let mut kinds = Vec::new();
-    while let Some(draft) = queue.take_entry(&options) {
-        kinds.push(matches!(draft, Draft::Command { .. }));
+    while let Some(pending) = queue.take_entry(&options) {
+        kinds.push(matches!(pending, PendingBatch::Command { .. }));
     }
     assert_eq!(kinds, [false, true, false]);
     drop((first, last));
 }
 
 #[test]
-fn a_reply_of_the_wrong_length_answers_nobody_wrongly() {
+fn reply_of_the_wrong_length_is_an_error() {
     for reply in [&[0u8][..], &[0, 0, 0], &[0, 3], &[]] {
-        let mut queue = Queue::default();
+        let mut queue = SubmissionQueue::default();
         let submission = submit(&mut queue, (1, 2, false), 0);
-        let draft = queue
+        let pending = queue
             .take_entry(&RouterOptions::default())
-            .expect("one waits");
-        let entry = draft.encode(GROUP, UnixMillis(1));
-        entry.waiting.answer_applied(Bytes::copy_from_slice(reply));
+            .expect("one submission is queued");
+        let entry = pending.encode(GROUP, UnixMillis(1));
+        entry.waiting.reply_applied(Bytes::copy_from_slice(reply));
         let error = submission
             .applied()
             .now_or_never()
-            .expect("it was answered");
+            .expect("the submission has a response");
         let error = error.expect_err("the reply is malformed");
         assert!(
             matches!(error, RouteError::MalformedReply { .. }),
@@ -185,20 +185,20 @@ fn a_reply_of_the_wrong_length_answers_nobody_wrongly() {
 }
 
 #[test]
-fn a_dropped_submission_is_answered_by_whether_it_was_proposed() {
-    let mut queue = Queue::default();
+fn error_of_a_dropped_submission_depends_on_whether_it_was_proposed() {
+    let mut queue = SubmissionQueue::default();
     let waiting = submit(&mut queue, (1, 1, false), 0);
     drop(queue);
     assert_eq!(
         waiting.applied().now_or_never(),
         Some(Err(RouteError::Stopping))
     );
-    let mut queue = Queue::default();
+    let mut queue = SubmissionQueue::default();
     let proposed = submit(&mut queue, (1, 1, false), 0);
-    let draft = queue
+    let pending = queue
         .take_entry(&RouterOptions::default())
-        .expect("one waits");
-    drop(draft.encode(GROUP, UnixMillis(1)));
-    let error = proposed.applied().now_or_never().expect("it was answered");
-    assert!(error.expect_err("nobody applied it").may_commit());
+        .expect("one submission is queued");
+    drop(pending.encode(GROUP, UnixMillis(1)));
+    let error = proposed.applied().now_or_never().expect("the submission has a response");
+    assert!(error.expect_err("the entry was not applied").may_commit());
 }

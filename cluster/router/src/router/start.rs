@@ -1,4 +1,4 @@
-//! How a router comes to life.
+//! Startup of the router.
 
 use std::sync::Arc;
 
@@ -8,47 +8,48 @@ use parking_lot::Mutex;
 use ringtail_ring::SlotTable;
 use ringtail_runtime::boxed;
 
-use super::{GroupRoute, Inner, Lane, Router, RouterSeams, Spawning};
+use super::{GroupRoute, RouterInner, GroupQueue, Router, RouterDeps, Executor};
 use crate::{
     RouteError, RouterOptions,
-    batcher::{Batcher, LaneSeams, Started},
+    batcher::{Batcher, BatcherDeps, Started},
     budget::Budget,
-    line::Line,
-    spool::{Spool, forward_spooled, look_after_copies},
+    admission::AdmissionLimit,
+    spool::{Spool, forward_spooled, maintain_copies},
     stage_metrics::{ReplicateMetrics, RouteMetrics},
 };
 
 impl Router {
-    /// Starts one batcher for each group, and forwards what an earlier run left in the spool.
+    /// Starts one batcher per group and begins to forward the files that an earlier run left in the spool.
     ///
     /// # Errors
-    /// When a bound makes no sense, a slot's group has no route, or the spool cannot be opened.
+    ///
+    /// Fails if an option is invalid, a slot's group has no route, or the spool cannot be opened.
     #[boxed]
     pub async fn start(
         options: RouterOptions,
         slots: SlotTable,
         routes: Vec<GroupRoute>,
-        seams: RouterSeams,
+        deps: RouterDeps,
     ) -> Result<Self, RouteError> {
         options.check()?;
         let mut groups: Vec<_> = routes.iter().map(|route| route.group).collect();
         groups.sort_unstable();
-        let mut named = slots.partitions().into_keys();
-        if let Some(group) = named.find(|group| groups.binary_search(group).is_err()) {
+        let mut slot_groups = slots.partitions().into_keys();
+        if let Some(group) = slot_groups.find(|group| groups.binary_search(group).is_err()) {
             return Err(RouteError::UnknownGroup(group));
         }
-        let RouterSeams {
+        let RouterDeps {
             node,
             clock,
             leaders,
             copies,
             spool,
-            spawning,
-        } = seams;
+            executor,
+        } = deps;
         let spool = Spool::open(node, options, Arc::clone(&clock), copies, spool).await?;
-        let (own_arbiters, handles) = threads(spawning);
+        let (own_arbiters, handles) = start_arbiters(executor);
         let metrics = Arc::new(ReplicateMetrics::new());
-        let mut lanes = Vec::with_capacity(routes.len());
+        let mut group_queues = Vec::with_capacity(routes.len());
         for (
             position,
             GroupRoute {
@@ -58,7 +59,7 @@ impl Router {
             },
         ) in routes.into_iter().enumerate()
         {
-            let seams = LaneSeams {
+            let deps = BatcherDeps {
                 group,
                 leadership: Arc::clone(&leadership),
                 link: Arc::clone(&leaders),
@@ -67,7 +68,7 @@ impl Router {
                 options,
                 metrics: Arc::clone(&metrics),
             };
-            let batcher = Batcher::new(seams, log);
+            let batcher = Batcher::new(deps, log);
             let batcher = match handles.get(position % handles.len().max(1)) {
                 Some(arbiter) => Batcher::start_in_arbiter(arbiter, |_| batcher),
                 None => batcher.start(),
@@ -76,20 +77,20 @@ impl Router {
                 .send(Started)
                 .await
                 .map_err(|_| RouteError::Stopping)?;
-            let line = Line::new(group, options.group_submissions_max);
-            lanes.push(Lane {
+            let admission = AdmissionLimit::new(group, options.group_submissions_max);
+            group_queues.push(GroupQueue {
                 group,
                 leadership,
                 batcher,
-                line,
+                admission,
             });
         }
-        lanes.sort_by_key(|lane| lane.group);
+        group_queues.sort_by_key(|group_queue| group_queue.group);
         let router = Self {
-            inner: Arc::new(Inner {
+            inner: Arc::new(RouterInner {
                 options,
                 slots,
-                lanes,
+                group_queues,
                 budget: Budget::new(&options),
                 gate: Arc::default(),
                 spool: Arc::clone(&spool),
@@ -97,32 +98,32 @@ impl Router {
                 own_arbiters: Mutex::new(own_arbiters),
             }),
         };
-        let (forwarding, looking) = (
+        let (forwarding, copy_maintenance) = (
             forward_spooled(Arc::clone(&spool), router.clone()),
-            look_after_copies(spool),
+            maintain_copies(spool),
         );
         match handles.first() {
             Some(arbiter) => {
-                // An arbiter that is gone ends the router before anything was taken.
-                let _ = arbiter.spawn(forwarding) && arbiter.spawn(looking);
+                // If the arbiter has stopped, the router stops too, before it has accepted anything.
+                let _ = arbiter.spawn(forwarding) && arbiter.spawn(copy_maintenance);
             }
             None => {
                 actix_rt::spawn(forwarding);
-                actix_rt::spawn(looking);
+                actix_rt::spawn(copy_maintenance);
             }
         }
         Ok(router)
     }
 }
 
-fn threads(spawning: Spawning) -> (Vec<Arbiter>, Vec<ArbiterHandle>) {
-    match spawning {
-        Spawning::OwnArbiters(count) => {
+fn start_arbiters(executor: Executor) -> (Vec<Arbiter>, Vec<ArbiterHandle>) {
+    match executor {
+        Executor::OwnArbiters(count) => {
             let arbiters: Vec<_> = (0..count.max(1)).map(|_| Arbiter::new()).collect();
             let handles = arbiters.iter().map(Arbiter::handle).collect();
             (arbiters, handles)
         }
-        Spawning::Arbiters(handles) => (Vec::new(), handles),
-        Spawning::CurrentThread => (Vec::new(), Vec::new()),
+        Executor::Arbiters(handles) => (Vec::new(), handles),
+        Executor::CurrentThread => (Vec::new(), Vec::new()),
     }
 }

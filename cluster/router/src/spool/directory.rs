@@ -13,32 +13,32 @@ use ringtail_proto::NodeId;
 use super::file::{FileError, HEADER_BYTES, Header};
 
 const SUFFIX: &str = ".spool";
-/// A file that is being written; nobody was told that it is there.
+/// The suffix of a file that is still being written and has not been acknowledged.
 const NEW_SUFFIX: &str = ".new";
 
-/// A spool file: the number that its owner gave it.
+/// Identifies a spool file by its owner and the number that the owner assigned.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub(crate) struct FileKey {
     pub(crate) owner: NodeId,
     pub(crate) file: u64,
 }
 
-/// The spool's files: those that wait, and beside them those that cannot be read.
-pub(crate) struct Directory {
+/// The directory of pending spool files, with a subdirectory for unreadable ones.
+pub(crate) struct SpoolDirectory {
     disk: Arc<dyn Disk>,
     path: PathBuf,
     damaged: PathBuf,
 }
 
-/// What was found at the start.
+/// The files found at startup.
 #[derive(Default)]
-pub(crate) struct Found {
+pub(crate) struct RecoveredFiles {
     pub(crate) files: Vec<(FileKey, Header)>,
-    /// Files that were set aside, now or before.
+    /// Files that were set aside, in this run or an earlier one.
     pub(crate) damaged: Vec<FileKey>,
 }
 
-/// Why a file's content is not here.
+/// The reason why a file could not be read.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum ReadError {
     #[error("{0}")]
@@ -62,9 +62,9 @@ impl FileKey {
     }
 }
 
-impl Directory {
-    /// Opens the directory: removes what was never finished, sets aside what cannot be read.
-    pub(crate) fn open(disk: Arc<dyn Disk>, path: &Path) -> io::Result<(Self, Found)> {
+impl SpoolDirectory {
+    /// Opens the directory, removes incomplete files and sets aside unreadable ones.
+    pub(crate) fn open(disk: Arc<dyn Disk>, path: &Path) -> io::Result<(Self, RecoveredFiles)> {
         let directory = Self {
             disk,
             path: path.to_owned(),
@@ -73,19 +73,19 @@ impl Directory {
         let disk = &directory.disk;
         disk.create_directory(&directory.path)?;
         disk.create_directory(&directory.damaged)?;
-        // The directories are as durable as what is in them.
+        // The directories must be as durable as their files.
         disk.sync_directory(path)?;
         if let Some(parent) = path.parent().filter(|parent| *parent != Path::new("")) {
             disk.sync_directory(parent)?;
         }
-        let mut found = Found::default();
+        let mut found = RecoveredFiles::default();
         for name in disk.list_files(&directory.path)? {
             if name.ends_with(NEW_SUFFIX) {
                 disk.remove(&path.join(&name))?;
                 continue;
             }
             let Some(key) = FileKey::parse(&name) else {
-                tracing::warn!(%name, "route: a file in the spool is none of the spool's");
+                tracing::warn!(%name, "route: ignoring an unknown file in the spool directory");
                 continue;
             };
             match directory.header(key) {
@@ -106,13 +106,13 @@ impl Directory {
         Ok((directory, found))
     }
 
-    /// Writes a file; it is on disk, and its name too, when this returns.
+    /// Writes a file and syncs both the file and its directory entry.
     pub(crate) fn write(&self, key: FileKey, content: &[u8]) -> io::Result<()> {
         let path = self.path.join(key.name());
         let new = self.path.join(key.name() + NEW_SUFFIX);
         let written = self.write_new(&new, content);
         if let Err(error) = written.and_then(|()| self.disk.rename(&new, &path)) {
-            // What cannot be removed now is removed at the next start.
+            // If the removal fails, the file is removed at the next start.
             drop(self.disk.remove(&new));
             return Err(error);
         }
@@ -125,7 +125,7 @@ impl Directory {
         file.sync_data()
     }
 
-    /// The content of a file, whatever it is.
+    /// Reads a file without validating it.
     pub(crate) fn read(&self, key: FileKey) -> io::Result<Bytes> {
         let file = self.disk.open(&self.path.join(key.name()))?;
         let mut content = vec![0; usize::try_from(file.bytes()?).unwrap_or(usize::MAX)];
@@ -143,7 +143,7 @@ impl Directory {
         Ok(header)
     }
 
-    /// Removes files. Should they come back after a crash, their events are known.
+    /// Removes files. If they reappear after a crash, their events are deduplicated.
     pub(crate) fn remove(&self, keys: &[FileKey]) -> io::Result<()> {
         for key in keys {
             match self.disk.remove(&self.path.join(key.name())) {
@@ -154,7 +154,7 @@ impl Directory {
         self.disk.sync_directory(&self.path)
     }
 
-    /// Moves a file to where nobody forwards it: a person may look at it.
+    /// Moves a file to the `damaged` directory, where it is not forwarded and an operator can inspect it.
     pub(crate) fn set_aside(&self, key: FileKey) -> io::Result<()> {
         let (from, to) = (self.path.join(key.name()), self.damaged.join(key.name()));
         self.disk.rename(&from, &to)?;

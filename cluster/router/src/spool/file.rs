@@ -1,7 +1,8 @@
-//! One spooled entry as a file. `tests/golden/spool_v1.bin` pins the format.
+//! The file format of one spooled entry. `tests/golden/spool_v1.bin` pins the format.
 //!
-//! Version 1, numbers little-endian: magic `RTSP`, version (u8), three zero bytes, group (u32), events (u32), receipt
-//! (i64, milliseconds since the Unix epoch), length of the entry (u32), CRC-32C of everything but itself (u32), entry.
+//! Version 1, with little-endian numbers: magic `RTSP`, version (u8), three zero bytes, group (u32), number of events
+//! (u32), receive time (i64, milliseconds since the Unix epoch), length of the entry (u32), CRC-32C of all other bytes
+//! (u32), entry.
 
 use bytes::{Buf as _, BufMut as _, Bytes, BytesMut};
 use ringtail_proto::{GroupId, UnixMillis};
@@ -12,7 +13,7 @@ const MAGIC: &[u8; 4] = b"RTSP";
 pub(crate) const HEADER_BYTES: usize = 32;
 const CHECKED_HEADER_BYTES: usize = HEADER_BYTES - 4;
 
-/// Events on their way to a group, without a stamp.
+/// An encoded entry of events for a group, without a leader timestamp.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct SpooledEntry {
     pub(crate) group: GroupId,
@@ -21,7 +22,7 @@ pub(crate) struct SpooledEntry {
     pub(crate) bytes: Bytes,
 }
 
-/// What a file's header says.
+/// The header of a spool file.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Header {
     pub(crate) group: GroupId,
@@ -31,18 +32,18 @@ pub(crate) struct Header {
     checksum: u32,
 }
 
-/// A file that cannot be read.
+/// The reason why a spool file is invalid.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum FileError {
-    #[error("{bytes} bytes are no spool file")]
+    #[error("{bytes} bytes are too short for a spool file")]
     Short { bytes: usize },
-    #[error("it is no spool file")]
-    Foreign,
-    #[error("it has version {found}, this binary knows {VERSION}")]
+    #[error("not a spool file")]
+    BadMagic,
+    #[error("the file has version {found}, but this binary supports version {VERSION}")]
     Version { found: u8 },
-    #[error("it has {found} bytes, its header says {expected}")]
+    #[error("the file has {found} bytes, but its header specifies {expected}")]
     Length { found: usize, expected: usize },
-    #[error("its checksum is wrong")]
+    #[error("checksum mismatch")]
     Checksum,
 }
 
@@ -80,14 +81,14 @@ impl SpooledEntry {
 }
 
 impl Header {
-    /// Reads the head of a file; what is behind it is not looked at.
+    /// Decodes the header of a file and ignores the bytes after it.
     pub(crate) fn decode(mut file: &[u8]) -> Result<Self, FileError> {
         let bytes = file.len();
         if bytes < HEADER_BYTES {
             return Err(FileError::Short { bytes });
         }
         if file.get(..MAGIC.len()) != Some(MAGIC) {
-            return Err(FileError::Foreign);
+            return Err(FileError::BadMagic);
         }
         file.advance(MAGIC.len());
         let found = file.get_u8();
@@ -137,7 +138,7 @@ mod tests {
     fn the_encoding_of_a_spool_file_never_changes() {
         if std::env::var("RINGTAIL_UPDATE").is_ok_and(|value| value == "1") {
             let path = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/golden/spool_v1.bin");
-            std::fs::write(path, entry().encode()).expect("the folder is there");
+            std::fs::write(path, entry().encode()).expect("the directory exists");
         }
         assert_eq!(entry().encode(), GOLDEN);
         assert_eq!(
@@ -147,12 +148,12 @@ mod tests {
     }
 
     #[test]
-    fn a_file_cut_anywhere_or_with_any_bit_flipped_is_refused() {
+    fn truncated_or_corrupted_file_is_rejected() {
         let file = entry().encode();
         for length in 0..file.len() {
             assert!(
                 SpooledEntry::decode(&file.slice(..length)).is_err(),
-                "cut to {length}"
+                "truncated to {length}"
             );
         }
         // Bytes 5 to 7 are covered by the checksum like the rest.

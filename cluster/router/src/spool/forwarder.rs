@@ -1,4 +1,4 @@
-//! Brings spooled events to their groups, oldest first.
+//! Forwards spooled events to their groups, oldest first.
 
 use std::{sync::Arc, time::Duration};
 
@@ -10,26 +10,27 @@ use tokio::time::{sleep, timeout};
 use super::{Spool, SpooledEntry, blocking, directory::FileKey};
 use crate::{RouteError, Router, retry::RetryReason};
 
-/// Groups whose files are forwarded at once.
-const GROUPS_AT_ONCE: usize = 8;
-/// Files of a group that are forwarded at once: until they are, one disk alone may have them.
-const FILES_AT_ONCE: usize = 16;
-/// The pause between rounds in which nobody got through.
+/// The number of groups whose files are forwarded concurrently.
+const CONCURRENT_GROUPS: usize = 8;
+/// The number of a group's files that are forwarded concurrently. Until it is forwarded, a file may exist on only one
+/// disk.
+const CONCURRENT_FILES: usize = 16;
+/// The backoff between rounds in which no file was forwarded.
 const PAUSE: Backoff = Backoff::new(Duration::from_millis(50), Duration::from_secs(1));
-/// Files of one message to a keeper of copies.
-const FILES_TOLD_MAX: usize = 1_000;
+/// The maximum number of files in one message to a holder of copies.
+const FILES_PER_NOTIFICATION_MAX: usize = 1_000;
 
-/// What became of an attempt to forward a file.
+/// The result of an attempt to forward a file.
 enum Outcome {
     /// Its events are in their log.
     Logged { bytes: usize },
-    /// Nobody will ever take them; the file was set aside.
-    Refused,
-    /// Not now.
-    Later,
+    /// The file can never be forwarded and was set aside.
+    Rejected,
+    /// The attempt must be retried later.
+    RetryLater,
 }
 
-/// Forwards what the spool holds until it is stopped.
+/// Forwards spooled files until the spool is stopped.
 pub(crate) async fn forward_spooled(spool: Arc<Spool>, router: Router) {
     let mut stopping = spool.stopping.subscribe();
     let forwarding = async {
@@ -38,11 +39,11 @@ pub(crate) async fn forward_spooled(spool: Arc<Spool>, router: Router) {
             let groups = spool.index.lock().groups();
             let drained = stream::iter(groups)
                 .map(|group| drain(&spool, &router, group))
-                .buffer_unordered(GROUPS_AT_ONCE)
+                .buffer_unordered(CONCURRENT_GROUPS)
                 .fold(0, async |sum, forwarded| sum + forwarded)
                 .await;
             if spool.is_drained() {
-                spool.news.notified().await;
+                spool.wakeup.notified().await;
                 idle_rounds = 0;
                 continue;
             }
@@ -50,10 +51,10 @@ pub(crate) async fn forward_spooled(spool: Arc<Spool>, router: Router) {
                 0 => idle_rounds + 1,
                 _ => 0,
             };
-            // News come with each file that is spooled: they must not turn the pause into none.
+            // Every spooled file causes a wakeup, so always sleep for the minimum pause first.
             sleep(PAUSE.first).await;
-            let rest = PAUSE.after(idle_rounds + 1) - PAUSE.first;
-            drop(timeout(rest, spool.news.notified()).await);
+            let remaining = PAUSE.after(idle_rounds + 1) - PAUSE.first;
+            drop(timeout(remaining, spool.wakeup.notified()).await);
         }
     };
     tokio::select! {
@@ -62,13 +63,13 @@ pub(crate) async fn forward_spooled(spool: Arc<Spool>, router: Router) {
     }
 }
 
-/// Forwards a group's files, oldest first, until one has to wait; returns how many went.
+/// Forwards a group's files, oldest first, until one needs a retry. Returns the number of files processed.
 async fn drain(spool: &Spool, router: &Router, group: GroupId) -> usize {
-    let (mut count, mut untold) = (0, Vec::new());
-    // The first one finds out whether there is a quorum.
-    let mut at_once = 1;
+    let (mut count, mut unnotified) = (0, Vec::new());
+    // The first file probes whether there is a quorum.
+    let mut concurrency = 1;
     loop {
-        let oldest = spool.index.lock().oldest(group, at_once);
+        let oldest = spool.index.lock().oldest(group, concurrency);
         if oldest.is_empty() {
             break;
         }
@@ -80,13 +81,13 @@ async fn drain(spool: &Spool, router: &Router, group: GroupId) -> usize {
                     logged.push(key);
                     logged_bytes += bytes as u64;
                 }
-                Outcome::Refused => {}
-                Outcome::Later => {
+                Outcome::Rejected => {}
+                Outcome::RetryLater => {
                     has_to_wait = true;
                     continue;
                 }
             }
-            untold.push(key);
+            unnotified.push(key);
             count += 1;
         }
         spool.remove(logged).await;
@@ -95,12 +96,12 @@ async fn drain(spool: &Spool, router: &Router, group: GroupId) -> usize {
         if has_to_wait {
             break;
         }
-        if untold.len() >= FILES_TOLD_MAX {
-            tell_keepers(spool, std::mem::take(&mut untold)).await;
+        if unnotified.len() >= FILES_PER_NOTIFICATION_MAX {
+            notify_holders(spool, std::mem::take(&mut unnotified)).await;
         }
-        at_once = FILES_AT_ONCE;
+        concurrency = CONCURRENT_FILES;
     }
-    tell_keepers(spool, untold).await;
+    notify_holders(spool, unnotified).await;
     count
 }
 
@@ -109,10 +110,10 @@ async fn forward(spool: &Spool, router: &Router, key: FileKey) -> Outcome {
     let content = blocking(move || directory.read(key)).await;
     let entry = match content {
         Ok(content) => SpooledEntry::decode(&content).map_err(|error| error.to_string()),
-        // Too many open files, or a disk that will be back: the file is still there.
+        // The error may be transient, such as too many open files, and the file still exists.
         Err(error) if error.kind() != std::io::ErrorKind::NotFound => {
             tracing::warn!(%error, "route: a spool file cannot be read now");
-            return Outcome::Later;
+            return Outcome::RetryLater;
         }
         Err(error) => Err(error.to_string()),
     };
@@ -122,7 +123,7 @@ async fn forward(spool: &Spool, router: &Router, key: FileKey) -> Outcome {
             tracing::error!(owner = %key.owner, file = key.file, %error, "route: a spool file is damaged");
             spool.metrics.damaged();
             spool.set_aside(key).await;
-            return Outcome::Refused;
+            return Outcome::Rejected;
         }
     };
     let (bytes, events) = (entry.bytes.len(), entry.events);
@@ -131,15 +132,15 @@ async fn forward(spool: &Spool, router: &Router, key: FileKey) -> Outcome {
             spool.metrics.forwarded(events);
             Outcome::Logged { bytes }
         }
-        Err(error) if is_hopeless(&error) => {
-            tracing::error!(owner = %key.owner, file = key.file, %error, "route: nobody takes a spool file");
-            spool.metrics.refused(events);
+        Err(error) if is_permanent(&error) => {
+            tracing::error!(owner = %key.owner, file = key.file, %error, "route: a spool file was permanently rejected");
+            spool.metrics.rejected(events);
             spool.set_aside(key).await;
-            Outcome::Refused
+            Outcome::Rejected
         }
         Err(error) => {
-            tracing::debug!(%error, "route: a spool file has to wait");
-            Outcome::Later
+            tracing::debug!(%error, "route: forwarding a spool file will be retried");
+            Outcome::RetryLater
         }
     }
 }
@@ -148,12 +149,12 @@ async fn send(router: &Router, entry: SpooledEntry) -> Result<(), RouteError> {
     router.submit_spooled(entry)?.committed().await
 }
 
-/// True when the group will refuse the entry for ever.
-const fn is_hopeless(error: &RouteError) -> bool {
+/// Returns true if the group will never accept the entry.
+const fn is_permanent(error: &RouteError) -> bool {
     matches!(
         error,
-        RouteError::Refused { .. } | RouteError::TooLarge { .. }
-    ) && RetryReason::of(error).is_none()
+        RouteError::Rejected { .. } | RouteError::TooLarge { .. }
+    ) && RetryReason::from_error(error).is_none()
 }
 
 async fn throttle(bytes: u64, bytes_per_second: u64) {
@@ -161,21 +162,22 @@ async fn throttle(bytes: u64, bytes_per_second: u64) {
     sleep(Duration::from_micros(micros)).await;
 }
 
-/// Tells whoever keeps copies that they may go. A message that is lost is made good when the keeper asks.
-async fn tell_keepers(spool: &Spool, forwarded: Vec<FileKey>) {
+/// Notifies the holders that they can delete their copies. If a notification is lost, the holder finds out when it next
+/// polls.
+async fn notify_holders(spool: &Spool, forwarded: Vec<FileKey>) {
     let mut files = std::collections::BTreeMap::<_, Vec<u64>>::new();
     {
         let mut index = spool.index.lock();
         for key in forwarded {
-            let is_done = index.fate(key.file).is_none();
-            if let Some(keeper) = index.take_keeper(key).filter(|_| is_done) {
-                files.entry(keeper).or_default().push(key.file);
+            let is_done = index.is_lost(key.file).is_none();
+            if let Some(holder) = index.take_holder(key).filter(|_| is_done) {
+                files.entry(holder).or_default().push(key.file);
             }
         }
     }
-    for (keeper, files) in files {
-        if let Err(error) = spool.link.drop_copies(keeper, files).await {
-            tracing::debug!(%error, "route: copies stay until their keeper asks");
+    for (holder, files) in files {
+        if let Err(error) = spool.link.drop_copies(holder, files).await {
+            tracing::debug!(%error, "route: could not notify a holder; its copies remain until it polls");
         }
     }
 }

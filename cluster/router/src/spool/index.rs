@@ -1,4 +1,4 @@
-//! Which files the spool holds. Pure.
+//! The in-memory index of the spool's files. It does no I/O.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -7,7 +7,7 @@ use ringtail_proto::{GroupId, NodeId, UnixMillis};
 
 use super::{directory::FileKey, file::Header};
 
-/// Files and bytes of one kind: own ones, or copies.
+/// The number and total size of either own files or copies.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Usage {
     pub(crate) files: usize,
@@ -25,29 +25,29 @@ impl Usage {
         self.bytes = self.bytes.saturating_sub(bytes);
     }
 
-    pub(crate) const fn has_room(&self, bytes: u64, files_max: usize, bytes_max: u64) -> bool {
+    pub(crate) const fn has_capacity(&self, bytes: u64, files_max: usize, bytes_max: u64) -> bool {
         self.files < files_max && self.bytes.saturating_add(bytes) <= bytes_max
     }
 }
 
-/// Which files the spool holds, and which of them wait to be forwarded by this node.
-pub(crate) struct Index {
+/// The files in the spool, and those of them that this node has yet to forward.
+pub(crate) struct SpoolIndex {
     node: NodeId,
     files: BTreeMap<FileKey, Header>,
     /// Own files and adopted copies, by group.
     waiting: BTreeMap<GroupId, BTreeSet<FileKey>>,
     own: Usage,
     copies: Usage,
-    /// Own files on their way to the disk: a keeper that asks about its copy meanwhile has to go on keeping it.
+    /// Own files that are being written. A holder that polls in the meantime must retain its copy.
     writing: HashSet<u64>,
-    /// Own files that were damaged: whoever keeps a copy forwards it.
+    /// Own files that were damaged. The holder of a copy forwards it.
     lost: HashSet<u64>,
-    /// Who keeps a copy of an own file.
-    keepers: HashMap<u64, NodeId>,
+    /// The node that holds the copy of each own file.
+    holders: HashMap<u64, NodeId>,
     next_file: u64,
 }
 
-impl Index {
+impl SpoolIndex {
     pub(crate) fn new(node: NodeId) -> Self {
         Self {
             node,
@@ -57,7 +57,7 @@ impl Index {
             copies: Usage::default(),
             writing: HashSet::new(),
             lost: HashSet::new(),
-            keepers: HashMap::new(),
+            holders: HashMap::new(),
             next_file: 1,
         }
     }
@@ -74,7 +74,8 @@ impl Index {
         key.owner.0 == self.node.0
     }
 
-    /// A number for a new file: above all before, also above those of an earlier run, by the clock.
+    /// Allocates a file number greater than all earlier ones. The clock makes it greater than those of earlier runs,
+    /// too.
     pub(crate) fn next_file(&mut self, now: UnixMillis) -> FileKey {
         let file = self.next_file.max(now.0.max(1) as u64);
         self.next_file = file + 1;
@@ -84,7 +85,7 @@ impl Index {
         }
     }
 
-    /// Counts a file that is about to be written.
+    /// Reserves space for a file that is about to be written.
     pub(crate) fn reserve(&mut self, key: FileKey, bytes: u64) {
         match self.is_own(key) {
             true => {
@@ -95,8 +96,8 @@ impl Index {
         }
     }
 
-    /// A file that was counted could not be written.
-    pub(crate) fn give_up(&mut self, key: FileKey, bytes: u64) {
+    /// Releases the reservation of a file that could not be written.
+    pub(crate) fn cancel_reservation(&mut self, key: FileKey, bytes: u64) {
         if self.is_own(key) {
             self.writing.remove(&key.file);
         }
@@ -110,7 +111,7 @@ impl Index {
         }
     }
 
-    /// A file that was counted is on disk.
+    /// Records that a reserved file is on disk.
     pub(crate) fn insert(&mut self, key: FileKey, file: Header) {
         if self.is_own(key) {
             self.writing.remove(&key.file);
@@ -126,7 +127,7 @@ impl Index {
         self.files.get(&key)
     }
 
-    /// Forgets a file; its events, if it was there.
+    /// Removes a file and returns the number of its events, if it was in the index.
     pub(crate) fn remove(&mut self, key: FileKey) -> Option<usize> {
         let file = self.files.remove(&key)?;
         self.release(key, file.file_bytes());
@@ -139,15 +140,16 @@ impl Index {
         Some(file.events)
     }
 
-    pub(crate) fn lose(&mut self, key: FileKey) {
+    pub(crate) fn mark_lost(&mut self, key: FileKey) {
         if self.is_own(key) {
             self.lost.insert(key.file);
             self.next_file = self.next_file.max(key.file.saturating_add(1));
         }
     }
 
-    /// True for an own file that was lost, false for one that waits; none when its events are in their log.
-    pub(crate) fn fate(&self, file: u64) -> Option<bool> {
+    /// Returns `Some(true)` if an own file was lost, `Some(false)` if it is pending, and `None` if its events are in
+    /// their log.
+    pub(crate) fn is_lost(&self, file: u64) -> Option<bool> {
         let owner = self.node;
         if self.writing.contains(&file) || self.files.contains_key(&FileKey { owner, file }) {
             return Some(false);
@@ -155,18 +157,18 @@ impl Index {
         self.lost.contains(&file).then_some(true)
     }
 
-    pub(crate) fn set_keeper(&mut self, key: FileKey, keeper: NodeId) {
-        self.keepers.insert(key.file, keeper);
+    pub(crate) fn set_holder(&mut self, key: FileKey, holder: NodeId) {
+        self.holders.insert(key.file, holder);
     }
 
-    pub(crate) fn take_keeper(&mut self, key: FileKey) -> Option<NodeId> {
+    pub(crate) fn take_holder(&mut self, key: FileKey) -> Option<NodeId> {
         match self.is_own(key) {
-            true => self.keepers.remove(&key.file),
+            true => self.holders.remove(&key.file),
             false => None,
         }
     }
 
-    /// From now on this node forwards the copy.
+    /// Makes this node responsible for forwarding a copy.
     pub(crate) fn adopt(&mut self, key: FileKey) -> bool {
         match self.files.get(&key) {
             Some(file) => self.waiting.entry(file.group).or_default().insert(key),
@@ -174,18 +176,18 @@ impl Index {
         }
     }
 
-    /// Groups for which files wait.
+    /// Returns the groups that have pending files.
     pub(crate) fn groups(&self) -> Vec<GroupId> {
         self.waiting.keys().copied().collect()
     }
 
-    /// The oldest files that wait for this group, of one owner after the other.
+    /// Returns the oldest pending files of a group, ordered by owner first.
     pub(crate) fn oldest(&self, group: GroupId, files_max: usize) -> Vec<FileKey> {
         let waiting = self.waiting.get(&group).into_iter().flatten();
         waiting.take(files_max).copied().collect()
     }
 
-    /// Files that this node has to forward.
+    /// Returns the number of files that this node has yet to forward.
     pub(crate) fn files_waiting(&self) -> usize {
         self.writing.len() + self.waiting.values().map(BTreeSet::len).sum::<usize>()
     }
@@ -194,7 +196,7 @@ impl Index {
         self.waiting.is_empty()
     }
 
-    /// When the oldest of the own files came.
+    /// Returns the receive time of the oldest own file.
     pub(crate) fn oldest_received(&self) -> Option<UnixMillis> {
         let own = self.waiting.values().filter_map(BTreeSet::first);
         own.filter_map(|key| self.files.get(key))
@@ -202,7 +204,8 @@ impl Index {
             .min()
     }
 
-    /// When the oldest of all files came, copies for others among them. What is being written may be of any time.
+    /// Returns the receive time of the oldest file, including copies. Returns the minimum time while a file is being
+    /// written, because its time is unknown.
     pub(crate) fn oldest_of_all(&self) -> Option<UnixMillis> {
         match self.writing.is_empty() {
             true => self.files.values().map(|file| file.received).min(),
@@ -210,7 +213,7 @@ impl Index {
         }
     }
 
-    /// Copies of other nodes' files that this node does not forward yet, by owner.
+    /// Returns the copies of other nodes' files that this node has not adopted, by owner.
     pub(crate) fn copies_by_owner(&self, files_max: usize) -> BTreeMap<NodeId, Vec<u64>> {
         let mut copies: BTreeMap<NodeId, Vec<u64>> = BTreeMap::new();
         for (key, file) in &self.files {
@@ -221,9 +224,9 @@ impl Index {
             if self.is_own(*key) || is_adopted {
                 continue;
             }
-            let of_owner = copies.entry(key.owner).or_default();
-            if of_owner.len() < files_max {
-                of_owner.push(key.file);
+            let owner_files = copies.entry(key.owner).or_default();
+            if owner_files.len() < files_max {
+                owner_files.push(key.file);
             }
         }
         copies
@@ -248,26 +251,26 @@ mod tests {
     }
 
     #[test]
-    fn a_copy_is_needed_from_before_the_own_write_until_the_events_are_in_their_log() {
-        let mut index = Index::new(NODE);
+    fn copy_is_needed_from_reservation_until_events_are_logged() {
+        let mut index = SpoolIndex::new(NODE);
         let key = index.next_file(UnixMillis(100));
-        assert_eq!(index.fate(key.file), None);
+        assert_eq!(index.is_lost(key.file), None);
         index.reserve(key, header().file_bytes());
-        assert_eq!(index.fate(key.file), Some(false), "the own write is slow");
+        assert_eq!(index.is_lost(key.file), Some(false), "the local write is still in progress");
         index.insert(key, header());
-        assert_eq!(index.fate(key.file), Some(false));
+        assert_eq!(index.is_lost(key.file), Some(false));
         assert_eq!(index.remove(key), Some(2));
-        assert_eq!(index.fate(key.file), None);
+        assert_eq!(index.is_lost(key.file), None);
         assert_eq!(index.own(), Usage::default());
     }
 
     #[test]
     fn a_file_that_could_not_be_written_needs_no_copy() {
-        let mut index = Index::new(NODE);
+        let mut index = SpoolIndex::new(NODE);
         let key = index.next_file(UnixMillis(100));
         index.reserve(key, 50);
-        index.give_up(key, 50);
-        assert_eq!(index.fate(key.file), None);
+        index.cancel_reservation(key, 50);
+        assert_eq!(index.is_lost(key.file), None);
         assert_eq!(index.own(), Usage::default());
     }
 }

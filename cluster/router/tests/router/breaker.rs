@@ -1,4 +1,4 @@
-//! A leader that cannot be reached is given a rest, and taken back as soon as it answers.
+//! Tests that the circuit breaker opens for an unreachable leader and closes when the leader responds again.
 
 use std::{env, process::Command};
 
@@ -7,13 +7,13 @@ use ringtail_router::{Durability, RouterOptions};
 
 use crate::support::{
     events,
-    ring::{Ring, quick, until},
+    ring::{Ring, short_timeouts, until},
 };
 
-/// Set where the test has its process for itself.
+/// Set in the child process that runs only this test.
 const IS_ALONE: &str = "RINGTAIL_TEST_IS_ALONE";
 
-/// A process has one recorder of metrics, which counts what all of its tests do: so this test starts one more process.
+/// The metrics recorder is global and would count all tests of the process, so this test runs in a child process.
 #[test]
 fn the_breaker_of_a_dead_leader_opens_and_closes_once_it_is_back() {
     if env::var_os(IS_ALONE).is_some() {
@@ -25,20 +25,20 @@ fn the_breaker_of_a_dead_leader_opens_and_closes_once_it_is_back() {
         .env(IS_ALONE, "1")
         .output()
         .unwrap();
-    let said = String::from_utf8_lossy(&output.stdout);
+    let stdout = String::from_utf8_lossy(&output.stdout);
     assert!(
-        output.status.success() && said.contains("1 passed"),
-        "{said}"
+        output.status.success() && stdout.contains("1 passed"),
+        "{stdout}"
     );
 }
 
 async fn opens_and_closes() {
     let metrics = PrometheusBuilder::new().install_recorder().unwrap();
-    let shows = |line: &str| metrics.render().contains(line);
-    let breaker_is = |state: u8| shows(&format!("breaker_state{{peer=\"1\"}} {state}"));
+    let has_metric = |line: &str| metrics.render().contains(line);
+    let breaker_is = |state: u8| has_metric(&format!("breaker_state{{peer=\"1\"}} {state}"));
     let ring = Ring::start(RouterOptions {
         breaker_open_ms: 200,
-        ..quick()
+        ..short_timeouts()
     })
     .await;
     let (site, router) = (ring.site_of(1), ring.router(2));
@@ -62,7 +62,7 @@ async fn opens_and_closes() {
         "ringtail_route_spool_files 0",
         "ringtail_route_spool_oldest_seconds 0",
     ] {
-        assert!(shows(line), "{line} is not in\n{}", metrics.render());
+        assert!(has_metric(line), "{line} is not in\n{}", metrics.render());
     }
     ring.stop().await;
 }

@@ -13,7 +13,7 @@ use ringtail_raft::{
 };
 use ringtail_ring::SlotTable;
 use ringtail_router::{
-    Durability, GroupRoute, RaftLeadership, RaftLog, Router, RouterOptions, Spawning,
+    Durability, GroupRoute, RaftLeadership, RaftLog, Router, RouterOptions, Executor,
 };
 use ringtail_runtime::SystemClock;
 
@@ -21,20 +21,20 @@ use crate::support::{events, ids_of, reply_to, verdicts_of};
 
 const GROUPS: u32 = 4;
 
-/// Keeps what it was given, in order.
+/// A state machine that records its entries in order.
 #[derive(Default)]
-struct Tally {
+struct RecordingMachine {
     entries: Mutex<Vec<PartitionEntry>>,
 }
 
-impl Tally {
-    fn stamp(&self) -> UnixMillis {
+impl RecordingMachine {
+    fn leader_time(&self) -> UnixMillis {
         UnixMillis(self.entries.lock().last().map_or(0, |entry| entry.stamp_ms))
     }
 }
 
 #[async_trait]
-impl Machine for Tally {
+impl Machine for RecordingMachine {
     async fn durable_index(&self) -> Result<DurableIndex, MachineError> {
         Ok(DurableIndex::default())
     }
@@ -53,17 +53,17 @@ impl Machine for Tally {
     }
 
     async fn snapshot(&self) -> Result<(DurableIndex, Box<dyn SnapshotSource>), MachineError> {
-        Err(MachineError::new("nobody joins"))
+        Err(MachineError::new("no node joins in this test"))
     }
 
     async fn receive_snapshot(&self) -> Result<Box<dyn SnapshotSink>, MachineError> {
-        Err(MachineError::new("nobody joins"))
+        Err(MachineError::new("no node joins in this test"))
     }
 }
 
 struct Node {
     raft: RaftNode,
-    tallies: Vec<Arc<Tally>>,
+    machines: Vec<Arc<RecordingMachine>>,
     router: Router,
 }
 
@@ -72,31 +72,31 @@ impl Node {
         let options = LogOptions::default();
         let (log, _) = SegmentLog::open(Arc::new(LocalDisk), directory, options).unwrap();
         let raft = RaftNode::start(RaftOptions::new(NodeId(1)), log, PeerTransport::none()).unwrap();
-        let (mut tallies, mut routes) = (Vec::new(), Vec::new());
+        let (mut machines, mut routes) = (Vec::new(), Vec::new());
         for group in (1..=GROUPS).map(GroupId) {
-            let tally = Arc::new(Tally::default());
-            let opened = raft.open_group(group, tally.clone()).await.unwrap();
+            let machine = Arc::new(RecordingMachine::default());
+            let opened = raft.open_group(group, machine.clone()).await.unwrap();
             opened.initialize_single().await.unwrap();
             opened.ready().await.unwrap();
-            let stamp = {
-                let tally = tally.clone();
-                Arc::new(move || tally.stamp())
+            let leader_time = {
+                let machine = machine.clone();
+                Arc::new(move || machine.leader_time())
             };
             routes.push(GroupRoute {
                 group,
                 leadership: Arc::new(RaftLeadership::new(NodeId(1), opened.clone())),
-                log: Some(Arc::new(RaftLog::new(opened, stamp))),
+                log: Some(Arc::new(RaftLog::new(opened, leader_time))),
             });
-            tallies.push(tally);
+            machines.push(machine);
         }
         let slots = SlotTable::even(GROUPS).unwrap();
         let clock = Arc::new(SystemClock::new());
         let options = RouterOptions::default();
-        let seams = crate::support::lone_seams(clock, Spawning::OwnArbiters(2));
-        let router = Router::start(options, slots, routes, seams).await.unwrap();
+        let deps = crate::support::single_node_deps(clock, Executor::OwnArbiters(2));
+        let router = Router::start(options, slots, routes, deps).await.unwrap();
         Self {
             raft,
-            tallies,
+            machines,
             router,
         }
     }
@@ -111,10 +111,10 @@ impl Node {
     }
 
     fn ids(&self) -> Vec<u128> {
-        let tallies = self.tallies.iter();
-        tallies
-            .flat_map(|tally| {
-                tally
+        let machines = self.machines.iter();
+        machines
+            .flat_map(|machine| {
+                machine
                     .entries
                     .lock()
                     .iter()
@@ -125,9 +125,9 @@ impl Node {
     }
 
     fn entries(&self) -> usize {
-        self.tallies
+        self.machines
             .iter()
-            .map(|tally| tally.entries.lock().len())
+            .map(|machine| machine.entries.lock().len())
             .sum()
     }
 }
@@ -173,9 +173,9 @@ async fn every_event_commits_once_and_submissions_share_entries_under_load() {
         "{} entries",
         node.entries()
     );
-    for tally in &node.tallies {
+    for machine in &node.machines {
         assert!(
-            tally
+            machine
                 .entries
                 .lock()
                 .is_sorted_by_key(|entry| entry.stamp_ms)
@@ -186,7 +186,7 @@ async fn every_event_commits_once_and_submissions_share_entries_under_load() {
 }
 
 #[actix_rt::test]
-async fn what_was_committed_is_in_the_log_after_a_restart_and_stamps_go_on() {
+async fn committed_events_and_leader_times_survive_a_restart() {
     let directory = tempfile::tempdir().unwrap();
     let node = Node::start(directory.path()).await;
     let mut submissions: Vec<_> = (0..50u128)
@@ -207,9 +207,9 @@ async fn what_was_committed_is_in_the_log_after_a_restart_and_stamps_go_on() {
     assert_eq!(ids, (0..50).collect());
     let submission = node.router.submit(SiteId(1), events(50..51), None).unwrap();
     assert_eq!(submission.applied().await, Ok(verdicts_of(50..51)));
-    for tally in &node.tallies {
+    for machine in &node.machines {
         assert!(
-            tally
+            machine
                 .entries
                 .lock()
                 .is_sorted_by_key(|entry| entry.stamp_ms)

@@ -1,4 +1,4 @@
-//! What other nodes send that no honest one would.
+//! Tests of invalid requests from other nodes.
 
 use bytes::Bytes;
 use futures::StreamExt as _;
@@ -15,7 +15,7 @@ use tonic::Code;
 
 use crate::support::{
     events,
-    ring::{Ring, quick},
+    ring::{Ring, short_timeouts},
 };
 
 const GOLDEN: &[u8] = include_bytes!("../golden/spool_v1.bin");
@@ -28,7 +28,7 @@ fn entry(site: SiteId, count: u128, stamp_ms: i64) -> Bytes {
     PartitionEntry { stamp_ms, body }.to_log()
 }
 
-/// Node 2 sends these to node 1, and listens until each is answered.
+/// Sends the entries from node 2 to node 1 and waits for the final response to each.
 async fn forward(ring: &Ring, entries: Vec<(u32, Bytes)>) -> Vec<ForwardReply> {
     let mut client = ring.wires[&(2, 1)].client();
     let count = entries.len();
@@ -41,33 +41,33 @@ async fn forward(ring: &Ring, entries: Vec<(u32, Bytes)>) -> Vec<ForwardReply> {
     let requests: Vec<_> = requests.collect();
     let requests = futures::stream::iter(requests).chain(futures::stream::pending());
     let mut replies = client.forward(requests).await.unwrap().into_inner();
-    let mut answered = Vec::new();
-    while answered.len() < count {
+    let mut final_replies = Vec::new();
+    while final_replies.len() < count {
         let reply = replies.message().await.unwrap().unwrap();
         if !matches!(reply.answer, Some(Answer::Committed(_))) {
-            answered.push(reply);
+            final_replies.push(reply);
         }
     }
-    answered.sort_by_key(|reply| reply.sequence);
-    answered
+    final_replies.sort_by_key(|reply| reply.sequence);
+    final_replies
 }
 
-fn refusal(reply: &ForwardReply) -> &Refused {
+fn rejection(reply: &ForwardReply) -> &Refused {
     match &reply.answer {
-        Some(Answer::Refused(refused)) => refused,
-        other => panic!("a refusal expected, found {other:?}"),
+        Some(Answer::Refused(rejected)) => rejected,
+        other => panic!("expected a rejection, found {other:?}"),
     }
 }
 
 #[actix_rt::test]
-async fn an_entry_that_no_honest_node_sends_is_refused_and_the_next_is_taken() {
+async fn invalid_entry_is_rejected_and_the_next_is_accepted() {
     let ring = Ring::start(RouterOptions {
         batch_events_max: 10,
-        ..quick()
+        ..short_timeouts()
     })
     .await;
     let (site, foreign) = (ring.site_of(1), ring.site_of(2));
-    let silent = PartitionEntry {
+    let bodyless = PartitionEntry {
         stamp_ms: 0,
         body: None,
     };
@@ -87,10 +87,10 @@ async fn an_entry_that_no_honest_node_sends_is_refused_and_the_next_is_taken() {
             "cannot be decoded",
         ),
         (1, vec![99].into(), "internal", "has version 99"),
-        (1, silent.to_log(), "internal", "says nothing"),
-        (1, entry(site, 1, 5), "internal", "carries a stamp"),
-        (1, entry(foreign, 1, 0), "internal", "is not of this group"),
-        (1, command.to_log(), "internal", "is not of this group"),
+        (1, bodyless.to_log(), "internal", "has no body"),
+        (1, entry(site, 1, 5), "internal", "already has a leader timestamp"),
+        (1, entry(foreign, 1, 0), "internal", "does not belong to this group"),
+        (1, command.to_log(), "internal", "does not belong to this group"),
         (1, entry(site, 11, 0), "too_large", "11 events"),
         (9, entry(site, 1, 0), "internal", "group 9"),
         (0, entry(site, 1, 0), "internal", "group 0"),
@@ -99,10 +99,10 @@ async fn an_entry_that_no_honest_node_sends_is_refused_and_the_next_is_taken() {
     let sent = sent.chain([(1, entry(site, 10, 0))]).collect();
     let replies = forward(&ring, sent).await;
     for ((_, _, kind, message), reply) in cases.iter().zip(&replies) {
-        let refused = refusal(reply);
-        assert_eq!(refused.kind, *kind, "{}", refused.message);
-        assert!(refused.message.contains(message), "{}", refused.message);
-        assert!(!refused.may_commit && refused.leader.is_none());
+        let rejected = rejection(reply);
+        assert_eq!(rejected.kind, *kind, "{}", rejected.message);
+        assert!(rejected.message.contains(message), "{}", rejected.message);
+        assert!(!rejected.may_commit && rejected.leader.is_none());
     }
     let last = replies.last().unwrap();
     assert_eq!(last.answer, Some(Answer::Applied(vec![0; 10].into())));
@@ -112,25 +112,25 @@ async fn an_entry_that_no_honest_node_sends_is_refused_and_the_next_is_taken() {
 }
 
 #[actix_rt::test]
-async fn an_entry_for_another_leader_is_refused_with_its_name() {
-    let ring = Ring::start(quick()).await;
+async fn non_leader_rejects_an_entry_and_names_the_leader() {
+    let ring = Ring::start(short_timeouts()).await;
     let site = ring.site_of(1);
-    for (leader, expect) in [(Some(3), Some(3)), (None, None)] {
-        ring.groups[0].lead(leader);
+    for (leader, expected) in [(Some(3), Some(3)), (None, None)] {
+        ring.groups[0].set_leader(leader);
         let replies = forward(&ring, vec![(1, entry(site, 1, 0))]).await;
-        let refused = refusal(&replies[0]);
-        assert_eq!(refused.kind, "unavailable");
-        assert_eq!((refused.leader, refused.may_commit), (expect, false));
+        let rejected = rejection(&replies[0]);
+        assert_eq!(rejected.kind, "unavailable");
+        assert_eq!((rejected.leader, rejected.may_commit), (expected, false));
     }
     assert_eq!(ring.groups[0].entries(), 0);
     ring.stop().await;
 }
 
 #[actix_rt::test]
-async fn a_message_over_the_limit_ends_its_stream_and_harms_nobody() {
+async fn oversized_message_ends_only_its_own_stream() {
     let ring = Ring::start(RouterOptions {
         batch_bytes_max: 10_000,
-        ..quick()
+        ..short_timeouts()
     })
     .await;
     let mut client = ring.wires[&(2, 1)].client();
@@ -149,10 +149,10 @@ async fn a_message_over_the_limit_ends_its_stream_and_harms_nobody() {
 }
 
 #[actix_rt::test]
-async fn copies_are_kept_for_their_owner_only_and_within_their_bounds() {
+async fn copies_are_stored_only_for_their_owner_and_within_limits() {
     let ring = Ring::start(RouterOptions {
         spool_copies_bytes_max: GOLDEN.len() as u64 * 2,
-        ..quick()
+        ..short_timeouts()
     })
     .await;
     let mut client = ring.wires[&(2, 1)].client();
@@ -169,14 +169,14 @@ async fn copies_are_kept_for_their_owner_only_and_within_their_bounds() {
         (2, 4, golden.clone(), None),
         (2, 5, golden.clone(), Some(Code::ResourceExhausted)),
     ];
-    for (owner, file, content, expect) in cases {
+    for (owner, file, content, expected) in cases {
         let request = KeepSpooledRequest {
             owner,
             file,
             content,
         };
         let code = client.keep_spooled(request).await.err();
-        assert_eq!(code.map(|status| status.code()), expect, "{owner} {file}");
+        assert_eq!(code.map(|status| status.code()), expected, "{owner} {file}");
     }
     let files = || ring.nodes[&1].disk.files().len();
     assert_eq!(files(), 2);
@@ -185,25 +185,25 @@ async fn copies_are_kept_for_their_owner_only_and_within_their_bounds() {
         (2, vec![0; 10_001], Some(Code::InvalidArgument), 2),
         (2, vec![1, 1, 7, u64::MAX], None, 1),
     ];
-    for (owner, names, expect, left) in drops {
+    for (owner, names, expected, left) in drops {
         let request = DropSpooledRequest {
             owner,
             files: names,
         };
         let code = client.drop_spooled(request).await.err();
-        assert_eq!(code.map(|status| status.code()), expect);
+        assert_eq!(code.map(|status| status.code()), expected);
         assert_eq!(files(), left);
     }
-    let ask = AskSpooledRequest {
+    let states_request = AskSpooledRequest {
         files: vec![0; 10_001],
     };
-    let code = client.ask_spooled(ask).await.unwrap_err().code();
+    let code = client.ask_spooled(states_request).await.unwrap_err().code();
     assert_eq!(code, Code::InvalidArgument);
     ring.stop().await;
 }
 
 #[actix_rt::test]
-async fn budgets_hold_under_what_other_nodes_forward() {
+async fn budgets_apply_to_forwarded_entries() {
     const BYTES_MAX: usize = 8_000;
     let ring = Ring::start(RouterOptions {
         batch_bytes_max: 4_000,
@@ -211,7 +211,7 @@ async fn budgets_hold_under_what_other_nodes_forward() {
         forward_bytes_max: 1 << 20,
         entries_in_flight_max: 8,
         quorum_wait_ms_max: 20_000,
-        ..quick()
+        ..short_timeouts()
     })
     .await;
     ring.groups[0].set_quorum(false);
@@ -225,7 +225,7 @@ async fn budgets_hold_under_what_other_nodes_forward() {
             tokio::time::sleep(std::time::Duration::from_millis(1)).await;
         }
     }
-    // The third node's entries find node 1 as full as it may be, and wait where they are.
+    // Node 1 is at its limit when the third node's entries arrive, so they wait on their own node.
     for _ in 0..20 {
         let bytes = ring.router(1).bytes_in_flight();
         assert!(bytes <= BYTES_MAX, "{bytes}");

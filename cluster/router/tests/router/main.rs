@@ -1,4 +1,4 @@
-//! From a site to its group's log: alone, over groups that the test decides, and over real ones.
+//! Tests of the router: on a single node, over fake groups that the test controls, and over real Raft groups.
 
 #![allow(clippy::indexing_slicing, clippy::print_stderr, clippy::unwrap_used)]
 

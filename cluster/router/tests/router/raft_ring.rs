@@ -1,4 +1,4 @@
-//! Three routers over real Raft groups: leaders are handed over and die under load.
+//! Three routers over real Raft groups, with leader transfers and leader crashes under load.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -22,7 +22,7 @@ use ringtail_raft::{
 use ringtail_ring::SlotTable;
 use ringtail_router::{
     Applied, Durability, EventsService, GroupRoute, RaftLeadership, RaftLog, Router, RouterOptions,
-    RouterSeams, Spawning, SpoolPlace, Submission, TonicLink,
+    RouterDeps, Executor, SpoolLocation, Submission, TonicLink,
 };
 use ringtail_runtime::SystemClock;
 use tokio::{net::TcpListener, task::JoinHandle};
@@ -32,14 +32,14 @@ use crate::support::{events, ring::until};
 
 const GROUP: GroupId = GroupId(1);
 
-/// Counts each id once, as apply does.
+/// A state machine that counts each id once, as apply does.
 #[derive(Default)]
-struct Counting {
+struct CountingMachine {
     state: Mutex<(BTreeSet<u128>, i64)>,
 }
 
 #[async_trait]
-impl Machine for Counting {
+impl Machine for CountingMachine {
     async fn durable_index(&self) -> Result<DurableIndex, MachineError> {
         Ok(DurableIndex::default())
     }
@@ -53,7 +53,7 @@ impl Machine for Counting {
                 continue;
             };
             let entry = PartitionEntry::from_log(bytes).map_err(MachineError::new)?;
-            assert!(entry.stamp_ms >= state.1, "the stamp fell");
+            assert!(entry.stamp_ms >= state.1, "the leader timestamp decreased");
             state.1 = entry.stamp_ms;
             let Some(EntryBody::Events(batch)) = entry.body else {
                 panic!("events expected")
@@ -80,7 +80,7 @@ impl Machine for Counting {
 struct Node {
     raft: RaftNode,
     group: Group,
-    machine: Arc<Counting>,
+    machine: Arc<CountingMachine>,
     router: Router,
     disk: FaultDisk,
     server: JoinHandle<()>,
@@ -88,7 +88,7 @@ struct Node {
 
 #[derive(Default)]
 struct Ring {
-    directory: Arc<Mutex<BTreeMap<NodeId, Channel>>>,
+    channels: Arc<Mutex<BTreeMap<NodeId, Channel>>>,
     nodes: BTreeMap<u64, Node>,
 }
 
@@ -111,7 +111,7 @@ impl Ring {
 
     async fn start(&mut self, id: u64, disk: FaultDisk) {
         let node = NodeId(id);
-        let directory = Arc::clone(&self.directory);
+        let directory = Arc::clone(&self.channels);
         let channels: Channels = Arc::new(move |node| directory.lock().get(&node).cloned());
         let shared: Arc<dyn ringtail_log::Disk> = Arc::new(disk.clone());
         let (log, _) = SegmentLog::open(
@@ -125,7 +125,7 @@ impl Ring {
             staging: None,
         };
         let raft = RaftNode::start(RaftOptions::new(node), log, peering).unwrap();
-        let machine = Arc::new(Counting::default());
+        let machine = Arc::new(CountingMachine::default());
         let group = raft.open_group(GROUP, machine.clone()).await.unwrap();
         let clock = Arc::new(SystemClock::new());
         let peers = Arc::new(|| (1..=3).map(NodeId).collect());
@@ -137,31 +137,31 @@ impl Ring {
             channels,
             peers,
         ));
-        let stamps = Arc::clone(&machine);
-        let stamp = Arc::new(move || UnixMillis(stamps.state.lock().1));
+        let timed_machine = Arc::clone(&machine);
+        let leader_time = Arc::new(move || UnixMillis(timed_machine.state.lock().1));
         let route = GroupRoute {
             group: GROUP,
             leadership: Arc::new(RaftLeadership::new(node, group.clone())),
-            log: Some(Arc::new(RaftLog::new(group.clone(), stamp))),
+            log: Some(Arc::new(RaftLog::new(group.clone(), leader_time))),
         };
-        let seams = RouterSeams {
+        let deps = RouterDeps {
             node,
             clock,
             leaders: link.clone(),
             copies: link,
-            spool: SpoolPlace {
+            spool: SpoolLocation {
                 disk: shared,
                 directory: "/spool".into(),
             },
-            spawning: Spawning::OwnArbiters(1),
+            executor: Executor::OwnArbiters(1),
         };
         let slots = SlotTable::even(1).unwrap();
-        let router = Router::start(options, slots, vec![route], seams)
+        let router = Router::start(options, slots, vec![route], deps)
             .await
             .unwrap();
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let address = listener.local_addr().unwrap();
-        // The wrong name, so that nobody keeps copies: what survives here survives on one disk.
+        // The service reports the wrong caller, so that no copies are stored and spooled events depend on one disk.
         let events = EventsService::server(router.clone(), Arc::new(move |_| Ok(node)));
         let serving = Server::builder()
             .add_service(raft.service())
@@ -169,7 +169,7 @@ impl Ring {
             .serve_with_incoming(TcpIncoming::from(listener));
         let server = tokio::spawn(async move { drop(serving.await) });
         let channel = Endpoint::from_shared(format!("http://{address}")).unwrap();
-        self.directory.lock().insert(node, channel.connect_lazy());
+        self.channels.lock().insert(node, channel.connect_lazy());
         let started = Node {
             raft,
             group,
@@ -181,10 +181,10 @@ impl Ring {
         self.nodes.insert(id, started);
     }
 
-    /// The process ends without a word; its disk stays.
+    /// Stops a node abruptly and returns its disk.
     async fn kill(&mut self, id: u64) -> FaultDisk {
         let node = self.nodes.remove(&id).unwrap();
-        self.directory.lock().remove(&NodeId(id));
+        self.channels.lock().remove(&NodeId(id));
         node.server.abort();
         let disk = node.disk.lose_power(id);
         node.router.shutdown(Duration::ZERO).await;
@@ -199,40 +199,40 @@ impl Ring {
             .map(|(id, _)| *id)
     }
 
-    fn submit(&self, node: u64, id: u128) -> JoinHandle<Answer> {
+    fn submit(&self, node: u64, id: u128) -> JoinHandle<Outcome> {
         let site = SiteId(id as u64 % 7);
         let submission = self.nodes[&node]
             .router
             .submit(site, events(id..id + 1), None);
-        actix_rt::spawn(answer(id, submission.unwrap()))
+        actix_rt::spawn(await_outcome(id, submission.unwrap()))
     }
 }
 
-struct Answer {
+struct Outcome {
     id: u128,
     durability: Option<Durability>,
     applied: Option<Applied>,
 }
 
-async fn answer(id: u128, mut submission: Submission) -> Answer {
-    Answer {
+async fn await_outcome(id: u128, mut submission: Submission) -> Outcome {
+    Outcome {
         id,
         durability: submission.committed().await.ok(),
         applied: submission.applied().await.ok(),
     }
 }
 
-/// Every node has these and, of those that were not acknowledged, what it has is everywhere.
-async fn settle(ring: &Ring, answers: Vec<JoinHandle<Answer>>) -> (usize, usize) {
+/// Waits until every node has all acknowledged events. Returns the numbers of acknowledged and spooled submissions.
+async fn await_convergence(ring: &Ring, outcomes: Vec<JoinHandle<Outcome>>) -> (usize, usize) {
     let (mut acknowledged, mut spooled) = (BTreeSet::new(), 0);
     let mut accepted = 0;
-    for answer in answers {
-        let answer = answer.await.unwrap();
-        spooled += usize::from(answer.durability == Some(Durability::Spooled));
-        if answer.durability.is_some() {
-            acknowledged.insert(answer.id);
+    for outcome in outcomes {
+        let outcome = outcome.await.unwrap();
+        spooled += usize::from(outcome.durability == Some(Durability::Spooled));
+        if outcome.durability.is_some() {
+            acknowledged.insert(outcome.id);
         }
-        let is_accepted = answer.applied == Some(Applied::Verdicts(vec![Verdict::Accepted]));
+        let is_accepted = outcome.applied == Some(Applied::Verdicts(vec![Verdict::Accepted]));
         accepted += usize::from(is_accepted);
     }
     until("every node has every event", || {
@@ -257,9 +257,9 @@ async fn settle(ring: &Ring, answers: Vec<JoinHandle<Answer>>) -> (usize, usize)
 }
 
 #[actix_rt::test]
-async fn a_leader_that_is_handed_over_under_load_loses_and_refuses_nothing() {
+async fn leader_transfer_under_load_loses_and_rejects_nothing() {
     let ring = Ring::of_three().await;
-    let mut answers = Vec::new();
+    let mut outcomes = Vec::new();
     for id in 0..600u128 {
         if id % 150 == 75 {
             let to = id as u64 / 150 % 3 + 1;
@@ -271,28 +271,28 @@ async fn a_leader_that_is_handed_over_under_load_loses_and_refuses_nothing() {
                     .unwrap();
             }
         }
-        answers.push(ring.submit(id as u64 % 3 + 1, id));
+        outcomes.push(ring.submit(id as u64 % 3 + 1, id));
         tokio::time::sleep(Duration::from_millis(1)).await;
     }
-    let (acknowledged, _) = settle(&ring, answers).await;
+    let (acknowledged, _) = await_convergence(&ring, outcomes).await;
     assert_eq!(acknowledged, 600);
 }
 
 #[actix_rt::test]
-async fn a_leader_that_dies_under_load_loses_nothing_and_nobody_else_refuses() {
+async fn leader_crash_under_load_loses_nothing_and_other_nodes_accept_all() {
     let mut ring = Ring::of_three().await;
     let leader = ring.leader().unwrap();
     let others: Vec<u64> = (1..=3).filter(|node| *node != leader).collect();
-    let mut answers = Vec::new();
+    let mut outcomes = Vec::new();
     let mut disk = None;
     for id in 0..600u128 {
         if id == 200 {
             disk = Some(ring.kill(leader).await);
         }
-        answers.push(ring.submit(others[id as usize % 2], id));
+        outcomes.push(ring.submit(others[id as usize % 2], id));
         tokio::time::sleep(Duration::from_millis(2)).await;
     }
     ring.start(leader, disk.unwrap()).await;
-    let (acknowledged, spooled) = settle(&ring, answers).await;
+    let (acknowledged, spooled) = await_convergence(&ring, outcomes).await;
     assert_eq!(acknowledged, 600, "{spooled} of them were spooled");
 }

@@ -1,5 +1,5 @@
-//! Leaders move, connections break, quorums are lost and nodes crash, in an order that a seed decides: nothing that was
-//! acknowledged is lost, and no event is called accepted twice.
+//! Seeded random leader changes, broken connections, lost quorums and crashes. No acknowledged event may be lost, and
+//! no event may be reported as accepted twice.
 
 use std::{collections::BTreeSet, time::Duration};
 
@@ -8,12 +8,12 @@ use ringtail_router::{Applied, Durability, Submission};
 
 use crate::support::{
     events,
-    ring::{Dice, GROUPS, NODES, Ring, quick},
+    ring::{TestRng, GROUPS, NODES, Ring, short_timeouts},
 };
 
 const STEPS: usize = 120;
 
-/// `RINGTAIL_SEED=7 cargo test -p ringtail-router --test random` repeats one.
+/// Returns the seeds to run. `RINGTAIL_SEED=7 cargo test -p ringtail-router --test random` repeats one.
 fn seeds() -> Vec<u64> {
     match std::env::var("RINGTAIL_SEED") {
         Ok(seed) => vec![seed.parse().unwrap()],
@@ -22,14 +22,14 @@ fn seeds() -> Vec<u64> {
 }
 
 #[actix_rt::test]
-async fn whatever_breaks_nothing_acknowledged_is_lost_and_nothing_counts_twice() {
+async fn random_faults_neither_lose_nor_duplicate_acknowledged_events() {
     for seed in seeds() {
         eprintln!("RINGTAIL_SEED={seed} cargo test -p ringtail-router --test random");
         run(seed).await;
     }
 }
 
-/// What became of the events of one submission.
+/// The outcome of one submission.
 struct Outcome {
     ids: std::ops::Range<u128>,
     is_acknowledged: bool,
@@ -37,30 +37,30 @@ struct Outcome {
 }
 
 async fn run(seed: u64) {
-    let mut dice = Dice(seed);
-    let mut ring = Ring::start(quick()).await;
+    let mut rng = TestRng(seed);
+    let mut ring = Ring::start(short_timeouts()).await;
     let mut next = 0u128;
     let mut waiting = Vec::new();
     for _ in 0..STEPS {
-        let action = dice.roll(20);
-        let group = ring.groups[dice.roll(u64::from(GROUPS)) as usize].clone();
-        let node = dice.roll(NODES) + 1;
+        let action = rng.below(20);
+        let group = ring.groups[rng.below(u64::from(GROUPS)) as usize].clone();
+        let node = rng.below(NODES) + 1;
         match action {
-            0 | 1 => group.lead(Some(node)),
-            2 => group.lead(None),
-            3 => group.doubt_next(dice.roll(4) as usize),
-            4 => group.set_quorum(dice.roll(3) > 0),
-            5 | 6 => ring.cut(node, node % NODES + 1, dice.roll(2) == 0),
-            7 => ring.isolate(node, dice.roll(2) == 0),
-            8 => ring.restart(node, dice.roll(1_000)).await,
-            9 => tokio::time::sleep(Duration::from_millis(dice.roll(120))).await,
+            0 | 1 => group.set_leader(Some(node)),
+            2 => group.set_leader(None),
+            3 => group.make_next_in_doubt(rng.below(4) as usize),
+            4 => group.set_quorum(rng.below(3) > 0),
+            5 | 6 => ring.cut(node, node % NODES + 1, rng.below(2) == 0),
+            7 => ring.isolate(node, rng.below(2) == 0),
+            8 => ring.restart(node, rng.below(1_000)).await,
+            9 => tokio::time::sleep(Duration::from_millis(rng.below(120))).await,
             _ => {
-                let ids = next..next + u128::from(dice.roll(6)) + 1;
+                let ids = next..next + u128::from(rng.below(6)) + 1;
                 next = ids.end;
-                let site = SiteId(dice.roll(8) + 1);
+                let site = SiteId(rng.below(8) + 1);
                 let submitted = ring.router(node).submit(site, events(ids.clone()), None);
                 waiting.push(actix_rt::spawn(outcome(ids, submitted.unwrap())));
-                tokio::time::sleep(Duration::from_millis(dice.roll(8))).await;
+                tokio::time::sleep(Duration::from_millis(rng.below(8))).await;
             }
         }
     }
@@ -68,9 +68,9 @@ async fn run(seed: u64) {
         ring.isolate(node, false);
     }
     for group in &ring.groups {
-        group.doubt_next(0);
+        group.make_next_in_doubt(0);
         group.set_quorum(true);
-        group.lead(Some(dice.roll(NODES) + 1));
+        group.set_leader(Some(rng.below(NODES) + 1));
     }
     let mut acknowledged = BTreeSet::new();
     let mut accepted = 0;
@@ -93,8 +93,8 @@ async fn run(seed: u64) {
         "seed {seed}: an event was accepted twice"
     );
     let share = acknowledged.len() * 100 / next as usize;
-    eprintln!("{next} events, {share} % acknowledged, {accepted} called accepted");
-    assert!(share > 20, "seed {seed}: hardly anything got through");
+    eprintln!("{next} events, {share} % acknowledged, {accepted} reported as accepted");
+    assert!(share > 20, "seed {seed}: too few events were acknowledged");
     for (node, group) in (1..=NODES).flat_map(|node| [(node, 1), (node, 2)]) {
         let site = ring.site_of(group);
         let submitted = ring.router(node).submit(site, events(next..next + 1), None);
@@ -103,7 +103,7 @@ async fn run(seed: u64) {
         assert_eq!(
             committed,
             Ok(Durability::Quorum),
-            "seed {seed}: all is well again"
+            "seed {seed}: the ring has recovered"
         );
     }
     ring.stop().await;

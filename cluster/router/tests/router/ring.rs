@@ -1,4 +1,4 @@
-//! Three routers over real connections: leaders move, connections break, quorums are lost, nodes crash.
+//! Three routers over real connections, with leader changes, broken connections, lost quorums and crashes.
 
 use std::time::Duration;
 
@@ -7,7 +7,7 @@ use ringtail_router::{Applied, Durability, Leader, RouteError, RouterOptions, Su
 
 use crate::support::{
     events,
-    ring::{Ring, quick, until},
+    ring::{Ring, short_timeouts, until},
 };
 
 fn accepted(count: usize) -> Applied {
@@ -15,11 +15,11 @@ fn accepted(count: usize) -> Applied {
 }
 
 #[actix_rt::test]
-async fn events_go_to_their_leader_wherever_it_is() {
-    let ring = Ring::start(quick()).await;
+async fn events_reach_the_leader_from_any_node() {
+    let ring = Ring::start(short_timeouts()).await;
     let site = ring.site_of(1);
     for (leader, first) in [(1, 0), (2, 10), (3, 20)] {
-        ring.groups[0].lead(Some(leader));
+        ring.groups[0].set_leader(Some(leader));
         for node in 1..=3u128 {
             let ids = first + node * 2..first + node * 2 + 2;
             let router = ring.router(node as u64);
@@ -40,15 +40,15 @@ async fn events_go_to_their_leader_wherever_it_is() {
 }
 
 #[actix_rt::test]
-async fn a_leader_that_moves_under_load_costs_nothing_and_doubles_nothing() {
-    let ring = Ring::start(quick()).await;
+async fn leader_changes_under_load_lose_and_duplicate_nothing() {
+    let ring = Ring::start(short_timeouts()).await;
     let mut submissions: Vec<Submission> = Vec::new();
     let mut next = 0u128;
     for round in 0..30u64 {
-        ring.groups[0].lead(Some(round % 3 + 1));
-        ring.groups[1].lead(Some((round + 1) % 3 + 1));
+        ring.groups[0].set_leader(Some(round % 3 + 1));
+        ring.groups[1].set_leader(Some((round + 1) % 3 + 1));
         if round % 5 == 0 {
-            ring.groups[0].doubt_next(2);
+            ring.groups[0].make_next_in_doubt(2);
         }
         for node in 1..=3 {
             for site in 1..5 {
@@ -70,16 +70,16 @@ async fn a_leader_that_moves_under_load_costs_nothing_and_doubles_nothing() {
 }
 
 #[actix_rt::test]
-async fn an_entry_in_doubt_goes_again_and_is_known_by_its_ids() {
-    let ring = Ring::start(quick()).await;
+async fn entry_in_doubt_is_retried_and_deduplicated() {
+    let ring = Ring::start(short_timeouts()).await;
     let site = ring.site_of(1);
     for node in [1, 2] {
-        ring.groups[0].doubt_next(1);
+        ring.groups[0].make_next_in_doubt(1);
         let first = u128::from(node) * 10;
         let router = ring.router(node);
         let submission = router.submit(site, events(first..first + 4), None).unwrap();
-        let again = Applied::Verdicts(vec![Verdict::Duplicate; 4]);
-        assert_eq!(submission.applied().await, Ok(again));
+        let duplicates = Applied::Verdicts(vec![Verdict::Duplicate; 4]);
+        assert_eq!(submission.applied().await, Ok(duplicates));
     }
     assert_eq!(ring.accepted().len(), 8);
     assert_eq!(ring.groups[0].duplicates(), 8);
@@ -87,8 +87,8 @@ async fn an_entry_in_doubt_goes_again_and_is_known_by_its_ids() {
 }
 
 #[actix_rt::test]
-async fn without_a_way_to_the_leader_events_wait_on_two_disks_and_go_once_it_is_back() {
-    let ring = Ring::start(quick()).await;
+async fn events_are_spooled_on_two_disks_until_the_leader_is_reachable() {
+    let ring = Ring::start(short_timeouts()).await;
     let site = ring.site_of(1);
     ring.cut(2, 1, true);
     let router = ring.router(2);
@@ -106,9 +106,9 @@ async fn without_a_way_to_the_leader_events_wait_on_two_disks_and_go_once_it_is_
     assert_eq!(
         (files_of(2), files_of(3)),
         (1, 1),
-        "the third node keeps the copy"
+        "the third node holds the copy"
     );
-    // Who comes later during the outage does not wait as long again.
+    // A later submission during the outage does not wait for the full timeout again.
     let second = router.submit(site, events(3..5), None).unwrap();
     assert_eq!(second.applied().await, Ok(Applied::Pending));
     assert!(ring.accepted().is_empty());
@@ -122,8 +122,8 @@ async fn without_a_way_to_the_leader_events_wait_on_two_disks_and_go_once_it_is_
 }
 
 #[actix_rt::test]
-async fn a_group_without_a_quorum_stops_no_other() {
-    let ring = Ring::start(quick()).await;
+async fn group_without_a_quorum_does_not_block_other_groups() {
+    let ring = Ring::start(short_timeouts()).await;
     let (dead, live) = (ring.site_of(1), ring.site_of(2));
     ring.groups[0].set_quorum(false);
     for node in 1..=3u128 {
@@ -140,25 +140,25 @@ async fn a_group_without_a_quorum_stops_no_other() {
 }
 
 #[actix_rt::test]
-async fn a_node_forwards_no_further_and_says_who_leads() {
-    let ring = Ring::start(quick()).await;
+async fn forwarded_entry_is_not_forwarded_again() {
+    let ring = Ring::start(short_timeouts()).await;
     let site = ring.site_of(1);
-    // Two nodes that take each other for the leader would pass an entry to and fro for ever.
-    ring.groups[0].lead(Some(3));
-    ring.groups[0].mislead(1, Leader::Peer(NodeId(2)));
-    ring.groups[0].mislead(2, Leader::Peer(NodeId(1)));
+    // Otherwise two nodes that each consider the other the leader would pass an entry back and forth forever.
+    ring.groups[0].set_leader(Some(3));
+    ring.groups[0].set_leader_view(1, Leader::Peer(NodeId(2)));
+    ring.groups[0].set_leader_view(2, Leader::Peer(NodeId(1)));
     let stuck = ring.router(1).submit(site, events(0..1), None).unwrap();
     assert_eq!(stuck.applied().await, Ok(Applied::Pending));
     assert_eq!(ring.groups[0].entries(), 0);
-    ring.groups[0].lead(Some(3));
+    ring.groups[0].set_leader(Some(3));
     ring.until_spools_are_empty().await;
     assert_eq!(ring.accepted().len(), 1);
     ring.stop().await;
 }
 
 #[actix_rt::test]
-async fn a_crash_leaves_the_spool_and_the_next_start_drains_it() {
-    let mut ring = Ring::start(quick()).await;
+async fn spool_survives_a_crash_and_is_drained_after_restart() {
+    let mut ring = Ring::start(short_timeouts()).await;
     let site = ring.site_of(1);
     ring.isolate(2, true);
     let submission = ring.router(2).submit(site, events(0..4), None).unwrap();
@@ -176,10 +176,10 @@ async fn a_crash_leaves_the_spool_and_the_next_start_drains_it() {
 }
 
 #[actix_rt::test]
-async fn a_copy_whose_owner_never_comes_back_is_forwarded_by_its_keeper() {
+async fn holder_forwards_a_copy_whose_owner_never_returns() {
     let options = RouterOptions {
         spool_adopt_seconds_min: 0,
-        ..quick()
+        ..short_timeouts()
     };
     let mut ring = Ring::start(options).await;
     let site = ring.site_of(1);
@@ -187,7 +187,7 @@ async fn a_copy_whose_owner_never_comes_back_is_forwarded_by_its_keeper() {
     let submission = ring.router(2).submit(site, events(0..4), None).unwrap();
     assert_eq!(submission.applied().await, Ok(Applied::Pending));
     drop(ring.crash(2, 1).await);
-    until("the keeper forwarded the copy", || {
+    until("the holder forwarded the copy", || {
         ring.accepted() == (0..4).collect()
     })
     .await;
@@ -199,19 +199,19 @@ async fn a_copy_whose_owner_never_comes_back_is_forwarded_by_its_keeper() {
 async fn a_damaged_file_is_set_aside_and_its_copy_is_forwarded() {
     let mut ring = Ring::start(RouterOptions {
         spool_adopt_seconds_min: 1,
-        ..quick()
+        ..short_timeouts()
     })
     .await;
     let site = ring.site_of(1);
-    ring.groups[0].lead(None);
+    ring.groups[0].set_leader(None);
     let submission = ring.router(2).submit(site, events(0..4), None).unwrap();
     assert_eq!(submission.applied().await, Ok(Applied::Pending));
     let disk = ring.crash(2, 1).await;
     let file = disk.files().into_iter().next().unwrap();
     disk.flip_bit(&file, 60, 3).unwrap();
     ring.start_node(2, disk.clone()).await;
-    ring.groups[0].lead(Some(1));
-    until("the keeper forwarded the copy", || {
+    ring.groups[0].set_leader(Some(1));
+    until("the holder forwarded the copy", || {
         ring.accepted() == (0..4).collect()
     })
     .await;
@@ -227,17 +227,17 @@ async fn a_damaged_file_is_set_aside_and_its_copy_is_forwarded() {
 }
 
 #[actix_rt::test]
-async fn a_full_spool_refuses_and_what_it_holds_is_forwarded() {
+async fn full_spool_rejects_events_and_forwards_the_stored_ones() {
     let options = RouterOptions {
         spool_bytes_max: 400,
-        ..quick()
+        ..short_timeouts()
     };
     let ring = Ring::start(options).await;
     let site = ring.site_of(1);
-    ring.groups[0].lead(None);
+    ring.groups[0].set_leader(None);
     let router = ring.router(1);
     let mut spooled = 0u128;
-    let refused = loop {
+    let rejected = loop {
         let submission = router.submit(site, events(spooled..spooled + 1), None);
         match submission.unwrap().applied().await {
             Ok(Applied::Pending) => spooled += 1,
@@ -246,36 +246,36 @@ async fn a_full_spool_refuses_and_what_it_holds_is_forwarded() {
         assert!(spooled < 10, "the spool has no bound");
     };
     assert_eq!(
-        refused,
+        rejected,
         Err(RouteError::SpoolFull {
             group: GroupId(1),
             bytes_max: 400
         })
     );
     assert!(spooled > 0);
-    ring.groups[0].lead(Some(2));
+    ring.groups[0].set_leader(Some(2));
     ring.until_spools_are_empty().await;
     assert_eq!(ring.accepted(), (0..spooled).collect());
     ring.stop().await;
 }
 
 #[actix_rt::test]
-async fn a_replica_comes_and_goes_while_the_node_runs() {
-    let ring = Ring::start(quick()).await;
+async fn local_replica_can_be_removed_at_runtime() {
+    let ring = Ring::start(short_timeouts()).await;
     let site = ring.site_of(1);
     let router = ring.router(1);
     router.set_local(GroupId(1), None).unwrap();
     let error = router.set_local(GroupId(9), None).unwrap_err();
     assert_eq!(error, RouteError::UnknownGroup(GroupId(9)));
-    ring.groups[0].lead(Some(2));
+    ring.groups[0].set_leader(Some(2));
     let submission = router.submit(site, events(0..1), None).unwrap();
     assert_eq!(submission.applied().await, Ok(accepted(1)));
     ring.stop().await;
 }
 
 #[actix_rt::test]
-async fn shutdown_sees_forwarded_entries_through() {
-    let ring = Ring::start(quick()).await;
+async fn shutdown_completes_forwarded_entries() {
+    let ring = Ring::start(short_timeouts()).await;
     let site = ring.site_of(1);
     let submissions: Vec<_> = (0..50u128)
         .map(|id| ring.router(2).submit(site, events(id..id + 1), None))
@@ -289,20 +289,20 @@ async fn shutdown_sees_forwarded_entries_through() {
 }
 
 #[actix_rt::test]
-async fn a_node_without_a_replica_finds_the_leader_by_what_others_say() {
-    let mut ring = Ring::start(quick()).await;
-    ring.guests.insert(3);
+async fn node_without_a_replica_finds_the_leader_by_hints() {
+    let mut ring = Ring::start(short_timeouts()).await;
+    ring.nodes_without_replicas.insert(3);
     ring.restart(3, 1).await;
     let site = ring.site_of(1);
     for (round, leader) in [(0, 2), (1, 1), (2, 2), (3, 1)] {
-        ring.groups[0].lead(Some(leader));
+        ring.groups[0].set_leader(Some(leader));
         let router = ring.router(3);
         let submission = router.submit(site, events(round..round + 1), None).unwrap();
         assert_eq!(submission.applied().await, Ok(accepted(1)), "round {round}");
     }
-    // The leader falls silent, and the other host takes over.
+    // The leader becomes unreachable, and the other host takes over.
     ring.cut(3, 1, true);
-    ring.groups[0].lead(Some(2));
+    ring.groups[0].set_leader(Some(2));
     let submission = ring.router(3).submit(site, events(9..10), None).unwrap();
     assert_eq!(submission.applied().await, Ok(accepted(1)));
     ring.stop().await;
@@ -310,24 +310,24 @@ async fn a_node_without_a_replica_finds_the_leader_by_what_others_say() {
 
 #[actix_rt::test]
 async fn a_spool_whose_disk_fails_acknowledges_nothing() {
-    let ring = Ring::start(quick()).await;
+    let ring = Ring::start(short_timeouts()).await;
     let site = ring.site_of(1);
-    ring.groups[0].lead(None);
+    ring.groups[0].set_leader(None);
     let router = ring.router(1);
     ring.nodes[&1].disk.set_free_bytes(Some(10));
-    let refused = router.submit(site, events(0..1), None).unwrap();
-    let refused = refused.applied().await.unwrap_err();
+    let rejected = router.submit(site, events(0..1), None).unwrap();
+    let rejected = rejected.applied().await.unwrap_err();
     assert!(
-        matches!(refused, RouteError::SpoolFailed { .. }),
-        "{refused}"
+        matches!(rejected, RouteError::SpoolFailed { .. }),
+        "{rejected}"
     );
     ring.nodes[&1].disk.set_free_bytes(None);
     let taken = router.submit(site, events(1..2), None).unwrap();
     assert_eq!(taken.applied().await, Ok(Applied::Pending));
     ring.nodes[&1].disk.fail_syncs();
-    let refused = router.submit(site, events(2..3), None).unwrap();
-    assert!(refused.applied().await.is_err());
-    ring.groups[0].lead(Some(1));
+    let rejected = router.submit(site, events(2..3), None).unwrap();
+    assert!(rejected.applied().await.is_err());
+    ring.groups[0].set_leader(Some(1));
     ring.until_spools_are_empty().await;
     assert_eq!(ring.accepted(), [1].into());
     ring.stop().await;

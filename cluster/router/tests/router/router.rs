@@ -1,4 +1,4 @@
-//! What becomes of submissions, step by step, over a log that waits for the test.
+//! Step-by-step tests of submissions, over a log that the test controls.
 
 use std::{sync::atomic::Ordering, time::Duration};
 
@@ -9,18 +9,18 @@ use ringtail_proto::{
 };
 use ringtail_ring::SlotTable;
 use ringtail_router::{
-    Applied, Durability, RouteError, Router, RouterOptions, Spawning, Submission,
+    Applied, Durability, RouteError, Router, RouterOptions, Executor, Submission,
 };
 use ringtail_runtime::SystemClock;
 
 use crate::support::{
-    GROUP, HeldLog, SITE, events, held_router, ids_of, local_route, lone_seams, verdicts_of,
+    GROUP, HeldLog, SITE, events, held_router, ids_of, local_route, single_node_deps, verdicts_of,
 };
 
 const DEADLINE: Duration = Duration::from_secs(10);
 
-/// One entry on its way at a time, so that the test knows what gathers.
-fn narrow() -> RouterOptions {
+/// Allows one entry in flight at a time, so that the test knows which submissions are batched.
+fn one_entry_at_a_time() -> RouterOptions {
     RouterOptions {
         entries_in_flight_max: 1,
         entries_unapplied_max: 1,
@@ -36,8 +36,8 @@ fn in_doubt() -> RouteError {
 }
 
 #[actix_rt::test]
-async fn submissions_gather_while_an_entry_is_on_its_way() {
-    let (router, log, _) = held_router(narrow()).await;
+async fn submissions_are_batched_while_an_entry_is_in_flight() {
+    let (router, log, _) = held_router(one_entry_at_a_time()).await;
     let first = router.submit(SITE, events(0..1), None).unwrap();
     assert_eq!(ids_of(&log.proposed(1).await), [0]);
     let later: Vec<Submission> = (1..101u128)
@@ -54,7 +54,7 @@ async fn submissions_gather_while_an_entry_is_on_its_way() {
     let Some(Body::Events(batch)) = &entry.body else {
         panic!("events expected")
     };
-    assert_eq!(batch.sites.len(), 5, "each site stands once");
+    assert_eq!(batch.sites.len(), 5, "each site has one slice");
     log.finish(1);
     assert_eq!(first.applied().await, Ok(verdicts_of(0..1)));
     for (id, submission) in (1..).zip(later) {
@@ -65,7 +65,7 @@ async fn submissions_gather_while_an_entry_is_on_its_way() {
 }
 
 #[actix_rt::test]
-async fn the_pipeline_holds_so_many_entries_and_no_more() {
+async fn pipeline_limits_the_entries_in_flight() {
     let options = RouterOptions {
         entries_in_flight_max: 2,
         entries_unapplied_max: 3,
@@ -79,12 +79,12 @@ async fn the_pipeline_holds_so_many_entries_and_no_more() {
             log.proposed(id as usize + 1).await;
         }
     }
-    // Two are on their way, so four wait. Once one is on disk, they leave together.
+    // Two entries are in flight, so four submissions wait. Once one entry commits, they are sent together.
     log.commit(0, Ok(()));
     submissions[0].committed().await.unwrap();
     assert_eq!(ids_of(&log.proposed(3).await), [2, 3, 4, 5]);
     submissions.push(router.submit(SITE, events(6..7), None).unwrap());
-    // All are on disk, but three are not applied: the next waits for the first of them.
+    // All entries are committed, but three are not applied, so the next waits for the first of them.
     log.commit(1, Ok(()));
     log.commit(2, Ok(()));
     submissions[5].committed().await.unwrap();
@@ -102,8 +102,8 @@ async fn the_pipeline_holds_so_many_entries_and_no_more() {
 }
 
 #[actix_rt::test]
-async fn no_events_need_no_entry() {
-    let (router, log, _) = held_router(narrow()).await;
+async fn empty_submission_needs_no_entry() {
+    let (router, log, _) = held_router(one_entry_at_a_time()).await;
     let mut submission = router.submit(SITE, Vec::new(), None).unwrap();
     assert_eq!(submission.committed().await, Ok(Durability::Quorum));
     assert_eq!(
@@ -115,8 +115,8 @@ async fn no_events_need_no_entry() {
 }
 
 #[actix_rt::test]
-async fn committed_answers_before_applied() {
-    let (router, log, _) = held_router(narrow()).await;
+async fn committed_completes_before_applied() {
+    let (router, log, _) = held_router(one_entry_at_a_time()).await;
     let mut submission = router.submit(SITE, events(0..3), None).unwrap();
     log.proposed(1).await;
     log.commit(0, Ok(()));
@@ -124,7 +124,7 @@ async fn committed_answers_before_applied() {
     assert_eq!(
         submission.committed().await,
         Ok(Durability::Quorum),
-        "it may be asked again"
+        "it can be called again"
     );
     assert!(router.bytes_in_flight() > 0);
     log.apply(0, Ok(crate::support::reply_to(&log.entry(0))));
@@ -133,9 +133,9 @@ async fn committed_answers_before_applied() {
 }
 
 #[actix_rt::test]
-async fn the_stamp_never_falls_although_the_clock_does() {
-    let (router, log, clock) = held_router(narrow()).await;
-    let mut stamps = Vec::new();
+async fn leader_time_never_decreases_when_the_clock_does() {
+    let (router, log, clock) = held_router(one_entry_at_a_time()).await;
+    let mut leader_times = Vec::new();
     let steps = [
         (1_000, 0),
         (900, 0),
@@ -147,25 +147,25 @@ async fn the_stamp_never_falls_although_the_clock_does() {
     ];
     for (number, (now, applied)) in steps.into_iter().enumerate() {
         clock.0.store(now, Ordering::SeqCst);
-        log.stamp.store(applied, Ordering::SeqCst);
+        log.leader_time.store(applied, Ordering::SeqCst);
         let submission = router.submit(SITE, events(0..1), None).unwrap();
-        stamps.push(log.proposed(number + 1).await.stamp_ms);
+        leader_times.push(log.proposed(number + 1).await.stamp_ms);
         log.finish(number);
         submission.applied().await.unwrap();
     }
-    assert_eq!(stamps, [1_000, 1_000, 2_000, 2_000, 3_000, 3_000, 4_000]);
+    assert_eq!(leader_times, [1_000, 1_000, 2_000, 2_000, 3_000, 3_000, 4_000]);
     assert!(router.shutdown(DEADLINE).await);
 }
 
 #[actix_rt::test]
-async fn a_crowd_on_one_site_does_not_stop_its_neighbour() {
+async fn busy_site_does_not_block_other_sites() {
     let options = RouterOptions {
         batch_events_max: 10,
         site_events_in_flight_max: 10,
-        ..narrow()
+        ..one_entry_at_a_time()
     };
     let (router, log, _) = held_router(options).await;
-    let crowd = router.submit(SITE, events(0..10), None).unwrap();
+    let busy = router.submit(SITE, events(0..10), None).unwrap();
     let error = router.submit(SITE, events(10..11), None).unwrap_err();
     assert_eq!(
         error,
@@ -181,7 +181,7 @@ async fn a_crowd_on_one_site_does_not_stop_its_neighbour() {
     let neighbour = router.submit(SiteId(2), events(20..30), None).unwrap();
     log.proposed(1).await;
     log.finish(0);
-    crowd.applied().await.unwrap();
+    busy.applied().await.unwrap();
     let again = router.submit(SITE, events(10..11), None).unwrap();
     log.proposed(2).await;
     log.finish(1);
@@ -193,14 +193,14 @@ async fn a_crowd_on_one_site_does_not_stop_its_neighbour() {
 }
 
 #[actix_rt::test]
-async fn bytes_and_places_in_line_are_bounded() {
+async fn bytes_and_waiting_submissions_are_limited() {
     let bytes_max = 40_000;
     let options = RouterOptions {
         batch_events_max: 100,
         batch_bytes_max: bytes_max,
         bytes_in_flight_max: bytes_max,
         group_submissions_max: 3,
-        ..narrow()
+        ..one_entry_at_a_time()
     };
     let (router, log, _) = held_router(options).await;
     let first = router.submit(SITE, events(0..90), None).unwrap();
@@ -236,10 +236,10 @@ async fn bytes_and_places_in_line_are_bounded() {
 }
 
 #[actix_rt::test]
-async fn an_entry_never_passes_its_bounds() {
+async fn entry_never_exceeds_its_limits() {
     let options = RouterOptions {
         batch_events_max: 10,
-        ..narrow()
+        ..one_entry_at_a_time()
     };
     let (router, log, _) = held_router(options).await;
     let error = router.submit(SITE, events(0..11), None).unwrap_err();
@@ -260,8 +260,8 @@ async fn an_entry_never_passes_its_bounds() {
 }
 
 #[actix_rt::test]
-async fn a_full_disk_sheds_events_and_takes_commands() {
-    let (router, log, _) = held_router(narrow()).await;
+async fn full_disk_sheds_events_and_accepts_commands() {
+    let (router, log, _) = held_router(one_entry_at_a_time()).await;
     router.gate().set_storage_full(true);
     let error = router.submit(SITE, events(0..1), None).unwrap_err();
     assert_eq!(
@@ -286,8 +286,8 @@ async fn a_full_disk_sheds_events_and_takes_commands() {
 }
 
 #[actix_rt::test]
-async fn what_is_committed_is_durable_although_nobody_learns_its_verdicts() {
-    let (router, log, _) = held_router(narrow()).await;
+async fn committed_events_are_pending_if_the_verdicts_are_lost() {
+    let (router, log, _) = held_router(one_entry_at_a_time()).await;
     let mut submission = router.submit(SITE, events(0..1), None).unwrap();
     log.proposed(1).await;
     log.commit(0, Ok(()));
@@ -299,8 +299,8 @@ async fn what_is_committed_is_durable_although_nobody_learns_its_verdicts() {
 }
 
 #[actix_rt::test]
-async fn an_entry_in_doubt_is_tried_again_as_it_is_until_a_quorum_has_it() {
-    let (router, log, _) = held_router(narrow()).await;
+async fn entry_in_doubt_is_retried_unchanged_until_committed() {
+    let (router, log, _) = held_router(one_entry_at_a_time()).await;
     let first = router.submit(SITE, events(0..1), None).unwrap();
     log.proposed(1).await;
     let second = router.submit(SiteId(2), events(1..3), None).unwrap();
@@ -320,14 +320,14 @@ async fn an_entry_in_doubt_is_tried_again_as_it_is_until_a_quorum_has_it() {
 async fn without_a_quorum_events_are_spooled_and_forwarded_once_there_is_one() {
     let options = RouterOptions {
         quorum_wait_ms_max: 50,
-        ..narrow()
+        ..one_entry_at_a_time()
     };
     let (router, log, _) = held_router(options).await;
     let unavailable = RouteError::Unavailable {
         group: GROUP,
         message: "no leader".to_owned(),
     };
-    *log.refusal.lock() = Some(unavailable.clone());
+    *log.rejection.lock() = Some(unavailable.clone());
     let mut submission = router.submit(SITE, events(0..1), None).unwrap();
     assert_eq!(submission.committed().await, Ok(Durability::Spooled));
     assert_eq!(submission.applied().await, Ok(Applied::Pending));
@@ -336,16 +336,16 @@ async fn without_a_quorum_events_are_spooled_and_forwarded_once_there_is_one() {
         site: SITE.0,
         change: None,
     };
-    let refused = router.command(SITE, command).unwrap().applied().await;
+    let rejected = router.command(SITE, command).unwrap().applied().await;
     assert_eq!(
-        refused,
+        rejected,
         Err(unavailable.clone()),
         "a command is not spooled"
     );
     let mark = Some(ImportMark::default());
     let import = router.submit(SITE, events(1..2), mark).unwrap();
-    assert_eq!(import.applied().await, Err(unavailable), "nor is an import");
-    *log.refusal.lock() = None;
+    assert_eq!(import.applied().await, Err(unavailable), "an import is not spooled");
+    *log.rejection.lock() = None;
     let entry = log.proposed(1).await;
     assert_eq!(ids_of(&entry), [0]);
     let Some(Body::Events(batch)) = &entry.body else {
@@ -353,7 +353,7 @@ async fn without_a_quorum_events_are_spooled_and_forwarded_once_there_is_one() {
     };
     assert_eq!(
         batch.sites[0].events[0].time_ms, 1_000,
-        "the time of the receipt"
+        "the event has the receive time"
     );
     log.finish(0);
     let submission = router.submit(SITE, events(1..2), None).unwrap();
@@ -364,8 +364,8 @@ async fn without_a_quorum_events_are_spooled_and_forwarded_once_there_is_one() {
 }
 
 #[actix_rt::test]
-async fn an_import_mark_travels_without_events_and_apart_from_live_ones() {
-    let (router, log, _) = held_router(narrow()).await;
+async fn import_marks_need_no_events_and_are_separate_from_live_events() {
+    let (router, log, _) = held_router(one_entry_at_a_time()).await;
     let blocker = router.submit(SITE, events(0..1), None).unwrap();
     log.proposed(1).await;
     let mark = ImportMark {
@@ -379,7 +379,7 @@ async fn an_import_mark_travels_without_events_and_apart_from_live_ones() {
     let only_mark = router.submit(SITE, Vec::new(), Some(mark)).unwrap();
     let live_again = router.submit(SITE, events(4..5), None).unwrap();
     log.finish(0);
-    for (number, expect) in [
+    for (number, expected) in [
         vec![(1, false)],
         vec![(2, true), (0, true)],
         vec![(1, false)],
@@ -396,7 +396,7 @@ async fn an_import_mark_travels_without_events_and_apart_from_live_ones() {
             .iter()
             .map(|slice| (slice.events.len(), slice.import.is_some()))
             .collect();
-        assert_eq!(shape, expect);
+        assert_eq!(shape, expected);
         log.finish(number + 1);
     }
     blocker.applied().await.unwrap();
@@ -408,8 +408,8 @@ async fn an_import_mark_travels_without_events_and_apart_from_live_ones() {
 }
 
 #[actix_rt::test]
-async fn shutdown_sees_everything_through_and_takes_no_more() {
-    let (router, log, _) = held_router(narrow()).await;
+async fn shutdown_completes_accepted_submissions_and_rejects_new_ones() {
+    let (router, log, _) = held_router(one_entry_at_a_time()).await;
     let first = router.submit(SITE, events(0..1), None).unwrap();
     log.proposed(1).await;
     let second = router.submit(SITE, events(1..2), None).unwrap();
@@ -423,8 +423,8 @@ async fn shutdown_sees_everything_through_and_takes_no_more() {
     {
         tokio::task::yield_now().await;
     }
-    let refused = router.submit(SITE, events(9..10), None).unwrap_err();
-    assert_eq!(refused, RouteError::Stopping);
+    let rejected = router.submit(SITE, events(9..10), None).unwrap_err();
+    assert_eq!(rejected, RouteError::Stopping);
     log.finish(0);
     log.proposed(2).await;
     log.finish(1);
@@ -434,8 +434,8 @@ async fn shutdown_sees_everything_through_and_takes_no_more() {
 }
 
 #[actix_rt::test]
-async fn shutdown_answers_everybody_even_when_the_log_is_silent() {
-    let (router, log, _) = held_router(narrow()).await;
+async fn shutdown_fails_all_submissions_if_the_log_does_not_respond() {
+    let (router, log, _) = held_router(one_entry_at_a_time()).await;
     let mut proposed = router.submit(SITE, events(0..1), None).unwrap();
     log.proposed(1).await;
     let mut waiting = router.submit(SITE, events(1..2), None).unwrap();
@@ -459,13 +459,13 @@ async fn shutdown_answers_everybody_even_when_the_log_is_silent() {
 }
 
 #[actix_rt::test]
-async fn bounds_and_slots_that_cannot_work_are_refused_at_the_start() {
+async fn invalid_options_and_slots_are_rejected_at_startup() {
     let start = |options, groups| {
         let routes = vec![local_route(GROUP, HeldLog::new())];
         let slots = SlotTable::even(groups).unwrap();
         let clock = std::sync::Arc::new(SystemClock::new());
-        let seams = lone_seams(clock, Spawning::CurrentThread);
-        Router::start(options, slots, routes, seams)
+        let deps = single_node_deps(clock, Executor::CurrentThread);
+        Router::start(options, slots, routes, deps)
     };
     let error = start(RouterOptions::default(), 2).await.err();
     assert_eq!(error, Some(RouteError::UnknownGroup(GroupId(2))));
@@ -476,7 +476,7 @@ async fn bounds_and_slots_that_cannot_work_are_refused_at_the_start() {
     let error = start(options, 1).await.err().unwrap().to_string();
     assert_eq!(
         error,
-        "router option bytes_in_flight_max is 1, it has to be at least 4194304"
+        "router option bytes_in_flight_max is 1, but must be at least 4194304"
     );
     let router = start(RouterOptions::default(), 1).await.unwrap();
     assert!(router.shutdown(DEADLINE).await);

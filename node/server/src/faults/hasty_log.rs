@@ -29,8 +29,8 @@ impl ReplicatedLog for HastyLog {
         async move { Ok(Box::new(HastyEntry(written)) as Box<dyn Proposed>) }.boxed()
     }
 
-    fn stamp(&self) -> UnixMillis {
-        self.0.stamp()
+    fn leader_time(&self) -> UnixMillis {
+        self.0.leader_time()
     }
 }
 

@@ -13,8 +13,8 @@ impl ReplicatedLog for LonelyLog {
         async move { Ok(Box::new(LonelyEntry(proposed.await?)) as Box<dyn Proposed>) }.boxed()
     }
 
-    fn stamp(&self) -> UnixMillis {
-        self.0.stamp()
+    fn leader_time(&self) -> UnixMillis {
+        self.0.leader_time()
     }
 }
 

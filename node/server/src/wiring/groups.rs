@@ -9,7 +9,7 @@ use ringtail_membership::{
 };
 use ringtail_partition::{ArbiterSpawner, LogSource, PartitionOptions, Partitions, SharedLog};
 use ringtail_router::{
-    PeerNodes, Router, RouterOptions, RouterSeams, Spawning, SpoolPlace, TonicLink,
+    PeerNodes, Router, RouterOptions, RouterDeps, Executor, SpoolLocation, TonicLink,
 };
 use ringtail_services::{archive::Past, mirror::Mirroring};
 use tokio::task::JoinHandle;
@@ -109,16 +109,16 @@ async fn start_router(
     };
     let (clock, channels) = (Arc::clone(&ground.clock), ground.channels());
     let link = Arc::new(TonicLink::new(node, options, clock, channels, others));
-    let seams = RouterSeams {
+    let seams = RouterDeps {
         node,
         clock: Arc::clone(&ground.clock),
         leaders: link.clone(),
         copies: link,
-        spool: SpoolPlace {
+        spool: SpoolLocation {
             disk: Arc::new(LocalDisk),
             directory: data.spool(),
         },
-        spawning: Spawning::OwnArbiters(config.threads),
+        executor: Executor::OwnArbiters(config.threads),
     };
     ground.fault.before_spool(&data.spool());
     let slots = ground.metadata.view().slots();

@@ -1,4 +1,4 @@
-//! A group whose leader, quorum and doubts the test decides.
+//! A fake group whose leader, quorum and unknown outcomes the test controls.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -17,30 +17,30 @@ use tokio::sync::watch;
 
 use super::ring::NODES;
 
-/// A group as its replicas would agree on it.
+/// The state of a group that all its replicas agree on.
 pub(crate) struct FakeGroup {
     pub(crate) group: GroupId,
     state: Mutex<GroupState>,
     /// Counts changes of leader and quorum.
     changes: watch::Sender<u64>,
-    /// What each node believes.
-    pub(crate) beliefs: BTreeMap<NodeId, watch::Sender<Leader>>,
+    /// Each node's view of the leader.
+    pub(crate) leader_views: BTreeMap<NodeId, watch::Sender<Leader>>,
 }
 
 #[derive(Default)]
 struct GroupState {
     leader: Option<NodeId>,
     has_quorum: bool,
-    /// So many of the next entries commit without anybody being told.
-    doubts: usize,
+    /// The number of upcoming entries that commit but are reported as in doubt.
+    in_doubt_remaining: usize,
     /// Entries in the leader's log that no quorum has yet.
     pending: Vec<(u64, PartitionEntry)>,
-    /// What became of entries, by number.
+    /// The results of entries, by number.
     results: BTreeMap<u64, Result<Bytes, RouteError>>,
     next_number: u64,
     entries: Vec<PartitionEntry>,
-    /// There was no entry since somebody else led.
-    is_led_anew: bool,
+    /// True if no entry was applied since the last leader change.
+    has_new_leader: bool,
     accepted: BTreeSet<u128>,
     duplicates: usize,
 }
@@ -55,19 +55,19 @@ impl FakeGroup {
                 ..GroupState::default()
             }),
             changes: watch::Sender::new(0),
-            beliefs: nodes
+            leader_views: nodes
                 .map(|node| (node, watch::Sender::new(Leader::Unknown)))
                 .collect(),
         })
     }
 
-    /// Makes a node lead, or none, and lets everybody know.
-    pub(crate) fn lead(&self, leader: Option<u64>) {
+    /// Sets or clears the leader and notifies all nodes.
+    pub(crate) fn set_leader(&self, leader: Option<u64>) {
         let leader = leader.map(NodeId);
         {
             let mut state = self.state.lock();
             let group = self.group;
-            // What no quorum had may be in the log of the next leader, or not.
+            // An uncommitted entry may or may not be in the next leader's log.
             for (number, entry) in std::mem::take(&mut state.pending) {
                 if number % 2 == 0 {
                     state.apply(&entry);
@@ -77,11 +77,11 @@ impl FakeGroup {
                 state.results.insert(number, Err(doubt));
             }
             state.leader = leader;
-            state.is_led_anew = true;
+            state.has_new_leader = true;
         }
         self.changes.send_modify(|changes| *changes += 1);
-        for (node, belief) in &self.beliefs {
-            belief.send_replace(match leader {
+        for (node, view) in &self.leader_views {
+            view.send_replace(match leader {
                 Some(leader) if leader == *node => Leader::Here,
                 Some(leader) => Leader::Peer(leader),
                 None => Leader::Unknown,
@@ -89,30 +89,30 @@ impl FakeGroup {
         }
     }
 
-    /// Lets one node believe in another leader than there is.
-    pub(crate) fn mislead(&self, node: u64, leader: Leader) {
-        self.beliefs[&NodeId(node)].send_replace(leader);
+    /// Gives one node a wrong view of the leader.
+    pub(crate) fn set_leader_view(&self, node: u64, leader: Leader) {
+        self.leader_views[&NodeId(node)].send_replace(leader);
     }
 
     pub(crate) fn set_quorum(&self, has_quorum: bool) {
         {
             let mut state = self.state.lock();
             state.has_quorum = has_quorum;
-            state.settle(self.group);
+            state.commit_pending(self.group);
         }
         self.changes.send_modify(|changes| *changes += 1);
     }
 
-    pub(crate) fn doubt_next(&self, entries: usize) {
-        self.state.lock().doubts = entries;
+    pub(crate) fn make_next_in_doubt(&self, entries: usize) {
+        self.state.lock().in_doubt_remaining = entries;
     }
 
-    /// Ids that were accepted; each once, or apply would have said so.
+    /// Returns the ids of the accepted events.
     pub(crate) fn accepted(&self) -> BTreeSet<u128> {
         self.state.lock().accepted.clone()
     }
 
-    /// Events that came again.
+    /// Returns the number of duplicate events.
     pub(crate) fn duplicates(&self) -> usize {
         self.state.lock().duplicates
     }
@@ -121,38 +121,38 @@ impl FakeGroup {
         self.state.lock().entries.len()
     }
 
-    /// Puts an entry in line at this node.
+    /// Proposes an entry on the given node.
     fn propose(&self, node: NodeId, entry: PartitionEntry) -> u64 {
         let mut state = self.state.lock();
         let number = state.next_number;
         state.next_number += 1;
         if state.leader == Some(node) {
             state.pending.push((number, entry));
-            state.settle(self.group);
+            state.commit_pending(self.group);
         } else {
             let (group, leader) = (self.group, state.leader);
-            let refusal = RouteError::NotLeader { group, leader };
-            state.results.insert(number, Err(refusal));
+            let rejection = RouteError::NotLeader { group, leader };
+            state.results.insert(number, Err(rejection));
         }
         number
     }
 
-    fn stamp(&self) -> UnixMillis {
+    fn leader_time(&self) -> UnixMillis {
         let state = self.state.lock();
         UnixMillis(state.entries.last().map_or(0, |entry| entry.stamp_ms))
     }
 }
 
 impl GroupState {
-    /// Commits and applies what is in line, in order, if there is a quorum.
-    fn settle(&mut self, group: GroupId) {
+    /// Commits and applies the pending entries in order, if there is a quorum.
+    fn commit_pending(&mut self, group: GroupId) {
         if !self.has_quorum {
             return;
         }
         for (number, entry) in std::mem::take(&mut self.pending) {
             let reply = self.apply(&entry);
-            let is_doubtful = self.doubts > 0;
-            self.doubts = self.doubts.saturating_sub(1);
+            let is_doubtful = self.in_doubt_remaining > 0;
+            self.in_doubt_remaining = self.in_doubt_remaining.saturating_sub(1);
             let message = "the leader stepped down".to_owned();
             let result = match is_doubtful {
                 true => Err(RouteError::InDoubt { group, message }),
@@ -164,11 +164,12 @@ impl GroupState {
 
     fn apply(&mut self, entry: &PartitionEntry) -> Bytes {
         let last = self.entries.last().map_or(0, |entry| entry.stamp_ms);
-        // Somebody else may have led between the leader's look at the last stamp and its entry: states take the later one.
-        let may_fall = std::mem::take(&mut self.is_led_anew);
+        // Another node may have led between the leader's read of the last timestamp and its proposal. Site states use
+        // the later timestamp.
+        let may_decrease = std::mem::take(&mut self.has_new_leader);
         assert!(
-            (entry.stamp_ms >= last || may_fall) && entry.stamp_ms > 0,
-            "the stamp fell"
+            (entry.stamp_ms >= last || may_decrease) && entry.stamp_ms > 0,
+            "the leader timestamp decreased"
         );
         self.entries.push(entry.clone());
         let mut reply = Vec::new();
@@ -211,8 +212,8 @@ impl ReplicatedLog for FakeReplica {
         async { Ok(Box::new(proposal) as Box<dyn Proposed>) }.boxed()
     }
 
-    fn stamp(&self) -> UnixMillis {
-        self.group.stamp()
+    fn leader_time(&self) -> UnixMillis {
+        self.group.leader_time()
     }
 }
 

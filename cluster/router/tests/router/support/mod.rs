@@ -1,4 +1,4 @@
-//! Events, clocks and a log that commits and applies when the test says so.
+//! Test events, clocks, and a log whose commits and applies the test controls.
 
 pub(crate) mod fake_group;
 pub(crate) mod ring;
@@ -22,7 +22,7 @@ use ringtail_proto::{
 use ringtail_ring::SlotTable;
 use ringtail_router::{
     Applied, GroupRoute, Leader, NoPeers, Proposed, ReplicatedLog, RouteError, Router,
-    RouterOptions, RouterSeams, Spawning, SpoolPlace,
+    RouterOptions, RouterDeps, Executor, SpoolLocation,
 };
 use ringtail_runtime::Clock;
 use tokio::sync::{oneshot, watch};
@@ -53,7 +53,7 @@ pub(crate) fn events(ids: std::ops::Range<u128>) -> Vec<Event> {
     .collect()
 }
 
-/// The verdict that the tests' apply gives: it depends on the event alone.
+/// Returns the verdict that the tests' apply gives, which depends only on the event.
 pub(crate) fn verdict_of(id: u128) -> Verdict {
     match id % 3 {
         0 => Verdict::Accepted,
@@ -66,7 +66,7 @@ pub(crate) fn verdicts_of(ids: std::ops::Range<u128>) -> Applied {
     Applied::Verdicts(ids.map(verdict_of).collect())
 }
 
-/// Ids of the entry's events, in order; none for a command.
+/// Returns the ids of an entry's events in order, or an empty list for a command.
 pub(crate) fn ids_of(entry: &PartitionEntry) -> Vec<u128> {
     match &entry.body {
         Some(Body::Events(batch)) => {
@@ -96,20 +96,20 @@ impl Clock for ManualClock {
     }
 }
 
-type Answer<T> = oneshot::Sender<Result<T, RouteError>>;
+type ResultSender<T> = oneshot::Sender<Result<T, RouteError>>;
 
-/// A log whose entries wait for the test.
+/// A log that holds its entries until the test commits and applies them.
 pub(crate) struct HeldLog {
     entries: Mutex<Vec<HeldEntry>>,
     count: watch::Sender<usize>,
-    pub(crate) stamp: AtomicI64,
-    pub(crate) refusal: Mutex<Option<RouteError>>,
+    pub(crate) leader_time: AtomicI64,
+    pub(crate) rejection: Mutex<Option<RouteError>>,
 }
 
 struct HeldEntry {
     entry: PartitionEntry,
-    committed: Option<Answer<()>>,
-    applied: Option<Answer<Bytes>>,
+    committed: Option<ResultSender<()>>,
+    applied: Option<ResultSender<Bytes>>,
 }
 
 struct HeldProposal {
@@ -122,8 +122,8 @@ impl HeldLog {
         Arc::new(Self {
             entries: Mutex::default(),
             count: watch::Sender::new(0),
-            stamp: AtomicI64::new(0),
-            refusal: Mutex::default(),
+            leader_time: AtomicI64::new(0),
+            rejection: Mutex::default(),
         })
     }
 
@@ -145,14 +145,14 @@ impl HeldLog {
         self.entries.lock()[number].entry.clone()
     }
 
-    pub(crate) fn commit(&self, number: usize, answer: Result<(), RouteError>) {
+    pub(crate) fn commit(&self, number: usize, response: Result<(), RouteError>) {
         let sender = self.entries.lock()[number].committed.take().unwrap();
-        sender.send(answer).unwrap();
+        sender.send(response).unwrap();
     }
 
-    pub(crate) fn apply(&self, number: usize, answer: Result<Bytes, RouteError>) {
+    pub(crate) fn apply(&self, number: usize, response: Result<Bytes, RouteError>) {
         let sender = self.entries.lock()[number].applied.take().unwrap();
-        sender.send(answer).unwrap();
+        sender.send(response).unwrap();
     }
 
     pub(crate) fn finish(&self, number: usize) {
@@ -164,7 +164,7 @@ impl HeldLog {
 
 impl ReplicatedLog for HeldLog {
     fn propose(&self, entry: Bytes) -> BoxFuture<'static, Result<Box<dyn Proposed>, RouteError>> {
-        if let Some(error) = self.refusal.lock().clone() {
+        if let Some(error) = self.rejection.lock().clone() {
             return async { Err(error) }.boxed();
         }
         let (committed_sender, committed) = oneshot::channel();
@@ -180,8 +180,8 @@ impl ReplicatedLog for HeldLog {
         async { Ok(proposed) }.boxed()
     }
 
-    fn stamp(&self) -> UnixMillis {
-        UnixMillis(self.stamp.load(Ordering::SeqCst))
+    fn leader_time(&self) -> UnixMillis {
+        UnixMillis(self.leader_time.load(Ordering::SeqCst))
     }
 }
 
@@ -195,7 +195,7 @@ impl Proposed for HeldProposal {
     }
 }
 
-/// A route to a group that this node always leads.
+/// Returns a route to a group that this node always leads.
 pub(crate) fn local_route(group: GroupId, log: Arc<dyn ReplicatedLog>) -> GroupRoute {
     GroupRoute {
         group,
@@ -204,29 +204,29 @@ pub(crate) fn local_route(group: GroupId, log: Arc<dyn ReplicatedLog>) -> GroupR
     }
 }
 
-/// A node that is alone, with its spool on a disk in memory.
-pub(crate) fn lone_seams(clock: Arc<dyn Clock>, spawning: Spawning) -> RouterSeams {
-    RouterSeams {
+/// Returns the dependencies of a single node with its spool on an in-memory disk.
+pub(crate) fn single_node_deps(clock: Arc<dyn Clock>, executor: Executor) -> RouterDeps {
+    RouterDeps {
         node: NodeId(1),
         clock,
         leaders: Arc::new(NoPeers),
         copies: Arc::new(NoPeers),
-        spool: SpoolPlace {
+        spool: SpoolLocation {
             disk: Arc::new(FaultDisk::new()),
             directory: "/spool".into(),
         },
-        spawning,
+        executor,
     }
 }
 
-/// A router over one held log, with a clock that stands at 1,000.
+/// Starts a router over one [`HeldLog`], with a clock fixed at 1,000.
 pub(crate) async fn held_router(
     options: RouterOptions,
 ) -> (Router, Arc<HeldLog>, Arc<ManualClock>) {
     let (log, clock) = (HeldLog::new(), Arc::new(ManualClock(AtomicI64::new(1_000))));
     let slots = SlotTable::even(1).unwrap();
-    let seams = lone_seams(clock.clone(), Spawning::OwnArbiters(1));
-    let router = Router::start(options, slots, vec![local_route(GROUP, log.clone())], seams)
+    let deps = single_node_deps(clock.clone(), Executor::OwnArbiters(1));
+    let router = Router::start(options, slots, vec![local_route(GROUP, log.clone())], deps)
         .await
         .unwrap();
     (router, log, clock)

@@ -1,5 +1,4 @@
-//! Three nodes in one process: real routers and real connections, over groups whose leaders, quorums and doubts the
-//! test decides.
+//! Three nodes in one process, with real routers and real connections over fake groups.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -14,7 +13,7 @@ use ringtail_proto::{GroupId, NodeId, SiteId, wire::peer::events_client::EventsC
 use ringtail_ring::SlotTable;
 use ringtail_router::{
     Channels, EventsService, GroupRoute, HintedLeadership, PeerNodes, Router, RouterOptions,
-    RouterSeams, Spawning, SpoolPlace, TonicLink,
+    RouterDeps, Executor, SpoolLocation, TonicLink,
 };
 use ringtail_runtime::SystemClock;
 use tokio::{
@@ -30,7 +29,7 @@ use super::fake_group::{FakeGroup, FakeReplica};
 pub(crate) const NODES: u64 = 3;
 pub(crate) const GROUPS: u32 = 2;
 
-/// The way from one node to another.
+/// A proxy for the connection from one node to another, which the test can cut.
 pub(crate) struct Wire {
     target: watch::Sender<Option<SocketAddr>>,
     is_cut: watch::Sender<bool>,
@@ -49,10 +48,10 @@ impl Wire {
             is_cut: watch::Sender::new(false),
             channel,
         });
-        let carrying = Arc::clone(&wire);
+        let proxy = Arc::clone(&wire);
         tokio::spawn(async move {
             while let Ok((mut near, _)) = listener.accept().await {
-                let wire = Arc::clone(&carrying);
+                let wire = Arc::clone(&proxy);
                 tokio::spawn(async move {
                     let mut cut = wire.is_cut.subscribe();
                     let mut target = wire.target.subscribe();
@@ -85,7 +84,7 @@ impl Wire {
     }
 }
 
-/// A node: its router, its disk, and what serves the others.
+/// A node's router, disk and servers.
 pub(crate) struct Node {
     pub(crate) router: Router,
     pub(crate) disk: FaultDisk,
@@ -98,11 +97,11 @@ pub(crate) struct Ring {
     pub(crate) groups: Vec<Arc<FakeGroup>>,
     pub(crate) wires: BTreeMap<(u64, u64), Arc<Wire>>,
     pub(crate) nodes: BTreeMap<u64, Node>,
-    /// Nodes without replicas, once they are started again.
-    pub(crate) guests: BTreeSet<u64>,
+    /// The nodes that have no replicas after their next start.
+    pub(crate) nodes_without_replicas: BTreeSet<u64>,
 }
 
-pub(crate) fn quick() -> RouterOptions {
+pub(crate) fn short_timeouts() -> RouterOptions {
     RouterOptions {
         quorum_wait_ms_max: 250,
         applied_wait_ms_max: 1_000,
@@ -128,13 +127,13 @@ impl Ring {
                 .collect(),
             wires,
             nodes: BTreeMap::new(),
-            guests: BTreeSet::new(),
+            nodes_without_replicas: BTreeSet::new(),
         };
         for node in 1..=NODES {
             ring.start_node(node, FaultDisk::new()).await;
         }
         for group in &ring.groups {
-            group.lead(Some(1));
+            group.set_leader(Some(1));
         }
         ring
     }
@@ -159,12 +158,12 @@ impl Ring {
             channels,
             peers,
         ));
-        let is_guest = self.guests.contains(&node);
+        let has_no_replicas = self.nodes_without_replicas.contains(&node);
         let others: Vec<_> = (1..=NODES)
             .filter(|other| *other != node)
             .map(NodeId)
             .collect();
-        let routes = self.groups.iter().map(|group| match is_guest {
+        let routes = self.groups.iter().map(|group| match has_no_replicas {
             true => GroupRoute {
                 group: group.group,
                 log: None,
@@ -176,22 +175,22 @@ impl Ring {
                     node: NodeId(node),
                     group: Arc::clone(group),
                 })),
-                leadership: Arc::new(group.beliefs[&NodeId(node)].subscribe()),
+                leadership: Arc::new(group.leader_views[&NodeId(node)].subscribe()),
             },
         });
-        let seams = RouterSeams {
+        let deps = RouterDeps {
             node: NodeId(node),
             clock,
             leaders: link.clone(),
             copies: link,
-            spool: SpoolPlace {
+            spool: SpoolLocation {
                 disk: Arc::new(disk.clone()),
                 directory: "/spool".into(),
             },
-            spawning: Spawning::OwnArbiters(1),
+            executor: Executor::OwnArbiters(1),
         };
         let slots = SlotTable::even(GROUPS).unwrap();
-        let router = Router::start(self.options, slots, routes.collect(), seams)
+        let router = Router::start(self.options, slots, routes.collect(), deps)
             .await
             .unwrap();
         let mut servers = Vec::new();
@@ -214,7 +213,7 @@ impl Ring {
         self.nodes.insert(node, node_up);
     }
 
-    /// Stops a node as a power cut would, and returns what its disk kept.
+    /// Stops a node as a power failure would, and returns the surviving disk contents.
     pub(crate) async fn crash(&mut self, node: u64, seed: u64) -> FaultDisk {
         let stopped = self.nodes.remove(&node).unwrap();
         let disk = stopped.disk.lose_power(seed);
@@ -243,7 +242,7 @@ impl Ring {
         self.wires[&(from, to)].set_cut(is_cut);
     }
 
-    /// Cuts a node off from the others, or connects it again.
+    /// Disconnects a node from the others, or reconnects it.
     pub(crate) fn isolate(&self, node: u64, is_cut: bool) {
         for ((from, to), wire) in &self.wires {
             if *from == node || *to == node {
@@ -259,7 +258,7 @@ impl Ring {
             .collect()
     }
 
-    /// A site of this group.
+    /// Returns a site that belongs to the group.
     pub(crate) fn site_of(&self, group: u32) -> SiteId {
         let router = self.router(*self.nodes.keys().next().unwrap());
         (1..)
@@ -285,26 +284,26 @@ impl Ring {
     }
 }
 
-/// A choice that looks random, from a seed.
-pub(crate) struct Dice(pub(crate) u64);
+/// A seeded pseudorandom generator.
+pub(crate) struct TestRng(pub(crate) u64);
 
-impl Dice {
-    pub(crate) fn roll(&mut self, sides: u64) -> u64 {
+impl TestRng {
+    pub(crate) fn below(&mut self, bound: u64) -> u64 {
         self.0 = self
             .0
             .wrapping_mul(6_364_136_223_846_793_005)
             .wrapping_add(1_442_695_040_888_963_407);
-        (self.0 >> 33) % sides
+        (self.0 >> 33) % bound
     }
 }
 
-/// Waits for a condition that nobody announces.
-pub(crate) async fn until(what: &str, is_so: impl Fn() -> bool) {
+/// Polls until a condition holds.
+pub(crate) async fn until(description: &str, condition: impl Fn() -> bool) {
     let waiting = async {
-        while !is_so() {
+        while !condition() {
             tokio::time::sleep(Duration::from_millis(5)).await;
         }
     };
-    let is_timely = tokio::time::timeout(Duration::from_secs(20), waiting).await;
-    assert!(is_timely.is_ok(), "not within 20 s: {what}");
+    let result = tokio::time::timeout(Duration::from_secs(20), waiting).await;
+    assert!(result.is_ok(), "not within 20 s: {description}");
 }

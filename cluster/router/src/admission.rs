@@ -1,4 +1,4 @@
-//! The places in one group's line: how many submissions may wait for an entry.
+//! The limit on the number of submissions of one group that wait for an entry.
 
 use std::sync::{
     Arc,
@@ -10,18 +10,18 @@ use ringtail_proto::GroupId;
 use crate::RouteError;
 
 /// Counts the submissions of one group that wait, in the batcher's mailbox or in its queue.
-pub(crate) struct Line {
+pub(crate) struct AdmissionLimit {
     group: GroupId,
     submissions_max: usize,
     waiting: Arc<AtomicUsize>,
 }
 
-/// A place in line; given back when dropped.
-pub(crate) struct Place {
+/// A slot under the admission limit, released on drop.
+pub(crate) struct AdmissionPermit {
     waiting: Arc<AtomicUsize>,
 }
 
-impl Line {
+impl AdmissionLimit {
     pub(crate) fn new(group: GroupId, submissions_max: usize) -> Self {
         Self {
             group,
@@ -30,15 +30,15 @@ impl Line {
         }
     }
 
-    pub(crate) fn take_place(&self) -> Result<Place, RouteError> {
+    pub(crate) fn acquire(&self) -> Result<AdmissionPermit, RouteError> {
         let before = self.waiting.fetch_add(1, Ordering::Relaxed);
-        let place = Place {
+        let permit = AdmissionPermit {
             waiting: Arc::clone(&self.waiting),
         };
         if before >= self.submissions_max {
             return Err(self.busy());
         }
-        Ok(place)
+        Ok(permit)
     }
 
     pub(crate) fn busy(&self) -> RouteError {
@@ -49,7 +49,7 @@ impl Line {
     }
 }
 
-impl Drop for Place {
+impl Drop for AdmissionPermit {
     fn drop(&mut self) {
         self.waiting.fetch_sub(1, Ordering::Relaxed);
     }

@@ -1,4 +1,4 @@
-//! Entries that are written already: from other nodes, and from the spool.
+//! Submission of entries that are already encoded: from other nodes and from the spool.
 
 use std::sync::Arc;
 
@@ -11,30 +11,31 @@ use ringtail_proto::{
 use super::Router;
 use crate::{
     Leader, RouteError,
-    draft::EncodedEntry,
-    entry::{EntryKind, Unstamped},
-    queue::Item,
+    pending_batch::EncodedEntry,
+    entry::{EntryKind, UntimedEntry},
+    queue::QueuedSubmission,
     spool::{Spool, SpooledEntry},
-    submission::{EntrySubmission, Ticket},
+    submission::{EntrySubmission, ReplySender},
 };
 
-/// What a command, or a batch's tables, may take beyond the bound on events' bytes.
+/// The allowance for a command or a batch's tables, on top of the limit on event bytes.
 const SLACK_BYTES: usize = 64 << 10;
 
 impl Router {
-    /// Takes an entry that another node sent to this one as its group's leader: [`crate::EventsService`] without its
-    /// connection. It is checked word by word, and never goes to a third node.
+    /// Submits an entry that another node sent to this node as the group's leader. This is [`crate::EventsService`]
+    /// without the transport. The entry is fully validated and never forwarded to a third node.
     ///
     /// # Errors
-    /// Nothing was written: the group is led elsewhere, there is no room, or the entry cannot be.
+    ///
+    /// Fails without writing anything if another node leads the group, there is no capacity, or the entry is invalid.
     pub fn submit_forwarded(
         &self,
         group: GroupId,
         entry: Bytes,
     ) -> Result<EntrySubmission, RouteError> {
         self.inner.gate.check_commands()?;
-        let lane = self.lane(group)?;
-        let leader = lane.leadership.leader();
+        let group_queue = self.group_queue(group)?;
+        let leader = group_queue.leadership.leader();
         if leader != Leader::Here {
             let leader = leader.peer();
             return Err(RouteError::NotLeader { group, leader });
@@ -43,10 +44,10 @@ impl Router {
         if events > 0 {
             self.inner.gate.check_events()?;
         }
-        self.submit_written(group, entry, events, EntryKind::Peer)
+        self.submit_encoded(group, entry, events, EntryKind::Peer)
     }
 
-    /// Takes an entry out of the spool.
+    /// Submits an entry from the spool.
     pub(crate) fn submit_spooled(
         &self,
         entry: SpooledEntry,
@@ -54,22 +55,22 @@ impl Router {
         self.inner.gate.check_commands()?;
         let group = entry.group;
         let events = self.check_entry(group, &entry.bytes)?;
-        self.submit_written(group, entry.bytes, events, EntryKind::Spool)
+        self.submit_encoded(group, entry.bytes, events, EntryKind::Spool)
     }
 
-    /// The spool, for those who keep copies in it.
+    /// Returns the spool, for the service that stores copies in it.
     pub(crate) fn spool(&self) -> &Arc<Spool> {
         &self.inner.spool
     }
 
-    /// The longest entry that another node may send.
+    /// Returns the maximum size of an entry from another node.
     pub(crate) fn entry_bytes_max(&self) -> usize {
         self.inner.options.batch_bytes_max + SLACK_BYTES
     }
 
-    /// Checks bytes from elsewhere; returns the number of their events.
+    /// Validates an encoded entry and returns the number of its events.
     pub(crate) fn check_entry(&self, group: GroupId, entry: &Bytes) -> Result<usize, RouteError> {
-        let refused = |message: String| RouteError::Refused { group, message };
+        let rejected = |message: String| RouteError::Rejected { group, message };
         let events_max = self.inner.options.batch_events_max;
         let (bytes, bytes_max) = (entry.len(), self.entry_bytes_max());
         let too_large = |events| RouteError::TooLarge {
@@ -82,19 +83,19 @@ impl Router {
             return Err(too_large(0));
         }
         let decoded = PartitionEntry::from_log(entry.clone());
-        let decoded = decoded.map_err(|error| refused(error.to_string()))?;
+        let decoded = decoded.map_err(|error| rejected(error.to_string()))?;
         if decoded.stamp_ms != 0 {
-            return Err(refused("the entry carries a stamp".to_owned()));
+            return Err(rejected("the entry already has a leader timestamp".to_owned()));
         }
         let check_site = |site: u64| match self.group_of(SiteId(site)) == group {
             true => Ok(()),
-            false => Err(refused(format!("site {site} is not of this group"))),
+            false => Err(rejected(format!("site {site} does not belong to this group"))),
         };
         match decoded.body {
-            None => Err(refused("the entry says nothing".to_owned())),
+            None => Err(rejected("the entry has no body".to_owned())),
             Some(Body::Site(command)) => check_site(command.site).map(|()| 0),
-            Some(Body::Archive(_) | Body::Mirrored(_) | Body::Generation(_)) => Err(refused(
-                "history is written by the group's own duties".to_owned(),
+            Some(Body::Archive(_) | Body::Mirrored(_) | Body::Generation(_)) => Err(rejected(
+                "archive, mirror and generation entries are written only by the group's own background jobs".to_owned(),
             )),
             Some(Body::Events(batch)) => {
                 let mut events = 0;
@@ -110,27 +111,27 @@ impl Router {
         }
     }
 
-    fn submit_written(
+    fn submit_encoded(
         &self,
         group: GroupId,
         entry: Bytes,
         events: usize,
         kind: EntryKind,
     ) -> Result<EntrySubmission, RouteError> {
-        let lane = self.lane(group)?;
-        let charge = self.inner.budget.charge_bytes(entry.len())?;
-        let place = lane.line.take_place()?;
-        let (ticket, submission) = Ticket::for_entry(group, charge);
-        let bytes = Unstamped::new(entry);
+        let group_queue = self.group_queue(group)?;
+        let budget_permit = self.inner.budget.reserve_bytes(entry.len())?;
+        let admission_permit = group_queue.admission.acquire()?;
+        let (reply_sender, submission) = ReplySender::for_entry(group, budget_permit);
+        let bytes = UntimedEntry::new(entry);
         let entry = EncodedEntry {
             bytes,
             events,
             kind,
         };
-        lane.enqueue(Item::Encoded {
+        group_queue.enqueue(QueuedSubmission::Encoded {
             entry,
-            ticket,
-            place,
+            reply_sender,
+            admission_permit,
         })?;
         Ok(submission)
     }

@@ -1,4 +1,4 @@
-//! What an entry needs to mean the same hours later.
+//! Fixes event times before spooling, so that an entry means the same when it is applied hours later.
 
 use bytes::Bytes;
 use ringtail_proto::{
@@ -6,12 +6,13 @@ use ringtail_proto::{
     stored::{EntryError, PartitionEntry, partition_entry::Body},
 };
 
-/// Client times further ahead of the receipt become the receipt, as apply has it with the stamp.
+/// A client time further ahead than this is replaced by the receive time, just as apply replaces it with the leader
+/// timestamp.
 const AHEAD_MS_MAX: i64 = 60_000;
 
-/// Gives events without a time, or with one that lies ahead, the time of their receipt: the stamp, by which apply would
-/// decide, will be that of a later hour.
-pub(crate) fn settle_times(entry: Bytes, received: UnixMillis) -> Result<Bytes, EntryError> {
+/// Assigns the receive time to events without a time or with a time in the future. Otherwise apply would use the leader
+/// timestamp, which may be hours later.
+pub(crate) fn fix_event_times(entry: Bytes, received: UnixMillis) -> Result<Bytes, EntryError> {
     let mut entry = PartitionEntry::from_log(entry)?;
     if let Some(Body::Events(batch)) = &mut entry.body {
         let ahead = received.0.saturating_add(AHEAD_MS_MAX);
@@ -31,7 +32,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn events_keep_the_time_of_their_receipt() {
+    fn missing_and_future_times_become_the_receive_time() {
         let entry = |times: &[i64]| {
             let events = times.iter().map(|time_ms| StoredEvent {
                 time_ms: *time_ms,
@@ -51,11 +52,11 @@ mod tests {
             }
             .to_log()
         };
-        let settled = settle_times(
+        let fixed = fix_event_times(
             entry(&[0, 5, 100_000, 160_000, 160_001]),
             UnixMillis(100_000),
         );
-        assert_eq!(settled, Ok(entry(&[100_000, 5, 100_000, 160_000, 100_000])));
-        assert!(settle_times(Bytes::from_static(b"\x01\xff"), UnixMillis(1)).is_err());
+        assert_eq!(fixed, Ok(entry(&[100_000, 5, 100_000, 160_000, 100_000])));
+        assert!(fix_event_times(Bytes::from_static(b"\x01\xff"), UnixMillis(1)).is_err());
     }
 }

@@ -1,4 +1,4 @@
-//! One group's batcher and the line in front of it.
+//! One group's batcher and its admission limit.
 
 use std::sync::Arc;
 
@@ -8,23 +8,23 @@ use ringtail_proto::GroupId;
 use crate::{
     GroupLeadership, RouteError,
     batcher::{Batcher, Submit},
-    line::Line,
-    queue::Item,
+    admission::AdmissionLimit,
+    queue::QueuedSubmission,
 };
 
-/// One group's batcher and the line in front of it.
-pub(crate) struct Lane {
+/// One group's batcher and its admission limit.
+pub(crate) struct GroupQueue {
     pub(crate) group: GroupId,
     pub(crate) leadership: Arc<dyn GroupLeadership>,
     pub(crate) batcher: Addr<Batcher>,
-    pub(crate) line: Line,
+    pub(crate) admission: AdmissionLimit,
 }
 
-impl Lane {
-    pub(crate) fn enqueue(&self, item: Item) -> Result<(), RouteError> {
+impl GroupQueue {
+    pub(crate) fn enqueue(&self, item: QueuedSubmission) -> Result<(), RouteError> {
         match self.batcher.try_send(Submit(item)) {
             Ok(()) => Ok(()),
-            Err(SendError::Full(_)) => Err(self.line.busy()),
+            Err(SendError::Full(_)) => Err(self.admission.busy()),
             Err(SendError::Closed(_)) => Err(RouteError::Stopping),
         }
     }
