@@ -11,7 +11,7 @@ mod settings;
 use std::sync::Arc;
 
 use ringtail_checkpoint::CheckpointStore;
-use ringtail_membership::{Hosting, Leftovers};
+use ringtail_membership::{ReplicaManager, OrphanedGroups};
 use ringtail_metadata::{Actor, METADATA_GROUP, Metadata, MetadataMachine, RingLink};
 use ringtail_proto::NodeId;
 use ringtail_raft::RaftNode;
@@ -83,13 +83,13 @@ async fn open(ring: &Arc<Ring>, host: &Arc<Host>) -> anyhow::Result<Node> {
     learn(&raft, &metadata).await?;
     let partitions = open_partitions(ring, host, node, &raft, &store, &metadata).await?;
     let fault = ring.bug.fault();
-    let hosting = Arc::new(Hosting {
+    let hosting = Arc::new(ReplicaManager {
         node,
         metadata: metadata.clone(),
         raft: Arc::clone(&raft),
         partitions: Arc::clone(&partitions),
-        log_of: Arc::new(move |log| fault.replicated_log(log)),
-        left: Leftovers::of_any(partitions.slots()),
+        log_factory: Arc::new(move |log| fault.replicated_log(log)),
+        orphaned: OrphanedGroups::all(partitions.slots()),
     });
     let (router, mut tasks) = start_router(ring, host, &hosting, &peers).await?;
     tasks.push(writing);

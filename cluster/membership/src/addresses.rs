@@ -1,4 +1,4 @@
-//! Keeps the connections where the metadata says that the nodes are.
+//! Keeps the peer connections in sync with the node addresses in the metadata.
 
 use std::{sync::Arc, time::Duration};
 
@@ -10,47 +10,47 @@ use tokio::time::timeout;
 
 use crate::{
     error::{MembershipError, MembershipErrorKind},
-    standing::Standing,
+    membership_guard::MembershipGuard,
 };
 
-/// How often a node that is not connected to is called, and how long it may take to answer.
+/// The interval between attempts to reach a disconnected node, and the time limit of each attempt.
 const CALL_INTERVAL: Duration = Duration::from_secs(1);
 
-/// Runs until it is aborted.
+/// Applies address changes and reconnects to unreachable nodes. Runs until aborted.
 pub async fn follow_addresses(
     metadata: Metadata,
     peers: Peers,
     raft: Arc<RaftNode>,
-    standing: Arc<Standing>,
+    membership_guard: Arc<MembershipGuard>,
 ) {
-    let directory = metadata.view();
+    let metadata_view = metadata.view();
     let mut changes = metadata.changes();
     loop {
         changes.mark_unchanged();
-        let known = directory.peer_addresses();
+        let known = metadata_view.peer_addresses();
         if let Err(error) = peers.set_addresses(&known) {
-            tracing::error!(%error, "addresses of the ring");
+            tracing::error!(%error, "cannot update the peer addresses");
         }
         raft.disconnect_nodes(|node| !known.contains_key(&node));
-        let silent = peers.nodes().into_iter();
-        let silent = silent.filter(|node| peers.state(*node) != PeerState::Reached);
-        let calls = join_all(silent.map(|node| standing.ask(&peers, node)));
-        // One that takes longer is called again.
+        let unreachable = peers.nodes().into_iter();
+        let unreachable = unreachable.filter(|node| peers.state(*node) != PeerState::Reached);
+        let calls = join_all(unreachable.map(|node| membership_guard.poll(&peers, node)));
+        // A node that takes longer is retried in the next round.
         let _ = timeout(CALL_INTERVAL, calls).await;
-        // Whichever comes first. A closed channel means that the node stops.
+        // Wait for a change or the next round. A closed channel means that the node is shutting down.
         let _ = timeout(CALL_INTERVAL, changes.changed()).await;
     }
 }
 
-/// What is wrong with a peer address that says only where to listen.
+/// Returns the error message for a wildcard peer address.
 pub(crate) fn unreachable_address(address: &str) -> String {
     format!(
-        "peer address {address} tells no other node where to call: set peer_advertised (RINGTAIL_PEER_ADVERTISED) to \
-         HOST:PORT as the others reach this one"
+        "other nodes cannot connect to peer address {address}; set peer_advertised (RINGTAIL_PEER_ADVERTISED) \
+         to the HOST:PORT at which they reach this node"
     )
 }
 
-/// Refuses an address at which no other node would find this one.
+/// Fails if other nodes cannot connect to the address.
 pub fn check_advertised(peer: &str) -> Result<(), MembershipError> {
     let addresses = NodeAddresses {
         peer: peer.to_owned(),

@@ -1,4 +1,4 @@
-//! Lets new nodes into the ring: the only service for callers without a certificate.
+//! Admission of new nodes to the ring. This is the only peer service that requires no certificate.
 
 use std::{net::IpAddr, sync::Arc};
 
@@ -17,26 +17,26 @@ use ringtail_runtime::Clock;
 use tokio::sync::Semaphore;
 use tonic::{Code, Request, Response, Status};
 
-use super::{lost_node::LostNodes, refusals::Refusals};
+use super::{lost_node::AddressTakeover, connection_limiter::ConnectionLimiter};
 use crate::salts::SaltStore;
 
-/// Largest request of a stranger.
+/// The maximum request size for an unauthenticated peer.
 const REQUEST_BYTES_MAX: usize = 8 << 10;
-/// Joins at once: a stranger cannot keep the ring busy.
+/// The maximum number of concurrent joins, so that unauthenticated peers cannot overload the ring.
 const JOINS_MAX: usize = 4;
 
-/// Admits nodes that bring a good token.
-pub struct Admission {
+/// Admits nodes that present a valid join token.
+pub struct AdmissionService {
     metadata: Metadata,
     credentials: Arc<NodeCredentials>,
     salts: Arc<dyn SaltStore>,
     clock: Arc<dyn Clock>,
     joins: Semaphore,
-    refusals: Refusals,
-    lost: LostNodes,
+    limiter: ConnectionLimiter,
+    lost: AddressTakeover,
 }
 
-impl Admission {
+impl AdmissionService {
     /// Creates the gRPC service that admits new nodes.
     pub fn server(
         metadata: Metadata,
@@ -45,41 +45,42 @@ impl Admission {
         salts: Arc<dyn SaltStore>,
         clock: Arc<dyn Clock>,
     ) -> JoiningServer<Self> {
-        // A series that begins with its first failure hides it.
+        // Initialize the counter, because rate queries miss the first increment of a new series.
         metrics::counter!("ringtail_replicate_joins_refused_total").increment(0);
         let admission = Self {
-            lost: LostNodes::new(credentials.identity().node, metadata.clone(), peers),
+            lost: AddressTakeover::new(credentials.identity().node, metadata.clone(), peers),
             metadata,
             credentials,
             salts,
             clock,
             joins: Semaphore::new(JOINS_MAX),
-            refusals: Refusals::default(),
+            limiter: ConnectionLimiter::default(),
         };
         JoiningServer::new(admission).max_decoding_message_size(REQUEST_BYTES_MAX)
     }
 
-    /// What is refused here never reaches the log. A token that this node has not heard of may be news.
+    /// Validates a join before it reaches the log. An unknown token may be new, so it is checked again after a read
+    /// barrier.
     async fn check(&self, joiner: &NewNode, info: PeerInfo) -> Result<(), Status> {
         let checked = match self.metadata.check_join(joiner) {
             Err(MetadataError::UnknownJoinToken { .. }) => {
-                self.metadata.read_barrier().await.map_err(refusal)?;
+                self.metadata.read_barrier().await.map_err(to_status)?;
                 self.metadata.check_join(joiner)
             }
             checked => checked,
         };
         if let Err(MetadataError::AddressTaken { node, .. }) = checked {
-            self.check_distance(joiner, info)?;
+            self.check_reachability(joiner, info)?;
             let (from, now) = (info.from.ip(), self.clock.elapsed());
-            self.lost.make_way(node, joiner, from, now).await?;
-            return self.metadata.check_join(joiner).map_err(refusal);
+            self.lost.release_address(node, joiner, from, now).await?;
+            return self.metadata.check_join(joiner).map_err(to_status);
         }
-        checked.map_err(refusal)?;
-        self.check_distance(joiner, info)
+        checked.map_err(to_status)?;
+        self.check_reachability(joiner, info)
     }
 
-    /// Loopback addresses are good for nodes on one machine only.
-    fn check_distance(&self, joiner: &NewNode, info: PeerInfo) -> Result<(), Status> {
+    /// Rejects a join from another machine if any node involved has a loopback peer address.
+    fn check_reachability(&self, joiner: &NewNode, info: PeerInfo) -> Result<(), Status> {
         if !info.is_remote() {
             return Ok(());
         }
@@ -92,8 +93,8 @@ impl Admission {
         match unreachable {
             None => Ok(()),
             Some(addresses) => Err(Status::failed_precondition(format!(
-                "peer address {} is reached on its own machine only: start that node with --peer or peer_advertised \
-                 as the others reach it",
+                "peer address {} is only reachable from its own machine; start that node with a --peer or \
+                 peer_advertised address that the other nodes can reach",
                 addresses.peer
             ))),
         }
@@ -106,9 +107,9 @@ impl Admission {
     ) -> Result<peer::JoinReply, Status> {
         let joiner = new_node(request)?;
         self.check(&joiner, info).await?;
-        let by = Actor::new(format!("join token {}", joiner.secret.token));
-        let node = self.metadata.join(joiner, &by).await.map_err(refusal)?;
-        tracing::info!(node = %node.id, peer = node.addresses.peer, "a node joins");
+        let actor = Actor::new(format!("join token {}", joiner.secret.token));
+        let node = self.metadata.join(joiner, &actor).await.map_err(to_status)?;
+        tracing::info!(node = %node.id, peer = node.addresses.peer, "node joined");
         let authority = self.credentials.authority();
         let nodes = self.metadata.view().nodes();
         let nodes = nodes.iter().filter(|node| node.is_member());
@@ -132,28 +133,28 @@ impl Admission {
         })
     }
 
-    fn note_refused(&self, from: IpAddr, status: &Status) {
+    fn record_rejection(&self, from: IpAddr, status: &Status) {
         metrics::counter!("ringtail_replicate_joins_refused_total").increment(1);
-        tracing::warn!(%from, reason = status.message(), "a node may not join");
-        // Whoever is told to come again does so.
+        tracing::warn!(%from, reason = status.message(), "join rejected");
+        // A client that is asked to retry must not be penalized for it.
         if status.code() != Code::Unavailable {
-            self.refusals.note(from, self.clock.elapsed());
+            self.limiter.record_rejection(from, self.clock.elapsed());
         }
     }
 }
 
 #[tonic::async_trait]
-impl Joining for Admission {
+impl Joining for AdmissionService {
     async fn join(
         &self,
         request: Request<peer::JoinRequest>,
     ) -> Result<Response<peer::JoinReply>, Status> {
         let info = request.extensions().get::<PeerInfo>().copied();
-        let info = info.ok_or_else(|| Status::internal("a connection without ends"))?;
+        let info = info.ok_or_else(|| Status::internal("the connection has no peer information"))?;
         let from = info.from.ip();
-        if self.refusals.is_shut_out(from, self.clock.elapsed()) {
+        if self.limiter.is_blocked(from, self.clock.elapsed()) {
             metrics::counter!("ringtail_replicate_joins_refused_total").increment(1);
-            let text = "too many attempts to join were refused; wait a minute";
+            let text = "too many rejected join attempts; wait a minute";
             return Err(Status::resource_exhausted(text));
         }
         let _permit = self
@@ -163,7 +164,7 @@ impl Joining for Admission {
         let admitted = self.admit(request.into_inner(), info).await;
         admitted
             .map(Response::new)
-            .inspect_err(|status| self.note_refused(from, status))
+            .inspect_err(|status| self.record_rejection(from, status))
     }
 }
 
@@ -171,9 +172,9 @@ fn new_node(request: peer::JoinRequest) -> Result<NewNode, Status> {
     let invalid = |reason: &str| Status::invalid_argument(reason.to_owned());
     let addresses = request
         .addresses
-        .ok_or_else(|| invalid("a node has addresses"))?;
+        .ok_or_else(|| invalid("the node addresses are missing"))?;
     let attempt = <[u8; 16]>::try_from(&request.attempt[..])
-        .map_err(|_| invalid("an attempt has 16 bytes"))?;
+        .map_err(|_| invalid("the attempt ID must have 16 bytes"))?;
     let secret = request
         .token
         .parse()
@@ -193,7 +194,7 @@ fn new_node(request: peer::JoinRequest) -> Result<NewNode, Status> {
     })
 }
 
-fn refusal(error: MetadataError) -> Status {
+fn to_status(error: MetadataError) -> Status {
     match error.kind() {
         ErrorKind::Unavailable | ErrorKind::InDoubt | ErrorKind::Overloaded => {
             Status::unavailable(error.to_string())

@@ -1,13 +1,13 @@
-//! The certificates of the data directory.
+//! The peer certificates in the data directory.
 
 use ringtail_peers::{NodeCredentials, PeerIdentity, RingAuthority};
 
 use crate::{
-    data_directory::{DataDirectory, FOUNDER},
+    data_directory::{DataDirectory, BOOTSTRAP_NODE},
     error::MembershipError,
 };
 
-/// Reads the node's certificates. The founder makes the ring's authority when there is none yet.
+/// Loads the node's certificates. The bootstrap node creates the ring's certificate authority if none exists.
 pub fn credentials(data: &DataDirectory) -> Result<NodeCredentials, MembershipError> {
     let fail = MembershipError::damaged;
     let identity = PeerIdentity {
@@ -17,21 +17,21 @@ pub fn credentials(data: &DataDirectory) -> Result<NodeCredentials, MembershipEr
     if let Some(found) = NodeCredentials::load(&data.tls(), identity).map_err(fail)? {
         return Ok(found);
     }
-    if identity.node != FOUNDER {
+    if identity.node != BOOTSTRAP_NODE {
         let message = format!(
-            "{} holds no certificates of the ring: node {} has to join again, as a new node",
+            "{} contains no certificates for the ring; node {} must join again as a new node",
             data.tls().display(),
             identity.node
         );
         return Err(MembershipError::damaged(message));
     }
     let authority = RingAuthority::create(identity.cluster).map_err(fail)?;
-    let made = NodeCredentials::issue(identity, authority).map_err(fail)?;
-    made.save(&data.tls()).map_err(fail)?;
-    Ok(made)
+    let issued = NodeCredentials::issue(identity, authority).map_err(fail)?;
+    issued.save(&data.tls()).map_err(fail)?;
+    Ok(issued)
 }
 
-/// What a join token carries of the ring's authority, as text.
+/// Returns the hex fingerprint of the ring's certificate authority, as used in join tokens.
 pub fn fingerprint(credentials: &NodeCredentials) -> String {
     hex::encode(credentials.authority().fingerprint())
 }

@@ -1,6 +1,6 @@
-//! The data directory: its format marker, the lock that keeps a second process out, and the node's identity.
+//! The data directory: its format marker, its process lock and the node's identity.
 
-mod restoring;
+mod restore;
 
 use std::{
     collections::BTreeMap,
@@ -16,10 +16,10 @@ use rustix::fs::{FlockOperation, flock};
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
 use uuid::Uuid;
 
-pub use restoring::Restoring;
+pub use restore::RestoreDirectory;
 
-/// The node that makes a ring; all others join it.
-pub const FOUNDER: NodeId = NodeId(1);
+/// The node that bootstraps a ring. All other nodes join it.
+pub const BOOTSTRAP_NODE: NodeId = NodeId(1);
 /// The format that this binary reads and writes.
 const FORMAT: u32 = 1;
 const FORMAT_FILE: &str = "format";
@@ -31,30 +31,30 @@ const ADDRESSES_FILE: &str = "addresses.json";
 const PEERS_FILE: &str = "peers.json";
 const ARCHIVE_FILE: &str = "archive.json";
 const ATTEMPT_FILE: &str = "join.attempt";
-const AGES_FILE: &str = "ages.json";
+const INCARNATIONS_FILE: &str = "ages.json";
 const SPOOL: &str = "spool";
 
 /// An open data directory; the lock is held until this is dropped.
 pub struct DataDirectory {
     path: PathBuf,
-    /// Who this node is.
-    pub identity: Identity,
+    /// The identity of this node.
+    pub identity: NodeIdentity,
     _lock: File,
 }
 
-/// Who a node is: written once, before anything else.
+/// The identity of a node, written once before the node stores any data.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct Identity {
-    /// The cluster, by an id made at its birth.
+pub struct NodeIdentity {
+    /// The cluster ID, generated at bootstrap.
     pub cluster: Uuid,
-    /// The node within the cluster.
+    /// The node's ID within the cluster.
     pub node: NodeId,
 }
 
-/// Addresses on which the node that holds the directory serves; for command-line clients on the same machine.
+/// The addresses that the node serves on, recorded for command-line clients on the same machine.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct Addresses {
+pub struct ServingAddresses {
     /// HTTP address.
     pub http: String,
     /// gRPC address.
@@ -63,15 +63,15 @@ pub struct Addresses {
     pub peer: String,
 }
 
-/// Why a data directory cannot be used.
+/// An error opening or accessing a data directory.
 #[derive(Debug, thiserror::Error)]
 pub enum DataDirectoryError {
-    /// The file system said no.
+    /// A file system operation failed.
     #[error("data directory {path}: {source}")]
     Io {
         /// The file or directory.
         path: PathBuf,
-        /// What the system said.
+        /// The underlying error.
         source: io::Error,
     },
     /// Another process holds the lock.
@@ -80,55 +80,56 @@ pub enum DataDirectoryError {
         /// The directory.
         path: PathBuf,
     },
-    /// Written by a newer binary.
+    /// The directory was written by a newer version.
     #[error(
-        "data directory {path} has format {found}, this binary knows up to {FORMAT}: use a newer ringtail"
+        "data directory {path} has format {found}, but this binary supports up to {FORMAT}; use a newer ringtail"
     )]
-    Newer {
+    UnsupportedFormat {
         /// The directory.
         path: PathBuf,
         /// The format found.
         found: u32,
     },
-    /// A file of ours that is not what we wrote.
+    /// A file has invalid content.
     #[error("{path} is damaged: {reason}")]
     Damaged {
         /// The file.
         path: PathBuf,
-        /// What is wrong with it.
+        /// A description of the damage.
         reason: String,
     },
-    /// Anybody could call with it, or nobody.
+    /// The token file is too short to be safe or too long to be used.
     #[error(
-        "{path} holds no token: write one line of {} to {} characters into it (`openssl rand -hex 32`)",
+        "{path} contains no valid token; write one line of {} to {} characters to it (`openssl rand -hex 32`)",
         Secret::BYTES_MIN,
         Secret::BYTES_MAX
     )]
-    Token {
+    InvalidToken {
         /// The file.
         path: PathBuf,
     },
-    /// Nobody's data are where somebody's have to be.
+    /// The directory has no node data although `requires_data` is set.
     #[error(
-        "{path} holds no data of a node, and `requires_data` is set: is its disk mounted? For a first start leave `requires_data` out"
+        "{path} contains no node data, but `requires_data` is set; check that the disk is mounted, or unset \
+         `requires_data` for the first start"
     )]
-    Absent {
+    MissingData {
         /// The directory.
         path: PathBuf,
     },
-    /// A restore did not come to its end.
-    #[error("a restore into {path} did not end: run `ringtail restore` again, it begins anew")]
-    Unfinished {
+    /// A restore into the directory was interrupted.
+    #[error("a restore into {path} did not finish; run `ringtail restore` again to start over")]
+    UnfinishedRestore {
         /// The directory.
         path: PathBuf,
     },
-    /// Something is where nothing should be.
-    #[error("{path} is not empty: a backup is restored into a new directory")]
+    /// The target directory of a restore is not empty.
+    #[error("{path} is not empty; restore into a new directory")]
     NotEmpty {
         /// The directory.
         path: PathBuf,
     },
-    /// Files, but none of ours.
+    /// The directory contains files but is not a Ringtail data directory.
     #[error("{path} is not empty and not a data directory of ringtail")]
     Foreign {
         /// The directory.
@@ -136,33 +137,34 @@ pub enum DataDirectoryError {
     },
 }
 
-/// A data directory that is locked, whether or not it knows yet which node it belongs to.
-pub struct Unclaimed {
+/// A locked data directory that may not have a node identity yet.
+pub struct LockedDirectory {
     path: PathBuf,
     lock: File,
 }
 
-impl Unclaimed {
-    /// Opens the directory, or makes it when it is absent or empty.
+impl LockedDirectory {
+    /// Opens and locks the directory, and initializes it if it is missing or empty.
     ///
     /// # Errors
-    /// When it is in use, newer than this binary, damaged, or something else's.
+    ///
+    /// Fails if the directory is in use, has a newer format, is damaged, or contains foreign files.
     pub fn open(path: &Path) -> Result<Self, DataDirectoryError> {
-        fs::create_dir_all(path).map_err(at(path))?;
+        fs::create_dir_all(path).map_err(io_error(path))?;
         let is_ours = path.join(FORMAT_FILE).exists();
-        if !is_ours && path.join(restoring::UNFINISHED_FILE).exists() {
+        if !is_ours && path.join(restore::UNFINISHED_FILE).exists() {
             let path = path.to_owned();
-            return Err(DataDirectoryError::Unfinished { path });
+            return Err(DataDirectoryError::UnfinishedRestore { path });
         }
-        if !is_ours && has_foreign_files(path).map_err(at(path))? {
+        if !is_ours && has_foreign_files(path).map_err(io_error(path))? {
             let path = path.to_owned();
             return Err(DataDirectoryError::Foreign { path });
         }
         let lock = take_lock(path)?;
         check_format(path)?;
-        // Wanted only once the log is replayed, and that may take long.
+        // Check the token now: it is first used after log replay, which can take a long time.
         if read_token(path)?.is_some() {
-            hide(&path.join(TOKEN_FILE));
+            restrict_permissions(&path.join(TOKEN_FILE));
         }
         Ok(Self {
             path: path.to_owned(),
@@ -170,26 +172,29 @@ impl Unclaimed {
         })
     }
 
-    /// Whose it is, if anybody's.
+    /// Returns the identity of the directory's node, if it has one.
     ///
     /// # Errors
-    /// When the file is not what was written.
-    pub fn identity(&self) -> Result<Option<Identity>, DataDirectoryError> {
+    ///
+    /// Fails if the identity file is damaged.
+    pub fn identity(&self) -> Result<Option<NodeIdentity>, DataDirectoryError> {
         read_json(&self.path.join(IDENTITY_FILE))
     }
 
-    /// Makes it this node's: written after everything else that a node needs.
+    /// Writes the node's identity. Call this after writing all other files that the node needs.
     ///
     /// # Errors
-    /// When the file cannot be written.
-    pub fn claim(&self, identity: &Identity) -> Result<(), DataDirectoryError> {
+    ///
+    /// Fails if the file cannot be written.
+    pub fn write_identity(&self, identity: &NodeIdentity) -> Result<(), DataDirectoryError> {
         write_json(&self.path.join(IDENTITY_FILE), identity)
     }
 
-    /// The id of this directory's one attempt to join a ring.
+    /// Returns the ID that this directory uses for all attempts to join a ring, creating it on first use.
     ///
     /// # Errors
-    /// When the file cannot be read or written.
+    ///
+    /// Fails if the file cannot be read or written.
     pub(crate) fn join_attempt(&self) -> Result<Uuid, DataDirectoryError> {
         let file = self.path.join(ATTEMPT_FILE);
         if let Some(attempt) = read_json(&file)? {
@@ -200,10 +205,11 @@ impl Unclaimed {
         Ok(attempt)
     }
 
-    /// Writes down where the other nodes are, until the metadata says so.
+    /// Stores the addresses of the other nodes, for use until the metadata is available.
     ///
     /// # Errors
-    /// When the file cannot be written.
+    ///
+    /// Fails if the file cannot be written.
     pub(crate) fn write_peers(
         &self,
         peers: &BTreeMap<NodeId, String>,
@@ -211,29 +217,30 @@ impl Unclaimed {
         write_json(&self.path.join(PEERS_FILE), peers)
     }
 
-    /// The directory of the certificates.
+    /// Returns the path of the certificate directory.
     pub fn tls(&self) -> PathBuf {
         self.path.join("tls")
     }
 
-    /// The file of salts and import keys.
+    /// Returns the path of the file with the salts and import keys.
     pub fn salts(&self) -> PathBuf {
         self.path.join(SALTS_FILE)
     }
 
-    /// The directory of the node that it belongs to; of a new ring's first node when it belongs to none.
+    /// Converts this into a [`DataDirectory`]. A directory without an identity becomes the first node of a new ring.
     ///
     /// # Errors
-    /// When the file cannot be written.
-    pub fn into_claimed(self) -> Result<DataDirectory, DataDirectoryError> {
+    ///
+    /// Fails if the identity file cannot be written.
+    pub fn into_data_directory(self) -> Result<DataDirectory, DataDirectoryError> {
         let identity = match self.identity()? {
             Some(identity) => identity,
             None => {
-                let identity = Identity {
+                let identity = NodeIdentity {
                     cluster: Uuid::new_v4(),
-                    node: FOUNDER,
+                    node: BOOTSTRAP_NODE,
                 };
-                self.claim(&identity)?;
+                self.write_identity(&identity)?;
                 identity
             }
         };
@@ -246,201 +253,215 @@ impl Unclaimed {
 }
 
 impl DataDirectory {
-    /// The directory of the certificates.
+    /// Returns the path of the certificate directory.
     pub fn tls(&self) -> PathBuf {
         self.path.join("tls")
     }
 
-    /// The directory of snapshots on their way in.
+    /// Returns the staging directory for incoming snapshots.
     pub fn snapshots(&self) -> PathBuf {
         self.path.join("snapshots")
     }
 
-    /// Where the other nodes were when this one joined.
+    /// Returns the addresses that the other nodes had when this node joined.
     ///
     /// # Errors
-    /// When the file is not what was written.
+    ///
+    /// Fails if the file is damaged.
     pub fn peers(&self) -> Result<BTreeMap<NodeId, String>, DataDirectoryError> {
         Ok(read_json(&self.path.join(PEERS_FILE))?.unwrap_or_default())
     }
 
-    /// The directory of the shared Raft log.
+    /// Returns the directory of the shared Raft log.
     #[must_use]
     pub fn log(&self) -> PathBuf {
         self.path.join("log")
     }
 
-    /// The directory of the embedded store.
+    /// Returns the directory of the embedded store.
     #[must_use]
     pub fn store(&self) -> PathBuf {
         self.path.join("store")
     }
 
-    /// Where objects of the archive are, when the node has an archive of its own.
+    /// Returns the directory of the node's local archive.
     pub fn archive(&self) -> PathBuf {
         self.path.join("archive")
     }
 
-    /// The file of the salts.
+    /// Returns the path of the salts file.
     #[must_use]
     pub fn salts(&self) -> PathBuf {
         self.path.join(SALTS_FILE)
     }
 
-    /// The directory of events that wait for a quorum.
+    /// Returns the directory of the spool, where events wait for a quorum.
     pub fn spool(&self) -> PathBuf {
         self.path.join(SPOOL)
     }
 
-    /// The directory itself.
+    /// Returns the path of the data directory.
     #[must_use]
     pub fn path(&self) -> &Path {
         &self.path
     }
 
-    /// The admin token, when the node wrote one.
+    /// Returns the admin token, if this node has one.
     ///
     /// # Errors
-    /// When the file exists and cannot be read, or holds no token.
+    ///
+    /// Fails if the file exists but cannot be read or contains no valid token.
     pub fn admin_token(&self) -> Result<Option<Secret>, DataDirectoryError> {
         read_token(&self.path)
     }
 
-    /// Where the admin token is, when the node has one.
+    /// Returns the path of the admin token file, which may not exist.
     pub fn admin_token_file(&self) -> PathBuf {
         self.path.join(TOKEN_FILE)
     }
 
-    /// Writes the admin token, readable by the owner alone.
+    /// Writes the admin token to a file that only its owner can read.
     ///
     /// # Errors
-    /// When the file cannot be written.
+    ///
+    /// Fails if the file cannot be written.
     pub fn write_admin_token(&self, token: &Secret) -> Result<(), DataDirectoryError> {
         let text = token.expose().as_bytes();
         write_durably(&self.path.join(TOKEN_FILE), text, 0o600)
     }
 
-    /// Tells clients on this machine where the node serves.
+    /// Records the node's addresses for clients on this machine.
     ///
     /// # Errors
-    /// When the file cannot be written.
-    pub fn write_addresses(&self, addresses: &Addresses) -> Result<(), DataDirectoryError> {
+    ///
+    /// Fails if the file cannot be written.
+    pub fn write_addresses(&self, addresses: &ServingAddresses) -> Result<(), DataDirectoryError> {
         write_json(&self.path.join(ADDRESSES_FILE), addresses)
     }
 }
 
-/// Refuses a directory that belongs to no node yet; nothing is made there.
+/// Checks that the directory has a node identity, without creating any files.
 ///
 /// # Errors
-/// [`DataDirectoryError::Absent`].
+///
+/// Returns [`DataDirectoryError::MissingData`] if it has none.
 pub fn require_data(path: &Path) -> Result<(), DataDirectoryError> {
     match path.join(IDENTITY_FILE).exists() {
         true => Ok(()),
-        false => Err(DataDirectoryError::Absent {
+        false => Err(DataDirectoryError::MissingData {
             path: path.to_owned(),
         }),
     }
 }
 
-/// Reads the admin token of a data directory without opening it.
+/// Reads the admin token without locking the data directory.
 ///
 /// # Errors
-/// When the file exists and cannot be read, or holds no token.
+///
+/// Fails if the file exists but cannot be read or contains no valid token.
 pub fn read_token(path: &Path) -> Result<Option<Secret>, DataDirectoryError> {
     let file = path.join(TOKEN_FILE);
     match fs::read_to_string(&file) {
         Ok(text) => match Secret::from_text(&text) {
             Some(token) => Ok(Some(token)),
-            None => Err(DataDirectoryError::Token { path: file }),
+            None => Err(DataDirectoryError::InvalidToken { path: file }),
         },
         Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
         Err(source) => Err(DataDirectoryError::Io { path: file, source }),
     }
 }
 
-/// Reads which archive the node of a data directory has used; none before the first.
+/// Reads the location of the archive that the node last used, if any.
 ///
 /// # Errors
-/// When the file exists and cannot be read.
+///
+/// Fails if the file exists but cannot be read.
 pub fn read_archive(path: &Path) -> Result<Option<String>, DataDirectoryError> {
     read_json(&path.join(ARCHIVE_FILE))
 }
 
-/// Remembers which archive the node uses: from now on it has to be there.
+/// Records the location of the node's archive. From then on, that archive must exist.
 ///
 /// # Errors
-/// When the file cannot be written.
+///
+/// Fails if the file cannot be written.
 pub fn write_archive(path: &Path, location: &str) -> Result<(), DataDirectoryError> {
     write_json(&path.join(ARCHIVE_FILE), &location)
 }
 
-/// Reads how old the nodes of the ring were when that was last written down; empty before there were several.
+/// Reads the last recorded incarnation of each node. The map is empty if the ring has never had several nodes.
 ///
 /// # Errors
-/// When the file exists and cannot be read.
-pub(crate) fn read_ages(path: &Path) -> Result<BTreeMap<NodeId, u64>, DataDirectoryError> {
-    let Some(ages) = read_json(&path.join(AGES_FILE))? else {
+///
+/// Fails if the file exists but cannot be read.
+pub(crate) fn read_incarnations(path: &Path) -> Result<BTreeMap<NodeId, u64>, DataDirectoryError> {
+    let Some(incarnations) = read_json(&path.join(INCARNATIONS_FILE))? else {
         return Ok(BTreeMap::new());
     };
-    // The last run may have ended between the file's renaming and its sync, and others are told what it says.
+    // The last run may have stopped between the rename and the sync. The content must be durable before it is sent to
+    // peers.
     let directory = File::open(path).and_then(|directory| directory.sync_all());
-    directory.map_err(at(path))?;
-    Ok(ages)
+    directory.map_err(io_error(path))?;
+    Ok(incarnations)
 }
 
-/// Writes down how old the nodes of the ring are.
+/// Records the incarnation of each node.
 ///
 /// # Errors
-/// When the file cannot be written.
-pub(crate) fn write_ages(
+///
+/// Fails if the file cannot be written.
+pub(crate) fn write_incarnations(
     path: &Path,
-    ages: &BTreeMap<NodeId, u64>,
+    incarnations: &BTreeMap<NodeId, u64>,
 ) -> Result<(), DataDirectoryError> {
-    write_json(&path.join(AGES_FILE), ages)
+    write_json(&path.join(INCARNATIONS_FILE), incarnations)
 }
 
-/// The spool of a data directory that no process uses, and how many files of events wait there.
+/// Returns the spool path of an unused data directory and the number of event files in it.
 ///
 /// # Errors
-/// When it cannot be listed.
+///
+/// Fails if the spool cannot be listed.
 pub fn spooled_files(path: &Path) -> Result<(PathBuf, usize), DataDirectoryError> {
     let spool = path.join(SPOOL);
     if !spool.exists() {
         return Ok((spool, 0));
     }
     let mut files = 0;
-    for entry in fs::read_dir(&spool).map_err(at(&spool))? {
-        let name = entry.map_err(at(&spool))?.file_name();
+    for entry in fs::read_dir(&spool).map_err(io_error(&spool))? {
+        let name = entry.map_err(io_error(&spool))?.file_name();
         files += usize::from(Path::new(&name).extension() == Some("spool".as_ref()));
     }
     Ok((spool, files))
 }
 
-/// What an operator wrote is often readable by everybody: the owner alone keeps it. Another user's file, or one on a
-/// read-only disk, stays as it is.
-fn hide(file: &Path) {
-    let hidden = fs::metadata(file).and_then(|about| match about.permissions().mode() & 0o077 {
+/// Makes a file accessible only to its owner, because files written by operators are often world-readable. If the file
+/// belongs to another user or is on a read-only disk, this only logs a warning.
+fn restrict_permissions(file: &Path) {
+    let restricted = fs::metadata(file).and_then(|metadata| match metadata.permissions().mode() & 0o077 {
         0 => Ok(()),
         _ => fs::set_permissions(file, Permissions::from_mode(0o600)),
     });
-    if let Err(error) = hidden {
-        tracing::warn!(file = %file.display(), %error, "others may read the admin token");
+    if let Err(error) = restricted {
+        tracing::warn!(file = %file.display(), %error, "other users can read the admin token");
     }
 }
 
-/// Reads whose a data directory is without opening it; none before it is anybody's.
+/// Reads the node identity, if there is one, without locking the data directory.
 ///
 /// # Errors
-/// When the file exists and cannot be read.
-pub fn read_identity(path: &Path) -> Result<Option<Identity>, DataDirectoryError> {
+///
+/// Fails if the file exists but cannot be read.
+pub fn read_identity(path: &Path) -> Result<Option<NodeIdentity>, DataDirectoryError> {
     read_json(&path.join(IDENTITY_FILE))
 }
 
-/// Reads where the node of a data directory serves, or served last.
+/// Reads the addresses that the node serves on, or last served on.
 ///
 /// # Errors
-/// When the file exists and cannot be read.
-pub fn read_addresses(path: &Path) -> Result<Option<Addresses>, DataDirectoryError> {
+///
+/// Fails if the file exists but cannot be read.
+pub fn read_addresses(path: &Path) -> Result<Option<ServingAddresses>, DataDirectoryError> {
     read_json(&path.join(ADDRESSES_FILE))
 }
 
@@ -462,13 +483,13 @@ fn take_lock(path: &Path) -> Result<File, DataDirectoryError> {
         .truncate(false)
         .write(true)
         .open(&file)
-        .map_err(at(&file))?;
+        .map_err(io_error(&file))?;
     match flock(&lock, FlockOperation::NonBlockingLockExclusive) {
         Ok(()) => Ok(lock),
         Err(rustix::io::Errno::WOULDBLOCK) => Err(DataDirectoryError::InUse {
             path: path.to_owned(),
         }),
-        Err(error) => Err(at(&file)(error.into())),
+        Err(error) => Err(io_error(&file)(error.into())),
     }
 }
 
@@ -484,10 +505,10 @@ fn check_format(path: &Path) -> Result<(), DataDirectoryError> {
     let found = text
         .strip_prefix("ringtail ")
         .and_then(|rest| rest.trim_end().parse::<u32>().ok())
-        .ok_or_else(|| damaged(&file, "it does not say `ringtail NUMBER`"))?;
+        .ok_or_else(|| damaged(&file, "expected `ringtail NUMBER`"))?;
     if found > FORMAT {
         let path = path.to_owned();
-        return Err(DataDirectoryError::Newer { path, found });
+        return Err(DataDirectoryError::UnsupportedFormat { path, found });
     }
     Ok(())
 }
@@ -498,7 +519,7 @@ fn read_json<T: DeserializeOwned>(file: &Path) -> Result<Option<T>, DataDirector
             .map(Some)
             .map_err(|error| damaged(file, error)),
         Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
-        Err(error) => Err(at(file)(error)),
+        Err(error) => Err(io_error(file)(error)),
     }
 }
 
@@ -507,7 +528,7 @@ fn write_json(file: &Path, value: &impl Serialize) -> Result<(), DataDirectoryEr
     write_durably(file, &text, 0o644)
 }
 
-/// Writes a file so that after a crash it holds either what it held before or all of the new content.
+/// Replaces a file atomically: after a crash it has either its old content or all of the new content.
 fn write_durably(file: &Path, content: &[u8], mode: u32) -> Result<(), DataDirectoryError> {
     let temporary = file.with_extension("new");
     let write = || -> io::Result<()> {
@@ -525,10 +546,10 @@ fn write_durably(file: &Path, content: &[u8], mode: u32) -> Result<(), DataDirec
             None => Ok(()),
         }
     };
-    write().map_err(at(file))
+    write().map_err(io_error(file))
 }
 
-fn at(path: &Path) -> impl FnOnce(io::Error) -> DataDirectoryError {
+fn io_error(path: &Path) -> impl FnOnce(io::Error) -> DataDirectoryError {
     let path = path.to_owned();
     move |source| DataDirectoryError::Io { path, source }
 }
@@ -547,11 +568,11 @@ mod tests {
     use super::*;
 
     fn open(path: &Path) -> Result<DataDirectory, DataDirectoryError> {
-        Unclaimed::open(path)?.into_claimed()
+        LockedDirectory::open(path)?.into_data_directory()
     }
 
     #[test]
-    fn identity_survives_and_a_second_process_is_kept_out() {
+    fn identity_persists_and_a_second_process_is_locked_out() {
         let temporary = tempfile::tempdir().unwrap();
         let first = open(temporary.path()).unwrap();
         let error = open(temporary.path()).err().unwrap();
@@ -563,8 +584,8 @@ mod tests {
     }
 
     #[test]
-    fn newer_damaged_and_foreign_directories_are_refused() {
-        for (file, content, expect) in [
+    fn newer_damaged_and_foreign_directories_are_rejected() {
+        for (file, content, expected) in [
             ("format", "ringtail 2\n", "has format 2"),
             ("format", "ringtail x\n", "is damaged"),
             ("holiday.jpg", "", "not a data directory"),
@@ -572,12 +593,12 @@ mod tests {
             let temporary = tempfile::tempdir().unwrap();
             fs::write(temporary.path().join(file), content).unwrap();
             let error = open(temporary.path()).err().unwrap();
-            assert!(error.to_string().contains(expect), "{error}");
+            assert!(error.to_string().contains(expected), "{error}");
         }
     }
 
     #[test]
-    fn token_is_readable_by_the_owner_alone() {
+    fn token_is_readable_only_by_its_owner() {
         let temporary = tempfile::tempdir().unwrap();
         let directory = open(temporary.path()).unwrap();
         assert_eq!(directory.admin_token().unwrap(), None);
@@ -587,7 +608,7 @@ mod tests {
         let file = temporary.path().join(TOKEN_FILE);
         let mode = || fs::metadata(&file).unwrap().permissions().mode() & 0o777;
         assert_eq!(mode(), 0o600);
-        // As an operator's editor leaves it.
+        // Simulate the permissions that an operator's editor would set.
         drop(directory);
         fs::set_permissions(&file, Permissions::from_mode(0o644)).unwrap();
         open(temporary.path()).unwrap();

@@ -1,24 +1,25 @@
-//! A node has to know what its ring writes.
+//! The check that a node supports the ring's feature level.
 
 use ringtail_metadata::{MetadataView, FEATURE_LEVEL};
 
 use crate::error::{MembershipError, MembershipErrorKind};
 
-/// Refuses a node that knows, or admits to know, less than has been written: it would misread the log.
-pub fn check_feature_level(directory: &MetadataView, level: u32) -> Result<(), MembershipError> {
-    let needed = directory.feature_gate();
+/// Fails if `level` is below the level that the ring already uses, because the node would misread the log.
+pub fn check_feature_level(metadata_view: &MetadataView, level: u32) -> Result<(), MembershipError> {
+    let needed = metadata_view.feature_gate();
     if level >= needed {
         return Ok(());
     }
     if needed > FEATURE_LEVEL {
         let message = format!(
-            "the ring uses features up to level {needed}, this binary knows {FEATURE_LEVEL}: use a newer ringtail"
+            "the ring uses feature level {needed}, but this binary supports up to {FEATURE_LEVEL}; use a \
+             newer ringtail"
         );
         return Err(MembershipError::damaged(message));
     }
     let message = format!(
-        "feature_level_max is {level}, and the ring uses features up to level {needed} already, which cannot be taken \
-         back: leave feature_level_max out"
+        "feature_level_max is {level}, but the ring already uses level {needed} and cannot be downgraded; \
+         unset feature_level_max"
     );
     Err(MembershipError::new(MembershipErrorKind::Usage, message))
 }

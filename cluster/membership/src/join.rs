@@ -1,4 +1,4 @@
-//! How this node becomes one of a ring.
+//! The client side of joining a ring.
 
 use std::{fmt::Display, path::Path, time::Duration};
 
@@ -13,38 +13,38 @@ use tonic::Code;
 use uuid::Uuid;
 
 use crate::{
-    data_directory::{Addresses, Identity, Unclaimed},
+    data_directory::{ServingAddresses, NodeIdentity, LockedDirectory},
     error::{MembershipError, MembershipErrorKind},
 };
 
-/// How often a ring that has no leader just now is asked again.
-const TRIES_MAX: usize = 20;
-const TRY_INTERVAL: Duration = Duration::from_millis(500);
-/// Hex digits of an authority's fingerprint.
+/// The maximum number of attempts while the ring has no leader.
+const ATTEMPTS_MAX: usize = 20;
+const RETRY_INTERVAL: Duration = Duration::from_millis(500);
+/// The number of hex digits in the fingerprint of a certificate authority.
 const FINGERPRINT_DIGITS: usize = 64;
 
-/// What `serve --join` says.
+/// The options of `serve --join`.
 #[derive(Clone, Debug)]
 pub struct JoinOptions {
     /// Peer address of any node of the ring.
     pub address: String,
-    /// `id.secret.fingerprint`
+    /// The join token, in the form `id.secret.fingerprint`.
     pub token: String,
-    /// Where this node stands.
+    /// The failure zone of this node.
     pub zone: String,
-    /// What it knows of the ring's features.
+    /// The feature level that this node advertises.
     pub feature_level: u32,
 }
 
-/// What is in a join token.
-struct JoinToken<'a> {
-    /// Which token, and the proof of it: for the ring to check.
+/// The parts of a join token.
+struct ParsedJoinToken<'a> {
+    /// The token's ID and secret, which the ring verifies.
     secret: &'a str,
-    /// Of the ring's authority.
+    /// The fingerprint of the ring's certificate authority.
     fingerprint: [u8; FINGERPRINT_DIGITS / 2],
 }
 
-impl<'a> JoinToken<'a> {
+impl<'a> ParsedJoinToken<'a> {
     fn parse(text: &'a str) -> Result<Self, MembershipError> {
         let usage = |message: &str| {
             MembershipError::new(MembershipErrorKind::Usage, format!("join token: {message}"))
@@ -53,7 +53,7 @@ impl<'a> JoinToken<'a> {
             .trim()
             .rsplit_once('.')
             .filter(|(_, digits)| digits.len() == FINGERPRINT_DIGITS)
-            .ok_or_else(|| usage("it does not read id.secret.fingerprint"))?;
+            .ok_or_else(|| usage("expected the form id.secret.fingerprint"))?;
         let mut fingerprint = [0; FINGERPRINT_DIGITS / 2];
         hex::decode_to_slice(digits, &mut fingerprint)
             .map_err(|error| usage(&error.to_string()))?;
@@ -64,42 +64,43 @@ impl<'a> JoinToken<'a> {
     }
 }
 
-/// A node is in one ring for good: one that belongs to another than the token's may not go on as if it had joined.
+/// Fails if the node already belongs to a different ring than the token. A node can never change rings.
 pub fn check_same_ring(
-    directory: &Unclaimed,
-    identity: &Identity,
+    directory: &LockedDirectory,
+    identity: &NodeIdentity,
     options: &JoinOptions,
 ) -> Result<(), MembershipError> {
-    let token = JoinToken::parse(&options.token)?;
+    let token = ParsedJoinToken::parse(&options.token)?;
     let own = PeerIdentity {
         cluster: identity.cluster.as_u128(),
         node: identity.node,
     };
     let found = NodeCredentials::load(&directory.tls(), own);
     let found = found.map_err(MembershipError::damaged)?;
-    // Without certificates it cannot serve, and says so itself.
+    // Missing certificates are reported later during startup.
     if found.is_none_or(|own| own.authority().fingerprint() == token.fingerprint) {
         return Ok(());
     }
-    let Identity { cluster, node } = identity;
+    let NodeIdentity { cluster, node } = identity;
     let message = format!(
-        "this data directory is that of node {node} of the ring {cluster}, and the join token is another ring's: \
-         give an empty directory to join with"
+        "this data directory belongs to node {node} of ring {cluster}, but the join token is for another \
+         ring; join with an empty directory"
     );
     Err(MembershipError::damaged(message))
 }
 
-/// Spends the token and writes down who this node is: first the certificates, last the identity that makes them count.
+/// Redeems the token and stores the node's certificates and identity. The identity is written last and commits the
+/// join.
 pub async fn join<E: Display>(
-    directory: Unclaimed,
+    directory: LockedDirectory,
     options: &JoinOptions,
-    addresses: &Addresses,
+    addresses: &ServingAddresses,
     write_salts: impl FnOnce(&Path, &str) -> Result<(), E>,
-) -> Result<Unclaimed, MembershipError> {
-    let JoinToken {
+) -> Result<LockedDirectory, MembershipError> {
+    let ParsedJoinToken {
         secret,
         fingerprint,
-    } = JoinToken::parse(&options.token)?;
+    } = ParsedJoinToken::parse(&options.token)?;
     let request = peer::JoinRequest {
         token: secret.to_owned(),
         addresses: Some(peer::NodeAddresses {
@@ -111,7 +112,7 @@ pub async fn join<E: Display>(
         attempt: attempt(&directory)?.0.to_vec().into(),
         feature_level: options.feature_level,
     };
-    let reply = ask(&options.address, fingerprint, request).await?;
+    let reply = send_join_request(&options.address, fingerprint, request).await?;
     let fail = |error: &dyn Display| MembershipError::failure(format!("join: {error}"));
     let cluster = <[u8; 16]>::try_from(&reply.cluster[..])
         .map(u128::from_be_bytes)
@@ -120,7 +121,7 @@ pub async fn join<E: Display>(
         RingAuthority::from_der(reply.authority_certificate.to_vec(), &reply.authority_key)
             .map_err(|error| fail(&error))?;
     if authority.fingerprint() != fingerprint {
-        return Err(fail(&"the ring's authority is not the one of the token"));
+        return Err(fail(&"the ring's certificate authority does not match the token"));
     }
     let identity = PeerIdentity {
         cluster,
@@ -136,7 +137,7 @@ pub async fn join<E: Display>(
     directory.write_peers(&peers.collect())?;
     let salts = std::str::from_utf8(&reply.salts).map_err(|error| fail(&error))?;
     write_salts(&directory.salts(), salts).map_err(|error| fail(&error))?;
-    directory.claim(&Identity {
+    directory.write_identity(&NodeIdentity {
         cluster: Uuid::from_u128(cluster),
         node: identity.node,
     })?;
@@ -144,47 +145,48 @@ pub async fn join<E: Display>(
     Ok(directory)
 }
 
-/// The same for every try with this directory, so that a lost answer does not cost a second node.
-fn attempt(directory: &Unclaimed) -> Result<JoinAttempt, MembershipError> {
+/// Returns the attempt ID. It is stable for this directory, so that a retry after a lost response does not register a
+/// second node.
+fn attempt(directory: &LockedDirectory) -> Result<JoinAttempt, MembershipError> {
     Ok(JoinAttempt(directory.join_attempt()?.into_bytes()))
 }
 
-async fn ask(
+async fn send_join_request(
     address: &str,
     fingerprint: [u8; 32],
     request: peer::JoinRequest,
 ) -> Result<peer::JoinReply, MembershipError> {
-    let mut refusal = String::new();
-    for attempt in 0..TRIES_MAX {
+    let mut rejection = String::new();
+    for attempt in 0..ATTEMPTS_MAX {
         let channel = match admission_channel(address, fingerprint).await {
             Ok(channel) => channel,
             Err(error) if attempt == 0 => {
                 let message = format!(
-                    "join: {error}; --join takes the peer address of a node that runs, as 192.0.2.21:7000"
+                    "join: {error}; --join takes the peer address of a running node, such as 192.0.2.21:7000"
                 );
                 return Err(MembershipError::new(MembershipErrorKind::Address, message));
             }
             Err(error) => {
-                refusal = error.to_string();
-                sleep(TRY_INTERVAL).await;
+                rejection = error.to_string();
+                sleep(RETRY_INTERVAL).await;
                 continue;
             }
         };
         match JoiningClient::new(channel).join(request.clone()).await {
             Ok(reply) => return Ok(reply.into_inner()),
             Err(status) if status.code() == Code::Unavailable => {
-                refusal = status.message().to_owned();
-                sleep(TRY_INTERVAL).await;
+                rejection = status.message().to_owned();
+                sleep(RETRY_INTERVAL).await;
             }
             Err(status) => {
                 let message = format!(
-                    "{address} refuses to let this node join: {}",
+                    "{address} rejected the join request: {}",
                     status.message()
                 );
                 return Err(MembershipError::new(MembershipErrorKind::Usage, message));
             }
         }
     }
-    let message = format!("{address} does not let this node join now: {refusal}");
+    let message = format!("{address} cannot admit this node now: {rejection}");
     Err(MembershipError::failure(message))
 }

@@ -1,4 +1,4 @@
-//! Who leads a group, whether it has a replica here or not.
+//! Leader tracking for a group, with or without a local replica.
 
 use std::{sync::Arc, time::Duration};
 
@@ -16,22 +16,22 @@ use tokio::{
     time::{sleep, timeout},
 };
 
-/// How often a node without a replica looks whether it has got one.
-const REPLICA_LOOK_INTERVAL: Duration = Duration::from_secs(1);
+/// How often a node without a replica checks whether one has been opened.
+const REPLICA_POLL_INTERVAL: Duration = Duration::from_secs(1);
 
-/// Pause before a group that has stopped is looked at again.
+/// The delay before a stopped group is checked again.
 const STOPPED_PAUSE: Duration = Duration::from_millis(100);
 
-/// The leader that the replica here follows, or, without one, what the group's voters say.
+/// A group's leader according to the local replica or, if there is none, according to the group's voters.
 #[derive(Clone)]
 pub struct RouteLeadership {
-    /// The replica's word; none without a replica.
+    /// The leader that the local replica reports, or `None` if there is no local replica.
     replica: watch::Receiver<Option<Leader>>,
     hinted: Arc<HintedLeadership>,
 }
 
 impl RouteLeadership {
-    /// What the router follows, and the task that keeps it true.
+    /// Returns the leadership for the router and the task that keeps it up to date.
     #[must_use]
     pub fn start(
         node: NodeId,
@@ -41,7 +41,7 @@ impl RouteLeadership {
     ) -> (Self, JoinHandle<()>) {
         let (sender, replica) = watch::channel(None);
         let hinted = Arc::new(HintedLeadership::new(Vec::new()));
-        let follower = Follower {
+        let tracker = LeaderTracker {
             node,
             group,
             raft,
@@ -49,7 +49,7 @@ impl RouteLeadership {
             replica: sender,
             hinted: Arc::clone(&hinted),
         };
-        (Self { replica, hinted }, tokio::spawn(follower.run()))
+        (Self { replica, hinted }, tokio::spawn(tracker.run()))
     }
 }
 
@@ -70,7 +70,7 @@ impl GroupLeadership for RouteLeadership {
                 }
                 tokio::select! {
                     changed = this.replica.changed() => if changed.is_err() {
-                        // The node stops: nobody will say anything more.
+                        // The node is stopping, so there will be no further changes.
                         pending::<()>().await;
                     },
                     () = this.hinted.changed(seen), if is_hinted => return,
@@ -80,13 +80,13 @@ impl GroupLeadership for RouteLeadership {
         .boxed()
     }
 
-    fn report_miss(&self, asked: NodeId, told: Option<NodeId>) {
-        self.hinted.report_miss(asked, told);
+    fn report_miss(&self, target: NodeId, hint: Option<NodeId>) {
+        self.hinted.report_miss(target, hint);
     }
 }
 
-/// Follows one group.
-struct Follower {
+/// Tracks the leader of one group.
+struct LeaderTracker {
     node: NodeId,
     group: GroupId,
     raft: Arc<RaftNode>,
@@ -95,7 +95,7 @@ struct Follower {
     hinted: Arc<HintedLeadership>,
 }
 
-impl Follower {
+impl LeaderTracker {
     async fn run(self) {
         loop {
             match self.raft.group(self.group) {
@@ -105,19 +105,19 @@ impl Follower {
         }
     }
 
-    /// Until the replica is closed.
+    /// Publishes the local replica's leader until the replica is closed.
     async fn follow(&self, group: &Group) {
         let leadership = RaftLeadership::new(self.node, group.clone());
         let mut changes = group.watch_leadership();
         while changes.changed().await.is_some() {
-            self.tell(Some(leadership.leader()));
+            self.publish(Some(leadership.leader()));
         }
-        self.tell(Some(Leader::Unknown));
-        // The group is taken from the table a moment after it has stopped; one that failed stays in it.
+        self.publish(Some(Leader::Unknown));
+        // A stopped group is removed from the table shortly afterwards, but a failed group stays in it.
         sleep(STOPPED_PAUSE).await;
     }
 
-    /// One of the voters leads; a wrong one says who.
+    /// Uses the voters as leader candidates. A voter that is not the leader responds with a hint.
     async fn follow_voters(&self) {
         let mut changes = self.metadata.changes();
         changes.mark_unchanged();
@@ -126,12 +126,12 @@ impl Follower {
         let mut others = voters.unwrap_or_default();
         others.retain(|node| *node != self.node);
         self.hinted.set_hosts(others);
-        self.tell(None);
-        // Whichever comes first.
-        let _ = timeout(REPLICA_LOOK_INTERVAL, changes.changed()).await;
+        self.publish(None);
+        // Wait for a metadata change or the poll interval.
+        let _ = timeout(REPLICA_POLL_INTERVAL, changes.changed()).await;
     }
 
-    fn tell(&self, leader: Option<Leader>) {
+    fn publish(&self, leader: Option<Leader>) {
         self.replica
             .send_if_modified(|known| std::mem::replace(known, leader) != leader);
     }

@@ -1,26 +1,26 @@
-//! How the node is: what load balancers and operators ask.
+//! The node's lifecycle state, as reported to load balancers and operators.
 
 use std::sync::atomic::{AtomicU8, Ordering};
 
 use ringtail_metadata::MetadataView;
 use ringtail_router::IngestGate;
 
-/// The states of a node's life, in their order.
+/// The lifecycle states of a node, in the order in which they occur.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 #[repr(u8)]
-pub enum NodeState {
-    /// Applying what the log holds beyond the checkpoints: live, not ready.
+pub enum LifecycleState {
+    /// The node is applying the log entries after its checkpoints. It is live but not ready.
     Replaying = 0,
-    /// Takes events and answers queries.
+    /// The node accepts events and serves queries.
     Ready = 1,
-    /// Stopping: finishes what is under way.
+    /// The node is shutting down and finishing in-flight requests.
     Draining = 2,
-    /// The log or the store has failed; the process is about to end.
+    /// The log or the store has failed, and the process is about to exit.
     Failed = 3,
 }
 
-impl NodeState {
-    /// The name used in answers.
+impl LifecycleState {
+    /// Returns the name used in API responses.
     #[must_use]
     pub const fn name(self) -> &'static str {
         match self {
@@ -35,49 +35,49 @@ impl NodeState {
 /// The node cannot serve requests in its current state.
 #[derive(Debug, thiserror::Error)]
 #[error("the node is {}", .0.name())]
-pub struct NotReady(NodeState);
+pub struct NotReady(LifecycleState);
 
-/// The node's state, shared.
+/// The node's current lifecycle state, shared between threads.
 #[derive(Debug, Default)]
-pub struct Health(AtomicU8);
+pub struct NodeLifecycle(AtomicU8);
 
-impl Health {
-    /// The state now.
+impl NodeLifecycle {
+    /// Returns the current state.
     #[must_use]
-    pub fn state(&self) -> NodeState {
+    pub fn state(&self) -> LifecycleState {
         match self.0.load(Ordering::Acquire) {
-            0 => NodeState::Replaying,
-            1 => NodeState::Ready,
-            2 => NodeState::Draining,
-            _ => NodeState::Failed,
+            0 => LifecycleState::Replaying,
+            1 => LifecycleState::Ready,
+            2 => LifecycleState::Draining,
+            _ => LifecycleState::Failed,
         }
     }
 
-    /// Moves on; a node never goes back to an earlier state.
-    pub fn advance(&self, state: NodeState) {
+    /// Advances to `state`. Has no effect if the node is already in a later state.
+    pub fn advance(&self, state: LifecycleState) {
         self.0.fetch_max(state as u8, Ordering::AcqRel);
     }
 
-    /// Refuses what a node that replays cannot answer; one that stops answers what still reaches it.
+    /// Fails unless the node is ready or draining. A draining node still serves the requests that reach it.
     pub fn require_ready(&self) -> Result<(), NotReady> {
-        if matches!(self.state(), NodeState::Ready | NodeState::Draining) {
+        if matches!(self.state(), LifecycleState::Ready | LifecycleState::Draining) {
             return Ok(());
         }
         Err(NotReady(self.state()))
     }
 
-    /// True when load balancers may send questions; a full disk changes nothing about that.
+    /// Returns `true` if load balancers may send requests. A full disk does not affect this.
     #[must_use]
     pub fn is_ready(&self) -> bool {
-        self.state() == NodeState::Ready
+        self.state() == LifecycleState::Ready
     }
 }
 
-/// Whether events are taken: `open`, or why not: a `full` disk, or `no_site` that they could be of.
-pub fn ingest(gate: &IngestGate, directory: &MetadataView) -> &'static str {
+/// Returns the ingestion state: `open`, `full` if the disk is full, or `no_site` if no site was ever added.
+pub fn ingest_state(gate: &IngestGate, metadata_view: &MetadataView) -> &'static str {
     if gate.is_storage_full() {
         "full"
-    } else if directory.never_had_a_site() {
+    } else if metadata_view.never_had_a_site() {
         "no_site"
     } else {
         "open"
@@ -89,11 +89,11 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_node_never_goes_back() {
-        let health = Health::default();
-        assert_eq!(health.state(), NodeState::Replaying);
-        health.advance(NodeState::Draining);
-        health.advance(NodeState::Ready);
-        assert_eq!(health.state(), NodeState::Draining);
+    fn lifecycle_state_never_moves_backwards() {
+        let health = NodeLifecycle::default();
+        assert_eq!(health.state(), LifecycleState::Replaying);
+        health.advance(LifecycleState::Draining);
+        health.advance(LifecycleState::Ready);
+        assert_eq!(health.state(), LifecycleState::Draining);
     }
 }

@@ -1,6 +1,7 @@
-//! A machine that lost its disk comes back at the address that it had: as a new node, in place of the old one.
+//! Replacement of a node that lost its disk and rejoins as a new node at the same address.
 //!
-//! The old node is only said to be nowhere. It keeps its votes until the new one is whole; the reconciler sees to that.
+//! The old node only loses its address. It keeps its votes until the reconciler has initialized the new node's
+//! replicas.
 
 use std::{collections::HashMap, net::IpAddr, time::Duration};
 
@@ -14,34 +15,36 @@ use ringtail_proto::{
 use tokio::{net::lookup_host, time::timeout};
 use tonic::Status;
 
-/// For how long the old node must not have answered: one that has moved says so within a second of its start.
-const SILENT_MIN: Duration = Duration::from_secs(5);
-/// After so long without anybody asking it begins anew: nobody knows how the node was meanwhile. A joiner asks more often.
-const UNASKED_MAX: Duration = Duration::from_secs(8);
-/// How long it may take to answer.
-const ANSWER_WAIT_MAX: Duration = Duration::from_millis(1_500);
+/// How long the old node must be unresponsive. A node that has moved announces its address within a second of starting.
+const UNRESPONSIVE_MIN: Duration = Duration::from_secs(5);
+/// The maximum gap between probes. After a longer gap the old node's state is unknown, so the timer restarts. A joining
+/// node retries more often than this.
+const PROBE_GAP_MAX: Duration = Duration::from_secs(8);
+/// The time limit of a probe.
+const RESPONSE_TIMEOUT: Duration = Duration::from_millis(1_500);
 
-/// Decides whether a new node may come to the address of an old one.
-pub(super) struct LostNodes {
+/// Decides whether a new node may take over the address of an existing one.
+pub(super) struct AddressTakeover {
     own: NodeId,
     metadata: Metadata,
     peers: Peers,
-    /// Since when, and when last, they did not answer.
-    silent: Mutex<HashMap<NodeId, (Duration, Duration)>>,
+    /// The times of the first and the latest failed probe of each node.
+    unresponsive: Mutex<HashMap<NodeId, (Duration, Duration)>>,
 }
 
-impl LostNodes {
+impl AddressTakeover {
     pub(super) fn new(own: NodeId, metadata: Metadata, peers: Peers) -> Self {
         Self {
             own,
             metadata,
             peers,
-            silent: Mutex::default(),
+            unresponsive: Mutex::default(),
         }
     }
 
-    /// Takes the address from the old node, once nobody is there any more. The joiner has brought a good token.
-    pub(super) async fn make_way(
+    /// Releases the old node's address once that node has stopped responding. The joining node's token must already be
+    /// verified.
+    pub(super) async fn release_address(
         &self,
         old: NodeId,
         joiner: &NewNode,
@@ -49,24 +52,24 @@ impl LostNodes {
         now: Duration,
     ) -> Result<(), Status> {
         let address = &joiner.node_info.addresses.peer;
-        if !is_at(address, from).await {
+        if !resolves_to(address, from).await {
             return Err(Status::permission_denied(format!(
-                "peer address {address} belongs to node {old}, and this call comes from {from}: a node that lost its disk \
-                 joins from its own address, or its old self is removed first"
+                "peer address {address} belongs to node {old}, but this request comes from {from}; join from \
+                 that address or remove the old node first"
             )));
         }
-        let directory = self.metadata.view();
-        let node = directory.node(old);
+        let metadata_view = self.metadata.view();
+        let node = metadata_view.node(old);
         let node = node.ok_or_else(|| Status::unavailable(format!("node {old} has just left")))?;
-        if let Some(group) = lost_with(old, &directory.nodes(), &directory.placement()) {
+        if let Some(group) = group_losing_quorum(old, &metadata_view.nodes(), &metadata_view.placement()) {
             return Err(Status::permission_denied(format!(
-                "peer address {address} belongs to node {old}, without which group {group} has no majority: start that \
-                 node with its data, or remove it"
+                "peer address {address} belongs to node {old}, and group {group} has no quorum without it; \
+                 start that node with its data or remove it"
             )));
         }
-        self.is_silent(old, now).await?;
-        tracing::warn!(node = %old, address, "a new node is at the address of one that is lost");
-        let description = NodeInfo {
+        self.check_unresponsive(old, now).await?;
+        tracing::warn!(node = %old, address, "a new node takes over the address of a lost node");
+        let node_info = NodeInfo {
             addresses: NodeAddresses {
                 peer: NodeAddresses::lost_peer_address(old),
                 ..node.addresses.clone()
@@ -74,32 +77,32 @@ impl LostNodes {
             zone: node.zone.clone(),
             feature_level: node.feature_level,
         };
-        let by = Actor::new(format!("join token {}", joiner.secret.token));
-        let described = self.metadata.describe(old, description, &by).await;
+        let actor = Actor::new(format!("join token {}", joiner.secret.token));
+        let described = self.metadata.describe(old, node_info, &actor).await;
         described.map_err(|error| Status::unavailable(error.to_string()))
     }
 
-    /// Has the joiner come again until the old node was silent for long enough.
-    async fn is_silent(&self, old: NodeId, now: Duration) -> Result<(), Status> {
-        if self.answers(old).await {
-            self.silent.lock().remove(&old);
-            let text = format!("node {old} is well, and has this peer address");
+    /// Fails with a retryable status until the old node has been unresponsive for long enough.
+    async fn check_unresponsive(&self, old: NodeId, now: Duration) -> Result<(), Status> {
+        if self.responds(old).await {
+            self.unresponsive.lock().remove(&old);
+            let text = format!("node {old} is running at this peer address");
             return Err(Status::permission_denied(text));
         }
-        let mut silent = self.silent.lock();
-        silent.retain(|_, (_, last)| now.saturating_sub(*last) < UNASKED_MAX);
-        let (since, last) = silent.entry(old).or_insert((now, now));
+        let mut unresponsive = self.unresponsive.lock();
+        unresponsive.retain(|_, (_, last)| now.saturating_sub(*last) < PROBE_GAP_MAX);
+        let (since, last) = unresponsive.entry(old).or_insert((now, now));
         *last = now;
-        let silent_for = now.saturating_sub(*since);
-        if silent_for >= SILENT_MIN {
+        let unresponsive_for = now.saturating_sub(*since);
+        if unresponsive_for >= UNRESPONSIVE_MIN {
             return Ok(());
         }
-        let left = SILENT_MIN.saturating_sub(silent_for);
-        let text = format!("node {old} has {left:?} to answer at this peer address");
+        let left = UNRESPONSIVE_MIN.saturating_sub(unresponsive_for);
+        let text = format!("waiting another {left:?} for node {old} to respond at this peer address");
         Err(Status::unavailable(text))
     }
 
-    async fn answers(&self, node: NodeId) -> bool {
+    async fn responds(&self, node: NodeId) -> bool {
         if node == self.own {
             return true;
         }
@@ -107,32 +110,32 @@ impl LostNodes {
             return false;
         };
         let mut client = LookClient::new(channel);
-        let asked = timeout(ANSWER_WAIT_MAX, client.vitals(VitalsRequest::default())).await;
-        matches!(asked, Ok(Ok(_)))
+        let result = timeout(RESPONSE_TIMEOUT, client.vitals(VitalsRequest::default())).await;
+        matches!(result, Ok(Ok(_)))
     }
 }
 
-/// True when whoever calls from there is at this address, and not only says so.
-async fn is_at(address: &str, from: IpAddr) -> bool {
-    let Ok(Ok(mut places)) = timeout(ANSWER_WAIT_MAX, lookup_host(address)).await else {
+/// Returns `true` if `address` resolves to the caller's IP address.
+async fn resolves_to(address: &str, from: IpAddr) -> bool {
+    let Ok(Ok(mut resolved)) = timeout(RESPONSE_TIMEOUT, lookup_host(address)).await else {
         return false;
     };
-    places.any(|place| place.ip().to_canonical() == from.to_canonical())
+    resolved.any(|entry| entry.ip().to_canonical() == from.to_canonical())
 }
 
-/// A group that would have no majority without the node and those that are gone.
-fn lost_with(
+/// Returns a group that would have no quorum without `node` and the nodes that are already gone.
+fn group_losing_quorum(
     node: NodeId,
     nodes: &[std::sync::Arc<Node>],
     placement: &PlacementMap,
 ) -> Option<GroupId> {
-    let is_there = |id: &NodeId| {
+    let is_present = |id: &NodeId| {
         let known = nodes.iter().find(|known| known.id == *id);
         *id != node && known.is_some_and(|known| known.is_member() && !known.addresses.is_lost())
     };
-    let mut groups = placement.iter().filter(|(_, place)| {
-        let there = place.voters.iter().filter(|id| is_there(id)).count();
-        place.voters.contains(&node) && 2 * there <= place.voters.len()
+    let mut groups = placement.iter().filter(|(_, entry)| {
+        let present = entry.voters.iter().filter(|id| is_present(id)).count();
+        entry.voters.contains(&node) && 2 * present <= entry.voters.len()
     });
     groups.next().map(|(group, _)| *group)
 }

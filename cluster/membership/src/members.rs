@@ -1,4 +1,4 @@
-//! Who may use the services between nodes.
+//! Authorization for the peer services.
 
 use std::sync::Arc;
 
@@ -10,46 +10,46 @@ use tonic::{
     service::{Interceptor, interceptor::InterceptedService},
 };
 
-/// Lets the nodes of the ring in, and nobody else: one that has left still has its certificate.
+/// Admits only current members of the ring. A certificate is not enough, because a removed node still has one.
 #[derive(Clone)]
-pub struct Members {
-    directory: Arc<MetadataView>,
+pub struct MemberInterceptor {
+    metadata_view: Arc<MetadataView>,
 }
 
-/// A service that only nodes of the ring may call. All but the one that admits new nodes are such.
-pub(crate) type ForMembers<S> = InterceptedService<S, Members>;
+/// A service that only ring members may call. This applies to all peer services except admission.
+pub(crate) type MembersOnly<S> = InterceptedService<S, MemberInterceptor>;
 
-impl Members {
+impl MemberInterceptor {
     /// Creates a guard that accepts the current members of the ring.
-    pub const fn new(directory: Arc<MetadataView>) -> Self {
-        Self { directory }
+    pub const fn new(metadata_view: Arc<MetadataView>) -> Self {
+        Self { metadata_view }
     }
 
-    /// Closes a service to everybody else.
-    pub fn only<S>(&self, service: S) -> ForMembers<S> {
+    /// Restricts a service to ring members.
+    pub fn restrict<S>(&self, service: S) -> MembersOnly<S> {
         InterceptedService::new(service, self.clone())
     }
 
-    /// The calling node.
+    /// Returns the calling node if it is a member.
     pub fn caller<T>(&self, request: &Request<T>) -> Result<NodeId, Status> {
-        let node = caller(request).inspect_err(|_| count("stranger"))?;
-        if self.directory.is_peer_allowed(node) {
+        let node = caller(request).inspect_err(|_| count_rejection("stranger"))?;
+        if self.metadata_view.is_peer_allowed(node) {
             return Ok(node);
         }
-        count("left");
+        count_rejection("left");
         Err(Status::permission_denied(format!(
-            "node {node} is not of the ring"
+            "node {node} is not a member of the ring"
         )))
     }
 }
 
-impl Interceptor for Members {
+impl Interceptor for MemberInterceptor {
     fn call(&mut self, request: Request<()>) -> Result<Request<()>, Status> {
         self.caller(&request)?;
         Ok(request)
     }
 }
 
-fn count(who: &'static str) {
-    metrics::counter!("ringtail_replicate_peer_calls_refused_total", "who" => who).increment(1);
+fn count_rejection(caller_kind: &'static str) {
+    metrics::counter!("ringtail_replicate_peer_calls_refused_total", "who" => caller_kind).increment(1);
 }

@@ -1,4 +1,4 @@
-//! Which nodes can be reached from here, for keeper and reconciler.
+//! Node reachability for the reconcilers.
 
 use std::{sync::Arc, time::Duration};
 
@@ -6,9 +6,9 @@ use ringtail_metadata::reconcile::NodeHealthSource;
 use ringtail_peers::Peers;
 use ringtail_proto::NodeId;
 
-use crate::vitals::Vitals;
+use crate::node_health::NodeHealthMonitor;
 
-/// What the connections tell of the other nodes.
+/// Reports the health of other nodes from the state of the peer connections.
 #[derive(Clone)]
 pub struct PeerHealth {
     /// The id of this node.
@@ -16,7 +16,7 @@ pub struct PeerHealth {
     /// The connections to the other nodes.
     pub peers: Peers,
     /// The health of all nodes, as last polled.
-    pub vitals: Arc<Vitals>,
+    pub node_health: Arc<NodeHealthMonitor>,
 }
 
 impl NodeHealthSource for PeerHealth {
@@ -28,6 +28,6 @@ impl NodeHealthSource for PeerHealth {
     }
 
     fn may_lead(&self, node: NodeId) -> bool {
-        self.vitals.may_lead(node)
+        self.node_health.may_lead(node)
     }
 }

@@ -1,4 +1,4 @@
-//! The server that faces the other nodes.
+//! The gRPC server for other nodes.
 
 use std::{net::TcpListener, time::Duration};
 
@@ -8,19 +8,19 @@ use tonic::{service::Routes, transport::Server};
 
 use crate::error::{MembershipError, MembershipErrorKind};
 
-/// A peer that vanished without a word is noticed by its silence.
+/// The keep-alive interval, which detects peers that vanish without closing their connection.
 const KEEP_ALIVE_INTERVAL: Duration = Duration::from_secs(2);
-const KEEP_ALIVE_WAIT_MAX: Duration = Duration::from_secs(4);
+const KEEP_ALIVE_TIMEOUT: Duration = Duration::from_secs(4);
 const STREAM_WINDOW_BYTES: u32 = 8 << 20;
 const CONNECTION_WINDOW_BYTES: u32 = 32 << 20;
 
-/// The running server; it ends, and all its connections with it, when it is dropped.
+/// The running peer server. Dropping it stops the server and closes its connections.
 pub struct PeerServer {
     task: JoinHandle<()>,
 }
 
 impl PeerServer {
-    /// Serves on a socket. The caller keeps a handle on the socket, so that the address stays its own in between.
+    /// Starts serving on a clone of `socket`. The caller's handle keeps the address bound between servers.
     pub fn start(
         socket: &TcpListener,
         credentials: &NodeCredentials,
@@ -33,13 +33,13 @@ impl PeerServer {
         let listener = PeerListener::start(socket, credentials).map_err(|error| fail(&error))?;
         let server = Server::builder()
             .http2_keepalive_interval(Some(KEEP_ALIVE_INTERVAL))
-            .http2_keepalive_timeout(Some(KEEP_ALIVE_WAIT_MAX))
+            .http2_keepalive_timeout(Some(KEEP_ALIVE_TIMEOUT))
             .initial_stream_window_size(Some(STREAM_WINDOW_BYTES))
             .initial_connection_window_size(Some(CONNECTION_WINDOW_BYTES))
             .add_routes(routes);
         let task = tokio::spawn(async move {
             if let Err(error) = server.serve_with_incoming(listener.into_stream()).await {
-                tracing::error!(%error, "peers are not served any more");
+                tracing::error!(%error, "the peer server has stopped");
             }
         });
         Ok(Self { task })

@@ -1,4 +1,4 @@
-//! What other nodes of the ring ask about its metadata and its salts.
+//! The peer service for metadata proposals, read indexes and salts.
 
 use std::sync::Arc;
 
@@ -12,13 +12,13 @@ use tonic::{Request, Response, Status};
 
 use crate::salts::SaltStore;
 
-/// Answers nodes of the ring; mounted for members only.
-pub struct RingService {
+/// Serves metadata and salts to other nodes. It must be restricted to ring members.
+pub struct PeerRingService {
     metadata: Metadata,
     salts: Arc<dyn SaltStore>,
 }
 
-impl RingService {
+impl PeerRingService {
     /// Creates the gRPC service.
     pub fn server(metadata: Metadata, salts: Arc<dyn SaltStore>) -> RingServer<Self> {
         RingServer::new(Self { metadata, salts }).max_decoding_message_size(2 * ENTRY_BYTES_MAX)
@@ -26,7 +26,7 @@ impl RingService {
 }
 
 #[tonic::async_trait]
-impl Ring for RingService {
+impl Ring for PeerRingService {
     async fn propose(
         &self,
         request: Request<peer::ProposeRequest>,
@@ -47,7 +47,7 @@ impl Ring for RingService {
         request: Request<peer::FetchSaltsRequest>,
     ) -> Result<Response<peer::FetchSaltsReply>, Status> {
         let node = caller(&request)?;
-        tracing::debug!(%node, "salts handed out");
+        tracing::debug!(%node, "sent salts to a peer");
         let salts = self.salts.export().into_bytes().into();
         Ok(Response::new(peer::FetchSaltsReply { salts }))
     }

@@ -1,4 +1,4 @@
-//! Keeps this node's salts those of the node that leads the metadata, so that a visitor has one hash on all nodes.
+//! Synchronizes this node's salts with the metadata leader, so that a visitor has the same hash on all nodes.
 
 use std::{sync::Arc, time::Duration};
 
@@ -10,9 +10,9 @@ use ringtail_proto::{
 use ringtail_raft::Group;
 use ringtail_runtime::JobRunner;
 
-/// How often the leader is asked: its salts are made half a day before they are used.
+/// The interval between fetches. The leader creates salts half a day before they are used.
 const INTERVAL: Duration = Duration::from_secs(20);
-/// Largest file of salts and import keys.
+/// The maximum size of the file of salts and import keys.
 const SALTS_BYTES_MAX: usize = 1 << 20;
 
 /// The salts and import keys of a node, which must be the same on all nodes of a ring.
@@ -24,7 +24,7 @@ pub trait SaltStore: Send + Sync {
     fn adopt(&self, exported: &str) -> Result<(), String>;
 }
 
-/// Takes over the leader's salts.
+/// Copies the salts from the metadata leader.
 pub struct SaltsFollower {
     /// The metadata group, whose leader owns the salts.
     pub group: Group,
@@ -44,19 +44,19 @@ impl SaltsFollower {
         });
     }
 
-    /// Takes over the leader's salts now, unless this node leads.
+    /// Fetches the leader's salts now, unless this node is the leader.
     pub async fn fetch(&self) -> Result<(), String> {
         if self.group.is_leader() {
             return Ok(());
         }
         let leader = self.group.leader();
-        self.fetch_from(leader.ok_or_else(|| "nobody leads the metadata".to_owned())?)
+        self.fetch_from(leader.ok_or_else(|| "the metadata group has no leader".to_owned())?)
             .await
     }
 
     async fn fetch_from(&self, node: NodeId) -> Result<(), String> {
         let channel = self.peers.channel(node);
-        let channel = channel.ok_or_else(|| "it is not known".to_owned())?;
+        let channel = channel.ok_or_else(|| "the leader's address is unknown".to_owned())?;
         let mut client = RingClient::new(channel).max_decoding_message_size(SALTS_BYTES_MAX);
         let reply = client.fetch_salts(FetchSaltsRequest {}).await;
         let salts = reply

@@ -38,7 +38,7 @@ use actix_web::{
     http::{ConnectionType, StatusCode, header},
     web,
 };
-use ringtail_membership::{Health, NodeState};
+use ringtail_membership::{NodeLifecycle, LifecycleState};
 use ringtail_proto::ErrorKind;
 use ringtail_services::{
     ApiError,
@@ -95,7 +95,7 @@ pub(crate) fn configure_replaying(config: &mut web::ServiceConfig) {
 
 /// Tells clients of a node that stops to go elsewhere with their next request.
 pub fn close_when_stopping<S, B>(
-    health: &Arc<Health>,
+    health: &Arc<NodeLifecycle>,
     request: ServiceRequest,
     service: &S,
 ) -> impl Future<Output = Result<ServiceResponse<B>, actix_web::Error>> + use<S, B>
@@ -106,7 +106,7 @@ where
     let answering = service.call(request);
     async move {
         let mut answer = answering.await?;
-        if health.state() > NodeState::Ready {
+        if health.state() > LifecycleState::Ready {
             let head = answer.response_mut().head_mut();
             head.set_connection_type(ConnectionType::Close);
         }

@@ -61,7 +61,7 @@ fn ring_duties(jobs: &mut JobRunner, node: &Node) {
     let health: Arc<dyn NodeHealthSource> = Arc::new(PeerHealth {
         node: node.identity.node,
         peers: node.peers.clone(),
-        vitals: Arc::clone(&node.vitals),
+        node_health: Arc::clone(&node.vitals),
     });
     let groups: OpenGroups = {
         let raft = Arc::clone(&node.raft);
@@ -92,7 +92,7 @@ fn ring_duties(jobs: &mut JobRunner, node: &Node) {
         Arc::clone(&node.raft),
         Arc::clone(&standing),
     );
-    let measuring = Arc::clone(&node.vitals).measure(node.peers.clone(), Arc::clone(&standing));
+    let measuring = Arc::clone(&node.vitals).run(node.peers.clone(), Arc::clone(&standing));
     let peers = node.peers.clone();
     jobs.spawn(GROUP_RECONCILER, keeper.run());
     jobs.spawn(PLACEMENT_RECONCILER, reconciler.run());
@@ -100,7 +100,7 @@ fn ring_duties(jobs: &mut JobRunner, node: &Node) {
     jobs.spawn("node health", measuring);
     jobs.spawn(
         "membership guard",
-        async move { standing.live(&peers).await },
+        async move { standing.run(&peers).await },
     );
     jobs.spawn(
         "replica manager",

@@ -8,7 +8,7 @@ use std::{io, net::TcpListener, sync::Arc, time::Duration};
 
 use metrics_exporter_prometheus::PrometheusHandle;
 use ringtail_api::{grpc_routes, ready_routes, replaying_routes};
-use ringtail_membership::Health;
+use ringtail_membership::NodeLifecycle;
 use ringtail_proto::wire;
 use tokio::{sync::oneshot, task::JoinHandle};
 use tokio_rustls::TlsAcceptor;
@@ -110,7 +110,7 @@ impl Frontend {
 /// Answers on the HTTP address while the node replays its log: alive, and not ready.
 pub(crate) fn start_replaying(
     listener: &TcpListener,
-    health: &Arc<Health>,
+    health: &Arc<NodeLifecycle>,
     metrics: &PrometheusHandle,
     certificate: Option<&Arc<Certificate>>,
 ) -> Result<HttpServer, ExitError> {

@@ -15,7 +15,7 @@ use ringtail_checkpoint::{CheckpointStore, EmbeddedOptions, EmbeddedStore};
 use ringtail_cli::group_document;
 use ringtail_gateway::Salts;
 use ringtail_log::{LocalDisk, LogOptions, SegmentLog};
-use ringtail_membership::data_directory::{FOUNDER, Identity, Restoring};
+use ringtail_membership::data_directory::{BOOTSTRAP_NODE, NodeIdentity, RestoreDirectory};
 use ringtail_metadata::{ClusterId, FEATURE_LEVEL, METADATA_GROUP, Scope, Secret};
 use ringtail_runtime::{Clock as _, SystemClock, spawn_blocking};
 use serde_json::Value;
@@ -67,7 +67,7 @@ pub(crate) async fn restore(
     };
     let restorer = Restorer {
         place,
-        node: FOUNDER,
+        node: BOOTSTRAP_NODE,
         store: making.store()?,
         log: making.log()?,
         archive,
@@ -95,7 +95,7 @@ pub(crate) async fn restore(
 
 /// A node's directory on its way.
 struct Making {
-    directory: Restoring,
+    directory: RestoreDirectory,
     cluster: Uuid,
 }
 
@@ -103,11 +103,11 @@ impl Making {
     fn begin(config: &Config, wanted: &Wanted) -> Result<Self, ExitError> {
         let salts = wanted.salts.as_deref().map(read_salts).transpose()?;
         let cluster = Uuid::new_v4();
-        let identity = Identity {
+        let identity = NodeIdentity {
             cluster,
-            node: FOUNDER,
+            node: BOOTSTRAP_NODE,
         };
-        let directory = Restoring::begin(&config.data_directory, identity).map_err(exit_error)?;
+        let directory = RestoreDirectory::begin(&config.data_directory, identity).map_err(exit_error)?;
         if let Some(salts) = salts {
             Salts::begin_with(&directory.data.salts(), &salts).map_err(unreadable)?;
         }
@@ -127,7 +127,7 @@ impl Making {
     }
 
     /// With the key of its administrator.
-    fn with_token(self) -> Result<Restoring, ExitError> {
+    fn with_token(self) -> Result<RestoreDirectory, ExitError> {
         self.directory
             .data
             .write_admin_token(&new_secret()?)

@@ -12,8 +12,8 @@ use metrics_exporter_prometheus::PrometheusHandle;
 use ringtail_checkpoint::DiskFreeSpace;
 use ringtail_gateway::Salts;
 use ringtail_membership::{
-    Health, JoinOptions, NodeState, check_advertised, check_same_ring,
-    data_directory::{Addresses, DataDirectory, Unclaimed, require_data, spooled_files},
+    NodeLifecycle, JoinOptions, LifecycleState, check_advertised, check_same_ring,
+    data_directory::{ServingAddresses, DataDirectory, LockedDirectory, require_data, spooled_files},
 };
 use serde_json::json;
 use tokio::signal::unix::{Signal, SignalKind, signal};
@@ -125,13 +125,13 @@ async fn run(
     if config.requires_data {
         require_data(&config.data_directory).map_err(exit_error)?;
     }
-    let unclaimed = Unclaimed::open(&config.data_directory).map_err(exit_error)?;
+    let unclaimed = LockedDirectory::open(&config.data_directory).map_err(exit_error)?;
     let http = bind("http", config.http_address)?;
     let grpc = bind("grpc", config.grpc_address)?;
     let peer = bind_peer(&config)?;
     let postgres = bind_postgres(&config)?;
     let postgres_address = postgres.as_ref().map(address_of).transpose()?;
-    let addresses = Addresses {
+    let addresses = ServingAddresses {
         http: address_of(&http)?,
         grpc: address_of(&grpc)?,
         peer: match config.peer_advertised.as_str() {
@@ -140,7 +140,7 @@ async fn run(
         },
     };
     let data = claim(unclaimed, join, &addresses).await?;
-    let health = Arc::new(Health::default());
+    let health = Arc::new(NodeLifecycle::default());
     let replaying = start_replaying(&http, &health, &metrics, certificate.as_ref())?;
     let opening = async {
         let free = DiskFreeSpace::new(config.data_directory.clone());
@@ -160,7 +160,7 @@ async fn run(
     // Nobody reaches the node before it knows what the ring knows.
     replaying.end().await;
     if !matches!(ready, Ok(true)) {
-        health.advance(NodeState::Draining);
+        health.advance(LifecycleState::Draining);
         node.stop(drain).await;
         return ready.map(drop);
     }
@@ -177,7 +177,7 @@ async fn run(
         () = signals.received() => Ok(()),
     };
     // Load balancers are told first; what still comes in is answered until leaders are elsewhere.
-    health.advance(NodeState::Draining);
+    health.advance(LifecycleState::Draining);
     notify(STOPPING);
     if ended.is_ok() {
         node.hand_over(drain).await;
@@ -190,9 +190,9 @@ async fn run(
 
 /// The directory of this node, which joins a ring first if it was told to and belongs to none yet.
 async fn claim(
-    unclaimed: Unclaimed,
+    unclaimed: LockedDirectory,
     join: Option<JoinOptions>,
-    addresses: &Addresses,
+    addresses: &ServingAddresses,
 ) -> Result<DataDirectory, ExitError> {
     let claimed = match (unclaimed.identity().map_err(exit_error)?, join) {
         (None, Some(options)) => {
@@ -208,7 +208,7 @@ async fn claim(
         }
         (_, None) => unclaimed,
     };
-    claimed.into_claimed().map_err(exit_error)
+    claimed.into_data_directory().map_err(exit_error)
 }
 
 /// Ends when the node is ready, or cannot become so.
@@ -223,7 +223,7 @@ async fn ready_or_failed(node: &Node, data: &DataDirectory) -> Result<(), ExitEr
 async fn serve_until_failed(
     node: &Node,
     data: &DataDirectory,
-    addresses: &Addresses,
+    addresses: &ServingAddresses,
     postgres: Option<&str>,
 ) -> Result<(), ExitError> {
     data.write_addresses(addresses).map_err(exit_error)?;
@@ -233,7 +233,7 @@ async fn serve_until_failed(
 }
 
 fn failed(node: &Node, failure: ExitError) -> ExitError {
-    node.health.advance(NodeState::Failed);
+    node.health.advance(LifecycleState::Failed);
     failure
 }
 
@@ -261,8 +261,8 @@ impl Signals {
 }
 
 /// One line of JSON on stdout for programs, and three on stderr for people: the node is ready.
-fn announce(addresses: &Addresses, postgres: Option<&str>, data: &DataDirectory) {
-    let Addresses { http, grpc, peer } = addresses;
+fn announce(addresses: &ServingAddresses, postgres: Option<&str>, data: &DataDirectory) {
+    let ServingAddresses { http, grpc, peer } = addresses;
     let version = env!("CARGO_PKG_VERSION");
     tracing::info!(%http, %grpc, postgres = postgres.map(tracing::field::display), %peer, "serving");
     let token = data.admin_token_file();

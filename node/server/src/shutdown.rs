@@ -3,7 +3,7 @@
 use std::{fmt::Display, sync::Arc, time::Duration};
 
 use ringtail_gateway::CollectorService;
-use ringtail_membership::{Handover, NodeState};
+use ringtail_membership::{LeadershipHandover, LifecycleState};
 use ringtail_proto::wire::v1::collector_server::CollectorServer;
 use tokio::time::{sleep, timeout};
 use tonic::server::NamedService;
@@ -38,13 +38,13 @@ impl Node {
         self.jobs.stop(GROUP_RECONCILER);
         self.jobs.stop(PLACEMENT_RECONCILER);
         self.raft.withdraw_candidacy();
-        self.vitals.take_leave(&self.peers).await;
-        let handover = Handover {
+        self.vitals.announce_shutdown(&self.peers).await;
+        let handover = LeadershipHandover {
             node: self.identity.node,
             raft: Arc::clone(&self.raft),
             metadata: self.metadata.clone(),
             peers: self.peers.clone(),
-            vitals: Arc::clone(&self.vitals),
+            node_health: Arc::clone(&self.vitals),
         };
         handover.run(longest).await;
     }
@@ -73,7 +73,7 @@ impl Node {
         }
         tracing::debug!("nothing is on its way");
         // An election that was under way may have been won after the first handover.
-        if self.health.state() != NodeState::Failed && !self.is_alone() {
+        if self.health.state() != LifecycleState::Failed && !self.is_alone() {
             self.give_away(LAST_HANDOVER_MAX).await;
         }
         self.jobs.stop_all();

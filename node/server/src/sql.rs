@@ -5,7 +5,7 @@ use std::{net::TcpListener, sync::Arc, time::Duration};
 use bytes::Bytes;
 use futures::future::BoxFuture;
 use ringtail_archive::Archive;
-use ringtail_membership::Members;
+use ringtail_membership::MemberInterceptor;
 use ringtail_metadata::Scope;
 use ringtail_partition::Partitions;
 use ringtail_peers::Peers;
@@ -84,7 +84,7 @@ impl Sql {
         self.0.add_flight_sql(routes)
     }
 
-    pub(crate) fn add_peer_services(&self, routes: Routes, members: Members) -> Routes {
+    pub(crate) fn add_peer_services(&self, routes: Routes, members: MemberInterceptor) -> Routes {
         let guard = move |request| members.clone().call(request);
         self.0.add_peer_services(routes, Arc::new(guard))
     }

@@ -13,8 +13,8 @@ use ringtail_api::HealthView;
 use ringtail_checkpoint::{CheckpointStore, DiskFreeSpace, FreeSpace};
 use ringtail_gateway::{CollectorService, Gateway};
 use ringtail_membership::{
-    Health, Hosting, PeerServer, SaltStore, SaltsFollower, Standing, Vitals,
-    data_directory::{Addresses, DataDirectory, Identity},
+    NodeLifecycle, ReplicaManager, PeerServer, SaltStore, SaltsFollower, MembershipGuard, NodeHealthMonitor,
+    data_directory::{ServingAddresses, DataDirectory, NodeIdentity},
 };
 use ringtail_metadata::{
     Actor, NodeInfo, FEATURE_LEVEL, METADATA_GROUP, Metadata, NodeAddresses,
@@ -39,26 +39,26 @@ use crate::{
 
 /// All parts of a running node.
 pub(crate) struct Node {
-    pub(crate) identity: Identity,
+    pub(crate) identity: NodeIdentity,
     pub(crate) description: NodeInfo,
     actor: Actor,
-    pub(crate) health: Arc<Health>,
+    pub(crate) health: Arc<NodeLifecycle>,
     pub(crate) health_view: HealthView,
     pub(crate) metrics: PrometheusHandle,
     pub(crate) grpc_health: HealthReporter,
     pub(crate) peers: Peers,
-    pub(crate) standing: Arc<Standing>,
+    pub(crate) standing: Arc<MembershipGuard>,
     pub(crate) store: Arc<dyn CheckpointStore>,
     pub(crate) raft: Arc<RaftNode>,
     pub(crate) metadata: Metadata,
     pub(crate) forecasting: Forecasting,
     pub(crate) partitions: Arc<Partitions>,
-    pub(crate) hosting: Arc<Hosting>,
+    pub(crate) hosting: Arc<ReplicaManager>,
     pub(crate) router: Router,
     pub(crate) gateway: Arc<Gateway>,
     pub(crate) salts: Arc<dyn SaltStore>,
     pub(crate) settings: Arc<SettingsPusher>,
-    pub(crate) vitals: Arc<Vitals>,
+    pub(crate) vitals: Arc<NodeHealthMonitor>,
     pub(crate) services: Services,
     pub(crate) sql: Sql,
     pub(crate) peer_server: PeerServer,
@@ -70,9 +70,9 @@ impl Node {
     pub(crate) async fn open(
         config: &Config,
         data: &DataDirectory,
-        addresses: &Addresses,
+        addresses: &ServingAddresses,
         peer: &TcpListener,
-        health: &Arc<Health>,
+        health: &Arc<NodeLifecycle>,
         metrics: PrometheusHandle,
     ) -> Result<Self, ExitError> {
         let description = description(config, addresses);
@@ -189,7 +189,7 @@ impl Node {
             biased;
             error = self.raft.log().failed() => ExitError::new(Exit::Disk, error),
             failure = self.partitions.failed() => ExitError::new(Exit::Disk, failure),
-            objection = self.standing.lost() => {
+            objection = self.standing.wait_until_invalid() => {
                 // Nobody would take it from here.
                 self.health_view.gate.stop();
                 exit_error(objection)
@@ -212,15 +212,15 @@ fn settings_pusher(ground: &Ground, groups: &Groups) -> Arc<SettingsPusher> {
 fn vitals(
     ground: &Ground,
     groups: &Groups,
-    health: &Arc<Health>,
+    health: &Arc<NodeLifecycle>,
     free: &Arc<dyn FreeSpace>,
-) -> Arc<Vitals> {
+) -> Arc<NodeHealthMonitor> {
     let (clock, gate) = (Arc::clone(&ground.clock), groups.router.gate());
     let (health, free) = (Arc::clone(health), Arc::clone(free));
-    Arc::new(Vitals::new(ground.identity.node, clock, gate, health, free))
+    Arc::new(NodeHealthMonitor::new(ground.identity.node, clock, gate, health, free))
 }
 
-fn description(config: &Config, addresses: &Addresses) -> NodeInfo {
+fn description(config: &Config, addresses: &ServingAddresses) -> NodeInfo {
     NodeInfo {
         addresses: NodeAddresses {
             http: addresses.http.clone(),

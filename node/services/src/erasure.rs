@@ -9,7 +9,7 @@ use ringtail_api_model::{
     ErasureDocument, ErasureKind, ErasureList, ErasurePhase, NewErasure, NodePurgeDocument, TextId,
 };
 use ringtail_gateway::visitor_of_client_id;
-use ringtail_membership::Vitals;
+use ringtail_membership::NodeHealthMonitor;
 use ringtail_metadata::{
     MetadataCommand, Domain, Erasure, ErasureId, ErasureLocation, ErasureStage, ErasureSubject, Metadata,
     MetadataError, CommandOutcome, Scope, Site,
@@ -37,7 +37,7 @@ pub struct Erasures {
     pub(crate) metadata: Metadata,
     pub(crate) reprocess: Reprocess,
     pub(crate) mirroring: Mirroring,
-    pub(crate) vitals: Arc<Vitals>,
+    pub(crate) vitals: Arc<NodeHealthMonitor>,
 }
 
 impl Erasures {
@@ -167,7 +167,7 @@ impl Erasures {
         let nodes = nodes.map(|node| {
             let cleared = erasure.cleared.get(&node.id);
             let at = |place| cleared?.get(&place).copied().map(api_time);
-            let wanted = self.vitals.erasing_wants_bytes(node.id);
+            let wanted = self.vitals.erasure_required_bytes(node.id);
             let is_waiting = wanted > 0
                 && erasure.is_open()
                 && !erasure.is_cleared(node.id, ErasureLocation::Store);

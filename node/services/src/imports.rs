@@ -11,7 +11,7 @@ use bytes::Bytes;
 use ringtail_access_log::ImportPosition;
 use ringtail_api_model::ImportChunkReceipt;
 use ringtail_gateway::{Gateway, ImportOptions, Importer, Pattern};
-use ringtail_membership::Health;
+use ringtail_membership::NodeLifecycle;
 use ringtail_metadata::{LEVEL_5, Scope, Site};
 use ringtail_proto::{
     ErrorKind, SiteId, Verdict,
@@ -39,7 +39,7 @@ const SOURCE_BYTES_MAX: usize = 128;
 pub struct Imports {
     /// Checks the permissions of callers.
     pub access: Access,
-    health: Arc<Health>,
+    health: Arc<NodeLifecycle>,
     gateway: Arc<Gateway>,
     router: Router,
     local: LocalReplicas,
@@ -75,7 +75,7 @@ impl ImportChunk {
 impl Imports {
     pub(crate) fn new(
         access: Access,
-        health: Arc<Health>,
+        health: Arc<NodeLifecycle>,
         gateway: Arc<Gateway>,
         router: Router,
         local: LocalReplicas,

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use ringtail_api_model::{EventDocument, EventVisitDocument, LoggedEventDocument};
 use ringtail_gateway::{Gateway, event_id_of};
-use ringtail_membership::Health;
+use ringtail_membership::NodeLifecycle;
 use ringtail_metadata::Scope;
 use ringtail_partition::LogSource;
 use ringtail_proto::{
@@ -29,7 +29,7 @@ use crate::{
 pub struct Lookup {
     /// Checks the permissions of callers.
     pub access: Access,
-    pub(crate) health: Arc<Health>,
+    pub(crate) health: Arc<NodeLifecycle>,
     pub(crate) local: LocalReplicas,
     pub(crate) peers: PeerReplicas,
     pub(crate) log: Arc<dyn LogSource>,

@@ -5,7 +5,7 @@ mod shared;
 use std::{sync::Arc, time::Duration};
 
 use futures::{FutureExt as _, Stream, stream};
-use ringtail_membership::Health;
+use ringtail_membership::NodeLifecycle;
 use ringtail_proto::{ErrorKind, SiteId, UnixMillis, wire::peer};
 use ringtail_runtime::Clock;
 use tokio::{
@@ -51,7 +51,7 @@ pub struct Realtime {
 /// Counts, here or at another node.
 #[derive(Clone)]
 struct Counter {
-    health: Arc<Health>,
+    health: Arc<NodeLifecycle>,
     local: LocalReplicas,
     peers: PeerReplicas,
     clock: Arc<dyn Clock>,
@@ -60,7 +60,7 @@ struct Counter {
 impl Realtime {
     pub(crate) fn new(
         access: Access,
-        health: Arc<Health>,
+        health: Arc<NodeLifecycle>,
         local: LocalReplicas,
         peers: PeerReplicas,
         clock: Arc<dyn Clock>,
@@ -187,7 +187,7 @@ impl Counter {
 struct Follower {
     access: Access,
     caller: Caller,
-    health: Arc<Health>,
+    health: Arc<NodeLifecycle>,
     watched: Watched,
     last: Option<(RealtimeCount, Instant)>,
     _permit: OwnedSemaphorePermit,

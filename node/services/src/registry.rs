@@ -5,7 +5,7 @@ use std::sync::Arc;
 use ringtail_checkpoint::CheckpointStore;
 use ringtail_gateway::Gateway;
 use ringtail_membership::{
-    Health, Hosting, Members, PeerHealth, Standing, Vitals, data_directory::Identity, fingerprint,
+    NodeLifecycle, ReplicaManager, MemberInterceptor, PeerHealth, MembershipGuard, NodeHealthMonitor, data_directory::NodeIdentity, fingerprint,
 };
 use ringtail_metadata::{Actor, Metadata};
 use ringtail_partition::{LogSource, Partitions};
@@ -70,7 +70,7 @@ pub struct Services {
 #[derive(Clone)]
 pub struct ServiceDeps {
     /// The ids of this node and its ring.
-    pub identity: Identity,
+    pub identity: NodeIdentity,
     /// The name of this node in the audit log.
     pub actor: Actor,
     /// The source of the current time.
@@ -80,7 +80,7 @@ pub struct ServiceDeps {
     /// The connections to the other nodes.
     pub peers: Peers,
     /// Detects that this node was removed from the ring or is an outdated copy.
-    pub standing: Arc<Standing>,
+    pub standing: Arc<MembershipGuard>,
     /// The embedded store of checkpoints.
     pub store: Arc<dyn CheckpointStore>,
     /// The Raft groups on this node.
@@ -92,7 +92,7 @@ pub struct ServiceDeps {
     /// The partition replicas on this node.
     pub partitions: Arc<Partitions>,
     /// Opens and closes replicas as the placement changes.
-    pub hosting: Arc<Hosting>,
+    pub hosting: Arc<ReplicaManager>,
     /// Forwards events to the leaders of their deps.
     pub router: Router,
     /// The archive and its background jobs.
@@ -100,13 +100,13 @@ pub struct ServiceDeps {
     /// The mirror in ScyllaDB or Cassandra.
     pub mirroring: Mirroring,
     /// The lifecycle state of this node.
-    pub health: Arc<Health>,
+    pub health: Arc<NodeLifecycle>,
     /// Parses and enriches incoming events.
     pub gateway: Arc<Gateway>,
     /// Writes site settings into the logs of the partitions.
     pub settings: Arc<SettingsPusher>,
     /// The health of all nodes, as last polled.
-    pub vitals: Arc<Vitals>,
+    pub vitals: Arc<NodeHealthMonitor>,
 }
 
 impl Services {
@@ -181,7 +181,7 @@ impl Services {
     }
 
     /// Adds the gRPC services that only members of the ring may call.
-    pub fn add_peer_services(&self, routes: Routes, members: &Members) -> Routes {
+    pub fn add_peer_services(&self, routes: Routes, members: &MemberInterceptor) -> Routes {
         let queries = QueriesService {
             reports: self.reports.clone(),
             realtime: self.realtime.clone(),
@@ -191,12 +191,12 @@ impl Services {
         let uploads = UploadsService(self.backups.uploads.clone());
         let feeds = FeedsService::new(self.subscriptions.clone());
         let routes = routes
-            .add_service(members.only(look(&self.deps).server()))
-            .add_service(members.only(queries.server()))
-            .add_service(members.only(feeds.server()))
-            .add_service(members.only(uploads.server()));
+            .add_service(members.restrict(look(&self.deps).server()))
+            .add_service(members.restrict(queries.server()))
+            .add_service(members.restrict(feeds.server()))
+            .add_service(members.restrict(uploads.server()));
         match self.deps.past.objects() {
-            Some(objects) => routes.add_service(members.only(objects.server())),
+            Some(objects) => routes.add_service(members.restrict(objects.server())),
             None => routes,
         }
     }
@@ -291,7 +291,7 @@ fn status(deps: &ServiceDeps, access: Access) -> Status {
             health: PeerHealth {
                 node: deps.identity.node,
                 peers: deps.peers.clone(),
-                vitals: Arc::clone(&deps.vitals),
+                node_health: Arc::clone(&deps.vitals),
             },
             raft: Arc::clone(&deps.raft),
             past: deps.past.clone(),

@@ -5,7 +5,7 @@ mod forwards;
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
 use bytes::Bytes;
-use ringtail_membership::Health;
+use ringtail_membership::NodeLifecycle;
 use ringtail_metadata::{Metadata, Scope, Site, SiteGenerationSet};
 use ringtail_partition::PartitionError;
 use ringtail_proto::{ErrorKind, Generation, SiteGeneration, SiteId, UnixMillis};
@@ -36,7 +36,7 @@ pub struct Reports {
     /// Checks the permissions of callers.
     pub access: Access,
     metadata: Metadata,
-    health: Arc<Health>,
+    health: Arc<NodeLifecycle>,
     /// The replicas on this node.
     pub local: LocalReplicas,
     forwards: Forwards,
@@ -81,7 +81,7 @@ impl Reports {
     pub(crate) fn new(
         access: Access,
         metadata: Metadata,
-        health: Arc<Health>,
+        health: Arc<NodeLifecycle>,
         local: LocalReplicas,
         peers: PeerReplicas,
         clock: Arc<dyn Clock>,

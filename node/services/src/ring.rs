@@ -14,7 +14,7 @@ use ringtail_api_model::{
     JoinTokenDocument, NewJoinToken, RingChange, RingDocument, RingSettingsDocument,
     StateHashesDocument, TextId,
 };
-use ringtail_membership::Vitals;
+use ringtail_membership::NodeHealthMonitor;
 use ringtail_metadata::{
     MetadataCommand, Metadata, NodeState, PeerReachability, Scope, reconcile::drain_progress,
 };
@@ -51,7 +51,7 @@ pub struct Ring {
     pub(crate) metadata: Metadata,
     pub(crate) partitions: Arc<Partitions>,
     pub(crate) surveyor: Surveyor,
-    pub(crate) vitals: Arc<Vitals>,
+    pub(crate) vitals: Arc<NodeHealthMonitor>,
     /// What new nodes know the ring by.
     pub(crate) fingerprint: Arc<str>,
 }

@@ -8,7 +8,7 @@ use ringtail_api_model::{
 };
 use ringtail_checkpoint::CheckpointStore;
 use ringtail_gateway::Gateway;
-use ringtail_membership::{Health, Summary, data_directory::Identity, ingest};
+use ringtail_membership::{NodeLifecycle, HealthSummary, data_directory::NodeIdentity, ingest_state};
 use ringtail_metadata::{MetadataView, Scope};
 use ringtail_partition::{PartitionStatus, Partitions};
 use ringtail_proto::GroupId;
@@ -30,8 +30,8 @@ use crate::{
 pub struct Status {
     /// Checks the permissions of callers.
     pub access: Access,
-    pub(crate) health: Arc<Health>,
-    pub(crate) identity: Identity,
+    pub(crate) health: Arc<NodeLifecycle>,
+    pub(crate) identity: NodeIdentity,
     pub(crate) raft: Arc<RaftNode>,
     pub(crate) partitions: Arc<Partitions>,
     pub(crate) directory: Arc<MetadataView>,
@@ -62,13 +62,13 @@ impl Status {
                     written + partition.value_bytes,
                 )
             });
-        let summary = Summary::of(&self.ring.known()).document();
+        let summary = HealthSummary::assess(&self.ring.known()).document();
         let left_out = self.gateway.events_left_out().into_iter();
         Ok(StatusDocument {
             summary: serde_json::from_value(summary).map_err(ApiError::internal)?,
             state: self.health.state().name().to_owned(),
             version: env!("CARGO_PKG_VERSION").to_owned(),
-            ingest: ingest(&self.router.gate(), &self.directory).to_owned(),
+            ingest: ingest_state(&self.router.gate(), &self.directory).to_owned(),
             node: NodeUsageDocument {
                 id: self.identity.node.0,
                 cluster: self.identity.cluster.to_string(),

@@ -18,7 +18,7 @@ use bytes::Bytes;
 use futures::{Stream, stream};
 use parking_lot::Mutex;
 use ringtail_history::EventPosition;
-use ringtail_membership::Health;
+use ringtail_membership::NodeLifecycle;
 use ringtail_metadata::{MetadataView, Scope};
 use ringtail_partition::Partitions;
 use ringtail_peers::Peers;
@@ -61,7 +61,7 @@ const LOOK_INTERVAL: Duration = Duration::from_secs(1);
 pub struct Subscriptions {
     /// Checks the permissions of callers.
     pub access: Access,
-    pub(crate) health: Arc<Health>,
+    pub(crate) health: Arc<NodeLifecycle>,
     pub(crate) node: NodeId,
     pub(crate) partitions: Arc<Partitions>,
     pub(crate) past: Past,

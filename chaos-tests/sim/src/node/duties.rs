@@ -3,7 +3,7 @@
 use std::{sync::Arc, time::Duration};
 
 use ringtail_checkpoint::CheckpointStore;
-use ringtail_membership::Hosting;
+use ringtail_membership::ReplicaManager;
 use ringtail_metadata::{
     Actor, Metadata,
     reconcile::{
@@ -24,7 +24,7 @@ const METADATA_FLOOR_INTERVAL: Duration = Duration::from_secs(5);
 /// All of them; they end when they are aborted.
 pub(super) fn start(
     host: &Arc<Host>,
-    hosting: &Arc<Hosting>,
+    hosting: &Arc<ReplicaManager>,
     router: &Router,
     peers: &SimPeers,
     actor: &Actor,

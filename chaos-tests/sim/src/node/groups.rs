@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use ringtail_checkpoint::CheckpointStore;
-use ringtail_membership::Hosting;
+use ringtail_membership::ReplicaManager;
 use ringtail_metadata::Metadata;
 use ringtail_partition::{LocalSpawner, PartitionOptions, Partitions, SharedLog};
 use ringtail_proto::NodeId;
@@ -55,7 +55,7 @@ pub(super) async fn open_partitions(
 pub(super) async fn start_router(
     ring: &Ring,
     host: &Arc<Host>,
-    hosting: &Hosting,
+    hosting: &ReplicaManager,
     peers: &SimPeers,
 ) -> anyhow::Result<(Router, Vec<JoinHandle<()>>)> {
     let node = hosting.node;

@@ -4,14 +4,14 @@ use std::sync::Arc;
 
 use actix_web::web::{self, ServiceConfig};
 use ringtail_gateway::Gateway;
-use ringtail_membership::Health;
+use ringtail_membership::NodeLifecycle;
 use ringtail_services::{Services, access::SignInLinks, forecast::Forecasting};
 
 use super::health::{HealthView, MetricsRenderer};
 
 /// Returns the routes of a node that is still replaying its log.
 pub fn replaying_routes(
-    health: Arc<Health>,
+    health: Arc<NodeLifecycle>,
     metrics: MetricsRenderer,
 ) -> impl Fn(&mut ServiceConfig) + Send + Sync + use<> {
     let (health, metrics) = (web::Data::from(health), web::Data::new(metrics));

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use actix_web::{HttpResponse, web};
 use ringtail_api_model::HealthDocument;
-use ringtail_membership::{Health, ingest};
+use ringtail_membership::{NodeLifecycle, ingest_state};
 use ringtail_metadata::MetadataView;
 use ringtail_router::IngestGate;
 
@@ -12,7 +12,7 @@ use ringtail_router::IngestGate;
 #[derive(Clone)]
 pub struct HealthView {
     /// The lifecycle state of the node.
-    pub health: Arc<Health>,
+    pub health: Arc<NodeLifecycle>,
     /// Reports whether the node accepts events.
     pub gate: Arc<IngestGate>,
     /// The local view of the metadata.
@@ -24,7 +24,7 @@ pub struct HealthView {
 pub struct MetricsRenderer(pub Arc<dyn Fn() -> String + Send + Sync>);
 
 /// Not caught up.
-pub(super) async fn replaying(health: web::Data<Health>) -> HttpResponse {
+pub(super) async fn replaying(health: web::Data<NodeLifecycle>) -> HttpResponse {
     HttpResponse::ServiceUnavailable().json(document(health.state().name(), None))
 }
 
@@ -35,7 +35,7 @@ pub(super) async fn live() -> HttpResponse {
 
 /// Caught up: queries are answered. A full disk closes ingest and leaves queries ready.
 pub(super) async fn ready(view: web::Data<HealthView>) -> HttpResponse {
-    let ingest = ingest(&view.gate, &view.directory);
+    let ingest = ingest_state(&view.gate, &view.directory);
     let document = document(view.health.state().name(), Some(ingest));
     if view.health.is_ready() {
         HttpResponse::Ok().json(document)

@@ -11,7 +11,7 @@ use actix_web::{
 };
 use futures::future::join;
 use ringtail_api::{Encrypted, HungUp, close_when_stopping, shape};
-use ringtail_membership::Health;
+use ringtail_membership::NodeLifecycle;
 use tokio::{net::TcpStream, task::JoinHandle, time::timeout};
 
 use super::{connection::Connection, door::Door};
@@ -47,7 +47,7 @@ impl HttpServer {
     pub(super) fn start(
         listener: TcpListener,
         options: HttpOptions,
-        health: Arc<Health>,
+        health: Arc<NodeLifecycle>,
         routes: Routes,
     ) -> Result<Self, ExitError> {
         let app = move || {

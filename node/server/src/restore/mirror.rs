@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use ringtail_analytics::RuleSet;
 use ringtail_cassandra::{Mirror, MirrorError};
 use ringtail_cli::{remark, time_text};
-use ringtail_membership::data_directory::FOUNDER;
+use ringtail_membership::data_directory::BOOTSTRAP_NODE;
 use ringtail_metadata::{ClusterId, Erasure, restrict_to_restored_generations};
 use ringtail_mirror::{RestoreError, RestoredGroup, Restorer};
 use ringtail_proto::GroupId;
@@ -43,7 +43,7 @@ pub(super) async fn restore(
     let making = Making::begin(&config, wanted)?;
     let restorer = Restorer {
         mirror,
-        node: FOUNDER,
+        node: BOOTSTRAP_NODE,
         store: making.store()?,
         log: making.log()?,
     };

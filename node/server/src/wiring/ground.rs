@@ -5,9 +5,9 @@ use std::{net::TcpListener, sync::Arc};
 use ringtail_checkpoint::{CheckpointStore, EmbeddedOptions, EmbeddedStore};
 use ringtail_log::{LocalDisk, LogOptions, SegmentLog};
 use ringtail_membership::{
-    Standing, check_advertised, check_feature_level, credentials,
-    data_directory::{DataDirectory, FOUNDER, Identity},
-    found, learn,
+    MembershipGuard, check_advertised, check_feature_level, credentials,
+    data_directory::{DataDirectory, BOOTSTRAP_NODE, NodeIdentity},
+    bootstrap, wait_for_metadata,
 };
 use ringtail_metadata::{
     Actor, ClusterId, NodeInfo, METADATA_GROUP, Metadata, MetadataMachine, RingLink, MetadataDeps,
@@ -26,12 +26,12 @@ use crate::{
 pub(super) struct Ground {
     /// Injected for the tests of checkers; none in a node that serves.
     pub(super) fault: Fault,
-    pub(super) identity: Identity,
+    pub(super) identity: NodeIdentity,
     pub(super) actor: Actor,
     pub(super) clock: Arc<dyn Clock>,
     pub(super) credentials: Arc<NodeCredentials>,
     pub(super) peers: Peers,
-    pub(super) standing: Arc<Standing>,
+    pub(super) standing: Arc<MembershipGuard>,
     pub(super) store: Arc<dyn CheckpointStore>,
     pub(super) raft: Arc<RaftNode>,
     pub(super) metadata: Metadata,
@@ -54,10 +54,10 @@ impl Ground {
             known => known,
         };
         peers.set_addresses(&known).map_err(ExitError::damaged)?;
-        let standing = Arc::new(Standing::open(data).map_err(exit_error)?);
+        let standing = Arc::new(MembershipGuard::open(data).map_err(exit_error)?);
         // Before the log is opened: a refused start changes nothing.
         standing
-            .ask_all(&peers, &machine.view())
+            .check_at_startup(&peers, &machine.view())
             .await
             .map_err(exit_error)?;
         let raft = start_raft(data, &peers, is_archived, fault)?;
@@ -86,13 +86,13 @@ impl Ground {
     ) -> Result<(), ExitError> {
         let (raft, metadata) = (&self.raft, &self.metadata);
         let node = self.identity.node;
-        if node == FOUNDER {
+        if node == BOOTSTRAP_NODE {
             let (identity, actor) = (&self.identity, &self.actor);
-            found(identity, partitions, raft, metadata, description, actor)
+            bootstrap(identity, partitions, raft, metadata, description, actor)
                 .await
                 .map_err(exit_error)?;
         }
-        learn(node, raft, metadata, &self.credentials, peer, description)
+        wait_for_metadata(node, raft, metadata, &self.credentials, peer, description)
             .await
             .map_err(exit_error)?;
         check_feature_level(&metadata.view(), description.feature_level)

@@ -4,8 +4,8 @@ use std::sync::Arc;
 
 use ringtail_log::LocalDisk;
 use ringtail_membership::{
-    Hosting, Leftovers,
-    data_directory::{DataDirectory, FOUNDER},
+    ReplicaManager, OrphanedGroups,
+    data_directory::{DataDirectory, BOOTSTRAP_NODE},
 };
 use ringtail_partition::{ArbiterSpawner, LogSource, PartitionOptions, Partitions, SharedLog};
 use ringtail_router::{
@@ -21,7 +21,7 @@ use crate::{config::Config, exit::ExitError};
 pub(super) struct Groups {
     pub(super) log: Arc<dyn LogSource>,
     pub(super) partitions: Arc<Partitions>,
-    pub(super) hosting: Arc<Hosting>,
+    pub(super) hosting: Arc<ReplicaManager>,
     pub(super) router: Router,
     /// They tell the router who leads.
     pub(super) followers: Vec<JoinHandle<()>>,
@@ -39,13 +39,13 @@ impl Groups {
         let partitions = open_partitions(config, ground, &log, carriers).await?;
         carriers.0.warn_of_waiting(&partitions);
         let fault = ground.fault;
-        let hosting = Arc::new(Hosting {
+        let hosting = Arc::new(ReplicaManager {
             node: ground.identity.node,
             metadata: ground.metadata.clone(),
             raft: Arc::clone(&ground.raft),
             partitions: Arc::clone(&partitions),
-            log_of: Arc::new(move |log| fault.replicated_log(log)),
-            left: Leftovers::of_any(partitions.slots()),
+            log_factory: Arc::new(move |log| fault.replicated_log(log)),
+            orphaned: OrphanedGroups::all(partitions.slots()),
         });
         let (router, followers) = start_router(config, data, ground, &hosting).await?;
         Ok(Self {
@@ -85,7 +85,7 @@ async fn open_partitions(
     let machine = ground.fault.site_machine(ground.clock.now());
     let opened = Partitions::open(&ground.raft, slots, hosted, machine, seams, options).await;
     let partitions = opened.map_err(ExitError::damaged)?;
-    if node == FOUNDER {
+    if node == BOOTSTRAP_NODE {
         // Does nothing for groups that have members.
         let mine = directory.never_moved(node, &partitions.hosted());
         partitions
@@ -100,7 +100,7 @@ async fn start_router(
     config: &Config,
     data: &DataDirectory,
     ground: &Ground,
-    hosting: &Hosting,
+    hosting: &ReplicaManager,
 ) -> Result<(Router, Vec<JoinHandle<()>>), ExitError> {
     let (node, options) = (ground.identity.node, RouterOptions::default());
     let others: PeerNodes = {

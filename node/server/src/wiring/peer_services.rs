@@ -2,7 +2,7 @@
 
 use std::{net::TcpListener, sync::Arc};
 
-use ringtail_membership::{Admission, Members, PeerServer, RingService, SaltStore};
+use ringtail_membership::{AdmissionService, MemberInterceptor, PeerServer, PeerRingService, SaltStore};
 use ringtail_peers::caller;
 use ringtail_router::EventsService;
 use ringtail_services::{ServiceDeps, Services};
@@ -21,8 +21,8 @@ pub(super) fn serve(
     salts: &Arc<dyn SaltStore>,
     sql: &Sql,
 ) -> Result<PeerServer, ExitError> {
-    let members = Members::new(deps.metadata.view());
-    let admission = Admission::server(
+    let members = MemberInterceptor::new(deps.metadata.view());
+    let admission = AdmissionService::server(
         deps.metadata.clone(),
         deps.peers.clone(),
         Arc::clone(&deps.credentials),
@@ -30,11 +30,11 @@ pub(super) fn serve(
         Arc::clone(&deps.clock),
     );
     let events = EventsService::server(deps.router.clone(), Arc::new(caller));
-    let ring = RingService::server(deps.metadata.clone(), Arc::clone(salts));
-    let routes = Routes::new(members.only(deps.raft.service()))
+    let ring = PeerRingService::server(deps.metadata.clone(), Arc::clone(salts));
+    let routes = Routes::new(members.restrict(deps.raft.service()))
         .add_service(admission)
-        .add_service(members.only(ring))
-        .add_service(members.only(events));
+        .add_service(members.restrict(ring))
+        .add_service(members.restrict(events));
     let routes = services.add_peer_services(routes, &members);
     let routes = sql.add_peer_services(routes, members);
     PeerServer::start(listener, &deps.credentials, routes).map_err(exit_error)

@@ -5,8 +5,8 @@ use std::{sync::Arc, time::Duration};
 use futures::future::{join_all, try_join_all};
 use ringtail_gateway::CollectorService;
 use ringtail_membership::{
-    NodeState, check_feature_level,
-    data_directory::{DataDirectory, FOUNDER},
+    LifecycleState, check_feature_level,
+    data_directory::{DataDirectory, BOOTSTRAP_NODE},
 };
 use ringtail_metadata::{Actor, Key, Metadata, NewKey, Scope};
 use ringtail_proto::wire::v1::collector_server::CollectorServer;
@@ -39,7 +39,7 @@ impl Node {
         let gateway = Arc::clone(&self.gateway);
         // Rules and databases are loaded beside the first requests, which wait only for what they need.
         tokio::task::spawn_blocking(move || gateway.warm_up());
-        self.health.advance(NodeState::Ready);
+        self.health.advance(LifecycleState::Ready);
         self.grpc_health
             .set_serving::<CollectorServer<CollectorService>>()
             .await;
@@ -91,7 +91,7 @@ async fn ensure_admin_token(
 ) -> Result<(), ExitError> {
     let secret = match data.admin_token().map_err(exit_error)? {
         Some(secret) => secret,
-        None if metadata.view().key_count() > 0 || data.identity.node != FOUNDER => {
+        None if metadata.view().key_count() > 0 || data.identity.node != BOOTSTRAP_NODE => {
             return Ok(());
         }
         None => {

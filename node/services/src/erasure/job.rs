@@ -21,7 +21,7 @@ use ringtail_archive::ArchiveError;
 use ringtail_checkpoint::{CheckpointStore, StoreError};
 use ringtail_history::HistoryError;
 use ringtail_log::{LogError, SegmentId};
-use ringtail_membership::{Hosting, Vitals};
+use ringtail_membership::{ReplicaManager, NodeHealthMonitor};
 use ringtail_metadata::{Actor, MetadataCommand, Erasure, ErasureId, Metadata, MetadataError};
 use ringtail_partition::{PartitionError, Partitions};
 use ringtail_proto::{LogIndex, NodeId};
@@ -47,10 +47,10 @@ pub(crate) struct Eraser {
     pub(crate) actor: Actor,
     pub(crate) metadata: Metadata,
     pub(crate) partitions: Arc<Partitions>,
-    pub(crate) hosting: Arc<Hosting>,
+    pub(crate) hosting: Arc<ReplicaManager>,
     pub(crate) raft: Arc<RaftNode>,
     pub(crate) store: Arc<dyn CheckpointStore>,
-    pub(crate) vitals: Arc<Vitals>,
+    pub(crate) vitals: Arc<NodeHealthMonitor>,
     pub(crate) router: Router,
     pub(crate) past: Past,
     pub(crate) mirroring: Mirroring,

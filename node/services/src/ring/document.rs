@@ -6,7 +6,7 @@ use ringtail_api_model::{
     GroupMoveDocument, MembershipState, MoveTargetDocument, RebalanceDocument, ReplicaDocument,
     RingDocument, RingGroupDocument, RingNodeDocument,
 };
-use ringtail_membership::Vitals;
+use ringtail_membership::NodeHealthMonitor;
 use ringtail_metadata::{
     GroupPlacement, METADATA_GROUP, Metadata, Node, NodeState,
     reconcile::{PlanOptions, PlacementReconciler, drain_progress, under_replicated},
@@ -20,7 +20,7 @@ use crate::wire::{api_time, node_ids};
 /// The ring at one moment: what the metadata say, and what the nodes do.
 pub(super) struct Seen<'a> {
     pub(super) metadata: &'a Metadata,
-    pub(super) vitals: &'a Vitals,
+    pub(super) vitals: &'a NodeHealthMonitor,
     pub(super) survey: Survey,
 }
 
@@ -75,7 +75,7 @@ impl Seen<'_> {
             feature_level: node.feature_level,
             heard: reply.is_some(),
             silent_because: answer.and_then(|answer| answer.as_ref().err()).cloned(),
-            answered: self.vitals.answered(node.id).map(api_time),
+            answered: self.vitals.last_response_time(node.id).map(api_time),
             health: reply.map(|reply| &reply.state).cloned(),
             version: reply.map(|reply| &reply.version).cloned(),
             clock_offset_ms: self.vitals.offset_ms(node.id),

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use ringtail_membership::Summary;
+use ringtail_membership::HealthSummary;
 use ringtail_raft::Group;
 use ringtail_runtime::JobRunner;
 
@@ -21,7 +21,7 @@ pub(crate) fn measure_ring(jobs: &mut JobRunner, ring: Overview) {
         metrics::gauge!("ringtail_replicate_leaderless_groups").set(leaderless.count() as f64);
         metrics::gauge!("ringtail_replicate_lag_entries").set(lag as f64);
         let known = ring.known();
-        let condition = Summary::of(&known).condition();
+        let condition = HealthSummary::assess(&known).condition();
         metrics::gauge!("ringtail_replicate_underreplicated_groups")
             .set(known.under_replicated as f64);
         metrics::gauge!("ringtail_replicate_ring_condition").set(f64::from(condition as u8));

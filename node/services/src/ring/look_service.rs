@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use ringtail_gateway::Gateway;
 use ringtail_history::Removal;
-use ringtail_membership::{Health, Standing, Vitals};
+use ringtail_membership::{NodeLifecycle, MembershipGuard, NodeHealthMonitor};
 use ringtail_partition::Partitions;
 use ringtail_peers::caller;
 use ringtail_proto::{
@@ -27,11 +27,11 @@ const SITES_MAX: usize = 1_000;
 #[derive(Clone)]
 pub(crate) struct LookService {
     pub(crate) node: NodeId,
-    pub(crate) health: Arc<Health>,
+    pub(crate) health: Arc<NodeLifecycle>,
     pub(crate) raft: Arc<RaftNode>,
     pub(crate) router: Router,
-    pub(crate) vitals: Arc<Vitals>,
-    pub(crate) standing: Arc<Standing>,
+    pub(crate) vitals: Arc<NodeHealthMonitor>,
+    pub(crate) standing: Arc<MembershipGuard>,
     pub(crate) partitions: Arc<Partitions>,
     pub(crate) past: Past,
     pub(crate) mirroring: Mirroring,
@@ -142,10 +142,10 @@ impl Look for LookService {
     ) -> Result<Response<peer::VitalsReply>, Status> {
         let (node, age) = (caller(&request)?, request.get_ref().age);
         Ok(Response::new(peer::VitalsReply {
-            caller_age: self.standing.note_age(node, age),
+            caller_age: self.standing.record_incarnation(node, age),
             mirror_failure: self.mirroring.failure().unwrap_or_default(),
             archive_failure: self.past.failure().unwrap_or_default(),
-            ..self.vitals.own()
+            ..self.vitals.local_health()
         }))
     }
 
@@ -153,7 +153,7 @@ impl Look for LookService {
         &self,
         request: Request<peer::LeavingRequest>,
     ) -> Result<Response<peer::LeavingReply>, Status> {
-        self.vitals.note_leaving(caller(&request)?);
+        self.vitals.record_shutdown(caller(&request)?);
         Ok(Response::new(peer::LeavingReply {}))
     }
 }

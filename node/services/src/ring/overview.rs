@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeSet, sync::Arc};
 
-use ringtail_membership::{Failures, Known, PeerHealth, Votes};
+use ringtail_membership::{ExportFailures, HealthInput, PeerHealth, VoterCounts};
 use ringtail_metadata::{
     Metadata, Node, NodeState,
     reconcile::{NodeHealthSource as _, PlanOptions, PlacementReconciler, under_replicated},
@@ -24,7 +24,7 @@ pub(crate) struct Overview {
 }
 
 impl Overview {
-    pub(crate) fn known(&self) -> Known {
+    pub(crate) fn known(&self) -> HealthInput {
         let directory = self.metadata.view();
         let (nodes, placement) = (directory.nodes(), directory.placement());
         let came = |node: &&Arc<Node>| node.is_member() && node.state != NodeState::Joining;
@@ -41,9 +41,9 @@ impl Overview {
             let is_needed = node.is_active() || holds;
             is_needed && !node.addresses.is_lost() && !answering.contains(&node.id)
         };
-        let votes = placement.values().map(|place| Votes {
+        let votes = placement.values().map(|place| VoterCounts {
             all: place.voters.len(),
-            answering: place
+            responsive: place
                 .voters
                 .iter()
                 .filter(|node| answering.contains(node))
@@ -51,38 +51,38 @@ impl Overview {
         });
         let replicas_max = directory.replicas_max();
         let failures = ids.clone().map(|node| (node, self.failures(node)));
-        let failures: Vec<(NodeId, Failures)> = failures.collect();
-        let of = |failure: fn(&Failures) -> &Option<String>| {
+        let failures: Vec<(NodeId, ExportFailures)> = failures.collect();
+        let of = |failure: fn(&ExportFailures) -> &Option<String>| {
             let failures = failures.iter();
             failures
                 .filter_map(|(node, failures)| Some((*node, failure(failures).clone()?)))
                 .collect()
         };
-        Known {
+        HealthInput {
             nodes: members.len(),
-            silent: members
+            unresponsive: members
                 .iter()
                 .filter(is_missed)
                 .map(|node| node.id)
                 .collect(),
             groups: votes.collect(),
             under_replicated: under_replicated(&nodes, &answering, &placement, replicas_max).len(),
-            unsettled: self.unsettled(&answering),
+            unconverged: self.unsettled(&answering),
             full: ids
-                .filter(|node| self.health.vitals.is_full(*node))
+                .filter(|node| self.health.node_health.is_full(*node))
                 .collect(),
             mirror_failures: of(|failures| &failures.mirror),
             archive_failures: of(|failures| &failures.archive),
         }
     }
 
-    fn failures(&self, node: NodeId) -> Failures {
+    fn failures(&self, node: NodeId) -> ExportFailures {
         match node == self.health.node {
-            true => Failures {
+            true => ExportFailures {
                 mirror: self.mirroring.failure(),
                 archive: self.past.failure(),
             },
-            false => self.health.vitals.failures(node),
+            false => self.health.node_health.failures(node),
         }
     }
 

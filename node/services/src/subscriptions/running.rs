@@ -3,7 +3,7 @@
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
 use parking_lot::Mutex;
-use ringtail_membership::Health;
+use ringtail_membership::NodeLifecycle;
 use ringtail_proto::{ErrorKind, SiteId, wire::v1};
 use tokio::{
     sync::{mpsc, watch},
@@ -50,7 +50,7 @@ pub(super) struct Running {
     pub(super) access: Access,
     pub(super) caller: Caller,
     pub(super) site: Option<SiteId>,
-    pub(super) health: Arc<Health>,
+    pub(super) health: Arc<NodeLifecycle>,
     pub(super) pieces: mpsc::Receiver<Told>,
     pub(super) cursor: Cursor,
     /// Becomes true once it is known where every group is: a cursor that lacks one would begin with its first event.

@@ -162,7 +162,7 @@ impl Eraser {
 
     fn is_state_clear(&self, group: GroupId, erasure: &Erasure) -> Result<bool, ErasingError> {
         if !self.is_here(group) {
-            if self.hosting.has_leftovers(group) {
+            if self.hosting.is_orphaned(group) {
                 return Ok(false);
             }
             // It may come here yet, and what comes then is what they have.
@@ -267,7 +267,7 @@ impl Eraser {
         let store = Arc::clone(&self.store);
         let forgotten = spawn_blocking(move || store.purge_removed()).await;
         let forgotten = forgotten.map_err(|_| ErasingError::Stopping)?;
-        self.vitals.note_erasing_wants(match &forgotten {
+        self.vitals.set_erasure_required_bytes(match &forgotten {
             Err(StoreError::Full { reserve_bytes, .. }) => *reserve_bytes,
             _ => 0,
         });

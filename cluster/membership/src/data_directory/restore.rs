@@ -1,38 +1,39 @@
-//! A data directory that is being filled from a backup.
+//! A data directory that is being restored from a backup.
 
 use std::{fs, path::Path};
 
 use super::{
-    DataDirectory, DataDirectoryError, FORMAT, FORMAT_FILE, IDENTITY_FILE, Identity, LOCK_FILE, at,
+    DataDirectory, DataDirectoryError, FORMAT, FORMAT_FILE, IDENTITY_FILE, NodeIdentity, LOCK_FILE, io_error,
     has_foreign_files, take_lock, write_durably, write_json,
 };
 
-/// Stands in the place of the format marker until everything is there: no node starts on such a directory.
+/// A marker that replaces the format file until the restore is complete. It prevents a node from starting.
 pub(super) const UNFINISHED_FILE: &str = "restoring";
 
-/// A directory that belongs to nobody yet. Dropped before it is finished it is empty again.
-pub struct Restoring {
-    /// Where everything goes.
+/// A data directory that is being restored. Dropping it before it is finished deletes its contents.
+pub struct RestoreDirectory {
+    /// The target directory.
     pub data: DataDirectory,
     is_finished: bool,
 }
 
-impl Restoring {
-    /// Begins in an empty directory, or makes one. What an earlier attempt left there goes.
+impl RestoreDirectory {
+    /// Starts a restore in a new or empty directory, deleting the remains of an interrupted restore.
     ///
     /// # Errors
-    /// When it is not empty, in use, or cannot be written.
-    pub fn begin(path: &Path, identity: Identity) -> Result<Self, DataDirectoryError> {
-        fs::create_dir_all(path).map_err(at(path))?;
+    ///
+    /// Fails if the directory is not empty, is in use, or cannot be written.
+    pub fn begin(path: &Path, identity: NodeIdentity) -> Result<Self, DataDirectoryError> {
+        fs::create_dir_all(path).map_err(io_error(path))?;
         check_empty(path)?;
         let lock = take_lock(path)?;
-        // Somebody may have finished here before the lock was ours.
+        // Another process may have finished a restore before the lock was acquired.
         check_empty(path)?;
-        let mark = path.join(UNFINISHED_FILE);
-        if mark.exists() {
+        let marker = path.join(UNFINISHED_FILE);
+        if marker.exists() {
             clear(path)?;
         }
-        write_durably(&mark, format!("ringtail {FORMAT}\n").as_bytes(), 0o644)?;
+        write_durably(&marker, format!("ringtail {FORMAT}\n").as_bytes(), 0o644)?;
         let data = DataDirectory {
             path: path.to_owned(),
             identity,
@@ -44,39 +45,40 @@ impl Restoring {
         })
     }
 
-    /// Makes it the directory of its node, which can be started from now on.
+    /// Completes the restore, after which a node can start from the directory.
     ///
     /// # Errors
-    /// When it cannot be written.
+    ///
+    /// Fails if the directory cannot be written.
     pub fn finish(mut self) -> Result<(), DataDirectoryError> {
         let path = &self.data.path;
         write_json(&path.join(IDENTITY_FILE), &self.data.identity)?;
         let format = path.join(FORMAT_FILE);
-        // One step: before it nobody starts here, after it everything is there.
-        fs::rename(path.join(UNFINISHED_FILE), &format).map_err(at(&format))?;
+        // This atomic rename is the commit point of the restore.
+        fs::rename(path.join(UNFINISHED_FILE), &format).map_err(io_error(&format))?;
         self.is_finished = true;
         let synced = fs::File::open(path).and_then(|directory| directory.sync_all());
-        synced.map_err(at(path))
+        synced.map_err(io_error(path))
     }
 }
 
-impl Drop for Restoring {
+impl Drop for RestoreDirectory {
     fn drop(&mut self) {
         if self.is_finished {
             return;
         }
         if let Err(error) = clear(&self.data.path) {
-            tracing::warn!(%error, "what was restored stays, and cannot be started");
+            tracing::warn!(%error, "cannot delete the partial restore; a node cannot start from it");
         }
     }
 }
 
-/// Refuses what is neither empty nor left over from a restore.
+/// Fails unless the directory is empty or contains an interrupted restore.
 fn check_empty(path: &Path) -> Result<(), DataDirectoryError> {
-    let mark = fs::read_to_string(path.join(UNFINISHED_FILE));
+    let marker = fs::read_to_string(path.join(UNFINISHED_FILE));
     let is_left_over =
-        mark.is_ok_and(|mark| mark.starts_with("ringtail ")) && !path.join(FORMAT_FILE).exists();
-    match !is_left_over && has_foreign_files(path).map_err(at(path))? {
+        marker.is_ok_and(|marker| marker.starts_with("ringtail ")) && !path.join(FORMAT_FILE).exists();
+    match !is_left_over && has_foreign_files(path).map_err(io_error(path))? {
         true => Err(DataDirectoryError::NotEmpty {
             path: path.to_owned(),
         }),
@@ -84,12 +86,12 @@ fn check_empty(path: &Path) -> Result<(), DataDirectoryError> {
     }
 }
 
-/// Removes everything but the lock; the mark last, so that what a crash leaves is still known.
+/// Deletes everything except the lock. The marker goes last, so that a crash leaves a recognizable partial restore.
 fn clear(path: &Path) -> Result<(), DataDirectoryError> {
-    let spared = [LOCK_FILE, UNFINISHED_FILE, "lost+found"];
-    for entry in fs::read_dir(path).map_err(at(path))? {
-        let entry = entry.map_err(at(path))?;
-        if spared.iter().any(|spared| entry.file_name() == *spared) {
+    let preserved = [LOCK_FILE, UNFINISHED_FILE, "lost+found"];
+    for entry in fs::read_dir(path).map_err(io_error(path))? {
+        let entry = entry.map_err(io_error(path))?;
+        if preserved.iter().any(|preserved| entry.file_name() == *preserved) {
             continue;
         }
         let found = entry.path();
@@ -97,11 +99,11 @@ fn clear(path: &Path) -> Result<(), DataDirectoryError> {
             true => fs::remove_dir_all(&found),
             false => fs::remove_file(&found),
         };
-        removed.map_err(at(&found))?;
+        removed.map_err(io_error(&found))?;
     }
-    let mark = path.join(UNFINISHED_FILE);
-    match mark.exists() {
-        true => fs::remove_file(&mark).map_err(at(&mark)),
+    let marker = path.join(UNFINISHED_FILE);
+    match marker.exists() {
+        true => fs::remove_file(&marker).map_err(io_error(&marker)),
         false => Ok(()),
     }
 }
@@ -114,14 +116,14 @@ mod tests {
     use uuid::Uuid;
 
     use super::*;
-    use crate::data_directory::Unclaimed;
+    use crate::data_directory::LockedDirectory;
 
-    fn begin(path: &Path) -> Result<Restoring, DataDirectoryError> {
-        let identity = Identity {
+    fn begin(path: &Path) -> Result<RestoreDirectory, DataDirectoryError> {
+        let identity = NodeIdentity {
             cluster: Uuid::new_v4(),
             node: NodeId(1),
         };
-        Restoring::begin(path, identity)
+        RestoreDirectory::begin(path, identity)
     }
 
     fn names(path: &Path) -> Vec<String> {
@@ -132,21 +134,21 @@ mod tests {
     }
 
     #[test]
-    fn nobody_starts_before_the_end_and_what_was_given_up_is_gone() {
+    fn unfinished_restore_blocks_startup_and_is_deleted_on_drop() {
         let temporary = tempfile::tempdir().unwrap();
         let path = temporary.path();
-        let half = begin(path).unwrap();
-        fs::create_dir(half.data.store()).unwrap();
-        let error = Unclaimed::open(path).err().unwrap();
+        let partial = begin(path).unwrap();
+        fs::create_dir(partial.data.store()).unwrap();
+        let error = LockedDirectory::open(path).err().unwrap();
         assert!(error.to_string().contains("restore"), "{error}");
-        drop(half);
+        drop(partial);
         assert_eq!(names(path), Vec::<String>::new());
 
-        let whole = begin(path).unwrap();
-        let identity = whole.data.identity.clone();
-        whole.finish().unwrap();
+        let complete = begin(path).unwrap();
+        let identity = complete.data.identity.clone();
+        complete.finish().unwrap();
         assert_eq!(
-            Unclaimed::open(path).unwrap().identity().unwrap(),
+            LockedDirectory::open(path).unwrap().identity().unwrap(),
             Some(identity)
         );
         let error = begin(path).err().unwrap();
@@ -154,7 +156,7 @@ mod tests {
     }
 
     #[test]
-    fn what_a_killed_restore_left_makes_room_for_the_next() {
+    fn killed_restore_is_cleaned_up_by_the_next_one() {
         let temporary = tempfile::tempdir().unwrap();
         let path = temporary.path();
         fs::write(path.join(UNFINISHED_FILE), "ringtail 1\n").unwrap();

@@ -1,0 +1,454 @@
+//! Assessment of the ring's health, with advice for the operator. It is a pure function of its input.
+
+use std::{cmp::Reverse, fmt};
+
+use ringtail_proto::NodeId;
+use serde::Serialize;
+use serde_json::{Value, json};
+
+/// The facts about a ring from which its health is assessed.
+#[derive(Clone, Debug, Default)]
+pub struct HealthInput {
+    /// The number of nodes.
+    pub nodes: usize,
+    /// The nodes that should respond but do not.
+    pub unresponsive: Vec<NodeId>,
+    /// The voter counts of each group.
+    pub groups: Vec<VoterCounts>,
+    /// The number of groups with fewer replicas than the nodes could hold.
+    pub under_replicated: usize,
+    /// The number of groups that are moving or have no leader.
+    pub unconverged: usize,
+    /// The nodes whose disk is too full to accept events.
+    pub full: Vec<NodeId>,
+    /// The nodes that cannot write to the mirror, with the reason.
+    pub mirror_failures: Vec<(NodeId, String)>,
+    /// The nodes that cannot write to the archive, with the reason.
+    pub archive_failures: Vec<(NodeId, String)>,
+}
+
+/// The voter counts of a group.
+#[derive(Clone, Copy, Debug)]
+pub struct VoterCounts {
+    /// The number of voters.
+    pub all: usize,
+    /// The number of voters that respond.
+    pub responsive: usize,
+}
+
+/// How bad it is; the number is what `ringtail status` ends with (`ops/docs/troubleshooting.md`).
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[repr(u8)]
+pub enum ClusterHealth {
+    /// No action is needed.
+    Healthy = 0,
+    /// The ring is converging on its own. Wait before stopping a node.
+    Converging = 10,
+    /// The ring serves all requests but needs attention.
+    AtRisk = 11,
+    /// Events are rejected, or their counting is delayed.
+    Stopped = 12,
+}
+
+/// The findings about a ring, ordered by severity.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct HealthSummary {
+    worst: HealthFinding,
+    /// The remaining findings.
+    others: Vec<HealthFinding>,
+}
+
+/// One finding about a ring. It displays as a sentence with advice and serializes as the underlying numbers.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[serde(tag = "kind", rename_all = "snake_case")]
+pub(crate) enum HealthFinding {
+    /// Nothing is wrong.
+    Well { nodes: usize, replicas: usize },
+    /// Nodes are down.
+    Silent {
+        nodes: Vec<NodeId>,
+        nodes_all: usize,
+        /// The number of groups without a quorum.
+        groups_stopped: usize,
+        groups_all: usize,
+        /// Whether counting would continue after losing one more node.
+        can_spare_one: bool,
+    },
+    /// Disks are too full to accept events.
+    DiskFull {
+        nodes: Vec<NodeId>,
+        /// Whether events are rejected because no other node can accept them.
+        is_refused: bool,
+    },
+    /// Groups lack replicas although no node is down and no group is moving.
+    FewReplicas { groups: usize, groups_all: usize },
+    /// Groups are moving or electing a leader.
+    Unsettled { groups: usize },
+    /// Nodes cannot write to the mirror.
+    MirrorFails(FailingNodes),
+    /// Nodes cannot write to the archive.
+    ArchiveFails(FailingNodes),
+}
+
+/// A set of nodes with the same kind of failure.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+pub(crate) struct FailingNodes {
+    nodes: Vec<NodeId>,
+    nodes_all: usize,
+    /// The first node's reason, which usually applies to all of them.
+    reason: String,
+}
+
+impl HealthSummary {
+    /// Evaluates the health of the ring.
+    pub fn assess(input: &HealthInput) -> Self {
+        let findings = [
+            unresponsive_nodes(input),
+            full_disks(input),
+            few_replicas(input),
+            (input.unconverged > 0).then_some(HealthFinding::Unsettled {
+                groups: input.unconverged,
+            }),
+            failing(input, &input.mirror_failures).map(HealthFinding::MirrorFails),
+            failing(input, &input.archive_failures).map(HealthFinding::ArchiveFails),
+        ];
+        let mut findings: Vec<HealthFinding> = findings.into_iter().flatten().collect();
+        findings.sort_by_key(|finding| Reverse(finding.condition()));
+        let mut findings = findings.into_iter();
+        Self {
+            worst: findings.next().unwrap_or_else(|| healthy(input)),
+            others: findings.collect(),
+        }
+    }
+
+    /// Returns the overall health.
+    pub const fn condition(&self) -> ClusterHealth {
+        self.worst.condition()
+    }
+
+    /// Returns the summary as JSON for the status routes.
+    pub fn document(&self) -> Value {
+        let also = self.others.iter().map(ToString::to_string);
+        let findings = [&self.worst].into_iter().chain(&self.others);
+        json!({
+            "condition": self.condition().name(),
+            "exit_code": self.condition() as u8,
+            "text": self.worst.to_string(),
+            "also": also.collect::<Vec<_>>(),
+            "findings": findings.collect::<Vec<_>>(),
+        })
+    }
+}
+
+impl ClusterHealth {
+    const fn name(self) -> &'static str {
+        match self {
+            Self::Healthy => "well",
+            Self::Converging => "settling",
+            Self::AtRisk => "at_risk",
+            Self::Stopped => "stopped",
+        }
+    }
+}
+
+impl VoterCounts {
+    const fn has_majority(self) -> bool {
+        2 * self.responsive > self.all
+    }
+
+    /// Returns `true` if the group would keep its quorum after losing one more node.
+    const fn can_spare_one(self) -> bool {
+        2 * self.responsive > self.all + 2
+    }
+}
+
+impl HealthFinding {
+    const fn condition(&self) -> ClusterHealth {
+        match self {
+            Self::Well { .. } => ClusterHealth::Healthy,
+            Self::Unsettled { .. } => ClusterHealth::Converging,
+            Self::Silent {
+                groups_stopped: 1..,
+                ..
+            }
+            | Self::DiskFull {
+                is_refused: true, ..
+            } => ClusterHealth::Stopped,
+            Self::Silent { .. }
+            | Self::DiskFull { .. }
+            | Self::FewReplicas { .. }
+            | Self::MirrorFails(_)
+            | Self::ArchiveFails(_) => ClusterHealth::AtRisk,
+        }
+    }
+}
+
+impl fmt::Display for HealthFinding {
+    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Well { nodes, replicas } => {
+                let (nodes, replicas) = (pluralize(*nodes, "node"), pluralize(*replicas, "replica"));
+                write!(out, "All is well: {nodes}, {replicas} of each group.")
+            }
+            Self::Silent {
+                nodes,
+                nodes_all,
+                groups_stopped,
+                groups_all,
+                can_spare_one,
+            } => {
+                let verb = match nodes.len() {
+                    1 => "is not responding",
+                    _ => "are not responding",
+                };
+                write!(out, "{} of {nodes_all} nodes {verb}: ", nodes.len())?;
+                let names = join_with_or(nodes);
+                match (*groups_stopped, can_spare_one) {
+                    (0, true) => write!(out, "counting continues. Start {names} or add another node."),
+                    (0, false) => write!(
+                        out,
+                        "one more failure will stop counting. Start {names} or add another node."
+                    ),
+                    (stopped, _) if stopped == *groups_all => write!(
+                        out,
+                        "counting has stopped and events are spooled to disk. Start {names}."
+                    ),
+                    (stopped, _) => write!(
+                        out,
+                        "{stopped} of {groups_all} groups have stopped counting and their events are spooled \
+                         to disk. Start {names}."
+                    ),
+                }
+            }
+            Self::DiskFull {
+                is_refused: true, ..
+            } => write!(
+                out,
+                "All disks are full and events are rejected: free up disk space."
+            ),
+            Self::DiskFull { nodes, .. } => {
+                let names = join_with_or(nodes);
+                write!(
+                    out,
+                    "The disk of {names} is too full to accept events: free up disk space."
+                )
+            }
+            Self::FewReplicas { groups, groups_all } => write!(
+                out,
+                "{groups} of {groups_all} groups have too few replicas: add a node or reactivate a drained one."
+            ),
+            Self::Unsettled { groups: 1 } => write!(
+                out,
+                "1 group is moving or electing a leader: wait before you stop a node."
+            ),
+            Self::Unsettled { groups } => write!(
+                out,
+                "{groups} groups are moving or electing a leader: wait before you stop a node."
+            ),
+            Self::MirrorFails(failing) => {
+                let (affected, reason) = (affected_nodes(failing), &failing.reason);
+                write!(out, "Checkpoints{affected} are not mirrored: {reason}")
+            }
+            Self::ArchiveFails(failing) => {
+                let (affected, reason) = (affected_nodes(failing), &failing.reason);
+                write!(
+                    out,
+                    "Events{affected} are not archived, so the log is growing: {reason}"
+                )
+            }
+        }
+    }
+}
+
+fn healthy(input: &HealthInput) -> HealthFinding {
+    let replicas = input.groups.iter().map(|votes| votes.responsive).min();
+    HealthFinding::Well {
+        nodes: input.nodes,
+        replicas: replicas.unwrap_or_default(),
+    }
+}
+
+fn unresponsive_nodes(input: &HealthInput) -> Option<HealthFinding> {
+    if input.unresponsive.is_empty() {
+        return None;
+    }
+    let groups = input.groups.iter();
+    let stopped = groups.clone().filter(|votes| !votes.has_majority());
+    let mut affected = groups.filter(|votes| votes.responsive < votes.all);
+    Some(HealthFinding::Silent {
+        nodes: input.unresponsive.clone(),
+        nodes_all: input.nodes,
+        groups_stopped: stopped.count(),
+        groups_all: input.groups.len(),
+        can_spare_one: affected.all(|votes| votes.can_spare_one()),
+    })
+}
+
+fn full_disks(input: &HealthInput) -> Option<HealthFinding> {
+    (!input.full.is_empty()).then(|| HealthFinding::DiskFull {
+        nodes: input.full.clone(),
+        // Otherwise the remaining nodes accept the events.
+        is_refused: input.full.len() + input.unresponsive.len() >= input.nodes,
+    })
+}
+
+fn failing(input: &HealthInput, failures: &[(NodeId, String)]) -> Option<FailingNodes> {
+    failures.first().map(|(_, reason)| FailingNodes {
+        nodes: failures.iter().map(|(node, _)| *node).collect(),
+        nodes_all: input.nodes,
+        reason: reason.clone(),
+    })
+}
+
+fn few_replicas(input: &HealthInput) -> Option<HealthFinding> {
+    let applies = input.under_replicated > 0 && input.unconverged == 0 && input.unresponsive.is_empty();
+    applies.then_some(HealthFinding::FewReplicas {
+        groups: input.under_replicated,
+        groups_all: input.groups.len(),
+    })
+}
+
+fn pluralize(number: usize, noun: &str) -> String {
+    match number {
+        1 => format!("1 {noun}"),
+        _ => format!("{number} {noun}s"),
+    }
+}
+
+/// Formats nodes as `node 1 or 2`.
+fn join_with_or(nodes: &[NodeId]) -> String {
+    let nodes: Vec<String> = nodes.iter().map(ToString::to_string).collect();
+    format!("node {}", nodes.join(" or "))
+}
+
+/// Formats nodes as ` of node 1 and 2`, or returns an empty string if all nodes are affected.
+fn affected_nodes(failing: &FailingNodes) -> String {
+    let nodes = &failing.nodes;
+    if nodes.len() >= failing.nodes_all {
+        return String::new();
+    }
+    let nodes: Vec<String> = nodes.iter().map(ToString::to_string).collect();
+    format!(" of node {}", nodes.join(" and "))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Builds an input from the responsive and total voters of each group.
+    fn ring(nodes: usize, unresponsive: &[u64], votes: &[(usize, usize)]) -> HealthInput {
+        HealthInput {
+            nodes,
+            unresponsive: unresponsive.iter().copied().map(NodeId).collect(),
+            groups: votes
+                .iter()
+                .map(|(responsive, all)| VoterCounts {
+                    all: *all,
+                    responsive: *responsive,
+                })
+                .collect(),
+            ..HealthInput::default()
+        }
+    }
+
+    fn check(input: &HealthInput, condition: ClusterHealth, expected: &[&str]) {
+        let summary = HealthSummary::assess(input);
+        let messages = [&summary.worst].into_iter().chain(&summary.others);
+        let messages: Vec<String> = messages.map(ToString::to_string).collect();
+        assert_eq!(summary.condition(), condition, "{input:?}");
+        assert_eq!(messages, expected, "{input:?}");
+    }
+
+    #[test]
+    fn findings_are_described_with_advice() {
+        use ClusterHealth::{AtRisk, Converging, Stopped, Healthy};
+        check(
+            &ring(1, &[], &[(1, 1)]),
+            Healthy,
+            &["All is well: 1 node, 1 replica of each group."],
+        );
+        let three = ring(3, &[], &[(3, 3); 5]);
+        check(
+            &three,
+            Healthy,
+            &["All is well: 3 nodes, 3 replicas of each group."],
+        );
+        let one_down = "1 of 3 nodes is not responding: one more failure will stop counting. Start node 1 or add another node.";
+        check(&ring(3, &[1], &[(2, 3); 5]), AtRisk, &[one_down]);
+        check(
+            &ring(5, &[4], &[(4, 5), (5, 5)]),
+            AtRisk,
+            &["1 of 5 nodes is not responding: counting continues. Start node 4 or add another node."],
+        );
+        check(
+            &ring(3, &[1, 2], &[(1, 3); 5]),
+            Stopped,
+            &[
+                "2 of 3 nodes are not responding: counting has stopped and events are spooled to disk. Start \
+                 node 1 or 2.",
+            ],
+        );
+        check(
+            &ring(2, &[2], &[(1, 1), (0, 1)]),
+            Stopped,
+            &[
+                "1 of 2 nodes is not responding: 1 of 2 groups have stopped counting and their events are \
+                 spooled to disk. Start node 2.",
+            ],
+        );
+        let moving = HealthInput {
+            under_replicated: 4,
+            unconverged: 4,
+            ..three.clone()
+        };
+        check(
+            &moving,
+            Converging,
+            &["4 groups are moving or electing a leader: wait before you stop a node."],
+        );
+        let drained = HealthInput {
+            under_replicated: 5,
+            ..ring(3, &[], &[(2, 2); 5])
+        };
+        check(
+            &drained,
+            AtRisk,
+            &[
+                "5 of 5 groups have too few replicas: add a node or reactivate a drained one.",
+            ],
+        );
+        let full = |input: &HealthInput, nodes: &[u64]| HealthInput {
+            full: nodes.iter().copied().map(NodeId).collect(),
+            ..input.clone()
+        };
+        check(
+            &full(&three, &[2]),
+            AtRisk,
+            &["The disk of node 2 is too full to accept events: free up disk space."],
+        );
+        let rejected = "All disks are full and events are rejected: free up disk space.";
+        check(&full(&three, &[1, 2, 3]), Stopped, &[rejected]);
+        // The most severe finding comes first.
+        let worse = HealthInput {
+            unconverged: 1,
+            mirror_failures: [2, 3]
+                .map(|node| (NodeId(node), "no server answers".to_owned()))
+                .into(),
+            archive_failures: [1, 2, 3]
+                .map(|node| (NodeId(node), "access denied".to_owned()))
+                .into(),
+            ..full(&ring(3, &[1], &[(2, 3); 5]), &[2, 3])
+        };
+        check(
+            &worse,
+            Stopped,
+            &[
+                rejected,
+                one_down,
+                "Checkpoints of node 2 and 3 are not mirrored: no server answers",
+                "Events are not archived, so the log is growing: access denied",
+                "1 group is moving or electing a leader: wait before you stop a node.",
+            ],
+        );
+    }
+}

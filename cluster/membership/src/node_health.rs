@@ -1,0 +1,446 @@
+//! The node health that determines whether a node should lead: its clock, which provides leader timestamps; its free
+//! disk space, without which it cannot accept events; and whether it is shutting down.
+
+use std::{
+    collections::BTreeMap,
+    sync::{
+        Arc,
+        atomic::{AtomicU64, Ordering},
+    },
+    time::Duration,
+};
+
+use futures::future::join_all;
+use parking_lot::Mutex;
+use ringtail_checkpoint::FreeSpace;
+use ringtail_peers::{PeerState, Peers};
+use ringtail_proto::{
+    NodeId, UnixMillis,
+    wire::peer::{LeavingRequest, VitalsReply, look_client::LookClient},
+};
+use ringtail_router::IngestGate;
+use ringtail_runtime::{Clock, ticker};
+use tokio::time::timeout;
+
+use crate::{
+    lifecycle::{NodeLifecycle, LifecycleState},
+    membership_guard::MembershipGuard,
+};
+
+/// The maximum clock offset from the other nodes. A node beyond it only leads if no other node can.
+const OFFSET_MS_MAX: i64 = 500;
+/// The interval between health polls.
+const INTERVAL: Duration = Duration::from_secs(5);
+/// The maximum round-trip time. A slower response is too imprecise to measure the clock offset.
+const ROUND_TRIP_MAX: Duration = Duration::from_millis(300);
+/// How long a measurement remains valid.
+const MEASUREMENT_TTL: Duration = Duration::from_secs(60);
+/// How long a stopping node waits for its peers to acknowledge the shutdown notice.
+const SHUTDOWN_NOTICE_TIMEOUT: Duration = Duration::from_millis(500);
+
+/// Tracks the health of this node and the last reported health of its peers.
+pub struct NodeHealthMonitor {
+    node: NodeId,
+    clock: Arc<dyn Clock>,
+    gate: Arc<IngestGate>,
+    health: Arc<NodeLifecycle>,
+    free_space: Arc<dyn FreeSpace>,
+    /// The free disk space that this node needs to purge erased data from its store.
+    erasure_required_bytes: AtomicU64,
+    samples: Mutex<BTreeMap<NodeId, HealthSample>>,
+}
+
+#[derive(Clone, Default)]
+struct HealthSample {
+    /// How far the peer's clock is ahead of this node's, or `None` if it was not measured.
+    offset_ms: Option<i64>,
+    is_storage_full: bool,
+    is_stopping: bool,
+    erasure_required_bytes: u64,
+    disk_free_bytes: Option<u64>,
+    failures: ExportFailures,
+    at: Duration,
+}
+
+/// The errors of a node's mirror and archive.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct ExportFailures {
+    /// The current mirror error.
+    pub mirror: Option<String>,
+    /// The current archive error.
+    pub archive: Option<String>,
+}
+
+impl NodeHealthMonitor {
+    /// Creates the tracker. It knows no other node until the first poll.
+    pub fn new(
+        node: NodeId,
+        clock: Arc<dyn Clock>,
+        gate: Arc<IngestGate>,
+        health: Arc<NodeLifecycle>,
+        free_space: Arc<dyn FreeSpace>,
+    ) -> Self {
+        Self {
+            node,
+            clock,
+            gate,
+            health,
+            free_space,
+            erasure_required_bytes: AtomicU64::new(0),
+            samples: Mutex::default(),
+        }
+    }
+
+    /// Polls the peers' health periodically. Runs until aborted.
+    pub async fn run(self: Arc<Self>, peers: Peers, membership_guard: Arc<MembershipGuard>) {
+        let mut ticks = ticker(INTERVAL);
+        loop {
+            ticks.tick().await;
+            let reachable = peers.nodes().into_iter();
+            let reachable = reachable.filter(|node| peers.state(*node) == PeerState::Reached);
+            join_all(reachable.map(|node| self.poll(&peers, &membership_guard, node))).await;
+            let known = peers.nodes();
+            self.samples.lock().retain(|node, _| known.contains(node));
+            if let Some(own_ms) = self.own_offset_ms() {
+                let seconds = own_ms as f64 / 1_000.0;
+                metrics::gauge!("ringtail_replicate_clock_offset_seconds").set(seconds);
+                // The metric's former name, which dashboards may still use.
+                metrics::gauge!("ringtail_replicate_clock_offset_ms").set(own_ms as f64);
+            }
+        }
+    }
+
+    async fn poll(&self, peers: &Peers, membership_guard: &MembershipGuard, node: NodeId) {
+        let begin = self.clock.elapsed();
+        let result = timeout(ROUND_TRIP_MAX, membership_guard.poll(peers, node)).await;
+        let round_trip = self.clock.elapsed().saturating_sub(begin);
+        let now = self.clock.now();
+        if let (Ok(Some(reply)), true) = (result, round_trip < ROUND_TRIP_MAX) {
+            let half_ms = round_trip.as_millis() as i64 / 2;
+            let offset_ms = reply.unix_ms.saturating_add(half_ms).saturating_sub(now.0);
+            self.record(node, offset_ms, &reply);
+        }
+    }
+
+    fn record(&self, node: NodeId, offset_ms: i64, reply: &VitalsReply) {
+        let sample = HealthSample {
+            offset_ms: Some(offset_ms),
+            is_storage_full: reply.is_storage_full,
+            is_stopping: reply.is_stopping,
+            erasure_required_bytes: reply.erasing_wants_bytes,
+            disk_free_bytes: reply.disk_free_bytes,
+            failures: ExportFailures {
+                mirror: non_empty(&reply.mirror_failure),
+                archive: non_empty(&reply.archive_failure),
+            },
+            at: self.clock.elapsed(),
+        };
+        self.samples.lock().insert(node, sample);
+    }
+
+    /// Returns this node's health as reported to its peers.
+    pub fn local_health(&self) -> VitalsReply {
+        VitalsReply {
+            unix_ms: self.clock.now().0,
+            is_storage_full: self.gate.is_storage_full(),
+            is_stopping: self.health.state() >= LifecycleState::Draining,
+            erasing_wants_bytes: self.erasure_required_bytes.load(Ordering::Relaxed),
+            disk_free_bytes: self.free_space.free_bytes().ok(),
+            ..VitalsReply::default()
+        }
+    }
+
+    /// Records the free disk space that an erasure is waiting for on this node, or 0 if there is enough.
+    pub fn set_erasure_required_bytes(&self, bytes: u64) {
+        self.erasure_required_bytes.store(bytes, Ordering::Relaxed);
+    }
+
+    /// Returns the free disk space that an erasure is waiting for on a node, or 0 if it is not waiting or its health is
+    /// unknown.
+    pub fn erasure_required_bytes(&self, node: NodeId) -> u64 {
+        if node == self.node {
+            return self.local_health().erasing_wants_bytes;
+        }
+        let sample = self.recent_sample(node);
+        sample.map_or(0, |sample| sample.erasure_required_bytes)
+    }
+
+    /// Notifies the peers that this node is shutting down, ahead of their next poll.
+    pub async fn announce_shutdown(&self, peers: &Peers) {
+        let channels = peers
+            .nodes()
+            .into_iter()
+            .filter_map(|node| peers.channel(node));
+        let notifications = channels.map(async |channel| {
+            let reply = LookClient::new(channel).leaving(LeavingRequest {}).await;
+            if let Err(status) = reply {
+                tracing::debug!(%status, "cannot notify a peer of the shutdown");
+            }
+        });
+        // Peers that miss the notice find out at their next poll.
+        let _ = timeout(SHUTDOWN_NOTICE_TIMEOUT, join_all(notifications)).await;
+    }
+
+    /// Records that a peer is shutting down.
+    pub fn record_shutdown(&self, node: NodeId) {
+        let sample = HealthSample {
+            is_stopping: true,
+            at: self.clock.elapsed(),
+            ..self.recent_sample(node).unwrap_or_default()
+        };
+        self.samples.lock().insert(node, sample);
+    }
+
+    /// Returns `false` if the node was last known to have a skewed clock or a full disk, or to be shutting down.
+    pub(crate) fn may_lead(&self, node: NodeId) -> bool {
+        !self.is_clock_skewed(node) && !self.is_full_or_stopping(node)
+    }
+
+    fn is_full_or_stopping(&self, node: NodeId) -> bool {
+        if node == self.node {
+            let own = self.local_health();
+            return own.is_storage_full || own.is_stopping;
+        }
+        self.recent_sample(node)
+            .is_some_and(|sample| sample.is_storage_full || sample.is_stopping)
+    }
+
+    /// Returns `true` if the node's disk is known to be too full to accept events.
+    pub fn is_full(&self, node: NodeId) -> bool {
+        match node == self.node {
+            true => self.gate.is_storage_full(),
+            false => self
+                .recent_sample(node)
+                .is_some_and(|sample| sample.is_storage_full),
+        }
+    }
+
+    /// Returns the free space on a node's data disk, if known.
+    pub fn disk_free_bytes(&self, node: NodeId) -> Option<u64> {
+        match node == self.node {
+            true => self.free_space.free_bytes().ok(),
+            false => self.recent_sample(node)?.disk_free_bytes,
+        }
+    }
+
+    /// Returns the mirror and archive errors that a peer reported.
+    pub fn failures(&self, node: NodeId) -> ExportFailures {
+        let sample = self.recent_sample(node);
+        sample.map_or_else(ExportFailures::default, |sample| sample.failures)
+    }
+
+    /// Returns when a node last reported its health, by the local clock, or `None` if it has not done so since this
+    /// node started.
+    pub fn last_response_time(&self, node: NodeId) -> Option<UnixMillis> {
+        let now = self.clock.now();
+        if node == self.node {
+            return Some(now);
+        }
+        let sample = self.samples.lock().get(&node).cloned()?;
+        let ago = self.clock.elapsed().saturating_sub(sample.at);
+        Some(UnixMillis(now.0.saturating_sub(ago.as_millis() as i64)))
+    }
+
+    /// Returns the latest measurement of a node, unless it has expired.
+    fn recent_sample(&self, node: NodeId) -> Option<HealthSample> {
+        let sample = self.samples.lock().get(&node).cloned();
+        sample.filter(|sample| self.is_recent(sample))
+    }
+
+    fn is_recent(&self, sample: &HealthSample) -> bool {
+        self.clock.elapsed().saturating_sub(sample.at) < MEASUREMENT_TTL
+    }
+
+    /// Returns how far a node's clock is ahead of this node's, or `None` without a recent measurement.
+    pub fn offset_ms(&self, node: NodeId) -> Option<i64> {
+        self.offsets().get(&node).copied()
+    }
+
+    /// Returns how far this node's clock is ahead of its peers' clocks.
+    fn own_offset_ms(&self) -> Option<i64> {
+        offset_from_others(self.node, &self.offsets())
+    }
+
+    /// Returns `true` if a node's clock is too far from its peers' clocks, and `false` if there are no measurements.
+    fn is_clock_skewed(&self, node: NodeId) -> bool {
+        offset_from_others(node, &self.offsets())
+            .is_some_and(|offset_ms| offset_ms.saturating_abs() > OFFSET_MS_MAX)
+    }
+
+    /// Returns the offsets of all clocks relative to this node's.
+    fn offsets(&self) -> BTreeMap<NodeId, i64> {
+        let sample = self.samples.lock();
+        let recent = sample
+            .iter()
+            .filter(|(_, sample)| self.is_recent(sample));
+        let others = recent.filter_map(|(node, sample)| Some((*node, sample.offset_ms?)));
+        others.chain([(self.node, 0)]).collect()
+    }
+}
+
+/// Returns a node's clock offset from the median of the other clocks. With two middle values, the closer one is used,
+/// in the node's favor.
+fn offset_from_others(node: NodeId, offsets: &BTreeMap<NodeId, i64>) -> Option<i64> {
+    let own_ms = *offsets.get(&node)?;
+    let others = offsets.iter().filter(|(other, _)| **other != node);
+    let mut differences: Vec<i64> = others
+        .map(|(_, other_ms)| own_ms.saturating_sub(*other_ms))
+        .collect();
+    differences.sort_unstable();
+    let middle = differences.len().checked_sub(1)? / 2;
+    let middles = differences.get(middle..=differences.len() / 2)?;
+    middles
+        .iter()
+        .copied()
+        .min_by_key(|offset_ms| offset_ms.saturating_abs())
+}
+
+fn non_empty(text: &str) -> Option<String> {
+    (!text.is_empty()).then(|| text.to_owned())
+}
+
+#[cfg(test)]
+mod tests {
+    use std::{
+        io,
+        sync::atomic::{AtomicU64, Ordering},
+    };
+
+    use super::*;
+
+    fn check(offsets: &[(u64, i64)], skewed: &[u64]) {
+        let offsets = offsets
+            .iter()
+            .map(|(node, ms)| (NodeId(*node), *ms))
+            .collect();
+        let is_skewed = |node: &&NodeId| {
+            offset_from_others(**node, &offsets)
+                .is_some_and(|ms: i64| ms.saturating_abs() > OFFSET_MS_MAX)
+        };
+        let found: Vec<u64> = offsets.keys().filter(is_skewed).map(|node| node.0).collect();
+        assert_eq!(found, skewed, "{offsets:?}");
+    }
+
+    #[test]
+    fn outlier_clock_is_detected_from_any_node() {
+        check(&[(1, 0), (2, 10), (3, -20)], &[]);
+        check(&[(1, 0), (2, 5_000), (3, 5_010)], &[1]);
+        check(&[(1, 0), (2, 20), (3, 180_000)], &[3]);
+        check(&[(1, 0), (2, 20), (3, -180_000)], &[3]);
+        check(&[(1, 0), (2, 20), (3, -600), (4, 10), (5, 0)], &[3]);
+        // With two nodes, the wrong clock cannot be identified.
+        check(&[(1, 0), (2, 5_000)], &[1, 2]);
+        check(&[(1, 0)], &[]);
+        // The same holds for three clocks that all disagree.
+        check(&[(1, 0), (2, i64::MAX), (3, i64::MIN)], &[1, 2, 3]);
+    }
+
+    struct ManualClock(AtomicU64);
+
+    impl Clock for ManualClock {
+        fn now(&self) -> UnixMillis {
+            UnixMillis(1_000 * self.0.load(Ordering::Relaxed) as i64)
+        }
+
+        fn elapsed(&self) -> Duration {
+            Duration::from_secs(self.0.load(Ordering::Relaxed))
+        }
+    }
+
+    struct Disk;
+
+    impl FreeSpace for Disk {
+        fn free_bytes(&self) -> io::Result<u64> {
+            Ok(7)
+        }
+    }
+
+    fn node_health(clock: &Arc<ManualClock>) -> NodeHealthMonitor {
+        let (gate, health) = (Arc::default(), Arc::default());
+        NodeHealthMonitor::new(NodeId(1), clock.clone(), gate, health, Arc::new(Disk))
+    }
+
+    fn health_reply(is_storage_full: bool, is_stopping: bool) -> VitalsReply {
+        VitalsReply {
+            is_storage_full,
+            is_stopping,
+            ..VitalsReply::default()
+        }
+    }
+
+    fn eligibility(monitor: &NodeHealthMonitor) -> [bool; 3] {
+        [1, 2, 3].map(|node| monitor.may_lead(NodeId(node)))
+    }
+
+    #[test]
+    fn old_measurements_expire() {
+        let clock = Arc::new(ManualClock(AtomicU64::new(100)));
+        let monitor = node_health(&clock);
+        for node in [2, 3] {
+            monitor.record(NodeId(node), 5_000, &health_reply(false, false));
+        }
+        assert!(monitor.is_clock_skewed(NodeId(1)) && !monitor.is_clock_skewed(NodeId(2)));
+        assert_eq!(monitor.own_offset_ms(), Some(-5_000));
+        assert_eq!(monitor.offset_ms(NodeId(2)), Some(5_000));
+        clock.0.store(161, Ordering::Relaxed);
+        assert!(!monitor.is_clock_skewed(NodeId(1)));
+        assert_eq!(monitor.own_offset_ms(), None);
+    }
+
+    #[test]
+    fn unresponsive_node_keeps_its_response_time_but_not_its_disk_space() {
+        let clock = Arc::new(ManualClock(AtomicU64::new(100)));
+        let monitor = node_health(&clock);
+        let reply = VitalsReply {
+            disk_free_bytes: Some(5),
+            ..VitalsReply::default()
+        };
+        monitor.record(NodeId(2), 0, &reply);
+        let disks = |monitor: &NodeHealthMonitor| [1, 2, 3].map(|node| monitor.disk_free_bytes(NodeId(node)));
+        assert_eq!(disks(&monitor), [Some(7), Some(5), None]);
+        clock.0.store(400, Ordering::Relaxed);
+        assert_eq!(disks(&monitor), [Some(7), None, None]);
+        let response_times = [1, 2, 3].map(|node| monitor.last_response_time(NodeId(node)));
+        let expected = [Some(UnixMillis(400_000)), Some(UnixMillis(100_000)), None];
+        assert_eq!(response_times, expected);
+    }
+
+    #[test]
+    fn node_with_a_full_disk_does_not_lead() {
+        let clock = Arc::new(ManualClock(AtomicU64::new(100)));
+        let monitor = node_health(&clock);
+        monitor.record(NodeId(2), 0, &health_reply(true, false));
+        monitor.record(NodeId(3), 0, &health_reply(false, false));
+        assert_eq!(eligibility(&monitor), [true, false, true]);
+        let full = |monitor: &NodeHealthMonitor| [1, 2, 3].map(|node| monitor.is_full(NodeId(node)));
+        assert_eq!(full(&monitor), [false, true, false]);
+        monitor.gate.set_storage_full(true);
+        assert_eq!(full(&monitor), [true, true, false]);
+        monitor.record(NodeId(2), 0, &health_reply(false, false));
+        assert_eq!(eligibility(&monitor), [false, true, true]);
+        monitor.record(NodeId(3), 0, &health_reply(true, false));
+        clock.0.store(161, Ordering::Relaxed);
+        monitor.gate.set_storage_full(false);
+        assert_eq!(eligibility(&monitor), [true, true, true]);
+    }
+
+    #[test]
+    fn a_node_that_is_about_to_stop_does_not_lead() {
+        let clock = Arc::new(ManualClock(AtomicU64::new(100)));
+        let monitor = node_health(&clock);
+        monitor.record(NodeId(2), 40, &health_reply(false, false));
+        // A shutdown notice does not change the clock measurement.
+        monitor.record_shutdown(NodeId(2));
+        assert_eq!(eligibility(&monitor), [true, false, true]);
+        assert_eq!(monitor.offset_ms(NodeId(2)), Some(40));
+        monitor.record_shutdown(NodeId(3));
+        assert_eq!(monitor.offset_ms(NodeId(3)), None);
+        // The next measurement shows that the node is back.
+        monitor.record(NodeId(2), 0, &health_reply(false, false));
+        monitor.record(NodeId(3), 0, &health_reply(false, true));
+        assert_eq!(eligibility(&monitor), [true, true, false]);
+        monitor.health.advance(LifecycleState::Draining);
+        assert!(monitor.local_health().is_stopping);
+        assert_eq!(eligibility(&monitor), [false, true, false]);
+    }
+}
