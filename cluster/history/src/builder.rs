@@ -1,4 +1,4 @@
-//! Derives later generations of sites from archive and log.
+//! The builder of new generations, which replays the archive and the log.
 
 use std::{collections::BTreeMap, ops::RangeInclusive, sync::Arc, time::Duration};
 
@@ -8,60 +8,60 @@ use ringtail_partition::{ApplyAt, GenerationBuild, Partitions, ReplaySlice, Site
 use ringtail_proto::{GroupId, LogIndex, SiteGeneration, SiteId};
 use ringtail_runtime::{boxed, ticker};
 
-use crate::{HistoryError, HistoryOptions, Removal, Wishes};
+use crate::{HistoryError, HistoryOptions, Removal, DesiredGenerations};
 
-/// Events that are applied at a time, but at least one entry.
-const STEP_EVENTS: usize = 4_096;
+/// The number of events applied in one batch. A batch always contains at least one whole entry.
+const BATCH_EVENTS: usize = 4_096;
 
-/// Builds what this node's replicas lack.
-pub struct Builder {
+/// The background job that builds the generations that this node's replicas lack.
+pub struct GenerationBuilder {
     partitions: Arc<Partitions>,
     archive: Arc<Archive>,
-    wishes: Arc<dyn Wishes>,
+    desired_state: Arc<dyn DesiredGenerations>,
     options: HistoryOptions,
-    /// How far builds are that were begun and are not complete.
+    /// The progress of builds that have started and are not complete.
     progress: Mutex<BTreeMap<SiteGeneration, BuildProgress>>,
 }
 
-/// How far a build is.
+/// The progress of a build.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct BuildProgress {
-    /// The last entry of the site that was applied, or up to where there is none left.
+    /// The site's last applied entry, or the index up to which it has no further entries.
     pub at: LogIndex,
-    /// Events that this process has applied for it.
+    /// The number of events that this process has applied for the build.
     pub events: u64,
 }
 
-/// How a run over the archive ended.
+/// The outcome of replaying the archive.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Run {
-    /// All of it was applied.
-    Through,
-    /// The build is back at its last checkpoint.
-    SetBack,
-    /// Nobody wants it to go on for now; what is built is written.
+enum ReplayOutcome {
+    /// All entries were applied.
+    Finished,
+    /// The build was reset to its last checkpoint.
+    Reset,
+    /// The build was paused and its state was checkpointed.
     Paused,
 }
 
-impl Builder {
-    /// Over the partitions of this node.
+impl GenerationBuilder {
+    /// Creates a builder for this node's partitions.
     #[must_use]
     pub fn new(
         partitions: Arc<Partitions>,
         archive: Arc<Archive>,
-        wishes: Arc<dyn Wishes>,
+        desired_state: Arc<dyn DesiredGenerations>,
         options: HistoryOptions,
     ) -> Self {
         Self {
             partitions,
             archive,
-            wishes,
+            desired_state,
             options,
             progress: Mutex::default(),
         }
     }
 
-    /// Rounds until it is aborted.
+    /// Runs rounds until it is aborted.
     #[boxed]
     pub async fn run(self: Arc<Self>) {
         let mut ticks = ticker(Duration::from_millis(self.options.round_interval_ms));
@@ -71,26 +71,26 @@ impl Builder {
         }
     }
 
-    /// How far a build is; none when it was not begun by this process or is not one any more.
+    /// Returns the progress of a build, or `None` if this process has not started it or it is no longer pending.
     #[must_use]
     pub fn progress(&self, site: SiteGeneration) -> Option<BuildProgress> {
         self.progress.lock().get(&site).copied()
     }
 
-    /// Builds, one after the other, all generations that replicas here lack; returns how many are complete now. One that
-    /// fails goes on from its last checkpoint in the next round.
+    /// Builds all generations that local replicas lack, one after another, and returns the number that completed. A
+    /// failed build resumes from its last checkpoint in the next round.
     #[boxed]
     pub async fn run_once(&self) -> usize {
         let mut built = 0;
-        let mut unbuilt_now = Vec::new();
+        let mut pending_sites = Vec::new();
         for group in self.partitions.hosted() {
-            for unbuilt in self.partitions.pending_builds(group).unwrap_or_default() {
-                let site = unbuilt.site;
-                unbuilt_now.push(site);
-                if self.wishes.is_paused(site) {
+            for pending_build in self.partitions.pending_builds(group).unwrap_or_default() {
+                let site = pending_build.site;
+                pending_sites.push(site);
+                if self.desired_state.is_paused(site) {
                     continue;
                 }
-                match self.build(group, &unbuilt).await {
+                match self.build(group, &pending_build).await {
                     Ok(true) => {
                         built += 1;
                         tracing::info!(%group, %site, "reprocess: a generation is complete");
@@ -98,93 +98,93 @@ impl Builder {
                     Ok(false) => tracing::info!(%group, %site, "reprocess: paused"),
                     Err(error) => {
                         metrics::counter!("ringtail_reprocess_failures_total").increment(1);
-                        tracing::warn!(%group, %site, %error, "reprocess: a generation waits");
+                        tracing::warn!(%group, %site, %error, "reprocess: a build failed and will be retried");
                     }
                 }
             }
         }
         let mut progress = self.progress.lock();
-        progress.retain(|site, _| unbuilt_now.contains(site));
+        progress.retain(|site, _| pending_sites.contains(site));
         built
     }
 
-    /// True when the generation is complete, false when it is paused.
-    async fn build(&self, group: GroupId, unbuilt: &PendingBuild) -> Result<bool, HistoryError> {
-        self.check_whole(group, unbuilt.site.site)?;
-        let mut build = self.partitions.build(unbuilt.site).await?;
+    /// Returns true if the generation is complete and false if it is paused.
+    async fn build(&self, group: GroupId, pending_build: &PendingBuild) -> Result<bool, HistoryError> {
+        self.check_history_complete(group, pending_build.site.site)?;
+        let mut build = self.partitions.build(pending_build.site).await?;
         loop {
             let state = self.partitions.archive_state(group)?;
-            let sealed = state.archived.unwrap_or_default();
+            let archived = state.archived.unwrap_or_default();
             let next = LogIndex(build.applied().0 + 1);
-            let run = match next > sealed {
-                true => Run::Through,
-                false => self.replay(&mut build, next..=sealed).await?,
+            let outcome = match next > archived {
+                true => ReplayOutcome::Finished,
+                false => self.replay(&mut build, next..=archived).await?,
             };
-            match run {
-                Run::Through => {
-                    let taken = sealed.max(build.applied());
-                    self.progress.lock().entry(unbuilt.site).or_default().at = taken;
-                    self.check_whole(group, unbuilt.site.site)?;
-                    build.finish(taken).await?;
+            match outcome {
+                ReplayOutcome::Finished => {
+                    let replayed = archived.max(build.applied());
+                    self.progress.lock().entry(pending_build.site).or_default().at = replayed;
+                    self.check_history_complete(group, pending_build.site.site)?;
+                    build.finish(replayed).await?;
                     return Ok(true);
                 }
-                Run::SetBack => {}
-                Run::Paused => return Ok(false),
+                ReplayOutcome::Reset => {}
+                ReplayOutcome::Paused => return Ok(false),
             }
         }
     }
 
-    /// Refuses to derive anything from a past without its beginning.
-    fn check_whole(&self, group: GroupId, site: SiteId) -> Result<(), HistoryError> {
-        let carried = self.partitions.archive_manifest(group)?.removal_progress;
-        let retention = carried.get(&(site, Removal::RETENTION));
+    /// Fails if the site's oldest events have been removed from the archive.
+    fn check_history_complete(&self, group: GroupId, site: SiteId) -> Result<(), HistoryError> {
+        let progress = self.partitions.archive_manifest(group)?.removal_progress;
+        let retention = progress.get(&(site, Removal::RETENTION));
         match retention.is_some_and(|retention| retention.has_taken) {
-            true => Err(HistoryError::Shortened { site }),
+            true => Err(HistoryError::HistoryTruncated { site }),
             false => Ok(()),
         }
     }
 
-    /// Applies what the archive holds of these entries.
+    /// Applies the archived entries in the given range.
     async fn replay(
         &self,
         build: &mut GenerationBuild,
         indexes: RangeInclusive<LogIndex>,
-    ) -> Result<Run, HistoryError> {
+    ) -> Result<ReplayOutcome, HistoryError> {
         let site = build.site().site;
         let group = self.partitions.slots().group_of(site);
         let objects = self.partitions.archive_objects(group)?;
         let selection = ArchiveSelection::for_site(site, indexes);
         let mut replay = Replay::new(Arc::clone(&self.archive), &objects, selection)?;
-        let mut step = Step::default();
+        let mut batch = ReplayBatch::default();
         let mut unwritten = 0;
         loop {
             let item = replay.next().await?;
             let is_end = item.is_none();
-            if is_end || item.as_ref().is_some_and(|item| step.is_full_before(item)) {
-                let events = step.events;
-                if !self.apply(build, std::mem::take(&mut step)).await? {
-                    return Ok(Run::SetBack);
+            if is_end || item.as_ref().is_some_and(|item| batch.is_full_before(item)) {
+                let events = batch.events;
+                if !self.apply(build, std::mem::take(&mut batch)).await? {
+                    return Ok(ReplayOutcome::Reset);
                 }
                 unwritten += events;
-                let is_paused = self.wishes.is_paused(build.site());
+                let is_paused = self.desired_state.is_paused(build.site());
                 if is_end || is_paused || unwritten >= self.options.build_events_max {
                     build.checkpoint().await?;
                     unwritten = 0;
                 }
                 if is_paused {
-                    return Ok(Run::Paused);
+                    return Ok(ReplayOutcome::Paused);
                 }
             }
             match item {
-                Some(item) => step.add(item),
-                None => return Ok(Run::Through),
+                Some(item) => batch.add(item),
+                None => return Ok(ReplayOutcome::Finished),
             }
         }
     }
 
-    async fn apply(&self, build: &mut GenerationBuild, step: Step) -> Result<bool, HistoryError> {
-        let events = step.events as u64;
-        let is_applied = build.apply(step.slices).await?;
+    async fn apply(&self, build: &mut GenerationBuild, batch: ReplayBatch) -> Result<bool, HistoryError> {
+        let events = batch.events as u64;
+        let is_applied = build.apply(batch.slices).await?;
         metrics::counter!("ringtail_reprocess_events_total").increment(events);
         let mut progress = self.progress.lock();
         let progress = progress.entry(build.site()).or_default();
@@ -194,33 +194,33 @@ impl Builder {
     }
 }
 
-/// What is applied at a time: whole entries.
+/// A batch of whole entries that are applied together.
 #[derive(Default)]
-struct Step {
-    slices: Vec<Archived>,
+struct ReplayBatch {
+    slices: Vec<ArchivedSlice>,
     events: usize,
 }
 
-impl Step {
-    /// Another entry begins, and there is enough without it.
+impl ReplayBatch {
+    /// Returns true if `item` starts a new entry and the batch is already full.
     fn is_full_before(&self, item: &ReplayItem) -> bool {
         let last = self.slices.last();
-        let is_next = last.is_some_and(|Archived(last)| last.entry().index != item.entry().index);
-        is_next && self.events >= STEP_EVENTS
+        let is_next = last.is_some_and(|ArchivedSlice(last)| last.entry().index != item.entry().index);
+        is_next && self.events >= BATCH_EVENTS
     }
 
     fn add(&mut self, item: ReplayItem) {
         if let ReplayItem::Events(slice) = &item {
             self.events += slice.codes.len();
         }
-        self.slices.push(Archived(item));
+        self.slices.push(ArchivedSlice(item));
     }
 }
 
-/// A slice that the archive held.
-struct Archived(ReplayItem);
+/// A slice that was read from the archive.
+struct ArchivedSlice(ReplayItem);
 
-impl ReplaySlice for Archived {
+impl ReplaySlice for ArchivedSlice {
     fn at(&self) -> ApplyAt {
         let entry = self.0.entry();
         ApplyAt {

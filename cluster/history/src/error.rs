@@ -1,65 +1,65 @@
-//! Why history could not be carried on.
+//! Errors of archiving, generation builds and event streams.
 
 use ringtail_archive::ArchiveError;
 use ringtail_partition::PartitionError;
 use ringtail_proto::{GroupId, LogIndex, SiteId};
 
-/// Why history could not be carried on; it is tried again, and nothing is lost meanwhile.
+/// An error in processing a group's history. The operation is retried, and no data is lost in the meantime.
 #[derive(Debug, thiserror::Error)]
 pub enum HistoryError {
-    /// The archive.
+    /// The archive returned an error.
     #[error(transparent)]
     Archive(#[from] ArchiveError),
-    /// The partition.
+    /// The partition returned an error.
     #[error(transparent)]
     Partition(#[from] PartitionError),
     /// No peer has an object that this node needs.
-    #[error("no peer gives object {path} of group {group}: {message}")]
+    #[error("cannot fetch object {path} of group {group} from any peer: {message}")]
     NoPeer {
-        /// The group.
+        /// The affected group.
         group: GroupId,
-        /// The object.
+        /// The path of the object.
         path: String,
-        /// What the last one said.
+        /// The error from the last peer.
         message: String,
     },
-    /// A change of the archive was proposed, and it is not known yet whether it holds.
-    #[error("group {group} has not decided yet on a change of its archive")]
+    /// A change to the archive was proposed, but its outcome is not known yet.
+    #[error("the outcome of an archive change in group {group} is not known yet")]
     Undecided {
-        /// The group.
+        /// The affected group.
         group: GroupId,
     },
-    /// The disk has no room for what should be archived; it goes on when there is.
+    /// The archive's disk lacks free space. Archiving resumes when there is enough.
     #[error(
-        "the archive's disk is nearly full: {free_bytes} bytes are free and {needed_bytes} are needed; \
-         make room or enlarge it, the log waits"
+        "the archive's disk is nearly full: {free_bytes} bytes are free and {needed_bytes} are needed; free \
+         up space or enlarge the disk; the log is retained until then"
     )]
-    NoRoom {
-        /// Free bytes.
+    DiskFull {
+        /// The number of free bytes.
         free_bytes: u64,
-        /// What has to be free before anything is written.
+        /// The number of bytes that must be free for the write.
         needed_bytes: u64,
     },
-    /// Events are asked for that this group has given up.
+    /// The requested events were purged without being archived.
     #[error(
-        "events of group {group} up to entry {through} are in no archive, and their log is given up"
+        "events of group {group} up to entry {through} were purged from the log and are not archived"
     )]
-    Gone {
-        /// The group.
+    Purged {
+        /// The affected group.
         group: GroupId,
-        /// The last entry that is given up.
+        /// The last purged entry.
         through: LogIndex,
     },
-    /// A generation cannot be derived from what is left of a site's past.
-    #[error("the archive has given up the oldest events of site {site}")]
-    Shortened {
-        /// The site.
+    /// A generation cannot be built because the site's oldest events have been removed.
+    #[error("the oldest events of site {site} have been removed from the archive")]
+    HistoryTruncated {
+        /// The affected site.
         site: SiteId,
     },
-    /// Events are asked for that only the archive has.
-    #[error("the archive is not reached")]
-    NotReached,
-    /// The node stops.
-    #[error("the node stops")]
+    /// The requested events are only in the archive, which is unavailable.
+    #[error("the archive is not available")]
+    ArchiveUnavailable,
+    /// The node is stopping.
+    #[error("the node is stopping")]
     Stopping,
 }

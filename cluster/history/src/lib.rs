@@ -1,45 +1,47 @@
-//! What becomes of a group's past: sealed into the archive, copied where it belongs, and made into new generations.
+//! Archives each group's log, copies the archived objects to the nodes that need them, and builds new generations from
+//! them.
 //!
-//! Place in the flow: *archive*. Once a group's sites are checkpointed past an entry, its leader's [`Archivist`] writes the
-//! entries up to there as objects and proposes a seal that names them; every replica applies it, and only then gives up
-//! its log. Where each node has an archive of its own, the others fetch the objects from a peer before that.
-//! When a later generation of a site begins, every replica derives it from archive and log by itself: the same entries
-//! under the same rules are the same state.
+//! This crate implements the *archive* stage. Once all sites of a group are checkpointed beyond an entry, the leader's
+//! [`Archiver`] writes the entries up to that point as objects and proposes an archive change that lists them. Every
+//! replica applies this change before it purges its log. If each node has its own archive, the other replicas first
+//! fetch the objects from a peer. When a new generation of a site begins, every replica builds it independently from
+//! the archive and the log, because the same entries and rules produce the same state.
 //!
-//! It deliberately knows nothing of what an event means, and decides nothing about when history is to be reprocessed.
+//! The crate deliberately does not interpret events and does not decide when history is reprocessed.
 //!
-//! Promises:
-//! - What is given up of the log can be read from the archive, by this node too.
-//! - A seal that lost a race, or whose leader died in the middle of it, leaves objects that nobody reads, and nothing else.
+//! Guarantees:
+//! - Every entry that is purged from the log can be read from the archive, including by this node.
+//! - An archive change that loses a race, or whose leader crashes while making it, leaves only unreferenced objects
+//!   behind.
 
-mod archivist;
+mod archiver;
 mod builder;
-mod cleaning;
-mod copying;
+mod gc;
+mod fetch;
 mod error;
-mod feed;
-mod generation_keeper;
-mod merging;
+mod event_stream;
+mod generation_reconciler;
+mod merge;
 mod objects;
 mod options;
-mod remaking;
+mod repair;
 mod removal_plan;
 mod removals;
-mod removing;
-mod room;
-mod seal;
-mod sealing;
+mod purge;
+mod free_space;
+mod encode;
+mod proposal;
 mod visits;
-mod wishes;
-mod work;
+mod desired_generations;
+mod group_state;
 
-pub use archivist::{ArchiveRound, Archivist};
-pub use builder::{BuildProgress, Builder};
+pub use archiver::{ArchiveRound, Archiver};
+pub use builder::{BuildProgress, GenerationBuilder};
 pub use error::HistoryError;
-pub use feed::{EventFeed, EventPosition, Fed, FedSlice, FeedSource};
-pub use generation_keeper::GenerationKeeper;
+pub use event_stream::{EventStream, EventPosition, StreamItem, StreamSlice, StreamSource};
+pub use generation_reconciler::GenerationReconciler;
 pub use objects::{ObjectPeers, ObjectsService, PeerObjects};
 pub use options::HistoryOptions;
-pub use removals::{Removal, Removals, RemovedRows};
-pub use room::Room;
-pub use wishes::{SiteWish, WantedGeneration, Wishes};
+pub use removals::{Removal, RemovalSource, RemovedRows};
+pub use free_space::FreeSpaceGuard;
+pub use desired_generations::{DesiredSiteState, DesiredGeneration, DesiredGenerations};

@@ -1,4 +1,4 @@
-//! Objects from node to node, where each has an archive of its own.
+//! Transfer of objects between nodes, for rings in which each node has its own archive.
 
 use std::sync::Arc;
 
@@ -18,19 +18,19 @@ use ringtail_proto::{
 };
 use tonic::{Request, Response, Status};
 
-/// Bytes of an object in one message.
-const PIECE_BYTES: usize = 256 << 10;
+/// The maximum number of object bytes in one message.
+const CHUNK_BYTES: usize = 256 << 10;
 
-/// Others that may have an object.
+/// The peers from which objects can be fetched.
 #[async_trait]
 pub trait ObjectPeers: Send + Sync + 'static {
-    /// Whom to ask, in this order.
+    /// Returns the nodes to try, in order.
     fn nodes(&self) -> Vec<NodeId>;
 
-    /// The bytes of an object, as a node gives them.
+    /// Fetches the bytes of an object from a node.
     ///
     /// # Errors
-    /// When the node does not answer or does not have it.
+    /// Fails if the node does not respond or does not have the object.
     async fn fetch(
         &self,
         node: NodeId,
@@ -38,9 +38,9 @@ pub trait ObjectPeers: Send + Sync + 'static {
     ) -> Result<BoxStream<'static, Result<Bytes, Status>>, Status>;
 }
 
-/// The other nodes of the ring.
+/// Fetches objects from the other nodes of the ring.
 pub struct PeerObjects {
-    /// Connections to them.
+    /// The connections to the other nodes.
     pub peers: Peers,
 }
 
@@ -63,20 +63,20 @@ impl ObjectPeers for PeerObjects {
             bytes: object.bytes,
         };
         let reply = ObjectsClient::new(channel).fetch(request).await?;
-        let pieces = reply.into_inner().map_ok(|reply| reply.bytes);
-        Ok(pieces.boxed())
+        let object_chunks = reply.into_inner().map_ok(|reply| reply.bytes);
+        Ok(object_chunks.boxed())
     }
 }
 
-/// Gives the other nodes the objects that this one has, whichever group they are of.
+/// The gRPC service that serves this node's objects of any group to its peers.
 #[derive(Clone)]
 pub struct ObjectsService {
-    /// The objects.
+    /// The local archive.
     pub archive: Arc<Archive>,
 }
 
 impl ObjectsService {
-    /// To be added to a server that only nodes of the ring can reach.
+    /// Returns the service. Add it only to a server that is restricted to the nodes of the ring.
     #[must_use]
     pub fn server(self) -> ObjectsServer<Self> {
         ObjectsServer::new(self)
@@ -94,7 +94,7 @@ impl Objects for ObjectsService {
         let FetchObjectRequest { path, hash, bytes } = request.into_inner();
         let path_text = std::str::from_utf8(&path).ok();
         if path_text.and_then(ObjectPath::parse).is_none() {
-            return Err(Status::invalid_argument("no object has such a path"));
+            return Err(Status::invalid_argument("invalid object path"));
         }
         let object = ArchiveObject {
             path,
@@ -103,23 +103,23 @@ impl Objects for ObjectsService {
             ..ArchiveObject::default()
         };
         let found = self.archive.get(&object).await;
-        let found = found.map_err(|error| refuse(&error))?;
-        Ok(Response::new(pieces(found).boxed()))
+        let found = found.map_err(|error| to_status(&error))?;
+        Ok(Response::new(chunks(found).boxed()))
     }
 }
 
-fn pieces(bytes: Bytes) -> impl futures::Stream<Item = Result<FetchObjectReply, Status>> {
-    let offsets = (0..bytes.len()).step_by(PIECE_BYTES);
-    let pieces = offsets.map(move |start| {
-        let end = bytes.len().min(start + PIECE_BYTES);
+fn chunks(bytes: Bytes) -> impl futures::Stream<Item = Result<FetchObjectReply, Status>> {
+    let offsets = (0..bytes.len()).step_by(CHUNK_BYTES);
+    let object_chunks = offsets.map(move |start| {
+        let end = bytes.len().min(start + CHUNK_BYTES);
         Ok(FetchObjectReply {
             bytes: bytes.slice(start..end),
         })
     });
-    stream::iter(pieces)
+    stream::iter(object_chunks)
 }
 
-fn refuse(error: &ArchiveError) -> Status {
+fn to_status(error: &ArchiveError) -> Status {
     match error {
         ArchiveError::Missing { .. } => Status::not_found(error.to_string()),
         other => Status::unavailable(other.to_string()),

@@ -1,39 +1,40 @@
-//! When and how much.
+//! Intervals and limits of the history jobs.
 
 use ringtail_archive::MergeOptions;
 
-/// When history is carried on, and how much of it at once.
+/// Intervals and limits for archiving and generation builds.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct HistoryOptions {
-    /// Time between two looks at what is to be done. Default 2 seconds.
+    /// The interval between rounds. Default 2 seconds.
     pub round_interval_ms: u64,
-    /// Groups that are looked after at once. Default 4.
-    pub groups_at_once_max: usize,
-    /// A group is sealed at the latest when something waits for so long. Default 10 minutes.
-    pub seal_age_ms_max: u64,
-    /// A group is sealed at the latest after so much of its log. Default 32 MiB.
-    pub seal_log_bytes_max: u64,
-    /// So much log goes into one seal, but at least one entry. Default 64 MiB.
-    pub seal_bytes_max: u64,
-    /// So many events go into one seal, but at least one entry; about 300 bytes each are in memory. Default 1,000,000.
-    pub seal_events_max: u64,
-    /// Rows after which an object of visits is full: they are in memory meanwhile. With 0 no visits are archived. Default
-    /// 131,072.
+    /// The maximum number of groups that are processed concurrently. Default 4.
+    pub concurrent_groups_max: usize,
+    /// The maximum time that a checkpointed entry waits to be archived. Default 10 minutes.
+    pub archive_age_ms_max: u64,
+    /// The maximum amount of log that a group accumulates before it is archived. Default 32 MiB.
+    pub archive_log_bytes_max: u64,
+    /// The maximum amount of log in one archive batch, which always has at least one entry. Default 64 MiB.
+    pub batch_bytes_max: u64,
+    /// The maximum number of events in one archive batch, which always has at least one entry. Each event takes about
+    /// 300 bytes of memory. Default 1,000,000.
+    pub batch_events_max: u64,
+    /// The number of rows at which a visits object is full. The rows are held in memory until then. 0 disables the
+    /// archiving of visits. Default 131,072.
     pub visit_rows_max: usize,
-    /// Visits that nobody gives for so long are written again. Default 5 minutes.
+    /// The time after which visits that no peer can supply are written again. Default 5 minutes.
     pub lost_visits_ms_max: u64,
-    /// Time between two looks for objects to be merged. Default a minute.
+    /// The interval between checks for objects to merge. Default 1 minute.
     pub merge_interval_ms: u64,
-    /// Which objects are merged.
+    /// The criteria for merging objects.
     pub merge: MergeOptions,
-    /// Time between two looks for rows that have to go. Default 10 seconds.
+    /// The interval between checks for rows to remove. Default 10 seconds.
     pub removal_interval_ms: u64,
-    /// Time between two looks for objects that nobody names. Default 10 minutes.
+    /// The interval between checks for unreferenced objects. Default 10 minutes.
     pub clean_interval_ms: u64,
-    /// So long an object stays after it was replaced: who reads it finishes, or finds out and begins again. Default an
-    /// hour.
+    /// The time that a replaced object is kept. A reader either finishes within it or detects the deletion and
+    /// restarts. Default 1 hour.
     pub grace_ms: u64,
-    /// A build of a generation is written after so many events. Default 200,000.
+    /// The number of events after which a generation build is checkpointed. Default 200,000.
     pub build_events_max: usize,
 }
 
@@ -41,11 +42,11 @@ impl Default for HistoryOptions {
     fn default() -> Self {
         Self {
             round_interval_ms: 2_000,
-            groups_at_once_max: 4,
-            seal_age_ms_max: 10 * 60_000,
-            seal_log_bytes_max: 32 << 20,
-            seal_bytes_max: 64 << 20,
-            seal_events_max: 1_000_000,
+            concurrent_groups_max: 4,
+            archive_age_ms_max: 10 * 60_000,
+            archive_log_bytes_max: 32 << 20,
+            batch_bytes_max: 64 << 20,
+            batch_events_max: 1_000_000,
             visit_rows_max: 128 << 10,
             lost_visits_ms_max: 5 * 60_000,
             merge_interval_ms: 60_000,

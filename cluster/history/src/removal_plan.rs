@@ -1,4 +1,4 @@
-//! In which objects rows may be that have to go.
+//! Planning of which objects may contain rows to remove.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -17,165 +17,165 @@ use ringtail_proto::{
 
 use crate::Removal;
 
-/// Removals that one entry notes.
-const CARRIED_MAX: usize = 4_096;
+/// The maximum number of removal progress updates in one log entry.
+const PROGRESS_UPDATES_MAX: usize = 4_096;
 
-/// A removal's site and its name there.
-pub(crate) type Name = (SiteId, u64);
+/// A removal's site and its id within that site.
+pub(crate) type RemovalKey = (SiteId, u64);
 
-/// Objects that have no such rows any more, by path: of which removals, and before which time.
-pub(crate) type Cleared = BTreeMap<Bytes, BTreeMap<Name, UnixMillis>>;
+/// The objects known to contain no rows to remove, keyed by path, with the cutoff time for each removal.
+pub(crate) type ClearedObjects = BTreeMap<Bytes, BTreeMap<RemovalKey, UnixMillis>>;
 
-/// What a plan follows from, apart from what was cleared: as long as it is the same, so is the plan.
+/// The inputs of a plan, other than the cleared objects. Equal inputs give the same plan.
 pub(crate) struct PlanInputs {
-    removals: Vec<(Name, UnixMillis)>,
-    sealed: Option<LogIndex>,
+    removals: Vec<(RemovalKey, UnixMillis)>,
+    archived: Option<LogIndex>,
     objects: Arc<BTreeMap<Bytes, ArchiveObject>>,
-    carried: Arc<RemovalProgressMap>,
+    progress: Arc<RemovalProgressMap>,
 }
 
 impl PlanInputs {
     pub(crate) fn new(removals: &[Removal], manifest: &ArchiveManifest) -> Self {
         let removals = removals.iter();
-        let removals = removals.map(|removal| (removal.full_name(), removal.before));
+        let removals = removals.map(|removal| (removal.key(), removal.before));
         Self {
             removals: removals.collect(),
-            sealed: manifest.archived,
+            archived: manifest.archived,
             objects: Arc::clone(&manifest.objects),
-            carried: Arc::clone(&manifest.removal_progress),
+            progress: Arc::clone(&manifest.removal_progress),
         }
     }
 }
 
-/// A manifest that changed has other maps: nobody changes one that is held.
+/// Comparing pointers is enough, because a changed manifest copies any map that is still referenced.
 impl PartialEq for PlanInputs {
     fn eq(&self, other: &Self) -> bool {
         Arc::ptr_eq(&self.objects, &other.objects)
-            && Arc::ptr_eq(&self.carried, &other.carried)
-            && (&self.removals, self.sealed) == (&other.removals, other.sealed)
+            && Arc::ptr_eq(&self.progress, &other.progress)
+            && (&self.removals, self.archived) == (&other.removals, other.archived)
     }
 }
 
-/// What is to be done so that the archive has no row that has to go.
+/// The work needed to remove all requested rows from the archive.
 #[derive(Default)]
 pub(crate) struct RemovalPlan {
-    /// In the order of their paths.
-    pub(crate) suspects: Vec<Suspect>,
-    /// What is carried out and not noted yet, or noted and over.
-    pub(crate) carried: Vec<CarriedRemoval>,
+    /// The objects to scan, sorted by path.
+    pub(crate) candidates: Vec<Candidate>,
+    /// Progress updates for removals that are complete but not recorded yet, or recorded and no longer requested.
+    pub(crate) progress: Vec<CarriedRemoval>,
 }
 
-/// An object that may hold such rows.
-pub(crate) struct Suspect {
+/// An object that may contain rows to remove.
+pub(crate) struct Candidate {
     pub(crate) object: ArchiveObject,
-    /// Each with the rows among which its own are.
+    /// The applicable removals, each with a selection that includes all its rows.
     pub(crate) removals: Vec<(Removal, ArchiveSelection)>,
 }
 
 impl RemovalPlan {
-    pub(crate) fn new(removals: &[Removal], manifest: &ArchiveManifest, cleared: &Cleared) -> Self {
-        let Some(sealed) = manifest.archived else {
+    pub(crate) fn new(removals: &[Removal], manifest: &ArchiveManifest, cleared: &ClearedObjects) -> Self {
+        let Some(archived) = manifest.archived else {
             return Self::default();
         };
         let objects = manifest.objects.values();
-        let suspects = objects.filter_map(|object| {
+        let candidates = objects.filter_map(|object| {
             let cleared = cleared.get(&object.path);
-            Suspect::new(object, removals, &manifest.removal_progress, cleared)
+            Candidate::new(object, removals, &manifest.removal_progress, cleared)
         });
-        let suspects: Vec<Suspect> = suspects.collect();
-        let open: BTreeSet<Name> = suspects
+        let candidates: Vec<Candidate> = candidates.collect();
+        let pending: BTreeSet<RemovalKey> = candidates
             .iter()
-            .flat_map(|suspect| {
-                suspect
+            .flat_map(|candidate| {
+                candidate
                     .removals
                     .iter()
-                    .map(|(removal, _)| removal.full_name())
+                    .map(|(removal, _)| removal.key())
             })
             .collect();
-        let looked_for: BTreeSet<Name> = cleared
+        let scanned: BTreeSet<RemovalKey> = cleared
             .values()
             .flat_map(|cleared| cleared.keys().copied())
             .collect();
-        let wanted: BTreeSet<Name> = removals.iter().map(Removal::full_name).collect();
+        let requested: BTreeSet<RemovalKey> = removals.iter().map(Removal::key).collect();
         let done = removals.iter().filter_map(|removal| {
-            let name = removal.full_name();
-            let is_noted = manifest.removal_progress.get(&name).is_some_and(|noted| {
-                (noted.through_index, noted.before_ms) == (sealed.0, removal.before.0)
+            let name = removal.key();
+            let is_recorded = manifest.removal_progress.get(&name).is_some_and(|recorded| {
+                (recorded.through_index, recorded.before_ms) == (archived.0, removal.before.0)
             });
-            // What spans alone tell need not be remembered.
-            let is_news = removal.is_urgent || looked_for.contains(&name);
-            let is_due = is_news && !is_noted && !open.contains(&name);
+            // A result that follows from the objects' ranges alone does not have to be recorded.
+            let needs_record = removal.is_urgent || scanned.contains(&name);
+            let is_due = needs_record && !is_recorded && !pending.contains(&name);
             is_due.then_some(CarriedRemoval {
                 site: removal.site.0,
                 removal: removal.name,
-                through_index: sealed.0,
+                through_index: archived.0,
                 before_ms: removal.before.0,
                 ..CarriedRemoval::default()
             })
         });
-        let over = manifest.removal_progress.iter().filter(|(name, carried)| {
-            // That a site's past is not all there any more has to be known for ever.
-            let is_lasting = name.1 == Removal::RETENTION && carried.has_taken;
-            !wanted.contains(*name) && !is_lasting
+        let finished = manifest.removal_progress.iter().filter(|(name, progress)| {
+            // The fact that a site's history is truncated must be kept permanently.
+            let is_permanent = name.1 == Removal::RETENTION && progress.has_taken;
+            !requested.contains(*name) && !is_permanent
         });
-        let over = over.map(|(_, carried)| CarriedRemoval {
+        let finished = finished.map(|(_, progress)| CarriedRemoval {
             is_over: true,
-            ..*carried
+            ..*progress
         });
-        let carried = done.chain(over).take(CARRIED_MAX).collect();
-        Self { suspects, carried }
+        let progress = done.chain(finished).take(PROGRESS_UPDATES_MAX).collect();
+        Self { candidates, progress }
     }
 
     pub(crate) const fn is_empty(&self) -> bool {
-        self.suspects.is_empty() && self.carried.is_empty()
+        self.candidates.is_empty() && self.progress.is_empty()
     }
 }
 
-impl Suspect {
+impl Candidate {
     fn new(
         object: &ArchiveObject,
         removals: &[Removal],
-        carried: &RemovalProgressMap,
-        cleared: Option<&BTreeMap<Name, UnixMillis>>,
+        progress: &RemovalProgressMap,
+        cleared: Option<&BTreeMap<RemovalKey, UnixMillis>>,
     ) -> Option<Self> {
         let table = TableKind::from_stored(object.table);
-        let suspicion = |removal: &Removal| {
-            let name = removal.full_name();
+        let select = |removal: &Removal| {
+            let name = removal.key();
             let cleared = cleared.and_then(|cleared| cleared.get(&name));
-            if cleared.is_some_and(|before| *before >= removal.before) || !removal.means(table) {
+            if cleared.is_some_and(|before| *before >= removal.before) || !removal.applies_to(table) {
                 return None;
             }
             let selection = ArchiveSelection {
                 site: Some(removal.site),
-                times: times(removal, carried.get(&name), object),
+                times: unchecked_times(removal, progress.get(&name), object),
                 ..ArchiveSelection::default()
             };
             let may_hold = !selection.times.is_empty() && selection.may_match(object);
             may_hold.then(|| (removal.clone(), selection))
         };
-        let removals: Vec<_> = removals.iter().filter_map(suspicion).collect();
+        let removals: Vec<_> = removals.iter().filter_map(select).collect();
         let object = object.clone();
         (!removals.is_empty()).then_some(Self { object, removals })
     }
 }
 
-/// Of which times an object may still have rows that have to go.
-fn times(
+/// Returns the time range in which an object may still contain rows to remove.
+fn unchecked_times(
     removal: &Removal,
-    noted: Option<&CarriedRemoval>,
+    recorded: Option<&CarriedRemoval>,
     object: &ArchiveObject,
 ) -> RangeInclusive<UnixMillis> {
-    let noted = noted.filter(|noted| object.last_index <= noted.through_index);
-    let first = noted.map_or(i64::MIN, |noted| noted.before_ms);
+    let recorded = recorded.filter(|recorded| object.last_index <= recorded.through_index);
+    let first = recorded.map_or(i64::MIN, |recorded| recorded.before_ms);
     UnixMillis(first)..=UnixMillis(removal.before.0.saturating_sub(1))
 }
 
 impl fmt::Display for RemovalPlan {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let (suspects, carried) = (self.suspects.len(), self.carried.len());
+        let (candidates, progress) = (self.candidates.len(), self.progress.len());
         write!(
             formatter,
-            "look through {suspects} objects, note {carried} removals"
+            "scan {candidates} objects, record {progress} removals"
         )
     }
 }
@@ -185,7 +185,7 @@ mod tests {
     use super::*;
     use crate::RemovedRows;
 
-    /// An object of sites 1 to 5, of entries and times from one to another.
+    /// Returns an object for sites 1 to 5 with the given index and time ranges.
     fn object(path: &'static str, indexes: (u64, u64), times: (i64, i64)) -> ArchiveObject {
         ArchiveObject {
             path: Bytes::from_static(path.as_bytes()),
@@ -202,7 +202,7 @@ mod tests {
 
     fn plan(
         (site, before, is_urgent): (u64, i64, bool),
-        noted: Option<(u64, i64)>,
+        recorded: Option<(u64, i64)>,
         cleared: &[&'static str],
     ) -> String {
         let objects = [
@@ -214,10 +214,10 @@ mod tests {
             site: SiteId(site),
             name: 3,
             before: UnixMillis(before),
-            rows: RemovedRows::Past,
+            rows: RemovedRows::EventsAndVisits,
             is_urgent,
         };
-        let noted = noted.map(|(through_index, before_ms)| CarriedRemoval {
+        let recorded = recorded.map(|(through_index, before_ms)| CarriedRemoval {
             site,
             removal: 3,
             through_index,
@@ -228,15 +228,15 @@ mod tests {
             objects: Arc::new(objects.map(|object| (object.path.clone(), object)).into()),
             archived: Some(LogIndex(30)),
             removal_progress: Arc::new(
-                noted
-                    .map(|noted| (removal.full_name(), noted))
+                recorded
+                    .map(|recorded| (removal.key(), recorded))
                     .into_iter()
                     .collect(),
             ),
             ..ArchiveManifest::default()
         };
         let cleared = cleared.iter().map(|path| {
-            let of_path = BTreeMap::from([(removal.full_name(), removal.before)]);
+            let of_path = BTreeMap::from([(removal.key(), removal.before)]);
             (Bytes::from_static(path.as_bytes()), of_path)
         });
         let plan = RemovalPlan::new(
@@ -244,19 +244,19 @@ mod tests {
             &manifest,
             &cleared.collect(),
         );
-        let suspects = plan.suspects.iter().map(|suspect| &suspect.object.path[..]);
-        let suspects = String::from_utf8_lossy(&suspects.collect::<Vec<_>>().concat()).into_owned();
-        let carried = plan.carried.iter();
-        let carried = carried.map(|carried| match carried.is_over {
+        let candidates = plan.candidates.iter().map(|candidate| &candidate.object.path[..]);
+        let candidates = String::from_utf8_lossy(&candidates.collect::<Vec<_>>().concat()).into_owned();
+        let progress = plan.progress.iter();
+        let progress = progress.map(|progress| match progress.is_over {
             true => "over".to_owned(),
-            false => format!("{} {}", carried.through_index, carried.before_ms),
+            false => format!("{} {}", progress.through_index, progress.before_ms),
         });
-        format!("{suspects}|{}", carried.collect::<String>())
+        format!("{candidates}|{}", progress.collect::<String>())
     }
 
     #[test]
-    fn only_objects_that_may_hold_such_rows_are_looked_through() {
-        for (removal, noted, cleared, expect) in [
+    fn only_objects_that_may_contain_matching_rows_are_scanned() {
+        for (removal, recorded, cleared, expect) in [
             ((1, 250, false), None, &[][..], "abc|"),
             ((1, 150, false), None, &[], "ac|"),
             ((6, 250, false), None, &[], "|"),
@@ -264,15 +264,15 @@ mod tests {
             ((1, 250, false), None, &["a", "c"], "b|"),
             ((1, 250, false), None, &["a", "b", "c"], "|30 250"),
             ((1, 250, false), Some((30, 250)), &[], "|"),
-            // A day later, only what the day may have aged.
+            // A day later, only objects with newly expired rows are scanned.
             ((1, 350, false), Some((30, 250)), &[], "bc|"),
             ((1, 450, false), Some((30, 300)), &[], "c|"),
-            // And what was sealed since.
+            // Objects that were archived since then are scanned too.
             ((1, 250, true), Some((20, 250)), &[], "c|"),
             ((1, 40, true), Some((20, 40)), &[], "|30 40"),
         ] {
-            let found = plan(removal, noted, cleared);
-            assert_eq!(found, expect, "{removal:?} {noted:?} {cleared:?}");
+            let found = plan(removal, recorded, cleared);
+            assert_eq!(found, expect, "{removal:?} {recorded:?} {cleared:?}");
         }
     }
 }

@@ -1,72 +1,72 @@
-//! What has to go from the archive.
+//! Requests to remove rows from the archive.
 
 use std::sync::Arc;
 
 use ringtail_archive::{RowView, TableKind};
 use ringtail_proto::{SiteId, UnixMillis};
 
-/// What has to go from the archive, site by site. It may be behind what others know: the rest follows.
+/// The source of the removals for each site. It may be stale, in which case the missing removals are applied later.
 ///
-/// A removal stays here as long as rows that it means may still come: what is sealed later is looked through, too. What is
-/// not here any more is forgotten, and that it was carried out with it.
-pub trait Removals: Send + Sync + 'static {
-    /// What has to go of the sites of a group, in a steady order; `now` is its last stamp.
-    fn of_group(&self, is_in_group: &dyn Fn(SiteId) -> bool, now: UnixMillis) -> Vec<Removal>;
+/// A removal must stay listed as long as matching rows can still arrive, because entries that are archived later are
+/// scanned too. Once a removal is no longer listed, its recorded progress is dropped.
+pub trait RemovalSource: Send + Sync + 'static {
+    /// Returns the removals for the sites of a group, in a stable order. `now` is the group's latest leader timestamp.
+    fn for_group(&self, is_in_group: &dyn Fn(SiteId) -> bool, now: UnixMillis) -> Vec<Removal>;
 }
 
-/// Rows of a site that have to go.
+/// A request to remove rows of a site.
 #[derive(Clone)]
 pub struct Removal {
-    /// The site.
+    /// The site whose rows are removed.
     pub site: SiteId,
-    /// Names it among all removals that the site ever has. That it was carried out is remembered under this name: it must
-    /// not mean other rows later, except by `before`, which may rise.
+    /// The id of the removal, unique among all removals that the site ever has. Progress is recorded under this id, so
+    /// it must always select the same rows, except that `before` may increase.
     pub name: u64,
-    /// Rows of this time and later stay.
+    /// Rows at or after this time are kept.
     pub before: UnixMillis,
-    /// Which of the earlier ones go.
+    /// Selects which of the earlier rows are removed.
     pub rows: RemovedRows,
-    /// The objects that held the rows are deleted at once: who reads them finds out and begins again. Otherwise they stay for
-    /// the grace that all replaced objects have.
+    /// If true, the objects that contained the rows are deleted immediately, and their readers must restart. Otherwise
+    /// they are kept for the usual grace period.
     pub is_urgent: bool,
 }
 
-/// Which rows go.
+/// The rows that a removal selects.
 #[derive(Clone)]
 pub enum RemovedRows {
-    /// Events and visits. Settings and marks of imports stay.
-    Past,
-    /// All that the site has.
+    /// Events and visits. Settings and import markers are kept.
+    EventsAndVisits,
+    /// All rows of the site.
     All,
-    /// Those of which this is true, whatever their table. When all newest visits of an hour go, its older ones count again:
-    /// they have to go with them.
-    Chosen(Arc<dyn Fn(&RowView<'_>) -> bool + Send + Sync>),
+    /// Rows of any table that match the predicate. If all of an hour's newest visit rows are removed, its older rows
+    /// become current again, so the predicate must match those too.
+    Matching(Arc<dyn Fn(&RowView<'_>) -> bool + Send + Sync>),
 }
 
 impl Removal {
-    /// The name of what goes because it is old. That it took something from a site is never forgotten.
+    /// The id of the removal that enforces retention. If it has removed rows of a site, that is recorded permanently.
     pub const RETENTION: u64 = 0;
 
-    pub(crate) const fn full_name(&self) -> (SiteId, u64) {
+    pub(crate) const fn key(&self) -> (SiteId, u64) {
         (self.site, self.name)
     }
 
-    /// True for a row that has to go.
-    pub(crate) fn takes(&self, row: &RowView<'_>) -> bool {
+    /// Returns true if the row must be removed.
+    pub(crate) fn matches(&self, row: &RowView<'_>) -> bool {
         row.site == self.site
             && row.time < self.before
             && match &self.rows {
-                RemovedRows::Past => row.table != TableKind::Changes,
+                RemovedRows::EventsAndVisits => row.table != TableKind::Changes,
                 RemovedRows::All => true,
-                RemovedRows::Chosen(is_chosen) => is_chosen(row),
+                RemovedRows::Matching(predicate) => predicate(row),
             }
     }
 
-    /// False when it means no row of a table.
-    pub(crate) fn means(&self, table: Option<TableKind>) -> bool {
+    /// Returns false if the removal never matches rows of the table.
+    pub(crate) fn applies_to(&self, table: Option<TableKind>) -> bool {
         !matches!(
             (&self.rows, table),
-            (RemovedRows::Past, Some(TableKind::Changes))
+            (RemovedRows::EventsAndVisits, Some(TableKind::Changes))
         )
     }
 }

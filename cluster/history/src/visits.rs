@@ -1,8 +1,8 @@
-//! Visits are told to the archive, hour by hour.
+//! Export of visits to the archive, hour by hour.
 //!
-//! An hour is written when it has left a site's hot window. Late events change it again for three days, and a history that is
-//! imported for as long as that takes: to write it each time would cost more than the events do. So what changed since goes
-//! with the first visits of the next day.
+//! An hour is written once it has left the site's hot window. Late events can change it for three more days, and an
+//! import can change it for as long as it runs. Rewriting the hour on every change would cost more than archiving the
+//! events, so changed hours are rewritten with the first visits of the next day.
 
 use std::{collections::BTreeMap, time::Duration};
 
@@ -12,143 +12,145 @@ use ringtail_partition::{SiteHour, PendingVisits};
 use ringtail_proto::{GroupId, HourStart, LogIndex, UnixMillis, VisitPart};
 use ringtail_runtime::spawn_blocking;
 
-use crate::{Archivist, HistoryError, archivist::ArchiveRound, sealing::Change, work::GroupWork};
+use crate::{Archiver, HistoryError, archiver::ArchiveRound, proposal::ProposedChange, group_state::GroupArchiverState};
 
-/// An hour that began longer ago is no news.
-const NEWS_MS_MAX: i64 = 6 * 3_600_000;
+/// The maximum age of an hour that counts as recent.
+const RECENT_MS_MAX: i64 = 6 * 3_600_000;
 
-/// What an archivist remembers of a group's visits.
+/// The archiver's state for exporting a group's visits.
 #[derive(Default)]
-pub(crate) struct VisitsWork {
-    /// Something was sealed since they were looked at.
+pub(crate) struct VisitsExportState {
+    /// Whether entries were archived since the last check for visits.
     pub(crate) is_due: bool,
-    /// The day on which everything was written the last time.
-    whole: Option<i64>,
-    /// The hours that were written, and the last entry that had changed them.
+    /// The day of the last full export.
+    last_full_export_day: Option<i64>,
+    /// The hours that were written, each with the last entry that had changed it.
     written: BTreeMap<SiteHour, LogIndex>,
 }
 
-impl Archivist {
-    /// Writes visits of hours that are new, and once a day those of all hours that changed; with `now`, at once.
-    pub(crate) async fn visits_due(
+impl Archiver {
+    /// Writes the visits of recent hours, and once a day those of all changed hours. With `now`, all changed hours are
+    /// written immediately.
+    pub(crate) async fn export_visits(
         &self,
         group: GroupId,
         term: u64,
         now: bool,
-        work: &mut GroupWork,
+        group_state: &mut GroupArchiverState,
         round: &mut ArchiveRound,
     ) -> Result<(), HistoryError> {
         if self.options.visit_rows_max == 0 {
             return Ok(());
         }
-        self.give_up_lost(group, term, work).await?;
-        if !(work.visits.is_due || now) {
+        self.drop_lost_visits(group, term, group_state).await?;
+        if !(group_state.visits.is_due || now) {
             return Ok(());
         }
-        let Some(turn) = self.partitions.pending_visits(group).await? else {
+        let Some(pending) = self.partitions.pending_visits(group).await? else {
             return Ok(());
         };
         let archived = self.partitions.archive_manifest(group)?.visits;
         let is_first = archived.is_none();
         if is_first {
-            // Which hours change meanwhile is known only since this turn: all of them are of one moment.
-            work.visits.written.clear();
+            // Changed hours are only tracked from the first export on, so all hours must come from the same snapshot.
+            group_state.visits.written.clear();
         }
-        let is_whole = now || is_first || work.visits.is_new_day(turn.leader_time);
-        let wanted = work.visits.wanted(&turn.changed, turn.leader_time, is_whole);
-        let mut left = wanted.as_slice();
-        // Each object has an index of its own. Every change is an entry, so later turns have higher ones.
-        for index in (turn.applied.0..).map(LogIndex) {
-            let (rows, hours) = self.visit_rows(group, &turn, left, index).await?;
-            let (written, rest) = left.split_at(hours);
-            left = rest;
-            let is_done = is_whole && left.is_empty();
-            let through = (is_done && archived < Some(turn.through)).then_some(turn.through.0);
+        let is_full_export = now || is_first || group_state.visits.is_new_day(pending.leader_time);
+        let selected = group_state.visits.hours_to_write(&pending.changed, pending.leader_time, is_full_export);
+        let mut left = selected.as_slice();
+        // Each object gets its own index. Every change is a log entry, so later rounds start at a higher index.
+        for index in (pending.applied.0..).map(LogIndex) {
+            let (rows, hours) = self.visit_rows(group, &pending, left, index).await?;
+            let (written, remainder) = left.split_at(hours);
+            left = remainder;
+            let is_done = is_full_export && left.is_empty();
+            let through = (is_done && archived < Some(pending.through)).then_some(pending.through.0);
             let count = rows.len();
             if (!rows.is_empty() || through.is_some())
-                && !self.write_visits(group, term, &turn, rows, through).await?
+                && !self.write_visits(group, term, &pending, rows, through).await?
             {
                 return Ok(());
             }
             round.visits += count;
-            work.visits.note(written, turn.leader_time, is_done);
+            group_state.visits.mark_written(written, pending.leader_time, is_done);
             if left.is_empty() || !(now || is_first) {
                 break;
             }
         }
-        // The next round goes on with what is left.
-        work.visits.is_due = !left.is_empty();
+        // The next round continues with the remaining hours.
+        group_state.visits.is_due = !left.is_empty();
         Ok(())
     }
 
-    /// False when the change is void.
+    /// Writes one visits object. Returns false if the change had no effect.
     async fn write_visits(
         &self,
         group: GroupId,
         term: u64,
-        turn: &PendingVisits,
+        pending: &PendingVisits,
         rows: Vec<VisitRow>,
         through: Option<u64>,
     ) -> Result<bool, HistoryError> {
         let count = rows.len();
-        let change = Change {
-            built: self.visits_object(group, turn, rows).await?,
+        let change = ProposedChange {
+            built: self.visits_object(group, pending, rows).await?,
             visits_index: through,
-            ..Change::default()
+            ..ProposedChange::default()
         };
         let bytes: u64 = change.built.iter().map(|built| built.object.bytes).sum();
-        let holds = self.change(group, term, change).await?;
-        if holds {
+        let took_effect = self.commit_change(group, term, change).await?;
+        if took_effect {
             metrics::counter!("ringtail_archive_visit_rows_total").increment(count as u64);
             metrics::counter!("ringtail_archive_visit_bytes_total").increment(bytes);
         }
-        tracing::info!(%group, rows = count, bytes, holds, "archive: visits are written");
-        Ok(holds)
+        tracing::info!(%group, rows = count, bytes, took_effect, "archive: wrote visits");
+        Ok(took_effect)
     }
 
-    /// Visits that nobody has any more are written again, all of them: which hours a lost object had is not known.
-    async fn give_up_lost(
+    /// Drops visit objects that no node has any more and schedules a full export, because the hours in a lost object
+    /// are unknown.
+    async fn drop_lost_visits(
         &self,
         group: GroupId,
         term: u64,
-        work: &mut GroupWork,
+        group_state: &mut GroupArchiverState,
     ) -> Result<(), HistoryError> {
-        let patience = Duration::from_millis(self.options.lost_visits_ms_max);
+        let lost_after = Duration::from_millis(self.options.lost_visits_ms_max);
         let missing = self.partitions.missing_objects(group)?.into_iter();
         let lost = missing.filter(|object| {
-            let since = work.unlike.get(&object.path);
-            let is_lost = since.is_some_and(|since| since.elapsed() >= patience);
+            let since = group_state.irreproducible.get(&object.path);
+            let is_lost = since.is_some_and(|since| since.elapsed() >= lost_after);
             is_lost && TableKind::from_stored(object.table) == Some(TableKind::Visits)
         });
         let lost: Vec<Bytes> = lost.map(|object| object.path).collect();
         if lost.is_empty() {
             return Ok(());
         }
-        tracing::warn!(%group, objects = lost.len(), "archive: visits were lost and are written again");
-        let change = Change {
+        tracing::warn!(%group, objects = lost.len(), "archive: visits were lost and will be written again");
+        let change = ProposedChange {
             removed: lost,
             visits_index: Some(0),
-            ..Change::default()
+            ..ProposedChange::default()
         };
-        self.change(group, term, change).await?;
-        work.visits.is_due = true;
+        self.commit_change(group, term, change).await?;
+        group_state.visits.is_due = true;
         Ok(())
     }
 
-    /// The visits of the first of some hours, as many as fit into an object, and how many hours these are.
+    /// Reads the visits of as many leading hours as fit into one object. Returns the rows and the number of hours.
     async fn visit_rows(
         &self,
         group: GroupId,
-        turn: &PendingVisits,
-        wanted: &[(SiteHour, LogIndex)],
+        pending: &PendingVisits,
+        selected: &[(SiteHour, LogIndex)],
         index: LogIndex,
     ) -> Result<(Vec<VisitRow>, usize), HistoryError> {
         let (mut rows, mut hours) = (Vec::new(), 0);
-        for (hour, _) in wanted {
+        for (hour, _) in selected {
             if rows.len() >= self.options.visit_rows_max {
                 break;
             }
-            let parts = self.partitions.visits_of(group, turn, *hour).await?;
+            let parts = self.partitions.visits_of(group, pending, *hour).await?;
             rows.extend(rows_of(*hour, index, parts));
             hours += 1;
         }
@@ -158,12 +160,12 @@ impl Archivist {
     async fn visits_object(
         &self,
         group: GroupId,
-        turn: &PendingVisits,
+        pending: &PendingVisits,
         rows: Vec<VisitRow>,
     ) -> Result<Vec<BuiltObject>, HistoryError> {
-        let stamp = turn.leader_time;
+        let leader_time = pending.leader_time;
         let built = spawn_blocking(move || {
-            let mut builder = ArchiveBuilder::new(group).with_day(stamp);
+            let mut builder = ArchiveBuilder::new(group).with_day(leader_time);
             rows.into_iter().for_each(|row| builder.visit(row));
             builder.finish()
         });
@@ -171,7 +173,7 @@ impl Archivist {
     }
 }
 
-/// One row says that the hour has no visit.
+/// Returns the rows for an hour. An hour without visits gets a single marker row.
 fn rows_of(
     (site, hour): SiteHour,
     index: LogIndex,
@@ -188,36 +190,36 @@ fn rows_of(
     })
 }
 
-const fn is_news(hour: HourStart, now: UnixMillis) -> bool {
-    now.0.saturating_sub(hour.0) <= NEWS_MS_MAX
+const fn is_recent(hour: HourStart, now: UnixMillis) -> bool {
+    now.0.saturating_sub(hour.0) <= RECENT_MS_MAX
 }
 
-impl VisitsWork {
+impl VisitsExportState {
     fn is_new_day(&self, now: UnixMillis) -> bool {
-        self.whole != Some(now.utc_day())
+        self.last_full_export_day != Some(now.utc_day())
     }
 
-    /// The hours that are to be written; only news unless it is time for all that changed.
-    fn wanted(
+    /// Returns the hours to write: all changed hours for a full export, and otherwise only new recent ones.
+    fn hours_to_write(
         &self,
         changed: &BTreeMap<SiteHour, LogIndex>,
         now: UnixMillis,
-        is_whole: bool,
+        is_full_export: bool,
     ) -> Vec<(SiteHour, LogIndex)> {
         let changed = changed.iter().map(|(hour, last)| (*hour, *last));
-        let wanted = changed.filter(|(hour, last)| match self.written.get(hour) {
-            Some(written) => is_whole && written < last,
-            None => is_whole || is_news(hour.1, now),
+        let selected = changed.filter(|(hour, last)| match self.written.get(hour) {
+            Some(written) => is_full_export && written < last,
+            None => is_full_export || is_recent(hour.1, now),
         });
-        wanted.collect()
+        selected.collect()
     }
 
-    fn note(&mut self, written: &[(SiteHour, LogIndex)], now: UnixMillis, is_whole: bool) {
+    fn mark_written(&mut self, written: &[(SiteHour, LogIndex)], now: UnixMillis, is_full_export: bool) {
         self.written.extend(written.iter().copied());
-        if is_whole {
-            self.whole = Some(now.utc_day());
-            // The manifest tells of all others.
-            self.written.retain(|(_, hour), _| is_news(*hour, now));
+        if is_full_export {
+            self.last_full_export_day = Some(now.utc_day());
+            // The manifest's visits index covers all other hours.
+            self.written.retain(|(_, hour), _| is_recent(*hour, now));
         }
     }
 }
@@ -231,33 +233,33 @@ mod tests {
     const HOUR_MS: i64 = 3_600_000;
 
     #[test]
-    fn an_hour_is_written_when_it_is_new_and_once_a_day_when_it_changed() {
+    fn hour_is_written_when_recent_and_daily_when_changed() {
         let site = SiteGeneration::first(SiteId(1));
-        let mut work = VisitsWork::default();
-        // Hours with the last entry that changed them, at an hour of time.
-        let mut turn = |now: i64, is_whole: bool, changed: &[(i64, u64)]| -> Vec<i64> {
+        let mut group_state = VisitsExportState::default();
+        // Runs one export at hour `now`. `changed` lists hours with the last entry that changed them.
+        let mut pending = |now: i64, is_full_export: bool, changed: &[(i64, u64)]| -> Vec<i64> {
             let now = UnixMillis(now * HOUR_MS);
             let changed = changed.iter().map(|(hour, last)| {
                 let hour = (site, HourStart(hour * HOUR_MS));
                 (hour, LogIndex(*last))
             });
-            let wanted = work.wanted(&changed.collect(), now, is_whole);
-            let hours = wanted.iter().map(|((_, hour), _)| hour.0 / HOUR_MS);
+            let selected = group_state.hours_to_write(&changed.collect(), now, is_full_export);
+            let hours = selected.iter().map(|((_, hour), _)| hour.0 / HOUR_MS);
             let hours = hours.collect();
-            work.note(&wanted, now, is_whole);
+            group_state.mark_written(&selected, now, is_full_export);
             hours
         };
         assert_eq!(
-            turn(12, false, &[(2, 5), (10, 5)]),
+            pending(12, false, &[(2, 5), (10, 5)]),
             [10],
-            "the other is old"
+            "hour 2 is not recent"
         );
-        assert_eq!(turn(13, false, &[(2, 5), (10, 8), (11, 8)]), [11]);
+        assert_eq!(pending(13, false, &[(2, 5), (10, 8), (11, 8)]), [11]);
         assert_eq!(
-            turn(24, true, &[(2, 5), (10, 8), (11, 8), (22, 9)]),
+            pending(24, true, &[(2, 5), (10, 8), (11, 8), (22, 9)]),
             [2, 10, 22]
         );
-        assert_eq!(turn(25, false, &[(22, 10), (23, 10)]), [23]);
-        assert_eq!(turn(26, true, &[(22, 10), (23, 10)]), [22]);
+        assert_eq!(pending(25, false, &[(22, 10), (23, 10)]), [23]);
+        assert_eq!(pending(26, true, &[(22, 10), (23, 10)]), [22]);
     }
 }

@@ -13,7 +13,7 @@ use ringtail_api_model::{
     GroupArchiveDocument, ObjectCheckDocument,
 };
 use ringtail_archive::{Archive as Store, ArchiveError, TableKind, VerifiedObject, verify};
-use ringtail_history::Archivist;
+use ringtail_history::Archiver;
 use ringtail_metadata::Scope;
 use ringtail_partition::Partitions;
 use ringtail_proto::{ErrorKind, GroupId, UnixMillis, stored::ArchiveObject};
@@ -72,7 +72,7 @@ impl Archive {
         let archivist = self.past.archivist().ok_or_else(not_reached)?;
         let round = archivist.run_once(true).await;
         Ok(ArchiveRunDocument {
-            seals: round.seals,
+            seals: round.archived_ranges,
             visits: round.visits,
             copies: round.copies,
             merges: round.merges,
@@ -138,12 +138,12 @@ fn not_reached() -> ApiError {
 /// Where nodes have archives of their own, what is damaged or missing here is got again from another node.
 fn verdict(
     verified: Result<VerifiedObject, ArchiveError>,
-    archivist: Option<&Archivist>,
+    archivist: Option<&Archiver>,
     object: &ArchiveObject,
 ) -> ObjectCheckDocument {
     let is_replaced = match (&verified, archivist) {
         (Err(ArchiveError::Damaged { .. } | ArchiveError::Missing { .. }), Some(archivist)) => {
-            archivist.note_damaged(object).unwrap_or_default()
+            archivist.report_damaged(object).unwrap_or_default()
         }
         _ => false,
     };

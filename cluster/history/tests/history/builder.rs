@@ -1,35 +1,35 @@
-//! Later generations are built out of archive and log, as long as nobody pauses them.
+//! Tests of building generations from the archive and the log, including pauses.
 
 use std::sync::Arc;
 
 use bytes::Bytes;
 use parking_lot::Mutex;
-use ringtail_history::{Builder, GenerationKeeper, SiteWish, WantedGeneration, Wishes};
+use ringtail_history::{GenerationBuilder, GenerationReconciler, DesiredSiteState, DesiredGeneration, DesiredGenerations};
 use ringtail_proto::{Generation, SiteGeneration, SiteId};
 
 use crate::support::{Ring, eager};
 
-/// One site is to have a second generation.
-struct Wished {
+/// A desired state in which one site has a second generation.
+struct TestDesiredGenerations {
     site: SiteId,
-    /// So often a builder that asks may go on; then it is paused.
+    /// The number of checks that report the build as running. After that, it is paused.
     steps: Mutex<u64>,
 }
 
-impl Wishes for Wished {
+impl DesiredGenerations for TestDesiredGenerations {
     fn sites(&self) -> Vec<SiteId> {
         vec![self.site]
     }
 
-    fn of(&self, site: SiteId) -> Option<SiteWish> {
-        let wanted = [0, 1].map(|number| WantedGeneration {
+    fn for_site(&self, site: SiteId) -> Option<DesiredSiteState> {
+        let generations = [0, 1].map(|number| DesiredGeneration {
             generation: Generation(number),
             rules: Bytes::new(),
         });
-        (site == self.site).then(|| SiteWish {
+        (site == self.site).then(|| DesiredSiteState {
             site,
             last: Generation(1),
-            wanted: wanted.into(),
+            generations: generations.into(),
             is_deleted: false,
         })
     }
@@ -43,46 +43,46 @@ impl Wishes for Wished {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_paused_build_stands_still_and_then_goes_on_where_it_was() {
+async fn paused_build_stops_and_later_resumes() {
     let ring = Ring::new(eager());
-    let node = ring.found().await;
+    let node = ring.bootstrap().await;
     let site = SiteId(node.sites()[0]);
     let first = SiteGeneration::first(site);
     let second = SiteGeneration {
         generation: Generation(1),
         ..first
     };
-    let wished = Arc::new(Wished {
+    let desired_state = Arc::new(TestDesiredGenerations {
         site,
         steps: Mutex::new(0),
     });
     let (partitions, archive) = (node.partitions(), node.archive.clone());
-    let keeper = GenerationKeeper::new(partitions.clone(), wished.clone(), eager());
-    let builder = Builder::new(partitions.clone(), archive, wished.clone(), eager());
+    let reconciler = GenerationReconciler::new(partitions.clone(), desired_state.clone(), eager());
+    let builder = GenerationBuilder::new(partitions.clone(), archive, desired_state.clone(), eager());
     let built_events = || builder.progress(second).map(|progress| progress.events);
     node.submit(1..3).await;
-    node.seal().await;
-    assert_eq!(keeper.run_once().await, 1);
+    node.archive_all().await;
+    assert_eq!(reconciler.run_once().await, 1);
 
     assert_eq!(builder.run_once().await, 0);
-    assert_eq!(built_events(), None, "it is not even begun");
+    assert_eq!(built_events(), None, "the build has not started");
 
-    // This time it is paused when it has what is sealed by now.
-    *wished.steps.lock() = 1;
+    // This time the build pauses after it has replayed the entries archived so far.
+    *desired_state.steps.lock() = 1;
     assert_eq!(builder.run_once().await, 0);
     assert_eq!(built_events(), Some(4));
     node.submit(3..5).await;
-    node.seal().await;
+    node.archive_all().await;
     assert_eq!(builder.run_once().await, 0);
     assert_eq!(built_events(), Some(4));
     assert!(
         partitions.view::<u64>(second).await.is_err(),
-        "nobody reads it"
+        "the generation cannot be queried yet"
     );
 
-    *wished.steps.lock() = u64::MAX;
+    *desired_state.steps.lock() = u64::MAX;
     assert_eq!(builder.run_once().await, 1);
-    assert_eq!(built_events(), Some(8), "each event once");
+    assert_eq!(built_events(), Some(8), "each event is applied once");
     for generation in [first, second] {
         assert_eq!(partitions.view::<u64>(generation).await.unwrap().view, 8);
     }

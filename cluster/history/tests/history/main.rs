@@ -1,10 +1,10 @@
-//! Archives, feeds and builds over real groups, the real log and real directories. One program: the partitions of the
-//! counting machine are compiled once for all.
+//! Integration tests of archiving, event streams and builds with real groups, the real log and real directories. They
+//! share one binary, so that the counting machine's partitions are compiled only once.
 #![allow(clippy::unwrap_used, clippy::indexing_slicing, clippy::print_stdout)]
 
-mod archivist;
+mod archiver;
 mod builder;
-mod feed;
+mod event_stream;
 mod removals;
 mod support;
 mod visits;

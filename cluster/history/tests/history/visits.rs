@@ -1,4 +1,4 @@
-//! Visits are in the archive as they are in the rows, whoever leads, and are written again only when they changed.
+//! Tests that archived visits match the rows under any leader and are rewritten only when they change.
 
 use std::{cell::RefCell, collections::BTreeMap};
 
@@ -6,7 +6,7 @@ use ringtail_archive::{RewriteOutcome, TableKind, rewrite};
 use ringtail_history::HistoryOptions;
 use ringtail_proto::{LogIndex, stored::ArchiveObject};
 
-use crate::support::{GROUP, Ring, RingNode, eager, until};
+use crate::support::{GROUP, Ring, RingNode, eager, wait_until};
 
 fn objects(node: &RingNode) -> Vec<ArchiveObject> {
     let objects = node.objects().into_values();
@@ -15,7 +15,7 @@ fn objects(node: &RingNode) -> Vec<ArchiveObject> {
     objects.filter(of_visits).collect()
 }
 
-/// The newest rows of each site: from which entry they are.
+/// Returns the index of the newest visit rows of each site.
 async fn newest(node: &RingNode) -> BTreeMap<u64, LogIndex> {
     let found = RefCell::new(BTreeMap::<u64, LogIndex>::new());
     for object in objects(node) {
@@ -36,44 +36,44 @@ fn visits_through(node: &RingNode) -> Option<LogIndex> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn visits_follow_the_rows_whoever_leads_and_rest_when_nothing_changes() {
-    // Several objects each time.
+async fn visits_follow_the_rows_under_any_leader_and_are_not_rewritten_when_unchanged() {
+    // Each export writes several objects.
     let ring = Ring::new(HistoryOptions {
         visit_rows_max: 3,
         ..eager()
     });
-    let nodes = ring.found_three().await;
+    let nodes = ring.bootstrap_three().await;
     nodes[0].submit(1..3).await;
-    nodes[0].seal().await;
-    until("all visits are there", async || {
-        nodes[0].archivist.run_once(true).await;
+    nodes[0].archive_all().await;
+    wait_until("all visits are archived", async || {
+        nodes[0].archiver.run_once(true).await;
         newest(&nodes[0]).await.len() == nodes[0].sites().len()
     })
     .await;
     let before = objects(&nodes[0]);
-    let round = nodes[0].archivist.run_once(true).await;
+    let round = nodes[0].archiver.run_once(true).await;
     assert_eq!((round.visits, round.failures), (0, 0));
     assert_eq!(objects(&nodes[0]), before, "nothing changed");
     let through = visits_through(&nodes[0]);
     assert!(through.is_some());
 
-    RingNode::lead_by_another(&nodes).await;
-    RingNode::submit_by_any(&nodes, 3).await;
-    RingNode::seal_by_any(&nodes).await;
+    RingNode::move_leadership(&nodes).await;
+    RingNode::submit_via_leader(&nodes, 3).await;
+    RingNode::archive_via_leader(&nodes).await;
     let leader = nodes
         .iter()
         .find(|node| node.partitions().is_leader(GROUP))
         .unwrap();
-    until("what changed is there again", async || {
-        leader.settle().await;
-        leader.archivist.run_once(true).await;
+    wait_until("the changed visits are archived again", async || {
+        leader.checkpoint().await;
+        leader.archiver.run_once(true).await;
         let newest = newest(leader).await;
         newest.values().all(|index| Some(*index) > through)
     })
     .await;
     for node in &nodes {
-        until("every node has them", async || {
-            node.archivist.run_once(false).await;
+        wait_until("every node has the visits", async || {
+            node.archiver.run_once(false).await;
             node.objects() == leader.objects()
                 && node.partitions().missing_objects(GROUP).unwrap().is_empty()
         })
@@ -88,14 +88,14 @@ async fn visits_that_were_lost_with_their_leader_are_written_again() {
         lost_visits_ms_max: 0,
         ..eager()
     });
-    let mut nodes = ring.found_three().await;
+    let mut nodes = ring.bootstrap_three().await;
     nodes[0].submit(1..3).await;
-    nodes[0].seal().await;
-    until("the others have the events", async || {
+    nodes[0].archive_all().await;
+    wait_until("the other nodes have the events", async || {
         let mut has_all = true;
         for node in &nodes {
-            node.settle().await;
-            node.archivist.run_once(false).await;
+            node.checkpoint().await;
+            node.archiver.run_once(false).await;
             has_all &= node.objects() == nodes[0].objects()
                 && node.partitions().missing_objects(GROUP).unwrap().is_empty();
         }
@@ -104,19 +104,19 @@ async fn visits_that_were_lost_with_their_leader_are_written_again() {
     .await;
     ring.options.visit_rows_max = HistoryOptions::default().visit_rows_max;
     for node in &mut nodes {
-        node.archivist = ring.archivist(node.partitions(), &node.archive);
+        node.archiver = ring.archiver(node.partitions(), &node.archive);
     }
-    until("visits are there", async || {
-        nodes[0].archivist.run_once(true).await;
+    wait_until("the visits are archived", async || {
+        nodes[0].archiver.run_once(true).await;
         newest(&nodes[0]).await.len() == nodes[0].sites().len()
     })
     .await;
-    // Nobody has fetched them, and nobody can any more.
-    ring.neighbours.forget(1);
-    nodes[1].lead(&nodes[0]).await;
-    until("they are written again", async || {
-        nodes[1].settle().await;
-        nodes[1].archivist.run_once(true).await;
+    // No node has fetched the visits, and now none can.
+    ring.peers.remove(1);
+    nodes[1].take_leadership(&nodes[0]).await;
+    wait_until("the visits are written again", async || {
+        nodes[1].checkpoint().await;
+        nodes[1].archiver.run_once(true).await;
         nodes[1].partitions().missing_objects(GROUP).unwrap().is_empty()
     })
     .await;

@@ -30,7 +30,7 @@ pub(crate) fn options(
 /// Opens the configured archive.
 pub(crate) async fn open(config: &Config, data: &DataDirectory) -> Result<Past, ExitError> {
     let history = HistoryOptions {
-        seal_age_ms_max: config.archive_seal_seconds_max * 1_000,
+        archive_age_ms_max: config.archive_seal_seconds_max * 1_000,
         ..HistoryOptions::default()
     };
     let opened = Past::open(

@@ -57,5 +57,5 @@ fn chosen(erasure: &Erasure) -> Option<RemovedRows> {
         TableKind::Visits => row.generation.is_some_and(|generation| generation < first),
         TableKind::Changes => false,
     };
-    Some(RemovedRows::Chosen(Arc::new(is_chosen)))
+    Some(RemovedRows::Matching(Arc::new(is_chosen)))
 }

@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeMap, sync::Arc};
 
-use ringtail_history::{Removal, Removals, RemovedRows};
+use ringtail_history::{Removal, RemovalSource, RemovedRows};
 use ringtail_metadata::{MetadataView, Erasure};
 use ringtail_proto::{SiteId, UnixMillis};
 
@@ -13,8 +13,8 @@ pub(super) struct DecidedRemovals {
     pub(super) directory: Arc<MetadataView>,
 }
 
-impl Removals for DecidedRemovals {
-    fn of_group(&self, is_in_group: &dyn Fn(SiteId) -> bool, now: UnixMillis) -> Vec<Removal> {
+impl RemovalSource for DecidedRemovals {
+    fn for_group(&self, is_in_group: &dyn Fn(SiteId) -> bool, now: UnixMillis) -> Vec<Removal> {
         let mut sites: BTreeMap<SiteId, Vec<Arc<Erasure>>> = BTreeMap::new();
         let retentions = self.directory.retentions().into_iter();
         for retention in retentions.filter(|retention| is_in_group(retention.site)) {
@@ -42,7 +42,7 @@ impl DecidedRemovals {
             site,
             name: Removal::RETENTION,
             before: oldest_kept(now, days),
-            rows: RemovedRows::Past,
+            rows: RemovedRows::EventsAndVisits,
             is_urgent: false,
         });
         let erased = open.iter().filter_map(|erasure| removal(erasure));

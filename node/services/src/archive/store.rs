@@ -10,8 +10,8 @@ use ringtail_api_model::ArchiveHealthDocument;
 use ringtail_archive::{Archive, ArchiveError, ArchiveOptions};
 use ringtail_checkpoint::DiskFreeSpace;
 use ringtail_history::{
-    Archivist, BuildProgress, Builder, GenerationKeeper, HistoryOptions, ObjectsService,
-    PeerObjects, Room, Wishes,
+    Archiver, BuildProgress, GenerationBuilder, GenerationReconciler, HistoryOptions, ObjectsService,
+    PeerObjects, FreeSpaceGuard, DesiredGenerations,
 };
 use ringtail_membership::data_directory::{DataDirectory, read_archive, write_archive};
 use ringtail_metadata::MetadataView;
@@ -47,8 +47,8 @@ pub struct Past {
     builder: Arc<OnceLock<Arc<NodeBuilder>>>,
 }
 
-type NodeArchivist = Archivist;
-type NodeBuilder = Builder;
+type NodeArchivist = Archiver;
+type NodeBuilder = GenerationBuilder;
 
 impl Past {
     /// Opens an archive of this node; one elsewhere is only looked for, so that the node starts without it.
@@ -132,9 +132,9 @@ impl Past {
     }
 
     /// The disk of an archive of this node.
-    fn room(&self) -> Option<Room> {
+    fn room(&self) -> Option<FreeSpaceGuard> {
         let directory = self.options.as_ref()?.location.directory()?;
-        Some(Room {
+        Some(FreeSpaceGuard {
             free: Arc::new(DiskFreeSpace::new(directory.to_owned())),
             reserve_bytes: self.disk_reserve_bytes,
         })
@@ -178,10 +178,10 @@ impl Past {
         let removals = DecidedRemovals {
             directory: Arc::clone(&directory),
         };
-        let wishes: Arc<dyn Wishes> = Arc::new(DecidedGenerations { directory });
+        let wishes: Arc<dyn DesiredGenerations> = Arc::new(DecidedGenerations { directory });
         let options = self.history.clone();
         let keeper =
-            GenerationKeeper::new(Arc::clone(partitions), Arc::clone(&wishes), options.clone());
+            GenerationReconciler::new(Arc::clone(partitions), Arc::clone(&wishes), options.clone());
         jobs.spawn("generation reconciler", Arc::new(keeper).run());
         self.start_archiving(jobs, partitions, (wishes, removals), peers, options);
     }
@@ -190,7 +190,7 @@ impl Past {
         &self,
         jobs: &mut JobRunner,
         partitions: &Arc<Partitions>,
-        (wishes, removals): (Arc<dyn Wishes>, DecidedRemovals),
+        (wishes, removals): (Arc<dyn DesiredGenerations>, DecidedRemovals),
         peers: &Peers,
         options: HistoryOptions,
     ) {
@@ -201,7 +201,7 @@ impl Past {
         jobs.spawn("archive", async move {
             let archive = past.until_reached(&location).await;
             let peers = Arc::new(PeerObjects { peers });
-            let mut archivist = Archivist::new(
+            let mut archivist = Archiver::new(
                 Arc::clone(&partitions),
                 Arc::clone(&archive),
                 peers,
@@ -209,10 +209,10 @@ impl Past {
             )
             .with_removals(Arc::new(removals));
             if let Some(room) = past.room() {
-                archivist = archivist.with_room(room);
+                archivist = archivist.with_space_guard(room);
             }
             let archivist = Arc::clone(past.archivist.get_or_init(|| Arc::new(archivist)));
-            let builder = Builder::new(partitions, Arc::clone(&archive), wishes, options);
+            let builder = GenerationBuilder::new(partitions, Arc::clone(&archive), wishes, options);
             let builder = Arc::clone(past.builder.get_or_init(|| Arc::new(builder)));
             let watching = past.follow(archive.failure());
             tokio::join!(archivist.run(), builder.run(), watching, look_on(&archive));

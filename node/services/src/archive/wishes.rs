@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use ringtail_history::{SiteWish, WantedGeneration, Wishes};
+use ringtail_history::{DesiredSiteState, DesiredGeneration, DesiredGenerations};
 use ringtail_metadata::{MetadataView, Erasure, ErasureSubject, SiteGenerationSet};
 use ringtail_proto::{Generation, SiteGeneration, SiteId};
 
@@ -11,7 +11,7 @@ pub(super) struct DecidedGenerations {
     pub(super) directory: Arc<MetadataView>,
 }
 
-impl Wishes for DecidedGenerations {
+impl DesiredGenerations for DecidedGenerations {
     fn sites(&self) -> Vec<SiteId> {
         let pasts = self.directory.generation_sets();
         let deleted = self.directory.erasures();
@@ -20,17 +20,17 @@ impl Wishes for DecidedGenerations {
         pasts.chain(deleted.map(|erasure| erasure.site)).collect()
     }
 
-    fn of(&self, site: SiteId) -> Option<SiteWish> {
+    fn for_site(&self, site: SiteId) -> Option<DesiredSiteState> {
         if let Some(past) = self.directory.generation_set(site) {
             return Some(wish_of(&past));
         }
         let erasures = self.directory.erasures();
         let mut erasures = erasures.iter();
         let is_deleted = erasures.any(|erasure| erasure.site == site && is_deletion(erasure));
-        is_deleted.then(|| SiteWish {
+        is_deleted.then(|| DesiredSiteState {
             site,
             is_deleted,
-            ..SiteWish::default()
+            ..DesiredSiteState::default()
         })
     }
 
@@ -46,14 +46,14 @@ fn is_deletion(erasure: &Erasure) -> bool {
     erasure.is_open() && erasure.subject == ErasureSubject::Site
 }
 
-fn wish_of(past: &SiteGenerationSet) -> SiteWish {
+fn wish_of(past: &SiteGenerationSet) -> DesiredSiteState {
     let wanted = past.desired_generations().into_iter();
-    SiteWish {
+    DesiredSiteState {
         site: past.site,
         is_deleted: false,
         last: Generation(past.last),
-        wanted: wanted
-            .map(|record| WantedGeneration {
+        generations: wanted
+            .map(|record| DesiredGeneration {
                 generation: Generation(record.generation),
                 rules: record.rules.clone().into(),
             })

@@ -1,7 +1,7 @@
 //! A stored event as subscribers get it.
 
 use bytes::Bytes;
-use ringtail_history::FedSlice;
+use ringtail_history::StreamSlice;
 use ringtail_proto::{
     Verdict,
     stored::{Acquisition, Client, EventBatch, Place, Revenue, StoredEvent},
@@ -14,7 +14,7 @@ const AHEAD_MS_MAX: i64 = 60_000;
 /// The event at a place of a slice; none when the slice has no such place.
 pub(super) fn subscribed(
     domain: &str,
-    slice: &FedSlice,
+    slice: &StreamSlice,
     place: usize,
 ) -> Option<v1::SubscribedEvent> {
     let batch = &*slice.batch;

@@ -63,7 +63,7 @@ enum Stop {
 impl From<HistoryError> for Stop {
     fn from(error: HistoryError) -> Self {
         match error {
-            HistoryError::Gone { .. } => Self::Lost(error.to_string()),
+            HistoryError::Purged { .. } => Self::Lost(error.to_string()),
             other => Self::Interrupted(other.to_string()),
         }
     }

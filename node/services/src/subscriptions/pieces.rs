@@ -3,7 +3,7 @@
 use std::{sync::Arc, time::Duration};
 
 use prost::Message as _;
-use ringtail_history::{EventFeed, EventPosition, Fed, FedSlice, FeedSource, HistoryError};
+use ringtail_history::{EventStream, EventPosition, StreamItem, StreamSlice, StreamSource, HistoryError};
 use ringtail_metadata::MetadataView;
 use ringtail_proto::{GroupId, SiteId, wire::v1};
 use tokio::time::Instant;
@@ -48,12 +48,12 @@ impl Piece {
 /// Reads pieces from this node.
 pub(super) struct Pieces {
     directory: Arc<MetadataView>,
-    feed: EventFeed,
+    feed: EventStream,
     every_verdict: bool,
     /// Everything up to here is in pieces that were told, or in the one that is being made.
     position: EventPosition,
     /// Some of its events are behind `position`.
-    slice: Option<FedSlice>,
+    slice: Option<StreamSlice>,
     /// Where the group was in the beginning: whoever has come so far is told at once.
     known: Option<EventPosition>,
 }
@@ -94,14 +94,14 @@ impl Pieces {
         after: EventPosition,
     ) -> Self {
         let known = Self::now(subscriptions, wanted.group).ok();
-        let source = FeedSource {
+        let source = StreamSource {
             partitions: Arc::clone(&subscriptions.partitions),
             archive: subscriptions.past.archive(),
-            turns: Arc::clone(&subscriptions.past_turns),
+            permits: Arc::clone(&subscriptions.past_turns),
         };
         Self {
             directory: Arc::clone(&subscriptions.directory),
-            feed: EventFeed::new(source, wanted.group, wanted.site, after),
+            feed: EventStream::new(source, wanted.group, wanted.site, after),
             every_verdict: wanted.every_verdict,
             position: after,
             slice: None,
@@ -111,7 +111,7 @@ impl Pieces {
 
     /// Whoever listens does not take what comes: what can be read again is given up.
     pub(super) fn rest(&mut self) {
-        self.feed.rest();
+        self.feed.release_buffers();
     }
 
     /// The next piece: as soon as there is an event, and an empty one when none comes for a while. A position that is told
@@ -130,8 +130,8 @@ impl Pieces {
                 false => Instant::now(),
             };
             match self.feed.next(until).await? {
-                Fed::Slice(slice) => self.slice = Some(slice),
-                Fed::Nothing(through) => {
+                StreamItem::Slice(slice) => self.slice = Some(slice),
+                StreamItem::Progress(through) => {
                     let was_amid = !self.position.is_end();
                     self.position = self.position.max(through);
                     let has_caught_up = self.known.take_if(|known| *known <= self.position);

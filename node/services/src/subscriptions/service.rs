@@ -109,7 +109,7 @@ impl Feeds for FeedsService {
 
 fn refuse(error: &HistoryError) -> Status {
     match error {
-        HistoryError::Gone { .. } => Status::out_of_range(error.to_string()),
+        HistoryError::Purged { .. } => Status::out_of_range(error.to_string()),
         other => Status::unavailable(other.to_string()),
     }
 }

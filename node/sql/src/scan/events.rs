@@ -13,7 +13,7 @@ use datafusion::arrow::{array::RecordBatch, buffer::BooleanBuffer};
 use futures::{StreamExt as _, TryStreamExt as _, stream};
 use ringtail_analytics::Rules;
 use ringtail_archive::{Archive, EntryHead, TableKind, event_rows};
-use ringtail_history::{EventFeed, EventPosition, Fed, FedSlice, FeedSource};
+use ringtail_history::{EventStream, EventPosition, StreamItem, StreamSlice, StreamSource};
 use ringtail_partition::ArchiveManifest;
 use ringtail_proto::{DropReason, LogIndex, SiteId, Verdict, stored::EventBatch};
 use tokio::time::Instant;
@@ -79,14 +79,14 @@ fn feed(
     archive: &Arc<Archive>,
     site: Option<SiteId>,
     after: Option<LogIndex>,
-) -> EventFeed {
-    let source = FeedSource {
+) -> EventStream {
+    let source = StreamSource {
         partitions: Arc::clone(&scan.ring().partitions),
         archive: Some(Arc::clone(archive)),
-        turns: Arc::clone(&scan.scanner.replays),
+        permits: Arc::clone(&scan.scanner.replays),
     };
     let after = after.map(EventPosition::end_of).unwrap_or_default();
-    EventFeed::new(source, scan.group, site, after)
+    EventStream::new(source, scan.group, site, after)
 }
 
 /// The rows of these sites that the metric `events` counts.
@@ -100,7 +100,7 @@ fn counted(scan: &GroupScan, sites: &BTreeSet<SiteId>, batch: &RecordBatch) -> R
 /// Reads a feed up to where the group was when the scan began.
 struct Following {
     scan: Arc<GroupScan>,
-    feed: EventFeed,
+    feed: EventStream,
     sites: BTreeSet<SiteId>,
     rules: Option<Rules>,
     /// Events that the rules count and that were dropped when they came: nobody has looked for copies of them.
@@ -110,7 +110,7 @@ struct Following {
 impl Following {
     fn piece(
         scan: &Arc<GroupScan>,
-        feed: EventFeed,
+        feed: EventStream,
         sites: BTreeSet<SiteId>,
         rules: Option<Rules>,
     ) -> Piece {
@@ -149,12 +149,12 @@ impl Following {
     }
 
     /// The next ones of wanted sites; none at the end.
-    async fn slices(&mut self) -> Result<Vec<FedSlice>> {
+    async fn slices(&mut self) -> Result<Vec<StreamSlice>> {
         let (mut slices, mut events) = (Vec::new(), 0);
         let end = EventPosition::end_of(self.scan.applied);
         while self.feed.position() < end && events < FED_EVENTS {
             let fed = self.feed.next(Instant::now() + FEED_LOOK).await;
-            if let Fed::Slice(slice) = fed.map_err(unavailable)?
+            if let StreamItem::Slice(slice) = fed.map_err(unavailable)?
                 && slice
                     .events()
                     .is_some_and(|it| self.sites.contains(&SiteId(it.site)))
@@ -170,7 +170,7 @@ impl Following {
     fn ruled(
         &mut self,
         rules: &Rules,
-        slice: &FedSlice,
+        slice: &StreamSlice,
     ) -> Option<(EntryHead, EventBatch, Vec<u8>)> {
         let came = slice.events()?;
         let ruled = rules.events(slice.entry.leader_time, &slice.batch, came);

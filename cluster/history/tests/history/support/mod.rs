@@ -1,4 +1,5 @@
-//! Nodes of a counting machine with archivists: what they archive is read back and counted.
+//! Test nodes that run a counting machine and an archiver, with helpers that read the archive back and count its
+//! events.
 #![allow(dead_code, unreachable_pub)]
 
 use std::{
@@ -22,7 +23,7 @@ use ringtail_archive::{
 use ringtail_checkpoint::FreeSpace;
 use ringtail_cluster_testkit::{NodeChannels, PartitionNode, SITES};
 use ringtail_history::{
-    Archivist, HistoryOptions, ObjectPeers, ObjectsService, Removal, Removals, Room,
+    Archiver, HistoryOptions, ObjectPeers, ObjectsService, Removal, RemovalSource, FreeSpaceGuard,
 };
 use ringtail_partition::{PartitionOptions, Partitions};
 use ringtail_proto::{
@@ -36,22 +37,23 @@ use tokio::time::{sleep, timeout};
 use tonic::{Request, Status};
 
 pub(crate) const GROUP: GroupId = GroupId(1);
-/// Nothing takes longer, or something is wrong.
-pub(crate) const PATIENCE: Duration = Duration::from_secs(120);
+/// The time after which a wait fails the test.
+pub(crate) const TIMEOUT: Duration = Duration::from_secs(120);
 
-/// Waits for a condition that others bring about.
-pub(crate) async fn until(what: &str, mut is_so: impl AsyncFnMut() -> bool) {
+/// Polls until a condition is true, and panics after the timeout.
+pub(crate) async fn wait_until(description: &str, mut condition: impl AsyncFnMut() -> bool) {
     let waiting = async {
-        while !is_so().await {
+        while !condition().await {
             sleep(Duration::from_millis(20)).await;
         }
     };
-    timeout(PATIENCE, waiting)
+    timeout(TIMEOUT, waiting)
         .await
-        .unwrap_or_else(|_| panic!("waited in vain: {what}"));
+        .unwrap_or_else(|_| panic!("timed out waiting until {description}"));
 }
 
-/// Everything is due at once, and nothing is deleted. There are no visits: tests count objects.
+/// Returns options with which removals run immediately and nothing is deleted. Visits are disabled, because tests count
+/// objects.
 pub(crate) fn eager() -> HistoryOptions {
     HistoryOptions {
         merge_interval_ms: u64::MAX >> 1,
@@ -62,7 +64,8 @@ pub(crate) fn eager() -> HistoryOptions {
     }
 }
 
-/// Two objects are merged already, and what is replaced goes at once. There are no visits.
+/// Returns options with which two objects are enough for a merge and replaced objects are deleted immediately. Visits
+/// are disabled.
 pub(crate) fn tidy() -> HistoryOptions {
     HistoryOptions {
         merge_interval_ms: 0,
@@ -78,19 +81,19 @@ pub(crate) fn tidy() -> HistoryOptions {
     }
 }
 
-/// Archives by node: others fetch from them as over the network.
+/// The archives of all nodes, which peers fetch from as they would over the network.
 #[derive(Clone, Default)]
-pub(crate) struct Neighbours(Arc<Mutex<BTreeMap<NodeId, Arc<Archive>>>>);
+pub(crate) struct TestPeers(Arc<Mutex<BTreeMap<NodeId, Arc<Archive>>>>);
 
-impl Neighbours {
-    /// The node gives nothing any more.
-    pub(crate) fn forget(&self, id: u64) {
+impl TestPeers {
+    /// Stops serving the node's objects.
+    pub(crate) fn remove(&self, id: u64) {
         self.0.lock().remove(&NodeId(id));
     }
 }
 
 #[async_trait]
-impl ObjectPeers for Neighbours {
+impl ObjectPeers for TestPeers {
     fn nodes(&self) -> Vec<NodeId> {
         self.0.lock().keys().copied().collect()
     }
@@ -101,7 +104,7 @@ impl ObjectPeers for Neighbours {
         object: &ArchiveObject,
     ) -> Result<BoxStream<'static, Result<Bytes, Status>>, Status> {
         let archive = self.0.lock().get(&node).cloned();
-        let archive = archive.ok_or_else(|| Status::unavailable("it is gone"))?;
+        let archive = archive.ok_or_else(|| Status::unavailable("the node is unavailable"))?;
         let request = FetchObjectRequest {
             path: object.path.clone(),
             hash: object.hash.clone(),
@@ -110,12 +113,12 @@ impl ObjectPeers for Neighbours {
         let reply = ObjectsService { archive }
             .fetch(Request::new(request))
             .await?;
-        let pieces = reply.into_inner().map_ok(|reply| reply.bytes);
-        Ok(pieces.boxed())
+        let chunks = reply.into_inner().map_ok(|reply| reply.bytes);
+        Ok(chunks.boxed())
     }
 }
 
-/// A disk that has as much room as a test says.
+/// A disk whose free space is set by the test.
 pub(crate) struct Disk(pub(crate) AtomicU64);
 
 impl FreeSpace for Disk {
@@ -124,27 +127,27 @@ impl FreeSpace for Disk {
     }
 }
 
-/// What has to go, as a test says.
+/// A list of removals that is set by the test.
 #[derive(Default)]
-pub(crate) struct Wanted(pub(crate) Mutex<Vec<Removal>>);
+pub(crate) struct TestRemovals(pub(crate) Mutex<Vec<Removal>>);
 
-impl Removals for Wanted {
-    fn of_group(&self, is_in_group: &dyn Fn(SiteId) -> bool, _now: UnixMillis) -> Vec<Removal> {
+impl RemovalSource for TestRemovals {
+    fn for_group(&self, is_in_group: &dyn Fn(SiteId) -> bool, _now: UnixMillis) -> Vec<Removal> {
         let removals = self.0.lock();
         let of_group = removals.iter().filter(|removal| is_in_group(removal.site));
         of_group.cloned().collect()
     }
 }
 
-/// Nodes that know each other.
+/// A test ring of connected nodes.
 pub(crate) struct Ring {
     directory: tempfile::TempDir,
     addresses: NodeChannels,
-    pub(crate) neighbours: Neighbours,
+    pub(crate) peers: TestPeers,
     pub(crate) options: HistoryOptions,
-    /// Free bytes of every archive's disk, and a reserve of 1,000,000.
+    /// The free bytes of every archive's disk. The reserve is 1,000,000 bytes.
     pub(crate) free: Arc<Disk>,
-    pub(crate) removals: Arc<Wanted>,
+    pub(crate) removals: Arc<TestRemovals>,
 }
 
 pub(crate) struct RingNode {
@@ -152,7 +155,7 @@ pub(crate) struct RingNode {
     path: PathBuf,
     node: PartitionNode,
     pub(crate) archive: Arc<Archive>,
-    pub(crate) archivist: Archivist,
+    pub(crate) archiver: Archiver,
 }
 
 impl Ring {
@@ -160,7 +163,7 @@ impl Ring {
         Self {
             directory: tempfile::tempdir().unwrap(),
             addresses: NodeChannels::default(),
-            neighbours: Neighbours::default(),
+            peers: TestPeers::default(),
             options,
             free: Arc::new(Disk(AtomicU64::new(u64::MAX))),
             removals: Arc::default(),
@@ -171,15 +174,15 @@ impl Ring {
         self.directory.path().join(id.to_string())
     }
 
-    /// A node with an archive of its own.
+    /// Starts a node with its own local archive.
     pub(crate) async fn start(&self, id: u64, hosted: &[GroupId]) -> RingNode {
         let location = StoreLocation::Local(self.path(id).join("archive"));
         let archive = Archive::open(ArchiveOptions::new(location), "ring").await;
-        self.start_over(id, hosted, archive.unwrap()).await
+        self.start_with_archive(id, hosted, archive.unwrap()).await
     }
 
-    /// A node with this archive.
-    pub(crate) async fn start_over(
+    /// Starts a node with the given archive.
+    pub(crate) async fn start_with_archive(
         &self,
         id: u64,
         hosted: &[GroupId],
@@ -196,53 +199,53 @@ impl Ring {
         let hosted: BTreeSet<GroupId> = hosted.iter().copied().collect();
         let node = PartitionNode::start_in(&self.addresses, id, &path, hosted, options).await;
         let archive = Arc::new(archive);
-        self.neighbours.0.lock().insert(NodeId(id), archive.clone());
+        self.peers.0.lock().insert(NodeId(id), archive.clone());
         RingNode {
             id,
-            archivist: self.archivist(&node.partitions, &archive),
+            archiver: self.archiver(&node.partitions, &archive),
             archive,
             node,
             path,
         }
     }
 
-    /// One that does what the options say now.
-    pub(crate) fn archivist(
+    /// Creates an archiver with the current options.
+    pub(crate) fn archiver(
         &self,
         partitions: &Arc<Partitions>,
         archive: &Arc<Archive>,
-    ) -> Archivist {
-        let neighbours = Arc::new(self.neighbours.clone());
-        Archivist::new(
+    ) -> Archiver {
+        let peers = Arc::new(self.peers.clone());
+        Archiver::new(
             partitions.clone(),
             archive.clone(),
-            neighbours,
+            peers,
             self.options.clone(),
         )
         .with_removals(self.removals.clone())
-        .with_room(Room {
+        .with_space_guard(FreeSpaceGuard {
             free: self.free.clone(),
             reserve_bytes: 1_000_000,
         })
     }
 
-    /// The first node, with the group.
-    pub(crate) async fn found(&self) -> RingNode {
+    /// Starts the first node and initializes the group.
+    pub(crate) async fn bootstrap(&self) -> RingNode {
         let node = self.start(1, &[GROUP]).await;
         node.initialize().await;
         node
     }
 
-    /// Three nodes that vote on the group; the first one leads.
-    pub(crate) async fn found_three(&self) -> [RingNode; 3] {
-        let first = self.found().await;
+    /// Starts three voters of the group. The first one leads.
+    pub(crate) async fn bootstrap_three(&self) -> [RingNode; 3] {
+        let first = self.bootstrap().await;
         let others = [self.start(2, &[]).await, self.start(3, &[]).await];
-        three_of(first, others).await
+        add_two_voters(first, others).await
     }
 }
 
-/// Lets two more nodes vote on the group of the first one, which leads.
-pub(crate) async fn three_of(first: RingNode, others: [RingNode; 2]) -> [RingNode; 3] {
+/// Adds two voters to the group of `first`, which stays the leader.
+pub(crate) async fn add_two_voters(first: RingNode, others: [RingNode; 2]) -> [RingNode; 3] {
     let leader = first.partitions().group(GROUP).unwrap();
     for node in &others {
         let opened = node.partitions().open_replica(&node.node.raft, GROUP);
@@ -250,7 +253,7 @@ pub(crate) async fn three_of(first: RingNode, others: [RingNode; 2]) -> [RingNod
         leader.add_learner(NodeId(node.id)).await.unwrap();
     }
     let voters = BTreeSet::from([NodeId(1), NodeId(2), NodeId(3)]);
-    until("three vote", async || {
+    wait_until("the group has three voters", async || {
         let changed = leader.change_voters(&voters, false).await;
         changed.is_ok() && leader.members().voters == voters
     })
@@ -276,10 +279,10 @@ impl RingNode {
         &self.path
     }
 
-    pub(crate) async fn lead(&self, leader: &Self) {
+    pub(crate) async fn take_leadership(&self, leader: &Self) {
         let group = self.partitions().group(GROUP).unwrap();
         let old = leader.partitions().group(GROUP).unwrap();
-        until("leadership moves", async || {
+        wait_until("leadership moves", async || {
             if old.is_leader() {
                 drop(old.transfer_leader(NodeId(self.id)).await);
             }
@@ -288,7 +291,7 @@ impl RingNode {
         .await;
     }
 
-    /// The sites of the group.
+    /// Returns the sites of the group.
     pub(crate) fn sites(&self) -> Vec<u64> {
         let slots = self.partitions().slots();
         let sites = 1..=SITES;
@@ -297,7 +300,7 @@ impl RingNode {
             .collect()
     }
 
-    /// Two events of each visitor on each site, one entry for each.
+    /// Submits two events for each visitor and site, with one entry per pair.
     pub(crate) async fn submit(&self, visitors: std::ops::Range<u64>) {
         for visitor in visitors {
             for site in self.sites() {
@@ -306,10 +309,10 @@ impl RingNode {
         }
     }
 
-    /// As [`Self::submit`], through whichever of these nodes leads.
-    pub(crate) async fn submit_by_any(nodes: &[Self], visitor: u64) {
+    /// Like [`Self::submit`], but through the current leader among `nodes`.
+    pub(crate) async fn submit_via_leader(nodes: &[Self], visitor: u64) {
         for site in nodes[0].sites() {
-            until("an entry is taken", async || {
+            wait_until("an entry is accepted", async || {
                 for node in nodes {
                     match node.node.try_submit(site, visitor).await {
                         Ok(_) => return true,
@@ -323,12 +326,12 @@ impl RingNode {
         }
     }
 
-    /// Settles and seals what these nodes have applied, whichever of them leads.
-    pub(crate) async fn seal_by_any(nodes: &[Self]) {
-        until("all is sealed", async || {
+    /// Checkpoints and archives all applied entries through the current leader among `nodes`.
+    pub(crate) async fn archive_via_leader(nodes: &[Self]) {
+        wait_until("all entries are archived", async || {
             for node in nodes {
-                node.settle().await;
-                node.archivist.run_once(true).await;
+                node.checkpoint().await;
+                node.archiver.run_once(true).await;
             }
             nodes.iter().any(|node| {
                 let state = node.partitions().archive_state(GROUP).unwrap();
@@ -338,12 +341,12 @@ impl RingNode {
         .await;
     }
 
-    /// Makes another node lead than does.
-    pub(crate) async fn lead_by_another(nodes: &[Self]) {
-        let leads = |node: &&Self| node.partitions().is_leader(GROUP);
-        let old = nodes.iter().find(leads).map_or(0, |node| node.id);
-        until("leadership moves", async || {
-            for node in nodes.iter().filter(leads) {
+    /// Transfers leadership to a different node.
+    pub(crate) async fn move_leadership(nodes: &[Self]) {
+        let is_leader = |node: &&Self| node.partitions().is_leader(GROUP);
+        let old = nodes.iter().find(is_leader).map_or(0, |node| node.id);
+        wait_until("leadership moves", async || {
+            for node in nodes.iter().filter(is_leader) {
                 if node.id != old {
                     return true;
                 }
@@ -356,16 +359,16 @@ impl RingNode {
         .await;
     }
 
-    /// Writes everything that is applied.
-    pub(crate) async fn settle(&self) {
+    /// Checkpoints all applied entries.
+    pub(crate) async fn checkpoint(&self) {
         self.partitions().run_maintenance().await.unwrap();
     }
 
-    /// Settles and seals all that this node, which leads, has applied.
-    pub(crate) async fn seal(&self) {
-        until("all is sealed", async || {
-            self.settle().await;
-            self.archivist.run_once(true).await;
+    /// Checkpoints and archives all applied entries. This node must be the leader.
+    pub(crate) async fn archive_all(&self) {
+        wait_until("all entries are archived", async || {
+            self.checkpoint().await;
+            self.archiver.run_once(true).await;
             self.partitions()
                 .archive_state(GROUP)
                 .unwrap()
@@ -380,33 +383,33 @@ impl RingNode {
         (*manifest.objects).clone()
     }
 
-    /// What lies in the archive, whether named or not.
+    /// Lists all objects in the archive, including unreferenced ones.
     pub(crate) async fn listed(&self) -> BTreeSet<String> {
         let listed: Vec<_> = self.archive.list("v1").try_collect().await.unwrap();
         let paths = listed.into_iter().map(|object| object.path);
         paths.filter(|path| path.ends_with(".parquet")).collect()
     }
 
-    /// Everything that the manifest names, and nothing else, is here and right.
+    /// Asserts that the archive contains exactly the objects in the manifest and that they are intact.
     pub(crate) async fn assert_tidy(&self) {
         let objects = self.objects();
         for object in objects.values() {
             verify(&self.archive, object).await.unwrap();
         }
-        let named = objects
+        let referenced = objects
             .keys()
             .map(|path| String::from_utf8(path.to_vec()).unwrap());
-        assert_eq!(self.listed().await, named.collect());
+        assert_eq!(self.listed().await, referenced.collect());
     }
 
-    /// How many events of each site and visitor the archive tells of.
-    pub(crate) async fn archived(&self) -> BTreeMap<(u64, u64), usize> {
+    /// Returns the number of archived events for each site and visitor.
+    pub(crate) async fn archived_counts(&self) -> BTreeMap<(u64, u64), usize> {
         let objects: Vec<ArchiveObject> = self.objects().into_values().collect();
         let mut replay = Replay::new(self.archive.clone(), &objects, ArchiveSelection::default()).unwrap();
         let mut counts = BTreeMap::new();
         let mut last = LogIndex(0);
         while let Some(item) = replay.next().await.unwrap() {
-            assert!(item.entry().index >= last, "in the order of the log");
+            assert!(item.entry().index >= last, "entries are in log order");
             last = item.entry().index;
             let ReplayItem::Events(slice) = item else {
                 continue;
@@ -419,11 +422,11 @@ impl RingNode {
         counts
     }
 
-    /// The archive has two events of each of these visitors on each site, and no others.
+    /// Asserts that the archive has exactly two events for each of these visitors on each site, and no others.
     pub(crate) async fn assert_archived(&self, visitors: std::ops::Range<u64>) {
         let sites = self.sites();
         let all = visitors.flat_map(|visitor| sites.iter().map(move |site| ((*site, visitor), 2)));
-        assert_eq!(self.archived().await, all.collect());
+        assert_eq!(self.archived_counts().await, all.collect());
     }
 
     pub(crate) async fn stop(self) {
@@ -431,10 +434,10 @@ impl RingNode {
     }
 }
 
-/// Seals of so many events at most.
-pub(crate) fn few_events(seal_events_max: u64) -> HistoryOptions {
+/// Returns options that limit the number of events in an archive batch.
+pub(crate) fn with_batch_events_max(batch_events_max: u64) -> HistoryOptions {
     HistoryOptions {
-        seal_events_max,
+        batch_events_max,
         ..eager()
     }
 }

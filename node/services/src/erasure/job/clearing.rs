@@ -200,7 +200,7 @@ impl Eraser {
             .lock()
             .entry(erasure.id)
             .or_insert(settled.unwrap_or_default());
-        Ok(archivist.is_carried_out(erasure.site, erasure.id.0, through)?)
+        Ok(archivist.is_removal_complete(erasure.site, erasure.id.0, through)?)
     }
 
     /// A node that had the group once may have its objects yet. They go when those who have it now need them no more.

@@ -7,7 +7,7 @@ use std::{
 };
 
 use ringtail_analytics::{RuleSet, Subject};
-use ringtail_history::{EventFeed, EventPosition, Fed, FedSlice, FeedSource};
+use ringtail_history::{EventStream, EventPosition, StreamItem, StreamSlice, StreamSource};
 use ringtail_metadata::{ERASED_VISITORS_MAX, Erasure, ErasureSubject};
 use ringtail_proto::{SiteId, UnixMillis};
 use tokio::{sync::Semaphore, time::Instant};
@@ -53,20 +53,20 @@ impl Eraser {
         };
         linked.visitors = self.linked_before(erasure.site, *user)?;
         let _turn = self.searches.acquire().await;
-        let source = FeedSource {
+        let source = StreamSource {
             partitions: Arc::clone(&self.partitions),
             archive: self.past.archive(),
-            turns: Arc::new(Semaphore::new(1)),
+            permits: Arc::new(Semaphore::new(1)),
         };
         let first = EventPosition::default();
-        let mut feed = EventFeed::new(source, group, Some(erasure.site), first);
+        let mut feed = EventStream::new(source, group, Some(erasure.site), first);
         loop {
             let through = match feed.next(Instant::now() + FEED_WAIT_MAX).await? {
-                Fed::Slice(slice) => {
+                StreamItem::Slice(slice) => {
                     collect(*user, &slice, &mut linked.visitors);
                     slice.entry.index
                 }
-                Fed::Nothing(position) => position.index,
+                StreamItem::Progress(position) => position.index,
             };
             if through >= end || linked.are_too_many() {
                 return Ok(linked);
@@ -94,7 +94,7 @@ impl Eraser {
 }
 
 /// Takes the visitors of a user's events, also as they were called the day before.
-fn collect(user: [u8; 16], slice: &FedSlice, visitors: &mut BTreeSet<u64>) {
+fn collect(user: [u8; 16], slice: &StreamSlice, visitors: &mut BTreeSet<u64>) {
     let Some(events) = slice.events() else { return };
     let mut is_user: BTreeMap<u32, bool> = BTreeMap::new();
     for event in &events.events {

@@ -1,19 +1,19 @@
-//! An object that nobody has any more is made again from those whose place it took.
+//! Recreation of a lost object from the objects that it replaced.
 //!
-//! A leader that merges objects or takes rows out of one deletes nothing for a while, and neither do the others before they have
-//! what takes the place. So when the leader's disk is lost in between, what it was made of is still there, and equal rows make
-//! equal objects.
+//! A leader that merges objects or removes rows keeps the old objects for a while, and other nodes keep them until they
+//! have the replacement. If the leader's disk is lost in between, the inputs therefore still exist, and equal rows
+//! produce equal objects.
 
 use bytes::Bytes;
 use ringtail_archive::{BuiltObject, ObjectPath, OrphanPlan, RewriteOutcome, merge, rewrite};
 use ringtail_proto::{GroupId, stored::ArchiveObject};
 use ringtail_runtime::spawn_blocking;
 
-use crate::{Archivist, HistoryError};
+use crate::{Archiver, HistoryError};
 
-impl Archivist {
-    /// False when what lies here does not give it.
-    pub(crate) async fn remake(
+impl Archiver {
+    /// Recreates an object from local replaced objects. Returns false if they do not reproduce it.
+    pub(crate) async fn rebuild_from_replaced(
         &self,
         group: GroupId,
         object: &ArchiveObject,
@@ -21,8 +21,8 @@ impl Archivist {
         let Some(path) = ObjectPath::from_object(object) else {
             return Ok(false);
         };
-        // It holds objects in memory, as merges do.
-        let _turn = self.merging.acquire().await;
+        // This holds objects in memory, like a merge.
+        let _permit = self.rewrite_permit.acquire().await;
         let manifest = self.partitions.archive_manifest(group)?;
         let replaced = OrphanPlan::find(&self.archive, group, &manifest.objects, u64::MAX).await?;
         let replaced = replaced.objects.into_iter().filter_map(|listed| {
@@ -30,18 +30,18 @@ impl Archivist {
             found.overlaps(&path).then_some(found)
         });
         let replaced: Vec<ObjectPath> = replaced.collect();
-        let around = |old: &&ObjectPath| old.first <= path.first && path.last <= old.last;
-        for old in replaced.iter().filter(around) {
+        let covers = |old: &&ObjectPath| old.first <= path.first && path.last <= old.last;
+        for old in replaced.iter().filter(covers) {
             let removals = self.removals_of(group)?;
             let (old, bytes) = self.archive.get_unreferenced(old).await?;
             let rewritten = spawn_blocking(move || {
                 rewrite(&old, bytes, &|row| {
-                    !removals.iter().any(|removal| removal.takes(row))
+                    !removals.iter().any(|removal| removal.matches(row))
                 })
             });
             let rewritten = rewritten.await.map_err(|_| HistoryError::Stopping)??;
             if let RewriteOutcome::Changed { built, .. } = rewritten
-                && self.put_if_same(object, built).await?
+                && self.put_if_hash_matches(object, built).await?
             {
                 return Ok(true);
             }
@@ -55,11 +55,11 @@ impl Archivist {
         }
         let merged = spawn_blocking(move || merge(&inputs));
         let merged = merged.await.map_err(|_| HistoryError::Stopping)??;
-        self.put_if_same(object, merged).await
+        self.put_if_hash_matches(object, merged).await
     }
 
-    /// Stores what was made again if it is what the manifest means.
-    pub(crate) async fn put_if_same(
+    /// Stores a recreated object if its hash matches the manifest.
+    pub(crate) async fn put_if_hash_matches(
         &self,
         object: &ArchiveObject,
         built: BuiltObject,
@@ -76,7 +76,7 @@ impl Archivist {
     }
 }
 
-/// Objects of which each holds entries of its own; those that were merged before give way to what they became.
+/// Selects non-overlapping objects within the range of `path`, preferring a merged object to its inputs.
 fn largest_within(path: &ObjectPath, mut replaced: Vec<ObjectPath>) -> Vec<ObjectPath> {
     replaced.retain(|old| path.first <= old.first && old.last <= path.last);
     replaced.sort_by_key(|old| (old.first, std::cmp::Reverse(old.last)));

@@ -1,4 +1,4 @@
-//! Entries of the log as objects of the archive.
+//! Conversion of log entries into archive objects.
 
 use std::collections::BTreeMap;
 
@@ -6,10 +6,10 @@ use ringtail_archive::{ArchiveError, BuiltObject, EntryHead, ArchiveBuilder};
 use ringtail_partition::ArchivableEntry;
 use ringtail_proto::{GroupId, LogIndex, Verdict, stored::partition_entry::Body};
 
-/// The verdicts of those slices of which not every event was plainly accepted.
+/// The verdicts of slices in which at least one event has a verdict other than `Accepted`.
 type Verdicts = BTreeMap<(LogIndex, u32), Vec<u8>>;
 
-/// The objects that hold a group's entries; equal entries with equal verdicts give equal objects.
+/// Builds the objects for a group's entries. Equal entries with equal verdicts give equal objects.
 pub(crate) fn build(
     group: GroupId,
     entries: &[ArchivableEntry],
@@ -45,8 +45,8 @@ fn add(
     Ok(())
 }
 
-/// What is not noted was plainly accepted.
+/// Returns the verdict codes of a slice. If none are recorded, all its events were accepted.
 fn codes(verdicts: &Verdicts, index: LogIndex, slice: u32, events: usize) -> Vec<u8> {
-    let noted = verdicts.get(&(index, slice));
-    noted.map_or_else(|| vec![Verdict::Accepted.code(); events], Clone::clone)
+    let recorded = verdicts.get(&(index, slice));
+    recorded.map_or_else(|| vec![Verdict::Accepted.code(); events], Clone::clone)
 }

@@ -1,0 +1,226 @@
+//! The archiver, which archives the checkpointed entries of the groups this node leads, fetches objects from other
+//! leaders and maintains the archive.
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::Arc,
+    time::Duration,
+};
+
+use bytes::Bytes;
+use futures::{StreamExt as _, stream};
+use parking_lot::Mutex;
+use ringtail_archive::Archive;
+use ringtail_partition::{ArchiveState, Partitions};
+use ringtail_proto::GroupId;
+use ringtail_runtime::{boxed, ticker};
+use tokio::{
+    sync::Semaphore,
+    task::{AbortHandle, JoinSet},
+};
+
+use crate::{
+    HistoryError, HistoryOptions, ObjectPeers, RemovalSource,
+    free_space::{WritePriority, FreeSpaceGuard},
+    group_state::GroupArchiverState,
+};
+
+/// The background job that archives the history of this node's groups.
+pub struct Archiver {
+    pub(crate) partitions: Arc<Partitions>,
+    pub(crate) archive: Arc<Archive>,
+    pub(crate) peers: Arc<dyn ObjectPeers>,
+    pub(crate) options: HistoryOptions,
+    pub(crate) removals: Option<Arc<dyn RemovalSource>>,
+    space_guard: Option<FreeSpaceGuard>,
+    /// Allows one merge or removal at a time, because each holds all its objects in memory.
+    pub(crate) rewrite_permit: Semaphore,
+    /// For each group, the purge count up to which all urgent deletions are complete on this node.
+    pub(crate) purged: Mutex<BTreeMap<GroupId, u64>>,
+    /// The paths of local objects that are damaged.
+    pub(crate) damaged: Mutex<BTreeSet<Bytes>>,
+    group_states: Mutex<BTreeMap<GroupId, Arc<tokio::sync::Mutex<GroupArchiverState>>>>,
+}
+
+/// The result of one archiver round.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct ArchiveRound {
+    /// The number of log ranges that were archived.
+    pub archived_ranges: usize,
+    /// The number of objects fetched from peers or recreated locally.
+    pub copies: usize,
+    /// The number of visit rows written.
+    pub visits: usize,
+    /// The number of merges that took effect.
+    pub merges: usize,
+    /// The number of rows removed from objects.
+    pub removed_rows: u64,
+    /// The number of unreferenced objects that were deleted.
+    pub deletes: usize,
+    /// The number of groups whose round failed. They are retried.
+    pub failures: usize,
+}
+
+impl ArchiveRound {
+    const fn add(&mut self, other: Self) {
+        self.archived_ranges += other.archived_ranges;
+        self.copies += other.copies;
+        self.visits += other.visits;
+        self.merges += other.merges;
+        self.removed_rows += other.removed_rows;
+        self.deletes += other.deletes;
+        self.failures += other.failures;
+    }
+}
+
+impl Archiver {
+    /// Creates an archiver for this node's partitions. `peers` supplies objects if each node has its own archive.
+    #[must_use]
+    pub fn new(
+        partitions: Arc<Partitions>,
+        archive: Arc<Archive>,
+        peers: Arc<dyn ObjectPeers>,
+        options: HistoryOptions,
+    ) -> Self {
+        Self {
+            partitions,
+            archive,
+            peers,
+            options,
+            removals: None,
+            space_guard: None,
+            rewrite_permit: Semaphore::new(1),
+            purged: Mutex::default(),
+            damaged: Mutex::default(),
+            group_states: Mutex::default(),
+        }
+    }
+
+    /// Sets the source of removals. Without one, no rows are removed from the archive.
+    #[must_use]
+    pub fn with_removals(mut self, removals: Arc<dyn RemovalSource>) -> Self {
+        self.removals = Some(removals);
+        self
+    }
+
+    /// Enables free space checks for an archive that shares a disk with the log. See [`FreeSpaceGuard`].
+    #[must_use]
+    pub fn with_space_guard(mut self, space_guard: FreeSpaceGuard) -> Self {
+        self.space_guard = Some(space_guard);
+        self
+    }
+
+    pub(crate) fn check_free_space(&self, priority: WritePriority, bytes: u64) -> Result<(), HistoryError> {
+        let space_guard = self.space_guard.as_ref();
+        space_guard.map_or(Ok(()), |space_guard| space_guard.check(priority, bytes))
+    }
+
+    /// Runs rounds for each group until it is aborted. A group that is blocked does not delay the others.
+    #[boxed]
+    pub async fn run(self: Arc<Self>) {
+        let mut ticks = ticker(Duration::from_millis(self.options.round_interval_ms));
+        let permits = Arc::new(Semaphore::new(self.options.concurrent_groups_max.max(1)));
+        let mut rounds = JoinSet::new();
+        let mut running: BTreeMap<GroupId, AbortHandle> = BTreeMap::new();
+        loop {
+            ticks.tick().await;
+            while rounds.try_join_next().is_some() {}
+            running.retain(|_, round| !round.is_finished());
+            for group in self.groups() {
+                running.entry(group).or_insert_with(|| {
+                    let (archiver, permits) = (Arc::clone(&self), Arc::clone(&permits));
+                    rounds.spawn(async move {
+                        let _permit = permits.acquire().await;
+                        archiver.round(group, false).await;
+                    })
+                });
+            }
+        }
+    }
+
+    /// Runs one round for all groups of this node, a few at a time. With `force`, all checkpointed entries are
+    /// archived, even if there are only a few.
+    #[boxed]
+    pub async fn run_once(&self, force: bool) -> ArchiveRound {
+        let rounds = stream::iter(self.groups()).map(|group| self.round(group, force));
+        let concurrency = self.options.concurrent_groups_max.max(1);
+        let mut rounds = std::pin::pin!(rounds.buffer_unordered(concurrency));
+        let mut all = ArchiveRound::default();
+        while let Some(round) = rounds.next().await {
+            all.add(round);
+        }
+        all
+    }
+
+    /// Returns the groups on this node and drops the state of all other groups.
+    fn groups(&self) -> BTreeSet<GroupId> {
+        let groups = self.partitions.hosted();
+        self.group_states.lock().retain(|group, _| groups.contains(group));
+        self.purged.lock().retain(|group, _| groups.contains(group));
+        groups
+    }
+
+    async fn round(&self, group: GroupId, force: bool) -> ArchiveRound {
+        let mut round = ArchiveRound::default();
+        let group_state = self.group_state(group);
+        let mut group_state = group_state.lock().await;
+        if let Err(error) = self.process_group(group, force, &mut group_state, &mut round).await {
+            round.failures += 1;
+            metrics::counter!("ringtail_archive_failures_total").increment(1);
+            tracing::warn!(%group, %error, "archive: a round failed and will be retried");
+        }
+        round
+    }
+
+    pub(crate) fn group_state(&self, group: GroupId) -> Arc<tokio::sync::Mutex<GroupArchiverState>> {
+        Arc::clone(self.group_states.lock().entry(group).or_default())
+    }
+
+    async fn process_group(
+        &self,
+        group: GroupId,
+        force: bool,
+        group_state: &mut GroupArchiverState,
+        round: &mut ArchiveRound,
+    ) -> Result<(), HistoryError> {
+        // A failed fetch must not prevent archiving, and neither failure may block the remaining steps.
+        let fetched = self.fetch_missing(group, group_state, round).await;
+        let state = self.partitions.archive_state(group)?;
+        self.update_metrics(group, &state);
+        let archived = match state.leading_term {
+            Some(term) => self.archive_due(group, term, force, group_state, round).await,
+            None => Ok(()),
+        };
+        let visits_exported = match state.leading_term {
+            Some(term) => self.export_visits(group, term, force, group_state, round).await,
+            None => Ok(()),
+        };
+        // Remove rows before merging, so that they are not written again.
+        let removed = match state.leading_term {
+            Some(term) => self.remove_due(group, term, group_state, round).await,
+            None => Ok(()),
+        };
+        let merged = match state.leading_term {
+            Some(term) => self.merge_due(group, term, group_state, round).await,
+            None => Ok(()),
+        };
+        let cleaned = self.collect_garbage(group, state.leading_term, group_state, round).await;
+        fetched
+            .and(archived)
+            .and(visits_exported)
+            .and(removed)
+            .and(merged)
+            .and(cleaned)
+    }
+
+    fn update_metrics(&self, group: GroupId, state: &ArchiveState) {
+        let checkpointed = state.checkpointed.unwrap_or_default().0;
+        let archived = state.archived.unwrap_or_default().0;
+        let lag = match state.has_archivable_entries() {
+            true => checkpointed.saturating_sub(archived),
+            false => 0,
+        };
+        let group = group.to_string();
+        metrics::gauge!("ringtail_archive_unsealed_entries", "group" => group).set(lag as f64);
+    }
+}

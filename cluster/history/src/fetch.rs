@@ -1,0 +1,172 @@
+//! Fetching of objects that other nodes archived, for rings in which each node has its own archive. A node purges its
+//! log only after it has the objects.
+
+use std::time::{Duration, Instant};
+
+use ringtail_archive::{ArchiveError, ObjectPath};
+use ringtail_proto::{GroupId, LogIndex, stored::ArchiveObject};
+use ringtail_runtime::spawn_blocking;
+
+use crate::{
+    Archiver, HistoryError,
+    archiver::ArchiveRound,
+    free_space::WritePriority,
+    encode,
+    group_state::{GroupArchiverState, remove_expired},
+};
+
+/// The maximum number of objects fetched for a group in one round.
+const COPIES_MAX: usize = 16;
+/// The delay before another attempt to recreate an object. A merged object can never be recreated from the log.
+const RECREATE_RETRY_INTERVAL: Duration = Duration::from_secs(600);
+
+impl Archiver {
+    pub(crate) async fn fetch_missing(
+        &self,
+        group: GroupId,
+        group_state: &mut GroupArchiverState,
+        round: &mut ArchiveRound,
+    ) -> Result<(), HistoryError> {
+        let mut failed = Ok(());
+        remove_expired(&mut group_state.irreproducible, RECREATE_RETRY_INTERVAL);
+        for object in self.partitions.missing_objects(group)? {
+            // Leave the remaining objects for later rounds, so that archiving is not delayed further.
+            if round.copies >= COPIES_MAX {
+                break;
+            }
+            match self.ensure_local(group, &object, group_state).await {
+                Ok(copies) => {
+                    round.copies += copies;
+                    self.damaged.lock().remove(&object.path);
+                    self.partitions
+                        .mark_objects_present(group, std::slice::from_ref(&object.path))?;
+                }
+                Err(error) => failed = Err(error),
+            }
+        }
+        failed
+    }
+
+    /// Reports a damaged local object. If each node has its own archive, the object is fetched again in a later round.
+    /// Returns whether that will happen, which is not the case if the manifest no longer lists the object.
+    ///
+    /// # Errors
+    /// Fails if the object's group is not on this node.
+    pub fn report_damaged(&self, object: &ArchiveObject) -> Result<bool, HistoryError> {
+        let Some(path) = ObjectPath::from_object(object) else {
+            return Ok(false);
+        };
+        if self.archive.options().location.is_shared() {
+            return Ok(false);
+        }
+        if !self.partitions.mark_object_missing(path.group, &object.path)? {
+            return Ok(false);
+        }
+        self.damaged.lock().insert(object.path.clone());
+        Ok(true)
+    }
+
+    /// Ensures that an object is stored locally. Returns 1 if it had to be fetched or recreated, and 0 otherwise.
+    async fn ensure_local(
+        &self,
+        group: GroupId,
+        object: &ArchiveObject,
+        group_state: &mut GroupArchiverState,
+    ) -> Result<usize, HistoryError> {
+        let is_damaged = self.damaged.lock().contains(&object.path);
+        if !is_damaged && self.archive.contains(object).await? {
+            return Ok(0);
+        }
+        self.check_free_space(WritePriority::Critical, object.bytes)?;
+        let Err(fetch_error) = self.fetch_from_peers(group, object).await else {
+            return Ok(1);
+        };
+        // No peer has the object, but this node may have the data to recreate it.
+        if group_state.irreproducible.contains_key(&object.path) || !self.is_checkpointed(group, object)? {
+            return Err(fetch_error);
+        }
+        match self.recreate(group, object).await {
+            Ok(true) => Ok(1),
+            Ok(false) => {
+                group_state.irreproducible.insert(object.path.clone(), Instant::now());
+                Err(fetch_error)
+            }
+            Err(error) => {
+                tracing::debug!(%group, %error, "archive: cannot recreate an object");
+                group_state.irreproducible.insert(object.path.clone(), Instant::now());
+                Err(fetch_error)
+            }
+        }
+    }
+
+    /// Recreates an object from the log or from the objects it replaced. Returns false if neither reproduces it.
+    async fn recreate(
+        &self,
+        group: GroupId,
+        object: &ArchiveObject,
+    ) -> Result<bool, HistoryError> {
+        let is_recreated = match self.rebuild_from_log(group, object).await {
+            Ok(true) => true,
+            // The entries may have been purged from the log.
+            Ok(false) | Err(HistoryError::Partition(_)) => self.rebuild_from_replaced(group, object).await?,
+            Err(error) => return Err(error),
+        };
+        if is_recreated {
+            tracing::warn!(%group, path = ?object.path, "archive: recreated an object");
+        }
+        Ok(is_recreated)
+    }
+
+    async fn fetch_from_peers(&self, group: GroupId, object: &ArchiveObject) -> Result<(), HistoryError> {
+        let mut message = "there are no peers".to_owned();
+        for node in self.peers.nodes() {
+            let stream = match self.peers.fetch(node, object).await {
+                Ok(stream) => stream,
+                Err(error) => {
+                    message = format!("node {node}: {error}");
+                    continue;
+                }
+            };
+            match self.archive.copy_in(object, stream).await {
+                Ok(()) => {
+                    metrics::counter!("ringtail_archive_copied_bytes_total")
+                        .increment(object.bytes);
+                    return Ok(());
+                }
+                // The failure is local, so a copy from another peer could not be stored either.
+                Err(error @ (ArchiveError::Full { .. } | ArchiveError::Rejected { .. })) => {
+                    return Err(error.into());
+                }
+                Err(error) => message = format!("node {node}: {error}"),
+            }
+        }
+        Err(HistoryError::NoPeer {
+            group,
+            path: String::from_utf8_lossy(&object.path).into_owned(),
+            message,
+        })
+    }
+
+    /// Returns true if all verdicts in the object are checkpointed on this node.
+    fn is_checkpointed(&self, group: GroupId, object: &ArchiveObject) -> Result<bool, HistoryError> {
+        let checkpointed = self.partitions.archive_state(group)?.checkpointed;
+        Ok(checkpointed.is_some_and(|checkpointed| checkpointed.0 >= object.last_index))
+    }
+
+    /// Recreates an object from this node's log. Returns false if the result has different bytes.
+    async fn rebuild_from_log(&self, group: GroupId, object: &ArchiveObject) -> Result<bool, HistoryError> {
+        let (first, last) = (LogIndex(object.first_index), LogIndex(object.last_index));
+        let limits = self.batch_limits();
+        let entries = self.partitions.archived_entries(group, first, last, limits);
+        let entries = entries.await?;
+        let built = spawn_blocking(move || encode::build(group, &entries.entries, &entries.verdicts));
+        let built = built.await.map_err(|_| HistoryError::Stopping)??;
+        let same = built
+            .into_iter()
+            .find(|built| built.object.hash == object.hash);
+        match same {
+            Some(same) => self.put_if_hash_matches(object, same).await,
+            None => Ok(false),
+        }
+    }
+}

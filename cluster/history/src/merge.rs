@@ -1,0 +1,128 @@
+//! Merging of a day's many small objects into a few large ones.
+
+use std::time::{Duration, Instant};
+
+use bytes::Bytes;
+use ringtail_archive::{ArchiveError, PlannedMerge, MergePlan, merge, received_date};
+use ringtail_proto::{GroupId, stored::ArchiveObject};
+use ringtail_runtime::spawn_blocking;
+
+use crate::{
+    Archiver, HistoryError,
+    archiver::ArchiveRound,
+    free_space::WritePriority,
+    proposal::ProposedChange,
+    group_state::{GroupArchiverState, remove_expired, has_interval_elapsed},
+};
+
+/// The time for which an unreadable object is skipped.
+const UNREADABLE_RETRY_INTERVAL: Duration = Duration::from_secs(3_600);
+
+impl Archiver {
+    /// Runs at most one worthwhile merge, so that archiving of the group is not delayed further. Unreadable objects are
+    /// skipped for a while and fetched again if possible.
+    pub(crate) async fn merge_due(
+        &self,
+        group: GroupId,
+        term: u64,
+        group_state: &mut GroupArchiverState,
+        round: &mut ArchiveRound,
+    ) -> Result<(), HistoryError> {
+        // Another group is merging, so try again in a later round.
+        let Ok(_permit) = self.rewrite_permit.try_acquire() else {
+            return Ok(());
+        };
+        let interval = Duration::from_millis(self.options.merge_interval_ms);
+        if !has_interval_elapsed(&mut group_state.last_merge_check, interval) {
+            return Ok(());
+        }
+        let mut failed = Ok(());
+        let mut merges = self.merge_plan(group, group_state)?.merges.into_iter();
+        for merge in merges.by_ref() {
+            match self.merge(group, term, merge, group_state).await {
+                Ok(took_effect) => {
+                    round.merges += usize::from(took_effect);
+                    break;
+                }
+                Err(error @ HistoryError::Archive(ArchiveError::Unavailable { .. })) => {
+                    return Err(error);
+                }
+                Err(error) => failed = Err(error),
+            }
+        }
+        if merges.next().is_some() {
+            // Continue in the next round.
+            group_state.last_merge_check = None;
+        }
+        failed
+    }
+
+    fn merge_plan(&self, group: GroupId, group_state: &mut GroupArchiverState) -> Result<MergePlan, HistoryError> {
+        remove_expired(&mut group_state.unreadable, UNREADABLE_RETRY_INTERVAL);
+        let manifest = self.partitions.archive_manifest(group)?;
+        // Use the log's time instead of a clock, because objects are added to a day as long as it lasts in the log.
+        let today = received_date(self.partitions.leader_time(group)?);
+        let plan = MergePlan::new(manifest.objects.values(), today, self.options.merge);
+        Ok(plan.excluding(|object| group_state.unreadable.contains_key(&object.path)))
+    }
+
+    /// Reads the objects to be merged.
+    async fn read_inputs(
+        &self,
+        plan: PlannedMerge,
+        group_state: &mut GroupArchiverState,
+    ) -> Result<Vec<(ArchiveObject, Bytes)>, HistoryError> {
+        let mut objects = Vec::with_capacity(plan.objects.len());
+        for object in plan.objects {
+            let bytes = self.read_or_mark_unreadable(&object, group_state).await?;
+            objects.push((object, bytes));
+        }
+        Ok(objects)
+    }
+
+    /// Reads an object. If it is missing or damaged, it is skipped for a while.
+    pub(crate) async fn read_or_mark_unreadable(
+        &self,
+        object: &ArchiveObject,
+        group_state: &mut GroupArchiverState,
+    ) -> Result<Bytes, HistoryError> {
+        let result = self.archive.get(object).await;
+        if let Err(ArchiveError::Missing { .. } | ArchiveError::Damaged { .. }) = &result {
+            group_state.unreadable.insert(object.path.clone(), Instant::now());
+            self.report_damaged(object)?;
+        }
+        Ok(result?)
+    }
+
+    async fn merge(
+        &self,
+        group: GroupId,
+        term: u64,
+        plan: PlannedMerge,
+        group_state: &mut GroupArchiverState,
+    ) -> Result<bool, HistoryError> {
+        let started_at = Instant::now();
+        let description = plan.to_string();
+        let bytes = plan.objects.iter().map(|object| object.bytes).sum();
+        self.check_free_space(WritePriority::Deferrable, bytes)?;
+        let objects = self.read_inputs(plan, group_state).await?;
+        let removed = objects.iter().map(|(object, _)| object.path.clone());
+        let removed = removed.collect();
+        let built = spawn_blocking(move || merge(&objects));
+        let built = built.await.map_err(|_| HistoryError::Stopping)??;
+        let bytes = built.object.bytes;
+        let change = ProposedChange {
+            built: vec![built],
+            removed,
+            ..ProposedChange::default()
+        };
+        let took_effect = self.commit_change(group, term, change).await?;
+        if took_effect {
+            metrics::counter!("ringtail_archive_merges_total").increment(1);
+            metrics::counter!("ringtail_archive_merged_bytes_total").increment(bytes);
+        }
+        let took_ms = started_at.elapsed().as_millis() as u64;
+        tracing::info!(plan = %description, bytes, took_ms, took_effect, "archive: merged");
+        Ok(took_effect)
+    }
+}
