@@ -1,4 +1,4 @@
-//! What can go wrong with a backup.
+//! Backup and restore errors.
 
 use ringtail_archive::ArchiveError;
 use ringtail_checkpoint::StoreError;
@@ -7,10 +7,11 @@ use ringtail_partition::PartitionError;
 use ringtail_proto::{ErrorKind, GroupId};
 use ringtail_raft::{MachineError, RaftError};
 
-/// Why a group could not be backed up or restored. A backup that failed is none; another attempt finds what was stored.
+/// An error in backing up or restoring a group. A failed backup is unusable, but the next attempt reuses the parts that
+/// it stored.
 #[derive(Debug, thiserror::Error)]
 pub enum BackupError {
-    /// The object store: that of the backup or that of the archive.
+    /// The object store of the backup or of the archive failed.
     #[error(transparent)]
     Archive(#[from] ArchiveError),
     /// The partition could not be read.
@@ -19,40 +20,40 @@ pub enum BackupError {
     /// The metadata could not be read or written.
     #[error(transparent)]
     Metadata(#[from] MetadataError),
-    /// The metadata's rows could not be read.
-    #[error("rows of the metadata: {0}")]
+    /// The metadata rows could not be read.
+    #[error("cannot read the metadata rows: {0}")]
     Rows(#[from] MachineError),
-    /// The store of checkpoints could not be written.
+    /// The checkpoint store could not be written.
     #[error(transparent)]
     Store(#[from] StoreError),
     /// The log could not be written.
     #[error(transparent)]
     Log(#[from] RaftError),
-    /// A part holds something else than it should.
-    #[error("{path} is damaged: {what}")]
+    /// A part has unexpected contents.
+    #[error("{path} is damaged: {reason}")]
     Damaged {
-        /// The part.
+        /// The path of the part.
         path: String,
-        /// What does not fit.
-        what: String,
+        /// A description of the damage.
+        reason: String,
     },
-    /// The group has objects in an archive, and there is none here.
-    #[error("group {group} has an archive of {objects} objects, and no archive is {missing}")]
+    /// The group has archived objects, but this node has no archive.
+    #[error("group {group} has {objects} archived objects, but no archive is {missing}")]
     NoArchive {
-        /// The group.
+        /// The affected group.
         group: GroupId,
-        /// How many.
+        /// The number of archived objects.
         objects: usize,
-        /// `reached` or `configured`.
+        /// The missing precondition, either `reached` or `configured`.
         missing: &'static str,
     },
-    /// The process ends.
+    /// The process is stopping.
     #[error("the process is stopping")]
     Stopping,
 }
 
 impl BackupError {
-    /// The kind that crosses an interface.
+    /// Returns the error kind that is reported to clients and peers.
     #[must_use]
     pub fn kind(&self) -> ErrorKind {
         match self {

@@ -1,20 +1,22 @@
-//! A ring on its way into a backup, and out of it as another ring.
+//! Backs up a ring and restores the backup as a new ring.
 //!
-//! Place in the flow: beside it. A group's leader cuts the group at one entry ([`GroupCut`](ringtail_partition::GroupCut))
-//! and an [`Uploader`] stores rows, log and archived objects as parts, named by what they hold; a [`Restorer`] makes of them
-//! the store, the log and the archive of a node that is a ring of one. Opening that node applies the log to the rows, as
-//! after any restart, and has every site exactly at the entry that the backup names.
+//! This crate is outside the event flow. A group's leader takes a consistent snapshot at one log entry
+//! ([`GroupSnapshotView`](ringtail_partition::GroupSnapshotView)), and an [`Uploader`] stores the rows, the log and the
+//! archived objects as content-addressed parts. A [`BackupRestorer`] turns these parts into the store, log and archive
+//! of a single-node ring. When that node starts, it applies the log to the rows as it does after any restart, which
+//! leaves every site exactly at the entry recorded in the backup.
 //!
-//! What it deliberately does not know: which node backs up which group, where backups lie, and who may ask for them.
+//! The crate deliberately does not know which node backs up which group, where backups are stored, or who is authorized
+//! to request them.
 
 mod error;
 mod log_record;
-mod packing;
+mod part_format;
 mod progress;
 mod restorer;
 mod uploader;
 
 pub use error::BackupError;
-pub use progress::{Progress, Written};
-pub use restorer::Restorer;
+pub use progress::{UploadProgress, UploadTotals};
+pub use restorer::BackupRestorer;
 pub use uploader::Uploader;

@@ -1,5 +1,6 @@
-//! Entries of a log as records of a part: index, term and node of the entry and one byte that says what it is are the key
-//! (each big-endian), its command is the value. Who was in the group is left out: in the ring to come it is another one.
+//! The encoding of log entries as records of a backup part. The key consists of the entry's index, term and node (each
+//! big-endian) and one byte for its kind. The value is the command. Membership entries are stored as blank entries,
+//! because the restored ring has different members.
 
 use bytes::{Buf as _, BufMut as _, Bytes, BytesMut};
 use ringtail_checkpoint::RawRow;
@@ -22,7 +23,7 @@ pub(crate) fn to_record(entry: CommittedEntry) -> RawRow {
     (key.freeze(), value)
 }
 
-/// None when it is no such record.
+/// Decodes a log entry. Returns `None` if the record is not a valid entry.
 pub(crate) fn from_record((key, value): RawRow) -> Option<CommittedEntry> {
     let mut key = key;
     let index = LogIndex(key.try_get_u64().ok()?);
@@ -44,20 +45,20 @@ mod tests {
     use super::*;
 
     #[test]
-    fn entries_come_back_but_for_who_was_in_the_group() {
+    fn entries_round_trip_except_for_membership() {
         let position = LogPosition {
             term: 2,
             node: NodeId(3),
             index: LogIndex(0x0104),
         };
-        let of = |body| CommittedEntry { position, body };
+        let entry = |body| CommittedEntry { position, body };
         let command = EntryBody::Command(Bytes::from_static(b"say"));
-        let (key, value) = to_record(of(command.clone()));
+        let (key, value) = to_record(entry(command.clone()));
         let golden = b"\0\0\0\0\0\0\x01\x04\0\0\0\0\0\0\0\x02\0\0\0\0\0\0\0\x03\x01";
         assert_eq!((&key[..], &value[..]), (&golden[..], &b"say"[..]));
-        assert_eq!(from_record((key, value)).unwrap(), of(command));
+        assert_eq!(from_record((key, value)).unwrap(), entry(command));
         for body in [EntryBody::Blank, EntryBody::Membership(Bytes::from_static(b"old"))] {
-            assert_eq!(from_record(to_record(of(body))).unwrap(), of(EntryBody::Blank));
+            assert_eq!(from_record(to_record(entry(body))).unwrap(), entry(EntryBody::Blank));
         }
         let (key, value) = (Bytes::from_static(b"short"), Bytes::new());
         assert_eq!(from_record((key, value)), None);

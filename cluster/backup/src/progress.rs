@@ -1,31 +1,31 @@
-//! How far a backup is.
+//! Progress counters of a backup.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 
-/// Counts what an uploader does, for those who watch.
+/// Counters that an uploader updates while it runs.
 #[derive(Debug, Default)]
-pub struct Progress {
+pub struct UploadProgress {
     parts: AtomicU64,
     bytes: AtomicU64,
     new_parts: AtomicU64,
     new_bytes: AtomicU64,
 }
 
-/// What was written so far.
+/// The amount of data in a backup so far.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Written {
-    /// Parts that the backup consists of.
+pub struct UploadTotals {
+    /// The number of parts in the backup.
     pub parts: u64,
-    /// Their size.
+    /// The total size of all parts.
     pub bytes: u64,
-    /// Those of them that were not there yet.
+    /// The number of parts that had to be uploaded because they were not stored yet.
     pub new_parts: u64,
-    /// Their size.
+    /// The total size of the uploaded parts.
     pub new_bytes: u64,
 }
 
-impl Progress {
-    pub(crate) fn note(&self, bytes: u64, is_new: bool) {
+impl UploadProgress {
+    pub(crate) fn record_part(&self, bytes: u64, is_new: bool) {
         self.parts.fetch_add(1, Ordering::Relaxed);
         self.bytes.fetch_add(bytes, Ordering::Relaxed);
         if is_new {
@@ -35,10 +35,10 @@ impl Progress {
         }
     }
 
-    /// What was written so far.
+    /// Returns the current totals.
     #[must_use]
-    pub fn written(&self) -> Written {
-        Written {
+    pub fn totals(&self) -> UploadTotals {
+        UploadTotals {
             parts: self.parts.load(Ordering::Relaxed),
             bytes: self.bytes.load(Ordering::Relaxed),
             new_parts: self.new_parts.load(Ordering::Relaxed),

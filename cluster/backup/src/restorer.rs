@@ -1,4 +1,4 @@
-//! Groups on their way out of a backup, into a node that is a ring of one.
+//! Restoration of groups from a backup into a single-node ring.
 
 use std::sync::Arc;
 
@@ -13,87 +13,88 @@ use ringtail_proto::{GroupId, LogIndex, NodeId, UnixMillis, stored::ArchiveObjec
 use ringtail_raft::{CommittedEntry, RestoredLog, LogPosition, sole_membership};
 use ringtail_runtime::{boxed, spawn_blocking};
 
-use crate::{BackupError, log_record::from_record, packing::unpack};
+use crate::{BackupError, log_record::from_record, part_format::unpack};
 
-/// Fills the empty store, log and archive of a node that was never started.
-pub struct Restorer {
-    /// Where the backup is.
-    pub place: BackupStore,
+/// Fills the empty store, log and archive of a node that has never been started.
+pub struct BackupRestorer {
+    /// The location of the backup.
+    pub location: BackupStore,
     /// The only node of the new ring.
     pub node: NodeId,
-    /// Its store.
+    /// The node's checkpoint store.
     pub store: Arc<dyn CheckpointStore>,
-    /// Its log.
+    /// The node's log.
     pub log: Arc<SegmentLog>,
     /// The new ring's archive, if it has one.
     pub archive: Option<Archive>,
 }
 
-/// Makes of a row what the new ring keeps, if anything.
-type Renew = Arc<dyn Fn(RawRow) -> Result<Option<RawRow>, BackupError> + Send + Sync>;
+/// Converts a row for the new ring, or returns `None` to drop it.
+type RowMapper = Arc<dyn Fn(RawRow) -> Result<Option<RawRow>, BackupError> + Send + Sync>;
 
-impl Restorer {
-    /// Puts a partition back: what the backup's rows lack is in the log, and is applied at the first start.
+impl BackupRestorer {
+    /// Restores a partition. Changes that the backed-up rows do not include are in the log and are applied at the first
+    /// start.
     ///
     /// # Errors
-    /// When a part is missing or damaged, or something cannot be written.
+    /// Fails if a part is missing or damaged, or if a write fails.
     #[boxed]
-    pub async fn partition(&self, backup: &GroupBackup) -> Result<(), BackupError> {
+    pub async fn restore_partition(&self, backup: &GroupBackup) -> Result<(), BackupError> {
         let group = GroupId(backup.group);
-        let listing = self.place.listing(backup).await?;
-        self.objects(group, &listing.objects).await?;
+        let listing = self.location.listing(backup).await?;
+        self.restore_objects(group, &listing.objects).await?;
         let membership = sole_membership(self.node, position(backup.floor))?;
-        let renew: Renew = Arc::new(move |row| {
+        let map_row: RowMapper = Arc::new(move |row| {
             let row = ringtail_partition::row_for_new_ring(group, row, &membership);
             Ok(row?)
         });
-        self.rows(group, &listing, renew).await?;
+        self.restore_rows(group, &listing, map_row).await?;
         self.log(backup, &listing).await
     }
 
-    /// Puts the metadata back as those of a new ring; tells which features of the log they count on.
+    /// Restores the metadata for a new ring. Returns the log features that the metadata requires.
     ///
     /// # Errors
-    /// As [`Self::partition`].
+    /// See [`Self::restore_partition`].
     #[boxed]
-    pub async fn metadata(
+    pub async fn restore_metadata(
         &self,
         backup: &GroupBackup,
         cluster: ClusterId,
         at: UnixMillis,
-        what: String,
+        description: String,
     ) -> Result<u32, BackupError> {
-        let listing = self.place.listing(backup).await?;
-        let renew: Renew = Arc::new(|row| Ok(Some(row)));
-        self.rows(METADATA_GROUP, &listing, renew).await?;
+        let listing = self.location.listing(backup).await?;
+        let map_row: RowMapper = Arc::new(|row| Ok(Some(row)));
+        self.restore_rows(METADATA_GROUP, &listing, map_row).await?;
         let ring = NewRing {
             cluster,
             membership: sole_membership(self.node, position(backup.through))?,
             at,
-            audit_summary: what,
+            audit_summary: description,
         };
         let store = Arc::clone(&self.store);
-        let begun = spawn_blocking(move || begin_new_ring(&*store, ring)).await;
-        let features = begun.map_err(|_| BackupError::Stopping)??;
+        let result = spawn_blocking(move || begin_new_ring(&*store, ring)).await;
+        let features = result.map_err(|_| BackupError::Stopping)??;
         self.log(backup, &listing).await?;
         Ok(features)
     }
 
-    async fn rows(
+    async fn restore_rows(
         &self,
         group: GroupId,
         listing: &PartListing,
-        renew: Renew,
+        map_row: RowMapper,
     ) -> Result<(), BackupError> {
         let store = Arc::clone(&self.store);
         let mut replacement = blocking(move || Ok(store.replace_group(group)?)).await?;
         for part in &listing.rows {
-            let (part, packed) = (*part, self.place.get(part).await?);
-            let renew = Arc::clone(&renew);
+            let (part, packed) = (*part, self.location.get(part).await?);
+            let map_row = Arc::clone(&map_row);
             replacement = blocking(move || {
                 let rows = unpack(&part, &packed)?.into_iter();
                 let rows: Result<Vec<RawRow>, BackupError> =
-                    rows.filter_map(|row| renew(row).transpose()).collect();
+                    rows.filter_map(|row| map_row(row).transpose()).collect();
                 replacement.put(rows?)?;
                 Ok(replacement)
             })
@@ -103,16 +104,16 @@ impl Restorer {
     }
 
     async fn log(&self, backup: &GroupBackup, listing: &PartListing) -> Result<(), BackupError> {
-        let (group, floor) = (GroupId(backup.group), position(backup.floor));
-        let mut log = RestoredLog::begin(&self.log, group, self.node, floor).await?;
+        let (group, durable_index) = (GroupId(backup.group), position(backup.floor));
+        let mut log = RestoredLog::begin(&self.log, group, self.node, durable_index).await?;
         for part in &listing.log {
-            let packed = self.place.get(part).await?;
-            log.add(entries(part, &packed)?).await?;
+            let packed = self.location.get(part).await?;
+            log.add(decode_entries(part, &packed)?).await?;
         }
         if log.last() != position(backup.through) {
             return Err(BackupError::Damaged {
                 path: backup.listing.path(),
-                what: format!(
+                reason: format!(
                     "the log of group {group} ends at {} instead of {}",
                     log.last(),
                     position(backup.through)
@@ -122,7 +123,7 @@ impl Restorer {
         Ok(log.finish().await?)
     }
 
-    async fn objects(&self, group: GroupId, objects: &[BackedUpObject]) -> Result<(), BackupError> {
+    async fn restore_objects(&self, group: GroupId, objects: &[BackedUpObject]) -> Result<(), BackupError> {
         for stored in objects {
             let archive = self.archive.as_ref().ok_or(BackupError::NoArchive {
                 group,
@@ -135,19 +136,19 @@ impl Restorer {
                 bytes: stored.part.bytes,
                 ..ArchiveObject::default()
             };
-            let bytes = self.place.get(&stored.part).await?;
+            let bytes = self.location.get(&stored.part).await?;
             archive.put(&BuiltObject { object, bytes }).await?;
         }
         Ok(())
     }
 }
 
-fn entries(part: &BackupPart, packed: &[u8]) -> Result<Vec<CommittedEntry>, BackupError> {
+fn decode_entries(part: &BackupPart, packed: &[u8]) -> Result<Vec<CommittedEntry>, BackupError> {
     let records = unpack(part, packed)?.into_iter();
     let entries: Option<Vec<CommittedEntry>> = records.map(from_record).collect();
     entries.ok_or_else(|| BackupError::Damaged {
         path: part.path(),
-        what: "it holds no log".to_owned(),
+        reason: "it does not contain log entries".to_owned(),
     })
 }
 

@@ -1,4 +1,4 @@
-//! Groups on their way into a backup.
+//! Upload of groups to a backup.
 
 use std::sync::Arc;
 
@@ -13,66 +13,67 @@ use ringtail_proto::{GroupId, UnixMillis, stored::ArchiveObject};
 use ringtail_raft::{LogPosition, SnapshotSource};
 use ringtail_runtime::{boxed, spawn_blocking};
 
-use crate::{BackupError, Progress, log_record::to_record, packing::Packer};
+use crate::{BackupError, UploadProgress, log_record::to_record, part_format::Packer};
 
-/// Bytes of rows or entries that are read at once.
+/// The maximum number of bytes of rows or log entries in one read.
 const READ_BYTES_MAX: u64 = 1 << 20;
 
-/// Stores groups as parts: those that are there already are not written again.
+/// Stores groups as parts, skipping parts that are already stored.
 #[derive(Clone)]
 pub struct Uploader {
-    /// Where the backup goes.
-    pub place: BackupStore,
-    /// Counts what is written.
-    pub progress: Arc<Progress>,
+    /// The location of the backup.
+    pub location: BackupStore,
+    /// The progress counters.
+    pub progress: Arc<UploadProgress>,
 }
 
 impl Uploader {
-    /// Stores a partition as it was cut. First its log, which then may go; then the objects of the archive, which may be
-    /// merged away within the hour; then the rows, which stay as they were.
+    /// Uploads a consistent snapshot of a partition. The log goes first, so that it can be purged again. The archived
+    /// objects follow, because a merge may delete them within an hour. The rows go last, because their snapshot does
+    /// not change.
     ///
     /// # Errors
-    /// When something cannot be read or stored.
+    /// Fails if a read or an upload fails.
     #[boxed]
-    pub async fn partition(
+    pub async fn upload_partition(
         &self,
-        mut cut: GroupSnapshotView,
+        mut snapshot: GroupSnapshotView,
         archive: Option<&Archive>,
     ) -> Result<GroupBackup, BackupError> {
-        let log = self.log(&cut).await?;
-        cut.release_log();
-        let objects = self.objects(&cut, archive).await?;
-        let mut rows = Packing::new(self);
+        let log = self.upload_log(&snapshot).await?;
+        snapshot.release_log();
+        let objects = self.upload_objects(&snapshot, archive).await?;
+        let mut rows = PartWriter::new(self);
         let mut last = None;
         loop {
-            let read = cut.rows_after(last, READ_BYTES_MAX).await?;
+            let read = snapshot.rows_after(last, READ_BYTES_MAX).await?;
             let Some((key, _)) = read.last() else {
                 break;
             };
             last = Some(key.clone());
-            // Also for what is there already: to read it takes the disk from ingest.
-            cut.throttle(bytes_of(&read)).await;
+            // Throttle even for parts that are already stored, because reading them competes with ingest for the disk.
+            snapshot.throttle(bytes_of(&read)).await;
             rows.add(read).await?;
         }
         let rows = rows.finish().await?;
         let listing = PartListing { rows, log, objects };
-        self.group(cut.group, cut.durable_index, (cut.through, cut.leader_time), &listing)
+        self.upload_listing(snapshot.group, snapshot.durable_index, (snapshot.through, snapshot.leader_time), &listing)
             .await
     }
 
-    /// Stores the metadata as they were cut.
+    /// Uploads a consistent snapshot of the metadata.
     ///
     /// # Errors
-    /// When rows cannot be read or stored.
+    /// Fails if the rows cannot be read or uploaded.
     #[boxed]
-    pub async fn metadata(
+    pub async fn upload_metadata(
         &self,
-        cut: MetadataSnapshotView,
+        snapshot: MetadataSnapshotView,
         mut source: Box<dyn SnapshotSource>,
     ) -> Result<GroupBackup, BackupError> {
-        let mut rows = Packing::new(self);
+        let mut rows = PartWriter::new(self);
         while let Some(part) = source.next().await? {
-            // What is about nodes and their tokens stays here.
+            // Rows about nodes and their tokens are not backed up.
             let kept = part.rows.into_iter().map(row_for_new_ring);
             let kept: Result<Vec<RawRow>, _> = kept.filter_map(Result::transpose).collect();
             rows.add(kept?).await?;
@@ -81,48 +82,48 @@ impl Uploader {
             rows: rows.finish().await?,
             ..PartListing::default()
         };
-        let position = cut.position;
-        self.group(METADATA_GROUP, position, (position, cut.at), &listing)
+        let position = snapshot.position;
+        self.upload_listing(METADATA_GROUP, position, (position, snapshot.at), &listing)
             .await
     }
 
-    async fn log(&self, cut: &GroupSnapshotView) -> Result<Vec<BackupPart>, BackupError> {
-        let mut log = Packing::new(self);
-        let mut last = cut.durable_index.index;
+    async fn upload_log(&self, snapshot: &GroupSnapshotView) -> Result<Vec<BackupPart>, BackupError> {
+        let mut log = PartWriter::new(self);
+        let mut last = snapshot.durable_index.index;
         loop {
-            let entries = cut.entries_after(last, READ_BYTES_MAX).await?;
+            let entries = snapshot.entries_after(last, READ_BYTES_MAX).await?;
             let Some(entry) = entries.last() else {
                 return log.finish().await;
             };
             last = entry.position.index;
             let entries: Vec<RawRow> = entries.into_iter().map(to_record).collect();
-            cut.throttle(bytes_of(&entries)).await;
+            snapshot.throttle(bytes_of(&entries)).await;
             log.add(entries).await?;
         }
     }
 
-    async fn objects(
+    async fn upload_objects(
         &self,
-        cut: &GroupSnapshotView,
+        snapshot: &GroupSnapshotView,
         archive: Option<&Archive>,
     ) -> Result<Vec<BackedUpObject>, BackupError> {
-        let mut stored = Vec::with_capacity(cut.objects.len());
-        for object in cut.objects.values() {
+        let mut stored = Vec::with_capacity(snapshot.objects.len());
+        for object in snapshot.objects.values() {
             let archive = archive.ok_or(BackupError::NoArchive {
-                group: cut.group,
-                objects: cut.objects.len(),
+                group: snapshot.group,
+                objects: snapshot.objects.len(),
                 missing: "reached",
             })?;
-            let (object, is_new) = self.object(object, archive).await?;
+            let (object, is_new) = self.upload_object(object, archive).await?;
             if is_new {
-                cut.throttle(object.part.bytes).await;
+                snapshot.throttle(object.part.bytes).await;
             }
             stored.push(object);
         }
         Ok(stored)
     }
 
-    async fn object(
+    async fn upload_object(
         &self,
         object: &ArchiveObject,
         archive: &Archive,
@@ -131,34 +132,34 @@ impl Uploader {
         let hash = object.hash.as_ref().try_into();
         let hash = hash.map_err(|_| ArchiveError::Damaged {
             path: path.clone(),
-            reason: "its manifest has no hash".to_owned(),
+            reason: "its manifest entry has no hash".to_owned(),
         })?;
         let part = BackupPart {
             hash,
             bytes: object.bytes,
         };
-        let is_new = !self.place.contains(&part).await?;
+        let is_new = !self.location.contains(&part).await?;
         if is_new {
-            self.place.put(&archive.get(object).await?).await?;
+            self.location.put(&archive.get(object).await?).await?;
         }
-        self.progress.note(part.bytes, is_new);
+        self.progress.record_part(part.bytes, is_new);
         Ok((BackedUpObject { path, part }, is_new))
     }
 
-    async fn group(
+    async fn upload_listing(
         &self,
         group: GroupId,
-        floor: LogPosition,
-        (through, stamp): (LogPosition, UnixMillis),
+        durable_index: LogPosition,
+        (through, leader_time): (LogPosition, UnixMillis),
         listing: &PartListing,
     ) -> Result<GroupBackup, BackupError> {
-        tracing::info!(%group, %through, "backup: a group is stored");
+        tracing::info!(%group, %through, "backup: group uploaded");
         Ok(GroupBackup {
             group: group.0,
-            floor: stored(floor),
-            through: stored(through),
-            stamp_ms: stamp.0,
-            listing: self.place.put_listing(listing).await?,
+            floor: backup_position(durable_index),
+            through: backup_position(through),
+            stamp_ms: leader_time.0,
+            listing: self.location.put_listing(listing).await?,
             parts: listing.parts().count() as u64,
             bytes: listing.parts().map(|part| part.bytes).sum(),
         })
@@ -170,7 +171,7 @@ fn bytes_of(records: &[RawRow]) -> u64 {
     bytes.sum::<usize>() as u64
 }
 
-const fn stored(position: LogPosition) -> BackupPosition {
+const fn backup_position(position: LogPosition) -> BackupPosition {
     BackupPosition {
         term: position.term,
         node: position.node.0,
@@ -178,14 +179,14 @@ const fn stored(position: LogPosition) -> BackupPosition {
     }
 }
 
-/// Records on their way into parts.
-struct Packing<'a> {
+/// Packs records into parts and uploads each full part.
+struct PartWriter<'a> {
     uploader: &'a Uploader,
     packer: Packer,
     parts: Vec<BackupPart>,
 }
 
-impl<'a> Packing<'a> {
+impl<'a> PartWriter<'a> {
     fn new(uploader: &'a Uploader) -> Self {
         Self {
             uploader,
@@ -220,8 +221,8 @@ impl<'a> Packing<'a> {
         let Some(packed) = packed else {
             return Ok(());
         };
-        let (part, is_new) = self.uploader.place.put(&packed).await?;
-        self.uploader.progress.note(part.bytes, is_new);
+        let (part, is_new) = self.uploader.location.put(&packed).await?;
+        self.uploader.progress.record_part(part.bytes, is_new);
         self.parts.push(part);
         Ok(())
     }

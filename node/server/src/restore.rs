@@ -10,7 +10,7 @@ use std::{
 };
 
 use ringtail_archive::{Archive, ArchiveError, BackupStore, BackupManifest, GroupBackup, StoreLocation};
-use ringtail_backup::{BackupError, Restorer};
+use ringtail_backup::{BackupError, BackupRestorer};
 use ringtail_checkpoint::{CheckpointStore, EmbeddedOptions, EmbeddedStore};
 use ringtail_cli::group_document;
 use ringtail_gateway::Salts;
@@ -65,15 +65,15 @@ pub(crate) async fn restore(
         Some(options) => Some(Archive::open_unclaimed(options).await?),
         None => None,
     };
-    let restorer = Restorer {
-        place,
+    let restorer = BackupRestorer {
+        location: place,
         node: BOOTSTRAP_NODE,
         store: making.store()?,
         log: making.log()?,
         archive,
     };
     fill(&restorer, &catalogue, cluster, is_done).await?;
-    let Restorer {
+    let BackupRestorer {
         store,
         log,
         archive,
@@ -152,7 +152,7 @@ async fn find(place: &BackupStore, backup: Option<&str>) -> Result<BackupManifes
 }
 
 async fn fill(
-    restorer: &Restorer,
+    restorer: &BackupRestorer,
     catalogue: &BackupManifest,
     cluster: Uuid,
     is_done: impl Fn(u32, u64),
@@ -160,7 +160,7 @@ async fn fill(
     for group in &catalogue.groups {
         match group.group == METADATA_GROUP.0 {
             true => restore_metadata(restorer, catalogue, group, cluster).await?,
-            false => restorer.partition(group).await.map_err(broken)?,
+            false => restorer.restore_partition(group).await.map_err(broken)?,
         }
         is_done(group.group, group.bytes);
     }
@@ -168,14 +168,14 @@ async fn fill(
 }
 
 async fn restore_metadata(
-    restorer: &Restorer,
+    restorer: &BackupRestorer,
     catalogue: &BackupManifest,
     group: &GroupBackup,
     cluster: Uuid,
 ) -> Result<(), ExitError> {
     let (id, now) = (ClusterId(cluster.as_u128()), SystemClock::new().now());
     let what = format!("restore backup {} of {}", catalogue.name, catalogue.cluster);
-    let restored = restorer.metadata(group, id, now, what).await;
+    let restored = restorer.restore_metadata(group, id, now, what).await;
     check_features(restored.map_err(broken)?)
 }
 

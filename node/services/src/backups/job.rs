@@ -4,7 +4,7 @@ use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
 use futures::{StreamExt as _, TryStreamExt as _, stream};
 use ringtail_archive::{BackupStore, BackupManifest, GroupBackup, BackupLease, StoreLocation};
-use ringtail_backup::{Progress, Uploader, Written};
+use ringtail_backup::{UploadProgress, Uploader, UploadTotals};
 use ringtail_metadata::{Actor, MetadataCommand, METADATA_GROUP, MetadataError, SiteGenerationSet};
 use ringtail_proto::{
     ErrorKind, GroupId, NodeId,
@@ -137,11 +137,11 @@ impl Job {
     async fn metadata(&self, place: &BackupStore) -> Result<GroupBackup, ApiError> {
         let (cut, source) = self.backups.metadata.consistent_snapshot().await?;
         let uploader = Uploader {
-            place: place.clone(),
-            progress: Arc::new(Progress::default()),
+            location: place.clone(),
+            progress: Arc::new(UploadProgress::default()),
         };
-        let backup = uploader.metadata(cut, source).await?;
-        let written = uploader.progress.written();
+        let backup = uploader.upload_metadata(cut, source).await?;
+        let written = uploader.progress.totals();
         self.running.note_written(METADATA_GROUP, written);
         self.running.note_done(&backup);
         Ok(backup)
@@ -230,7 +230,7 @@ fn step_of(reply: &UploadReply) -> serde_json::Result<Step> {
         false => Some(serde_json::from_slice(&reply.backup)?),
     };
     Ok(Step {
-        written: Written {
+        written: UploadTotals {
             parts: reply.parts,
             bytes: reply.bytes,
             new_parts: reply.new_parts,

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use parking_lot::Mutex;
 use ringtail_api_model::{BackupDocument, BackupPhase, GroupBackupDocument};
 use ringtail_archive::{BackupManifest, GroupBackup};
-use ringtail_backup::Written;
+use ringtail_backup::UploadTotals;
 use ringtail_proto::{GroupId, UnixMillis};
 
 use crate::{error::ApiError, wire::api_time};
@@ -31,7 +31,7 @@ struct State {
 /// How far a group is.
 #[derive(Clone, Default)]
 struct Group {
-    written: Written,
+    written: UploadTotals,
     backup: Option<GroupBackup>,
 }
 
@@ -59,7 +59,7 @@ impl Running {
         self.state.lock().wanted = wanted;
     }
 
-    pub(super) fn note_written(&self, group: GroupId, written: Written) {
+    pub(super) fn note_written(&self, group: GroupId, written: UploadTotals) {
         let mut state = self.state.lock();
         state.groups.entry(group).or_default().written = written;
     }
@@ -78,7 +78,7 @@ impl Running {
     /// For operators.
     pub(super) fn document(&self) -> BackupDocument {
         let state = self.state.lock();
-        let sum = |of: fn(&Written) -> u64| -> u64 {
+        let sum = |of: fn(&UploadTotals) -> u64| -> u64 {
             state.groups.values().map(|group| of(&group.written)).sum()
         };
         let done = state

@@ -8,7 +8,7 @@ use futures::{
     stream::{self, BoxStream},
 };
 use ringtail_archive::{ArchiveError, BackupStore, GroupBackup, StoreLocation};
-use ringtail_backup::{BackupError, Progress, Uploader, Written};
+use ringtail_backup::{BackupError, UploadProgress, Uploader, UploadTotals};
 use ringtail_partition::Partitions;
 use ringtail_proto::{ErrorKind, GroupId};
 use tokio::time::sleep;
@@ -39,7 +39,7 @@ pub(crate) struct Wanted {
 /// How far it is.
 #[derive(Clone, Debug)]
 pub(crate) struct Step {
-    pub(crate) written: Written,
+    pub(crate) written: UploadTotals,
     /// There in the end.
     pub(crate) backup: Option<GroupBackup>,
 }
@@ -52,7 +52,7 @@ type Uploading = BoxFuture<'static, Result<GroupBackup, BackupError>>;
 impl Uploads {
     /// Stores a group as it is now; ends when nobody listens any more.
     pub(crate) fn upload(&self, wanted: Wanted) -> Steps {
-        let progress = Arc::new(Progress::default());
+        let progress = Arc::new(UploadProgress::default());
         let (uploads, counted) = (self.clone(), Arc::clone(&progress));
         let uploading: Uploading =
             Box::pin(async move { uploads.upload_group(wanted, counted).await });
@@ -63,13 +63,13 @@ impl Uploads {
                 tokio::select! {
                     backup = &mut uploading => {
                         let step = backup.map(|backup| Step {
-                            written: progress.written(),
+                            written: progress.totals(),
                             backup: Some(backup),
                         });
                         Some((step.map_err(ApiError::from), None))
                     }
                     () = sleep(TELL_INTERVAL) => {
-                        let written = progress.written();
+                        let written = progress.totals();
                         Some((Ok(Step { written, backup: None }), Some(uploading)))
                     }
                 }
@@ -81,16 +81,16 @@ impl Uploads {
     async fn upload_group(
         &self,
         wanted: Wanted,
-        progress: Arc<Progress>,
+        progress: Arc<UploadProgress>,
     ) -> Result<GroupBackup, BackupError> {
         let location = StoreLocation::parse(&wanted.to)?;
         let place = BackupStore::open_for(location, &self.cluster).await?;
         // A directory may be another one on each node.
         place.check_writing(&wanted.name).await?;
         let cut = self.partitions.snapshot_view(wanted.group).await?;
-        let uploader = Uploader { place, progress };
+        let uploader = Uploader { location: place, progress };
         let archive = self.past.archive();
-        uploader.partition(cut, archive.as_deref()).await
+        uploader.upload_partition(cut, archive.as_deref()).await
     }
 }
 

@@ -1,10 +1,11 @@
-//! Records in parts.
+//! The format of backup parts.
 //!
-//! A part is `RTBP`, a version byte, the length of what follows once it is unpacked (eight bytes, big-endian), and a zstd
-//! frame. In it each record is the length of its key and of its value (four bytes each), the key, and the value.
+//! A part consists of `RTBP`, a version byte, the uncompressed length of the contents (eight bytes, big-endian) and a
+//! zstd frame. Inside the frame, each record consists of the key length and the value length (four bytes each), the key
+//! and the value.
 //!
-//! Where a part ends is decided by the keys alone, so that rows which did not change lie in parts that did not either,
-//! whatever came or went before them.
+//! Part boundaries are derived from the keys, so unchanged rows end up in unchanged parts even if earlier rows were
+//! inserted or removed.
 
 use bytes::{Buf as _, BufMut, Bytes};
 use ringtail_archive::BackupPart;
@@ -16,25 +17,25 @@ use crate::BackupError;
 const MAGIC: &[u8] = b"RTBP";
 const VERSION: u8 = 1;
 const HEADER_BYTES: usize = MAGIC.len() + 1 + 8;
-/// No part ends before.
+/// The minimum size at which a part is split.
 const PART_BYTES_MIN: usize = 128 << 10;
-/// Where a part ends by itself, on average.
+/// The average distance between content-defined boundaries.
 const PART_BYTES_MEAN: u64 = 1 << 20;
-/// Where it ends in any case, but for a record that is larger alone.
+/// The size at which a part is always split. Only its last record can extend beyond this.
 const PART_BYTES_MAX: usize = 8 << 20;
-/// One record of any size and what came before it.
+/// The maximum uncompressed size: the largest possible record plus the records before it.
 const UNPACKED_BYTES_MAX: u64 = (1 << 30) + (16 << 20);
-/// The fastest: pages are packed already.
-const LEVEL: i32 = 1;
+/// The fastest level, because rollups are already compressed.
+const COMPRESSION_LEVEL: i32 = 1;
 
-/// Gathers records until they are a part.
+/// Collects records into a part.
 #[derive(Default)]
 pub(crate) struct Packer {
     records: Vec<u8>,
 }
 
 impl Packer {
-    /// Takes the next record; true when the part is full.
+    /// Appends a record. Returns true if the part is full.
     pub(crate) fn push(&mut self, (key, value): &RawRow) -> bool {
         let records = &mut self.records;
         records.put_u32(key.len() as u32);
@@ -42,20 +43,20 @@ impl Packer {
         records.put_slice(key);
         records.put_slice(value);
         let bytes = records.len();
-        let is_end = ends_at(key, (key.len() + value.len()) as u64);
+        let is_end = is_boundary(key, (key.len() + value.len()) as u64);
         bytes >= PART_BYTES_MAX || (bytes >= PART_BYTES_MIN && is_end)
     }
 
-    /// The part; none when it would be empty.
+    /// Returns the encoded part, or `None` if it has no records.
     pub(crate) fn finish(self) -> Option<std::io::Result<Bytes>> {
         (!self.records.is_empty()).then(|| pack(&self.records))
     }
 }
 
-/// True with a probability that is proportional to the record's size, and always the same for the same record.
-fn ends_at(key: &[u8], bytes: u64) -> bool {
-    let place = u128::from(xxh3_64(key)) * u128::from(PART_BYTES_MEAN);
-    (place >> 64) < u128::from(bytes)
+/// Returns true with a probability proportional to the record's size. The result is deterministic for a given record.
+fn is_boundary(key: &[u8], bytes: u64) -> bool {
+    let scaled_hash = u128::from(xxh3_64(key)) * u128::from(PART_BYTES_MEAN);
+    (scaled_hash >> 64) < u128::from(bytes)
 }
 
 fn pack(records: &[u8]) -> std::io::Result<Bytes> {
@@ -63,36 +64,36 @@ fn pack(records: &[u8]) -> std::io::Result<Bytes> {
     part.put_slice(MAGIC);
     part.put_u8(VERSION);
     part.put_u64(records.len() as u64);
-    part.extend(zstd::bulk::compress(records, LEVEL)?);
+    part.extend(zstd::bulk::compress(records, COMPRESSION_LEVEL)?);
     Ok(part.into())
 }
 
-/// The records of a part, in their order.
+/// Decodes the records of a part, in order.
 pub(crate) fn unpack(part: &BackupPart, packed: &[u8]) -> Result<Vec<RawRow>, BackupError> {
-    let damaged = |what: String| BackupError::Damaged {
+    let damaged = |reason: String| BackupError::Damaged {
         path: part.path(),
-        what,
+        reason,
     };
     let mut body = packed.strip_prefix(MAGIC).unwrap_or_default();
     match body.try_get_u8() {
         Ok(VERSION) => {}
         Ok(other) => {
             return Err(damaged(format!(
-                "it has version {other}, this binary knows {VERSION}"
+                "it has version {other}, but this binary supports version {VERSION}"
             )));
         }
-        Err(_) => return Err(damaged("it is no part of a backup".to_owned())),
+        Err(_) => return Err(damaged("it is not a backup part".to_owned())),
     }
     let length = body.try_get_u64().unwrap_or(u64::MAX);
     if length > UNPACKED_BYTES_MAX {
-        return Err(damaged(format!("{length} bytes are too many")));
+        return Err(damaged(format!("its length of {length} bytes exceeds the limit")));
     }
     let records = zstd::bulk::decompress(body, length as usize);
     let mut records = Bytes::from(records.map_err(|error| damaged(error.to_string()))?);
     let mut found = Vec::new();
     while !records.is_empty() {
         let record = next_record(&mut records);
-        found.push(record.ok_or_else(|| damaged("a record is cut off".to_owned()))?);
+        found.push(record.ok_or_else(|| damaged("a record is truncated".to_owned()))?);
     }
     Ok(found)
 }
@@ -132,7 +133,7 @@ mod tests {
     }
 
     #[test]
-    fn records_come_back_as_they_went_in() {
+    fn records_round_trip() {
         let rows = [
             row(1, b"one"),
             row(2, b""),
@@ -140,7 +141,7 @@ mod tests {
             row(4, b"four"),
         ];
         let parts = packed(&rows);
-        assert_eq!(parts.len(), 2, "a large one ends its part");
+        assert_eq!(parts.len(), 2, "a large record ends its part");
         let unpacked = parts
             .iter()
             .flat_map(|part| unpack(&BackupPart::for_bytes(part), part).unwrap());
@@ -148,7 +149,7 @@ mod tests {
     }
 
     #[test]
-    fn the_encoding_is_the_golden_one() {
+    fn encoding_matches_golden_bytes() {
         let parts = packed(&[row(1, b"a")]);
         let golden = b"RTBP\x01\0\0\0\0\0\0\0\x0d";
         assert_eq!(parts[0][..HEADER_BYTES], golden[..]);
@@ -157,7 +158,7 @@ mod tests {
     }
 
     #[test]
-    fn a_row_in_the_middle_changes_one_or_two_parts() {
+    fn inserting_a_row_changes_one_or_two_parts() {
         let rows: Vec<RawRow> = (0..40_000).map(|n| row(2 * n, &[n as u8; 500])).collect();
         let before: HashSet<Bytes> = packed(&rows).into_iter().collect();
         let mut changed = rows;
@@ -172,17 +173,17 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_part_is_refused() {
+    fn invalid_parts_are_rejected() {
         let good = packed(&[row(1, b"one")]).remove(0);
         let mut newer = good.to_vec();
         newer[4] = 2;
         let mut longer = good.to_vec();
         longer[5] = 1;
         for (bytes, expect) in [
-            (&b""[..], "no part"),
-            (b"PK\x03\x04", "no part"),
+            (&b""[..], "not a backup part"),
+            (b"PK\x03\x04", "not a backup part"),
             (&newer, "version 2"),
-            (&longer, "too many"),
+            (&longer, "exceeds the limit"),
             (&good[..good.len() - 3], "damaged"),
         ] {
             let error = unpack(&BackupPart::for_bytes(bytes), bytes).unwrap_err();
