@@ -1,4 +1,4 @@
-//! What can go wrong on the way into the mirror and out of it.
+//! Errors of writing to the mirror and restoring from it.
 
 use ringtail_cassandra::MirrorError;
 use ringtail_checkpoint::StoreError;
@@ -7,40 +7,40 @@ use ringtail_partition::PartitionError;
 use ringtail_proto::{GroupId, RowReadError, SiteGeneration};
 use ringtail_raft::{MachineError, RaftError};
 
-/// Why the mirror of a group could not be carried on; it is tried again, and nothing is lost meanwhile.
+/// An error in mirroring a group. The round is retried, and no data is lost in the meantime.
 #[derive(Debug, thiserror::Error)]
 pub enum MirroringError {
-    /// The mirror.
+    /// The mirror returned an error.
     #[error(transparent)]
     Mirror(#[from] MirrorError),
-    /// The partition.
+    /// The partition returned an error.
     #[error(transparent)]
     Partition(#[from] PartitionError),
-    /// The rows here.
+    /// The local store returned an error.
     #[error(transparent)]
     Store(#[from] StoreError),
-    /// A site's rows here.
+    /// A site's local rows could not be read.
     #[error(transparent)]
     Rows(#[from] RowReadError),
-    /// The metadata.
+    /// The metadata group returned an error.
     #[error(transparent)]
     Metadata(#[from] MetadataError),
-    /// The metadata's rows.
-    #[error("rows of the metadata: {0}")]
+    /// The metadata rows could not be read.
+    #[error("cannot read the metadata rows: {0}")]
     MetadataRows(#[from] MachineError),
-    /// How far the mirror is was proposed, and it is not known yet whether it holds.
-    #[error("group {group} has not decided yet how far its mirror is")]
+    /// The mirror's progress was proposed, but the outcome is not known yet.
+    #[error("the outcome of a mirror progress update in group {group} is not known yet")]
     Undecided {
-        /// The group.
+        /// The affected group.
         group: GroupId,
     },
-    /// The node stops.
-    #[error("the node stops")]
+    /// The node is stopping.
+    #[error("the node is stopping")]
     Stopping,
 }
 
 impl MirroringError {
-    /// True when no other write would fare better now.
+    /// Returns true if any other write would also fail at the moment.
     pub(crate) const fn is_outage(&self) -> bool {
         match self {
             Self::Mirror(error) => error.is_outage(),
@@ -50,42 +50,42 @@ impl MirroringError {
     }
 }
 
-/// Why no ring could be made of a mirror.
+/// An error in restoring a ring from a mirror.
 #[derive(Debug, thiserror::Error)]
-pub enum RestoreError {
+pub enum MirrorRestoreError {
     /// The mirror cannot be read.
     #[error(transparent)]
     Mirror(#[from] MirrorError),
-    /// Something was never written whole.
-    #[error("the mirror never had all of {what}")]
+    /// The metadata or a partition was never completely mirrored.
+    #[error("the mirror has no complete copy of {subject}")]
     Missing {
-        /// What it lacks.
-        what: String,
+        /// The data that is missing.
+        subject: String,
     },
-    /// Somebody still writes it.
-    #[error("site {site} is still written: end the old ring first")]
+    /// A site is still being written to the mirror.
+    #[error("site {site} is still being written; stop the old ring first")]
     Changing {
-        /// The site.
+        /// The affected site.
         site: SiteGeneration,
     },
-    /// What is there cannot be understood.
-    #[error("{what} cannot be read: {reason}")]
+    /// Data in the mirror cannot be decoded.
+    #[error("{subject} cannot be read: {reason}")]
     Damaged {
-        /// What is damaged.
-        what: String,
-        /// What was found.
+        /// The data that is damaged.
+        subject: String,
+        /// A description of the damage.
         reason: String,
     },
-    /// The new ring's metadata.
+    /// The new ring's metadata could not be written.
     #[error(transparent)]
     Metadata(#[from] MetadataError),
-    /// The new ring's rows.
+    /// The new ring's rows could not be written.
     #[error(transparent)]
     Store(#[from] StoreError),
-    /// The new ring's log.
+    /// The new ring's log could not be written.
     #[error(transparent)]
     Log(#[from] RaftError),
-    /// The process ends.
+    /// The process is stopping.
     #[error("the process is stopping")]
     Stopping,
 }

@@ -1,4 +1,4 @@
-//! What a group says of itself in the mirror: enough for a new ring to go on from its sites' rows.
+//! The group-level state in the mirror, which lets a new ring start from the mirrored site rows.
 
 use bytes::Bytes;
 use ringtail_checkpoint::RawRow;
@@ -8,34 +8,34 @@ use serde::{Deserialize, Serialize};
 
 const VERSION: u8 = 1;
 
-/// A group as of an entry.
+/// The state of a group as of one entry.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct GroupState {
-    /// Term, node, index.
+pub(crate) struct MirroredGroupState {
+    /// The entry's term, node and index.
     position: (u64, u64, u64),
-    stamp_ms: i64,
-    /// The generations of sites of which the mirror has all rows; none for the metadata.
+    leader_time_ms: i64,
+    /// The site generations that are completely mirrored. Empty for the metadata group.
     sites: Vec<(u64, u32)>,
     pub(crate) rows: Vec<RawRow>,
 }
 
-impl GroupState {
+impl MirroredGroupState {
     pub(crate) fn new(
         position: LogPosition,
-        stamp: UnixMillis,
+        leader_time: UnixMillis,
         sites: impl Iterator<Item = SiteGeneration>,
         rows: Vec<RawRow>,
     ) -> Self {
         Self {
             position: (position.term, position.node.0, position.index.0),
-            stamp_ms: stamp.0,
+            leader_time_ms: leader_time.0,
             sites: sites.map(|site| (site.site.0, site.generation.0)).collect(),
             rows,
         }
     }
 
-    pub(crate) const fn stamp(&self) -> UnixMillis {
-        UnixMillis(self.stamp_ms)
+    pub(crate) const fn leader_time(&self) -> UnixMillis {
+        UnixMillis(self.leader_time_ms)
     }
 
     pub(crate) fn sites(&self) -> impl Iterator<Item = SiteGeneration> + '_ {
@@ -55,15 +55,15 @@ impl GroupState {
     }
 
     pub(crate) fn encode(&self) -> Bytes {
-        let plain = postcard::to_extend(self, vec![VERSION]);
-        plain.expect("memory takes what it is given").into()
+        let encoded = postcard::to_extend(self, vec![VERSION]);
+        encoded.expect("serializing to a Vec cannot fail").into()
     }
 
     pub(crate) fn decode(value: &[u8]) -> Result<Self, String> {
         match value.split_first() {
             Some((&VERSION, body)) => postcard::from_bytes(body).map_err(|error| error.to_string()),
-            Some((found, _)) => Err(format!("version {found}, this binary knows {VERSION}")),
-            None => Err("it is empty".to_owned()),
+            Some((found, _)) => Err(format!("version {found} is not supported; this binary supports version {VERSION}")),
+            None => Err("the value is empty".to_owned()),
         }
     }
 }
@@ -73,7 +73,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_encoding_is_the_golden_one() {
+    fn encoding_matches_golden_bytes() {
         let position = LogPosition {
             term: 2,
             node: NodeId(3),
@@ -81,14 +81,14 @@ mod tests {
         };
         let site = SiteGeneration::first(SiteId(7));
         let rows = vec![(Bytes::from_static(b"k"), Bytes::new())];
-        let state = GroupState::new(position, UnixMillis(5), [site].into_iter(), rows);
+        let state = MirroredGroupState::new(position, UnixMillis(5), [site].into_iter(), rows);
         let golden = b"\x01\x02\x03\xac\x02\x0a\x01\x07\0\x01\x01k\0";
         assert_eq!(state.encode(), golden[..]);
-        assert_eq!(GroupState::decode(golden), Ok(state.clone()));
-        assert_eq!((state.position(), state.stamp()), (position, UnixMillis(5)));
+        assert_eq!(MirroredGroupState::decode(golden), Ok(state.clone()));
+        assert_eq!((state.position(), state.leader_time()), (position, UnixMillis(5)));
         assert!(state.sites().eq([site]));
         for other in [&b""[..], b"\x02", b"\x01\x02"] {
-            assert!(GroupState::decode(other).is_err(), "{other:?}");
+            assert!(MirroredGroupState::decode(other).is_err(), "{other:?}");
         }
     }
 }

@@ -1,34 +1,36 @@
-//! Checkpoints behind the log: what sites' rows are goes to ScyllaDB or Cassandra, written by each group's leader.
+//! Mirrors the checkpointed rows of sites to ScyllaDB or Cassandra. Each group's leader writes them asynchronously,
+//! behind the log.
 //!
-//! Place in the flow: *checkpoint*. A checkpoint leaves a note of the rows that it changed; the leader's [`Mirrorer`] reads
-//! these rows as they are now and writes them over what the mirror has, then tells the group how far the mirror is, so that
-//! all replicas forget their notes. A [`Restorer`] makes the store of a new ring's first node of it.
+//! This crate belongs to the *checkpoint* stage. Each checkpoint writes a change record that lists the rows it changed.
+//! The leader's [`MirrorJob`] reads the current values of these rows and writes them to the mirror. It then reports the
+//! mirror's progress to the group, so that all replicas can remove their change records. A [`MirrorRestorer`] creates
+//! the store of a new ring's first node from the mirror.
 //!
-//! It deliberately knows nothing of what a row means, and nobody waits for it: while the servers are away notes gather on
-//! disk, and that is all.
+//! The crate deliberately does not interpret rows, and no other stage waits for it. While the servers are unavailable,
+//! the only effect is that change records accumulate on disk.
 //!
-//! Promises:
-//! - What an earlier leader still sends changes nothing that a later one has written.
-//! - A note goes only when what it names is in the mirror.
+//! Guarantees:
+//! - Delayed writes from an earlier leader never overwrite data from a later leader.
+//! - A change record is removed only after the rows it lists are in the mirror.
 
 mod error;
 mod group_state;
 mod mirrored_rows;
-mod mirrorer;
-mod notes;
+mod job;
+mod change_records;
 mod options;
 mod progress;
 mod restorer;
 mod ring_mirror;
 mod site_rows;
 mod site_task;
-mod tenure;
-mod turn;
+mod leader_state;
+mod round;
 
-pub use error::{MirroringError, RestoreError};
+pub use error::{MirroringError, MirrorRestoreError};
 pub use mirrored_rows::MirroredRows;
-pub use mirrorer::Mirrorer;
-pub use options::MirrorerOptions;
-pub use progress::GroupMirror;
-pub use restorer::{RestoredGroup, Restorer};
+pub use job::MirrorJob;
+pub use options::MirrorJobOptions;
+pub use progress::GroupMirrorProgress;
+pub use restorer::{RestoredGroup, MirrorRestorer};
 pub use ring_mirror::RingMirror;

@@ -1,4 +1,4 @@
-//! Rows of new replicas, read from the mirror so that peers need not send them.
+//! Rows for new replicas, read from the mirror so that peers do not have to send them.
 
 use bytes::Bytes;
 use futures::{
@@ -10,16 +10,16 @@ use ringtail_checkpoint::GroupKey;
 use ringtail_proto::{GroupId, SiteGeneration};
 use ringtail_raft::{MachineError, SnapshotPrefetch};
 
-use crate::group_state::GroupState;
+use crate::group_state::MirroredGroupState;
 
-/// The ring's own rows are nobody's checkpoints.
+/// The metadata group, whose rows are not mirrored as site checkpoints.
 const METADATA: GroupId = GroupId(0);
-/// Sites that are read at once.
-const SITES_AT_ONCE: usize = 16;
-/// Rows that are handed on together.
-const ROWS_TOGETHER: usize = 256;
+/// The maximum number of sites that are read concurrently.
+const CONCURRENT_SITES_MAX: usize = 16;
+/// The maximum number of rows in one batch.
+const BATCH_ROWS_MAX: usize = 256;
 
-/// Gives what the mirror has of a group. Whoever takes it checks it against a peer's rows.
+/// Supplies a group's rows from the mirror. The receiver verifies them against a peer's rows.
 pub struct MirroredRows {
     mirror: Mirror,
 }
@@ -27,7 +27,7 @@ pub struct MirroredRows {
 type Rows = Vec<(Bytes, Bytes)>;
 
 impl MirroredRows {
-    /// Of this mirror.
+    /// Creates a source that reads from `mirror`.
     #[must_use]
     pub const fn new(mirror: Mirror) -> Self {
         Self { mirror }
@@ -42,17 +42,17 @@ impl SnapshotPrefetch for MirroredRows {
     fn rows(&self, group: GroupId) -> BoxStream<'static, Result<Rows, MachineError>> {
         let mirror = self.mirror.clone();
         let sites = async move {
-            // A new node asks when it has hardly begun to connect.
+            // A new node requests rows before its first connection attempt has finished.
             mirror.wait_for_first_attempt().await;
             let reader = mirror.reader();
             let known = reader.group(group).await?;
-            let state = known.map(|(_, state)| GroupState::decode(&state));
-            // What cannot be understood is sent by peers.
+            let state = known.map(|(_, state)| MirroredGroupState::decode(&state));
+            // If the state cannot be decoded, peers send the rows instead.
             let state = state.and_then(Result::ok);
-            let sites: Vec<SiteGeneration> = state.iter().flat_map(GroupState::sites).collect();
+            let sites: Vec<SiteGeneration> = state.iter().flat_map(MirroredGroupState::sites).collect();
             let rows = stream::iter(sites)
                 .map(move |site| rows_of(&reader, site))
-                .flatten_unordered(SITES_AT_ONCE);
+                .flatten_unordered(CONCURRENT_SITES_MAX);
             Ok::<_, MirrorError>(rows)
         };
         stream::once(sites)
@@ -71,6 +71,6 @@ fn rows_of(
         let row = found.value.map(|value| (key, value));
         std::future::ready(Ok(row))
     });
-    let rows = rows.try_ready_chunks(ROWS_TOGETHER);
+    let rows = rows.try_ready_chunks(BATCH_ROWS_MAX);
     rows.map_err(|failed| failed.1).boxed()
 }

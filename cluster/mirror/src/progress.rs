@@ -1,28 +1,28 @@
-//! How far the mirror of a group is.
+//! The mirror progress of a group.
 
 use ringtail_proto::LogIndex;
 
-/// How far the mirror of a group that this node leads is.
+/// The mirror progress of a group that this node leads.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct GroupMirror {
-    /// The mirror has what entries up to here changed.
+pub struct GroupMirrorProgress {
+    /// The mirror has all changes up to this index.
     pub through: LogIndex,
-    /// Checkpoints hold what entries up to here changed: so far it could be.
-    pub settled: LogIndex,
-    /// Sites that have notes or were never written, and were not written in the last round.
+    /// All changes up to this index are checkpointed, so the mirror can advance this far.
+    pub checkpointed: LogIndex,
+    /// The number of sites that have change records or were never mirrored, and that the last round did not write.
     pub sites_left: usize,
-    /// Those of them that wait for their next checkpoint.
+    /// How many of those sites are waiting for their next checkpoint.
     pub sites_waiting: usize,
-    /// Why they were not, if something failed.
+    /// The error that prevented a write, if any.
     pub failure: Option<String>,
-    /// Why something is not written although the servers answer.
-    pub refusal: Option<String>,
+    /// The error of a write that fails although the servers are responding.
+    pub rejection: Option<String>,
 }
 
-impl GroupMirror {
-    /// Entries that the mirror is behind.
+impl GroupMirrorProgress {
+    /// Returns the number of entries by which the mirror lags.
     #[must_use]
     pub const fn lag_entries(&self) -> u64 {
-        self.settled.0.saturating_sub(self.through.0)
+        self.checkpointed.0.saturating_sub(self.through.0)
     }
 }

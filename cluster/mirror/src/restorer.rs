@@ -1,4 +1,4 @@
-//! The store and the log of a new ring's first node, made of the mirror of another ring.
+//! Restoration of the store and log of a new ring's first node from another ring's mirror.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -18,114 +18,114 @@ use ringtail_proto::{GroupId, LogIndex, NodeId, SiteGeneration, UnixMillis};
 use ringtail_raft::{RestoredLog, LogPosition, sole_membership};
 use ringtail_runtime::{boxed, spawn_blocking};
 
-use crate::{RestoreError, group_state::GroupState};
+use crate::{MirrorRestoreError, group_state::MirroredGroupState};
 
-/// Sites that are read at once.
-const SITES_AT_ONCE: usize = 16;
-/// Rows that are written together.
-const ROWS_TOGETHER: usize = 256;
-/// A site that is still written is read again so often.
+/// The maximum number of sites that are read concurrently.
+const CONCURRENT_SITES_MAX: usize = 16;
+/// The maximum number of rows written in one batch.
+const BATCH_ROWS_MAX: usize = 256;
+/// The maximum number of attempts to read a site that is still being written.
 const READS_MAX: usize = 5;
 
-/// Fills the empty store and log of a node that was never started.
-pub struct Restorer {
-    /// What is read.
+/// Fills the empty store and log of a node that has never been started.
+pub struct MirrorRestorer {
+    /// The mirror to read from.
     pub mirror: Mirror,
     /// The only node of the new ring.
     pub node: NodeId,
-    /// Its store.
+    /// The node's checkpoint store.
     pub store: Arc<dyn CheckpointStore>,
-    /// Its log.
+    /// The node's log.
     pub log: Arc<SegmentLog>,
 }
 
-/// What came of a group.
+/// The result of restoring a group.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct RestoredGroup {
-    /// The entry with which it goes on.
+    /// The entry after which the group's log continues.
     pub through: LogIndex,
-    /// Its time.
-    pub stamp: UnixMillis,
-    /// The generations of sites that it has, with their rules.
+    /// The group's leader timestamp.
+    pub leader_time: UnixMillis,
+    /// The restored site generations, with their rules.
     pub generations: BTreeMap<SiteGeneration, Bytes>,
-    /// Bytes of their values.
+    /// The total size of the restored values.
     pub bytes: u64,
-    /// Rows that were being written when the mirror was left, and are missing.
+    /// Rows that are missing because they were being written when mirroring stopped.
     pub broken: Vec<(SiteGeneration, String)>,
 }
 
-/// What came of a site.
+/// The result of restoring a site.
 #[derive(Default)]
 struct RestoredSite {
-    /// The last entry as of which a row was written.
+    /// The highest index at which one of the site's rows was written.
     at: LogIndex,
     bytes: u64,
     broken: Vec<(SiteGeneration, String)>,
 }
 
-impl Restorer {
-    /// Puts the metadata back as those of a new ring; tells what they say, and which features of the log it counts on.
+impl MirrorRestorer {
+    /// Restores the metadata for a new ring. Returns a view of the metadata and the log features that it requires.
     ///
     /// # Errors
-    /// When the mirror has none, or something cannot be read or written.
+    /// Fails if the mirror has no metadata, or if a read or write fails.
     #[boxed]
-    pub async fn metadata(
+    pub async fn restore_metadata(
         &self,
         cluster: ClusterId,
         at: UnixMillis,
-        what: String,
-    ) -> Result<(Arc<MetadataView>, u32), RestoreError> {
-        let state = self.state(METADATA_GROUP).await?;
+        description: String,
+    ) -> Result<(Arc<MetadataView>, u32), MirrorRestoreError> {
+        let state = self.read_group_state(METADATA_GROUP).await?;
         let position = state.position();
         let ring = NewRing {
             cluster,
             membership: sole_membership(self.node, position)?,
             at,
-            audit_summary: what,
+            audit_summary: description,
         };
         let store = Arc::clone(&self.store);
-        let begun = spawn_blocking(move || {
+        let restored = spawn_blocking(move || {
             commit(&*store.group(METADATA_GROUP)?, state.rows)?;
             let features = begin_new_ring(&*store, ring)?;
-            let directory = MetadataMachine::open(store)?.view();
-            Ok::<_, RestoreError>((directory, features))
+            let metadata_view = MetadataMachine::open(store)?.view();
+            Ok::<_, MirrorRestoreError>((metadata_view, features))
         });
-        let begun = begun.await.map_err(|_| RestoreError::Stopping)??;
+        let restored = restored.await.map_err(|_| MirrorRestoreError::Stopping)??;
         self.log(METADATA_GROUP, position).await?;
-        Ok(begun)
+        Ok(restored)
     }
 
-    /// Puts the sites of a partition back, as far as the ring knows them: one that is newer than what the mirror has of the
-    /// metadata would come back under the next new site's id.
+    /// Restores the sites of a partition that exist in the metadata. A site that is newer than the mirrored metadata is
+    /// skipped, because its id would be assigned again to the next new site.
     ///
     /// # Errors
-    /// When the mirror never had the partition, or something cannot be read or written.
+    /// Fails if the partition was never mirrored, or if a read or write fails.
     #[boxed]
-    pub async fn partition(
+    pub async fn restore_partition(
         &self,
         group: GroupId,
-        directory: &MetadataView,
-    ) -> Result<RestoredGroup, RestoreError> {
-        let state = self.state(group).await?;
+        metadata_view: &MetadataView,
+    ) -> Result<RestoredGroup, MirrorRestoreError> {
+        let state = self.read_group_state(group).await?;
         let store = Arc::clone(&self.store);
         let opened = spawn_blocking(move || store.group(group)).await;
-        let rows = opened.map_err(|_| RestoreError::Stopping)??;
+        let rows = opened.map_err(|_| MirrorRestoreError::Stopping)??;
         let known = state.sites();
-        let known = known.filter(|site| directory.site(site.site).is_some());
+        let known = known.filter(|site| metadata_view.site(site.site).is_some());
         let known: Vec<SiteGeneration> = known.collect();
         let mut restored = RestoredGroup {
-            stamp: state.stamp(),
+            leader_time: state.leader_time(),
             ..RestoredGroup::default()
         };
         let mut sites = BTreeSet::new();
-        // Sites may have gone on since the group said what it is.
+        // Sites may have advanced since the group's state was written.
         let mut through = state.position();
         let mut reading = stream::iter(known)
             .map(|site| {
-                let found = self.site(Arc::clone(&rows), site);
+                let found = self.restore_site(Arc::clone(&rows), site);
                 found.map_ok(move |found| (site, found))
             })
-            .buffer_unordered(SITES_AT_ONCE);
+            .buffer_unordered(CONCURRENT_SITES_MAX);
         while let Some((site, found)) = reading.try_next().await? {
             let Some(found) = found else {
                 restored.broken.push((site, "all rows".to_owned()));
@@ -139,12 +139,12 @@ impl Restorer {
         drop(reading);
         restored.through = through.index;
         let membership = sole_membership(self.node, through)?;
-        let own = rows_without_history(through, state.stamp(), &membership, &sites, state.rows);
+        let group_rows = rows_without_history(through, state.leader_time(), &membership, &sites, state.rows);
         let committed = spawn_blocking(move || {
-            commit(&*rows, own)?;
+            commit(&*rows, group_rows)?;
             rules_of_generations(&*rows.snapshot())
         });
-        let mut rules = committed.await.map_err(|_| RestoreError::Stopping)??;
+        let mut rules = committed.await.map_err(|_| MirrorRestoreError::Stopping)??;
         let generations = sites.into_iter();
         let generations = generations.map(|site| (site, rules.remove(&site).unwrap_or_default()));
         restored.generations = generations.collect();
@@ -152,28 +152,28 @@ impl Restorer {
         Ok(restored)
     }
 
-    async fn state(&self, group: GroupId) -> Result<GroupState, RestoreError> {
-        let what = || match group {
-            METADATA_GROUP => "the ring's own rows".to_owned(),
+    async fn read_group_state(&self, group: GroupId) -> Result<MirroredGroupState, MirrorRestoreError> {
+        let description = || match group {
+            METADATA_GROUP => "the ring's metadata".to_owned(),
             group => format!("partition {group}"),
         };
         let found = self.mirror.reader().group(group).await?;
         let Some((_, state)) = found else {
-            return Err(RestoreError::Missing { what: what() });
+            return Err(MirrorRestoreError::Missing { subject: description() });
         };
-        GroupState::decode(&state).map_err(|reason| RestoreError::Damaged {
-            what: what(),
+        MirroredGroupState::decode(&state).map_err(|reason| MirrorRestoreError::Damaged {
+            subject: description(),
             reason,
         })
     }
 
-    /// Whoever still writes it must not have done so meanwhile: else its rows are of several moments. None when the mirror has
-    /// lost it.
-    async fn site(
+    /// Restores a site and retries if it was written during the read, because its rows would be inconsistent. Returns
+    /// `None` if the mirror has lost the site.
+    async fn restore_site(
         &self,
         rows: Arc<dyn GroupStore>,
         site: SiteGeneration,
-    ) -> Result<Option<RestoredSite>, RestoreError> {
+    ) -> Result<Option<RestoredSite>, MirrorRestoreError> {
         let reader = self.mirror.reader();
         let mut written = reader.written_index(site).await?;
         for _ in 0..READS_MAX {
@@ -187,19 +187,19 @@ impl Restorer {
             }
             written = now;
         }
-        Err(RestoreError::Changing { site })
+        Err(MirrorRestoreError::Changing { site })
     }
 
     async fn read_site(
         &self,
         rows: Arc<dyn GroupStore>,
         site: SiteGeneration,
-    ) -> Result<RestoredSite, RestoreError> {
+    ) -> Result<RestoredSite, MirrorRestoreError> {
         let mut restored = RestoredSite::default();
-        let mut found = self.mirror.reader().site(site).ready_chunks(ROWS_TOGETHER);
-        while let Some(piece) = found.next().await {
+        let mut found = self.mirror.reader().site(site).ready_chunks(BATCH_ROWS_MAX);
+        while let Some(chunk) = found.next().await {
             let mut batch = GroupBatch::new();
-            for row in piece {
+            for row in chunk {
                 let MirroredRow { row, value, at } = row?;
                 restored.at = restored.at.max(at);
                 match value {
@@ -210,21 +210,21 @@ impl Restorer {
             restored.bytes += batch.value_bytes();
             let rows = Arc::clone(&rows);
             let committed = spawn_blocking(move || rows.commit(batch)).await;
-            committed.map_err(|_| RestoreError::Stopping)??;
+            committed.map_err(|_| MirrorRestoreError::Stopping)??;
         }
         Ok(restored)
     }
 
-    /// A log that has ended there.
-    async fn log(&self, group: GroupId, through: LogPosition) -> Result<(), RestoreError> {
+    /// Creates an empty log that continues after `through`.
+    async fn log(&self, group: GroupId, through: LogPosition) -> Result<(), MirrorRestoreError> {
         let log = RestoredLog::begin(&self.log, group, self.node, through).await?;
         Ok(log.finish().await?)
     }
 }
 
-fn commit(rows: &dyn GroupStore, own: Vec<RawRow>) -> Result<(), ringtail_checkpoint::StoreError> {
+fn commit(rows: &dyn GroupStore, group_rows: Vec<RawRow>) -> Result<(), ringtail_checkpoint::StoreError> {
     let mut batch = GroupBatch::new();
-    for (key, value) in own {
+    for (key, value) in group_rows {
         let value: Bytes = value;
         batch.put(&GroupKey::decode(&key)?, value);
     }

@@ -1,4 +1,4 @@
-//! The ring's own rows in the mirror: its sites, keys and audit log, none of its nodes.
+//! Mirroring of the ring's metadata. This includes its sites, keys and audit log, but not its nodes.
 
 use std::time::Duration;
 
@@ -8,58 +8,58 @@ use ringtail_metadata::{METADATA_GROUP, Metadata, row_for_new_ring};
 use ringtail_proto::{LogIndex, UnixMillis};
 use ringtail_runtime::{boxed, ticker};
 
-use crate::{MirroringError, group_state::GroupState};
+use crate::{MirroringError, group_state::MirroredGroupState};
 
-/// How often it is looked whether something has changed.
-const LOOK_INTERVAL: Duration = Duration::from_secs(10);
+/// The interval between checks for changes.
+const POLL_INTERVAL: Duration = Duration::from_secs(10);
 
-/// Writes the metadata as a new ring would begin with them, whenever they have changed.
+/// Writes the metadata to the mirror whenever it changes, in the form in which a new ring would start with it.
 pub struct RingMirror {
     metadata: Metadata,
     mirror: Mirror,
 }
 
 impl RingMirror {
-    /// Of these metadata.
+    /// Creates a job that writes `metadata` to `mirror`.
     #[must_use]
     pub const fn new(metadata: Metadata, mirror: Mirror) -> Self {
         Self { metadata, mirror }
     }
 
-    /// Looks again and again until it is aborted; writes while `leads` says that this node leads them.
+    /// Polls until it is aborted, and writes while `is_leader` reports that this node leads the metadata group.
     #[boxed]
-    pub async fn run(self, leads: impl Fn() -> bool + Send + Sync + 'static) {
-        let mut ticks = ticker(LOOK_INTERVAL);
+    pub async fn run(self, is_leader: impl Fn() -> bool + Send + Sync + 'static) {
+        let mut ticks = ticker(POLL_INTERVAL);
         let mut written = None;
         loop {
             ticks.tick().await;
-            if !leads() {
+            if !is_leader() {
                 written = None;
                 continue;
             }
             match self.write(written).await {
                 Ok(index) => written = Some(index),
                 Err(error) => {
-                    tracing::debug!(%error, "checkpoint: the ring's own rows are mirrored later");
+                    tracing::debug!(%error, "checkpoint: failed to mirror the metadata; will retry");
                 }
             }
         }
     }
 
-    /// Up to when the mirror knows what was decided in its ring; none while it knows nothing.
+    /// Returns the time of the metadata in the mirror, or `None` if it has no metadata yet.
     ///
     /// # Errors
-    /// When the servers do not answer.
+    /// Fails if the servers do not respond.
     #[boxed]
     pub async fn known_until(mirror: &Mirror) -> Result<Option<UnixMillis>, MirrorError> {
         let found = mirror.reader().group(METADATA_GROUP).await?;
-        let state = found.and_then(|(_, state)| GroupState::decode(&state).ok());
-        Ok(state.map(|state| state.stamp()))
+        let state = found.and_then(|(_, state)| MirroredGroupState::decode(&state).ok());
+        Ok(state.map(|state| state.leader_time()))
     }
 
     async fn write(&self, written: Option<LogIndex>) -> Result<LogIndex, MirroringError> {
-        let (cut, mut source) = self.metadata.consistent_snapshot().await?;
-        let index = cut.position.index;
+        let (snapshot, mut source) = self.metadata.consistent_snapshot().await?;
+        let index = snapshot.position.index;
         if written.is_some_and(|written| written >= index) {
             return Ok(index);
         }
@@ -69,7 +69,7 @@ impl RingMirror {
                 rows.extend(row_for_new_ring(row)?);
             }
         }
-        let state = GroupState::new(cut.position, cut.at, std::iter::empty(), rows);
+        let state = MirroredGroupState::new(snapshot.position, snapshot.at, std::iter::empty(), rows);
         let writer = self.mirror.writer();
         let writing = writer.write_group(METADATA_GROUP, index, state.encode());
         writing.await?;

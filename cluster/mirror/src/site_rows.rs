@@ -1,4 +1,4 @@
-//! The rows of a site that a write of it consists of, read piece by piece.
+//! A batched reader for the rows that one write of a site sends to the mirror.
 
 use std::{
     collections::{BTreeSet, VecDeque},
@@ -19,29 +19,30 @@ const HOURS: (SiteRow, SiteRow) = (SiteRow::Rows(FIRST), SiteRow::HourRollup(LAS
 const IDS: (SiteRow, SiteRow) = (SiteRow::Ids(FIRST, LogIndex(0)), SiteRow::IdFilter(LAST));
 const LINES: (SiteRow, SiteRow) = (SiteRow::Lines(FIRST, FIRST), SiteRow::Lines(LAST, LAST));
 
-/// A row and its value, none for one that is gone.
-pub(crate) type Row = (SiteRow, Option<Bytes>);
+/// A row and its value, or `None` if the row was removed.
+pub(crate) type RowUpdate = (SiteRow, Option<Bytes>);
 
-/// Reads rows of one site in one snapshot.
+/// Reads rows of one site from a single snapshot.
 pub(crate) struct SiteRows {
     reader: SiteReader,
     changed: VecDeque<SiteRow>,
     ranges: VecDeque<(SiteRow, SiteRow)>,
-    /// The last row of the first range that was read.
+    /// The last row read from the first range.
     last: Option<SiteRow>,
 }
 
-/// What is left to write after a piece.
-pub(crate) enum Rest {
+/// The data that remains to be written after a batch.
+pub(crate) enum Remainder {
     Rows(SiteRows),
     SiteRow(Bytes),
-    /// The snapshot has no such site.
+    /// The snapshot does not contain the site.
     NoSite,
 }
 
 impl SiteRows {
-    /// All that is mirrored of a site. Rolled-up pages are not: they follow from hour pages.
-    pub(crate) fn whole(reader: SiteReader) -> Self {
+    /// Selects all mirrored rows of a site. Day and month rollups are excluded, because they are derived from hourly
+    /// rollups.
+    pub(crate) fn all(reader: SiteReader) -> Self {
         let ranges = [HOT, HOURS, IDS, LINES].into();
         Self {
             reader,
@@ -51,21 +52,21 @@ impl SiteRows {
         }
     }
 
-    /// The rows that changed.
+    /// Selects the rows that changed.
     pub(crate) fn changed(
         reader: SiteReader,
         changed: &BTreeSet<Bytes>,
     ) -> Result<Self, StoreError> {
         Ok(Self {
-            changed: rows(changed)?,
+            changed: mirrored_rows(changed)?,
             ranges: VecDeque::new(),
-            ..Self::whole(reader)
+            ..Self::all(reader)
         })
     }
 
-    /// The rows that changed, and all of those that replicas lay out each in its own way: so what is in the mirror becomes
-    /// this replica's.
-    pub(crate) fn taken_over(
+    /// Selects the rows that changed and all hot rows. Each replica lays out hot rows differently, so this replaces the
+    /// mirror's layout with this replica's.
+    pub(crate) fn changed_and_hot(
         reader: SiteReader,
         changed: &BTreeSet<Bytes>,
     ) -> Result<Self, StoreError> {
@@ -75,50 +76,51 @@ impl SiteRows {
         })
     }
 
-    /// The next rows, as many as fit, and with the last of them the site row: so most sites take one trip to another thread.
-    pub(crate) async fn next(mut self, bytes_max: u64) -> Result<(Vec<Row>, Rest), MirroringError> {
+    /// Reads the next batch of rows. The site row is returned with the last batch, so most sites need only one blocking
+    /// task.
+    pub(crate) async fn next(mut self, bytes_max: u64) -> Result<(Vec<RowUpdate>, Remainder), MirroringError> {
         let read = spawn_blocking(move || {
             let Some(site_row) = self.reader.get(SiteRow::Site)? else {
-                return Ok((Vec::new(), Rest::NoSite));
+                return Ok((Vec::new(), Remainder::NoSite));
             };
-            let piece = self.read(bytes_max)?;
-            let rest = match self.changed.is_empty() && self.ranges.is_empty() {
-                true => Rest::SiteRow(site_row),
-                false => Rest::Rows(self),
+            let batch = self.read(bytes_max)?;
+            let remainder = match self.changed.is_empty() && self.ranges.is_empty() {
+                true => Remainder::SiteRow(site_row),
+                false => Remainder::Rows(self),
             };
-            Ok::<_, RowReadError>((piece, rest))
+            Ok::<_, RowReadError>((batch, remainder))
         });
         Ok(read.await.map_err(|_| MirroringError::Stopping)??)
     }
 
-    fn read(&mut self, bytes_max: u64) -> Result<Vec<Row>, RowReadError> {
-        let mut piece = Piece {
-            rows: Vec::new(),
+    fn read(&mut self, bytes_max: u64) -> Result<Vec<RowUpdate>, RowReadError> {
+        let mut batch = RowBatch {
+            mirrored_rows: Vec::new(),
             bytes: 0,
             bytes_max,
         };
-        while !piece.is_full()
+        while !batch.is_full()
             && let Some(row) = self.changed.pop_front()
         {
             let value = self.reader.get(row)?;
-            // Not twice: the ranges have all that is there.
+            // Skip existing rows that one of the ranges will return anyway.
             let mut ranges = self.ranges.iter();
             if value.is_none() || !ranges.any(|(from, to)| (*from..=*to).contains(&row)) {
-                piece.add(row, value);
+                batch.add(row, value);
             }
         }
-        while !piece.is_full()
+        while !batch.is_full()
             && let Some(range) = self.ranges.front().copied()
         {
-            self.read_range(range, &mut piece)?;
+            self.read_range(range, &mut batch)?;
         }
-        Ok(piece.rows)
+        Ok(batch.mirrored_rows)
     }
 
     fn read_range(
         &mut self,
         (from, to): (SiteRow, SiteRow),
-        piece: &mut Piece,
+        batch: &mut RowBatch,
     ) -> Result<(), RowReadError> {
         let seen = self.last;
         let last = &mut self.last;
@@ -127,14 +129,14 @@ impl SiteRows {
                 if seen == Some(row) {
                     return ControlFlow::Continue(());
                 }
-                if piece.is_full() {
+                if batch.is_full() {
                     return ControlFlow::Break(());
                 }
-                piece.add(row, Some(value));
+                batch.add(row, Some(value));
                 *last = Some(row);
                 ControlFlow::Continue(())
             })?;
-        if !piece.is_full() {
+        if !batch.is_full() {
             self.ranges.pop_front();
             self.last = None;
         }
@@ -142,19 +144,19 @@ impl SiteRows {
     }
 }
 
-/// Rows that are read together.
-struct Piece {
-    rows: Vec<Row>,
+/// A batch of rows that are read together.
+struct RowBatch {
+    mirrored_rows: Vec<RowUpdate>,
     bytes: u64,
     bytes_max: u64,
 }
 
-impl Piece {
+impl RowBatch {
     fn add(&mut self, row: SiteRow, value: Option<Bytes>) {
-        /// What a row takes beside its value.
+        /// The approximate size of a row, excluding its value.
         const ROW_BYTES: u64 = 100;
         self.bytes += ROW_BYTES + value.as_ref().map_or(0, |value| value.len() as u64);
-        self.rows.push((row, value));
+        self.mirrored_rows.push((row, value));
     }
 
     const fn is_full(&self) -> bool {
@@ -162,8 +164,8 @@ impl Piece {
     }
 }
 
-/// The rows that these keys name and a write has to have, without the site row, which comes last.
-fn rows(changed: &BTreeSet<Bytes>) -> Result<VecDeque<SiteRow>, StoreError> {
+/// Decodes the keys and returns the rows that are mirrored, except for the site row, which is written last.
+fn mirrored_rows(changed: &BTreeSet<Bytes>) -> Result<VecDeque<SiteRow>, StoreError> {
     let mut rows = VecDeque::new();
     for key in changed {
         let GroupKey::Site(_, row) = GroupKey::decode(key)? else {
@@ -203,33 +205,33 @@ mod tests {
     fn reader() -> SiteReader {
         let rows = MemoryStore::default()
             .group(GroupId(1))
-            .expect("memory has room");
+            .expect("the in-memory store cannot fail");
         let mut batch = GroupBatch::new();
         for row in PRESENT {
             batch.put(&GroupKey::Site(SITE, row), Bytes::from_static(&[1; 50]));
         }
         let other = GroupKey::Site(SiteGeneration::first(SiteId(8)), SiteRow::Hot(3));
         batch.put(&other, Bytes::from_static(&[1; 50]));
-        rows.commit(batch).expect("memory has room");
+        rows.commit(batch).expect("the in-memory store cannot fail");
         SiteReader::new(rows.snapshot(), SITE)
     }
 
-    /// All that is read, which does not depend on the size of pieces.
+    /// Reads all rows and asserts that the result does not depend on the batch size.
     fn read(make: impl Fn() -> SiteRows) -> Vec<(SiteRow, bool)> {
         let read = |bytes_max| {
             let mut rows = make();
             let mut found = Vec::new();
             loop {
-                let piece = rows.read(bytes_max).expect("memory can be read");
-                if piece.is_empty() {
+                let batch = rows.read(bytes_max).expect("the in-memory store cannot fail");
+                if batch.is_empty() {
                     return found;
                 }
-                found.extend(piece.into_iter().map(|(row, value)| (row, value.is_some())));
+                found.extend(batch.into_iter().map(|(row, value)| (row, value.is_some())));
             }
         };
         let found = read(u64::MAX);
         for bytes_max in [1, 200, 400] {
-            assert_eq!(read(bytes_max), found, "pieces of {bytes_max} bytes");
+            assert_eq!(read(bytes_max), found, "batches of {bytes_max} bytes");
         }
         found
     }
@@ -240,7 +242,7 @@ mod tests {
     }
 
     #[test]
-    fn a_whole_site_is_all_but_what_is_rolled_up_or_noted() {
+    fn full_read_excludes_day_rollups_and_change_records() {
         let expect = [
             (SiteRow::Hot(3), true),
             (SiteRow::Rows(HOUR), true),
@@ -248,20 +250,20 @@ mod tests {
             (SiteRow::Ids(HOUR, LogIndex(5)), true),
             (SiteRow::IdFilter(HOUR), true),
         ];
-        assert_eq!(read(|| SiteRows::whole(reader())), expect);
+        assert_eq!(read(|| SiteRows::all(reader())), expect);
     }
 
     #[test]
-    fn changes_are_read_as_they_are_now() {
+    fn changed_rows_are_read_with_their_current_values() {
         let gone = SiteRow::IdFilter(HourStart(0));
-        let of = |rows: &dyn Fn() -> Result<SiteRows, StoreError>| {
-            read(|| rows().expect("the keys are rows'"))
+        let read_rows = |rows: &dyn Fn() -> Result<SiteRows, StoreError>| {
+            read(|| rows().expect("the keys are valid"))
         };
         let keys = changed(&[SiteRow::Site, SiteRow::HourRollup(HOUR), gone]);
-        let found = of(&|| SiteRows::changed(reader(), &keys));
+        let found = read_rows(&|| SiteRows::changed(reader(), &keys));
         assert_eq!(found, [(SiteRow::HourRollup(HOUR), true), (gone, false)]);
         let keys = changed(&[SiteRow::HourRollup(HOUR), gone, SiteRow::Hot(3), SiteRow::Hot(4)]);
-        let found = of(&|| SiteRows::taken_over(reader(), &keys));
+        let found = read_rows(&|| SiteRows::changed_and_hot(reader(), &keys));
         let expect = [
             (SiteRow::Hot(4), false),
             (SiteRow::HourRollup(HOUR), true),

@@ -1,4 +1,4 @@
-//! One write of one site, which owns all that it needs: so nobody has to wait for it.
+//! The write of one site to the mirror. The task owns all its inputs, so it can continue in the background.
 
 use ringtail_cassandra::{MirrorReader, MirrorWriter};
 use ringtail_checkpoint::SiteReader;
@@ -6,115 +6,116 @@ use ringtail_proto::{Generation, HourStart, LogIndex};
 
 use crate::{
     MirroringError,
-    notes::NotedSite,
-    site_rows::{Rest, SiteRows},
+    change_records::SiteChanges,
+    site_rows::{Remainder, SiteRows},
 };
 
-/// What a write of a site is made of.
+/// The inputs for writing one site.
 pub(crate) struct SiteTask {
-    pub(crate) noted: NotedSite,
-    /// The moment that is written.
+    pub(crate) changes: SiteChanges,
+    /// The snapshot of the rows to write.
     pub(crate) rows: SiteReader,
     pub(crate) reader: MirrorReader,
     pub(crate) writer: MirrorWriter,
-    /// What entries up to here changed is in the rows. The next change comes by a later entry, and no earlier leader has
-    /// written beyond it: so this is the write's time.
-    pub(crate) settled: LogIndex,
-    pub(crate) noted_since: Option<LogIndex>,
-    /// Whose rows the mirror has, if that is known.
-    pub(crate) layout: Option<Layout>,
-    /// It had no rows when this node began to lead: there is little of it, and hardly any in the mirror.
+    /// The rows include all changes up to this index. Later changes come from later entries, and no earlier leader has
+    /// written beyond it, so it serves as the write's timestamp.
+    pub(crate) checkpointed: LogIndex,
+    pub(crate) recorded_since: Option<LogIndex>,
+    /// The layout of the hot rows in the mirror, if it is known.
+    pub(crate) layout: Option<HotRowLayout>,
+    /// True if the site had no rows when this node became leader. Such a site is small, and little or none of it is in
+    /// the mirror.
     pub(crate) is_new: bool,
-    pub(crate) piece_bytes_max: u64,
+    pub(crate) batch_bytes_max: u64,
 }
 
-/// Replicas lay the open visits of a big site out each in its own way.
+/// The origin of a site's hot rows in the mirror. Each replica lays out the open visits of a large site differently.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Layout {
-    /// The mirror has this replica's, and lists this day of them.
+pub(crate) enum HotRowLayout {
+    /// The mirror has this replica's layout and already lists the given day.
     Own(Option<HourStart>),
-    /// It has another one's.
+    /// The mirror has another replica's layout.
     Foreign,
 }
 
-/// What became of it.
+/// The result of writing a site.
 #[derive(Debug)]
-pub(crate) struct Written {
-    pub(crate) noted: NotedSite,
-    /// The mirror has what entries up to here changed.
+pub(crate) struct SiteWriteResult {
+    pub(crate) changes: SiteChanges,
+    /// If the write succeeded, the mirror has all changes up to this index.
     pub(crate) at: LogIndex,
-    /// Whether anything was sent, and whose rows the mirror has now.
-    pub(crate) outcome: Result<(bool, Layout), MirroringError>,
+    /// Whether any rows were sent, and the layout that the mirror has now.
+    pub(crate) outcome: Result<(bool, HotRowLayout), MirroringError>,
 }
 
-/// How much of a site is written.
+/// The rows of a site that must be written.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Extent {
+enum WriteScope {
     Changes,
-    TakeOver,
-    Whole,
-    /// It is there already.
+    ChangesAndHotRows,
+    AllRows,
+    /// The mirror is already up to date.
     Nothing,
 }
 
 impl SiteTask {
-    /// Writes the site as it is in the rows.
-    pub(crate) async fn run(self) -> Written {
-        let last = self.noted.entries.map(|(_, last)| last);
-        let at = self.settled.max(last.unwrap_or_default());
+    /// Writes the site's rows from the snapshot.
+    pub(crate) async fn run(self) -> SiteWriteResult {
+        let last = self.changes.entries.map(|(_, last)| last);
+        let at = self.checkpointed.max(last.unwrap_or_default());
         let outcome = self.write(at).await;
-        Written {
-            noted: self.noted,
+        SiteWriteResult {
+            changes: self.changes,
             at,
             outcome,
         }
     }
 
-    async fn write(&self, at: LogIndex) -> Result<(bool, Layout), MirroringError> {
-        let (rows, changed) = (self.rows.clone(), &self.noted.changed);
-        let mut pieces = match self.extent().await? {
-            Extent::Nothing => return Ok((false, Layout::Foreign)),
-            Extent::Changes => SiteRows::changed(rows, changed)?,
-            Extent::TakeOver => SiteRows::taken_over(rows, changed)?,
-            Extent::Whole => SiteRows::whole(rows),
+    async fn write(&self, at: LogIndex) -> Result<(bool, HotRowLayout), MirroringError> {
+        let (rows, changed) = (self.rows.clone(), &self.changes.changed);
+        let mut batches = match self.scope().await? {
+            WriteScope::Nothing => return Ok((false, HotRowLayout::Foreign)),
+            WriteScope::Changes => SiteRows::changed(rows, changed)?,
+            WriteScope::ChangesAndHotRows => SiteRows::changed_and_hot(rows, changed)?,
+            WriteScope::AllRows => SiteRows::all(rows),
         };
         let mut write = self.writer.begin(self.rows.site(), at)?;
-        if let Some(Layout::Own(Some(day))) = self.layout {
+        if let Some(HotRowLayout::Own(Some(day))) = self.layout {
             write.mark_listed(day);
         }
         let site_row = loop {
-            let (piece, rest) = pieces.next(self.piece_bytes_max).await?;
-            write.put(piece).await?;
-            match rest {
-                Rest::Rows(rest) => pieces = rest,
-                Rest::SiteRow(site_row) => break site_row,
-                Rest::NoSite => return Ok((false, Layout::Own(None))),
+            let (batch, remainder) = batches.next(self.batch_bytes_max).await?;
+            write.put(batch).await?;
+            match remainder {
+                Remainder::Rows(remainder) => batches = remainder,
+                Remainder::SiteRow(site_row) => break site_row,
+                Remainder::NoSite => return Ok((false, HotRowLayout::Own(None))),
             }
         };
-        let layout = Layout::Own(write.last_day());
+        let layout = HotRowLayout::Own(write.last_day());
         write.finish(site_row).await?;
         Ok((true, layout))
     }
 
-    /// What the mirror lacks of the site.
-    async fn extent(&self) -> Result<Extent, MirroringError> {
+    /// Determines which of the site's rows the mirror lacks.
+    async fn scope(&self) -> Result<WriteScope, MirroringError> {
         match self.layout {
-            Some(Layout::Own(_)) => return Ok(Extent::Changes),
-            Some(Layout::Foreign) => return Ok(Extent::TakeOver),
+            Some(HotRowLayout::Own(_)) => return Ok(WriteScope::Changes),
+            Some(HotRowLayout::Foreign) => return Ok(WriteScope::ChangesAndHotRows),
             None => {}
         }
         let site = self.rows.site();
-        // What is derived from the archive is written without notes.
+        // Generations that are built from the archive are written without change records.
         if self.is_new || site.generation != Generation(0) {
-            return Ok(Extent::Whole);
+            return Ok(WriteScope::AllRows);
         }
         let known = self.reader.written_index(site).await?;
-        Ok(match (known, self.noted_since) {
-            (Some(known), Some(since)) if known >= since => match self.noted.entries {
-                Some((_, last)) if last > known => Extent::TakeOver,
-                _ => Extent::Nothing,
+        Ok(match (known, self.recorded_since) {
+            (Some(known), Some(since)) if known >= since => match self.changes.entries {
+                Some((_, last)) if last > known => WriteScope::ChangesAndHotRows,
+                _ => WriteScope::Nothing,
             },
-            _ => Extent::Whole,
+            _ => WriteScope::AllRows,
         })
     }
 }

@@ -12,7 +12,7 @@ use std::{
 use ringtail_api_model::{GroupMirrorDocument, MirrorDocument};
 use ringtail_cassandra::{CassandraOptions, Mirror, MirrorState};
 use ringtail_metadata::{MetadataView, LEVEL_5, METADATA_GROUP, Metadata};
-use ringtail_mirror::{MirroredRows, Mirrorer, MirrorerOptions, RingMirror};
+use ringtail_mirror::{MirroredRows, MirrorJob, MirrorJobOptions, RingMirror};
 use ringtail_partition::Partitions;
 use ringtail_proto::{Generation, SiteId, UnixMillis};
 use ringtail_raft::RaftNode;
@@ -33,7 +33,7 @@ struct Place {
     options: CassandraOptions,
     mirror: Mirror,
     fills_replicas: bool,
-    mirrorer: OnceLock<Arc<Mirrorer>>,
+    mirrorer: OnceLock<Arc<MirrorJob>>,
     /// Nothing is left of what older versions kept there.
     is_renewed: AtomicBool,
 }
@@ -79,9 +79,9 @@ impl Mirroring {
             return;
         };
         let mirrorer = place.mirrorer.get_or_init(|| {
-            let options = MirrorerOptions::default();
-            let mirrorer = Mirrorer::new(Arc::clone(partitions), place.mirror.clone(), options);
-            Arc::new(mirrorer.in_ring(metadata.view()))
+            let options = MirrorJobOptions::default();
+            let mirrorer = MirrorJob::new(Arc::clone(partitions), place.mirror.clone(), options);
+            Arc::new(mirrorer.with_metadata_view(metadata.view()))
         });
         let ring = RingMirror::new(metadata.clone(), place.mirror.clone());
         let raft = Arc::clone(raft);
@@ -127,7 +127,7 @@ impl Mirroring {
         match place.mirror.state() {
             MirrorState::Up => {
                 let groups = place.mirrorer.get()?.progress();
-                groups.into_values().find_map(|group| group.refusal)
+                groups.into_values().find_map(|group| group.rejection)
             }
             MirrorState::Connecting { last_error } | MirrorState::Paused { last_error } => {
                 last_error.map(|error| error.to_string())

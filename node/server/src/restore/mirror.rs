@@ -7,7 +7,7 @@ use ringtail_cassandra::{Mirror, MirrorError};
 use ringtail_cli::{remark, time_text};
 use ringtail_membership::data_directory::BOOTSTRAP_NODE;
 use ringtail_metadata::{ClusterId, Erasure, restrict_to_restored_generations};
-use ringtail_mirror::{RestoreError, RestoredGroup, Restorer};
+use ringtail_mirror::{MirrorRestoreError, RestoredGroup, MirrorRestorer};
 use ringtail_proto::GroupId;
 use ringtail_runtime::{Clock as _, SystemClock};
 use ringtail_services::archive::withouts;
@@ -41,7 +41,7 @@ pub(super) async fn restore(
     };
     let mirror = Mirror::open_to_read(options).await.map_err(unread)?;
     let making = Making::begin(&config, wanted)?;
-    let restorer = Restorer {
+    let restorer = MirrorRestorer {
         mirror,
         node: BOOTSTRAP_NODE,
         store: making.store()?,
@@ -52,12 +52,12 @@ pub(super) async fn restore(
         SystemClock::new().now(),
     );
     let what = format!("restore the mirror {}", config.mirror_keyspace);
-    let begun = restorer.metadata(id, now, what).await;
+    let begun = restorer.restore_metadata(id, now, what).await;
     let (directory, features) = begun.map_err(broken)?;
     check_features(features)?;
     let (mut documents, mut held) = (Vec::new(), BTreeMap::new());
     for group in directory.slots().partitions().into_keys() {
-        let restored = restorer.partition(group, &directory).await;
+        let restored = restorer.restore_partition(group, &directory).await;
         let restored = restored.map_err(broken)?;
         is_done(group.0, restored.bytes);
         for (site, row) in &restored.broken {
@@ -72,7 +72,7 @@ pub(super) async fn restore(
     for what in given_up.map_err(ExitError::failure)? {
         remark(&what);
     }
-    let Restorer { store, log, .. } = restorer;
+    let MirrorRestorer { store, log, .. } = restorer;
     close(store, log).await?;
     let cluster = making.cluster;
     making.with_token()?.finish().map_err(exit_error)?;
@@ -127,7 +127,7 @@ fn document(group: GroupId, restored: &RestoredGroup) -> Value {
     json!({
         "group": group,
         "index": restored.through,
-        "as_of": time_text(restored.stamp),
+        "as_of": time_text(restored.leader_time),
         "parts": restored.generations.len(),
         "bytes": restored.bytes,
     })
@@ -143,12 +143,12 @@ fn unread(error: MirrorError) -> ExitError {
     ExitError::new(exit, error)
 }
 
-fn broken(error: RestoreError) -> ExitError {
+fn broken(error: MirrorRestoreError) -> ExitError {
     match error {
-        RestoreError::Mirror(error) => unread(error),
-        RestoreError::Missing { .. }
-        | RestoreError::Changing { .. }
-        | RestoreError::Damaged { .. } => ExitError::new(Exit::Input, error),
+        MirrorRestoreError::Mirror(error) => unread(error),
+        MirrorRestoreError::Missing { .. }
+        | MirrorRestoreError::Changing { .. }
+        | MirrorRestoreError::Damaged { .. } => ExitError::new(Exit::Input, error),
         other => ExitError::failure(other),
     }
 }

@@ -1,4 +1,4 @@
-//! What notes tell of which rows changed.
+//! Reading of change records to find the rows that must be mirrored.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -14,29 +14,29 @@ use ringtail_runtime::spawn_blocking;
 
 use crate::MirroringError;
 
-/// Sites whose notes tell more than the mirror has.
+/// The sites with changes that the mirror does not have yet.
 #[derive(Debug, Default)]
-pub(crate) struct Noted {
-    pub(crate) sites: Vec<NotedSite>,
-    /// The last site that was looked at; none when that was the last of the group.
-    pub(crate) rest_after: Option<SiteGeneration>,
-    /// The lowest entry of which there is a note above what all replicas know to be mirrored.
+pub(crate) struct PendingChanges {
+    pub(crate) sites: Vec<SiteChanges>,
+    /// The site after which to resume reading, or `None` if the end of the group was reached.
+    pub(crate) resume_after: Option<SiteGeneration>,
+    /// The lowest index of a change record above the replicated mirror progress.
     pub(crate) lowest_kept: Option<LogIndex>,
 }
 
-/// What one site's notes tell.
+/// The combined change records of one site.
 #[derive(Debug, PartialEq, Eq)]
-pub(crate) struct NotedSite {
+pub(crate) struct SiteChanges {
     pub(crate) site: SiteGeneration,
-    /// The lowest and the highest entry of a note that the mirror lacks; none when there is no such note.
+    /// The lowest and highest index of the unmirrored change records, or `None` if there are none.
     pub(crate) entries: Option<(LogIndex, LogIndex)>,
     /// Encoded keys of rows that changed.
     pub(crate) changed: BTreeSet<Bytes>,
 }
 
-impl NotedSite {
-    /// A site without notes.
-    pub(crate) const fn silent(site: SiteGeneration) -> Self {
+impl SiteChanges {
+    /// Creates the value for a site without change records.
+    pub(crate) const fn empty(site: SiteGeneration) -> Self {
         Self {
             site,
             entries: None,
@@ -45,34 +45,34 @@ impl NotedSite {
     }
 }
 
-/// Which notes are looked at.
+/// Selects the change records to read.
 #[derive(Clone, Debug)]
-pub(crate) struct Wanted {
-    /// Sites behind this one.
+pub(crate) struct ChangeFilter {
+    /// Only sites after this one are read.
     pub(crate) after: Option<SiteGeneration>,
-    /// What the mirror has already, by site.
+    /// The index up to which each site is already mirrored.
     pub(crate) written: Arc<BTreeMap<SiteGeneration, LogIndex>>,
-    /// What all replicas know to be mirrored.
+    /// The mirror progress that all replicas know.
     pub(crate) mirrored: Option<LogIndex>,
-    /// No further site once there are more keys.
+    /// The number of keys beyond which no further site is read.
     pub(crate) keys_max: usize,
 }
 
-/// Reads notes of as many sites as keys fit, at least one.
+/// Reads the change records of as many sites as the key limit allows, but at least one.
 pub(crate) async fn read(
     rows: Arc<dyn GroupSnapshot>,
-    wanted: Wanted,
-) -> Result<Noted, MirroringError> {
-    let read = spawn_blocking(move || collect(&*rows, &wanted)).await;
+    record_filter: ChangeFilter,
+) -> Result<PendingChanges, MirroringError> {
+    let read = spawn_blocking(move || collect(&*rows, &record_filter)).await;
     Ok(read.map_err(|_| MirroringError::Stopping)??)
 }
 
-fn collect(rows: &dyn GroupSnapshot, wanted: &Wanted) -> Result<Noted, StoreError> {
-    let mut noted = Noted::default();
+fn collect(rows: &dyn GroupSnapshot, record_filter: &ChangeFilter) -> Result<PendingChanges, StoreError> {
+    let mut changes = PendingChanges::default();
     let mut keys = 0;
     let mut failed = None;
     let (first, last) = (
-        match wanted.after {
+        match record_filter.after {
             Some(site) => GroupKey::Site(site, SiteRow::ChangeRecord(LogIndex(u64::MAX), u32::MAX)),
             None => GroupKey::Site(SiteGeneration::MIN, SiteRow::ChangeRecord(LogIndex(0), 0)),
         },
@@ -82,20 +82,20 @@ fn collect(rows: &dyn GroupSnapshot, wanted: &Wanted) -> Result<Noted, StoreErro
         ),
     );
     rows.range(&first, &last, &mut |key, value| {
-        // Others are for the archive: they stay longer, and say nothing that these do not.
+        // Records of other kinds are for the archive. They are kept longer and contain no additional information.
         let GroupKey::Site(site, SiteRow::ChangeRecord(index, 0)) = key else {
             return ControlFlow::Continue(());
         };
-        let is_next = noted.sites.last().is_none_or(|known| known.site != site);
-        if is_next && keys > wanted.keys_max {
-            noted.rest_after = noted.sites.last().map(|known| known.site);
+        let is_next = changes.sites.last().is_none_or(|known| known.site != site);
+        if is_next && keys > record_filter.keys_max {
+            changes.resume_after = changes.sites.last().map(|known| known.site);
             return ControlFlow::Break(());
         }
-        if wanted.mirrored.is_none_or(|mirrored| index > mirrored) {
-            let lowest = noted.lowest_kept.map_or(index, |lowest| lowest.min(index));
-            noted.lowest_kept = Some(lowest);
+        if record_filter.mirrored.is_none_or(|mirrored| index > mirrored) {
+            let lowest = changes.lowest_kept.map_or(index, |lowest| lowest.min(index));
+            changes.lowest_kept = Some(lowest);
         }
-        if wanted
+        if record_filter
             .written
             .get(&site)
             .is_some_and(|written| *written >= index)
@@ -103,8 +103,8 @@ fn collect(rows: &dyn GroupSnapshot, wanted: &Wanted) -> Result<Noted, StoreErro
             return ControlFlow::Continue(());
         }
         match ChangeRecord::decode(&value) {
-            Ok(note) => {
-                let before = noted.add(site, index, note.changed);
+            Ok(record) => {
+                let before = changes.add(site, index, record.changed);
                 keys += before;
                 ControlFlow::Continue(())
             }
@@ -114,14 +114,14 @@ fn collect(rows: &dyn GroupSnapshot, wanted: &Wanted) -> Result<Noted, StoreErro
             }
         }
     })?;
-    failed.map_or(Ok(noted), Err)
+    failed.map_or(Ok(changes), Err)
 }
 
-impl Noted {
-    /// Adds what a note tells; returns how many keys are new.
+impl PendingChanges {
+    /// Adds the keys of a change record and returns the number of new keys.
     fn add(&mut self, site: SiteGeneration, index: LogIndex, changed: BTreeSet<Bytes>) -> usize {
         if self.sites.last().is_none_or(|known| known.site != site) {
-            self.sites.push(NotedSite::silent(site));
+            self.sites.push(SiteChanges::empty(site));
         }
         let Some(known) = self.sites.last_mut() else {
             return 0;
@@ -149,29 +149,29 @@ mod tests {
         GroupKey::Site(site(number), SiteRow::HourRollup(HourStart(hour))).encode()
     }
 
-    /// Rows with a note for each site, index and hour of a page.
-    fn rows(notes: &[(u64, u64, i64)]) -> Arc<dyn GroupSnapshot> {
+    /// Creates rows with one change record for each (site, index, rollup hour) tuple.
+    fn rows(records: &[(u64, u64, i64)]) -> Arc<dyn GroupSnapshot> {
         let rows = MemoryStore::default()
             .group(GroupId(1))
-            .expect("memory has room");
+            .expect("the in-memory store cannot fail");
         let mut batch = GroupBatch::new();
-        for (number, index, hour) in notes {
-            let note = ChangeRecord {
+        for (number, index, hour) in records {
+            let record = ChangeRecord {
                 changed: [key(*number, *hour)].into(),
                 ..ChangeRecord::default()
             };
-            let value = postcard::to_extend(&note, vec![1]).expect("memory has room");
+            let value = postcard::to_extend(&record, vec![1]).expect("the in-memory store cannot fail");
             let row = SiteRow::ChangeRecord(LogIndex(*index), 0);
             batch.put(&GroupKey::Site(site(*number), row), value.into());
         }
-        rows.commit(batch).expect("memory has room");
+        rows.commit(batch).expect("the in-memory store cannot fail");
         rows.snapshot()
     }
 
-    fn wanted(written: &[(u64, u64)]) -> Wanted {
+    fn filter(written: &[(u64, u64)]) -> ChangeFilter {
         let written = written.iter();
         let written = written.map(|(number, index)| (site(*number), LogIndex(*index)));
-        Wanted {
+        ChangeFilter {
             after: None,
             written: Arc::new(written.collect()),
             mirrored: Some(LogIndex(4)),
@@ -180,47 +180,47 @@ mod tests {
     }
 
     #[test]
-    fn many_notes_of_a_site_become_one_write_of_what_the_mirror_lacks() {
+    fn unmirrored_change_records_of_a_site_are_combined() {
         let rows = rows(&[(1, 3, 1), (1, 5, 1), (1, 9, 2), (2, 7, 1), (3, 8, 1)]);
-        let noted = collect(&*rows, &wanted(&[(1, 3), (2, 7)])).expect("notes are whole");
+        let changes = collect(&*rows, &filter(&[(1, 3), (2, 7)])).expect("the change records are valid");
         let expect = [
-            NotedSite {
+            SiteChanges {
                 site: site(1),
                 entries: Some((LogIndex(5), LogIndex(9))),
                 changed: [key(1, 1), key(1, 2)].into(),
             },
-            NotedSite {
+            SiteChanges {
                 site: site(3),
                 entries: Some((LogIndex(8), LogIndex(8))),
                 changed: [key(3, 1)].into(),
             },
         ];
-        assert_eq!(noted.sites, expect);
-        assert_eq!(noted.lowest_kept, Some(LogIndex(5)));
-        assert_eq!(noted.rest_after, None);
+        assert_eq!(changes.sites, expect);
+        assert_eq!(changes.lowest_kept, Some(LogIndex(5)));
+        assert_eq!(changes.resume_after, None);
     }
 
     #[test]
-    fn sites_come_in_pieces_and_each_one_whole() {
+    fn sites_are_read_in_batches_and_never_split() {
         let rows = rows(&[(1, 3, 1), (1, 5, 2), (2, 7, 1), (3, 8, 1), (3, 9, 2)]);
-        let mut wanted = Wanted {
+        let mut record_filter = ChangeFilter {
             keys_max: 1,
-            ..wanted(&[])
+            ..filter(&[])
         };
-        let mut pieces = Vec::new();
+        let mut batches = Vec::new();
         loop {
-            let noted = collect(&*rows, &wanted).expect("notes are whole");
-            let sites = noted.sites.iter();
-            pieces.push(
+            let changes = collect(&*rows, &record_filter).expect("the change records are valid");
+            let sites = changes.sites.iter();
+            batches.push(
                 sites
-                    .map(|noted| (noted.site.site.0, noted.changed.len()))
+                    .map(|changes| (changes.site.site.0, changes.changed.len()))
                     .collect::<Vec<_>>(),
             );
-            match noted.rest_after {
-                Some(site) => wanted.after = Some(site),
+            match changes.resume_after {
+                Some(site) => record_filter.after = Some(site),
                 None => break,
             }
         }
-        assert_eq!(pieces, [vec![(1, 2)], vec![(2, 1), (3, 2)]]);
+        assert_eq!(batches, [vec![(1, 2)], vec![(2, 1), (3, 2)]]);
     }
 }
