@@ -1,4 +1,5 @@
-//! A machine that counts, and nodes that run it over real groups, the real log and the embedded store.
+//! A state machine that counts events, and test nodes that run it with real groups, the real log and the embedded
+//! store.
 
 #![allow(
     missing_docs,
@@ -39,13 +40,13 @@ use tokio_stream::wrappers::TcpListenerStream;
 use tonic::transport::{Channel, Endpoint, Server};
 
 pub const SITES: u64 = 40;
-/// Nothing takes longer, or something is wrong.
-const PATIENCE: Duration = Duration::from_secs(120);
+/// The time after which a wait fails the test.
+const TIMEOUT: Duration = Duration::from_secs(120);
 
-/// The only hour that there is.
+/// The only hour that the machine uses.
 const HOUR: HourStart = HourStart(0);
 
-/// Counts events; an event without a visitor makes it panic.
+/// A state machine that counts events. It panics on an event without a visitor.
 struct Counter;
 
 #[derive(Default)]
@@ -76,7 +77,7 @@ impl SiteMachine for Counter {
         Ok(Vec::new())
     }
 
-    /// One visit has all events of a site.
+    /// Returns a single visit with all events of the site.
     fn visits(&self, mut row: &[u8]) -> Result<Vec<VisitPart>, SiteMachineError> {
         Ok(vec![VisitPart {
             visitor: VisitorId(1),
@@ -150,7 +151,7 @@ impl SiteMachineState for Count {
     }
 }
 
-/// Where nodes are.
+/// The channels to all nodes, keyed by node id.
 pub type NodeChannels = Arc<Mutex<BTreeMap<NodeId, Channel>>>;
 
 pub struct PartitionNode {
@@ -165,7 +166,7 @@ pub fn groups() -> BTreeSet<GroupId> {
 }
 
 impl PartitionNode {
-    /// A ring of one.
+    /// Starts a single-node ring.
     pub async fn start(directory: &Path) -> Self {
         let options = PartitionOptions::default();
         let node = Self::start_in(&NodeChannels::default(), 1, directory, groups(), options).await;
@@ -174,7 +175,7 @@ impl PartitionNode {
         node
     }
 
-    /// A node that knows others.
+    /// Starts a node that can reach the other nodes in `nodes`.
     pub async fn start_in(
         nodes: &NodeChannels,
         id: u64,
@@ -204,7 +205,7 @@ impl PartitionNode {
         nodes.lock().insert(NodeId(id), channel.connect_lazy());
         let store = EmbeddedStore::open(&directory.join("store"), EmbeddedOptions::default());
         let store = Arc::new(store.unwrap());
-        let seams = PartitionDeps {
+        let deps = PartitionDeps {
             store: store.clone(),
             log: Arc::new(SharedLog(log)),
             clock: Arc::new(SystemClock::new()),
@@ -212,7 +213,7 @@ impl PartitionNode {
             node_log_bytes: Arc::default(),
         };
         let slots = SlotTable::even(4).unwrap();
-        let partitions = Partitions::open(&raft, slots, hosted, Arc::new(Counter), seams, options);
+        let partitions = Partitions::open(&raft, slots, hosted, Arc::new(Counter), deps, options);
         Self {
             partitions: partitions.await.unwrap(),
             store,
@@ -222,12 +223,12 @@ impl PartitionNode {
     }
 
     pub async fn submit(&self, site: u64, visitor: u64) -> Bytes {
-        // One that leads may not know it yet; nothing is written then.
-        let patience = Instant::now() + PATIENCE;
+        // A new leader may not know yet that it leads. Nothing is written in that case, so a retry is safe.
+        let deadline = Instant::now() + TIMEOUT;
         loop {
             match self.try_submit(site, visitor).await {
                 Ok(reply) => return reply,
-                Err(RaftError::NotLeader { leader: None, .. }) if Instant::now() < patience => {
+                Err(RaftError::NotLeader { leader: None, .. }) if Instant::now() < deadline => {
                     sleep(Duration::from_millis(20)).await;
                 }
                 Err(error) => panic!("{error}"),
@@ -235,7 +236,7 @@ impl PartitionNode {
         }
     }
 
-    /// As [`Self::submit`], but it may be refused.
+    /// Like [`Self::submit`], but returns an error if the proposal is rejected.
     pub async fn try_submit(&self, site: u64, visitor: u64) -> Result<Bytes, RaftError> {
         let event = StoredEvent {
             visitor,
