@@ -3,7 +3,7 @@
 use std::any::Any;
 
 use ringtail_analytics::{
-    RollUpError, RowError, RuleSetError, RuledState, SiteOutline, StateError, archived_visits,
+    RollUpError, RowError, RuleSetError, GenerationState, SiteHeader, StateError, archived_visits,
     roll_up,
 };
 use ringtail_partition::{
@@ -28,7 +28,7 @@ impl SiteMachine for Aggregator {
         rows: &dyn RowReader,
     ) -> Result<Box<dyn SiteMachineState>, SiteMachineError> {
         let rules = shared_rules(rules).map_err(rules_error)?;
-        let state = RuledState::load(site.site, rules, rows).map_err(state_error)?;
+        let state = GenerationState::load(site.site, rules, rows).map_err(state_error)?;
         Ok(Box::new(Aggregate(state)))
     }
 
@@ -37,7 +37,7 @@ impl SiteMachine for Aggregator {
         _site: SiteId,
         rows: &dyn RowReader,
     ) -> Result<Vec<RowWrite>, SiteMachineError> {
-        let Some(outline) = SiteOutline::load(rows).map_err(state_error)? else {
+        let Some(outline) = SiteHeader::load(rows).map_err(state_error)? else {
             return Ok(Vec::new());
         };
         let Some(hot_from) = outline.hot_from else {
@@ -58,7 +58,7 @@ impl SiteMachine for Aggregator {
 }
 
 /// The state of one site. Its views are [`ringtail_analytics::SiteView`].
-struct Aggregate(RuledState);
+struct Aggregate(GenerationState);
 
 impl SiteMachineState for Aggregate {
     fn applied(&self) -> LogIndex {
@@ -94,7 +94,7 @@ impl SiteMachineState for Aggregate {
         DirtyState {
             dirty_since: state.dirty_since(),
             pending_late: state.pending_late(),
-            is_checkpoint_requested: state.wants_checkpoint(),
+            is_checkpoint_requested: state.needs_checkpoint(),
         }
     }
 
@@ -136,7 +136,7 @@ fn state_error(error: StateError) -> SiteMachineError {
             source: source @ RowError::Newer { .. },
             ..
         } => row_error(source),
-        StateError::Row { .. } | StateError::Missing { .. } | StateError::Page(_) => {
+        StateError::Row { .. } | StateError::Missing { .. } | StateError::Rollup(_) => {
             SiteMachineError::Damaged {
                 message: error.to_string(),
             }

@@ -5,13 +5,13 @@ use std::{
     sync::{Arc, Mutex, PoisonError, Weak},
 };
 
-use ringtail_analytics::{RuleSetError, Rules};
+use ringtail_analytics::{RuleSetError, CompiledRules};
 
 /// By the encoded rules. Compiling takes long and the result megabytes, while one rule file is often for many sites.
-static KNOWN: Mutex<Option<HashMap<Vec<u8>, Weak<Rules>>>> = Mutex::new(None);
+static KNOWN: Mutex<Option<HashMap<Vec<u8>, Weak<CompiledRules>>>> = Mutex::new(None);
 
 /// The compiled rules of encoded ones, for as long as anybody holds them; none for no bytes.
-pub(crate) fn shared_rules(encoded: &[u8]) -> Result<Option<Arc<Rules>>, RuleSetError> {
+pub(crate) fn shared_rules(encoded: &[u8]) -> Result<Option<Arc<CompiledRules>>, RuleSetError> {
     if encoded.is_empty() {
         return Ok(None);
     }
@@ -20,7 +20,7 @@ pub(crate) fn shared_rules(encoded: &[u8]) -> Result<Option<Arc<Rules>>, RuleSet
         return Ok(known);
     }
     // Outside the lock: two sites may compile the same, and one of the results is used.
-    let Some(rules) = Rules::decode(encoded)?.map(Arc::new) else {
+    let Some(rules) = CompiledRules::decode(encoded)?.map(Arc::new) else {
         return Ok(None);
     };
     Ok(Some(with_known(|known| {
@@ -35,7 +35,7 @@ pub(crate) fn shared_rules(encoded: &[u8]) -> Result<Option<Arc<Rules>>, RuleSet
     })))
 }
 
-fn with_known<T>(run: impl FnOnce(&mut HashMap<Vec<u8>, Weak<Rules>>) -> T) -> T {
+fn with_known<T>(run: impl FnOnce(&mut HashMap<Vec<u8>, Weak<CompiledRules>>) -> T) -> T {
     let mut known = KNOWN.lock().unwrap_or_else(PoisonError::into_inner);
     run(known.get_or_insert_default())
 }

@@ -5,7 +5,7 @@
 use std::{ops::ControlFlow, sync::Arc};
 
 use ringtail_aggregator::Aggregator;
-use ringtail_analytics::{RuleSet, SiteView, Subject, Without};
+use ringtail_analytics::{RuleSet, SiteView, ExclusionSubject, Exclusion};
 use ringtail_checkpoint::{CheckpointStore, GroupBatch, GroupStore, MemoryStore, SiteReader};
 use ringtail_partition::{ApplyAt, SiteChange, SiteMachine, SiteMachineError, SiteMachineState};
 use ringtail_proto::{
@@ -231,8 +231,8 @@ fn a_damaged_site_row_is_an_error_and_no_panic() {
 #[test]
 fn a_generation_applies_under_its_encoded_rules() {
     let rules = RuleSet {
-        without: vec![Without {
-            subject: Subject::visitor(VisitorId(1)),
+        exclusions: vec![Exclusion {
+            subject: ExclusionSubject::visitor(VisitorId(1)),
             until: None,
         }],
         ..RuleSet::default()

@@ -1,5 +1,5 @@
-//! Apply alone: events per second of one core over 1,000 sites by Zipf, in batches as the router would build them, and the
-//! memory that they take. Beside it, reports over a hot hour with 100,000 visitors.
+//! Measures applying events: the single-core throughput and memory usage for 1,000 Zipf-distributed sites, in batches
+//! like those of the router. Also measures reports over a hot hour with 100,000 visitors.
 //!
 //! Prints one line of JSON. `RINGTAIL_BENCH_EVENTS` sets the number of events (default 1,000,000).
 
@@ -19,7 +19,7 @@ use std::{fs, sync::Arc, time::Instant};
 
 use bytes::Bytes;
 use ringtail_analytics::{
-    Dimension, Field, Filter, HOUR_MS, Measure, Question, Scan, ScanLimits, Shard, SiteState,
+    Dimension, Field, Filter, HOUR_MS, Measure, ScanQuery, Scan, ScanLimits, Shard, SiteState,
     SiteView, SiteVisits, VisitBlock,
 };
 use ringtail_proto::{
@@ -27,10 +27,10 @@ use ringtail_proto::{
     stored::{BatchWriter, PartitionEntry, partition_entry::Body},
 };
 
-use support::{NO_ROWS, Pool, Random, SITES, START_MS, entries, events_wanted};
+use support::{NO_ROWS, Pool, Random, SITES, START_MS, entries, event_count};
 
 fn main() {
-    let entries = entries(events_wanted(1_000_000));
+    let entries = entries(event_count(1_000_000));
     let logged_bytes: usize = entries.iter().map(Bytes::len).sum();
     let mut states: Vec<SiteState> = (0..SITES)
         .map(|site| SiteState::new(SiteId(site as u64)))
@@ -89,7 +89,7 @@ fn main() {
     );
 }
 
-/// Of this process; 0 where the system does not say.
+/// Returns the resident memory of this process, or 0 if the system does not report it.
 fn resident_bytes() -> usize {
     let status = fs::read_to_string("/proc/self/status").unwrap_or_default();
     let line = status.lines().find_map(|line| line.strip_prefix("VmRSS:"));
@@ -97,14 +97,14 @@ fn resident_bytes() -> usize {
     kilobytes.unwrap_or(0) * 1_024
 }
 
-/// Totals and pages, as sums and exactly from visits: the best of five each.
+/// Times the totals and pages reports, both from sums and by an exact scan, taking the best of five runs.
 fn hot_hour_ms() -> String {
     let view = hot_hour();
     let best = |work: &dyn Fn()| {
         let times = (0..5).map(|_| {
-            let begun = Instant::now();
+            let started = Instant::now();
             work();
-            begun.elapsed().as_secs_f64() * 1e3
+            started.elapsed().as_secs_f64() * 1e3
         });
         times.fold(f64::INFINITY, f64::min)
     };
@@ -125,23 +125,23 @@ fn scan(view: &SiteView, by: Dimension) {
     let read = |_: SiteRow, row: &Bytes| Ok(Arc::new(VisitBlock::decode(row).unwrap()));
     let visits = SiteVisits::load(view, range, &NO_ROWS, &read, usize::MAX);
     let visits = visits.unwrap().unwrap();
-    let question = Question {
+    let query = ScanQuery {
         filter: Filter::everything(),
-        by: Vec::from_iter((by != Dimension::Total).then_some(Field::Dimension(by))),
+        group_by: Vec::from_iter((by != Dimension::Total).then_some(Field::Dimension(by))),
         buckets: vec![range.0..range.1],
         goals: Vec::new(),
         measures: vec![Measure::WholeVisits],
     };
     let limits = ScanLimits {
         rows_max: usize::MAX,
-        is_over: &|| false,
+        is_cancelled: &|| false,
     };
-    let scanned = Scan::new(&visits, &question).count(Shard::WHOLE, &limits);
-    let visitors = scanned.unwrap().rows.into_iter().map(|row| row.visitors);
+    let result = Scan::new(&visits, &query).count(Shard::WHOLE, &limits);
+    let visitors = result.unwrap().rows.into_iter().map(|row| row.visitors);
     assert_eq!(visitors.sum::<u64>(), 100_000);
 }
 
-/// An hour in memory with 100,000 visitors.
+/// Builds an in-memory hour with 100,000 visitors.
 fn hot_hour() -> SiteView {
     let mut state = SiteState::new(SiteId(1));
     let mut random = Random(7);

@@ -1,5 +1,6 @@
-//! What rules cost: events per second of one core through a site's state without rules, with rules that change nothing and with
-//! rules that change most events; live (1,000 sites in each entry) and in a replay (one site).
+//! Measures the cost of rules: the single-core throughput of a site's state without rules, with rules that change
+//! nothing and with rules that change most events. It covers live traffic (1,000 sites per entry) and a replay (one
+//! site).
 //!
 //! Prints one line of JSON per run. `RINGTAIL_BENCH_EVENTS` sets the number of events (default 500,000).
 
@@ -18,17 +19,17 @@ mod support;
 use std::{sync::Arc, time::Instant};
 
 use ringtail_analytics::{
-    BotRules, ChannelRule, PageRewrite, Pattern, RuleSet, RuledState, Rules, Subject, Without,
+    BotRules, ChannelRule, PageRewrite, Pattern, RuleSet, GenerationState, CompiledRules, ExclusionSubject, Exclusion,
 };
 use ringtail_proto::{
     LogIndex, SiteId, UnixMillis, VisitorId,
     stored::{PartitionEntry, partition_entry::Body},
 };
 
-use support::{NO_ROWS, SITES, entries_of, events_wanted};
+use support::{NO_ROWS, SITES, entries_for_sites, event_count};
 
 fn main() {
-    let events = events_wanted(500_000);
+    let events = event_count(500_000);
     let compiling = Instant::now();
     let sets = [
         ("none", None),
@@ -36,10 +37,10 @@ fn main() {
         ("idle", Some(idle())),
         ("busy", Some(busy())),
     ];
-    let rules = sets.map(|(name, set)| (name, set.map(|set| Arc::new(Rules::of(&set).unwrap()))));
+    let rules = sets.map(|(name, set)| (name, set.map(|set| Arc::new(CompiledRules::new(&set).unwrap()))));
     let compile_ms = compiling.elapsed().as_secs_f64() * 1e3;
     for (kind, sites) in [("live", SITES), ("replay", 1)] {
-        let entries: Vec<PartitionEntry> = entries_of(sites, events)
+        let entries: Vec<PartitionEntry> = entries_for_sites(sites, events)
             .into_iter()
             .map(|entry| PartitionEntry::from_log(entry).unwrap())
             .collect();
@@ -53,11 +54,11 @@ fn main() {
     }
 }
 
-/// The best of three passes.
-fn us_per_event(entries: &[PartitionEntry], sites: usize, rules: &Option<Arc<Rules>>) -> f64 {
+/// Returns the time per event in the best of three passes.
+fn us_per_event(entries: &[PartitionEntry], sites: usize, rules: &Option<Arc<CompiledRules>>) -> f64 {
     let pass = || {
-        let mut states: Vec<RuledState> = (0..sites)
-            .map(|site| RuledState::new(SiteId(site as u64), rules.clone()))
+        let mut states: Vec<GenerationState> = (0..sites)
+            .map(|site| GenerationState::new(SiteId(site as u64), rules.clone()))
             .collect();
         let mut applied = 0;
         let applying = Instant::now();
@@ -78,12 +79,12 @@ fn us_per_event(entries: &[PartitionEntry], sites: usize, rules: &Option<Arc<Rul
     (0..3).map(|_| pass()).fold(f64::INFINITY, f64::min)
 }
 
-/// A rule set of ordinary size that no event meets.
+/// Returns a rule set of typical size that matches no event.
 fn idle() -> RuleSet {
     rules("nothing like it", "/nowhere")
 }
 
-/// The same, and every page and most channels are rewritten.
+/// Returns a rule set of the same size that rewrites every page and most channels.
 fn busy() -> RuleSet {
     rules("Source ", "/section")
 }
@@ -93,10 +94,10 @@ fn rules(source: &str, prefix: &str) -> RuleSet {
     RuleSet {
         bots: Some(BotRules {
             are: (0..100)
-                .map(|number| Pattern::part_or_regex(&format!("robot{number}/")))
-                .chain([Pattern::part_or_regex(r"/^curl\/|\bwget\b/")])
+                .map(|number| Pattern::substring_or_regex(&format!("robot{number}/")))
+                .chain([Pattern::substring_or_regex(r"/^curl\/|\bwget\b/")])
                 .collect(),
-            are_not: vec![Pattern::part_or_regex("kiosk")],
+            are_not: vec![Pattern::substring_or_regex("kiosk")],
             ..BotRules::default()
         }),
         channels: (0..20)
@@ -115,9 +116,9 @@ fn rules(source: &str, prefix: &str) -> RuleSet {
             PageRewrite::LowerCase,
             PageRewrite::DropTrailingSlash,
         ],
-        without: (0..10)
-            .map(|number| Without {
-                subject: Subject::visitor(VisitorId(number)),
+        exclusions: (0..10)
+            .map(|number| Exclusion {
+                subject: ExclusionSubject::visitor(VisitorId(number)),
                 until: None,
             })
             .collect(),

@@ -1,7 +1,8 @@
-//! Filtered questions about 30 days of one shop, from its stored rows: unpacking included, on one and on two threads.
+//! Measures filtered queries over 30 days of one shop's stored rows, including decompression, on one and on two
+//! threads.
 //!
-//! Prints one line of JSON. `RINGTAIL_BENCH_EVENTS` sets the number of events (default 10,000,000). DuckDB is asked
-//! for events and visitors of the same events in Parquet.
+//! Prints one line of JSON. `RINGTAIL_BENCH_EVENTS` sets the number of events (default 10,000,000). For comparison,
+//! DuckDB counts events and visitors over the same events in Parquet.
 
 #![allow(
     missing_docs,
@@ -29,26 +30,26 @@ use std::{
 
 use bytes::Bytes;
 use ringtail_analytics::{
-    Dimension, Field, Filter, Matcher, Measure, Question, ReadHours, Scan, ScanLimits, Scanned,
-    Shard, SiteView, SiteVisits, StateError, StoredHours, VisitBlock,
+    Dimension, Field, Filter, Matcher, Measure, ScanQuery, ReadHours, Scan, ScanLimits, ScanResult,
+    Shard, SiteView, SiteVisits, StateError, StoredHoursKey, VisitBlock,
 };
 use ringtail_proto::{Event, SiteRow, Text, UnixMillis};
 
 use support::{
-    Rows, START_MS, events_wanted,
+    Rows, START_MS, event_count,
     shop::{DAY_MS, DAYS, shop},
 };
 
-/// As in a node.
+/// The allocator that a node uses.
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
 fn main() {
-    let events = events_wanted(10_000_000);
+    let events = event_count(10_000_000);
     let building = Instant::now();
     let mut file = EventsFile::new();
     let mut shop = shop(events, |event| file.add(event));
-    shop.settle();
+    shop.flush_to_store();
     let build_s = building.elapsed().as_secs_f64();
     let view = shop.state.view();
 
@@ -58,7 +59,7 @@ fn main() {
     };
     let browser = || is(by(Dimension::Browser), "Browser 3");
     let colour = || is(Field::Property(Text::from_static("colour")), "colour 7");
-    let questions = [
+    let queries = [
         ("totals", Filter::everything(), vec![], vec![]),
         (
             "pages",
@@ -85,7 +86,7 @@ fn main() {
             "colour_pages_reading",
             colour(),
             vec![by(Dimension::Page)],
-            vec![Measure::Reading],
+            vec![Measure::Engagement],
         ),
         (
             "both_sources",
@@ -98,34 +99,34 @@ fn main() {
     let mut found_again = Vec::new();
     let hours = shop.rows.iter();
     let hours = hours.filter(|(row, _)| matches!(row, SiteRow::Rows(_)));
-    let known = Known {
+    let cache = WarmCache {
         rows: hours
-            .map(|(row, value)| (*row, read_anew(*row, value).unwrap()))
+            .map(|(row, value)| (*row, read_uncached(*row, value).unwrap()))
             .collect(),
         joined: OnceCell::new(),
     };
-    for (name, filter, by, measures) in questions {
-        let question = Question {
+    for (name, filter, by, measures) in queries {
+        let query = ScanQuery {
             filter,
-            by,
+            group_by: by,
             buckets: vec![UnixMillis(START_MS)..UnixMillis(START_MS + DAYS * DAY_MS)],
             goals: Vec::new(),
             measures,
         };
         let times = [1, 2].map(|threads| {
             let times = (0..3).map(|_| {
-                let asking = Instant::now();
-                let answer = ask(&view, &shop.rows, &read_anew, &question, threads);
-                assert!(!answer.rows.is_empty());
-                asking.elapsed().as_secs_f64() * 1e3
+                let started = Instant::now();
+                let result = run_query(&view, &shop.rows, &read_uncached, &query, threads);
+                assert!(!result.rows.is_empty());
+                started.elapsed().as_secs_f64() * 1e3
             });
             times.fold(f64::INFINITY, f64::min)
         });
         found.push(format!("\"{name}\":[{:.0},{:.0}]", times[0], times[1]));
         let again = (0..5).map(|_| {
-            let asking = Instant::now();
-            ask(&view, &shop.rows, &known, &question, 1);
-            asking.elapsed().as_secs_f64() * 1e3
+            let started = Instant::now();
+            run_query(&view, &shop.rows, &cache, &query, 1);
+            started.elapsed().as_secs_f64() * 1e3
         });
         let again = again.fold(f64::INFINITY, f64::min);
         found_again.push(format!("\"{name}\":{again:.1}"));
@@ -135,11 +136,11 @@ fn main() {
          \"ms_on_1_and_2_threads\":{{{}}},\"ms_of_rows_in_memory\":{{{}}},\"duckdb_ms\":{}}}",
         found.join(","),
         found_again.join(","),
-        file.ask_duckdb(),
+        file.query_duckdb(),
     );
 }
 
-/// The events for DuckDB, with the columns that the questions look at.
+/// A file of the events for DuckDB, with the columns that the queries use.
 struct EventsFile {
     path: PathBuf,
     file: BufWriter<File>,
@@ -168,7 +169,7 @@ impl EventsFile {
         .unwrap();
     }
 
-    fn ask_duckdb(mut self) -> String {
+    fn query_duckdb(mut self) -> String {
         self.file.flush().unwrap();
         let script = concat!(env!("CARGO_MANIFEST_DIR"), "/benches/scan_duckdb.py");
         let environment = concat!(env!("CARGO_TARGET_TMPDIR"), "/duckdb");
@@ -181,52 +182,52 @@ impl EventsFile {
     }
 }
 
-/// As the first to ask.
-fn read_anew(_: SiteRow, row: &Bytes) -> Result<Arc<VisitBlock>, StateError> {
+/// Decodes a row without caching, as for the first query.
+fn read_uncached(_: SiteRow, row: &Bytes) -> Result<Arc<VisitBlock>, StateError> {
     Ok(Arc::new(VisitBlock::decode(row).unwrap()))
 }
 
-/// As whoever asks about the same hours again.
-struct Known {
+/// A warm cache, as for a repeated query over the same hours.
+struct WarmCache {
     rows: BTreeMap<SiteRow, Arc<VisitBlock>>,
     joined: OnceCell<Option<Arc<VisitBlock>>>,
 }
 
-impl ReadHours for Known {
+impl ReadHours for WarmCache {
     fn row(&self, row: SiteRow, _: &Bytes) -> Result<Arc<VisitBlock>, StateError> {
         Ok(Arc::clone(&self.rows[&row]))
     }
 
     fn joined(
         &self,
-        _: StoredHours,
+        _: StoredHoursKey,
         join: &mut dyn FnMut() -> Result<Option<Arc<VisitBlock>>, StateError>,
     ) -> Result<Option<Arc<VisitBlock>>, StateError> {
         Ok(self.joined.get_or_init(|| join().unwrap()).clone())
     }
 }
 
-/// From rows to the answer.
-fn ask(
+/// Loads the visits and runs a query.
+fn run_query(
     view: &SiteView,
     rows: &Rows,
     read: &dyn ReadHours,
-    question: &Question,
+    query: &ScanQuery,
     threads: usize,
-) -> Scanned {
-    let range = (question.buckets[0].start, question.buckets[0].end);
+) -> ScanResult {
+    let range = (query.buckets[0].start, query.buckets[0].end);
     let visits = SiteVisits::load(view, range, rows, read, 1 << 30).unwrap();
     let visits = visits.unwrap();
     let limits = ScanLimits {
         rows_max: 1_000_000,
-        is_over: &|| false,
+        is_cancelled: &|| false,
     };
-    let (scan, limits) = (&Scan::new(&visits, question), &limits);
+    let (scan, limits) = (&Scan::new(&visits, query), &limits);
     let shards = thread::scope(|scope| {
         let running: Vec<_> = Shard::all(threads)
             .map(|shard| scope.spawn(move || scan.count(shard, limits).unwrap()))
             .collect();
         running.into_iter().map(|it| it.join().unwrap()).collect()
     });
-    Scanned::merge(shards, limits).unwrap()
+    ScanResult::merge(shards, limits).unwrap()
 }

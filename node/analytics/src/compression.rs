@@ -1,5 +1,5 @@
-//! zstd with working memory that each thread keeps: a checkpoint packs thousands of small rows, and making a context
-//! for each costs as much as packing it.
+//! zstd compression with thread-local contexts. A checkpoint compresses thousands of small rows, and creating a context
+//! costs as much as compressing one.
 
 use std::{cell::RefCell, io};
 
@@ -10,19 +10,19 @@ thread_local! {
     static DECOMPRESSOR: RefCell<Decompressor<'static>> = RefCell::default();
 }
 
-/// The bytes as one frame; they depend on nothing but the input and the level.
+/// Compresses the bytes into one frame. The output depends only on the input and the level.
 pub(crate) fn compress(bytes: &[u8], level: i32) -> Vec<u8> {
     COMPRESSOR.with_borrow_mut(|compressor| {
         compressor
             .set_compression_level(level)
-            .expect("levels are constants that zstd knows");
+            .expect("the compression level is a valid constant");
         compressor
             .compress(bytes)
-            .expect("zstd allocates the bound of its input and fails on nothing else")
+            .expect("compression into a buffer of the worst-case size cannot fail")
     })
 }
 
-/// Unpacks a frame that says how long it is inside.
+/// Decompresses a frame whose content size is known.
 pub(crate) fn decompress(bytes: &[u8], unpacked_bytes: usize) -> io::Result<Vec<u8>> {
     DECOMPRESSOR.with_borrow_mut(|decompressor| decompressor.decompress(bytes, unpacked_bytes))
 }
@@ -32,7 +32,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_frame_does_not_depend_on_those_before_it() {
+    fn frame_does_not_depend_on_earlier_frames() {
         let text: Vec<u8> = (0..50_000_u64)
             .flat_map(|n| (n * n % 8_191).to_le_bytes())
             .collect();

@@ -1,7 +1,7 @@
-//! What a report can be broken down by.
+//! The dimensions by which a report can be broken down.
 
-/// A breakdown that cells answer. Visit dimensions have the value of the visit's earliest event (exit page: of its
-/// latest page view); event dimensions have a value per event.
+/// A breakdown that can be computed from cells. A visit dimension takes its value from the visit's earliest event (the
+/// exit page from its latest page view). An event dimension has a value per event.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Dimension {
     /// No breakdown: the site as a whole.
@@ -22,9 +22,9 @@ pub enum Dimension {
     ExitPage,
     /// Referring page.
     Referrer,
-    /// Source.
+    /// Traffic source.
     Source,
-    /// Channel.
+    /// Marketing channel.
     Channel,
     /// `utm_source`.
     UtmSource,
@@ -36,11 +36,11 @@ pub enum Dimension {
     UtmContent,
     /// `utm_term`.
     UtmTerm,
-    /// ISO 3166-1 alpha-2.
+    /// Country, as an ISO 3166-1 alpha-2 code.
     Country,
-    /// ISO 3166-2.
+    /// Region, as an ISO 3166-2 code.
     Region,
-    /// City.
+    /// City name.
     City,
     /// Browser family.
     Browser,
@@ -54,12 +54,12 @@ pub enum Dimension {
     Device,
     /// Screen class.
     Screen,
-    /// Language.
+    /// Browser language.
     Language,
 }
 
 impl Dimension {
-    /// Every dimension but the properties, in the order of its code.
+    /// All dimensions except the properties, ordered by code.
     pub const ALL: [Self; 25] = [
         Self::Total,
         Self::Page,
@@ -88,10 +88,11 @@ impl Dimension {
         Self::Language,
     ];
 
-    /// The number of property slots of a site: as many keys can be declared as find a slot by themselves.
+    /// The number of property slots of a site. The limit is the same for declared keys and for keys that are assigned a
+    /// slot automatically.
     pub const PROPERTY_SLOTS: u8 = 32;
 
-    /// The code under which pages are stored; never changes.
+    /// Returns the code under which rollups are stored. Codes never change.
     #[must_use]
     pub const fn code(self) -> u32 {
         match self {
@@ -124,9 +125,9 @@ impl Dimension {
         }
     }
 
-    /// True when the value belongs to each event rather than to the visit.
+    /// Returns whether the value belongs to each event rather than to the visit.
     #[must_use]
-    pub const fn is_of_events(self) -> bool {
+    pub const fn is_event_dimension(self) -> bool {
         matches!(
             self,
             Self::Page | Self::Hostname | Self::EventName | Self::Goal | Self::Property(_)

@@ -1,7 +1,7 @@
-//! Vectors of which memory holds very many.
+//! A frugal growth policy for vectors that exist in very large numbers.
 
-/// Makes room for one more element: by a quarter, where a vector itself would begin with four and then double.
-pub(crate) fn make_room<T>(elements: &mut Vec<T>) {
+/// Reserves capacity for one more element. Grows by a quarter, whereas `Vec` starts at four elements and then doubles.
+pub(crate) fn reserve_one<T>(elements: &mut Vec<T>) {
     if elements.len() == elements.capacity() {
         elements.reserve_exact(1 + elements.len() / 4);
     }

@@ -1,4 +1,4 @@
-//! Gives each distinct text and attribute group of a site one position.
+//! Interning of a site's strings and attribute groups: each distinct value gets one id.
 
 use bytes::Bytes;
 use hashbrown::HashTable;
@@ -6,32 +6,32 @@ use ringtail_proto::{Acquisition, ClientInfo, Geo, Text, stored};
 use xxhash_rust::xxh3::xxh3_64;
 
 use crate::{
-    NO_VALUE, ValueId, Values, growth::make_room, values::Chunked, visit::details::Details,
+    NO_VALUE, ValueId, Values, growth::reserve_one, values::ChunkedVec, visit::details::Details,
 };
 
-/// The writing side of [`Values`]. Positions are private to one site's memory: nothing stored or hashed depends on them.
+/// The write side of [`Values`]. Ids are local to one site's in-memory state. Nothing stored or hashed depends on them.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Interner {
     values: Values,
-    texts: Index,
-    clients: Index,
-    places: Index,
-    acquisitions: Index,
-    details: Index,
+    texts: ValueIndex,
+    clients: ValueIndex,
+    geos: ValueIndex,
+    acquisitions: ValueIndex,
+    details: ValueIndex,
     /// Scratch space for the key of an attribute group.
     key: Vec<u8>,
     bytes: usize,
 }
 
-/// From the bytes of a value to its position.
+/// Maps the bytes of a value to its id.
 #[derive(Clone, Debug, Default)]
-struct Index {
+struct ValueIndex {
     positions: HashTable<ValueId>,
-    /// The bytes of each value; of a text they are shared with it.
+    /// The key bytes of each value. For a string, they share its allocation.
     keys: Vec<Bytes>,
 }
 
-impl Index {
+impl ValueIndex {
     fn find(&self, hash: u64, key: &[u8]) -> Option<ValueId> {
         let is_same = |id: &ValueId| {
             self.keys
@@ -42,7 +42,7 @@ impl Index {
     }
 
     fn insert(&mut self, hash: u64, key: Bytes, position: ValueId) {
-        make_room(&mut self.keys);
+        reserve_one(&mut self.keys);
         self.keys.push(key);
         let keys = &self.keys;
         self.positions.insert_unique(hash, position, |id| {
@@ -51,14 +51,14 @@ impl Index {
     }
 }
 
-/// An attribute group that can be interned: its fields, and itself from fields.
-trait Tuple: Clone {
+/// An attribute group that can be interned and rebuilt from its fields.
+trait AttributeGroup: Clone {
     const FIELDS: usize;
 
     fn from_fields(next: impl FnMut() -> Text) -> Self;
 }
 
-impl Tuple for ClientInfo {
+impl AttributeGroup for ClientInfo {
     const FIELDS: usize = 7;
 
     fn from_fields(mut next: impl FnMut() -> Text) -> Self {
@@ -75,7 +75,7 @@ impl Tuple for ClientInfo {
     }
 }
 
-impl Tuple for Geo {
+impl AttributeGroup for Geo {
     const FIELDS: usize = 3;
 
     fn from_fields(mut next: impl FnMut() -> Text) -> Self {
@@ -87,7 +87,7 @@ impl Tuple for Geo {
     }
 }
 
-impl Tuple for Acquisition {
+impl AttributeGroup for Acquisition {
     const FIELDS: usize = 8;
 
     fn from_fields(mut next: impl FnMut() -> Text) -> Self {
@@ -110,14 +110,14 @@ impl Interner {
         &self.values
     }
 
-    /// About how many bytes the values take.
+    /// Returns the approximate memory usage of the values in bytes.
     pub(crate) const fn bytes(&self) -> usize {
         self.bytes
     }
 
-    /// Takes bytes that should be UTF-8, as they stand in a batch.
+    /// Interns a string from a batch. Invalid UTF-8 is replaced lossily.
     pub(crate) fn text_bytes(&mut self, bytes: &[u8]) -> ValueId {
-        // What is known is UTF-8, so that only new bytes have to be looked at.
+        // Interned strings are valid UTF-8, so only new bytes need validation.
         let hash = xxh3_64(bytes);
         if let Some(id) = self.texts.find(hash, bytes) {
             return id;
@@ -169,9 +169,9 @@ impl Interner {
         self.client_fields(fields.each_ref())
     }
 
-    pub(crate) fn place(&mut self, place: &Geo) -> ValueId {
-        let fields = [&place.country, &place.region, &place.city].map(Text::to_bytes);
-        self.place_fields(fields.each_ref())
+    pub(crate) fn geo(&mut self, geo: &Geo) -> ValueId {
+        let fields = [&geo.country, &geo.region, &geo.city].map(Text::to_bytes);
+        self.geo_fields(fields.each_ref())
     }
 
     pub(crate) fn acquisition(&mut self, acquisition: &Acquisition) -> ValueId {
@@ -189,7 +189,7 @@ impl Interner {
         self.acquisition_fields(fields.each_ref())
     }
 
-    /// Takes details whose texts are in this dictionary; those that say nothing are no value.
+    /// Interns details whose strings are already in this dictionary. Empty details become `NO_VALUE`.
     pub(crate) fn details(&mut self, details: Details) -> ValueId {
         if details.is_empty() {
             return NO_VALUE;
@@ -201,7 +201,7 @@ impl Interner {
             key.extend_from_slice(&money.amount_micros.to_le_bytes());
             key.extend_from_slice(&money.events.to_le_bytes());
         }
-        // The money's bytes are no multiple of a detail's, so that nothing is mistaken for it.
+        // The length of the revenue bytes is not a multiple of a detail's length, so keys are unambiguous.
         for detail in &details.values {
             key.push(detail.kind.0);
             key.extend_from_slice(&detail.key.to_le_bytes());
@@ -230,9 +230,9 @@ impl Interner {
         ])
     }
 
-    /// Interns a place of a batch.
-    pub(crate) fn stored_place(&mut self, row: &stored::Place) -> ValueId {
-        self.place_fields([&row.country, &row.region, &row.city])
+    /// Interns a geographic location of a batch.
+    pub(crate) fn stored_geo(&mut self, row: &stored::Place) -> ValueId {
+        self.geo_fields([&row.country, &row.region, &row.city])
     }
 
     /// Interns an acquisition of a batch.
@@ -254,8 +254,8 @@ impl Interner {
         intern(index, rows, &mut self.key, &mut self.bytes, fields)
     }
 
-    fn place_fields(&mut self, fields: [&Bytes; Geo::FIELDS]) -> ValueId {
-        let (index, rows) = (&mut self.places, &mut self.values.places);
+    fn geo_fields(&mut self, fields: [&Bytes; Geo::FIELDS]) -> ValueId {
+        let (index, rows) = (&mut self.geos, &mut self.values.geos);
         intern(index, rows, &mut self.key, &mut self.bytes, fields)
     }
 
@@ -265,11 +265,12 @@ impl Interner {
     }
 }
 
-/// The key holds all fields, each behind its length; the fields of a new value are slices of it, so that a dictionary
-/// keeps no log entry alive. Fields that differ only in how they break UTF-8 become values of equal texts.
-fn intern<T: Tuple, const N: usize>(
-    index: &mut Index,
-    rows: &mut Chunked<T>,
+/// Interns an attribute group. The key holds all fields, each prefixed with its length. The fields of a new value are
+/// slices of the key, so the dictionary does not keep a log entry alive. Fields that differ only in their invalid UTF-8
+/// become separate values with equal strings.
+fn intern<T: AttributeGroup, const N: usize>(
+    index: &mut ValueIndex,
+    rows: &mut ChunkedVec<T>,
     key: &mut Vec<u8>,
     bytes: &mut usize,
     fields: [&Bytes; N],
@@ -285,12 +286,12 @@ fn intern<T: Tuple, const N: usize>(
     }
     let key = Bytes::copy_from_slice(key);
     *bytes += size_of::<T>() + key.len() + 48;
-    let mut at = 0;
+    let mut offset = 0;
     let mut lens = fields.into_iter().map(Bytes::len);
     let row = T::from_fields(|| {
-        let start = at + size_of::<u32>();
-        at = start + lens.next().unwrap_or(0);
-        Text::from_bytes(key.slice(start..at))
+        let start = offset + size_of::<u32>();
+        offset = start + lens.next().unwrap_or(0);
+        Text::from_bytes(key.slice(start..offset))
     });
     let id = rows.push(row);
     index.insert(hash, key, id);

@@ -1,7 +1,7 @@
-//! The pure product core: from accepted events to reports, without clock, I/O, threads or actors.
+//! The pure analytics core: turns accepted events into report data without a clock, I/O, threads or actors.
 //!
-//! Place in the flow: *aggregate* (events → site state → rows and pages) and the arithmetic behind *query*
-//! (rows and pages → cells). It deliberately knows nothing of Raft, actors, stores or the network.
+//! This crate implements the *aggregate* stage (events → site state → rows and rollups) and the arithmetic of the
+//! *query* stage (rows and rollups → cells). It deliberately does not depend on Raft, actors, stores or the network.
 
 mod cell;
 mod compression;
@@ -23,33 +23,33 @@ mod visit_hour;
 mod zone;
 
 pub use cell::{
-    Cell, CellTable, Dictionary, DimensionPage, HourPage, PAGE_VALUES_MAX, PageError, Precision,
-    Remainder, RevenueSum, RollUpError, Uniques, fold_dimension, fold_hour, page_dimensions,
-    remove_pages_over, roll_up,
+    Cell, CellTable, Dictionary, DimensionRollup, HourRollup, ROLLUP_VALUES_MAX, RollupDecodeError, Precision,
+    Remainder, RevenueSum, RollUpError, Uniques, fold_dimension, fold_hour, rollup_dimensions,
+    remove_rollups_covering, roll_up,
 };
 pub use dimension::Dimension;
-pub use goal::{Condition, Goal};
+pub use goal::{GoalTrigger, Goal};
 pub use money::Money;
 pub use ringtail_proto::VisitTotals;
 pub use rows::{
-    HourRows, Minute, RowError, Touches, archived_visits, decode_minutes, fold_row, lacks_events,
+    HourRows, Minute, RowError, HitSelection, archived_visits, decode_minutes, fold_row, has_unlisted_events,
 };
 pub use rule_file::{RuleFile, RuleFileError};
 pub use rules::{
-    BotRules, ChannelRule, GoalRule, LeftOut, PageRewrite, Pattern, RuleSet, RuleSetError,
-    RuledEvents, RuledState, Rules, SettingsRules, Subject, Unlisted, Without, ZoneRule,
+    BotRules, ChannelRule, GoalRule, ExclusionFilter, PageRewrite, Pattern, RuleSet, RuleSetError,
+    RewrittenEvents, GenerationState, CompiledRules, SettingsRules, ExclusionSubject, DefaultAction, Exclusion, ZoneRule,
 };
 pub use scan::{
-    Field, Filter, Matcher, Measure, Question, ReadHours, Scan, ScanError, ScanLimits, Scanned,
-    Shard, SiteVisits, StoredHours, Tally, VisitBlock,
+    Field, Filter, Matcher, Measure, ScanQuery, ReadHours, Scan, ScanError, ScanLimits, ScanResult,
+    Shard, SiteVisits, StoredHoursKey, ScanRow, VisitBlock,
 };
-pub use settings::Settings;
+pub use settings::AppliedSettings;
 pub use state::{
     DICTIONARY_BYTES_MAX, IMPORT_SOURCES_MAX, ImportProgress, LATE_EVENTS_HARD_MAX,
-    LATE_EVENTS_MAX, RECENT_MINUTES, RangeVersion, RecentCell, RecentTable, SiteOutline, SiteState,
+    LATE_EVENTS_MAX, RECENT_MINUTES, RangeVersion, RecentCell, RecentTable, SiteHeader, SiteState,
     SiteView, StateError, VisitSpan,
 };
 pub use values::Values;
-pub use visit::sums::PART_TOUCHES_MAX;
-pub use visit_hour::{NO_VALUE, REMAINDER, Touch, ValueId, VisitHour};
+pub use visit::sums::SEGMENT_HITS_MAX;
+pub use visit_hour::{NO_VALUE, REMAINDER, DimensionHit, ValueId, VisitHour};
 pub use zone::{DAY_MS, HOUR_MS, Zone};

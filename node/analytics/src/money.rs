@@ -1,4 +1,4 @@
-//! Money of some events in one currency.
+//! Revenue amounts and their sums per currency.
 
 use ringtail_proto::CurrencyCode;
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
@@ -6,16 +6,16 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
 /// An amount in one currency.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Money {
-    /// ISO 4217.
+    /// The ISO 4217 currency code.
     pub currency: CurrencyCode,
     /// Millionths of the currency unit.
     pub amount_micros: i64,
-    /// The events that it is the sum of; 0 for those from before they were counted, which stand apart.
+    /// The number of events in the sum, or 0 for legacy amounts that predate this count and are summed separately.
     pub events: u32,
 }
 
 impl Money {
-    /// The amount as the shortest decimal text: `19.9`.
+    /// Formats the amount as the shortest decimal string, such as `19.9`.
     pub(crate) fn amount(self) -> String {
         let sign = if self.amount_micros < 0 { "-" } else { "" };
         let micros = self.amount_micros.unsigned_abs();
@@ -23,15 +23,15 @@ impl Money {
         text.trim_end_matches('0').trim_end_matches('.').to_owned()
     }
 
-    /// What sums are told apart by, and their order.
+    /// Returns the key by which sums are identified and sorted.
     const fn key(&self) -> (CurrencyCode, bool) {
         (self.currency, self.events > 0)
     }
 }
 
-/// Adds an amount to the sum that it belongs to.
+/// Adds an amount to the sum with the same key.
 ///
-/// Sums wrap rather than saturate: wrapping addition gives the same sum in every order.
+/// Sums wrap rather than saturate, because wrapping addition gives the same result in any order.
 pub(crate) fn add(sums: &mut Vec<Money>, money: Money) {
     match sums.binary_search_by_key(&money.key(), Money::key) {
         Ok(position) => {
@@ -44,7 +44,7 @@ pub(crate) fn add(sums: &mut Vec<Money>, money: Money) {
     }
 }
 
-/// Takes an amount off the sum that it is part of; a sum of no events is none.
+/// Subtracts an amount from the sum with the same key, and removes the sum if it becomes empty.
 pub(crate) fn subtract(sums: &mut Vec<Money>, money: Money) {
     if let Ok(position) = sums.binary_search_by_key(&money.key(), Money::key)
         && let Some(sum) = sums.get_mut(position)
@@ -57,28 +57,28 @@ pub(crate) fn subtract(sums: &mut Vec<Money>, money: Money) {
     }
 }
 
-/// At rest a currency in small letters says that the number of events follows. Rows without such an amount are those of
-/// the version before.
-pub(crate) fn stored_letters(currency: CurrencyCode, is_counted: bool) -> [u8; 3] {
-    match is_counted {
+/// Encodes a currency for storage. Lowercase letters mean that an event count follows, so rows without such amounts
+/// keep the format of the previous version.
+pub(crate) fn encode_currency(currency: CurrencyCode, has_event_count: bool) -> [u8; 3] {
+    match has_event_count {
         true => currency.bytes().map(|letter| letter.to_ascii_lowercase()),
         false => *currency.bytes(),
     }
 }
 
-/// The currency, and whether the number of events follows.
-pub(crate) fn from_stored_letters(letters: [u8; 3]) -> Option<(CurrencyCode, bool)> {
-    let is_counted = letters.iter().all(u8::is_ascii_lowercase);
+/// Decodes a currency and whether an event count follows.
+pub(crate) fn decode_currency(letters: [u8; 3]) -> Option<(CurrencyCode, bool)> {
+    let has_event_count = letters.iter().all(u8::is_ascii_lowercase);
     let is_plain = letters.iter().all(u8::is_ascii_uppercase);
-    (is_counted || is_plain)
+    (has_event_count || is_plain)
         .then(|| CurrencyCode::parse(&letters))
         .flatten()
-        .map(|currency| (currency, is_counted))
+        .map(|currency| (currency, has_event_count))
 }
 
 impl Serialize for Money {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        let letters = stored_letters(self.currency, self.events > 0);
+        let letters = encode_currency(self.currency, self.events > 0);
         match self.events {
             0 => (letters, self.amount_micros).serialize(serializer),
             events => (letters, self.amount_micros, events).serialize(serializer),
@@ -88,30 +88,30 @@ impl Serialize for Money {
 
 impl<'de> Deserialize<'de> for Money {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        struct Parts;
-        impl<'de> de::Visitor<'de> for Parts {
+        struct MoneyVisitor;
+        impl<'de> de::Visitor<'de> for MoneyVisitor {
             type Value = Money;
 
             fn expecting(&self, formatter: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-                formatter.write_str("a currency, an amount, and perhaps a number of events")
+                formatter.write_str("a currency, an amount and an optional event count")
             }
 
-            fn visit_seq<A: de::SeqAccess<'de>>(self, mut parts: A) -> Result<Money, A::Error> {
-                let missing = || de::Error::custom("money is cut short");
-                let letters = parts.next_element()?.ok_or_else(missing)?;
-                let (currency, is_counted) = from_stored_letters(letters)
+            fn visit_seq<A: de::SeqAccess<'de>>(self, mut elements: A) -> Result<Money, A::Error> {
+                let missing = || de::Error::custom("the money value is truncated");
+                let letters = elements.next_element()?.ok_or_else(missing)?;
+                let (currency, has_event_count) = decode_currency(letters)
                     .ok_or_else(|| de::Error::custom("a currency is not three letters"))?;
                 Ok(Money {
                     currency,
-                    amount_micros: parts.next_element()?.ok_or_else(missing)?,
-                    events: match is_counted {
-                        true => parts.next_element()?.ok_or_else(missing)?,
+                    amount_micros: elements.next_element()?.ok_or_else(missing)?,
+                    events: match has_event_count {
+                        true => elements.next_element()?.ok_or_else(missing)?,
                         false => 0,
                     },
                 })
             }
         }
-        deserializer.deserialize_tuple(3, Parts)
+        deserializer.deserialize_tuple(3, MoneyVisitor)
     }
 }
 
@@ -120,17 +120,17 @@ mod tests {
     use super::*;
 
     #[test]
-    fn amounts_from_before_events_were_counted_keep_their_bytes() {
+    fn legacy_amounts_without_event_count_keep_their_encoding() {
         let check = |events: u32, expect: &[u8]| {
             let money = Money {
-                currency: CurrencyCode::parse(b"EUR").expect("a code"),
+                currency: CurrencyCode::parse(b"EUR").expect("the currency code is valid"),
                 amount_micros: -3,
                 events,
             };
             assert_eq!(postcard::to_stdvec(&money).as_deref(), Ok(expect));
             assert_eq!(postcard::from_bytes(expect), Ok(money));
-            // What follows is not touched.
-            let two = postcard::to_stdvec(&(money, money, 7_u8)).expect("it serialises");
+            // Decoding does not consume the bytes that follow.
+            let two = postcard::to_stdvec(&(money, money, 7_u8)).expect("the tuple serializes");
             assert_eq!(postcard::from_bytes(&two), Ok((money, money, 7_u8)));
         };
         check(0, b"EUR\x05");
@@ -138,9 +138,9 @@ mod tests {
     }
 
     #[test]
-    fn uncounted_amounts_stand_apart_from_counted_ones() {
+    fn amounts_with_and_without_event_count_are_summed_separately() {
         let money = |amount_micros, events| Money {
-            currency: CurrencyCode::parse(b"USD").expect("a code"),
+            currency: CurrencyCode::parse(b"USD").expect("the currency code is valid"),
             amount_micros,
             events,
         };

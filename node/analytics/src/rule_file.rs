@@ -4,43 +4,44 @@
 
 mod document;
 mod error;
-mod texts;
+mod string_list;
 
 use ringtail_proto::stored::ZoneTransition;
 
 use crate::{
-    BotRules, ChannelRule, Condition, GoalRule, PageRewrite, Pattern, RuleSet, SettingsRules,
-    Unlisted, ZoneRule,
+    BotRules, ChannelRule, GoalTrigger, GoalRule, PageRewrite, Pattern, RuleSet, SettingsRules,
+    DefaultAction, ZoneRule,
 };
 use document::{Channel, Document, Goal, Others, Page};
 pub use error::RuleFileError;
-use texts::Texts;
+use string_list::StringList;
 
-/// Rules as a file says them.
+/// A parsed rule file.
 ///
 /// ```toml
-/// [bots]                            # absent: nobody's verdict changes
-/// are = ["acme-monitor", '/^curl\//']  # part of the user agent, or a /regular expression/; case does not matter
-/// are_not = "KioskBrowser"          # wins over `are`
-/// others = "keep"                   # or "count": the lists alone decide
+/// [bots]                            # if absent, no verdict changes
+/// are = ["acme-monitor", '/^curl\//']  # a substring of the user agent or a /regex/; ignores case
+/// are_not = "KioskBrowser"          # takes precedence over `are`
+/// others = "keep"                   # or "count": only the lists identify bots
 ///
-/// [[channels]]                      # the first that holds; all conditions of one have to
+/// [[channels]]                      # the first rule whose conditions all match applies
 /// channel = "Newsletter"
-/// source = ["spring-letter", "*.mailer.example"]  # the whole text with `*`, or a /regular expression/
-/// medium = "email"                  # also: referrer_host, campaign, was (the channel so far); "" means none
+/// source = ["spring-letter", "*.mailer.example"]  # the whole text with `*`, or a /regex/
+/// medium = "email"                  # also referrer_host, campaign, was (the old channel); "" is none
 ///
-/// [[pages]]                         # one after the other
-/// replace = '/user/\d+'             # a regular expression that regards case; $1 and ${name} are its groups
+/// [[pages]]                         # applied in order
+/// replace = '/user/\d+'             # a case-sensitive regex; $1 and ${name} refer to its groups
 /// with = "/user/:id"
 ///
 /// [[pages]]
-/// lower_case = true                 # or drop_trailing_slash = true, drop_query, decode, drop_prefix = "/app"
+/// lower_case = true                 # or drop_trailing_slash, drop_query, decode, drop_prefix = "/app"
 ///
-/// [settings]                        # each absent one stays
+/// [settings]                        # absent settings are unchanged
 /// visit_timeout_minutes = 45
-/// keep_source = true                # sales that are confirmed late have the source of the buyer's last visit
+/// keep_source = true                # late sales keep the source of the buyer's previous visit
 /// timezone = "Europe/Berlin"
-/// goals = [{ name = "Sign up", event = "signup" }, { name = "Docs", page = "/docs/**" }]  # all goals of the site
+/// # Replaces all goals of the site.
+/// goals = [{ name = "Sign up", event = "signup" }, { name = "Docs", page = "/docs/**" }]
 /// ```
 #[derive(Clone, Debug, PartialEq)]
 pub struct RuleFile {
@@ -50,13 +51,14 @@ pub struct RuleFile {
 }
 
 impl RuleFile {
-    /// Most bytes of a rule file.
+    /// The maximum size of a rule file in bytes.
     pub const BYTES_MAX: usize = RuleSet::ENCODED_BYTES_MAX;
 
-    /// Reads a file and looks at every rule but the time zone.
+    /// Parses a file and validates every rule except the time zone.
     ///
     /// # Errors
-    /// The first thing that is wrong, with its line or its key and what is allowed.
+    ///
+    /// Returns the first problem found, with its line or key and the expected input.
     pub fn parse(text: &str) -> Result<Self, RuleFileError> {
         if text.len() > Self::BYTES_MAX {
             return Err(RuleFileError::TooLarge {
@@ -71,11 +73,11 @@ impl RuleFile {
         let file = Self {
             rules: RuleSet {
                 bots: document.bots.map(|bots| BotRules {
-                    are: patterns(bots.are, Pattern::part_or_regex),
-                    are_not: patterns(bots.are_not, Pattern::part_or_regex),
+                    are: patterns(bots.are, Pattern::substring_or_regex),
+                    are_not: patterns(bots.are_not, Pattern::substring_or_regex),
                     unlisted: match bots.others {
-                        Others::Keep => Unlisted::Keep,
-                        Others::Count => Unlisted::Count,
+                        Others::Keep => DefaultAction::Keep,
+                        Others::Count => DefaultAction::Count,
                     },
                 }),
                 channels: channels.map(channel_rule).collect(),
@@ -100,25 +102,26 @@ impl RuleFile {
         file.with_goals(next_id)?.check()?;
         if file.is_empty() {
             return Err(RuleFileError::Entry {
-                at: "the rule file".to_owned(),
-                message: "it changes nothing; allowed are bots, channels, pages and settings"
+                path: "the rule file".to_owned(),
+                message: "it changes nothing; add bots, channels, pages or settings"
                     .to_owned(),
             });
         }
         Ok(file)
     }
 
-    /// The zone that the site is to have, as the file writes it.
+    /// Returns the name of the site's new time zone, as written in the file.
     #[must_use]
     pub fn timezone(&self) -> Option<&str> {
         self.timezone.as_deref()
     }
 
-    /// The rule set. `goal_id` says by which id reports know the goal of a name: a known goal's own or a new one;
-    /// `transitions` gives a zone's offsets, the first since ever, or says why there is no such zone.
+    /// Builds the rule set. `goal_id` returns the existing or new id for a goal name. `transitions` returns the offsets
+    /// of a time zone, the first of which also applies to all earlier times.
     ///
     /// # Errors
-    /// When there is no such zone, or the set is over a limit.
+    ///
+    /// Fails if the time zone is unknown or the rule set exceeds a limit.
     pub fn rule_set<E: std::fmt::Display>(
         &self,
         goal_id: impl FnMut(&str) -> u64,
@@ -146,20 +149,20 @@ impl RuleFile {
         let Some(goals) = &self.goals else {
             return Ok(rules);
         };
-        let mut ruled: Vec<GoalRule> = Vec::with_capacity(goals.len());
+        let mut goal_rules: Vec<GoalRule> = Vec::with_capacity(goals.len());
         for (position, goal) in goals.iter().enumerate() {
-            let at = format!("settings.goals[{position}]");
-            if ruled.iter().any(|known| known.name == goal.name) {
-                let message = format!("a goal before it is called {:?}, too", goal.name);
-                return Err(RuleFileError::Entry { at, message });
+            let path = format!("settings.goals[{position}]");
+            if goal_rules.iter().any(|known| known.name == goal.name) {
+                let message = format!("an earlier goal is also named {:?}", goal.name);
+                return Err(RuleFileError::Entry { path, message });
             }
-            ruled.push(GoalRule {
+            goal_rules.push(GoalRule {
                 id: goal_id(&goal.name),
                 name: goal.name.clone(),
-                condition: condition(at, goal)?,
+                condition: condition(path, goal)?,
             });
         }
-        rules.settings.goals = Some(ruled);
+        rules.settings.goals = Some(goal_rules);
         Ok(rules)
     }
 
@@ -168,12 +171,12 @@ impl RuleFile {
     }
 }
 
-fn patterns(texts: Texts, pattern: fn(&str) -> Pattern) -> Vec<Pattern> {
+fn patterns(texts: StringList, pattern: fn(&str) -> Pattern) -> Vec<Pattern> {
     texts.0.iter().map(|text| pattern(text)).collect()
 }
 
 fn channel_rule(channel: Channel) -> ChannelRule {
-    let whole = |texts: Texts| patterns(texts, Pattern::whole_or_regex);
+    let whole = |texts: StringList| patterns(texts, Pattern::whole_or_regex);
     ChannelRule {
         channel: channel.channel,
         source: whole(channel.source),
@@ -185,10 +188,10 @@ fn channel_rule(channel: Channel) -> ChannelRule {
 }
 
 fn page_rewrite(position: usize, page: Page) -> Result<PageRewrite, RuleFileError> {
-    const ALLOWED: &str = "allowed is exactly one of `replace` (with `with`), `lower_case`, `drop_trailing_slash`, \
-                           `drop_prefix`, `drop_query`, `decode`";
-    let refused = |message: &str| RuleFileError::Entry {
-        at: format!("pages[{position}]"),
+    const ALLOWED: &str = "expected exactly one of `replace` (with `with`), `lower_case`, `drop_trailing_slash`, `drop_prefix`, \
+         `drop_query`, `decode`";
+    let invalid = |message: &str| RuleFileError::Entry {
+        path: format!("pages[{position}]"),
         message: format!("{message}; {ALLOWED}"),
     };
     let switch = |on: Option<bool>, rewrite: PageRewrite| on.map(|on| (on, rewrite));
@@ -205,26 +208,26 @@ fn page_rewrite(position: usize, page: Page) -> Result<PageRewrite, RuleFileErro
         switch(page.decode, PageRewrite::Decode),
     ];
     let mut given = given.into_iter().flatten();
-    let (is_complete, rewrite) = given.next().ok_or_else(|| refused("it says nothing"))?;
+    let (is_complete, rewrite) = given.next().ok_or_else(|| invalid("the entry is empty"))?;
     if given.next().is_some() {
-        return Err(refused("it says two things"));
+        return Err(invalid("the entry has more than one rewrite"));
     }
     match (is_complete, &rewrite) {
         (true, PageRewrite::Replace { .. }) => Ok(rewrite),
-        (false, PageRewrite::Replace { .. }) => Err(refused("`replace` needs `with`")),
-        (false, _) => Err(refused("a switch can only be true")),
-        (true, _) if page.with.is_some() => Err(refused("`with` needs `replace`")),
+        (false, PageRewrite::Replace { .. }) => Err(invalid("`replace` needs `with`")),
+        (false, _) => Err(invalid("a flag can only be true")),
+        (true, _) if page.with.is_some() => Err(invalid("`with` needs `replace`")),
         (true, _) => Ok(rewrite),
     }
 }
 
-fn condition(at: String, goal: &Goal) -> Result<Condition, RuleFileError> {
+fn condition(path: String, goal: &Goal) -> Result<GoalTrigger, RuleFileError> {
     match (&goal.event, &goal.page) {
-        (Some(event), None) => Ok(Condition::EventName(event.clone())),
-        (None, Some(page)) => Ok(Condition::PagePattern(page.clone())),
+        (Some(event), None) => Ok(GoalTrigger::EventName(event.clone())),
+        (None, Some(page)) => Ok(GoalTrigger::PagePattern(page.clone())),
         _ => Err(RuleFileError::Entry {
-            at,
-            message: "a goal has either `event` or `page`".to_owned(),
+            path,
+            message: "a goal needs exactly one of `event` and `page`".to_owned(),
         }),
     }
 }

@@ -1,29 +1,30 @@
-//! What apply knows about a site by its settings command.
+//! The site settings that affect how events are applied.
 
 use ringtail_proto::{Text, UnixMillis, stored};
 
 use crate::{Dimension, Zone, goal::Goal};
 
-/// All settings of one site that apply reads.
+/// All settings of a site that are used when applying events.
 #[derive(Clone, Debug, PartialEq)]
-pub struct Settings {
+pub struct AppliedSettings {
     /// Commands with a lower revision are ignored.
     pub revision: u64,
-    /// The site's zone; fixed once it has events.
+    /// The site's time zone. It is fixed once the site has events.
     pub zone: Zone,
     /// A gap longer than this ends a visit.
     pub visit_timeout_ms: i64,
     /// Goals, evaluated when an event is applied.
     pub goals: Vec<Goal>,
-    /// Property keys that have cells; the position is the slot of [`Dimension::Property`]. An empty one is a free slot.
+    /// The property keys that have cells. A key's index is its slot in [`Dimension::Property`], and an empty key is a
+    /// free slot.
     pub property_keys: Vec<Text>,
     /// Key of the site's unique-visitor hashes.
     pub sketch_key: u64,
-    /// A sale or a goal that opens a visit without a source keeps that of the visitor's last visit.
+    /// Whether a sale or goal that opens a visit without a source keeps the source of the visitor's previous visit.
     pub keeps_source: bool,
 }
 
-impl Default for Settings {
+impl Default for AppliedSettings {
     fn default() -> Self {
         Self {
             revision: 0,
@@ -37,19 +38,19 @@ impl Default for Settings {
     }
 }
 
-impl Settings {
-    /// Most goals that are evaluated.
+impl AppliedSettings {
+    /// The maximum number of goals that are evaluated.
     pub const GOALS_MAX: usize = 1_000;
-    /// Keys of properties that get a slot because events have them. These slots come behind those of declared keys, which
-    /// may still have cells of a key that a site no longer declares.
-    pub const PROPERTY_KEYS_FOUND_MAX: usize = 16;
-    /// Declared keys that get a slot, which they keep.
+    /// The maximum number of property keys that get a slot automatically when events carry them. These slots follow
+    /// those of declared keys, which can still hold cells of a key that is no longer declared.
+    pub const PROPERTY_KEYS_DISCOVERED_MAX: usize = 16;
+    /// The maximum number of declared keys that get a slot. A key keeps its slot.
     pub const PROPERTY_KEYS_DECLARED_MAX: usize =
-        Dimension::PROPERTY_SLOTS as usize - Self::PROPERTY_KEYS_FOUND_MAX;
+        Dimension::PROPERTY_SLOTS as usize - Self::PROPERTY_KEYS_DISCOVERED_MAX;
     /// Limits of the visit timeout, in minutes.
     pub const VISIT_TIMEOUT_MINUTES: std::ops::RangeInclusive<u32> = 1..=240;
 
-    /// Reads a settings command; values outside their limits are cut to them.
+    /// Converts a settings command, clamping values to their limits.
     #[must_use]
     pub fn from_command(command: &stored::SiteSettings) -> Self {
         let minutes = match command.visit_timeout_minutes {
@@ -81,7 +82,7 @@ impl Settings {
         }
     }
 
-    /// Keeps the slots of keys that have one. A declared key that finds none left has no cells.
+    /// Preserves existing slot assignments. A declared key for which no slot is left has no cells.
     pub(crate) fn keep_property_slots(&mut self, known: &[Text]) {
         let declared = std::mem::replace(&mut self.property_keys, known.to_vec());
         for key in declared {
@@ -96,15 +97,15 @@ impl Settings {
         }
     }
 
-    /// True for a key that gets a slot when an event has it.
-    pub(crate) fn misses_property_key(&self, key: &[u8]) -> bool {
+    /// Returns whether a key has no slot yet and would get one if an event carried it.
+    pub(crate) fn can_add_property_key(&self, key: &[u8]) -> bool {
         !key.is_empty()
             && self.property_keys.len() < usize::from(Dimension::PROPERTY_SLOTS)
             && self.property_slot(key).is_none()
     }
 
-    /// Gives a slot to a key that an event has.
-    pub(crate) fn find_property_key(&mut self, key: Text) {
+    /// Assigns a slot to a key found in an event.
+    pub(crate) fn add_property_key(&mut self, key: Text) {
         let declared = self
             .property_keys
             .len()
@@ -113,7 +114,7 @@ impl Settings {
         self.property_keys.push(key);
     }
 
-    /// The slot of a property key.
+    /// Returns the slot of a property key.
     #[must_use]
     pub fn property_slot(&self, key: &[u8]) -> Option<u8> {
         self.property_keys
@@ -122,16 +123,16 @@ impl Settings {
             .map(|slot| slot as u8)
     }
 
-    /// The goals that an event meets.
+    /// Returns the goals that an event meets.
     pub(crate) fn goals_met<'a>(
         &'a self,
         name: &'a str,
         page: &'a str,
         time: UnixMillis,
-        is_spelled: bool,
+        is_normalized: bool,
     ) -> impl Iterator<Item = &'a Goal> {
         self.goals
             .iter()
-            .filter(move |goal| goal.is_met(name, page, time, is_spelled))
+            .filter(move |goal| goal.is_met(name, page, time, is_normalized))
     }
 }

@@ -1,10 +1,10 @@
-//! The dictionary behind rows: texts and attribute groups, each known by its position.
+//! The dictionary of a set of rows: strings and attribute groups, each identified by an id.
 
 use std::sync::Arc;
 
 use ringtail_proto::{Acquisition, ClientInfo, Geo, Text};
 
-use crate::{Dictionary, Dimension, ValueId, growth::make_room, visit::details::Details};
+use crate::{Dictionary, Dimension, ValueId, growth::reserve_one, visit::details::Details};
 
 const CHUNK_BITS: u32 = 7;
 const CHUNK_LEN: usize = 1 << CHUNK_BITS;
@@ -12,12 +12,12 @@ const CHUNK_LEN: usize = 1 << CHUNK_BITS;
 /// An append-only list in shared chunks: a clone costs one reference per chunk, and an append to a list that was
 /// cloned copies at most one chunk.
 #[derive(Debug)]
-pub(crate) struct Chunked<T> {
+pub(crate) struct ChunkedVec<T> {
     chunks: Vec<Arc<Vec<T>>>,
     len: usize,
 }
 
-impl<T> Clone for Chunked<T> {
+impl<T> Clone for ChunkedVec<T> {
     fn clone(&self) -> Self {
         Self {
             chunks: self.chunks.clone(),
@@ -26,7 +26,7 @@ impl<T> Clone for Chunked<T> {
     }
 }
 
-impl<T> Default for Chunked<T> {
+impl<T> Default for ChunkedVec<T> {
     fn default() -> Self {
         Self {
             chunks: Vec::new(),
@@ -35,7 +35,7 @@ impl<T> Default for Chunked<T> {
     }
 }
 
-impl<T: Clone> Chunked<T> {
+impl<T: Clone> ChunkedVec<T> {
     pub(crate) fn get(&self, position: ValueId) -> Option<&T> {
         self.chunks
             .get((position >> CHUNK_BITS) as usize)?
@@ -48,7 +48,7 @@ impl<T: Clone> Chunked<T> {
         }
         let chunk = self.chunks.last_mut().expect("a chunk was just pushed");
         let chunk = Arc::make_mut(chunk);
-        make_room(chunk);
+        reserve_one(chunk);
         chunk.push(value);
         self.len += 1;
         (self.len - 1) as ValueId
@@ -63,44 +63,44 @@ impl<T: Clone> Chunked<T> {
     }
 }
 
-/// Texts and attribute groups of one set of rows; a cheap handle.
+/// The strings and attribute groups of one set of rows. It is cheap to clone.
 ///
-/// Raw user agents and raw referrers are empty here: they belong to events, not to what is counted.
+/// Raw user agents and raw referrers are empty here, because they belong to events and are not counted.
 #[derive(Clone, Debug, Default)]
 pub struct Values {
-    pub(crate) texts: Chunked<Text>,
-    pub(crate) clients: Chunked<ClientInfo>,
-    pub(crate) places: Chunked<Geo>,
-    pub(crate) acquisitions: Chunked<Acquisition>,
-    pub(crate) details: Chunked<Details>,
+    pub(crate) texts: ChunkedVec<Text>,
+    pub(crate) clients: ChunkedVec<ClientInfo>,
+    pub(crate) geos: ChunkedVec<Geo>,
+    pub(crate) acquisitions: ChunkedVec<Acquisition>,
+    pub(crate) details: ChunkedVec<Details>,
 }
 
 impl Values {
-    /// The text at a position: of a page, hostname, event name, goal or property value.
+    /// Returns the string with this id: a page, hostname, event name, goal or property value.
     #[must_use]
     pub fn text(&self, value: ValueId) -> Option<&Text> {
         self.texts.get(value)
     }
 
-    /// The client at a position.
+    /// Returns the client with this id.
     #[must_use]
     pub fn client(&self, value: ValueId) -> Option<&ClientInfo> {
         self.clients.get(value)
     }
 
-    /// The place at a position.
+    /// Returns the geographic location with this id.
     #[must_use]
-    pub fn place(&self, value: ValueId) -> Option<&Geo> {
-        self.places.get(value)
+    pub fn geo(&self, value: ValueId) -> Option<&Geo> {
+        self.geos.get(value)
     }
 
-    /// The acquisition at a position.
+    /// Returns the acquisition with this id.
     #[must_use]
     pub fn acquisition(&self, value: ValueId) -> Option<&Acquisition> {
         self.acquisitions.get(value)
     }
 
-    /// The properties, goals and money at a position.
+    /// Returns the properties, goals and revenue with this id.
     pub(crate) fn details(&self, value: ValueId) -> Option<&Details> {
         self.details.get(value)
     }
@@ -115,8 +115,8 @@ impl Dictionary for Values {
         Self::client(self, id)
     }
 
-    fn place(&self, id: ValueId) -> Option<&Geo> {
-        Self::place(self, id)
+    fn geo(&self, id: ValueId) -> Option<&Geo> {
+        Self::geo(self, id)
     }
 
     fn acquisition(&self, id: ValueId) -> Option<&Acquisition> {

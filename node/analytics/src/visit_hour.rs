@@ -1,64 +1,64 @@
-//! One visit's part in one local hour: the row from which every cell is folded.
+//! A visit's segment in one local hour, in the form from which cells are folded.
 
 use ringtail_proto::{VisitTotals, VisitorId};
 
 use crate::{Dimension, Money};
 
-/// Position of a value in the dictionary that goes with the rows.
+/// The index of a value in the dictionary that belongs to the rows.
 pub type ValueId = u32;
 
-/// Stands for "no value" and for values folded into the visible remainder.
+/// The id that means "no value".
 pub const NO_VALUE: ValueId = u32::MAX;
 
-/// The remainder: values that the cap on distinct values folded together.
+/// The id of the remainder, which combines the values that exceeded the cap on distinct values.
 pub const REMAINDER: ValueId = u32::MAX - 1;
 
-/// A visit's part in one local hour, with the facts about the whole visit that this hour's cells need.
+/// A visit's segment in one local hour, with the facts about the whole visit that this hour's cells need.
 ///
-/// Borrowed, so that hot state and stored rows fold through the same code.
+/// It borrows its data, so hot state and stored rows are folded by the same code.
 #[derive(Clone, Copy, Debug)]
 pub struct VisitHour<'a> {
     /// The visit's visitor.
     pub visitor: VisitorId,
-    /// Events in this hour, engagement left out.
+    /// The number of events in this hour, excluding engagement events.
     pub events: u32,
     /// Page views in this hour.
     pub pageviews: u32,
-    /// Facts about the whole visit, in the hour in which it starts; visits count there and nowhere else.
+    /// The totals of the whole visit. They are present only in the hour in which it starts, where the visit is counted.
     pub start: Option<VisitTotals>,
-    /// Position of the visit's client among the clients of the dictionary.
+    /// The id of the visit's client.
     pub client: ValueId,
-    /// Position of the visit's place.
-    pub place: ValueId,
-    /// Position of the visit's acquisition.
+    /// The id of the visit's geographic location.
+    pub geo: ValueId,
+    /// The id of the visit's acquisition.
     pub acquisition: ValueId,
-    /// Page of the visit's first page view; `NO_VALUE` when it has none.
+    /// The page of the visit's first page view, or `NO_VALUE` if it has none.
     pub entry_page: ValueId,
-    /// Page of the visit's latest page view; `NO_VALUE` when it has none.
+    /// The page of the visit's last page view, or `NO_VALUE` if it has none.
     pub exit_page: ValueId,
-    /// Money of this hour, at most one entry for a currency.
+    /// The revenue of this hour, with at most one entry per currency.
     pub revenue: &'a [Money],
-    /// What the visit's events of this hour had as event dimensions, one entry for each (dimension, value).
-    pub touches: &'a [Touch],
+    /// The event dimension values of the visit in this hour, with one entry per (dimension, value).
+    pub hits: &'a [DimensionHit],
 }
 
-/// What one visit's events of one hour did to one value of an event dimension.
+/// The contribution of one visit's events in one hour to one value of an event dimension.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Touch {
-    /// One of the dimensions of events.
+pub struct DimensionHit {
+    /// The event dimension.
     pub dimension: Dimension,
-    /// The value.
+    /// The id of the value.
     pub value: ValueId,
-    /// Events with this value, engagement left out.
+    /// The number of events with this value, excluding engagement events.
     pub events: u32,
     /// Page views with this value.
     pub pageviews: u32,
-    /// The visit has this value for the first time in this hour: it counts as a visit of the value here.
+    /// Whether the visit first has the value in this hour, in which case it counts here as a visit of the value.
     pub is_first: bool,
     /// Pages only: the deepest scroll of the whole visit on this page, in the hour of the first view.
     pub scroll_depth: Option<u8>,
     /// Pages only: engaged time on the page in this hour.
     pub engaged_ms: u64,
-    /// Money of events with this value.
+    /// The revenue of the events with this value.
     pub revenue: Vec<Money>,
 }

@@ -1,22 +1,22 @@
-//! A site's time zone as the log carries it: transitions, and the local hours, days and months cut from them.
+//! A site's time zone as stored in the log: its transitions, and the local hours, days and months derived from them.
 
 use ringtail_proto::{HourStart, UnixMillis, stored};
 
-/// Milliseconds of an hour.
+/// The number of milliseconds in an hour.
 pub const HOUR_MS: i64 = 3_600_000;
-/// Milliseconds of a day.
+/// The number of milliseconds in a day.
 pub const DAY_MS: i64 = 24 * HOUR_MS;
 
-/// Offsets of a time zone from UTC.
+/// The UTC offsets of a time zone.
 ///
-/// A local hour is keyed by its UTC start. It never reaches over a transition, so that local hours part time without
-/// gap or overlap even where clocks change by half an hour.
+/// A local hour is keyed by its start in UTC. It never spans a transition, so local hours partition time without gaps
+/// or overlaps, even where clocks change by half an hour.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Zone {
     name: String,
-    /// Offset that holds before the first transition.
+    /// The offset before the first transition.
     first_offset_ms: i64,
-    /// (instant, offset in ms that holds from it on), ascending.
+    /// Ascending pairs of an instant and the offset in milliseconds from then on.
     transitions: Vec<(i64, i64)>,
 }
 
@@ -27,7 +27,7 @@ impl Default for Zone {
 }
 
 impl Zone {
-    /// UTC.
+    /// Returns the UTC zone.
     #[must_use]
     pub fn utc() -> Self {
         Self {
@@ -37,7 +37,7 @@ impl Zone {
         }
     }
 
-    /// The zone of a settings command; offsets beyond 18 h are cut to that.
+    /// Creates the zone of a settings command. Offsets are clamped to ±18 hours.
     #[must_use]
     pub fn from_settings(name: &str, transitions: &[stored::ZoneTransition]) -> Self {
         let mut rows: Vec<(i64, i64)> = transitions
@@ -60,63 +60,63 @@ impl Zone {
         }
     }
 
-    /// The IANA name.
+    /// Returns the IANA name.
     #[must_use]
     pub fn name(&self) -> &str {
         &self.name
     }
 
-    /// The offset from UTC at an instant, in milliseconds.
+    /// Returns the offset from UTC at an instant, in milliseconds.
     #[must_use]
     pub fn offset_ms(&self, at: UnixMillis) -> i64 {
-        self.segment(at.0).1
+        self.period_at(at.0).1
     }
 
-    /// The local hour of an instant.
+    /// Returns the local hour that contains an instant.
     #[must_use]
     pub fn hour_of(&self, at: UnixMillis) -> HourStart {
-        let (from, offset) = self.segment(at.0);
+        let (from, offset) = self.period_at(at.0);
         let local = at.0.saturating_add(offset);
         let start = local.div_euclid(HOUR_MS) * HOUR_MS - offset;
         HourStart(start.max(from))
     }
 
-    /// The first instant after a local hour.
+    /// Returns the first instant after a local hour.
     #[must_use]
     pub fn hour_end(&self, hour: HourStart) -> UnixMillis {
-        let (_, offset) = self.segment(hour.0);
+        let (_, offset) = self.period_at(hour.0);
         let local = hour.0.saturating_add(offset);
         let end = (local.div_euclid(HOUR_MS) + 1) * HOUR_MS - offset;
         UnixMillis(end.min(self.next_transition(hour.0)))
     }
 
-    /// The local hour after this one.
+    /// Returns the next local hour.
     #[must_use]
     pub fn next_hour(&self, hour: HourStart) -> HourStart {
         HourStart(self.hour_end(hour).0)
     }
 
-    /// The local hour before this one.
+    /// Returns the previous local hour.
     #[must_use]
     pub fn previous_hour(&self, hour: HourStart) -> HourStart {
         self.hour_of(UnixMillis(hour.0.saturating_sub(1)))
     }
 
-    /// The local hours that meet `from..=to`, in order.
+    /// Returns the local hours that overlap `from..=to`, in order.
     pub fn hours(&self, from: UnixMillis, to: UnixMillis) -> impl Iterator<Item = HourStart> + '_ {
         let first = self.hour_of(from);
         std::iter::successors(Some(first), |hour| Some(self.next_hour(*hour)))
             .take_while(move |hour| hour.0 <= to.0)
     }
 
-    /// UTC start of the local day of an instant.
+    /// Returns the start of the local day that contains an instant.
     #[must_use]
     pub fn day_of(&self, at: UnixMillis) -> HourStart {
         let local_day = at.0.saturating_add(self.offset_ms(at)).div_euclid(DAY_MS);
         self.instant_of_local(local_day * DAY_MS, at.0)
     }
 
-    /// UTC start of the local month of an instant.
+    /// Returns the start of the local month that contains an instant.
     #[must_use]
     pub fn month_of(&self, at: UnixMillis) -> HourStart {
         let local_day = at.0.saturating_add(self.offset_ms(at)).div_euclid(DAY_MS);
@@ -124,10 +124,10 @@ impl Zone {
         self.instant_of_local(first_day * DAY_MS, at.0)
     }
 
-    /// True when both zones have the same hours up to an instant.
+    /// Returns whether both zones have the same name and offsets up to an instant.
     #[must_use]
     pub fn agrees_until(&self, other: &Self, until: UnixMillis) -> bool {
-        let past = |zone: &Self| {
+        let offsets_until = |zone: &Self| {
             let rows: Vec<(i64, i64)> = zone
                 .transitions
                 .iter()
@@ -136,18 +136,18 @@ impl Zone {
                 .collect();
             (zone.first_offset_ms, rows)
         };
-        self.name == other.name && past(self) == past(other)
+        self.name == other.name && offsets_until(self) == offsets_until(other)
     }
 
-    /// The first instant, at or before `known`, from which on the local clock shows `local` or later.
+    /// Returns the first instant, at or before `known`, from which the local clock shows `local` or later.
     fn instant_of_local(&self, local: i64, known: i64) -> HourStart {
-        let (mut from, mut offset) = self.segment(known);
+        let (mut from, mut offset) = self.period_at(known);
         loop {
             let start = local - offset;
             if start > from || from == i64::MIN {
                 return HourStart(start);
             }
-            let (earlier_from, earlier_offset) = self.segment(from - 1);
+            let (earlier_from, earlier_offset) = self.period_at(from - 1);
             if local - earlier_offset >= from {
                 return HourStart(from);
             }
@@ -155,8 +155,8 @@ impl Zone {
         }
     }
 
-    /// The offset at an instant and since when it holds.
-    fn segment(&self, at: i64) -> (i64, i64) {
+    /// Returns the start and the offset of the period that contains an instant.
+    fn period_at(&self, at: i64) -> (i64, i64) {
         let after = self.transitions.partition_point(|row| row.0 <= at);
         match after.checked_sub(1).and_then(|i| self.transitions.get(i)) {
             Some(row) => *row,
@@ -169,7 +169,7 @@ impl Zone {
         self.transitions.get(after).map_or(i64::MAX, |row| row.0)
     }
 
-    /// The transitions as the log carries them, for the site row.
+    /// Returns the first offset and the transitions, for storage in the site row.
     pub(crate) fn to_rows(&self) -> (i64, Vec<(i64, i64)>) {
         (self.first_offset_ms, self.transitions.clone())
     }
@@ -187,8 +187,8 @@ impl Zone {
     }
 }
 
-/// Day of the month, from 0, of a day counted from the Unix epoch (Howard Hinnant, "chrono-compatible low-level date
-/// algorithms", `civil_from_days`).
+/// Returns the zero-based day of the month for a day counted from the Unix epoch (Howard Hinnant, "chrono-compatible
+/// low-level date algorithms", `civil_from_days`).
 fn day_of_month_zero(days: i64) -> i64 {
     let shifted = days + 719_468;
     let day_of_era = shifted.rem_euclid(146_097);

@@ -7,7 +7,7 @@ use quick_cache::{
     Weighter,
     sync::{Cache, GuardResult},
 };
-use ringtail_analytics::{CellTable, ReadHours, StateError, StoredHours, VisitBlock};
+use ringtail_analytics::{CellTable, ReadHours, StateError, StoredHoursKey, VisitBlock};
 use ringtail_proto::{Generation, SiteId, SiteRow};
 use xxhash_rust::xxh3::xxh3_64;
 
@@ -78,8 +78,8 @@ pub(crate) struct BlockCache {
 /// Hours that somebody has asked about, and what they are together.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 enum JoinedKey {
-    Asked(SiteId, Generation, StoredHours),
-    Joined(SiteId, Generation, StoredHours),
+    Asked(SiteId, Generation, StoredHoursKey),
+    Joined(SiteId, Generation, StoredHoursKey),
 }
 
 #[derive(Clone)]
@@ -128,7 +128,7 @@ impl ReadHours for SiteBlocks<'_> {
     /// Joins them for the second question: a single one is answered sooner without that.
     fn joined(
         &self,
-        hours: StoredHours,
+        hours: StoredHoursKey,
         join: &mut dyn FnMut() -> Result<Option<Arc<VisitBlock>>, StateError>,
     ) -> Result<Option<Arc<VisitBlock>>, StateError> {
         let (site, generation) = (self.site.id, self.site.generation);

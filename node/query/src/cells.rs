@@ -4,7 +4,7 @@ use std::{ops::ControlFlow, sync::Arc};
 
 use bytes::Bytes;
 use ringtail_analytics::{
-    Cell, CellTable, DAY_MS, Dimension, DimensionPage, HourPage, PAGE_VALUES_MAX, PageError,
+    Cell, CellTable, DAY_MS, Dimension, DimensionRollup, HourRollup, ROLLUP_VALUES_MAX, RollupDecodeError,
     Precision, StateError, Zone, fold_row,
 };
 use ringtail_proto::{HourStart, RowReader, SiteId, SiteRow, UnixMillis};
@@ -254,7 +254,7 @@ impl Cells<'_> {
         })?;
         for (row, value) in pages {
             let row = match row {
-                SiteRow::HourRollup(hour) if !HourPage::knows(&value, dimension) => SiteRow::Rows(hour),
+                SiteRow::HourRollup(hour) if !HourRollup::covers(&value, dimension) => SiteRow::Rows(hour),
                 row => row,
             };
             parts.push(Part::Page { row, value });
@@ -267,7 +267,7 @@ impl Cells<'_> {
         for part in parts {
             tables.push(match part {
                 Part::Page { row, value } => self.decode(*row, value, dimension)?,
-                Part::Whole(parts) => Arc::new(self.merge(parts, dimension)?.cut(PAGE_VALUES_MAX)),
+                Part::Whole(parts) => Arc::new(self.merge(parts, dimension)?.truncate(ROLLUP_VALUES_MAX)),
             });
         }
         let precision = CellTable::precision_of(dimension);
@@ -312,12 +312,12 @@ fn total_of(table: &CellTable) -> Cell {
     total.unwrap_or_else(|| Cell::new(Precision::Total))
 }
 
-fn decode_page(row: SiteRow, value: &[u8], dimension: Dimension) -> Result<CellTable, PageError> {
+fn decode_page(row: SiteRow, value: &[u8], dimension: Dimension) -> Result<CellTable, RollupDecodeError> {
     if matches!(row, SiteRow::HourRollup(..)) {
-        let table = HourPage::decode_dimension(value, dimension)?;
+        let table = HourRollup::decode_dimension(value, dimension)?;
         return Ok(table.unwrap_or_else(|| CellTable::new(dimension)));
     }
-    Ok(DimensionPage::decode(value, dimension)?.table)
+    Ok(DimensionRollup::decode(value, dimension)?.table)
 }
 
 /// Tells spans apart by all that their cells are computed from.

@@ -3,8 +3,8 @@
 use std::{collections::HashMap, ops::Range, sync::Arc};
 
 use ringtail_analytics::{
-    Field, Filter, Measure, PART_TOUCHES_MAX, Precision, Question, Scan, ScanError, ScanLimits,
-    Scanned, SiteVisits, Tally,
+    Field, Filter, Measure, SEGMENT_HITS_MAX, Precision, ScanQuery, Scan, ScanError, ScanLimits,
+    ScanResult, SiteVisits, ScanRow,
 };
 use ringtail_proto::{RowReader, Text, UnixMillis};
 use ringtail_runtime::pause_for_urgent;
@@ -161,8 +161,8 @@ impl Asking<'_> {
             let numbers = Numbers {
                 cell: &row.cell,
                 visitors: Visitors::exactly(row.visitors),
-                entered: row.entered,
-                readers: row.readers,
+                entered: row.bounce_base_visits,
+                readers: row.engaged_time_visits,
             };
             counted.add(&naming, row.bucket, values.collect(), numbers, &shares)?;
         }
@@ -214,10 +214,10 @@ impl Asking<'_> {
         by: &[Field],
         buckets: Vec<Range<UnixMillis>>,
         measures: Vec<Measure>,
-    ) -> Result<Scanned, QueryError> {
-        let question = Question {
+    ) -> Result<ScanResult, QueryError> {
+        let question = ScanQuery {
             filter,
-            by: by.to_vec(),
+            group_by: by.to_vec(),
             buckets,
             goals: self.counter.source.goal_conditions().to_vec(),
             measures,
@@ -227,24 +227,24 @@ impl Asking<'_> {
         } = self.counter.lane.limits;
         let limits = ScanLimits {
             rows_max,
-            is_over: self.is_over,
+            is_cancelled: self.is_over,
         };
         let scan = Scan::new(&self.visits, &question);
         let shards = in_shards(threads, |shard| scan.count(shard, &limits));
-        match shards.and_then(|shards| Scanned::merge(shards, &limits)) {
+        match shards.and_then(|shards| ScanResult::merge(shards, &limits)) {
             Ok(scanned) => Ok(scanned),
             Err(ScanError::TooManyRows) => Err(QueryError::TooManyRows(rows_max)),
-            Err(ScanError::Ended) => Err(QueryError::TooLong),
+            Err(ScanError::Cancelled) => Err(QueryError::TooLong),
             Err(ScanError::Rows(error)) => Err(error.into()),
         }
     }
 }
 
 /// True when the sums of the same question have a sketch where the answer has a number of visitors.
-fn outgrows_sums(scanned: &Scanned, shares: &Shares) -> bool {
+fn outgrows_sums(scanned: &ScanResult, shares: &Shares) -> bool {
     let exact_max = |precision: Precision| precision.exact_hashes_max() as u64;
     // A cap may have put some visitors of a value into the remainder: then either has half of them at least.
-    let is_capped = scanned.rows.len() > PART_TOUCHES_MAX || scanned.unlisted_events > 0;
+    let is_capped = scanned.rows.len() > SEGMENT_HITS_MAX || scanned.unlisted_events > 0;
     let of_value = exact_max(Precision::Value) * (1 + u64::from(is_capped));
     let of_range = shares.range.count.max(shares.converting.count);
     scanned.rows.iter().any(|row| match row.values.is_empty() {
@@ -256,7 +256,7 @@ fn outgrows_sums(scanned: &Scanned, shares: &Shares) -> bool {
 /// A bucket with values.
 type Group = (usize, Vec<Option<Text>>);
 
-fn group_of(row: &Tally, fields: &[Field]) -> Group {
+fn group_of(row: &ScanRow, fields: &[Field]) -> Group {
     let values = fields.iter().zip(&row.values);
     let others = values.filter(|(field, _)| !is_of_conversions(field));
     (row.bucket, others.map(|(_, value)| value.clone()).collect())

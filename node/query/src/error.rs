@@ -1,6 +1,6 @@
 //! What a query can be refused for.
 
-use ringtail_analytics::{PageError, StateError};
+use ringtail_analytics::{RollupDecodeError, StateError};
 use ringtail_proto::{ErrorKind, RowReadError, SiteRow};
 
 use crate::filter::DEPTH_MAX;
@@ -42,7 +42,7 @@ pub enum QueryError {
         /// The row.
         row: SiteRow,
         /// What is wrong with it.
-        source: PageError,
+        source: RollupDecodeError,
     },
 }
 

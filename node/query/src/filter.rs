@@ -65,7 +65,7 @@ impl Filters {
 
     /// True when some condition on events, outside of `has_done`, tests such a field.
     pub(crate) fn test(&self, is_wanted: &dyn Fn(&Field) -> bool) -> bool {
-        self.all.iter().any(|filter| filter.tests(is_wanted))
+        self.all.iter().any(|filter| filter.uses_field_directly(is_wanted))
     }
 
     pub(crate) fn to_filter(&self) -> Filter {
@@ -74,7 +74,7 @@ impl Filters {
 
     /// Without those that test such a field.
     pub(crate) fn without(&self, is_unwanted: &dyn Fn(&Field) -> bool) -> Filter {
-        let kept = self.all.iter().filter(|filter| !filter.tests(is_unwanted));
+        let kept = self.all.iter().filter(|filter| !filter.uses_field_directly(is_unwanted));
         Filter::All(kept.cloned().collect())
     }
 }
@@ -190,8 +190,8 @@ impl<'a> Parser<'a> {
             ("not", [filter]) => Ok(not(self.at(&[1], filter, depth + 1)?)),
             ("has_done" | "has_not_done", [filter]) => {
                 let filter = self.at(&[1], filter, depth + 1)?;
-                let is_of_events = |field: &Field| field.is_of_events();
-                if !filter.tests(&is_of_events) {
+                let is_of_events = |field: &Field| field.is_event_field();
+                if !filter.uses_field_directly(&is_of_events) {
                     return invalid(format!("{operator:?} needs a filter on events"));
                 }
                 let done = Filter::HasDone(Box::new(filter));

@@ -165,7 +165,7 @@ impl Metric {
     /// What visits are asked for beside events and visitors.
     pub(crate) const fn measures(self) -> &'static [Measure] {
         match self {
-            Self::ScrollDepth | Self::TimeOnPage => &[Measure::Reading],
+            Self::ScrollDepth | Self::TimeOnPage => &[Measure::Engagement],
             Self::TotalRevenue | Self::AverageRevenue => &[Measure::Revenue],
             Self::ViewsPerVisit | Self::BounceRate | Self::VisitDuration => &[Measure::WholeVisits],
             Self::EngagedVisits => &[Measure::WholeVisits, Measure::EngagedVisits],

@@ -281,7 +281,7 @@ fn obstacle(
         values.iter().any(|value| is_wanted(&value.field)) || filters.test(is_wanted)
     };
     let mut fields = values.iter().map(|value| &value.field);
-    if metric.is_of_entrances() && fields.any(|field| field.is_of_events() && !field.is_of_pages())
+    if metric.is_of_entrances() && fields.any(|field| field.is_event_field() && !field.is_page_field())
     {
         return Some(format!(
             "metric {name:?} does not go with dimensions of events except event:page and event:hostname"

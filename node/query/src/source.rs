@@ -1,7 +1,7 @@
 //! What a report reads of a site's hot state: a seam, so that tests can feed it without a server.
 
 use ringtail_analytics::{
-    CellTable, Condition, Dimension, Goal, Minute, RangeVersion, ReadHours, RecentCell,
+    CellTable, GoalTrigger, Dimension, Goal, Minute, RangeVersion, ReadHours, RecentCell,
     RecentTable, SiteView, SiteVisits, Zone, fold_dimension,
 };
 use ringtail_proto::{
@@ -204,8 +204,8 @@ impl SiteSource for SiteView {
             id: goal.id,
             name: goal.name.clone(),
             page: match goal.condition() {
-                Condition::EventName(_) => None,
-                Condition::PagePattern(pattern) => Some(pattern.clone()),
+                GoalTrigger::EventName(_) => None,
+                GoalTrigger::PagePattern(pattern) => Some(pattern.clone()),
             },
             since: goal.since,
         });

@@ -10,7 +10,7 @@ mod renewals;
 use std::{collections::BTreeSet, ops::ControlFlow, sync::Arc, time::Duration};
 
 use parking_lot::Mutex;
-use ringtail_analytics::{RowError, RuleSet, RuleSetError, lacks_events};
+use ringtail_analytics::{RowError, RuleSet, RuleSetError, has_unlisted_events};
 use ringtail_checkpoint::{CheckpointStore, FreeSpace, SiteReader, StoreError};
 use ringtail_metadata::{Actor, MetadataCommand, MetadataView, LEVEL_5, Metadata, Site, SiteGenerationSet};
 use ringtail_partition::Partitions;
@@ -129,7 +129,7 @@ impl Renewer {
             oldest = Some(row);
             ControlFlow::Break(())
         })?;
-        Ok(oldest.map(|row| lacks_events(&row)).transpose()?)
+        Ok(oldest.map(|row| has_unlisted_events(&row)).transpose()?)
     }
 
     /// One step for each site that lacks events; one at a time has a successor in each group.
@@ -292,7 +292,7 @@ fn successor(directory: &MetadataView, past: Option<&SiteGenerationSet>) -> Opti
 /// True when the rules of the serving generation keep all events one by one, whenever they came.
 fn keeps_events(past: Option<&SiteGenerationSet>) -> Result<bool, RuleSetError> {
     let rules = past.map_or(&[][..], |past| &past.serving.rules);
-    Ok(RuleSet::of_generation(rules)?.is_of_level_5)
+    Ok(RuleSet::decode_or_default(rules)?.is_of_level_5)
 }
 
 /// Why nothing may begin by itself now.

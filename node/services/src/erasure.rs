@@ -4,7 +4,7 @@ mod job;
 
 use std::sync::Arc;
 
-use ringtail_analytics::Subject;
+use ringtail_analytics::ExclusionSubject;
 use ringtail_api_model::{
     ErasureDocument, ErasureKind, ErasureList, ErasurePhase, NewErasure, NodePurgeDocument, TextId,
 };
@@ -209,10 +209,10 @@ fn subject_of(request: &NewErasure, site: &Site) -> Result<ErasureSubject, ApiEr
             let named = visitor_of_client_id(site.id, site.settings.sketch_key, visitor);
             // A client may have named somebody by a number, too: then all are meant, and all but one are nobody.
             let visitors = std::iter::once(named.0).chain(numbers(visitor));
-            let hashes = visitors.map(Subject::visitor_hash);
+            let hashes = visitors.map(ExclusionSubject::visitor_hash);
             Ok(ErasureSubject::Visitor(hashes.collect()))
         }
-        (None, Some(user)) => Ok(ErasureSubject::User(Subject::user_hash(user.as_bytes()))),
+        (None, Some(user)) => Ok(ErasureSubject::User(ExclusionSubject::user_hash(user.as_bytes()))),
         _ => Err(ApiError::invalid(
             "an erasure has either `visitor` or `user`",
         )),

@@ -1,4 +1,4 @@
-//! What the benches share: a store without rows, and log entries of one partition.
+//! Shared helpers for the benchmarks: an empty store and the log entries of one partition.
 
 pub mod shop;
 
@@ -15,10 +15,10 @@ pub const SITES: usize = 1_000;
 pub const START_MS: i64 = 1_772_409_600_000;
 const BATCH_EVENTS: usize = 1_000;
 
-/// The number of events that the environment asks for.
-pub fn events_wanted(default: usize) -> usize {
-    let wanted = std::env::var("RINGTAIL_BENCH_EVENTS").ok();
-    wanted
+/// Returns the number of events set in the environment, or `default`.
+pub fn event_count(default: usize) -> usize {
+    let configured = std::env::var("RINGTAIL_BENCH_EVENTS").ok();
+    configured
         .and_then(|events| events.parse().ok())
         .unwrap_or(default)
 }
@@ -26,10 +26,10 @@ pub fn events_wanted(default: usize) -> usize {
 /// A store in memory.
 pub type Rows = BTreeMap<SiteRow, Bytes>;
 
-/// For a run in which nothing comes late.
+/// An empty store, for runs without late events.
 pub static NO_ROWS: Rows = Rows::new();
 
-/// A small generator of its own, so that every run applies the same events.
+/// A small deterministic random number generator, so that every run applies the same events.
 pub struct Random(pub u64);
 
 impl Random {
@@ -44,15 +44,15 @@ impl Random {
         self.next() % end
     }
 
-    pub fn share(&mut self) -> f64 {
+    pub fn fraction(&mut self) -> f64 {
         (self.next() >> 11) as f64 / (1_u64 << 53) as f64
     }
 }
 
-/// Attribute groups as the pipeline shares them.
+/// Attribute groups that events share, as in the pipeline.
 pub struct Pool {
     clients: Vec<Arc<ClientInfo>>,
-    places: Vec<Arc<Geo>>,
+    geos: Vec<Arc<Geo>>,
     acquisitions: Vec<Arc<Acquisition>>,
     pages: Vec<Text>,
     hostname: Text,
@@ -77,7 +77,7 @@ impl Pool {
                     })
                 })
                 .collect(),
-            places: (0..100)
+            geos: (0..100)
                 .map(|n| {
                     Arc::new(Geo {
                         country: text(format!("C{}", n % 30)),
@@ -115,7 +115,7 @@ impl Pool {
             page: self.pages[random.below(self.pages.len() as u64) as usize].clone(),
             hostname: self.hostname.clone(),
             client: self.clients[of(self.clients.len(), 0x9E37_79B9)].clone(),
-            geo: self.places[of(self.places.len(), 0x85EB_CA6B)].clone(),
+            geo: self.geos[of(self.geos.len(), 0x85EB_CA6B)].clone(),
             acquisition: self.acquisitions[of(self.acquisitions.len(), 0xC2B2_AE35)].clone(),
             properties: Vec::new(),
             revenue: None,
@@ -127,13 +127,14 @@ impl Pool {
     }
 }
 
-/// Log entries of one partition: sites by Zipf, visitors by site, 1,000 events a second.
+/// Generates the log entries of one partition, with Zipf-distributed sites, separate visitors per site and 1,000 events
+/// per second.
 pub fn entries(events: usize) -> Vec<Bytes> {
-    entries_of(SITES, events)
+    entries_for_sites(SITES, events)
 }
 
-/// Log entries of one partition with so many sites.
-pub fn entries_of(sites: usize, events: usize) -> Vec<Bytes> {
+/// Generates the log entries of one partition with the given number of sites.
+pub fn entries_for_sites(sites: usize, events: usize) -> Vec<Bytes> {
     let mut random = Random(0x5EED);
     let pool = Pool::new(&mut random);
     let weights: Vec<f64> = (1..=sites).map(|rank| 1.0 / rank as f64).collect();
@@ -145,14 +146,14 @@ pub fn entries_of(sites: usize, events: usize) -> Vec<Bytes> {
     }
     let mut entries = Vec::new();
     for batch in 0..events.div_ceil(BATCH_EVENTS) {
-        let stamp = START_MS + batch as i64 * 1_000;
+        let leader_time = START_MS + batch as i64 * 1_000;
         let mut by_site: Vec<Vec<Event>> = (0..sites).map(|_| Vec::new()).collect();
         for _ in 0..BATCH_EVENTS {
-            let share = random.share() * sum;
+            let share = random.fraction() * sum;
             let site = sums.partition_point(|end| *end < share).min(sites - 1);
             let visitors = 20 + (weights[site] * events as f64 / 40.0) as u64;
             let visitor = (site as u64) << 40 | random.below(visitors);
-            by_site[site].push(pool.event(visitor, stamp, &mut random));
+            by_site[site].push(pool.event(visitor, leader_time, &mut random));
         }
         let mut writer = BatchWriter::new();
         for (site, events) in by_site.iter().enumerate() {
@@ -161,7 +162,7 @@ pub fn entries_of(sites: usize, events: usize) -> Vec<Bytes> {
             }
         }
         let entry = PartitionEntry {
-            stamp_ms: stamp,
+            stamp_ms: leader_time,
             body: Some(Body::Events(writer.finish())),
         };
         entries.push(entry.to_log());

@@ -1,4 +1,4 @@
-//! A shop over 30 days, applied and checkpointed as a node does it.
+//! Simulates 30 days of a shop, applying and checkpointing events as a node does.
 
 use std::time::{Duration, Instant};
 
@@ -12,32 +12,32 @@ pub const DAYS: i64 = 30;
 
 pub struct Shop {
     pub state: SiteState,
-    /// As it was before the last checkpoint of a morning.
+    /// The state before the last checkpoint of the final morning.
     pub at_noon: SiteState,
     pub rows: Rows,
-    /// In apply and checkpoints.
+    /// The time spent applying events and checkpointing.
     pub spent: Duration,
     index: u64,
 }
 
 impl Shop {
-    fn apply(&mut self, stamp: i64, events: &[Event]) {
+    fn apply(&mut self, leader_time: i64, events: &[Event]) {
         self.index += 1;
         let mut writer = BatchWriter::new();
         writer.add(SiteId(1), events, None);
         let batch = writer.finish();
-        let at = (LogIndex(self.index), UnixMillis(stamp));
-        let begun = Instant::now();
+        let at = (LogIndex(self.index), UnixMillis(leader_time));
+        let started = Instant::now();
         self.state
             .apply_events(at.0, at.1, &batch, &batch.sites[0], &self.rows)
             .unwrap();
-        self.spent += begun.elapsed();
+        self.spent += started.elapsed();
     }
 
     fn checkpoint(&mut self) {
-        let begun = Instant::now();
+        let started = Instant::now();
         let writes = self.state.checkpoint(&self.rows).unwrap();
-        self.spent += begun.elapsed();
+        self.spent += started.elapsed();
         for write in writes {
             match write.value {
                 Some(value) => self.rows.insert(write.row, value),
@@ -46,8 +46,8 @@ impl Shop {
         }
     }
 
-    /// Lets everything come to rest, by an event of the day after the next.
-    pub fn settle(&mut self) {
+    /// Moves all data to the store by applying an event two days later and checkpointing.
+    pub fn flush_to_store(&mut self) {
         let (after, mut random) = (START_MS + (DAYS + 1) * DAY_MS, Random(1));
         self.apply(
             after,
@@ -57,7 +57,8 @@ impl Shop {
     }
 }
 
-/// Visits of 1 to 40 events, by Zipf over 5,000 pages; two engagement events for three others.
+/// Generates visits of 1 to 40 events over 5,000 Zipf-distributed pages, with two engagement events for every three
+/// other events.
 pub fn shop(events: usize, mut each: impl FnMut(&Event)) -> Shop {
     let mut random = Random(0x5EED);
     let pool = Pool::new(&mut random);
@@ -82,8 +83,8 @@ pub fn shop(events: usize, mut each: impl FnMut(&Event)) -> Shop {
         while counted < a_day {
             visitor += 1;
             let mut time = start + random.below(DAY_MS as u64 - 3_600_000) as i64;
-            for _ in 0..1 + (40.0_f64.powf(random.share())) as usize {
-                let rank = 5_000.0_f64.powf(random.share()) as usize;
+            for _ in 0..1 + (40.0_f64.powf(random.fraction())) as usize {
+                let rank = 5_000.0_f64.powf(random.fraction()) as usize;
                 let mut event = pool.event(visitor, time, &mut random);
                 event.page = pages[rank.min(pages.len() - 1)].clone();
                 if random.below(3) == 0 {
@@ -98,22 +99,22 @@ pub fn shop(events: usize, mut each: impl FnMut(&Event)) -> Shop {
                 counted += 1;
                 time += 5_000 + random.below(80_000) as i64;
                 if random.below(3) > 0 {
-                    let mut reading = pool.event(visitor, time, &mut random);
-                    reading.name = names[1].clone();
-                    reading.page = page;
-                    reading.engaged_ms = 5_000;
-                    reading.scroll_depth = Some(random.below(101) as u8);
-                    all.push(reading);
+                    let mut engagement = pool.event(visitor, time, &mut random);
+                    engagement.name = names[1].clone();
+                    engagement.page = page;
+                    engagement.engaged_ms = 5_000;
+                    engagement.scroll_depth = Some(random.below(101) as u8);
+                    all.push(engagement);
                 }
             }
         }
         all.sort_by_key(|event| event.time);
         all.iter().for_each(&mut each);
         for batch in all.chunks(1_000) {
-            let stamp = batch.last().unwrap().time.unwrap().0;
-            shop.apply(stamp, batch);
-            if shop.state.wants_checkpoint() || shop.index.is_multiple_of(15) {
-                if day == DAYS - 1 && stamp < start + DAY_MS / 2 {
+            let leader_time = batch.last().unwrap().time.unwrap().0;
+            shop.apply(leader_time, batch);
+            if shop.state.needs_checkpoint() || shop.index.is_multiple_of(15) {
+                if day == DAYS - 1 && leader_time < start + DAY_MS / 2 {
                     shop.at_noon = shop.state.clone();
                 }
                 shop.checkpoint();

@@ -1,4 +1,4 @@
-//! How a table becomes bytes: one column after the other, numbers as varints.
+//! The binary encoding of cell tables: column by column, with numbers as varints.
 
 use ringtail_proto::Text;
 use smallvec::SmallVec;
@@ -8,34 +8,34 @@ use super::{
     table::{CellTable, Remainder},
     uniques::{Precision, Uniques},
 };
-use crate::money::{from_stored_letters, stored_letters};
+use crate::money::{decode_currency, encode_currency};
 
-/// A page that cannot be read.
+/// An error from decoding a rollup.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum PageError {
-    /// Written by a newer binary, or not a page.
-    #[error("page has version {found}, this binary knows up to {known}")]
+pub enum RollupDecodeError {
+    /// The bytes were written by a newer binary or are not a rollup.
+    #[error("rollup has version {found}, but this binary supports versions up to {known}")]
     Version {
         /// The version found.
         found: u8,
-        /// The newest version known.
+        /// The newest supported version.
         known: u8,
     },
-    /// Ends too early.
-    #[error("page is truncated")]
+    /// The input ends too early.
+    #[error("rollup is truncated")]
     Truncated,
-    /// Says what no page can say.
-    #[error("page is malformed: {0}")]
+    /// The input violates the format.
+    #[error("rollup is malformed: {0}")]
     Malformed(&'static str),
-    /// The compressed part is damaged.
-    #[error("page cannot be decompressed: {0}")]
+    /// The compressed data is corrupt.
+    #[error("rollup cannot be decompressed: {0}")]
     Compression(String),
 }
 
-/// More values than this in one table are damage, not data: hot hours keep 10,000.
+/// A table with more values is treated as corrupt. Hot hours keep at most 10,000.
 const TABLE_VALUES_MAX: u64 = 1 << 20;
 
-/// Sums as they stand in a table, one column each; the order is part of the format.
+/// The sums of a table, one column each. The order is part of the format.
 const COLUMNS: [Column; 11] = [
     (|cell| cell.events, |cell| &mut cell.events),
     (|cell| cell.pageviews, |cell| &mut cell.pageviews),
@@ -53,21 +53,21 @@ const COLUMNS: [Column; 11] = [
     (|cell| cell.engaged_ms, |cell| &mut cell.engaged_ms),
 ];
 
-/// How a column is read from a cell and written to it.
+/// The getter and the mutable accessor for one column of a cell.
 type Column = (fn(&Cell) -> u64, fn(&mut Cell) -> &mut u64);
 
-/// Grows bytes.
+/// Appends encoded values to a buffer.
 #[derive(Default)]
-pub(super) struct Writer(pub(super) Vec<u8>);
+pub(super) struct ByteWriter(pub(super) Vec<u8>);
 
-impl Writer {
-    /// LEB128.
-    pub(super) fn number(&mut self, value: u64) {
-        self.wide(u128::from(value));
+impl ByteWriter {
+    /// Writes an LEB128 number.
+    pub(super) fn varint(&mut self, value: u64) {
+        self.varint_u128(u128::from(value));
     }
 
-    /// LEB128 of up to 128 bits.
-    fn wide(&mut self, mut value: u128) {
+    /// Writes an LEB128 number of up to 128 bits.
+    fn varint_u128(&mut self, mut value: u128) {
         while value >= 0x80 {
             self.0.push((value as u8 & 0x7F) | 0x80);
             value >>= 7;
@@ -75,9 +75,9 @@ impl Writer {
         self.0.push(value as u8);
     }
 
-    /// Zigzag, then LEB128.
-    fn signed(&mut self, value: i128) {
-        self.wide(((value << 1) ^ (value >> 127)) as u128);
+    /// Writes a signed number with zigzag and LEB128 encoding.
+    fn varint_i128(&mut self, value: i128) {
+        self.varint_u128(((value << 1) ^ (value >> 127)) as u128);
     }
 
     pub(super) fn bytes(&mut self, bytes: &[u8]) {
@@ -85,76 +85,77 @@ impl Writer {
     }
 }
 
-/// Eats bytes; every step can fail, none can panic.
-pub(super) struct Reader<'a>(pub(super) &'a [u8]);
+/// Decodes values from a byte slice. Invalid input causes an error, never a panic.
+pub(super) struct ByteReader<'a>(pub(super) &'a [u8]);
 
-impl<'a> Reader<'a> {
-    pub(super) fn byte(&mut self) -> Result<u8, PageError> {
-        let (first, rest) = self.0.split_first().ok_or(PageError::Truncated)?;
+impl<'a> ByteReader<'a> {
+    pub(super) fn byte(&mut self) -> Result<u8, RollupDecodeError> {
+        let (first, rest) = self.0.split_first().ok_or(RollupDecodeError::Truncated)?;
         self.0 = rest;
         Ok(*first)
     }
 
-    pub(super) fn number(&mut self) -> Result<u64, PageError> {
+    pub(super) fn varint(&mut self) -> Result<u64, RollupDecodeError> {
         // Nearly all numbers are small.
         if let [first @ 0..0x80, rest @ ..] = self.0 {
             self.0 = rest;
             return Ok(u64::from(*first));
         }
-        u64::try_from(self.wide()?).map_err(|_| PageError::Malformed("a number is too large"))
+        u64::try_from(self.varint_u128()?).map_err(|_| RollupDecodeError::Malformed("a number is too large"))
     }
 
-    fn wide(&mut self) -> Result<u128, PageError> {
+    fn varint_u128(&mut self) -> Result<u128, RollupDecodeError> {
         let mut value = 0_u128;
         for shift in (0..128).step_by(7) {
             let byte = self.byte()?;
-            let part = u128::from(byte & 0x7F);
-            if shift == 126 && part > 3 {
-                return Err(PageError::Malformed("a number is too large"));
+            let low_bits = u128::from(byte & 0x7F);
+            if shift == 126 && low_bits > 3 {
+                return Err(RollupDecodeError::Malformed("a number is too large"));
             }
-            value |= part << shift;
+            value |= low_bits << shift;
             if byte < 0x80 {
                 return Ok(value);
             }
         }
-        Err(PageError::Malformed("a number does not end"))
+        Err(RollupDecodeError::Malformed("a varint is not terminated"))
     }
 
-    fn signed(&mut self) -> Result<i128, PageError> {
-        let value = self.wide()?;
+    fn varint_i128(&mut self) -> Result<i128, RollupDecodeError> {
+        let value = self.varint_u128()?;
         Ok((value >> 1) as i128 ^ -((value & 1) as i128))
     }
 
-    /// A number that counts things which take at least one byte each.
-    pub(super) fn count(&mut self) -> Result<usize, PageError> {
-        let count = self.number()?;
+    /// Reads a count of items that take at least one byte each.
+    pub(super) fn count(&mut self) -> Result<usize, RollupDecodeError> {
+        let count = self.varint()?;
         if count > self.0.len() as u64 {
-            return Err(PageError::Truncated);
+            return Err(RollupDecodeError::Truncated);
         }
         Ok(count as usize)
     }
 
-    pub(super) fn bytes(&mut self, count: usize) -> Result<&'a [u8], PageError> {
-        let (taken, rest) = self.0.split_at_checked(count).ok_or(PageError::Truncated)?;
+    pub(super) fn bytes(&mut self, count: usize) -> Result<&'a [u8], RollupDecodeError> {
+        let (taken, rest) = self.0.split_at_checked(count).ok_or(RollupDecodeError::Truncated)?;
         self.0 = rest;
         Ok(taken)
     }
 
-    pub(super) fn array<const N: usize>(&mut self) -> Result<[u8; N], PageError> {
+    pub(super) fn array<const N: usize>(&mut self) -> Result<[u8; N], RollupDecodeError> {
         let bytes = self.bytes(N)?;
-        bytes.try_into().map_err(|_| PageError::Truncated)
+        bytes.try_into().map_err(|_| RollupDecodeError::Truncated)
     }
 }
 
-/// Number of values, whether there is a remainder (its number of values plus one, or 0), the lengths of the values,
-/// their bytes, each column of sums, money, visitors. The remainder's cell is the last of each column.
+/// Encodes a table. The layout is: the number of values, the remainder's number of values plus one (0 without a
+/// remainder), the lengths of the values, their bytes, each column of sums, revenue and visitors. The remainder's cell
+/// comes last in each column.
 pub(super) fn encode_table(table: &CellTable) -> Vec<u8> {
-    let mut writer = Writer::default();
+    let mut writer = ByteWriter::default();
     let remainder = table.remainder();
-    writer.number(table.cells().len() as u64);
-    writer.number(remainder.map_or(0, |remainder| remainder.values.saturating_add(1)));
+    writer.varint(table.cells().len() as u64);
+    writer.varint(remainder.map_or(0, |remainder| remainder.values.saturating_add(1)));
     for (value, _) in table.cells() {
-        writer.number(value.len() as u64);
+        writer.varint(value.len() as u64);
     }
     for (value, _) in table.cells() {
         writer.bytes(value.as_bytes());
@@ -164,15 +165,15 @@ pub(super) fn encode_table(table: &CellTable) -> Vec<u8> {
         kept.chain(remainder.map(|remainder| &remainder.cell))
     };
     for (read, _) in COLUMNS {
-        cells().for_each(|cell| writer.number(read(cell)));
+        cells().for_each(|cell| writer.varint(read(cell)));
     }
     for cell in cells() {
-        writer.number(cell.revenue.len() as u64);
+        writer.varint(cell.revenue.len() as u64);
         for sum in &cell.revenue {
-            writer.bytes(&stored_letters(sum.currency, sum.events > 0));
-            writer.signed(sum.amount_micros);
+            writer.bytes(&encode_currency(sum.currency, sum.events > 0));
+            writer.varint_i128(sum.amount_micros);
             if sum.events > 0 {
-                writer.number(sum.events);
+                writer.varint(sum.events);
             }
         }
     }
@@ -180,20 +181,20 @@ pub(super) fn encode_table(table: &CellTable) -> Vec<u8> {
     writer.0
 }
 
-/// Reads what [`encode_table`] wrote, to the last byte.
-pub(super) fn decode_table(bytes: &[u8], precision: Precision) -> Result<CellTable, PageError> {
-    let mut reader = Reader(bytes);
+/// Decodes the output of [`encode_table`]. Fails if there are trailing bytes.
+pub(super) fn decode_table(bytes: &[u8], precision: Precision) -> Result<CellTable, RollupDecodeError> {
+    let mut reader = ByteReader(bytes);
     let count = reader.count()?;
     if count as u64 > TABLE_VALUES_MAX {
-        return Err(PageError::Malformed("too many values"));
+        return Err(RollupDecodeError::Malformed("too many values"));
     }
-    let remainder_values = reader.number()?;
+    let remainder_values = reader.varint()?;
     let values = decode_values(&mut reader, count)?;
-    let cells_in_all = count + usize::from(remainder_values > 0);
-    let mut cells = vec![Cell::new(precision); cells_in_all];
+    let cell_count = count + usize::from(remainder_values > 0);
+    let mut cells = vec![Cell::new(precision); cell_count];
     for (_, write) in COLUMNS {
         for cell in &mut cells {
-            *write(cell) = reader.number()?;
+            *write(cell) = reader.varint()?;
         }
     }
     for cell in &mut cells {
@@ -203,7 +204,7 @@ pub(super) fn decode_table(bytes: &[u8], precision: Precision) -> Result<CellTab
         cell.visitors = Uniques::decode(&mut reader, precision)?;
     }
     if !reader.0.is_empty() {
-        return Err(PageError::Malformed("bytes follow the table"));
+        return Err(RollupDecodeError::Malformed("trailing bytes after the table"));
     }
     let remainder = (remainder_values > 0)
         .then(|| cells.pop())
@@ -216,14 +217,14 @@ pub(super) fn decode_table(bytes: &[u8], precision: Precision) -> Result<CellTab
     Ok(CellTable::from_cells(cells, remainder, precision))
 }
 
-/// The values, which have to be sorted and distinct. One allocation holds them all.
-fn decode_values(reader: &mut Reader<'_>, count: usize) -> Result<Vec<Text>, PageError> {
+/// Decodes the values, which must be sorted and distinct. They share one allocation.
+fn decode_values(reader: &mut ByteReader<'_>, count: usize) -> Result<Vec<Text>, RollupDecodeError> {
     let mut lengths = Vec::with_capacity(count);
     let mut total = 0_usize;
     for _ in 0..count {
-        let length = reader.number()?;
-        let length = usize::try_from(length).map_err(|_| PageError::Truncated)?;
-        total = total.checked_add(length).ok_or(PageError::Truncated)?;
+        let length = reader.varint()?;
+        let length = usize::try_from(length).map_err(|_| RollupDecodeError::Truncated)?;
+        total = total.checked_add(length).ok_or(RollupDecodeError::Truncated)?;
         lengths.push(length);
     }
     let mut shared = bytes::Bytes::copy_from_slice(reader.bytes(total)?);
@@ -231,35 +232,35 @@ fn decode_values(reader: &mut Reader<'_>, count: usize) -> Result<Vec<Text>, Pag
     for length in lengths {
         let bytes = shared.split_to(length);
         if std::str::from_utf8(&bytes).is_err() {
-            return Err(PageError::Malformed("a value is not UTF-8"));
+            return Err(RollupDecodeError::Malformed("a value is not UTF-8"));
         }
         let value = Text::from_bytes(bytes);
         if values.last().is_some_and(|last| *last >= value) {
-            return Err(PageError::Malformed("values are not in order"));
+            return Err(RollupDecodeError::Malformed("values are not in order"));
         }
         values.push(value);
     }
     Ok(values)
 }
 
-fn decode_revenue(reader: &mut Reader<'_>) -> Result<SmallVec<[RevenueSum; 1]>, PageError> {
+fn decode_revenue(reader: &mut ByteReader<'_>) -> Result<SmallVec<[RevenueSum; 1]>, RollupDecodeError> {
     let mut sums: SmallVec<[RevenueSum; 1]> = SmallVec::new();
     for _ in 0..reader.count()? {
-        let (currency, is_counted) = from_stored_letters(reader.array()?)
-            .ok_or(PageError::Malformed("a currency is not three letters"))?;
+        let (currency, has_event_count) = decode_currency(reader.array()?)
+            .ok_or(RollupDecodeError::Malformed("a currency is not three letters"))?;
         let sum = RevenueSum {
             currency,
-            amount_micros: reader.signed()?,
-            events: match is_counted {
-                true => reader.number()?,
+            amount_micros: reader.varint_i128()?,
+            events: match has_event_count {
+                true => reader.varint()?,
                 false => 0,
             },
         };
-        if is_counted != (sum.events > 0) {
-            return Err(PageError::Malformed("money of no events"));
+        if has_event_count != (sum.events > 0) {
+            return Err(RollupDecodeError::Malformed("a revenue sum has an event count of zero"));
         }
         if sums.last().is_some_and(|last| last.key() >= sum.key()) {
-            return Err(PageError::Malformed("currencies are not in order"));
+            return Err(RollupDecodeError::Malformed("currencies are not in order"));
         }
         sums.push(sum);
     }

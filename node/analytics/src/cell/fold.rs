@@ -1,4 +1,4 @@
-//! From the rows of an hour to its cells.
+//! Aggregation of an hour's rows into cells.
 
 use std::borrow::Cow;
 
@@ -6,39 +6,39 @@ use hashbrown::HashMap;
 use ringtail_proto::{Acquisition, ClientInfo, Geo, Text};
 
 use super::{
-    page::HourPage,
+    rollup::HourRollup,
     sums::Cell,
     table::{CellTable, Remainder},
     uniques::Uniques,
 };
-use crate::{Dimension, NO_VALUE, REMAINDER, Touch, ValueId, VisitHour};
+use crate::{Dimension, NO_VALUE, REMAINDER, DimensionHit, ValueId, VisitHour};
 
-/// Resolves the positions that a set of rows uses. A position that it does not know counts as "no value".
+/// Resolves the value ids that a set of rows uses. An unknown id counts as "no value".
 pub trait Dictionary {
-    /// A value of an event dimension, or a page.
+    /// Returns a value of an event dimension, or a page path.
     fn text(&self, dimension: Dimension, id: ValueId) -> Option<Text>;
-    /// A client.
+    /// Returns the client with this id.
     fn client(&self, id: ValueId) -> Option<&ClientInfo>;
-    /// A place.
-    fn place(&self, id: ValueId) -> Option<&Geo>;
-    /// An acquisition.
+    /// Returns the geographic location with this id.
+    fn geo(&self, id: ValueId) -> Option<&Geo>;
+    /// Returns the acquisition with this id.
     fn acquisition(&self, id: ValueId) -> Option<&Acquisition>;
 
-    /// How many values of the dimension stand behind [`REMAINDER`] in these rows, at most.
+    /// Returns an upper bound on the number of the dimension's values that [`REMAINDER`] represents in these rows.
     fn remainder_values(&self, dimension: Dimension) -> u64 {
         let _ = dimension;
         0
     }
 }
 
-/// Folds rows into the cells of one dimension. The rows may be of several hours of one dictionary.
+/// Folds rows into the cells of one dimension. The rows may span several hours if they share a dictionary.
 pub fn fold_dimension<'a>(
     rows: impl IntoIterator<Item = VisitHour<'a>>,
     dictionary: &impl Dictionary,
     dimension: Dimension,
     sketch_key: u64,
 ) -> CellTable {
-    let mut fold = Fold::new(dimension);
+    let mut fold = DimensionFold::new(dimension);
     fold.add_rows(rows, dictionary, sketch_key);
     fold.finish(dictionary)
 }
@@ -48,61 +48,61 @@ pub fn fold_hour<'a>(
     rows: impl IntoIterator<Item = VisitHour<'a>>,
     dictionary: &impl Dictionary,
     sketch_key: u64,
-) -> HourPage {
+) -> HourRollup {
     let properties = (0..Dimension::PROPERTY_SLOTS).map(Dimension::Property);
-    let mut folds: Vec<Fold> = Dimension::ALL
+    let mut folds: Vec<DimensionFold> = Dimension::ALL
         .into_iter()
         .chain(properties)
-        .map(Fold::new)
+        .map(DimensionFold::new)
         .collect();
     for row in rows {
         let hash = Uniques::hash(row.visitor, sketch_key);
         for fold in &mut folds {
             fold.add_visit(&row, hash, dictionary);
         }
-        for touch in row.touches {
-            if let Some(fold) = folds.get_mut(position(touch.dimension)) {
-                fold.add_touch(touch, hash, dictionary);
+        for hit in row.hits {
+            if let Some(fold) = folds.get_mut(dimension_index(hit.dimension)) {
+                fold.add_hit(hit, hash, dictionary);
             }
         }
     }
     let tables = folds
         .into_iter()
         .map(|fold| (fold.dimension, fold.finish(dictionary)));
-    HourPage::new(tables.collect())
+    HourRollup::new(tables.collect())
 }
 
-/// Position among [`Dimension::ALL`] followed by the properties.
-const fn position(dimension: Dimension) -> usize {
+/// Returns the index of a dimension in [`Dimension::ALL`] followed by the properties.
+const fn dimension_index(dimension: Dimension) -> usize {
     match dimension {
         Dimension::Property(slot) => Dimension::ALL.len() + slot as usize,
         other => other.code() as usize,
     }
 }
 
-/// The cells of one dimension while they grow: each position is resolved to text once.
-pub(crate) struct Fold {
+/// Accumulates the cells of one dimension. Each value id is resolved to text only once.
+pub(crate) struct DimensionFold {
     dimension: Dimension,
-    /// From the position in the dictionary to the place in `cells`.
-    places: HashMap<ValueId, usize>,
-    /// Several positions can have the same text: many clients use one browser.
-    places_by_text: HashMap<Text, usize>,
+    /// Maps a value id to an index into `cells`.
+    index_by_id: HashMap<ValueId, usize>,
+    /// Several ids can have the same text, for example clients with the same browser.
+    index_by_text: HashMap<Text, usize>,
     cells: Vec<(Text, Cell)>,
     remainder: Option<Cell>,
 }
 
-impl Fold {
+impl DimensionFold {
     pub(crate) fn new(dimension: Dimension) -> Self {
         Self {
             dimension,
-            places: HashMap::new(),
-            places_by_text: HashMap::new(),
+            index_by_id: HashMap::new(),
+            index_by_text: HashMap::new(),
             cells: Vec::new(),
             remainder: None,
         }
     }
 
-    /// Adds rows of one dictionary.
+    /// Adds rows that share a dictionary.
     pub(crate) fn add_rows<'a>(
         &mut self,
         rows: impl IntoIterator<Item = VisitHour<'a>>,
@@ -112,21 +112,21 @@ impl Fold {
         for row in rows {
             let hash = Uniques::hash(row.visitor, sketch_key);
             self.add_visit(&row, hash, dictionary);
-            for touch in row.touches {
-                if touch.dimension == self.dimension {
-                    self.add_touch(touch, hash, dictionary);
+            for hit in row.hits {
+                if hit.dimension == self.dimension {
+                    self.add_hit(hit, hash, dictionary);
                 }
             }
         }
     }
 
-    /// What the row says by attributes of its visit.
+    /// Adds the row to the cell of its visit's attribute value.
     fn add_visit(&mut self, row: &VisitHour<'_>, hash: u64, dictionary: &impl Dictionary) {
-        if self.dimension.is_of_events() {
+        if self.dimension.is_event_dimension() {
             self.add_page_entrance(row, dictionary);
             return;
         }
-        let cell = self.cell(visit_position(self.dimension, row), dictionary);
+        let cell = self.cell(visit_value_id(self.dimension, row), dictionary);
         cell.events += u64::from(row.events);
         cell.pageviews += u64::from(row.pageviews);
         cell.add_money(row.revenue);
@@ -139,7 +139,7 @@ impl Fold {
         }
     }
 
-    /// Bounce rate and its kin "by page" mean "by entry page".
+    /// Counts an entrance for the entry page. Bounce rate and similar metrics "by page" mean "by entry page".
     fn add_page_entrance(&mut self, row: &VisitHour<'_>, dictionary: &impl Dictionary) {
         if self.dimension != Dimension::Page || row.entry_page == NO_VALUE {
             return;
@@ -149,19 +149,19 @@ impl Fold {
         }
     }
 
-    /// What the visit's events of this hour did to one value.
-    fn add_touch(&mut self, touch: &Touch, hash: u64, dictionary: &impl Dictionary) {
-        let cell = self.cell(touch.value, dictionary);
-        cell.events += u64::from(touch.events);
-        cell.pageviews += u64::from(touch.pageviews);
-        cell.visits += u64::from(touch.is_first);
-        cell.engaged_ms += touch.engaged_ms;
-        cell.add_money(&touch.revenue);
-        if let Some(depth) = touch.scroll_depth {
+    /// Adds the sums of one visit's events in this hour to the cell of one value.
+    fn add_hit(&mut self, hit: &DimensionHit, hash: u64, dictionary: &impl Dictionary) {
+        let cell = self.cell(hit.value, dictionary);
+        cell.events += u64::from(hit.events);
+        cell.pageviews += u64::from(hit.pageviews);
+        cell.visits += u64::from(hit.is_first);
+        cell.engaged_ms += hit.engaged_ms;
+        cell.add_money(&hit.revenue);
+        if let Some(depth) = hit.scroll_depth {
             cell.scroll_sum += u64::from(depth);
             cell.scroll_count += 1;
         }
-        if touch.events > 0 {
+        if hit.events > 0 {
             cell.visitors.insert(hash);
         }
     }
@@ -171,23 +171,23 @@ impl Fold {
         if id == REMAINDER {
             return self.remainder.get_or_insert_with(|| Cell::new(precision));
         }
-        let place = match self.places.get(&id) {
-            Some(place) => *place,
+        let location = match self.index_by_id.get(&id) {
+            Some(location) => *location,
             None => {
                 let text = value_text(self.dimension, id, dictionary);
                 let next = self.cells.len();
-                let place = *self.places_by_text.entry(text.clone()).or_insert(next);
-                if place == next {
+                let location = *self.index_by_text.entry(text.clone()).or_insert(next);
+                if location == next {
                     self.cells.push((text, Cell::new(precision)));
                 }
-                self.places.insert(id, place);
-                place
+                self.index_by_id.insert(id, location);
+                location
             }
         };
         let (_, cell) = self
             .cells
-            .get_mut(place)
-            .expect("each known place was pushed when it became known");
+            .get_mut(location)
+            .expect("every mapped index refers to a pushed cell");
         cell
     }
 
@@ -201,8 +201,8 @@ impl Fold {
     }
 }
 
-/// Where in the dictionary the row's value of a visit dimension stands.
-const fn visit_position(dimension: Dimension, row: &VisitHour<'_>) -> ValueId {
+/// Returns the dictionary id of the row's value for a visit dimension.
+const fn visit_value_id(dimension: Dimension, row: &VisitHour<'_>) -> ValueId {
     match dimension {
         Dimension::EntryPage => row.entry_page,
         Dimension::ExitPage => row.exit_page,
@@ -214,7 +214,7 @@ const fn visit_position(dimension: Dimension, row: &VisitHour<'_>) -> ValueId {
         | Dimension::UtmCampaign
         | Dimension::UtmContent
         | Dimension::UtmTerm => row.acquisition,
-        Dimension::Country | Dimension::Region | Dimension::City => row.place,
+        Dimension::Country | Dimension::Region | Dimension::City => row.geo,
         Dimension::Browser
         | Dimension::BrowserVersion
         | Dimension::Os
@@ -231,7 +231,7 @@ const fn visit_position(dimension: Dimension, row: &VisitHour<'_>) -> ValueId {
     }
 }
 
-/// The text of a value; empty for "none".
+/// Returns the text of a value, which is empty for "none".
 pub(crate) fn value_text(dimension: Dimension, id: ValueId, dictionary: &impl Dictionary) -> Text {
     if id == NO_VALUE {
         return Text::default();
@@ -246,8 +246,8 @@ pub(crate) fn value_text(dimension: Dimension, id: ValueId, dictionary: &impl Di
         | Dimension::EntryPage
         | Dimension::ExitPage => dictionary.text(dimension, id),
         Dimension::Country | Dimension::Region | Dimension::City => dictionary
-            .place(id)
-            .map(|place| place_text(dimension, place)),
+            .geo(id)
+            .map(|location| geo_text(dimension, location)),
         Dimension::Browser
         | Dimension::BrowserVersion
         | Dimension::Os
@@ -264,11 +264,11 @@ pub(crate) fn value_text(dimension: Dimension, id: ValueId, dictionary: &impl Di
     .unwrap_or_default()
 }
 
-fn place_text(dimension: Dimension, place: &Geo) -> Text {
+fn geo_text(dimension: Dimension, location: &Geo) -> Text {
     match dimension {
-        Dimension::Country => place.country.clone(),
-        Dimension::Region => place.region.clone(),
-        _ => place.city.clone(),
+        Dimension::Country => location.country.clone(),
+        Dimension::Region => location.region.clone(),
+        _ => location.city.clone(),
     }
 }
 
@@ -301,7 +301,7 @@ fn acquisition_text(dimension: Dimension, acquisition: &Acquisition) -> Text {
     }
 }
 
-/// A version means nothing without its family: `Firefox 130`.
+/// Prefixes a version with its family, as in `Firefox 130`. A version alone is meaningless.
 pub(crate) fn with_version<'a>(family: &'a str, version: &'a str) -> Cow<'a, str> {
     match (family, version) {
         (family, "") => Cow::Borrowed(family),

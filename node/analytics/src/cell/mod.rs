@@ -1,24 +1,24 @@
-//! Cells: what a report is made of.
+//! Cells, the building blocks of reports.
 //!
-//! A cell is (dimension, hour, value) → sums and distinct visitors. Cells are only ever *folded* from the rows of an
-//! hour and *merged* with each other; none is corrected in place, because a sketch cannot subtract. Merging is
-//! associative and commutative, so that hours may be merged into days and days into months in any order.
+//! A cell maps (dimension, hour, value) to sums and distinct visitors. Cells are only *folded* from the rows of an hour
+//! and *merged* with each other. They are never corrected in place, because a sketch does not support subtraction.
+//! Merging is associative and commutative, so hours can be merged into days and days into months in any order.
 
 mod codec;
 mod fold;
-mod page;
+mod rollup;
 mod registers;
-mod roll_up;
+mod roll_up_job;
 mod sums;
 mod table;
 mod uniques;
 mod uniques_stored;
 
-pub use codec::PageError;
+pub use codec::RollupDecodeError;
 pub use fold::{Dictionary, fold_dimension, fold_hour};
-pub(crate) use fold::{Fold, value_text, with_version};
-pub use page::{DimensionPage, HourPage, page_dimensions};
-pub use roll_up::{RollUpError, remove_pages_over, roll_up};
+pub(crate) use fold::{DimensionFold, value_text, with_version};
+pub use rollup::{DimensionRollup, HourRollup, rollup_dimensions};
+pub use roll_up_job::{RollUpError, remove_rollups_covering, roll_up};
 pub use sums::{Cell, RevenueSum};
-pub use table::{CellTable, PAGE_VALUES_MAX, Remainder};
+pub use table::{CellTable, ROLLUP_VALUES_MAX, Remainder};
 pub use uniques::{Precision, Uniques};

@@ -1,15 +1,15 @@
-//! The registers of a HyperLogLog sketch: the maximum of what each part of the hash space has seen.
+//! The registers of a HyperLogLog sketch. Each holds the maximum value seen in one part of the hash space.
 //!
-//! The registers alone are the state, so that equal sets of hashes give equal bytes whatever their order. The
-//! estimate is that of Apache DataSketches for merged sketches ("out of order", no HIP), read through its HLL_8 image.
+//! The registers are the only state, so equal sets of hashes give equal bytes in any insertion order. The estimate is
+//! the one that Apache DataSketches uses for merged sketches ("out of order", no HIP), computed from an HLL_8 image.
 
 use datasketches::hll::HllSketch;
 
-/// Registers of one sketch; their number is a power of two.
+/// The registers of one sketch. Their number is a power of two.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Registers(Box<[u8]>);
 
-/// Bits of the hash that never count towards a register's value: they choose the register.
+/// The hash bits that select the register and never contribute to its value.
 const SLOT_BITS: u64 = 0xFFF;
 /// Size of the preamble of an HLL image, in 32-bit words and in bytes.
 const PREAMBLE_WORDS: u8 = 10;
@@ -28,7 +28,7 @@ impl Registers {
         Self(vec![0; 1 << lg_k].into_boxed_slice())
     }
 
-    /// Takes stored registers; none when a value cannot come from a hash or their number is not 2^lg_k.
+    /// Restores stored registers. Returns `None` if a value is out of range or their number is not 2^lg_k.
     pub(super) fn from_bytes(lg_k: u8, bytes: &[u8]) -> Option<Self> {
         (bytes.len() == 1 << lg_k && bytes.iter().all(|value| *value <= Self::VALUE_MAX))
             .then(|| Self(bytes.into()))
@@ -46,7 +46,7 @@ impl Registers {
         }
     }
 
-    /// Takes the maximum of both; registers beyond the shorter one's fold onto it.
+    /// Takes the maximum of each pair of registers. The larger sketch is folded to the size of the smaller one.
     pub(super) fn merge(&mut self, other: &Self) {
         if self.0.len() > other.0.len() {
             self.shrink(other.0.len());
@@ -65,28 +65,29 @@ impl Registers {
         }
     }
 
-    /// Folds down to fewer registers; the slot is the low end of the hash, so that this equals having had fewer.
+    /// Folds the sketch to fewer registers. The low bits of the hash select the register, so the result equals a sketch
+    /// built at the smaller size.
     pub(super) fn shrink(&mut self, registers: usize) {
         let mut shorter = Self(vec![0; registers].into_boxed_slice());
         shorter.merge(self);
         *self = shorter;
     }
 
-    /// The estimated number of distinct hashes.
+    /// Returns the estimated number of distinct hashes.
     pub(super) fn estimate(&self) -> f64 {
         let image = self.image();
         HllSketch::deserialize(&image)
-            .expect("the image is written by the format's own rules just above")
+            .expect("the image was just built in a valid format")
             .composite_estimate()
     }
 
-    /// The HLL_8 image of Apache DataSketches, marked as merged out of order.
+    /// Returns the HLL_8 image of Apache DataSketches, marked as merged out of order.
     fn image(&self) -> Vec<u8> {
         let mut small_values = 0.0_f64;
         let mut large_values = 0.0_f64;
         let mut zeros = 0_u32;
         for value in &self.0 {
-            // Exact in any order: sums of few powers of two that lie within 53 bits of each other.
+            // The sums are exact in any order: they add few powers of two, all within 53 bits of each other.
             let weight = f64::from_bits((1023 - u64::from(*value)) << 52);
             if *value < 32 {
                 small_values += weight;

@@ -1,4 +1,4 @@
-//! One cell: the sums and the distinct visitors of one value in one span of time.
+//! The cell type: the sums and distinct visitors of one value in one time span.
 
 use ringtail_proto::CurrencyCode;
 use smallvec::SmallVec;
@@ -9,55 +9,57 @@ use crate::{Money, VisitTotals};
 /// Sums over one value of one dimension (`ops/docs/definitions.md` defines each).
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Cell {
-    /// Events, engagement left out.
+    /// The number of events, excluding engagement events.
     pub events: u64,
-    /// Page views.
+    /// The number of page views.
     pub pageviews: u64,
-    /// Visits that start here; in an event dimension: visits that have the value here for the first time.
+    /// The number of visits that start in the span. For an event dimension, the visits that first have the value in the
+    /// span.
     pub visits: u64,
-    /// Visits that start here, by the visit's own value: the visits behind the five sums below. In the page dimension
-    /// these are the visits that enter by the page; in other event dimensions there are none.
+    /// The number of visits that start in the span, attributed to the visit's own value. The visit sums below are taken
+    /// over these visits. In the page dimension, they are the visits that enter on the page. Other event dimensions
+    /// have none.
     pub entrances: u64,
     /// Entrances with one page view and no interactive event.
     pub bounces: u64,
-    /// Last minus first event, over entrances.
+    /// The total time from first to last event, summed over entrances.
     pub duration_ms: u64,
-    /// Page views over entrances, in whichever hour they fell.
+    /// The page views of the entrances, including those in other hours.
     pub visit_pageviews: u64,
     /// Entrances that became engaged visits.
     pub engaged_visits: u64,
-    /// Sum of deepest scrolls in percent, over (visit, page).
+    /// The sum of the deepest scroll in percent, over (visit, page) pairs.
     pub scroll_sum: u64,
-    /// The number of (visit, page) pairs behind `scroll_sum`.
+    /// The number of (visit, page) pairs in `scroll_sum`.
     pub scroll_count: u64,
     /// Engaged time on the page.
     pub engaged_ms: u64,
-    /// Money, sorted by currency; what was summed before events were counted stands before what was summed since.
+    /// Revenue, sorted by currency. Within a currency, the legacy sum without an event count comes first.
     pub revenue: SmallVec<[RevenueSum; 1]>,
-    /// Visitors with at least one event (engagement left out).
+    /// The visitors with at least one event other than an engagement event.
     pub visitors: Uniques,
 }
 
-/// A sum of money in one currency; wide enough that no number of events overflows it.
+/// A revenue sum in one currency, wide enough that no number of events overflows it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct RevenueSum {
-    /// ISO 4217.
+    /// The ISO 4217 currency code.
     pub currency: CurrencyCode,
     /// Millionths of the currency unit.
     pub amount_micros: i128,
-    /// The events that it is the sum of; 0 for those from before they were counted.
+    /// The number of events in the sum, or 0 for legacy sums that predate this count.
     pub events: u64,
 }
 
 impl RevenueSum {
-    /// What sums are told apart by, and their order.
+    /// Returns the key by which sums are identified and sorted.
     pub(super) const fn key(&self) -> (CurrencyCode, bool) {
         (self.currency, self.events > 0)
     }
 }
 
 impl Cell {
-    /// A cell over nothing.
+    /// Creates an empty cell.
     #[must_use]
     pub const fn new(precision: Precision) -> Self {
         Self {
@@ -77,7 +79,7 @@ impl Cell {
         }
     }
 
-    /// Adds another cell: associative and commutative.
+    /// Adds another cell. Merging is associative and commutative.
     pub fn merge(&mut self, other: &Self) {
         add(&mut self.events, other.events);
         add(&mut self.pageviews, other.pageviews);
@@ -115,14 +117,14 @@ impl Cell {
     }
 
     fn add_sum(&mut self, sum: RevenueSum) {
-        let place = self
+        let position = self
             .revenue
             .binary_search_by_key(&sum.key(), RevenueSum::key);
-        match place {
+        match position {
             Ok(found) => {
-                if let Some(known) = self.revenue.get_mut(found) {
-                    known.amount_micros += sum.amount_micros;
-                    add(&mut known.events, sum.events);
+                if let Some(existing) = self.revenue.get_mut(found) {
+                    existing.amount_micros += sum.amount_micros;
+                    add(&mut existing.events, sum.events);
                 }
             }
             Err(missing) => self.revenue.insert(missing, sum),
@@ -130,7 +132,7 @@ impl Cell {
     }
 }
 
-/// A sum at its end stays there: only a damaged page can bring it so far.
-fn add(sum: &mut u64, more: u64) {
-    *sum = sum.saturating_add(more);
+/// Adds with saturation. Only a corrupt rollup can cause an overflow.
+fn add(sum: &mut u64, addend: u64) {
+    *sum = sum.saturating_add(addend);
 }

@@ -6,29 +6,29 @@ use ringtail_proto::Text;
 use super::{sums::Cell, uniques::Precision};
 use crate::Dimension;
 
-/// A page keeps so many values of a dimension; the others are in its visible remainder.
-pub const PAGE_VALUES_MAX: usize = 1_000;
+/// The maximum number of values that a rollup keeps per dimension. The others are merged into its remainder.
+pub const ROLLUP_VALUES_MAX: usize = 1_000;
 
-/// The cells of one dimension, sorted by value, and what caps have folded together.
+/// The cells of one dimension, sorted by value, plus a remainder for the values that exceeded a limit.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct CellTable {
-    /// Sorted by the bytes of the value, each value once. The empty value stands for "none".
+    /// Sorted by the bytes of the value, without duplicates. The empty value means "none".
     cells: Vec<(Text, Cell)>,
     remainder: Option<Remainder>,
     precision: Precision,
 }
 
-/// Values that a cap folded together: counted and visible, never dropped.
+/// The combined values that exceeded a limit. They are counted and shown, never dropped.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Remainder {
-    /// At most so many values are in it: a value that was folded in several hours counts in each.
+    /// An upper bound on the number of values. A value that overflowed in several hours counts once for each.
     pub values: u64,
     /// Their sums and visitors.
     pub cell: Cell,
 }
 
 impl CellTable {
-    /// A table over nothing, with the precision that goes with the dimension.
+    /// Creates an empty table with the precision of the dimension.
     #[must_use]
     pub const fn new(dimension: Dimension) -> Self {
         Self {
@@ -38,7 +38,7 @@ impl CellTable {
         }
     }
 
-    /// Totals are counted more precisely than values.
+    /// Returns the sketch precision of a dimension. Totals are counted more precisely than values.
     #[must_use]
     pub const fn precision_of(dimension: Dimension) -> Precision {
         match dimension {
@@ -47,7 +47,7 @@ impl CellTable {
         }
     }
 
-    /// Takes cells in any order, each value once.
+    /// Creates a table from cells in any order. Each value may occur only once.
     pub(super) fn from_cells(
         mut cells: Vec<(Text, Cell)>,
         remainder: Option<Remainder>,
@@ -61,42 +61,42 @@ impl CellTable {
         }
     }
 
-    /// The cells, sorted by value.
+    /// Returns the cells, sorted by value.
     #[must_use]
     pub fn cells(&self) -> &[(Text, Cell)] {
         &self.cells
     }
 
-    /// What caps folded together.
+    /// Returns the combined values that exceeded a limit.
     #[must_use]
     pub const fn remainder(&self) -> Option<&Remainder> {
         self.remainder.as_ref()
     }
 
-    /// The precision of its sets of visitors.
+    /// Returns the precision of the table's visitor sets.
     #[must_use]
     pub const fn precision(&self) -> Precision {
         self.precision
     }
 
-    /// True when nothing is in it.
+    /// Returns whether the table has neither cells nor a remainder.
     #[must_use]
     pub fn is_empty(&self) -> bool {
         self.cells.is_empty() && self.remainder.is_none()
     }
 
-    /// The cell of a value.
+    /// Returns the cell of a value.
     #[must_use]
     pub fn get(&self, value: &str) -> Option<&Cell> {
-        let place = self
+        let index = self
             .cells
-            .binary_search_by(|(known, _)| known.as_bytes().cmp(value.as_bytes()))
+            .binary_search_by(|(existing, _)| existing.as_bytes().cmp(value.as_bytes()))
             .ok()?;
-        self.cells.get(place).map(|(_, cell)| cell)
+        self.cells.get(index).map(|(_, cell)| cell)
     }
 
-    /// True when it says how many events some money is the sum of: pages of the first version cannot.
-    pub(super) fn counts_money(&self) -> bool {
+    /// Returns whether any revenue sum has an event count, which version 1 rollups cannot store.
+    pub(super) fn has_revenue_counts(&self) -> bool {
         let cells = self.cells.iter().map(|(_, cell)| cell);
         let remainder = self.remainder.iter().map(|remainder| &remainder.cell);
         cells
@@ -104,7 +104,7 @@ impl CellTable {
             .any(|cell| cell.revenue.iter().any(|sum| sum.events > 0))
     }
 
-    /// Roughly the memory that it takes.
+    /// Returns the approximate memory usage in bytes.
     #[must_use]
     pub fn memory_bytes(&self) -> usize {
         let cells = self.cells.iter().map(|(value, cell)| {
@@ -113,8 +113,8 @@ impl CellTable {
         size_of::<Self>() + cells.sum::<usize>()
     }
 
-    /// All cells and the remainder as one. In dimensions where an event can have several values, or none, this is
-    /// the sum over values, not the site's total: that is what [`Dimension::Total`] holds.
+    /// Merges all cells and the remainder into one cell. If an event can have several values or none in this dimension,
+    /// the result differs from the site's total, which [`Dimension::Total`] holds.
     #[must_use]
     pub fn sum(&self) -> Cell {
         let mut sum = Cell::new(self.precision);
@@ -127,38 +127,39 @@ impl CellTable {
         sum
     }
 
-    /// Adds a table of the same dimension; never cuts. Associative and commutative.
+    /// Adds a table of the same dimension without truncating. Merging is associative and commutative.
     pub fn merge(&mut self, other: &Self) {
         *self = Self::merge_all(self.precision, [&*self, other]);
     }
 
-    /// Merges tables of one dimension; never cuts.
+    /// Merges tables of one dimension without truncating.
     #[must_use]
     pub fn merge_all<'a>(precision: Precision, tables: impl IntoIterator<Item = &'a Self>) -> Self {
-        let mut places: HashMap<Text, usize> = HashMap::new();
+        let mut index_by_value: HashMap<Text, usize> = HashMap::new();
         let mut cells: Vec<(Text, Cell)> = Vec::new();
         let mut remainder: Option<Remainder> = None;
         for table in tables {
             for (value, cell) in &table.cells {
-                let known = places.get(value).and_then(|place| cells.get_mut(*place));
-                match known {
-                    Some((_, known)) => known.merge(cell),
+                let existing = index_by_value.get(value).and_then(|index| cells.get_mut(*index));
+                match existing {
+                    Some((_, existing)) => existing.merge(cell),
                     None => {
-                        places.insert(value.clone(), cells.len());
+                        index_by_value.insert(value.clone(), cells.len());
                         cells.push((value.clone(), cell.clone()));
                     }
                 }
             }
-            if let Some(theirs) = &table.remainder {
-                add_remainder(&mut remainder, precision, theirs.values, &theirs.cell);
+            if let Some(other_remainder) = &table.remainder {
+                add_remainder(&mut remainder, precision, other_remainder.values, &other_remainder.cell);
             }
         }
         Self::from_cells(cells, remainder, precision)
     }
 
-    /// Keeps the `values_max` heaviest values, by events and then by value; the others join the remainder.
+    /// Keeps the `values_max` values with the most events, breaking ties by value, and merges the others into the
+    /// remainder.
     #[must_use]
-    pub fn cut(mut self, values_max: usize) -> Self {
+    pub fn truncate(mut self, values_max: usize) -> Self {
         if self.cells.len() <= values_max {
             return self;
         }

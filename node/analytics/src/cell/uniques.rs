@@ -1,20 +1,20 @@
-//! A set of visitors that can be counted and merged: exact while small, a sketch beyond.
+//! A mergeable set of visitors that is exact while small and becomes a sketch when large.
 
 use ringtail_proto::VisitorId;
 use smallvec::SmallVec;
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
 use super::{
-    codec::{PageError, Reader, Writer},
+    codec::{RollupDecodeError, ByteReader, ByteWriter},
     registers::Registers,
 };
 
-/// How many registers the sketch of a set has, once it is one.
+/// The number of registers that a set uses once it becomes a sketch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Precision {
-    /// Of one value among many: 2^10 registers, standard error 3.25 %.
+    /// For a single dimension value: 2^10 registers, standard error 3.25 %.
     Value,
-    /// Of the whole site: 2^12 registers, standard error 1.625 %.
+    /// For the whole site: 2^12 registers, standard error 1.625 %.
     Total,
 }
 
@@ -26,8 +26,8 @@ impl Precision {
         }
     }
 
-    /// So many distinct hashes are kept one by one; one more makes it a sketch. A site has few totals and many
-    /// values, so totals may stay exact for longer.
+    /// Returns the maximum number of distinct hashes that are stored exactly. A site has few totals and many values, so
+    /// totals can stay exact for longer.
     #[must_use]
     pub const fn exact_hashes_max(self) -> usize {
         match self {
@@ -36,38 +36,39 @@ impl Precision {
         }
     }
 
-    /// Standard error of an estimate, as a share of it: 1.04 / √registers (Flajolet et al. 2007).
+    /// Returns the relative standard error of an estimate: 1.04 / √registers (Flajolet et al. 2007).
     #[must_use]
     pub fn relative_error(self) -> f64 {
         1.04 / f64::from(1_u32 << self.lg_k()).sqrt()
     }
 }
 
-/// Distinct visitors. Equal sets are equal values, whatever the order in which they were built.
+/// A set of distinct visitors. Equal sets compare equal regardless of insertion order.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Uniques {
     precision: Precision,
-    kept: Kept,
+    repr: Repr,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-enum Kept {
-    /// Sorted.
+enum Repr {
+    /// The sorted hashes.
     Exact(SmallVec<[u64; 2]>),
     Sketch(Registers),
 }
 
 impl Uniques {
-    /// The empty set.
+    /// Creates an empty set.
     #[must_use]
     pub const fn new(precision: Precision) -> Self {
         Self {
             precision,
-            kept: Kept::Exact(SmallVec::new_const()),
+            repr: Repr::Exact(SmallVec::new_const()),
         }
     }
 
-    /// The hash under which a site counts a visitor; keyed, so that nobody can aim at a register from outside.
+    /// Returns the hash under which a site counts a visitor. The hash is keyed so that an attacker cannot target a
+    /// register.
     #[must_use]
     pub fn hash(visitor: VisitorId, sketch_key: u64) -> u64 {
         xxh3_64_with_seed(&visitor.0.to_le_bytes(), sketch_key)
@@ -75,60 +76,60 @@ impl Uniques {
 
     /// Adds a visitor by its keyed hash.
     pub fn insert(&mut self, hash: u64) {
-        match &mut self.kept {
-            Kept::Sketch(registers) => registers.insert(hash),
-            Kept::Exact(hashes) => {
-                if let Err(place) = hashes.binary_search(&hash) {
-                    hashes.insert(place, hash);
-                    self.sketch_when_over();
+        match &mut self.repr {
+            Repr::Sketch(registers) => registers.insert(hash),
+            Repr::Exact(hashes) => {
+                if let Err(index) = hashes.binary_search(&hash) {
+                    hashes.insert(index, hash);
+                    self.sketch_if_over_limit();
                 }
             }
         }
     }
 
-    /// Adds all visitors of another set. The precision becomes the lower of both.
+    /// Adds all visitors of another set. The result has the lower of the two precisions.
     pub fn merge(&mut self, other: &Self) {
         self.lower_precision(other.precision);
-        match (&mut self.kept, &other.kept) {
-            (Kept::Exact(mine), Kept::Exact(theirs)) => {
-                merge_sorted(mine, theirs);
-                self.sketch_when_over();
+        match (&mut self.repr, &other.repr) {
+            (Repr::Exact(existing), Repr::Exact(incoming)) => {
+                merge_sorted(existing, incoming);
+                self.sketch_if_over_limit();
             }
-            (Kept::Sketch(registers), Kept::Exact(hashes)) => {
+            (Repr::Sketch(registers), Repr::Exact(hashes)) => {
                 for hash in hashes {
                     registers.insert(*hash);
                 }
             }
-            (Kept::Exact(_), Kept::Sketch(theirs)) => {
+            (Repr::Exact(_), Repr::Sketch(incoming)) => {
                 self.make_sketch();
-                self.merge_registers(theirs);
+                self.merge_registers(incoming);
             }
-            (Kept::Sketch(_), Kept::Sketch(theirs)) => self.merge_registers(theirs),
+            (Repr::Sketch(_), Repr::Sketch(incoming)) => self.merge_registers(incoming),
         }
     }
 
-    /// The number of distinct visitors; exact or estimated.
+    /// Returns the exact or estimated number of distinct visitors.
     #[must_use]
     pub fn estimate(&self) -> u64 {
-        match &self.kept {
-            Kept::Exact(hashes) => hashes.len() as u64,
-            Kept::Sketch(registers) => registers.estimate().round() as u64,
+        match &self.repr {
+            Repr::Exact(hashes) => hashes.len() as u64,
+            Repr::Sketch(registers) => registers.estimate().round() as u64,
         }
     }
 
-    /// True when the count is no estimate.
+    /// Returns whether the count is exact.
     #[must_use]
     pub const fn is_exact(&self) -> bool {
-        matches!(self.kept, Kept::Exact(_))
+        matches!(self.repr, Repr::Exact(_))
     }
 
-    /// True when nobody is in it.
+    /// Returns whether the set is empty.
     #[must_use]
     pub fn is_empty(&self) -> bool {
-        matches!(&self.kept, Kept::Exact(hashes) if hashes.is_empty())
+        matches!(&self.repr, Repr::Exact(hashes) if hashes.is_empty())
     }
 
-    /// Standard error of the count as a share of it; 0 when exact.
+    /// Returns the relative standard error of the count, or 0 if it is exact.
     #[must_use]
     pub fn relative_error(&self) -> f64 {
         if self.is_exact() {
@@ -138,45 +139,46 @@ impl Uniques {
         }
     }
 
-    /// Memory beside the value itself.
+    /// Returns the heap memory used by the set.
     pub(super) fn heap_bytes(&self) -> usize {
-        match &self.kept {
-            Kept::Exact(hashes) if hashes.spilled() => hashes.capacity() * size_of::<u64>(),
-            Kept::Exact(_) => 0,
-            Kept::Sketch(registers) => registers.bytes().len(),
+        match &self.repr {
+            Repr::Exact(hashes) if hashes.spilled() => hashes.capacity() * size_of::<u64>(),
+            Repr::Exact(_) => 0,
+            Repr::Sketch(registers) => registers.bytes().len(),
         }
     }
 
-    /// Number of hashes + 1 and the hashes, or 0 and the registers; the precision goes with the table.
-    pub(super) fn encode(&self, writer: &mut Writer) {
-        match &self.kept {
-            Kept::Exact(hashes) => {
-                writer.number(hashes.len() as u64 + 1);
+    /// Writes the number of hashes plus one and the hashes, or 0 and the registers. The precision is implied by the
+    /// table.
+    pub(super) fn encode(&self, writer: &mut ByteWriter) {
+        match &self.repr {
+            Repr::Exact(hashes) => {
+                writer.varint(hashes.len() as u64 + 1);
                 for hash in hashes {
                     writer.bytes(&hash.to_le_bytes());
                 }
             }
-            Kept::Sketch(registers) => {
-                writer.number(0);
+            Repr::Sketch(registers) => {
+                writer.varint(0);
                 writer.bytes(registers.bytes());
             }
         }
     }
 
-    pub(super) fn decode(reader: &mut Reader<'_>, precision: Precision) -> Result<Self, PageError> {
-        let kept = match reader.number()? {
+    pub(super) fn decode(reader: &mut ByteReader<'_>, precision: Precision) -> Result<Self, RollupDecodeError> {
+        let repr = match reader.varint()? {
             0 => {
                 let bytes = reader.bytes(1 << precision.lg_k())?;
                 let registers = Registers::from_bytes(precision.lg_k(), bytes)
-                    .ok_or(PageError::Malformed("a register is out of range"))?;
-                Kept::Sketch(registers)
+                    .ok_or(RollupDecodeError::Malformed("a register is out of range"))?;
+                Repr::Sketch(registers)
             }
             count_plus_one if count_plus_one <= precision.exact_hashes_max() as u64 + 1 => {
-                Kept::Exact(decode_hashes(reader, count_plus_one as usize - 1)?)
+                Repr::Exact(decode_hashes(reader, count_plus_one as usize - 1)?)
             }
-            _ => return Err(PageError::Malformed("more exact hashes than allowed")),
+            _ => return Err(RollupDecodeError::Malformed("more exact hashes than allowed")),
         };
-        Ok(Self { precision, kept })
+        Ok(Self { precision, repr })
     }
 
     fn lower_precision(&mut self, to: Precision) {
@@ -184,43 +186,43 @@ impl Uniques {
             return;
         }
         self.precision = to;
-        if let Kept::Sketch(registers) = &mut self.kept {
+        if let Repr::Sketch(registers) = &mut self.repr {
             registers.shrink(1 << to.lg_k());
         }
     }
 
-    fn sketch_when_over(&mut self) {
-        if matches!(&self.kept, Kept::Exact(hashes) if hashes.len() > self.precision.exact_hashes_max())
+    fn sketch_if_over_limit(&mut self) {
+        if matches!(&self.repr, Repr::Exact(hashes) if hashes.len() > self.precision.exact_hashes_max())
         {
             self.make_sketch();
         }
     }
 
     fn make_sketch(&mut self) {
-        if let Kept::Exact(hashes) = &self.kept {
+        if let Repr::Exact(hashes) = &self.repr {
             let mut registers = Registers::new(self.precision.lg_k());
             for hash in hashes {
                 registers.insert(*hash);
             }
-            self.kept = Kept::Sketch(registers);
+            self.repr = Repr::Sketch(registers);
         }
     }
 
-    fn merge_registers(&mut self, theirs: &Registers) {
-        if let Kept::Sketch(registers) = &mut self.kept {
-            registers.merge(theirs);
+    fn merge_registers(&mut self, incoming: &Registers) {
+        if let Repr::Sketch(registers) = &mut self.repr {
+            registers.merge(incoming);
         }
     }
 }
 
-/// Sorted and distinct, or the page is damaged.
-fn decode_hashes(reader: &mut Reader<'_>, count: usize) -> Result<SmallVec<[u64; 2]>, PageError> {
+/// Decodes exact hashes. Fails unless they are sorted and distinct.
+fn decode_hashes(reader: &mut ByteReader<'_>, count: usize) -> Result<SmallVec<[u64; 2]>, RollupDecodeError> {
     let mut hashes = SmallVec::with_capacity(count);
     let mut last = None;
     for _ in 0..count {
         let hash = u64::from_le_bytes(reader.array()?);
         if last.is_some_and(|last| last >= hash) {
-            return Err(PageError::Malformed("exact hashes are not in order"));
+            return Err(RollupDecodeError::Malformed("exact hashes are not in order"));
         }
         last = Some(hash);
         hashes.push(hash);
@@ -228,17 +230,17 @@ fn decode_hashes(reader: &mut Reader<'_>, count: usize) -> Result<SmallVec<[u64;
     Ok(hashes)
 }
 
-/// Adds the sorted `theirs` to the sorted `mine`.
-fn merge_sorted(mine: &mut SmallVec<[u64; 2]>, theirs: &[u64]) {
-    if let [hash] = theirs {
-        if let Err(place) = mine.binary_search(hash) {
-            mine.insert(place, *hash);
+/// Merges the sorted `incoming` into the sorted `existing`.
+fn merge_sorted(existing: &mut SmallVec<[u64; 2]>, incoming: &[u64]) {
+    if let [hash] = incoming {
+        if let Err(index) = existing.binary_search(hash) {
+            existing.insert(index, *hash);
         }
         return;
     }
-    let mut merged = SmallVec::with_capacity(mine.len() + theirs.len());
-    let mut left = mine.iter().copied().peekable();
-    let mut right = theirs.iter().copied().peekable();
+    let mut merged = SmallVec::with_capacity(existing.len() + incoming.len());
+    let mut left = existing.iter().copied().peekable();
+    let mut right = incoming.iter().copied().peekable();
     while let (Some(a), Some(b)) = (left.peek().copied(), right.peek().copied()) {
         merged.push(a.min(b));
         if a <= b {
@@ -250,5 +252,5 @@ fn merge_sorted(mine: &mut SmallVec<[u64; 2]>, theirs: &[u64]) {
     }
     merged.extend(left);
     merged.extend(right);
-    *mine = merged;
+    *existing = merged;
 }

@@ -1,21 +1,21 @@
-//! Sets of visitors as bytes of their own, for minutes in the state's rows.
+//! A standalone encoding of visitor sets, used for the minutes in the state's rows.
 
 use super::{
-    codec::{Reader, Writer},
+    codec::{ByteReader, ByteWriter},
     uniques::{Precision, Uniques},
 };
 
 impl Uniques {
-    /// The set's bytes; equal sets have equal bytes.
+    /// Encodes the set. Equal sets have equal bytes.
     pub(crate) fn to_stored(&self) -> Vec<u8> {
-        let mut writer = Writer(Vec::new());
+        let mut writer = ByteWriter(Vec::new());
         self.encode(&mut writer);
         writer.0
     }
 
-    /// Reads what [`Self::to_stored`] wrote; none when it is damaged.
+    /// Decodes the output of [`Self::to_stored`]. Returns `None` if the bytes are corrupt.
     pub(crate) fn from_stored(bytes: &[u8], precision: Precision) -> Option<Self> {
-        let mut reader = Reader(bytes);
+        let mut reader = ByteReader(bytes);
         let set = Self::decode(&mut reader, precision).ok()?;
         reader.0.is_empty().then_some(set)
     }

@@ -3,26 +3,26 @@
 use bytes::Bytes;
 use xorf::{BinaryFuse16, BinaryFuse16Ref, DmaSerializable, Filter, FilterRef};
 
-use crate::rows::stored_hour::{RowError, damaged, versioned};
+use crate::rows::stored_hour::{RowError, damaged, strip_version};
 
 const FILTER_VERSION: u8 = 1;
-/// Up to so many ids are listed instead: a fuse filter has a floor under its size.
+/// Up to this many ids are stored as a list, because a fuse filter has a minimum size.
 const LISTED_MAX: usize = 16;
 const LISTED: u8 = 0;
 const FUSE: u8 = 1;
 
-/// Says "certainly not" or "perhaps" (a share of 2⁻¹⁶ wrongly).
+/// An approximate membership filter with a false positive rate of 2⁻¹⁶ and no false negatives.
 ///
-/// Kept as the bytes of its row: version, kind, and sorted hashes, or descriptor and fingerprints of a binary fuse
-/// filter (Graf and Lemire 2022).
+/// It is held as the bytes of its row: version, kind, and either sorted hashes or the descriptor and fingerprints of a
+/// binary fuse filter (Graf and Lemire 2022).
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct IdFilter {
     row: Bytes,
 }
 
 impl IdFilter {
-    /// The filter over these hashes, which are sorted and distinct.
-    pub(crate) fn of(hashes: &[u64]) -> Self {
+    /// Builds a filter from sorted, distinct hashes.
+    pub(crate) fn from_hashes(hashes: &[u64]) -> Self {
         let mut row = vec![FILTER_VERSION];
         let fuse = match hashes.len() {
             ..=LISTED_MAX => None,
@@ -46,27 +46,27 @@ impl IdFilter {
         Self { row: row.into() }
     }
 
-    /// The row's value.
+    /// Returns the encoded row.
     pub(crate) fn to_row(&self) -> Bytes {
         self.row.clone()
     }
 
-    /// Reads a row; the shape is checked here, so that lookups cannot fail.
+    /// Decodes a row and validates its structure, so that lookups cannot fail.
     pub(crate) fn from_row(row: Bytes) -> Result<Self, RowError> {
-        let body = versioned(&row, FILTER_VERSION..=FILTER_VERSION)?;
+        let body = strip_version(&row, FILTER_VERSION..=FILTER_VERSION)?;
         let (kind, body) = body.split_first().ok_or(RowError::Truncated)?;
-        let is_whole = match *kind {
+        let is_valid = match *kind {
             LISTED => body.len().is_multiple_of(size_of::<u64>()),
-            FUSE => is_whole_fuse(body),
+            FUSE => is_valid_fuse(body),
             _ => false,
         };
-        if !is_whole {
+        if !is_valid {
             return Err(damaged("id filter"));
         }
         Ok(Self { row })
     }
 
-    /// False when the hash is certainly none of the hour's.
+    /// Returns `false` if the hash is definitely not in the filter.
     pub(crate) fn may_contain(&self, hash: u64) -> bool {
         let Some([_, kind, body @ ..]) = self.row.get(..) else {
             return false;
@@ -85,16 +85,16 @@ impl IdFilter {
     }
 }
 
-/// Descriptor: seed u64, segment length, its mask and the length of all segments but the last two as u32 each; a lookup
-/// touches three segments beyond the last of them.
-fn is_whole_fuse(body: &[u8]) -> bool {
+/// Validates a fuse filter. The descriptor holds a u64 seed and three u32 values: the segment length, its mask, and the
+/// length of all segments but the last two. A lookup reads three consecutive segments, so two more must follow.
+fn is_valid_fuse(body: &[u8]) -> bool {
     let Some((descriptor, fingerprints)) = body.split_at_checked(BinaryFuse16::DESCRIPTOR_LEN)
     else {
         return false;
     };
-    let number = |at: usize| {
+    let number = |offset: usize| {
         let bytes = descriptor
-            .get(at..at + 4)
+            .get(offset..offset + 4)
             .and_then(|bytes| bytes.try_into().ok());
         bytes.map_or(0, u32::from_le_bytes) as usize
     };

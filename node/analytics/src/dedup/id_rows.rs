@@ -5,11 +5,11 @@
 
 use bytes::Bytes;
 
-use crate::rows::stored_hour::{RowError, damaged, versioned};
+use crate::rows::stored_hour::{RowError, damaged, strip_version};
 
 const IDS_VERSION: u8 = 1;
 
-/// Writes ids; sorts them.
+/// Sorts and encodes ids.
 pub(crate) fn encode(mut ids: Vec<(u64, u64)>) -> Bytes {
     ids.sort_unstable();
     let lowest = ids.iter().map(|(_, index)| *index).min().unwrap_or(0);
@@ -41,7 +41,7 @@ pub(crate) struct IdRows<'a> {
 
 impl<'a> IdRows<'a> {
     pub(crate) fn read(row: &'a [u8]) -> Result<Self, RowError> {
-        let body = versioned(row, IDS_VERSION..=IDS_VERSION)?;
+        let body = strip_version(row, IDS_VERSION..=IDS_VERSION)?;
         let (width, body) = body.split_first().ok_or(RowError::Truncated)?;
         let (lowest, body) = body.split_first_chunk::<8>().ok_or(RowError::Truncated)?;
         let width = usize::from(*width);
@@ -58,7 +58,7 @@ impl<'a> IdRows<'a> {
         })
     }
 
-    /// The index under which a hash was first accepted.
+    /// Returns the log index at which a hash was first accepted.
     pub(crate) fn find(&self, hash: u64) -> Option<u64> {
         let (mut from, mut to) = (0, self.hashes.len() / 8);
         while from < to {
@@ -73,22 +73,22 @@ impl<'a> IdRows<'a> {
     }
 
     pub(crate) fn iter(&self) -> impl Iterator<Item = (u64, u64)> + '_ {
-        (0..self.hashes.len() / 8).map(|at| (self.hash(at), self.index(at)))
+        (0..self.hashes.len() / 8).map(|position| (self.hash(position), self.index(position)))
     }
 
-    fn hash(&self, at: usize) -> u64 {
-        number(self.hashes, at, 8)
+    fn hash(&self, position: usize) -> u64 {
+        read_uint(self.hashes, position, 8)
     }
 
-    fn index(&self, at: usize) -> u64 {
+    fn index(&self, position: usize) -> u64 {
         self.lowest
-            .saturating_add(number(self.offsets, at, self.width))
+            .saturating_add(read_uint(self.offsets, position, self.width))
     }
 }
 
-fn number(bytes: &[u8], at: usize, width: usize) -> u64 {
+fn read_uint(bytes: &[u8], position: usize, width: usize) -> u64 {
     let mut value = [0; 8];
-    let found = bytes.get(at * width..(at + 1) * width).unwrap_or_default();
+    let found = bytes.get(position * width..(position + 1) * width).unwrap_or_default();
     for (to, from) in value.iter_mut().zip(found) {
         *to = *from;
     }

@@ -1,14 +1,15 @@
-//! Which event ids were counted: exact for recent stamps, filters with an exact look into the store for older ones.
+//! Deduplication of event ids. Recent ids are held in memory. Older ones are checked against a filter and then looked
+//! up in the store.
 //!
-//! Ids are kept by the UTC hour of the stamp of the entry that first accepted them, so that whole hours can be
-//! forgotten. An hour is remembered until no event of its time could be accepted any more. Lines of imported logs are
-//! kept apart, by the hour of the log and for weeks.
+//! Ids are grouped by the UTC hour of the leader timestamp of the entry that first accepted them, so that whole hours
+//! can expire. An hour is retained until none of its events could be accepted again. Lines of imported logs are tracked
+//! separately, by the hour of the log line, and are retained for weeks.
 
-mod directory;
+mod hours;
 mod id_filter;
 mod id_rows;
-mod known_lines;
+mod imported_lines;
 
-pub(crate) use directory::{Dedup, DedupView, StoredDedup};
+pub(crate) use hours::{Dedup, DedupView, StoredDedup};
 pub(crate) use id_filter::IdFilter;
-pub(crate) use known_lines::KnownLines;
+pub(crate) use imported_lines::ImportedLines;

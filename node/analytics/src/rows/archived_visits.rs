@@ -7,52 +7,53 @@ use ringtail_proto::{
 use super::stored_hour::{RowError, StoredHour};
 use crate::{
     Dimension, SiteView, ValueId, Values,
-    rows::Touches,
+    rows::HitSelection,
     visit::{
         derive::{VisitFacts, visits},
-        part::Part,
-        sums::Sums,
+        segment::VisitSegment,
+        sums::EventSums,
     },
 };
 
-/// What visits did in an hour, from its stored [`ringtail_proto::SiteRow::Rows`]. Values that the hour has folded into its
-/// remainder are unknown.
+/// Returns the visit segments of an hour from its stored [`ringtail_proto::SiteRow::Rows`]. Values that were folded
+/// into the hour's remainder are unknown.
 ///
 /// # Errors
-/// When the row is damaged or of a newer version.
+///
+/// Fails if the row is corrupt or has a newer version.
 pub fn archived_visits(row: &[u8]) -> Result<Vec<VisitPart>, RowError> {
     let hour = StoredHour::decode(row)?;
     let values = hour.interner.values();
-    // A visit of engagement alone does not count.
-    let parts = hour.rows.iter().filter_map(|row| {
-        let (sums, facts) = row.counted(values, Touches::Of(Dimension::Total))?;
-        Some(part_of(&row.part, &sums, &facts, values))
+    // A visit with only engagement events does not count.
+    let segments = hour.rows.iter().filter_map(|row| {
+        let (sums, facts) = row.sums_and_facts(values, HitSelection::Of(Dimension::Total))?;
+        Some(export_segment(&row.segment, &sums, &facts, values))
     });
-    Ok(parts.collect())
+    Ok(segments.collect())
 }
 
 impl SiteView {
-    /// The same of the hours in memory.
+    /// Returns the visit segments of the hours in memory, like [`archived_visits`].
     pub fn hot_visits(&self) -> impl Iterator<Item = (HourStart, VisitPart)> + '_ {
-        self.chains().flat_map(visits).flat_map(move |visit| {
-            let parts = visit.parts.clone().into_iter().enumerate();
-            let visit = visit.summed(self.values(), Touches::Of(Dimension::Total));
-            let hot = parts.filter(|(_, part)| part.hour >= self.hot_from());
-            hot.filter_map(move |(position, part)| {
+        self.runs().flat_map(visits).flat_map(move |visit| {
+            let segments = visit.segments.clone().into_iter().enumerate();
+            let visit = visit.with_sums(self.values(), HitSelection::Of(Dimension::Total));
+            let hot = segments.filter(|(_, segment)| segment.hour >= self.hot_from());
+            hot.filter_map(move |(position, segment)| {
                 let (sums, facts) = (visit.sums(position)?, visit.facts(position)?);
-                Some((part.hour, part_of(part, sums, &facts, self.values())))
+                Some((segment.hour, export_segment(segment, sums, &facts, self.values())))
             })
         })
     }
 }
 
-fn part_of(part: &Part, sums: &Sums, facts: &VisitFacts, values: &Values) -> VisitPart {
+fn export_segment(segment: &VisitSegment, sums: &EventSums, facts: &VisitFacts, values: &Values) -> VisitPart {
     let page = |id: ValueId| -> Option<Text> { values.text(id).cloned() };
     VisitPart {
-        // Over midnight a visit goes on under another id: events of the hour have this one.
-        visitor: VisitorId(part.first.visitor),
-        first: UnixMillis(part.first.time_ms),
-        last: UnixMillis(part.last_ms),
+        // A visit that crosses midnight continues under another visitor id. This is the id of the hour's events.
+        visitor: VisitorId(segment.first.visitor),
+        first: UnixMillis(segment.first.time_ms),
+        last: UnixMillis(segment.last_ms),
         events: sums.events,
         pageviews: sums.pageviews,
         engaged_ms: sums.engaged_ms,
@@ -60,7 +61,7 @@ fn part_of(part: &Part, sums: &Sums, facts: &VisitFacts, values: &Values) -> Vis
             entry_page: page(facts.entry_page),
             exit_page: page(facts.exit_page),
             client: values.client(facts.client).cloned().unwrap_or_default(),
-            geo: values.place(facts.place).cloned().unwrap_or_default(),
+            geo: values.geo(facts.geo).cloned().unwrap_or_default(),
             acquisition: values
                 .acquisition(facts.acquisition)
                 .cloned()

@@ -1,5 +1,5 @@
-//! Numbers at rest, column by column: first the lowest byte of each, then the next ones, as many as the largest needs.
-//! Compression finds more in that than in numbers side by side.
+//! Columnar storage of numbers in byte planes: first the lowest byte of every number, then the next byte, up to the
+//! width of the largest number. This compresses better than consecutive numbers.
 
 use std::ops::{BitOrAssign, Range, Shl};
 
@@ -7,18 +7,18 @@ use bytes::Bytes;
 
 use super::stored_hour::{RowError, damaged};
 
-/// Columns of one length.
+/// Writes columns of equal length.
 #[derive(Debug, Default)]
 pub(crate) struct ColumnWriter(pub(crate) Vec<u8>);
 
-/// Reads them again, in their order.
+/// Reads columns in the order in which they were written.
 #[derive(Debug)]
 pub(crate) struct ColumnReader<'a> {
     bytes: &'a [u8],
     len: usize,
 }
 
-/// A number that a column can have.
+/// An integer type that a column can hold.
 pub(crate) trait Number: Copy + From<u8> + Shl<u32, Output = Self> + BitOrAssign {}
 
 impl Number for u32 {}
@@ -41,7 +41,7 @@ impl<'a> ColumnReader<'a> {
         Self { bytes, len }
     }
 
-    /// The next column. An absent one is all zeros.
+    /// Reads the next column. A missing column is all zeros.
     pub(crate) fn next<T: Number>(&mut self) -> Result<Vec<T>, RowError> {
         let (width, rest) = self.bytes.split_first().unwrap_or((&0, &[]));
         let width = usize::from(*width);
@@ -55,31 +55,31 @@ impl<'a> ColumnReader<'a> {
         let Some(lowest) = planes.next() else {
             return Ok(vec![T::from(0); self.len]);
         };
-        let mut numbers: Vec<T> = lowest.iter().map(|part| T::from(*part)).collect();
+        let mut numbers: Vec<T> = lowest.iter().map(|plane_byte| T::from(*plane_byte)).collect();
         for (byte, plane) in (1..).zip(planes) {
-            for (number, part) in numbers.iter_mut().zip(plane) {
-                *number |= T::from(*part) << (8 * byte);
+            for (number, plane_byte) in numbers.iter_mut().zip(plane) {
+                *number |= T::from(*plane_byte) << (8 * byte);
             }
         }
         Ok(numbers)
     }
 
-    /// What follows the columns.
+    /// Returns the bytes after the columns read so far.
     pub(crate) const fn rest(&self) -> &'a [u8] {
         self.bytes
     }
 }
 
-/// A column as it rests: a number is put together when somebody looks at it.
+/// A column in its stored form. Numbers are assembled from the planes on access.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct PackedColumn {
-    /// One plane at least.
+    /// The byte planes. There is always at least one.
     planes: Bytes,
     len: usize,
 }
 
 impl PackedColumn {
-    /// Takes a section that has one column. An absent one is all zeros.
+    /// Reads a section that holds one column. A missing column is all zeros.
     pub(crate) fn read(bytes: &Bytes, len: usize) -> Result<Self, RowError> {
         let width = bytes.first().copied().map_or(0, usize::from);
         if width > size_of::<u32>() {
@@ -93,78 +93,78 @@ impl PackedColumn {
         Ok(Self { planes, len })
     }
 
-    /// Packs numbers.
-    pub(crate) fn of(numbers: &[u32]) -> Self {
+    /// Packs numbers into a column.
+    pub(crate) fn from_numbers(numbers: &[u32]) -> Self {
         let mut column = ColumnWriter::default();
         column.push(numbers.iter().map(|number| u64::from(*number)));
         let column = Self::read(&column.0.into(), numbers.len());
-        column.expect("it was written for so many numbers")
+        column.expect("the column was written with this length")
     }
 
-    /// The number at a position.
+    /// Returns the number at a position.
     #[inline]
     pub(crate) fn get(&self, position: usize) -> Option<u32> {
         if position >= self.len {
             return None;
         }
-        let (mut number, mut place, mut shift) = (0, position, 0);
-        while let Some(part) = self.planes.get(place) {
-            number |= u32::from(*part) << shift;
-            place += self.len;
+        let (mut number, mut offset, mut shift) = (0, position, 0);
+        while let Some(plane_byte) = self.planes.get(offset) {
+            number |= u32::from(*plane_byte) << shift;
+            offset += self.len;
             shift += 8;
         }
         Some(number)
     }
 
-    /// The numbers at some positions.
+    /// Returns the numbers in a range of positions.
     pub(crate) fn numbers(&self, positions: Range<usize>) -> impl Iterator<Item = u32> {
-        // Nearly every column has one plane or two.
+        // Nearly every column has one or two planes.
         let is_wide = self.planes.len() > 2 * self.len;
         let (low, high) = (self.plane(0, &positions), self.plane(1, &positions));
         let numbers = positions.zip(low).enumerate();
-        numbers.map(move |(place, (position, low))| match is_wide {
+        numbers.map(move |(offset, (position, low))| match is_wide {
             true => self.get(position).unwrap_or_default(),
             false => {
-                u16::from_le_bytes([*low, high.get(place).copied().unwrap_or_default()]).into()
+                u16::from_le_bytes([*low, high.get(offset).copied().unwrap_or_default()]).into()
             }
         })
     }
 
-    /// Which numbers are wanted: a bit for each position, the first ones lowest. Each number is decided on once; they are
-    /// positions of a dictionary or kinds, so that a table of them is small.
-    pub(crate) fn marks(&self, is_wanted: &dyn Fn(u32) -> bool) -> Vec<u64> {
+    /// Returns a bitmap, least significant bit first, of the positions whose number satisfies `is_match`. The predicate
+    /// runs at most once per distinct number. The numbers are dictionary ids or kinds, so the lookup table is small.
+    pub(crate) fn match_bitmap(&self, is_match: &dyn Fn(u32) -> bool) -> Vec<u64> {
         const BITS: usize = u64::BITS as usize;
         const UNKNOWN: u8 = 2;
         let largest = self.largest();
         if self.planes.len() == self.len && largest as usize * BITS < self.len {
-            // So few numbers that each is decided on, whether it occurs or not.
-            let wanted =
-                std::array::from_fn(|number| number as u32 <= largest && is_wanted(number as u32));
-            return marks_of_bytes(&self.planes, &wanted);
+            // The range is small enough to evaluate every number, whether or not it occurs.
+            let matches =
+                std::array::from_fn(|number| number as u32 <= largest && is_match(number as u32));
+            return byte_match_bitmap(&self.planes, &matches);
         }
-        let mut wanted = vec![UNKNOWN; largest as usize + 1];
-        let marks = (0..self.len).step_by(BITS).map(|start| {
+        let mut matches = vec![UNKNOWN; largest as usize + 1];
+        let bitmap = (0..self.len).step_by(BITS).map(|start| {
             let positions = start..self.len.min(start + BITS);
             let missing = BITS - positions.len();
-            let mut marks = 0_u64;
-            self.each(positions, |number| {
-                let bit = wanted.get_mut(number as usize).map_or(0, |wanted| {
-                    if *wanted == UNKNOWN {
-                        *wanted = is_wanted(number).into();
+            let mut bitmap = 0_u64;
+            self.for_each(positions, |number| {
+                let bit = matches.get_mut(number as usize).map_or(0, |matches| {
+                    if *matches == UNKNOWN {
+                        *matches = is_match(number).into();
                     }
-                    *wanted
+                    *matches
                 });
-                marks = 2 * marks + u64::from(bit);
+                bitmap = 2 * bitmap + u64::from(bit);
             });
-            marks.reverse_bits() >> missing
+            bitmap.reverse_bits() >> missing
         });
-        marks.collect()
+        bitmap.collect()
     }
 
-    /// By number, whether it occurs.
+    /// Returns a table, indexed by number, of whether the number occurs in the column.
     pub(crate) fn occurring(&self) -> Vec<bool> {
         let mut found = vec![false; self.largest() as usize + 1];
-        self.each(0..self.len, |number| {
+        self.for_each(0..self.len, |number| {
             if let Some(occurs) = found.get_mut(number as usize) {
                 *occurs = true;
             }
@@ -172,9 +172,9 @@ impl PackedColumn {
         found
     }
 
-    /// Gives the numbers at some positions to `each`.
+    /// Calls `each` for every number in a range of positions.
     #[inline]
-    fn each(&self, positions: Range<usize>, mut each: impl FnMut(u32)) {
+    fn for_each(&self, positions: Range<usize>, mut each: impl FnMut(u32)) {
         let (low, high) = (self.plane(0, &positions), self.plane(1, &positions));
         match self.planes.len().checked_div(self.len) {
             Some(1) => low.iter().for_each(|low| each((*low).into())),
@@ -189,8 +189,8 @@ impl PackedColumn {
         }
     }
 
-    /// The lowest byte of each number.
-    pub(crate) fn lowest(&self, positions: &Range<usize>) -> &[u8] {
+    /// Returns the lowest byte of each number.
+    pub(crate) fn low_bytes(&self, positions: &Range<usize>) -> &[u8] {
         self.plane(0, positions)
     }
 
@@ -200,7 +200,7 @@ impl PackedColumn {
         plane.get(positions.clone()).unwrap_or_default()
     }
 
-    /// The largest number; 0 when there is none.
+    /// Returns the largest number, or 0 if the column is empty.
     pub(crate) fn largest(&self) -> u32 {
         let mut planes = self.planes.chunks_exact(self.len.max(1));
         match (planes.next(), planes.next(), planes.next()) {
@@ -222,15 +222,15 @@ impl PackedColumn {
     }
 }
 
-/// A bit for each byte, the first ones lowest.
-fn marks_of_bytes(bytes: &[u8], wanted: &[bool; 256]) -> Vec<u64> {
+/// Returns a bitmap of the matching bytes, least significant bit first.
+fn byte_match_bitmap(bytes: &[u8], matches: &[bool; 256]) -> Vec<u64> {
     let mut all = (0..=u8::MAX)
-        .zip(wanted)
-        .filter(|(_, is_wanted)| **is_wanted);
+        .zip(matches)
+        .filter(|(_, is_match)| **is_match);
     match (all.next(), all.next()) {
-        // The usual filter, for which the processor compares many bytes at once.
+        // The common case of a single value, which the CPU can compare against many bytes at once.
         (Some((only, _)), None) => bits(bytes, |byte| byte == only),
-        _ => bits(bytes, |byte| wanted.get(usize::from(byte)) == Some(&true)),
+        _ => bits(bytes, |byte| matches.get(usize::from(byte)) == Some(&true)),
     }
 }
 
@@ -257,7 +257,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn columns_are_read_as_they_were_written(
+        fn columns_round_trip(
             rows in prop::collection::vec((any::<u64>(), any::<u32>(), 0..3_u32), 0..50),
             shift in 0..64_u32,
         ) {
@@ -278,7 +278,7 @@ mod tests {
         }
 
         #[test]
-        fn marks_are_those_of_the_wanted_numbers(
+        fn bitmap_marks_exactly_the_matching_numbers(
             numbers in prop::collection::vec(any::<u32>(), 0..700),
             end in prop::sample::select(vec![1_u32, 2, 9, 300, 70_000]),
             every in 1..10_u32,
@@ -289,11 +289,11 @@ mod tests {
             for (position, number) in numbers.iter().enumerate() {
                 expect[position / 64] |= u64::from(is_wanted(*number)) << (position % 64);
             }
-            prop_assert_eq!(PackedColumn::of(&numbers).marks(&is_wanted), expect);
+            prop_assert_eq!(PackedColumn::from_numbers(&numbers).match_bitmap(&is_wanted), expect);
         }
 
         #[test]
-        fn a_packed_column_has_the_same_numbers(
+        fn packed_column_returns_the_original_numbers(
             numbers in prop::collection::vec(any::<u32>(), 0..50),
             shift in 0..=32_u32,
         ) {
@@ -304,14 +304,14 @@ mod tests {
             let read: Vec<u32> = (0..).map_while(|position| column.get(position)).collect();
             prop_assert_eq!(column.largest(), numbers.iter().copied().max().unwrap_or(0));
             let lowest: Vec<u8> = numbers.iter().map(|number| *number as u8).collect();
-            prop_assert_eq!(column.lowest(&(0..numbers.len())), lowest);
+            prop_assert_eq!(column.low_bytes(&(0..numbers.len())), lowest);
             prop_assert_eq!(column.numbers(0..numbers.len()).collect::<Vec<u32>>(), numbers.clone());
             prop_assert_eq!(read, numbers);
         }
     }
 
     #[test]
-    fn what_does_not_fit_is_damage() {
+    fn oversized_or_truncated_columns_are_rejected() {
         let mut writer = ColumnWriter::default();
         writer.push([1 << 40, 2].into_iter());
         assert!(ColumnReader::new(&writer.0, 2).next::<u32>().is_err());
@@ -319,10 +319,10 @@ mod tests {
         assert_eq!(ColumnReader::new(&[], 2).next::<u32>(), Ok(vec![0, 0]));
         let packed = |len: usize| PackedColumn::read(&writer.0.clone().into(), len);
         assert!(packed(2).is_err());
-        let cut = |len: usize| PackedColumn::read(&vec![1, 7, 7].into(), len);
-        assert!(cut(2).is_ok());
-        assert_eq!(cut(3).unwrap_err(), RowError::Truncated);
-        assert_eq!(cut(usize::MAX).unwrap_err(), RowError::Truncated);
+        let truncated = |len: usize| PackedColumn::read(&vec![1, 7, 7].into(), len);
+        assert!(truncated(2).is_ok());
+        assert_eq!(truncated(3).unwrap_err(), RowError::Truncated);
+        assert_eq!(truncated(usize::MAX).unwrap_err(), RowError::Truncated);
         let absent = PackedColumn::read(&Bytes::new(), 2).unwrap();
         assert_eq!(
             [0, 1, 2].map(|position| absent.get(position)),

@@ -1,37 +1,38 @@
-//! Columns of few distinct numbers, in less than a byte for each. In a byte each they are short matches for zstd, which take
-//! longer to unpack than anything else in a row.
+//! Encodings that use less than a byte per number for columns with few distinct numbers. At one byte each, such columns
+//! become short zstd matches, which take longer to decompress than anything else in a row.
 //!
-//! The first byte names the form; a [plain column](super::columns) has its width there.
+//! The first byte identifies the encoding. A [plain column](super::columns) stores its width there.
 
 use bytes::Bytes;
 
 use super::{
     columns::ColumnWriter,
-    hour_columns::stored,
+    hour_columns::encode_id,
     stored_hour::{RowError, damaged},
 };
 use crate::NO_VALUE;
 
-/// Four numbers in each byte, the first one lowest.
-const BY_FOUR: u8 = 0x80;
-/// A bit for each number, the first one lowest, in words of 64: set where it is not [`USUAL`]. Then those as a plain column.
+/// The encoding with four numbers per byte, the first in the lowest bits.
+const TWO_BIT: u8 = 0x80;
+/// The sparse encoding: a bitmap in 64-bit words, least significant bit first, of the numbers that differ from
+/// [`DEFAULT_NUMBER`], followed by those numbers as a plain column.
 const SPARSE: u8 = 0x81;
 
-const USUAL: u8 = stored(NO_VALUE) as u8;
+const DEFAULT_NUMBER: u8 = encode_id(NO_VALUE) as u8;
 const BITS: usize = u64::BITS as usize;
 
-/// Of numbers below four.
-pub(super) fn by_four(numbers: &[u32]) -> Vec<u8> {
+/// Encodes numbers that are all below four.
+pub(super) fn encode_two_bit(numbers: &[u32]) -> Vec<u8> {
     let fours = numbers.chunks(4).map(|four| {
         let numbers = four.iter().rev();
         numbers.fold(0, |byte, number| byte << 2 | *number as u8)
     });
-    std::iter::once(BY_FOUR).chain(fours).collect()
+    std::iter::once(TWO_BIT).chain(fours).collect()
 }
 
-/// Of [`stored`] values; none unless some have one and most have none.
-pub(super) fn sparse(numbers: &[u32]) -> Option<Vec<u8>> {
-    let is_rare = |number: &&u32| **number != u32::from(USUAL);
+/// Encodes [`encode_id`] numbers sparsely. Returns `None` unless at least one and at most half of them have a value.
+pub(super) fn encode_sparse(numbers: &[u32]) -> Option<Vec<u8>> {
+    let is_rare = |number: &&u32| **number != u32::from(DEFAULT_NUMBER);
     let rare: Vec<u32> = numbers.iter().filter(is_rare).copied().collect();
     if rare.is_empty() || rare.len() > numbers.len() / 2 {
         return None;
@@ -46,20 +47,20 @@ pub(super) fn sparse(numbers: &[u32]) -> Option<Vec<u8>> {
     Some(column.0)
 }
 
-/// A column of so many numbers in its plain form.
+/// Converts a column of `len` numbers to the plain encoding.
 pub(super) fn expand(column: Bytes, len: usize) -> Result<Bytes, RowError> {
     match &*column {
-        [BY_FOUR, fours @ ..] => expand_fours(fours, len).map(Bytes::from),
+        [TWO_BIT, fours @ ..] => expand_two_bit(fours, len).map(Bytes::from),
         [SPARSE, rest @ ..] => expand_sparse(rest, len).map(Bytes::from),
         _ => Ok(column),
     }
 }
 
-fn expand_fours(fours: &[u8], len: usize) -> Result<Vec<u8>, RowError> {
+fn expand_two_bit(fours: &[u8], len: usize) -> Result<Vec<u8>, RowError> {
     if fours.len() != len.div_ceil(4) {
         return Err(RowError::Truncated);
     }
-    // Its width comes first.
+    // The first byte is the column's width.
     let mut column = vec![1; 1 + 4 * fours.len()];
     let (numbers, _) = column.get_mut(1..).unwrap_or_default().as_chunks_mut();
     for (numbers, byte) in numbers.iter_mut().zip(fours) {
@@ -82,20 +83,20 @@ fn expand_sparse(bytes: &[u8], len: usize) -> Result<Vec<u8>, RowError> {
         .map(|word| u64::from_le_bytes(*word));
     let rare: usize = words.clone().map(|word| word.count_ones() as usize).sum();
     if rare == 0 || planes.len() != rare * usize::from(*width) {
-        return Err(damaged("a column has other numbers than it says"));
+        return Err(damaged("a sparse column does not match its bitmap"));
     }
     let mut column = Vec::with_capacity(1 + usize::from(*width) * len);
     column.push(*width);
-    for (rare, usual) in planes.chunks(rare).zip([USUAL, 0, 0, 0]) {
+    for (rare, usual) in planes.chunks(rare).zip([DEFAULT_NUMBER, 0, 0, 0]) {
         let start = column.len();
         column.resize(start + len, usual);
         let plane = column.get_mut(start..).unwrap_or_default();
         let mut rare = rare.iter();
         for (numbers, mut word) in plane.chunks_mut(BITS).zip(words.clone()) {
             while word != 0 {
-                let place = numbers.get_mut(word.trailing_zeros() as usize);
-                let (place, byte) = place.zip(rare.next()).ok_or(RowError::Truncated)?;
-                *place = *byte;
+                let target = numbers.get_mut(word.trailing_zeros() as usize);
+                let (target, byte) = target.zip(rare.next()).ok_or(RowError::Truncated)?;
+                *target = *byte;
                 word &= word - 1;
             }
         }
@@ -123,22 +124,22 @@ mod tests {
 
     proptest! {
         #[test]
-        fn small_numbers_are_read_as_they_were_written(numbers in prop::collection::vec(0..4_u32, 0..50)) {
-            check(&by_four(&numbers), &numbers);
+        fn two_bit_columns_round_trip(numbers in prop::collection::vec(0..4_u32, 0..50)) {
+            check(&encode_two_bit(&numbers), &numbers);
         }
 
         #[test]
-        fn rare_values_are_read_as_they_were_written(
+        fn sparse_columns_round_trip(
             rare in prop::collection::vec((1..9_usize, 2..u32::MAX), 1..50),
             shift in 0..30_u32,
         ) {
-            let runs = rare.iter().map(|(usual, value)| [vec![USUAL.into(); *usual], vec![(value >> shift).max(2)]]);
+            let runs = rare.iter().map(|(usual, value)| [vec![DEFAULT_NUMBER.into(); *usual], vec![(value >> shift).max(2)]]);
             let numbers: Vec<u32> = runs.flatten().flatten().collect();
-            check(&sparse(&numbers).unwrap(), &numbers);
+            check(&encode_sparse(&numbers).unwrap(), &numbers);
         }
 
         #[test]
-        fn any_bytes_are_read_or_refused(form in BY_FOUR..=SPARSE, rest: Vec<u8>, len in 0..200_usize) {
+        fn arbitrary_bytes_are_decoded_or_rejected(form in TWO_BIT..=SPARSE, rest: Vec<u8>, len in 0..200_usize) {
             if let Ok(column) = expand([vec![form], rest].concat().into(), len) {
                 prop_assert_eq!(column.len(), 1 + usize::from(column[0]) * len);
             }

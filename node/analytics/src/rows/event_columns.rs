@@ -1,23 +1,23 @@
-//! The events of an hour by column, each a section of its own.
+//! The columnar encoding of an hour's events, with one section per column.
 
 use bytes::Bytes;
 
 use super::{
     columns::{ColumnReader, ColumnWriter, PackedColumn},
-    dense_columns::{by_four, expand, sparse},
-    hour_columns::{Head, PartColumns, Section, between, stored},
+    dense_columns::{encode_two_bit, expand, encode_sparse},
+    hour_columns::{HourHeader, SegmentColumns, HourSection, elapsed_ms, encode_id},
     sections::Sections,
     stored_hour::RowError,
 };
-use crate::visit::{applied_event::EventKind, event_list::ListedEvent, part::Part};
+use crate::visit::{applied_event::EventKind, event_list::ListedEvent, segment::VisitSegment};
 
-/// An hour that lists so many events has [dense columns](super::dense_columns).
+/// An hour that lists at least this many events uses [dense columns](super::dense_columns).
 pub(super) const BUSY_EVENTS_MIN: usize = 2_048;
 
-/// One number for each event.
+/// A column with one number per event.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum EventColumn {
-    /// From the hour's beginning on; at rest from the event before.
+    /// The offset from the start of the hour, stored as the difference from the previous event.
     Time,
     /// See [`kind_of`].
     Kind,
@@ -29,7 +29,7 @@ pub(crate) enum EventColumn {
     Scroll,
 }
 
-/// The events of parts, one part after the other.
+/// Writes the events of consecutive visit segments.
 #[derive(Default)]
 pub(crate) struct EventsWriter([Vec<u32>; EventColumn::ALL.len()]);
 
@@ -38,29 +38,29 @@ impl EventsWriter {
         Self(EventColumn::ALL.map(|_| Vec::with_capacity(events)))
     }
 
-    pub(crate) fn push(&mut self, part: &Part) {
+    pub(crate) fn push(&mut self, segment: &VisitSegment) {
         let [time, kind, name, page, hostname, details, engaged, scroll] = &mut self.0;
-        let mut last = between(part.hour.0, part.first.time_ms) as u32;
-        for event in part.list.events() {
+        let mut last = elapsed_ms(segment.hour.0, segment.first.time_ms) as u32;
+        for event in segment.list.events() {
             time.push(event.offset_ms.wrapping_sub(last));
             last = event.offset_ms;
-            kind.push(number_of(event.kind).into());
-            name.push(stored(event.name) as u32);
-            page.push(stored(event.page) as u32);
-            hostname.push(stored(event.hostname) as u32);
-            details.push(stored(event.details) as u32);
+            kind.push(kind_code(event.kind).into());
+            name.push(encode_id(event.name) as u32);
+            page.push(encode_id(event.page) as u32);
+            hostname.push(encode_id(event.hostname) as u32);
+            details.push(encode_id(event.details) as u32);
             engaged.push(event.engaged_ms);
             scroll.push(event.scroll_plus_one.into());
         }
     }
 
-    /// The sections as a row has them.
+    /// Returns the sections in their stored form, with dense columns for busy hours.
     pub(crate) fn finish_stored(self) -> [Vec<u8>; EventColumn::ALL.len()] {
         let [_, kinds, _, _, _, details, ..] = &self.0;
         if kinds.len() < BUSY_EVENTS_MIN {
             return self.finish();
         }
-        let dense = (by_four(kinds), sparse(details));
+        let dense = (encode_two_bit(kinds), encode_sparse(details));
         let mut sections = self.finish();
         let [_, kinds, _, _, _, details, ..] = &mut sections;
         *kinds = dense.0;
@@ -70,7 +70,7 @@ impl EventsWriter {
         sections
     }
 
-    /// The sections of all events, in the order of [`EventColumn::ALL`].
+    /// Returns the plain sections, in the order of [`EventColumn::ALL`].
     pub(crate) fn finish(self) -> [Vec<u8>; EventColumn::ALL.len()] {
         self.0.map(|numbers| {
             let mut column = ColumnWriter::default();
@@ -80,11 +80,11 @@ impl EventsWriter {
     }
 }
 
-/// When events were, from the beginning of their hour.
-fn read_times(sections: &Sections, head: &Head, parts: &PartColumns) -> Result<Vec<u32>, RowError> {
-    let mut times = EventColumn::Time.read(sections, head)?;
+/// Reads the event times as offsets from the start of the hour.
+fn read_times(sections: &Sections, header: &HourHeader, segments: &SegmentColumns) -> Result<Vec<u32>, RowError> {
+    let mut times = EventColumn::Time.read(sections, header)?;
     let mut rest = times.as_mut_slice();
-    for (first, listed) in parts.first.iter().zip(&parts.listed) {
+    for (first, listed) in segments.first.iter().zip(&segments.listed) {
         let (events, later) = rest
             .split_at_mut_checked(*listed as usize)
             .ok_or(RowError::Truncated)?;
@@ -110,40 +110,41 @@ impl EventColumn {
         Self::Scroll,
     ];
 
-    pub(super) const fn is_of_values(self) -> bool {
+    pub(super) const fn holds_value_ids(self) -> bool {
         matches!(
             self,
             Self::Name | Self::Page | Self::Hostname | Self::Details
         )
     }
 
-    fn unpack(self, sections: &Sections, head: &Head) -> Result<Bytes, RowError> {
-        let bytes = sections.unpack(Section::Rare as usize + 1 + self as usize)?;
-        expand(bytes, head.events as usize)
+    fn unpack(self, sections: &Sections, header: &HourHeader) -> Result<Bytes, RowError> {
+        let bytes = sections.unpack(HourSection::RareFields as usize + 1 + self as usize)?;
+        expand(bytes, header.events as usize)
     }
 
-    /// The column as it rests: of values [`stored`] numbers, of times those since the event before.
-    pub(crate) fn packed(self, sections: &Sections, head: &Head) -> Result<PackedColumn, RowError> {
-        let column = PackedColumn::read(&self.unpack(sections, head)?, head.events as usize)?;
-        if self.is_of_values() {
-            head.check_value(column.largest())?;
+    /// Returns the column in its stored form: value ids are [`encode_id`] numbers, and times are differences from the
+    /// previous event.
+    pub(crate) fn packed(self, sections: &Sections, header: &HourHeader) -> Result<PackedColumn, RowError> {
+        let column = PackedColumn::read(&self.unpack(sections, header)?, header.events as usize)?;
+        if self.holds_value_ids() {
+            header.check_value(column.largest())?;
         }
         Ok(column)
     }
 
-    /// The numbers of all events; times are still from the event before.
-    fn read(self, sections: &Sections, head: &Head) -> Result<Vec<u32>, RowError> {
-        let bytes = self.unpack(sections, head)?;
-        let numbers = ColumnReader::new(&bytes, head.events as usize).next()?;
-        match self.is_of_values() {
-            true => head.values(numbers),
+    /// Reads the numbers of all events. Times remain differences from the previous event.
+    fn read(self, sections: &Sections, header: &HourHeader) -> Result<Vec<u32>, RowError> {
+        let bytes = self.unpack(sections, header)?;
+        let numbers = ColumnReader::new(&bytes, header.events as usize).next()?;
+        match self.holds_value_ids() {
+            true => header.values(numbers),
             false => Ok(numbers),
         }
     }
 }
 
-/// What stands for a kind in [`EventColumn::Kind`].
-pub(crate) const fn number_of(kind: EventKind) -> u8 {
+/// Returns the code of a kind in [`EventColumn::Kind`].
+pub(crate) const fn kind_code(kind: EventKind) -> u8 {
     match kind {
         EventKind::Pageview => 0,
         EventKind::Engagement => 1,
@@ -151,7 +152,7 @@ pub(crate) const fn number_of(kind: EventKind) -> u8 {
     }
 }
 
-/// What a number of [`EventColumn::Kind`] stands for.
+/// Returns the kind for a code in [`EventColumn::Kind`].
 pub(crate) const fn kind_of(number: u32) -> EventKind {
     match number {
         0 => EventKind::Pageview,
@@ -162,16 +163,16 @@ pub(crate) const fn kind_of(number: u32) -> EventKind {
     }
 }
 
-/// All events, in the order of their parts.
+/// Reads all events, in the order of their segments.
 pub(super) fn read_events(
     sections: &Sections,
-    head: &Head,
-    parts: &PartColumns,
+    header: &HourHeader,
+    segments: &SegmentColumns,
 ) -> Result<Vec<ListedEvent>, RowError> {
-    let times = read_times(sections, head, parts)?;
+    let times = read_times(sections, header, segments)?;
     let mut columns = Vec::new();
     for column in EventColumn::ALL.into_iter().skip(1) {
-        columns.push(column.read(sections, head)?.into_iter());
+        columns.push(column.read(sections, header)?.into_iter());
     }
     let events = times.into_iter().map(|offset_ms| {
         let mut numbers = columns.iter_mut().map(Iterator::next);

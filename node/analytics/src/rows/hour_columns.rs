@@ -1,4 +1,4 @@
-//! The visits of an hour by column, in the order of visitors: a question unpacks the columns that it looks at.
+//! The columnar encoding of an hour's visits, sorted by visitor. A query decompresses only the columns that it needs.
 
 use ringtail_proto::HourStart;
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
@@ -17,157 +17,158 @@ use crate::{
         derive::VisitFacts,
         event_list::EventList,
         origin::Origin,
-        part::{FirstEvent, Part},
-        sums::PartSums,
+        segment::{FirstEvent, VisitSegment},
+        sums::SegmentSums,
     },
 };
 
-/// The sections of an hour's rows, before those of [`EventColumn`].
+/// The sections of an hour's rows that precede those of [`EventColumn`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Section {
-    /// [`Head`].
-    Head,
+pub(crate) enum HourSection {
+    /// The [`HourHeader`].
+    HourHeader,
     Dictionary,
-    /// [`PartColumns`].
-    Parts,
-    /// What only merging needs of parts.
+    /// The [`SegmentColumns`].
+    Segments,
+    /// The segment fields that only merging needs.
     Merging,
-    /// [`Unlisted`] of few parts.
+    /// The [`TruncatedSegment`] entries, which few segments have.
     Sums,
-    /// [`Rare`].
-    Rare,
+    /// The [`RareFields`].
+    RareFields,
 }
 
-/// The section behind those of events: [`DictionaryBytes::short`].
-pub(crate) const SHORT_DICTIONARY: usize = Section::Rare as usize + 1 + EventColumn::ALL.len();
+/// The index of the section after the event columns, which holds [`DictionaryBytes::short`].
+pub(crate) const SHORT_DICTIONARY: usize = HourSection::RareFields as usize + 1 + EventColumn::ALL.len();
 
-/// How much there is, and how far its chains reach.
+/// The counts of an hour and the time span of its event runs.
 #[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]
-pub(crate) struct Head {
+pub(crate) struct HourHeader {
     pub(crate) hour: i64,
-    pub(crate) parts: u32,
+    pub(crate) segments: u32,
     pub(crate) events: u32,
-    /// The earliest and the latest event of the chains.
-    pub(crate) reach: (i64, i64),
-    /// No position of a value reaches this number.
+    /// The times of the earliest and the latest event of the event runs.
+    pub(crate) run_span: (i64, i64),
+    /// The exclusive upper bound of all value ids.
     values_end: u32,
 }
 
-/// One number for each part.
+/// The columns with one number per visit segment.
 #[derive(Debug)]
-pub(crate) struct PartColumns {
+pub(crate) struct SegmentColumns {
     /// The visitor of the first event.
     pub(crate) visitor: Vec<u64>,
-    /// From the hour's beginning to the first event.
+    /// The time from the start of the hour to the first event.
     pub(crate) first: Vec<u32>,
-    /// From the first to the last event.
+    /// The time from the first to the last event.
     pub(crate) duration: Vec<u32>,
-    /// From the chain's first event to the part's, and from the part's last to the chain's.
+    /// The time from the run's first event to the segment's, and from the segment's last event to the run's.
     pub(crate) before: Vec<u64>,
     pub(crate) after: Vec<u64>,
-    /// One more than from the first event to the one with the visit's attributes; 0 when there is none.
+    /// One plus the time from the first event to the event that supplies the visit's attributes, or 0 if there is none.
     pub(crate) origin: Vec<u32>,
     pub(crate) client: Vec<ValueId>,
-    pub(crate) place: Vec<ValueId>,
-    /// As the visit has it.
+    pub(crate) geo: Vec<ValueId>,
+    /// The visit's effective acquisition.
     pub(crate) acquisition: Vec<ValueId>,
-    /// How many events are listed.
+    /// The number of listed events.
     pub(crate) listed: Vec<u32>,
-    /// Whom the chain counts for where that is another id.
-    pub(crate) counts_for: Vec<(u32, u64)>,
+    /// The visitor to whom the run is attributed, for segments where that is a different id.
+    pub(crate) attributed_visitors: Vec<(u32, u64)>,
 }
 
-/// A list that was cut at an instant, and the sums over all events.
-type Unlisted = (u32, u32, Option<PartSums>);
+/// A segment whose event list was truncated: its index, the time offset at which the list ends, and the sums over all
+/// of its events.
+type TruncatedSegment = (u32, u32, Option<SegmentSums>);
 
-/// What few parts have, behind their numbers.
+/// Fields that few segments have, keyed by segment index.
 #[derive(Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-struct Rare {
-    /// More ids than two.
+struct RareFields {
+    /// Visitor id lists that the columns cannot represent, such as those with more than two ids.
     ids: Vec<(u32, SmallVec<[u64; 2]>)>,
-    /// An acquisition that another one is kept for.
-    kept: Vec<(u32, ValueId, ValueId)>,
+    /// The segment's own acquisition and the one inherited from an earlier visit.
+    inherited: Vec<(u32, ValueId, ValueId)>,
     facts: Vec<(u32, VisitFacts)>,
 }
 
-/// The sections of rows that are in the order of visitors; their values are positions in the dictionary.
+/// Encodes rows as sections. The rows must be sorted by visitor and their value ids must refer to `dictionary`.
 pub(crate) fn write_rows(rows: &[StoredRow], dictionary: DictionaryBytes) -> Vec<Vec<u8>> {
-    let parts = || rows.iter().map(|row| &row.part);
-    let head = Head {
-        hour: parts().next().map_or(0, |part| part.hour.0),
-        parts: rows.len() as u32,
-        events: parts().map(|part| part.list.len() as u32).sum(),
-        reach: (
-            rows.iter().map(|row| row.chain_first_ms).min().unwrap_or(0),
-            rows.iter().map(|row| row.chain_last_ms).max().unwrap_or(0),
+    let segments = || rows.iter().map(|row| &row.segment);
+    let header = HourHeader {
+        hour: segments().next().map_or(0, |segment| segment.hour.0),
+        segments: rows.len() as u32,
+        events: segments().map(|segment| segment.list.len() as u32).sum(),
+        run_span: (
+            rows.iter().map(|row| row.run_first_ms).min().unwrap_or(0),
+            rows.iter().map(|row| row.run_last_ms).max().unwrap_or(0),
         ),
         values_end: dictionary.end,
     };
-    let mut sections = vec![Vec::new(); Section::Rare as usize + 1];
-    let mut set = |section: Section, bytes: Vec<u8>| {
-        if let Some(place) = sections.get_mut(section as usize) {
-            *place = bytes;
+    let mut sections = vec![Vec::new(); HourSection::RareFields as usize + 1];
+    let mut set = |section: HourSection, bytes: Vec<u8>| {
+        if let Some(slot) = sections.get_mut(section as usize) {
+            *slot = bytes;
         }
     };
-    set(Section::Head, pack_plain(&head));
-    set(Section::Dictionary, dictionary.whole);
-    set(Section::Parts, part_columns(rows));
-    set(Section::Merging, merging_columns(rows));
-    set(Section::Sums, pack_unless_default(&sums(rows)));
-    set(Section::Rare, pack_unless_default(&rare(rows)));
+    set(HourSection::HourHeader, pack_plain(&header));
+    set(HourSection::Dictionary, dictionary.whole);
+    set(HourSection::Segments, segment_columns(rows));
+    set(HourSection::Merging, merging_columns(rows));
+    set(HourSection::Sums, pack_unless_default(&sums(rows)));
+    set(HourSection::RareFields, pack_unless_default(&rare(rows)));
     let mut events = EventsWriter::default();
-    parts().for_each(|part| events.push(part));
+    segments().for_each(|segment| events.push(segment));
     sections.extend(events.finish_stored());
     sections.extend(Some(dictionary.short).filter(|short| !short.is_empty()));
     sections
 }
 
-/// The rows again.
+/// Decodes the rows from their sections.
 pub(crate) fn read_rows(sections: &Sections) -> Result<Vec<StoredRow>, RowError> {
-    let head = Head::read(sections)?;
-    let parts = PartColumns::read(sections, &head)?;
-    let bytes = sections.unpack(Section::Merging as usize)?;
-    let mut merging = ColumnReader::new(&bytes, parts.visitor.len());
+    let header = HourHeader::read(sections)?;
+    let segments = SegmentColumns::read(sections, &header)?;
+    let bytes = sections.unpack(HourSection::Merging as usize)?;
+    let mut merging = ColumnReader::new(&bytes, segments.visitor.len());
     let first_ids: Vec<u64> = merging.next()?;
     let other_ids: Vec<u64> = merging.next()?;
     let origin_ids: Vec<u64> = merging.next()?;
-    let mut events = read_events(sections, &head, &parts)?.into_iter();
-    let mut rows = Vec::with_capacity(parts.visitor.len());
-    let numbers = (0..parts.visitor.len()).map(|number| {
+    let mut events = read_events(sections, &header, &segments)?.into_iter();
+    let mut rows = Vec::with_capacity(segments.visitor.len());
+    let numbers = (0..segments.visitor.len()).map(|number| {
         let number_of = |column: &[u32]| column.get(number).copied().unwrap_or_default();
         let id_of = |column: &[u64]| column.get(number).copied().unwrap_or_default();
-        let visitor = id_of(&parts.visitor);
+        let visitor = id_of(&segments.visitor);
         let first = FirstEvent {
-            time_ms: head.hour + i64::from(number_of(&parts.first)),
+            time_ms: header.hour + i64::from(number_of(&segments.first)),
             id: id_of(&first_ids),
             visitor,
         };
-        let last_ms = first.time_ms + i64::from(number_of(&parts.duration));
-        let origin = number_of(&parts.origin).checked_sub(1);
+        let last_ms = first.time_ms + i64::from(number_of(&segments.duration));
+        let origin = number_of(&segments.origin).checked_sub(1);
         let mut ids = SmallVec::from_slice(&[visitor]);
         match id_of(&other_ids) {
             0 => {}
             other if other < visitor => ids.insert(0, other),
             other => ids.push(other),
         }
-        let listed = number_of(&parts.listed) as usize;
+        let listed = number_of(&segments.listed) as usize;
         StoredRow {
             ids,
-            chain_first_ms: first.time_ms - id_of(&parts.before) as i64,
-            chain_last_ms: last_ms + id_of(&parts.after) as i64,
-            part: Part {
-                hour: HourStart(head.hour),
+            run_first_ms: first.time_ms - id_of(&segments.before) as i64,
+            run_last_ms: last_ms + id_of(&segments.after) as i64,
+            segment: VisitSegment {
+                hour: HourStart(header.hour),
                 first,
                 last_ms,
                 origin: origin.map(|since_first| Origin {
                     time_ms: first.time_ms + i64::from(since_first),
                     id: first.id ^ id_of(&origin_ids),
-                    client: number_of(&parts.client),
-                    place: number_of(&parts.place),
-                    acquisition: number_of(&parts.acquisition),
-                    kept: None,
+                    client: number_of(&segments.client),
+                    geo: number_of(&segments.geo),
+                    acquisition: number_of(&segments.acquisition),
+                    inherited: None,
                 }),
-                list: EventList::of(events.by_ref().take(listed).collect()),
+                list: EventList::from_sorted(events.by_ref().take(listed).collect()),
                 sums: None,
             },
             facts: None,
@@ -178,46 +179,46 @@ pub(crate) fn read_rows(sections: &Sections) -> Result<Vec<StoredRow>, RowError>
     Ok(rows)
 }
 
-impl Head {
+impl HourHeader {
     pub(crate) fn read(sections: &Sections) -> Result<Self, RowError> {
-        let bytes = sections.unpack(Section::Head as usize)?;
-        let head: Self = postcard::from_bytes(&bytes).map_err(damaged)?;
-        // Each value takes a byte at least.
-        match head.values_end as usize <= sections.plain_len(Section::Dictionary as usize) {
-            true => Ok(head),
-            false => Err(damaged("it has more values than its dictionary")),
+        let bytes = sections.unpack(HourSection::HourHeader as usize)?;
+        let header: Self = postcard::from_bytes(&bytes).map_err(damaged)?;
+        // Each value takes at least one byte.
+        match header.values_end as usize <= sections.plain_len(HourSection::Dictionary as usize) {
+            true => Ok(header),
+            false => Err(damaged("the header counts more values than the dictionary can hold")),
         }
     }
 
-    /// Values as they were before they were [`stored`].
+    /// Validates [`encode_id`] numbers and converts them back to value ids.
     pub(super) fn values(&self, mut stored: Vec<u32>) -> Result<Vec<ValueId>, RowError> {
         let mut largest = 0;
         for value in &mut stored {
             largest = largest.max(*value);
-            *value = value_of(*value);
+            *value = decode_id(*value);
         }
         self.check_value(largest).map(|()| stored)
     }
 
-    /// Refuses a [`stored`] value, the largest of several, that is not in the dictionary.
+    /// Fails if `largest`, the largest [`encode_id`] number of a column, is not in the dictionary.
     pub(super) fn check_value(&self, largest: u32) -> Result<(), RowError> {
         // "No value" and the remainder come first.
         match largest < self.values_end.saturating_add(2) {
             true => Ok(()),
-            false => Err(damaged("it speaks of a value that it has not")),
+            false => Err(damaged("a value id is not in the dictionary")),
         }
     }
 }
 
-impl PartColumns {
-    pub(crate) fn read(sections: &Sections, head: &Head) -> Result<Self, RowError> {
-        let bytes = sections.unpack(Section::Parts as usize)?;
-        // Nobody makes room for more than can be there.
-        let parts = head.parts as usize;
-        if parts > bytes.len() {
+impl SegmentColumns {
+    pub(crate) fn read(sections: &Sections, header: &HourHeader) -> Result<Self, RowError> {
+        let bytes = sections.unpack(HourSection::Segments as usize)?;
+        // Reject a count that the section cannot hold before allocating for it.
+        let segments = header.segments as usize;
+        if segments > bytes.len() {
             return Err(RowError::Truncated);
         }
-        let mut columns = ColumnReader::new(&bytes, parts);
+        let mut columns = ColumnReader::new(&bytes, segments);
         let mut visitor: Vec<u64> = columns.next()?;
         let mut last = 0_u64;
         for visitor in &mut visitor {
@@ -231,95 +232,95 @@ impl PartColumns {
             before: columns.next()?,
             after: columns.next()?,
             origin: columns.next()?,
-            client: head.values(columns.next()?)?,
-            place: head.values(columns.next()?)?,
-            acquisition: head.values(columns.next()?)?,
+            client: header.values(columns.next()?)?,
+            geo: header.values(columns.next()?)?,
+            acquisition: header.values(columns.next()?)?,
             listed: columns.next()?,
-            counts_for: unpack_or_default(columns.rest())?,
+            attributed_visitors: unpack_or_default(columns.rest())?,
         };
         let listed: u64 = found.listed.iter().map(|listed| u64::from(*listed)).sum();
-        match listed == u64::from(head.events) {
+        match listed == u64::from(header.events) {
             true => Ok(found),
-            false => Err(damaged("its events are not those of its visits")),
+            false => Err(damaged("the event count does not match the visits")),
         }
     }
 }
 
-fn part_columns(rows: &[StoredRow]) -> Vec<u8> {
-    let parts = || rows.iter().map(|row| &row.part);
-    let visitors = || parts().map(|part| part.first.visitor);
+fn segment_columns(rows: &[StoredRow]) -> Vec<u8> {
+    let segments = || rows.iter().map(|row| &row.segment);
+    let visitors = || segments().map(|segment| segment.first.visitor);
     let before = std::iter::once(0).chain(visitors());
-    let origins = || parts().map(|part| part.origin);
+    let origins = || segments().map(|segment| segment.origin);
     let values = |of: fn(&Origin) -> ValueId| {
-        origins().map(move |origin| stored(origin.as_ref().map_or(NO_VALUE, of)))
+        origins().map(move |origin| encode_id(origin.as_ref().map_or(NO_VALUE, of)))
     };
     let mut columns = ColumnWriter::default();
     let steps = visitors().zip(before);
     columns.push(steps.map(|(visitor, before)| visitor.wrapping_sub(before)));
-    columns.push(parts().map(|part| between(part.hour.0, part.first.time_ms)));
-    columns.push(parts().map(|part| between(part.first.time_ms, part.last_ms)));
+    columns.push(segments().map(|segment| elapsed_ms(segment.hour.0, segment.first.time_ms)));
+    columns.push(segments().map(|segment| elapsed_ms(segment.first.time_ms, segment.last_ms)));
     columns.push(
         rows.iter()
-            .map(|row| between(row.chain_first_ms, row.part.first.time_ms)),
+            .map(|row| elapsed_ms(row.run_first_ms, row.segment.first.time_ms)),
     );
     columns.push(
         rows.iter()
-            .map(|row| between(row.part.last_ms, row.chain_last_ms)),
+            .map(|row| elapsed_ms(row.segment.last_ms, row.run_last_ms)),
     );
-    columns.push(parts().map(|part| {
-        let since_first = |origin: Origin| 1 + between(part.first.time_ms, origin.time_ms);
-        part.origin.map_or(0, since_first)
+    columns.push(segments().map(|segment| {
+        let since_first = |origin: Origin| 1 + elapsed_ms(segment.first.time_ms, origin.time_ms);
+        segment.origin.map_or(0, since_first)
     }));
     columns.push(values(|origin| origin.client));
-    columns.push(values(|origin| origin.place));
+    columns.push(values(|origin| origin.geo));
     columns.push(values(Origin::acquisition));
-    columns.push(parts().map(|part| part.list.len() as u64));
-    let counts_for = (0_u32..).zip(rows).filter_map(|(number, row)| {
+    columns.push(segments().map(|segment| segment.list.len() as u64));
+    let attributed_visitors = (0_u32..).zip(rows).filter_map(|(number, row)| {
         let visitor = row.facts.as_ref()?.visitor;
-        (visitor != row.part.first.visitor).then_some((number, visitor))
+        (visitor != row.segment.first.visitor).then_some((number, visitor))
     });
-    let counts_for: Vec<(u32, u64)> = counts_for.collect();
-    columns.0.extend(pack_unless_default(&counts_for));
+    let attributed_visitors: Vec<(u32, u64)> = attributed_visitors.collect();
+    columns.0.extend(pack_unless_default(&attributed_visitors));
     columns.0
 }
 
 fn merging_columns(rows: &[StoredRow]) -> Vec<u8> {
-    let parts = || rows.iter().map(|row| &row.part);
+    let segments = || rows.iter().map(|row| &row.segment);
     let mut columns = ColumnWriter::default();
-    columns.push(parts().map(|part| part.first.id));
+    columns.push(segments().map(|segment| segment.first.id));
     columns.push(rows.iter().map(|row| {
-        let others = row.ids.iter().filter(|id| **id != row.part.first.visitor);
+        let others = row.ids.iter().filter(|id| **id != row.segment.first.visitor);
         others.copied().next().unwrap_or_default()
     }));
-    columns.push(parts().map(|part| part.origin.map_or(0, |origin| origin.id ^ part.first.id)));
+    columns.push(segments().map(|segment| segment.origin.map_or(0, |origin| origin.id ^ segment.first.id)));
     columns.0
 }
 
-fn sums(rows: &[StoredRow]) -> Vec<Unlisted> {
-    let parts = (0_u32..).zip(rows).map(|(number, row)| (number, &row.part));
-    let cut = parts.filter(|(_, part)| part.sums.is_some() || !part.list.is_whole());
-    let cut = cut.map(|(number, part)| {
-        let sums = part.sums.as_deref().cloned();
-        (number, part.list.until_ms(), sums)
+fn sums(rows: &[StoredRow]) -> Vec<TruncatedSegment> {
+    let segments = (0_u32..).zip(rows).map(|(number, row)| (number, &row.segment));
+    let truncated = segments.filter(|(_, segment)| segment.sums.is_some() || !segment.list.is_complete());
+    let truncated = truncated.map(|(number, segment)| {
+        let sums = segment.sums.as_deref().cloned();
+        (number, segment.list.until_ms(), sums)
     });
-    cut.collect()
+    truncated.collect()
 }
 
-fn rare(rows: &[StoredRow]) -> Rare {
-    let mut rare = Rare::default();
+fn rare(rows: &[StoredRow]) -> RareFields {
+    let mut rare = RareFields::default();
     for (number, row) in (0_u32..).zip(rows) {
         let is_usual = match row.ids.as_slice() {
-            [only] => *only == row.part.first.visitor,
+            [only] => *only == row.segment.first.visitor,
             [one, other] => {
-                [one, other].contains(&&row.part.first.visitor) && *one != 0 && one < other
+                [one, other].contains(&&row.segment.first.visitor) && *one != 0 && one < other
             }
             _ => false,
         };
         if !is_usual {
             rare.ids.push((number, row.ids.clone()));
         }
-        if let Some((origin, kept)) = row.part.origin.and_then(|it| Some((it, it.kept?))) {
-            rare.kept.push((number, origin.acquisition, kept));
+        if let Some((origin, inherited)) = row.segment.origin.and_then(|it| Some((it, it.inherited?))) {
+            rare.inherited.push((number, origin.acquisition, inherited));
         }
         if let Some(facts) = &row.facts {
             rare.facts.push((number, facts.clone()));
@@ -329,41 +330,41 @@ fn rare(rows: &[StoredRow]) -> Rare {
 }
 
 fn add_rare(sections: &Sections, rows: &mut [StoredRow]) -> Result<(), RowError> {
-    let rare: Rare = unpack_or_default(&sections.unpack(Section::Rare as usize)?)?;
+    let rare: RareFields = unpack_or_default(&sections.unpack(HourSection::RareFields as usize)?)?;
     for (number, ids) in rare.ids {
         row(rows, number)?.ids = ids;
     }
-    for (number, acquisition, kept) in rare.kept {
-        if let Some(origin) = &mut row(rows, number)?.part.origin {
-            (origin.acquisition, origin.kept) = (acquisition, Some(kept));
+    for (number, acquisition, inherited) in rare.inherited {
+        if let Some(origin) = &mut row(rows, number)?.segment.origin {
+            (origin.acquisition, origin.inherited) = (acquisition, Some(inherited));
         }
     }
     for (number, facts) in rare.facts {
         row(rows, number)?.facts = Some(facts);
     }
-    let sums: Vec<Unlisted> = unpack_or_default(&sections.unpack(Section::Sums as usize)?)?;
+    let sums: Vec<TruncatedSegment> = unpack_or_default(&sections.unpack(HourSection::Sums as usize)?)?;
     for (number, until_ms, sums) in sums {
-        let part = &mut row(rows, number)?.part;
-        part.list.cut(until_ms);
-        part.sums = sums.map(Box::new);
+        let segment = &mut row(rows, number)?.segment;
+        segment.list.truncate_at(until_ms);
+        segment.sums = sums.map(Box::new);
     }
     Ok(())
 }
 
-/// The sums over all events of the parts that do not list all of them: the number of each, and whether it comes from before
-/// there were lists.
+/// Reads the sums of the segments that do not list all of their events. Each entry has the segment's index, its sums,
+/// and whether it predates event lists.
 pub(crate) fn read_sums(
     sections: &Sections,
-    head: &Head,
-) -> Result<Vec<(u32, PartSums, bool)>, RowError> {
-    let sums: Vec<Unlisted> = unpack_or_default(&sections.unpack(Section::Sums as usize)?)?;
+    header: &HourHeader,
+) -> Result<Vec<(u32, SegmentSums, bool)>, RowError> {
+    let sums: Vec<TruncatedSegment> = unpack_or_default(&sections.unpack(HourSection::Sums as usize)?)?;
     let mut found = Vec::new();
     for (number, until_ms, sums) in sums {
         let Some(sums) = sums else {
             continue;
         };
         for view in [sums.views.entry, sums.views.exit].into_iter().flatten() {
-            head.check_value(stored(view.page) as u32)?;
+            header.check_value(encode_id(view.page) as u32)?;
         }
         found.push((number, sums, until_ms == 0));
     }
@@ -372,25 +373,25 @@ pub(crate) fn read_sums(
 
 fn row(rows: &mut [StoredRow], number: u32) -> Result<&mut StoredRow, RowError> {
     let row = rows.get_mut(number as usize);
-    row.ok_or_else(|| damaged("it speaks of a visit that it has not"))
+    row.ok_or_else(|| damaged("a visit index is out of range"))
 }
 
-/// The time from one instant to a later one.
-pub(crate) fn between(from_ms: i64, to_ms: i64) -> u64 {
+/// Returns the time from one instant to a later one.
+pub(crate) fn elapsed_ms(from_ms: i64, to_ms: i64) -> u64 {
     to_ms.saturating_sub(from_ms).max(0) as u64
 }
 
-/// "No value" and the remainder are the last two positions of all: here they come first.
-pub(super) const fn stored(value: ValueId) -> u64 {
+/// Encodes a value id for storage. "No value" and the remainder are the two largest ids and become 0 and 1.
+pub(super) const fn encode_id(value: ValueId) -> u64 {
     value.wrapping_add(2) as u64
 }
 
-/// The value of a [`stored`] number.
-pub(crate) const fn value_of(stored: u32) -> ValueId {
+/// Reverses [`encode_id`].
+pub(crate) const fn decode_id(stored: u32) -> ValueId {
     stored.wrapping_sub(2)
 }
 
-/// Nothing for what is usual.
+/// Serializes a value, or returns no bytes if it is the default.
 fn pack_unless_default<T: Serialize + Default + PartialEq>(value: &T) -> Vec<u8> {
     match *value == T::default() {
         true => Vec::new(),

@@ -3,31 +3,33 @@
 use ringtail_proto::{Acquisition, ClientInfo, Geo, Text, VisitorId};
 
 use crate::{
-    Dimension, Money, Touch, ValueId, Values, VisitHour, VisitTotals, cell,
-    visit::{derive::VisitFacts, sums::Sums, touch_sum::TouchKind},
+    Dimension, Money, DimensionHit, ValueId, Values, VisitHour, VisitTotals, cell,
+    visit::{derive::VisitFacts, sums::EventSums, hit_sum::HitKind},
 };
 
-/// The rows of one local hour with their dictionary: hot state and stored rows fold through this one shape.
+/// The rows of one local hour with their dictionary. Both hot state and stored rows are converted to this form for
+/// folding.
 #[derive(Clone, Debug, Default)]
 pub struct HourRows {
     values: Values,
-    folded: Folded,
-    visits: Vec<Row>,
-    touches: Vec<Touch>,
+    remainder_counts: RemainderCounts,
+    visits: Vec<VisitRow>,
+    hits: Vec<DimensionHit>,
     money: Vec<Money>,
 }
 
-/// Which touches a fold needs: leaving the others out makes a query of one dimension of a hot hour cheap.
+/// Selects the dimension hits that a fold needs. Skipping the others makes a single-dimension query of a hot hour
+/// cheap.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Touches {
-    /// All of them.
+pub enum HitSelection {
+    /// The hits of all dimensions.
     All,
-    /// Those of one dimension; none for a dimension of visits.
+    /// The hits of one dimension. A visit dimension has none.
     Of(Dimension),
 }
 
-impl Touches {
-    pub(crate) fn include(self, kind: TouchKind) -> bool {
+impl HitSelection {
+    pub(crate) fn include(self, kind: HitKind) -> bool {
         match self {
             Self::All => true,
             Self::Of(dimension) => dimension == kind.dimension(),
@@ -36,114 +38,114 @@ impl Touches {
 }
 
 #[derive(Clone, Copy, Debug)]
-struct Row {
+struct VisitRow {
     visitor: VisitorId,
     events: u32,
     pageviews: u32,
     start: Option<VisitTotals>,
     client: ValueId,
-    place: ValueId,
+    geo: ValueId,
     acquisition: ValueId,
     entry_page: ValueId,
     exit_page: ValueId,
-    /// Where this row's touches and money begin.
-    touches: usize,
+    /// The start offsets of this row's hits and revenue.
+    hits: usize,
     money: usize,
 }
 
-/// How many values of each table were folded into the remainder of an hour.
+/// The number of values per table that were folded into the remainder of an hour.
 #[derive(Clone, Debug, Default, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
-pub(crate) struct Folded {
-    /// By [`crate::visit::touch_sum::TouchKind`].
+pub(crate) struct RemainderCounts {
+    /// Counts by [`crate::visit::hit_sum::HitKind`].
     pub(crate) texts: Vec<(u8, u64)>,
     pub(crate) clients: u64,
-    pub(crate) places: u64,
+    pub(crate) geos: u64,
     pub(crate) acquisitions: u64,
 }
 
 impl HourRows {
-    pub(crate) fn new(values: Values, folded: Folded) -> Self {
+    pub(crate) fn new(values: Values, remainder_counts: RemainderCounts) -> Self {
         Self {
             values,
-            folded,
+            remainder_counts,
             ..Self::default()
         }
     }
 
-    /// Adds a visit's part of the hour.
-    pub(crate) fn push(&mut self, sums: &Sums, facts: &VisitFacts, wanted: Touches) {
-        self.visits.push(Row {
+    /// Adds a visit's segment for this hour.
+    pub(crate) fn push(&mut self, sums: &EventSums, facts: &VisitFacts, selection: HitSelection) {
+        self.visits.push(VisitRow {
             visitor: facts.visitor_id(),
             events: sums.events,
             pageviews: sums.pageviews,
             start: facts.start.map(VisitTotals::from),
             client: facts.client,
-            place: facts.place,
+            geo: facts.geo,
             acquisition: facts.acquisition,
             entry_page: facts.entry_page,
             exit_page: facts.exit_page,
-            touches: self.touches.len(),
+            hits: self.hits.len(),
             money: self.money.len(),
         });
         self.money.extend_from_slice(&sums.revenue);
-        for touch in &sums.touches {
-            if !wanted.include(touch.kind) {
+        for hit in &sums.hits {
+            if !selection.include(hit.kind) {
                 continue;
             }
-            let facts = facts.of_touch(touch.key());
-            self.touches.push(Touch {
-                dimension: touch.kind.dimension(),
-                value: touch.value,
-                events: touch.events,
-                pageviews: touch.pageviews,
+            let facts = facts.for_hit(hit.key());
+            self.hits.push(DimensionHit {
+                dimension: hit.kind.dimension(),
+                value: hit.value,
+                events: hit.events,
+                pageviews: hit.pageviews,
                 is_first: facts.is_first,
                 scroll_depth: facts.scroll_plus_one.checked_sub(1),
-                engaged_ms: touch.engaged_ms,
-                revenue: touch.revenue().to_vec(),
+                engaged_ms: hit.engaged_ms,
+                revenue: hit.revenue().to_vec(),
             });
         }
     }
 
-    /// Lets go of the rows; the dictionary stays.
+    /// Removes all rows but keeps the dictionary.
     pub(crate) fn clear(&mut self) {
         self.visits.clear();
-        self.touches.clear();
+        self.hits.clear();
         self.money.clear();
     }
 
-    /// The rows.
+    /// Returns an iterator over the rows.
     pub fn iter(&self) -> impl Iterator<Item = VisitHour<'_>> {
         let ends = self
             .visits
             .iter()
             .skip(1)
-            .map(|row| (row.touches, row.money))
-            .chain([(self.touches.len(), self.money.len())]);
+            .map(|row| (row.hits, row.money))
+            .chain([(self.hits.len(), self.money.len())]);
         self.visits
             .iter()
             .zip(ends)
-            .map(|(row, (touches, money))| VisitHour {
+            .map(|(row, (hits, money))| VisitHour {
                 visitor: row.visitor,
                 events: row.events,
                 pageviews: row.pageviews,
                 start: row.start,
                 client: row.client,
-                place: row.place,
+                geo: row.geo,
                 acquisition: row.acquisition,
                 entry_page: row.entry_page,
                 exit_page: row.exit_page,
                 revenue: self.money.get(row.money..money).unwrap_or_default(),
-                touches: self.touches.get(row.touches..touches).unwrap_or_default(),
+                hits: self.hits.get(row.hits..hits).unwrap_or_default(),
             })
     }
 
-    /// The number of visits with a part in the hour.
+    /// Returns the number of visits with a segment in the hour.
     #[must_use]
     pub const fn len(&self) -> usize {
         self.visits.len()
     }
 
-    /// True when no visit has a part in the hour.
+    /// Returns whether no visit has a segment in the hour.
     #[must_use]
     pub const fn is_empty(&self) -> bool {
         self.visits.is_empty()
@@ -159,8 +161,8 @@ impl cell::Dictionary for HourRows {
         self.values.client(id)
     }
 
-    fn place(&self, id: ValueId) -> Option<&Geo> {
-        self.values.place(id)
+    fn geo(&self, id: ValueId) -> Option<&Geo> {
+        self.values.geo(id)
     }
 
     fn acquisition(&self, id: ValueId) -> Option<&Acquisition> {
@@ -168,16 +170,16 @@ impl cell::Dictionary for HourRows {
     }
 
     fn remainder_values(&self, dimension: Dimension) -> u64 {
-        self.folded.of(dimension)
+        self.remainder_counts.for_dimension(dimension)
     }
 }
 
-impl Folded {
-    /// Values behind the remainder of a dimension.
-    pub(crate) fn of(&self, dimension: Dimension) -> u64 {
+impl RemainderCounts {
+    /// Returns the number of values in the remainder of a dimension.
+    pub(crate) fn for_dimension(&self, dimension: Dimension) -> u64 {
         match dimension {
             Dimension::Total => 0,
-            Dimension::Country | Dimension::Region | Dimension::City => self.places,
+            Dimension::Country | Dimension::Region | Dimension::City => self.geos,
             Dimension::Browser
             | Dimension::BrowserVersion
             | Dimension::Os
@@ -185,16 +187,16 @@ impl Folded {
             | Dimension::Device
             | Dimension::Screen
             | Dimension::Language => self.clients,
-            Dimension::EntryPage | Dimension::ExitPage | Dimension::Page => self.kind(0),
-            Dimension::Hostname => self.kind(1),
-            Dimension::EventName => self.kind(2),
-            Dimension::Goal => self.kind(3),
-            Dimension::Property(slot) => self.kind(4 + slot),
+            Dimension::EntryPage | Dimension::ExitPage | Dimension::Page => self.for_kind(0),
+            Dimension::Hostname => self.for_kind(1),
+            Dimension::EventName => self.for_kind(2),
+            Dimension::Goal => self.for_kind(3),
+            Dimension::Property(slot) => self.for_kind(4 + slot),
             _ => self.acquisitions,
         }
     }
 
-    fn kind(&self, kind: u8) -> u64 {
+    fn for_kind(&self, kind: u8) -> u64 {
         self.texts
             .iter()
             .find(|(known, _)| *known == kind)
@@ -211,13 +213,13 @@ impl Folded {
         }
     }
 
-    /// The values of two sets may be the same ones: the sum is an upper bound.
+    /// Adds the counts of another set. The sets may overlap, so the sum is an upper bound.
     pub(crate) fn merge(&mut self, other: &Self) {
         for (kind, values) in &other.texts {
             self.add_kind(*kind, *values);
         }
         self.clients += other.clients;
-        self.places += other.places;
+        self.geos += other.geos;
         self.acquisitions += other.acquisitions;
     }
 }

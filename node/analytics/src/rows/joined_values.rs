@@ -1,4 +1,4 @@
-//! One dictionary for the rows of several hours.
+//! A shared dictionary for the rows of several hours.
 
 use std::hash::Hash;
 
@@ -7,19 +7,19 @@ use ringtail_proto::Text;
 
 use super::{
     event_columns::EventColumn,
-    hour_columns::{stored, value_of},
+    hour_columns::{encode_id, decode_id},
     packed_values::PackedValues,
-    stored_values::{Translation, look_up},
-    texts::Texts,
+    stored_values::{IdTranslation, look_up},
+    texts::TextTable,
 };
 use crate::{ValueId, visit::details::Details};
 
-/// The values of all hours, each once.
+/// The distinct values of several hours.
 #[derive(Default)]
 pub(crate) struct JoinedValues {
-    texts: Texts,
+    texts: TextTable,
     clients: Distinct<[u32; 7]>,
-    places: Distinct<[u32; 3]>,
+    geos: Distinct<[u32; 3]>,
     acquisitions: Distinct<[u32; 8]>,
     details: Distinct<Details>,
 }
@@ -39,7 +39,7 @@ impl<T> Default for Distinct<T> {
 }
 
 impl<T: Clone + Eq + Hash> Distinct<T> {
-    fn number(&mut self, value: T) -> ValueId {
+    fn intern(&mut self, value: T) -> ValueId {
         let next = self.all.len() as ValueId;
         let all = &mut self.all;
         *self.numbers.entry(value).or_insert_with_key(|value| {
@@ -50,36 +50,36 @@ impl<T: Clone + Eq + Hash> Distinct<T> {
 }
 
 impl JoinedValues {
-    /// Adds those of an hour.
-    pub(crate) fn add(&mut self, hour: &PackedValues) -> Translation {
-        let texts = (0..hour.ends.len() as ValueId).map(|id| self.texts.number(hour.text(id)));
-        let mut moved = Translation {
+    /// Adds the values of an hour and returns the mapping of its ids.
+    pub(crate) fn add(&mut self, hour: &PackedValues) -> IdTranslation {
+        let texts = (0..hour.ends.len() as ValueId).map(|id| self.texts.intern(hour.text(id)));
+        let mut translation = IdTranslation {
             texts: texts.collect(),
-            ..Translation::default()
+            ..IdTranslation::default()
         };
-        let texts = &moved.texts;
+        let texts = &translation.texts;
         let clients = hour
             .clients
             .iter()
             .map(|row| row.map(|text| look_up(texts, text)));
-        moved.clients = clients.map(|row| self.clients.number(row)).collect();
-        let places = hour
-            .places
+        translation.clients = clients.map(|row| self.clients.intern(row)).collect();
+        let geos = hour
+            .geos
             .iter()
             .map(|row| row.map(|text| look_up(texts, text)));
-        moved.places = places.map(|row| self.places.number(row)).collect();
+        translation.geos = geos.map(|row| self.geos.intern(row)).collect();
         let acquisitions = hour
             .acquisitions
             .iter()
             .map(|row| row.map(|text| look_up(texts, text)));
-        let acquisitions = acquisitions.map(|row| self.acquisitions.number(row));
-        moved.acquisitions = acquisitions.collect();
+        let acquisitions = acquisitions.map(|row| self.acquisitions.intern(row));
+        translation.acquisitions = acquisitions.collect();
         let mut details = Vec::with_capacity(hour.details.len());
         for row in &hour.details {
-            details.push(self.details.number(row.remapped(&mut moved)));
+            details.push(self.details.intern(row.remapped(&mut translation)));
         }
-        moved.details = details;
-        moved
+        translation.details = details;
+        translation
     }
 
     pub(crate) fn finish(self) -> PackedValues {
@@ -88,23 +88,23 @@ impl JoinedValues {
             text: Text::from(text),
             ends,
             clients: self.clients.all,
-            places: self.places.all,
+            geos: self.geos.all,
             acquisitions: self.acquisitions.all,
             details: self.details.all,
         }
     }
 }
 
-impl Translation {
-    /// What a number of a column becomes.
-    pub(crate) fn number(&self, column: EventColumn, number: u32) -> u32 {
-        if !column.is_of_values() {
+impl IdTranslation {
+    /// Translates a stored number of a column to the shared dictionary.
+    pub(crate) fn translate_number(&self, column: EventColumn, number: u32) -> u32 {
+        if !column.holds_value_ids() {
             return number;
         }
         let to = match column {
             EventColumn::Details => &self.details,
             _ => &self.texts,
         };
-        stored(look_up(to, value_of(number))) as u32
+        encode_id(look_up(to, decode_id(number))) as u32
     }
 }

@@ -1,17 +1,17 @@
-//! Site totals of a minute.
+//! Per-minute totals of a site.
 
 use serde::{Deserialize, Serialize};
 
 use crate::cell::{Precision, Uniques};
 
-/// What happened on the site within a minute.
+/// The totals of a site for one minute.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Minute {
-    /// Events, engagement left out.
+    /// The number of events, excluding engagement events.
     pub events: u64,
-    /// Page views.
+    /// The number of page views.
     pub pageviews: u64,
-    /// Who had an event, engagement left out.
+    /// The visitors with an event other than an engagement event.
     pub visitors: Uniques,
 }
 
@@ -39,10 +39,10 @@ impl Minute {
     }
 }
 
-/// Minutes of an hour by their number within it; those without events are left out.
+/// The minutes of an hour, keyed by their number within the hour. Minutes without events are omitted.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Minutes {
-    /// In the order of the number.
+    /// Sorted by minute number.
     rows: Vec<(u8, Minute)>,
 }
 
@@ -55,7 +55,7 @@ pub(crate) struct StoredMinute {
 }
 
 impl Minutes {
-    pub(crate) fn at(&mut self, number: u8) -> &mut Minute {
+    pub(crate) fn get_or_insert(&mut self, number: u8) -> &mut Minute {
         let position = match self.rows.last() {
             Some((last, _)) if *last == number => self.rows.len() - 1,
             _ => match self.rows.binary_search_by_key(&number, |row| row.0) {
@@ -75,7 +75,7 @@ impl Minutes {
 
     pub(crate) fn merge(&mut self, other: &Self) {
         for (number, minute) in &other.rows {
-            self.at(*number).merge(minute);
+            self.get_or_insert(*number).merge(minute);
         }
     }
 
@@ -94,12 +94,12 @@ impl Minutes {
             .collect()
     }
 
-    /// None when a set of visitors is damaged.
+    /// Restores stored minutes. Returns `None` if a visitor set is corrupt.
     pub(crate) fn from_stored(rows: Vec<StoredMinute>) -> Option<Self> {
         let mut minutes = Self::default();
         for row in rows {
             let visitors = Uniques::from_stored(&row.visitors, Precision::Value)?;
-            *minutes.at(row.number) = Minute {
+            *minutes.get_or_insert(row.number) = Minute {
                 events: row.events,
                 pageviews: row.pageviews,
                 visitors,

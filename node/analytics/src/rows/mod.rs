@@ -1,4 +1,4 @@
-//! Rows of hours: the shape that cells fold from, and how an hour's visits rest in the store.
+//! Hour rows: the in-memory form from which cells are folded, and the stored encoding of an hour's visits.
 
 mod archived_visits;
 pub(crate) mod columns;
@@ -16,6 +16,6 @@ pub(crate) mod texts;
 pub(crate) mod version_1;
 
 pub use archived_visits::archived_visits;
-pub use hour_rows::{HourRows, Touches};
+pub use hour_rows::{HourRows, HitSelection};
 pub use minute::Minute;
-pub use stored_hour::{RowError, decode_minutes, fold_row, lacks_events};
+pub use stored_hour::{RowError, decode_minutes, fold_row, has_unlisted_events};

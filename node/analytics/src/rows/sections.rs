@@ -1,25 +1,25 @@
-//! Bytes in sections that are unpacked one by one, each when it is needed.
+//! A container of sections that are decompressed individually, on demand.
 
 use bytes::Bytes;
 
 use super::stored_hour::{RowError, damaged, pack_plain};
 use crate::compression::{compress, decompress};
 
-/// Shorter ones hardly get smaller.
+/// Shorter sections are not compressed because they barely shrink.
 const PACKED_BYTES_MIN: usize = 64;
 
-/// Packed sections, by number.
+/// The compressed sections, by index.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Sections(Vec<Section>);
 
 #[derive(Clone, Debug)]
 struct Section {
-    /// As long as `plain_len` when it is not packed.
+    /// The stored bytes. Their length equals `plain_len` if the section is not compressed.
     bytes: Bytes,
     plain_len: u32,
 }
 
-/// For each section its length and how long it is when it is unpacked, then all of them.
+/// Writes the stored and the uncompressed length of each section, followed by the sections.
 pub(crate) fn pack_sections(sections: &[Vec<u8>], level: i32) -> Vec<u8> {
     let packed: Vec<Option<Vec<u8>>> = sections
         .iter()
@@ -60,20 +60,20 @@ impl Sections {
         Ok(Self(found))
     }
 
-    /// How long a section is when it is unpacked.
+    /// Returns the uncompressed length of a section.
     pub(crate) fn plain_len(&self, number: usize) -> usize {
         let section = self.0.get(number);
         section.map_or(0, |section| section.plain_len as usize)
     }
 
-    /// How many bytes all of them take, packed and unpacked.
+    /// Returns the compressed plus the uncompressed size of all sections.
     pub(crate) fn memory_bytes(&self) -> usize {
         let sections = self.0.iter();
         let lens = sections.map(|section| section.bytes.len() + section.plain_len as usize);
         lens.sum()
     }
 
-    /// The bytes of a section; none when nobody wrote it.
+    /// Returns the uncompressed bytes of a section, which are empty if it was not written.
     pub(crate) fn unpack(&self, number: usize) -> Result<Bytes, RowError> {
         let Some(Section { bytes, plain_len }) = self.0.get(number) else {
             return Ok(Bytes::new());
@@ -91,7 +91,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn sections_are_found_again_and_damage_is_noticed() {
+    fn sections_round_trip_and_corruption_is_detected() {
         let sections = [
             vec![],
             vec![7; 10],

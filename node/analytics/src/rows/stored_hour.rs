@@ -1,7 +1,9 @@
-//! The stored rows of one local hour: self-contained, so that its cells fold from it alone and its chains can be rebuilt.
+//! The stored rows of one local hour. They are self-contained: the hour's cells can be folded and its event runs
+//! rebuilt from them alone.
 //!
-//! Layout: version byte; length of the minutes as a little-endian u32; minutes as postcard, from the third version on behind zstd;
-//! visits with their dictionary: [by column](super::hour_columns), in the first version as postcard behind zstd.
+//! Layout: a version byte; the length of the minutes as a little-endian u32; the minutes as postcard, compressed with
+//! zstd since version 3; and the visits with their dictionary, [by column](super::hour_columns) or, in version 1, as
+//! postcard compressed with zstd.
 
 use std::{borrow::Cow, ops::RangeInclusive};
 
@@ -12,73 +14,73 @@ use smallvec::SmallVec;
 
 use super::{
     event_columns::BUSY_EVENTS_MIN,
-    hour_columns::{Section, read_rows, write_rows},
-    hour_rows::{Folded, HourRows, Touches},
+    hour_columns::{HourSection, read_rows, write_rows},
+    hour_rows::{RemainderCounts, HourRows, HitSelection},
     minute::{Minute, Minutes, StoredMinute},
     packed_values::{pack_values, unpack_values},
     sections::{Sections, pack_sections},
     stored_values::{StoredDictionary, StoredValues, ValuesWriter},
-    version_1::{ChainV1, ChainsV1, RowV1},
+    version_1::{RunV1, RunsV1, RowV1},
 };
 use crate::{
-    CellTable, Dimension, PAGE_VALUES_MAX, Values,
+    CellTable, Dimension, ROLLUP_VALUES_MAX, Values,
     compression::{compress, decompress},
     fold_dimension,
     interner::Interner,
     visit::{
-        chain::Chain,
+        event_run::EventRun,
         derive::{Visit, VisitFacts, visits},
-        part::{Part, Remap},
-        sums::Sums,
+        segment::{VisitSegment, Remap},
+        sums::EventSums,
     },
 };
 
-/// Versions of the rows of an hour. The second lists events; older binaries in a ring read the first.
+/// The supported versions of an hour's rows. Version 2 adds event lists. Older binaries in a ring read only version 1.
 const ROWS_VERSIONS: RangeInclusive<u8> = 1..=DENSE_COLUMNS;
 const BY_COLUMN: u8 = 2;
-/// The same with packed minutes: a visitor's hash stands in each minute of the visit.
+/// Like version 2, with compressed minutes, because a visitor's hash repeats in every minute of the visit.
 const PACKED_MINUTES: u8 = 3;
-/// The same with [dense columns](super::dense_columns), for busy hours.
+/// Like version 3, with [dense columns](super::dense_columns) for busy hours.
 const DENSE_COLUMNS: u8 = 4;
-/// Shorter minutes hardly get smaller.
+/// Shorter minute data is not compressed because it barely shrinks.
 const PACKED_MINUTES_BYTES_MIN: usize = 512;
 const COMPRESSION_LEVEL: i32 = 3;
-/// What is packed as one never unpacks to more.
+/// The maximum decompressed size of one compressed block.
 const UNPACKED_BYTES_MAX: usize = 4 << 30;
 
-/// Why a stored row cannot be used.
+/// An error from decoding a stored row.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum RowError {
-    /// No version byte, or shorter than its parts say.
-    #[error("row is cut short")]
+    /// The version byte is missing, or the row is shorter than its lengths declare.
+    #[error("row is truncated")]
     Truncated,
-    /// Written by a newer binary.
-    #[error("row has version {found}, this binary knows up to {known}")]
+    /// The row was written by a newer binary.
+    #[error("row has version {found}, but this binary supports versions up to {known}")]
     Newer {
         /// The version found.
         found: u8,
-        /// The newest version known.
+        /// The newest supported version.
         known: u8,
     },
-    /// Not what this version writes.
-    #[error("row is damaged: {what}")]
+    /// The row does not match the format of its version.
+    #[error("row is damaged: {reason}")]
     Damaged {
-        /// What does not fit.
-        what: String,
+        /// A description of the problem.
+        reason: String,
     },
 }
 
-/// A chain's part of the hour, with what the chain says about it.
+/// The segment of an event run in this hour, with information about the whole run.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct StoredRow {
-    /// The chain's visitor ids.
+    /// The run's visitor ids.
     pub(crate) ids: SmallVec<[u64; 2]>,
-    /// The chain's first and last event: which hours hold the rest of it.
-    pub(crate) chain_first_ms: i64,
-    pub(crate) chain_last_ms: i64,
-    pub(crate) part: Part,
-    /// What other hours of the visit say. None when the part has the whole chain, or the visit has engagement only and does
-    /// not count.
+    /// The times of the run's first and last event, which identify the other hours that hold it.
+    pub(crate) run_first_ms: i64,
+    pub(crate) run_last_ms: i64,
+    pub(crate) segment: VisitSegment,
+    /// Facts derived from the visit's other hours. `None` if the segment is the whole run, or if the visit has only
+    /// engagement events and does not count.
     pub(crate) facts: Option<VisitFacts>,
 }
 
@@ -86,7 +88,7 @@ pub(crate) struct StoredRow {
 #[derive(Clone, Debug, Default)]
 pub(crate) struct StoredHour {
     pub(crate) interner: Interner,
-    pub(crate) folded: Folded,
+    pub(crate) remainder_counts: RemainderCounts,
     pub(crate) minutes: Minutes,
     pub(crate) rows: Vec<StoredRow>,
 }
@@ -94,63 +96,64 @@ pub(crate) struct StoredHour {
 #[derive(Serialize, Deserialize)]
 struct BodyV1 {
     values: StoredValues,
-    folded: Folded,
+    remainder_counts: RemainderCounts,
     rows: Vec<RowV1>,
 }
 
-/// The rows that a chain has in some hours.
-pub(crate) fn rows_of_chain<'a>(
-    chain: &'a Chain,
+/// Returns the rows of an event run in the selected hours.
+pub(crate) fn rows_of_run<'a>(
+    run: &'a EventRun,
     values: &'a Values,
-    mut wanted: impl FnMut(HourStart) -> bool + 'a,
+    mut selection: impl FnMut(HourStart) -> bool + 'a,
 ) -> impl Iterator<Item = StoredRow> + 'a {
-    let is_whole = chain.parts.len() == 1;
-    visits(chain).flat_map(move |visit| {
-        let positions = visit.parts.iter().enumerate();
-        let positions = positions.filter(|(_, part)| wanted(part.hour));
-        let wanted: Vec<(usize, &Part)> = positions.map(|(at, part)| (at, *part)).collect();
-        let summed = (!is_whole && !wanted.is_empty()).then(|| visit.summed(values, Touches::All));
-        wanted.into_iter().map(move |(position, part)| StoredRow {
-            ids: chain.ids.clone(),
-            chain_first_ms: chain.first_ms(),
-            chain_last_ms: chain.last_ms(),
-            part: part.clone(),
+    let is_whole = run.segments.len() == 1;
+    visits(run).flat_map(move |visit| {
+        let positions = visit.segments.iter().enumerate();
+        let positions = positions.filter(|(_, segment)| selection(segment.hour));
+        let selection: Vec<(usize, &VisitSegment)> = positions.map(|(at, segment)| (at, *segment)).collect();
+        let summed = (!is_whole && !selection.is_empty()).then(|| visit.with_sums(values, HitSelection::All));
+        selection.into_iter().map(move |(position, segment)| StoredRow {
+            ids: run.ids.clone(),
+            run_first_ms: run.first_ms(),
+            run_last_ms: run.last_ms(),
+            segment: segment.clone(),
             facts: summed.as_ref().and_then(|visit| visit.facts(position)),
         })
     })
 }
 
 impl StoredRow {
-    /// True when the chain has no part in another hour.
-    pub(crate) fn has_whole_chain(&self) -> bool {
-        self.chain_first_ms == self.part.first.time_ms && self.chain_last_ms == self.part.last_ms
+    /// Returns whether the run has no segment in another hour.
+    pub(crate) fn has_whole_run(&self) -> bool {
+        self.run_first_ms == self.segment.first.time_ms && self.run_last_ms == self.segment.last_ms
     }
 
-    /// The part's sums, with the touches that are wanted, and the visit's facts; none when it does not count.
-    pub(crate) fn counted(
+    /// Returns the segment's sums, with the selected hits, and the visit's facts. Returns `None` if the visit does not
+    /// count.
+    pub(crate) fn sums_and_facts(
         &self,
         values: &Values,
-        wanted: Touches,
-    ) -> Option<(Cow<'_, Sums>, Cow<'_, VisitFacts>)> {
+        selection: HitSelection,
+    ) -> Option<(Cow<'_, EventSums>, Cow<'_, VisitFacts>)> {
         if let Some(facts) = &self.facts {
-            return Some((self.part.sums(values, wanted), Cow::Borrowed(facts)));
+            return Some((self.segment.sums(values, selection), Cow::Borrowed(facts)));
         }
-        let visit = self.has_whole_chain().then(|| Visit::within(&self.part))?;
-        let (sums, facts) = visit.summed(values, wanted).into_first()?;
+        let visit = self.has_whole_run().then(|| Visit::from_segment(&self.segment))?;
+        let (sums, facts) = visit.with_sums(values, selection).into_first()?;
         Some((sums, Cow::Owned(facts)))
     }
 
-    /// Changes positions to those of another dictionary, or folds values into the remainder.
+    /// Translates value ids to another dictionary, or folds values into the remainder.
     pub(crate) fn remap(&mut self, remap: &mut dyn Remap) {
-        self.part.remap(remap);
+        self.segment.remap(remap);
         if let Some(facts) = &mut self.facts {
             facts.remap(remap);
         }
     }
 
-    /// Notes every value that the row uses.
+    /// Passes every value that the row uses to `values`.
     pub(crate) fn collect(&self, values: &mut dyn Remap) {
-        self.part.collect(values);
+        self.segment.collect(values);
         if let Some(facts) = &self.facts {
             facts.collect(values);
         }
@@ -160,19 +163,19 @@ impl StoredRow {
 impl StoredHour {
     /// Reads the rows of an hour.
     pub(crate) fn decode(bytes: &[u8]) -> Result<Self, RowError> {
-        let (_, packed) = halves(bytes)?;
+        let (_, packed) = split_minutes_and_visits(bytes)?;
         let mut interner = Interner::default();
-        let (mut translation, folded, mut rows) = match is_by_column(bytes) {
+        let (mut translation, remainder_counts, mut rows) = match is_by_column(bytes) {
             false => {
                 let body: BodyV1 = postcard::from_bytes(&unpack(packed)?).map_err(damaged)?;
                 let rows = body.rows.into_iter().map(RowV1::into_row).collect();
-                (body.values.load(&mut interner), body.folded, rows)
+                (body.values.load(&mut interner), body.remainder_counts, rows)
             }
             true => {
                 let sections = Sections::read(&Bytes::copy_from_slice(packed))?;
-                let (values, folded) =
-                    unpack_values(&sections.unpack(Section::Dictionary as usize)?)?;
-                (values.load(&mut interner), folded, read_rows(&sections)?)
+                let (values, remainder_counts) =
+                    unpack_values(&sections.unpack(HourSection::Dictionary as usize)?)?;
+                (values.load(&mut interner), remainder_counts, read_rows(&sections)?)
             }
         };
         for row in &mut rows {
@@ -180,13 +183,13 @@ impl StoredHour {
         }
         Ok(Self {
             interner,
-            folded,
+            remainder_counts,
             minutes: read_minutes(bytes)?,
             rows,
         })
     }
 
-    /// The bytes of this hour; equal content has equal bytes.
+    /// Encodes the hour. Equal content gives equal bytes.
     pub(crate) fn encode(&self) -> Bytes {
         let mut writer = ValuesWriter::new(self.interner.values());
         for row in &self.rows {
@@ -197,22 +200,22 @@ impl StoredHour {
         for row in &mut rows {
             row.remap(&mut writer);
         }
-        rows.sort_by_key(|row| (row.part.first, row.chain_first_ms));
-        let old_rows: Option<Vec<RowV1>> = rows.iter().map(RowV1::of).collect();
+        rows.sort_by_key(|row| (row.segment.first, row.run_first_ms));
+        let old_rows: Option<Vec<RowV1>> = rows.iter().map(RowV1::from_row).collect();
         let (version, body) = match old_rows {
             Some(rows) => {
                 let body = BodyV1 {
                     values: dictionary.values,
-                    folded: self.folded.clone(),
+                    remainder_counts: self.remainder_counts.clone(),
                     rows,
                 };
                 (*ROWS_VERSIONS.start(), pack(&body, COMPRESSION_LEVEL))
             }
             None => {
-                rows.sort_by_key(|row| row.part.first.visitor);
-                let sections = write_rows(&rows, pack_values(&dictionary, &self.folded));
+                rows.sort_by_key(|row| row.segment.first.visitor);
+                let sections = write_rows(&rows, pack_values(&dictionary, &self.remainder_counts));
                 let body = pack_sections(&sections, COMPRESSION_LEVEL);
-                let events: usize = rows.iter().map(|row| row.part.list.len()).sum();
+                let events: usize = rows.iter().map(|row| row.segment.list.len()).sum();
                 match events >= BUSY_EVENTS_MIN {
                     true => (DENSE_COLUMNS, body),
                     false => (BY_COLUMN, body),
@@ -235,13 +238,14 @@ impl StoredHour {
         bytes.into()
     }
 
-    /// True when its rows know their events: then pages need not say what folds from them.
+    /// Returns whether the rows list their events. If so, the rollup can omit everything that can be folded from them.
     pub(crate) fn lists_events(&self) -> bool {
-        let mut parts = self.rows.iter().map(|row| &row.part);
-        parts.any(|part| !part.list.is_unlisted())
+        let mut segments = self.rows.iter().map(|row| &row.segment);
+        segments.any(|segment| !segment.list.is_unlisted())
     }
 
-    /// Each row in bytes that depend on nothing but what it counts: its values as texts.
+    /// Returns a canonical encoding of each row, which uses value strings instead of ids and so depends only on the
+    /// row's content.
     pub(crate) fn canonical_rows(&self) -> impl Iterator<Item = Vec<u8>> {
         self.rows.iter().map(|row| {
             let mut writer = ValuesWriter::new(self.interner.values());
@@ -253,18 +257,18 @@ impl StoredHour {
         })
     }
 
-    /// The minutes in bytes.
+    /// Encodes the minutes.
     pub(crate) fn minutes_bytes(&self) -> Vec<u8> {
         pack_plain(&self.minutes.to_stored())
     }
 
-    /// The rows in the shape that cells fold from.
-    pub(crate) fn hour_rows(&self, wanted: Touches) -> HourRows {
+    /// Converts the rows to the form from which cells are folded.
+    pub(crate) fn hour_rows(&self, selection: HitSelection) -> HourRows {
         let values = self.interner.values();
-        let mut rows = HourRows::new(values.clone(), self.folded.clone());
+        let mut rows = HourRows::new(values.clone(), self.remainder_counts.clone());
         for row in &self.rows {
-            if let Some((sums, facts)) = row.counted(values, wanted) {
-                rows.push(&sums, &facts, wanted);
+            if let Some((sums, facts)) = row.sums_and_facts(values, selection) {
+                rows.push(&sums, &facts, selection);
             }
         }
         rows
@@ -275,26 +279,29 @@ impl HourRows {
     /// Reads a stored [`ringtail_proto::SiteRow::Rows`].
     ///
     /// # Errors
-    /// When the row is damaged or of a newer version.
+    ///
+    /// Fails if the row is corrupt or has a newer version.
     pub fn decode(bytes: &[u8]) -> Result<Self, RowError> {
-        Ok(StoredHour::decode(bytes)?.hour_rows(Touches::All))
+        Ok(StoredHour::decode(bytes)?.hour_rows(HitSelection::All))
     }
 }
 
-/// Folds a stored [`ringtail_proto::SiteRow::Rows`] into the cells of one dimension, as pages have them.
+/// Folds a stored [`ringtail_proto::SiteRow::Rows`] into the cells of one dimension, truncated as in a rollup.
 ///
 /// # Errors
-/// When the row is damaged or of a newer version.
+///
+/// Fails if the row is corrupt or has a newer version.
 pub fn fold_row(row: &[u8], dimension: Dimension, sketch_key: u64) -> Result<CellTable, RowError> {
-    let rows = StoredHour::decode(row)?.hour_rows(Touches::Of(dimension));
+    let rows = StoredHour::decode(row)?.hour_rows(HitSelection::Of(dimension));
     let table = fold_dimension(rows.iter(), &rows, dimension, sketch_key);
-    Ok(table.cut(PAGE_VALUES_MAX))
+    Ok(table.truncate(ROLLUP_VALUES_MAX))
 }
 
-/// Reads only the minutes of a stored [`ringtail_proto::SiteRow::Rows`]: number within the hour, and totals.
+/// Reads only the minutes of a stored [`ringtail_proto::SiteRow::Rows`], as pairs of minute number and totals.
 ///
 /// # Errors
-/// When the row is damaged or of a newer version.
+///
+/// Fails if the row is corrupt or has a newer version.
 pub fn decode_minutes(bytes: &[u8]) -> Result<Vec<(u8, Minute)>, RowError> {
     let minutes = read_minutes(bytes)?;
     Ok(minutes
@@ -303,51 +310,52 @@ pub fn decode_minutes(bytes: &[u8]) -> Result<Vec<(u8, Minute)>, RowError> {
         .collect())
 }
 
-/// True when a stored [`ringtail_proto::SiteRow::Rows`] has events that were counted before there were lists of them:
-/// filters cannot see these.
+/// Returns whether a stored [`ringtail_proto::SiteRow::Rows`] has events that were counted before event lists existed.
+/// Filters cannot see these events.
 ///
 /// # Errors
-/// When the row is damaged or of a newer version.
-pub fn lacks_events(row: &[u8]) -> Result<bool, RowError> {
+///
+/// Fails if the row is corrupt or has a newer version.
+pub fn has_unlisted_events(row: &[u8]) -> Result<bool, RowError> {
     let hour = StoredHour::decode(row)?;
-    let unlisted = hour.rows.iter().filter(|row| row.part.list.is_unlisted());
-    let mut sums = unlisted.filter_map(|row| row.part.sums.as_ref());
-    Ok(sums.any(|part| part.sums.events > 0))
+    let unlisted = hour.rows.iter().filter(|row| row.segment.list.is_unlisted());
+    let mut sums = unlisted.filter_map(|row| row.segment.sums.as_ref());
+    Ok(sums.any(|segment| segment.sums.events > 0))
 }
 
-/// True when the visits of a row are by column.
+/// Returns whether the row stores its visits by column.
 pub(crate) fn is_by_column(row: &[u8]) -> bool {
     matches!(row, [BY_COLUMN..=DENSE_COLUMNS, ..])
 }
 
-/// The minutes and the visits.
-pub(crate) fn halves(bytes: &[u8]) -> Result<(&[u8], &[u8]), RowError> {
-    let rest = versioned(bytes, ROWS_VERSIONS)?;
+/// Splits a row into its minutes and its visits.
+pub(crate) fn split_minutes_and_visits(bytes: &[u8]) -> Result<(&[u8], &[u8]), RowError> {
+    let rest = strip_version(bytes, ROWS_VERSIONS)?;
     let (len, rest) = rest.split_first_chunk::<4>().ok_or(RowError::Truncated)?;
     let len = u32::from_le_bytes(*len) as usize;
     rest.split_at_checked(len).ok_or(RowError::Truncated)
 }
 
 fn read_minutes(row: &[u8]) -> Result<Minutes, RowError> {
-    let (minutes, _) = halves(row)?;
+    let (minutes, _) = split_minutes_and_visits(row)?;
     let minutes: Cow<'_, [u8]> = match row {
         [PACKED_MINUTES | DENSE_COLUMNS, ..] => unpack(minutes)?.into(),
         _ => minutes.into(),
     };
     let rows: Vec<StoredMinute> = postcard::from_bytes(&minutes).map_err(damaged)?;
     Minutes::from_stored(rows).ok_or_else(|| RowError::Damaged {
-        what: "visitors of a minute".to_owned(),
+        reason: "the visitor set of a minute is invalid".to_owned(),
     })
 }
 
-/// Takes the version byte off.
-pub(crate) fn versioned(bytes: &[u8], known: RangeInclusive<u8>) -> Result<&[u8], RowError> {
+/// Checks the version byte and returns the bytes after it.
+pub(crate) fn strip_version(bytes: &[u8], known: RangeInclusive<u8>) -> Result<&[u8], RowError> {
     match bytes.split_first() {
         None => Err(RowError::Truncated),
         Some((found, rest)) if known.contains(found) => Ok(rest),
         Some((found, _)) if found < known.start() => Err(RowError::Damaged {
-            what: format!(
-                "version {found} is no longer read, {} and later are",
+            reason: format!(
+                "version {found} is no longer supported; the oldest supported version is {}",
                 known.start()
             ),
         }),
@@ -360,7 +368,7 @@ pub(crate) fn versioned(bytes: &[u8], known: RangeInclusive<u8>) -> Result<&[u8]
 
 pub(crate) fn damaged(error: impl std::fmt::Display) -> RowError {
     RowError::Damaged {
-        what: error.to_string(),
+        reason: error.to_string(),
     }
 }
 
@@ -368,7 +376,7 @@ pub(crate) fn pack_plain(value: &impl Serialize) -> Vec<u8> {
     postcard::to_stdvec(value).expect("the state's types serialize into memory")
 }
 
-/// Length as a little-endian u64, then zstd.
+/// Serializes a value and writes its length as a little-endian u64, followed by the zstd-compressed bytes.
 pub(crate) fn pack(value: &impl Serialize, level: i32) -> Vec<u8> {
     pack_bytes(&pack_plain(value), level)
 }
@@ -383,83 +391,83 @@ pub(crate) fn unpack(bytes: &[u8]) -> Result<Vec<u8>, RowError> {
     let (len, packed) = bytes.split_first_chunk::<8>().ok_or(RowError::Truncated)?;
     let len = u64::from_le_bytes(*len) as usize;
     if len > UNPACKED_BYTES_MAX {
-        return Err(damaged("it says that it unpacks to too many bytes"));
+        return Err(damaged("the declared uncompressed size is too large"));
     }
     decompress(packed, len).map_err(damaged)
 }
 
-/// The dictionary of chains and the chains, for chunks of the hot state.
+/// Event runs with their dictionary, as stored in a chunk of the hot state.
 #[derive(Serialize, Deserialize)]
-pub(crate) struct StoredChains {
+pub(crate) struct StoredRuns {
     dictionary: StoredDictionary,
-    chains: Vec<StoredChain>,
+    runs: Vec<StoredRun>,
 }
 
 #[derive(Serialize, Deserialize)]
-pub(crate) struct StoredChain {
+pub(crate) struct StoredRun {
     pub(crate) home: u64,
     pub(crate) ids: SmallVec<[u64; 2]>,
-    pub(crate) parts: Vec<Part>,
+    pub(crate) segments: Vec<VisitSegment>,
 }
 
-impl StoredChains {
-    /// The chains of a chunk, in order.
-    pub(crate) fn of<'a>(
-        chains: impl Iterator<Item = (u64, &'a Chain)>,
+impl StoredRuns {
+    /// Collects the runs of a chunk in canonical order.
+    pub(crate) fn from_runs<'a>(
+        runs: impl Iterator<Item = (u64, &'a EventRun)>,
         values: &'a Values,
     ) -> Self {
         let mut writer = ValuesWriter::new(values);
-        let mut chains: Vec<(u64, &Chain)> = chains.collect();
-        chains.sort_by_key(|(home, chain)| (*home, chain.first_ms(), chain.last_ms()));
-        for part in chains.iter().flat_map(|(_, chain)| &chain.parts) {
-            part.collect(&mut writer);
+        let mut runs: Vec<(u64, &EventRun)> = runs.collect();
+        runs.sort_by_key(|(home, run)| (*home, run.first_ms(), run.last_ms()));
+        for segment in runs.iter().flat_map(|(_, run)| &run.segments) {
+            segment.collect(&mut writer);
         }
         let dictionary = writer.finish();
-        let chains = chains
+        let runs = runs
             .into_iter()
-            .map(|(home, chain)| StoredChain {
+            .map(|(home, run)| StoredRun {
                 home,
-                ids: chain.ids.clone(),
-                parts: chain
-                    .parts
+                ids: run.ids.clone(),
+                segments: run
+                    .segments
                     .iter()
-                    .map(|part| {
-                        let mut part = (**part).clone();
-                        part.remap(&mut writer);
-                        part
+                    .map(|segment| {
+                        let mut segment = (**segment).clone();
+                        segment.remap(&mut writer);
+                        segment
                     })
                     .collect(),
             })
             .collect();
-        Self { dictionary, chains }
+        Self { dictionary, runs }
     }
 
-    /// For older binaries in a ring; none when events are listed.
-    pub(crate) fn to_version_1(&self) -> Option<ChainsV1> {
-        Some(ChainsV1 {
-            chains: self.chains.iter().map(ChainV1::of).collect::<Option<_>>()?,
+    /// Converts to the format of older binaries in a ring. Returns `None` if any events are listed.
+    pub(crate) fn to_version_1(&self) -> Option<RunsV1> {
+        Some(RunsV1 {
+            runs: self.runs.iter().map(RunV1::from_run).collect::<Option<_>>()?,
             values: self.dictionary.values.clone(),
         })
     }
 
-    /// The chains with positions of the interner.
-    pub(crate) fn load(self, interner: &mut Interner, mut each: impl FnMut(u64, Chain)) {
+    /// Interns the dictionary and calls `each` for every run, with its ids translated to the interner.
+    pub(crate) fn load(self, interner: &mut Interner, mut each: impl FnMut(u64, EventRun)) {
         let mut translation = self.dictionary.load(interner);
-        for chain in self.chains {
-            let mut parts = chain.parts;
-            for part in &mut parts {
-                part.remap(&mut translation);
+        for run in self.runs {
+            let mut segments = run.segments;
+            for segment in &mut segments {
+                segment.remap(&mut translation);
             }
-            each(chain.home, Chain::from_parts(&chain.ids, parts));
+            each(run.home, EventRun::from_segments(&run.ids, segments));
         }
     }
 }
 
-impl From<ChainsV1> for StoredChains {
-    fn from(old: ChainsV1) -> Self {
+impl From<RunsV1> for StoredRuns {
+    fn from(old: RunsV1) -> Self {
         Self {
             dictionary: StoredDictionary::from(old.values),
-            chains: old.chains.into_iter().map(ChainV1::into_chain).collect(),
+            runs: old.runs.into_iter().map(RunV1::into_run).collect(),
         }
     }
 }

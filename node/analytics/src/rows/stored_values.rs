@@ -1,4 +1,4 @@
-//! The dictionary of a stored row: sorted, so that equal content has equal bytes.
+//! The dictionary of a stored row. It is sorted, so equal content gives equal bytes.
 
 use hashbrown::HashMap;
 use ringtail_proto::{Acquisition, ClientInfo, Geo, Text};
@@ -9,36 +9,36 @@ use crate::{
     interner::Interner,
     visit::{
         details::{Detail, Details},
-        part::Remap,
-        touch_sum::TouchKind,
+        segment::Remap,
+        hit_sum::HitKind,
     },
 };
 
-/// Texts in order, each once; attribute groups as positions of their texts.
+/// Sorted, distinct strings, and attribute groups as the indexes of their strings.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct StoredValues {
     pub(super) texts: Vec<String>,
     pub(super) clients: Vec<[u32; 7]>,
-    pub(super) places: Vec<[u32; 3]>,
+    pub(super) geos: Vec<[u32; 3]>,
     pub(super) acquisitions: Vec<[u32; 8]>,
 }
 
-/// The same with the details of listed events.
+/// [`StoredValues`] plus the details of listed events.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct StoredDictionary {
     pub(crate) values: StoredValues,
     pub(super) details: Vec<StoredDetails>,
 }
 
-/// Kind, key and value of each, and the money.
+/// The kind, key and value of each detail, and the revenue.
 pub(super) type StoredDetails = (Vec<(u8, ValueId, ValueId)>, Option<Money>);
 
-/// Collects the values that some rows use, and then translates them to their stored positions.
+/// Collects the values that a set of rows uses, and then translates their ids to stored ids.
 pub(crate) struct ValuesWriter<'a> {
     values: &'a Values,
     texts: HashMap<ValueId, ValueId>,
     clients: HashMap<ValueId, ValueId>,
-    places: HashMap<ValueId, ValueId>,
+    geos: HashMap<ValueId, ValueId>,
     acquisitions: HashMap<ValueId, ValueId>,
     details: HashMap<ValueId, ValueId>,
 }
@@ -49,13 +49,13 @@ impl<'a> ValuesWriter<'a> {
             values,
             texts: HashMap::new(),
             clients: HashMap::new(),
-            places: HashMap::new(),
+            geos: HashMap::new(),
             acquisitions: HashMap::new(),
             details: HashMap::new(),
         }
     }
 
-    /// The dictionary of all values that were collected; from now on this translates.
+    /// Returns the dictionary of all collected values. Afterwards the writer translates ids instead of collecting them.
     pub(crate) fn finish(&mut self) -> StoredDictionary {
         let values = self.values;
         let mut texts: Vec<Text> = Vec::new();
@@ -65,8 +65,8 @@ impl<'a> ValuesWriter<'a> {
                 values.client(*id).unwrap_or(&ClientInfo::default()),
             ));
         }
-        for id in self.places.keys() {
-            texts.extend(place_fields(values.place(*id).unwrap_or(&Geo::default())));
+        for id in self.geos.keys() {
+            texts.extend(geo_fields(values.geo(*id).unwrap_or(&Geo::default())));
         }
         for id in self.acquisitions.keys() {
             let acquisition = values.acquisition(*id);
@@ -76,31 +76,31 @@ impl<'a> ValuesWriter<'a> {
         }
         texts.sort_unstable();
         texts.dedup();
-        let at = |text: Text| texts.binary_search(&text).unwrap_or(0) as u32;
+        let index_of = |text: Text| texts.binary_search(&text).unwrap_or(0) as u32;
         for (id, position) in &mut self.texts {
-            *position = at(text_of(values, *id));
+            *position = index_of(text_of(values, *id));
         }
-        let clients = positions(&mut self.clients, |id| {
-            client_fields(values.client(id).unwrap_or(&ClientInfo::default())).map(at)
+        let clients = assign_sorted_ids(&mut self.clients, |id| {
+            client_fields(values.client(id).unwrap_or(&ClientInfo::default())).map(index_of)
         });
-        let places = positions(&mut self.places, |id| {
-            place_fields(values.place(id).unwrap_or(&Geo::default())).map(at)
+        let geos = assign_sorted_ids(&mut self.geos, |id| {
+            geo_fields(values.geo(id).unwrap_or(&Geo::default())).map(index_of)
         });
-        let acquisitions = positions(&mut self.acquisitions, |id| {
-            acquisition_fields(values.acquisition(id).unwrap_or(&Acquisition::default())).map(at)
+        let acquisitions = assign_sorted_ids(&mut self.acquisitions, |id| {
+            acquisition_fields(values.acquisition(id).unwrap_or(&Acquisition::default())).map(index_of)
         });
         StoredDictionary {
             details: self.finish_details(),
             values: StoredValues {
                 texts: texts.iter().map(|text| text.as_str().to_owned()).collect(),
                 clients,
-                places,
+                geos,
                 acquisitions,
             },
         }
     }
 
-    /// Once texts have their places.
+    /// Builds the details table. The strings must already have their stored ids.
     fn finish_details(&mut self) -> Vec<StoredDetails> {
         let mut known = std::mem::take(&mut self.details);
         let mut fields = |id: ValueId| {
@@ -128,7 +128,7 @@ impl<'a> ValuesWriter<'a> {
 }
 
 impl Remap for ValuesWriter<'_> {
-    fn text(&mut self, _kind: TouchKind, value: ValueId) -> ValueId {
+    fn text(&mut self, _kind: HitKind, value: ValueId) -> ValueId {
         translate(&mut self.texts, value)
     }
 
@@ -136,8 +136,8 @@ impl Remap for ValuesWriter<'_> {
         translate(&mut self.clients, value)
     }
 
-    fn place(&mut self, value: ValueId) -> ValueId {
-        translate(&mut self.places, value)
+    fn geo(&mut self, value: ValueId) -> ValueId {
+        translate(&mut self.geos, value)
     }
 
     fn acquisition(&mut self, value: ValueId) -> ValueId {
@@ -155,7 +155,7 @@ impl Remap for ValuesWriter<'_> {
     }
 }
 
-/// Looks a value up, or notes it while collecting.
+/// Returns the stored id of a value, or registers the value while collecting.
 fn translate(known: &mut HashMap<ValueId, ValueId>, value: ValueId) -> ValueId {
     if is_special(value) {
         return value;
@@ -167,7 +167,7 @@ const fn is_special(value: ValueId) -> bool {
     value == NO_VALUE || value == REMAINDER
 }
 
-fn positions<const N: usize>(
+fn assign_sorted_ids<const N: usize>(
     ids: &mut HashMap<ValueId, ValueId>,
     fields: impl Fn(ValueId) -> [u32; N],
 ) -> Vec<[u32; N]> {
@@ -196,11 +196,11 @@ fn client_fields(client: &ClientInfo) -> [Text; 7] {
     ]
 }
 
-fn place_fields(place: &Geo) -> [Text; 3] {
+fn geo_fields(geo: &Geo) -> [Text; 3] {
     [
-        place.country.clone(),
-        place.region.clone(),
-        place.city.clone(),
+        geo.country.clone(),
+        geo.region.clone(),
+        geo.city.clone(),
     ]
 }
 
@@ -217,12 +217,12 @@ fn acquisition_fields(acquisition: &Acquisition) -> [Text; 8] {
     ]
 }
 
-/// From the positions of a stored dictionary to those of another one.
+/// Maps the ids of a stored dictionary to those of another dictionary.
 #[derive(Debug, Default)]
-pub(crate) struct Translation {
+pub(crate) struct IdTranslation {
     pub(super) texts: Vec<ValueId>,
     pub(super) clients: Vec<ValueId>,
-    pub(super) places: Vec<ValueId>,
+    pub(super) geos: Vec<ValueId>,
     pub(super) acquisitions: Vec<ValueId>,
     pub(super) details: Vec<ValueId>,
 }
@@ -239,7 +239,7 @@ impl From<StoredValues> for StoredDictionary {
 impl From<&StoredDetails> for Details {
     fn from((values, revenue): &StoredDetails) -> Self {
         let values = values.iter().map(|(kind, key, value)| Detail {
-            kind: TouchKind(*kind),
+            kind: HitKind(*kind),
             key: *key,
             value: *value,
         });
@@ -251,8 +251,8 @@ impl From<&StoredDetails> for Details {
 }
 
 impl StoredDictionary {
-    /// Interns everything; positions that point nowhere become empty texts.
-    pub(crate) fn load(&self, interner: &mut Interner) -> Translation {
+    /// Interns all values. Out-of-range ids become empty strings.
+    pub(crate) fn load(&self, interner: &mut Interner) -> IdTranslation {
         let mut translation = self.values.load(interner);
         let details = self.details.iter().map(|details| {
             let mut details = Details::from(details);
@@ -269,8 +269,8 @@ impl StoredDictionary {
 }
 
 impl StoredValues {
-    /// Interns everything; positions that point nowhere become empty texts.
-    pub(crate) fn load(&self, interner: &mut Interner) -> Translation {
+    /// Interns all values. Out-of-range ids become empty strings.
+    pub(crate) fn load(&self, interner: &mut Interner) -> IdTranslation {
         let texts: Vec<Text> = self
             .texts
             .iter()
@@ -299,14 +299,14 @@ impl StoredValues {
             })
         });
         let clients = clients.collect();
-        let places = self.places.iter().map(|[country, region, city]| {
-            interner.place(&Geo {
+        let geos = self.geos.iter().map(|[country, region, city]| {
+            interner.geo(&Geo {
                 country: text(country),
                 region: text(region),
                 city: text(city),
             })
         });
-        let places = places.collect();
+        let geos = geos.collect();
         let acquisitions = self.acquisitions.iter().map(|row| {
             let [referrer, source, channel, campaigns @ ..] = row;
             let [utm_source, utm_medium, utm_campaign, utm_content, utm_term] = campaigns;
@@ -323,18 +323,18 @@ impl StoredValues {
             })
         });
         let acquisitions = acquisitions.collect();
-        Translation {
+        IdTranslation {
             texts: self.texts.iter().map(|text| interner.text(text)).collect(),
             clients,
-            places,
+            geos,
             acquisitions,
             details: Vec::new(),
         }
     }
 }
 
-impl Remap for Translation {
-    fn text(&mut self, _kind: TouchKind, value: ValueId) -> ValueId {
+impl Remap for IdTranslation {
+    fn text(&mut self, _kind: HitKind, value: ValueId) -> ValueId {
         look_up(&self.texts, value)
     }
 
@@ -342,8 +342,8 @@ impl Remap for Translation {
         look_up(&self.clients, value)
     }
 
-    fn place(&mut self, value: ValueId) -> ValueId {
-        look_up(&self.places, value)
+    fn geo(&mut self, value: ValueId) -> ValueId {
+        look_up(&self.geos, value)
     }
 
     fn acquisition(&mut self, value: ValueId) -> ValueId {
@@ -362,33 +362,33 @@ pub(super) fn look_up(positions: &[ValueId], value: ValueId) -> ValueId {
     positions.get(value as usize).copied().unwrap_or(NO_VALUE)
 }
 
-/// From the positions of one dictionary to those of an interner, each value looked up once.
-pub(crate) struct Transfer<'a> {
+/// Copies values from a dictionary into an interner and caches the mapping of their ids.
+pub(crate) struct ValueTransfer<'a> {
     from: &'a Values,
     to: &'a mut Interner,
     texts: HashMap<ValueId, ValueId>,
     clients: HashMap<ValueId, ValueId>,
-    places: HashMap<ValueId, ValueId>,
+    geos: HashMap<ValueId, ValueId>,
     acquisitions: HashMap<ValueId, ValueId>,
     details: HashMap<ValueId, ValueId>,
 }
 
-impl<'a> Transfer<'a> {
+impl<'a> ValueTransfer<'a> {
     pub(crate) fn new(from: &'a Values, to: &'a mut Interner) -> Self {
         Self {
             from,
             to,
             texts: HashMap::new(),
             clients: HashMap::new(),
-            places: HashMap::new(),
+            geos: HashMap::new(),
             acquisitions: HashMap::new(),
             details: HashMap::new(),
         }
     }
 }
 
-impl Remap for Transfer<'_> {
-    fn text(&mut self, _kind: TouchKind, value: ValueId) -> ValueId {
+impl Remap for ValueTransfer<'_> {
+    fn text(&mut self, _kind: HitKind, value: ValueId) -> ValueId {
         let Some(text) = self.from.text(value) else {
             return value;
         };
@@ -407,12 +407,12 @@ impl Remap for Transfer<'_> {
             .or_insert_with(|| to.client(client))
     }
 
-    fn place(&mut self, value: ValueId) -> ValueId {
-        let Some(place) = self.from.place(value) else {
+    fn geo(&mut self, value: ValueId) -> ValueId {
+        let Some(geo) = self.from.geo(value) else {
             return value;
         };
         let to = &mut self.to;
-        *self.places.entry(value).or_insert_with(|| to.place(place))
+        *self.geos.entry(value).or_insert_with(|| to.geo(geo))
     }
 
     fn acquisition(&mut self, value: ValueId) -> ValueId {

@@ -1,30 +1,30 @@
-//! Visits as the first versions of rows have them: sums instead of events. Rings with older nodes still write them, and
-//! history has them.
+//! The version 1 format of visits, which stores sums instead of events. Rings with older nodes still write it, and
+//! historical data uses it.
 
 use ringtail_proto::HourStart;
 use serde::{Deserialize, Serialize};
 use smallvec::SmallVec;
 
 use super::{
-    stored_hour::{StoredChain, StoredRow},
+    stored_hour::{StoredRun, StoredRow},
     stored_values::StoredValues,
 };
 use crate::{
     Money, ValueId, Values,
-    rows::Touches,
+    rows::HitSelection,
     visit::{
-        derive::{StartFacts, TouchFacts, VisitFacts},
+        derive::{StartFacts, HitFacts, VisitFacts},
         event_list::EventList,
         origin::Origin,
-        part::{FirstEvent, Part},
-        sums::{PartSums, Sums},
-        touch_sum::TouchSum,
-        views::{PageView, Views},
+        segment::{FirstEvent, VisitSegment},
+        sums::{SegmentSums, EventSums},
+        hit_sum::HitSum,
+        views::{PageView, EntryExitViews},
     },
 };
 
 #[derive(Serialize, Deserialize)]
-pub(crate) struct PartV1 {
+pub(crate) struct SegmentV1 {
     hour: HourStart,
     first: FirstEvent,
     last_ms: i64,
@@ -37,15 +37,15 @@ pub(crate) struct PartV1 {
     goals: u32,
     engaged_ms: u64,
     revenue: Vec<Money>,
-    touches: Vec<TouchSum>,
+    hits: Vec<HitSum>,
 }
 
 #[derive(Serialize, Deserialize)]
 pub(crate) struct RowV1 {
     ids: SmallVec<[u64; 2]>,
-    chain_first_ms: i64,
-    chain_last_ms: i64,
-    part: PartV1,
+    run_first_ms: i64,
+    run_last_ms: i64,
+    segment: SegmentV1,
     facts: Option<FactsV1>,
 }
 
@@ -53,38 +53,38 @@ pub(crate) struct RowV1 {
 struct FactsV1 {
     visitor: u64,
     client: ValueId,
-    place: ValueId,
+    geo: ValueId,
     acquisition: ValueId,
     entry_page: ValueId,
     exit_page: ValueId,
     start: Option<StartFacts>,
-    /// Is first, and the deepest scroll; one for each touch of the part, in its order.
-    touches: Vec<(bool, u8)>,
+    /// For each hit of the segment, in order: whether it is the visit's first, and the deepest scroll.
+    hits: Vec<(bool, u8)>,
 }
 
 #[derive(Serialize, Deserialize)]
-pub(crate) struct ChainsV1 {
+pub(crate) struct RunsV1 {
     pub(crate) values: StoredValues,
-    pub(crate) chains: Vec<ChainV1>,
+    pub(crate) runs: Vec<RunV1>,
 }
 
 #[derive(Serialize, Deserialize)]
-pub(crate) struct ChainV1 {
+pub(crate) struct RunV1 {
     home: u64,
     ids: SmallVec<[u64; 2]>,
-    parts: Vec<PartV1>,
+    segments: Vec<SegmentV1>,
 }
 
-impl PartV1 {
-    /// None for a part with listed events.
-    fn of(part: &Part) -> Option<Self> {
-        let sums = part.sums.as_ref().filter(|_| part.list.is_unlisted())?;
-        let PartSums { sums, views } = PartSums::clone(sums);
+impl SegmentV1 {
+    /// Converts a segment. Returns `None` if it has listed events.
+    fn from_segment(segment: &VisitSegment) -> Option<Self> {
+        let sums = segment.sums.as_ref().filter(|_| segment.list.is_unlisted())?;
+        let SegmentSums { sums, views } = SegmentSums::clone(sums);
         Some(Self {
-            hour: part.hour,
-            first: part.first,
-            last_ms: part.last_ms,
-            origin: part.origin,
+            hour: segment.hour,
+            first: segment.first,
+            last_ms: segment.last_ms,
+            origin: segment.origin,
             entry: views.entry,
             exit: views.exit,
             events: sums.events,
@@ -93,28 +93,28 @@ impl PartV1 {
             goals: sums.goals,
             engaged_ms: sums.engaged_ms,
             revenue: sums.revenue,
-            touches: sums.touches,
+            hits: sums.hits,
         })
     }
 
-    fn into_part(self) -> Part {
-        Part {
+    fn into_segment(self) -> VisitSegment {
+        VisitSegment {
             hour: self.hour,
             first: self.first,
             last_ms: self.last_ms,
             origin: self.origin,
             list: EventList::unlisted(),
-            sums: Some(Box::new(PartSums {
-                sums: Sums {
+            sums: Some(Box::new(SegmentSums {
+                sums: EventSums {
                     events: self.events,
                     pageviews: self.pageviews,
                     interactions: self.interactions,
                     goals: self.goals,
                     engaged_ms: self.engaged_ms,
                     revenue: self.revenue,
-                    touches: self.touches,
+                    hits: self.hits,
                 },
-                views: Views {
+                views: EntryExitViews {
                     entry: self.entry,
                     exit: self.exit,
                 },
@@ -124,49 +124,49 @@ impl PartV1 {
 }
 
 impl RowV1 {
-    /// None for a row with listed events.
-    pub(crate) fn of(row: &StoredRow) -> Option<Self> {
-        let part = PartV1::of(&row.part)?;
-        let counted = row.counted(&Values::default(), Touches::All);
+    /// Converts a row. Returns `None` if it has listed events.
+    pub(crate) fn from_row(row: &StoredRow) -> Option<Self> {
+        let segment = SegmentV1::from_segment(&row.segment)?;
+        let counted = row.sums_and_facts(&Values::default(), HitSelection::All);
         Some(Self {
             ids: row.ids.clone(),
-            chain_first_ms: row.chain_first_ms,
-            chain_last_ms: row.chain_last_ms,
+            run_first_ms: row.run_first_ms,
+            run_last_ms: row.run_last_ms,
             facts: counted.map(|(_, facts)| FactsV1 {
                 visitor: facts.visitor,
                 client: facts.client,
-                place: facts.place,
+                geo: facts.geo,
                 acquisition: facts.acquisition,
                 entry_page: facts.entry_page,
                 exit_page: facts.exit_page,
                 start: facts.start,
-                touches: part
-                    .touches
+                hits: segment
+                    .hits
                     .iter()
-                    .map(|touch| facts.of_touch(touch.key()))
-                    .map(|touch| (touch.is_first, touch.scroll_plus_one))
+                    .map(|hit| facts.for_hit(hit.key()))
+                    .map(|hit| (hit.is_first, hit.scroll_plus_one))
                     .collect(),
             }),
-            part,
+            segment,
         })
     }
 
     pub(crate) fn into_row(self) -> StoredRow {
-        let touches = &self.part.touches;
+        let hits = &self.segment.hits;
         let facts = self.facts.map(|facts| VisitFacts {
             visitor: facts.visitor,
             client: facts.client,
-            place: facts.place,
+            geo: facts.geo,
             acquisition: facts.acquisition,
             entry_page: facts.entry_page,
             exit_page: facts.exit_page,
             start: facts.start,
-            touches: touches
+            hits: hits
                 .iter()
-                .zip(facts.touches)
-                .map(|(touch, (is_first, scroll_plus_one))| TouchFacts {
-                    kind: touch.kind,
-                    value: touch.value,
+                .zip(facts.hits)
+                .map(|(hit, (is_first, scroll_plus_one))| HitFacts {
+                    kind: hit.kind,
+                    value: hit.value,
                     is_first,
                     scroll_plus_one,
                 })
@@ -174,33 +174,33 @@ impl RowV1 {
         });
         let row = StoredRow {
             ids: self.ids,
-            chain_first_ms: self.chain_first_ms,
-            chain_last_ms: self.chain_last_ms,
-            part: self.part.into_part(),
+            run_first_ms: self.run_first_ms,
+            run_last_ms: self.run_last_ms,
+            segment: self.segment.into_segment(),
             facts: None,
         };
-        match row.has_whole_chain() {
+        match row.has_whole_run() {
             true => row,
             false => StoredRow { facts, ..row },
         }
     }
 }
 
-impl ChainV1 {
-    /// None for a chain with listed events.
-    pub(crate) fn of(chain: &StoredChain) -> Option<Self> {
+impl RunV1 {
+    /// Converts an event run. Returns `None` if it has listed events.
+    pub(crate) fn from_run(run: &StoredRun) -> Option<Self> {
         Some(Self {
-            home: chain.home,
-            ids: chain.ids.clone(),
-            parts: chain.parts.iter().map(PartV1::of).collect::<Option<_>>()?,
+            home: run.home,
+            ids: run.ids.clone(),
+            segments: run.segments.iter().map(SegmentV1::from_segment).collect::<Option<_>>()?,
         })
     }
 
-    pub(crate) fn into_chain(self) -> StoredChain {
-        StoredChain {
+    pub(crate) fn into_run(self) -> StoredRun {
+        StoredRun {
             home: self.home,
             ids: self.ids,
-            parts: self.parts.into_iter().map(PartV1::into_part).collect(),
+            segments: self.segments.into_iter().map(SegmentV1::into_segment).collect(),
         }
     }
 }

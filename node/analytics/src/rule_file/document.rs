@@ -1,8 +1,8 @@
-//! The file's shape; unknown keys are refused.
+//! The schema of a rule file. Unknown keys are rejected.
 
 use serde::Deserialize;
 
-use super::texts::Texts;
+use super::string_list::StringList;
 
 #[derive(Clone, Debug, Default, PartialEq, Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -20,9 +20,9 @@ pub(crate) struct Document {
 #[serde(deny_unknown_fields)]
 pub(crate) struct Bots {
     #[serde(default)]
-    pub(crate) are: Texts,
+    pub(crate) are: StringList,
     #[serde(default)]
-    pub(crate) are_not: Texts,
+    pub(crate) are_not: StringList,
     #[serde(default)]
     pub(crate) others: Others,
 }
@@ -40,18 +40,18 @@ pub(crate) enum Others {
 pub(crate) struct Channel {
     pub(crate) channel: String,
     #[serde(default)]
-    pub(crate) source: Texts,
+    pub(crate) source: StringList,
     #[serde(default)]
-    pub(crate) medium: Texts,
+    pub(crate) medium: StringList,
     #[serde(default)]
-    pub(crate) referrer_host: Texts,
+    pub(crate) referrer_host: StringList,
     #[serde(default)]
-    pub(crate) campaign: Texts,
+    pub(crate) campaign: StringList,
     #[serde(default)]
-    pub(crate) was: Texts,
+    pub(crate) was: StringList,
 }
 
-/// Exactly one of these, `with` only beside `replace`.
+/// A page rewrite. Exactly one field must be set, except that `replace` also needs `with`.
 #[derive(Clone, Debug, PartialEq, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct Page {
@@ -73,7 +73,7 @@ pub(crate) struct Settings {
     pub(crate) goals: Option<Vec<Goal>>,
 }
 
-/// Exactly one of `event` and `page`.
+/// A goal. Exactly one of `event` and `page` must be set.
 #[derive(Clone, Debug, PartialEq, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct Goal {

@@ -1,43 +1,43 @@
-//! What can be wrong with a rule file.
+//! Errors of rule files.
 
 use crate::RuleSetError;
 
-/// What can be wrong with a rule file.
+/// An error in a rule file.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum RuleFileError {
-    /// Longer than a rule file can be.
+    /// The file exceeds the size limit.
     #[error("the rule file has {found} bytes, at most {max} are allowed")]
     TooLarge {
         /// Its length in bytes.
         found: usize,
-        /// The most that it may have.
+        /// The maximum length in bytes.
         max: usize,
     },
-    /// Not TOML, a key that there is not, or a value of another kind.
+    /// The file is not valid TOML, or has an unknown key or a value of the wrong type.
     #[error("line {line}, column {column}: {message}")]
     Syntax {
-        /// From 1.
+        /// The line number, starting at 1.
         line: usize,
-        /// From 1, in characters.
+        /// The column in characters, starting at 1.
         column: usize,
-        /// What is wrong and what is allowed.
+        /// A description of the problem and of the expected input.
         message: String,
     },
-    /// An entry that contradicts itself or says nothing.
-    #[error("{at}: {message}")]
+    /// An entry is contradictory or empty.
+    #[error("{path}: {message}")]
     Entry {
-        /// The way to the entry, like `pages[2]`, counted from 0.
-        at: String,
-        /// What is wrong and what is allowed.
+        /// The path of the entry, such as `pages[2]`, with indexes starting at 0.
+        path: String,
+        /// A description of the problem and of the expected input.
         message: String,
     },
-    /// A rule that is over a limit or does not compile.
+    /// A rule exceeds a limit or does not compile.
     #[error(transparent)]
     Rule(#[from] RuleSetError),
-    /// A time zone that there is not.
+    /// The time zone is unknown.
     #[error("settings.timezone: {message}")]
     Zone {
-        /// What the time zones' keeper says.
+        /// The error from the time zone lookup.
         message: String,
     },
 }

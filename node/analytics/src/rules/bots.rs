@@ -1,34 +1,34 @@
-//! Who is a robot.
+//! Bot detection rules.
 
 use regex::bytes::RegexSet;
 use ringtail_proto::DropReason;
 
 use super::{
-    BotRules, RuleSet, RuleSetError, Unlisted,
-    error::list_fits,
-    pattern::{Budget, pattern_set},
+    BotRules, RuleSet, RuleSetError, DefaultAction,
+    error::check_list_len,
+    pattern::{RegexBudget, pattern_set},
 };
 
-/// [`BotRules`], compiled.
+/// The compiled form of [`BotRules`].
 #[derive(Clone, Debug)]
-pub(super) struct Bots {
-    are: RegexSet,
-    are_not: RegexSet,
-    unlisted: Unlisted,
+pub(super) struct BotMatcher {
+    bot_patterns: RegexSet,
+    human_patterns: RegexSet,
+    default_action: DefaultAction,
 }
 
-/// What the lists say of a user agent.
+/// The classification of a user agent by the pattern lists.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Listed {
-    Robot,
-    Person,
-    Nowhere,
+pub(super) enum AgentClass {
+    Bot,
+    Human,
+    Unmatched,
 }
 
-impl Bots {
-    pub(super) fn compile(rules: &BotRules, budget: Budget) -> Result<Self, RuleSetError> {
+impl BotMatcher {
+    pub(super) fn compile(rules: &BotRules, budget: RegexBudget) -> Result<Self, RuleSetError> {
         let set = |name: &'static str, patterns: &[_]| {
-            list_fits(name, patterns.len(), RuleSet::BOT_PATTERNS_MAX)?;
+            check_list_len(name, patterns.len(), RuleSet::BOT_PATTERNS_MAX)?;
             let named = patterns.iter().enumerate();
             pattern_set(
                 named.map(|(position, pattern)| (format!("{name}[{position}]"), pattern)),
@@ -36,32 +36,32 @@ impl Bots {
             )
         };
         Ok(Self {
-            are: set("bots.are", &rules.are)?,
-            are_not: set("bots.are_not", &rules.are_not)?,
-            unlisted: rules.unlisted,
+            bot_patterns: set("bots.are", &rules.are)?,
+            human_patterns: set("bots.are_not", &rules.are_not)?,
+            default_action: rules.unlisted,
         })
     }
 
-    pub(super) fn listed(&self, user_agent: &[u8]) -> Listed {
-        if self.are_not.is_match(user_agent) {
-            return Listed::Person;
+    pub(super) fn classify(&self, user_agent: &[u8]) -> AgentClass {
+        if self.human_patterns.is_match(user_agent) {
+            return AgentClass::Human;
         }
-        match self.are.is_match(user_agent) {
-            true => Listed::Robot,
-            false => Listed::Nowhere,
+        match self.bot_patterns.is_match(user_agent) {
+            true => AgentClass::Bot,
+            false => AgentClass::Unmatched,
         }
     }
 
-    /// The drop reason code of an event of such a user agent; 0 stands for an accepted one.
-    pub(super) fn dropped(&self, listed: Listed, dropped: u32) -> u32 {
-        let robot = u32::from(DropReason::Bot.code());
-        if dropped != 0 && dropped != robot {
+    /// Returns the drop reason code for an event whose user agent has this class. 0 means accepted.
+    pub(super) fn drop_code(&self, class: AgentClass, dropped: u32) -> u32 {
+        let bot_code = u32::from(DropReason::Bot.code());
+        if dropped != 0 && dropped != bot_code {
             return dropped;
         }
-        match (listed, self.unlisted) {
-            (Listed::Robot, _) => robot,
-            (Listed::Person, _) | (Listed::Nowhere, Unlisted::Count) => 0,
-            (Listed::Nowhere, Unlisted::Keep) => dropped,
+        match (class, self.default_action) {
+            (AgentClass::Bot, _) => bot_code,
+            (AgentClass::Human, _) | (AgentClass::Unmatched, DefaultAction::Count) => 0,
+            (AgentClass::Unmatched, DefaultAction::Keep) => dropped,
         }
     }
 }

@@ -6,49 +6,49 @@ use ringtail_proto::stored::Acquisition;
 
 use super::{
     ChannelRule, Pattern, RuleSet, RuleSetError,
-    error::{list_fits, text_fits},
-    pattern::{Budget, pattern_set},
+    error::{check_list_len, check_text_len},
+    pattern::{RegexBudget, pattern_set},
 };
 
 const FIELDS: usize = 5;
 
-/// The channel table, compiled: the patterns of all rows that look at one field are one set, so that a field is read once.
+/// The compiled channel table. All patterns for one field form a single set, so each field is scanned once.
 #[derive(Clone, Debug)]
-pub(super) struct Channels {
+pub(super) struct ChannelTable {
     sets: [RegexSet; FIELDS],
-    rows: Vec<Row>,
+    rows: Vec<ChannelRow>,
 }
 
 #[derive(Clone, Debug)]
-struct Row {
+struct ChannelRow {
     channel: Bytes,
-    /// By field, the positions of its patterns in the field's set; empty for no condition.
+    /// For each field, the range of this row's patterns in the field's set. An empty range means no condition.
     conditions: [std::ops::Range<usize>; FIELDS],
 }
 
-impl Channels {
-    pub(super) fn compile(rules: &[ChannelRule], budget: Budget) -> Result<Self, RuleSetError> {
-        list_fits("channels", rules.len(), RuleSet::CHANNELS_MAX)?;
+impl ChannelTable {
+    pub(super) fn compile(rules: &[ChannelRule], budget: RegexBudget) -> Result<Self, RuleSetError> {
+        check_list_len("channels", rules.len(), RuleSet::CHANNELS_MAX)?;
         let mut patterns: [Vec<(String, &Pattern)>; FIELDS] = Default::default();
         let mut rows = Vec::with_capacity(rules.len());
         for (position, rule) in rules.iter().enumerate() {
-            let at = format!("channels[{position}]");
-            text_fits(
-                &format!("{at}.channel"),
+            let path = format!("channels[{position}]");
+            check_text_len(
+                &format!("{path}.channel"),
                 &rule.channel,
                 RuleSet::CHANNEL_BYTES_MAX,
             )?;
             let mut conditions: [std::ops::Range<usize>; FIELDS] = Default::default();
             let fields = rule.fields().into_iter().zip(&mut patterns);
-            for (((name, wanted), all), condition) in fields.zip(&mut conditions) {
-                let at = format!("{at}.{name}");
-                list_fits(&at, wanted.len(), RuleSet::CONDITION_PATTERNS_MAX)?;
+            for (((name, candidates), all), condition) in fields.zip(&mut conditions) {
+                let path = format!("{path}.{name}");
+                check_list_len(&path, candidates.len(), RuleSet::CONDITION_PATTERNS_MAX)?;
                 let begin = all.len();
-                let named = wanted.iter().enumerate();
-                all.extend(named.map(|(number, pattern)| (format!("{at}[{number}]"), pattern)));
+                let named = candidates.iter().enumerate();
+                all.extend(named.map(|(number, pattern)| (format!("{path}[{number}]"), pattern)));
                 *condition = begin..all.len();
             }
-            rows.push(Row {
+            rows.push(ChannelRow {
                 channel: Bytes::copy_from_slice(rule.channel.as_bytes()),
                 conditions,
             });
@@ -60,7 +60,7 @@ impl Channels {
         Ok(Self { sets, rows })
     }
 
-    /// The channel of the first row that holds; none when no row does.
+    /// Returns the channel of the first matching row, if any.
     pub(super) fn channel(&self, acquisition: &Acquisition) -> Option<&Bytes> {
         let texts: [&[u8]; FIELDS] = [
             &acquisition.source,
@@ -75,17 +75,17 @@ impl Channels {
                 found.extend(set.matches(text));
             }
         }
-        let holds = |row: &&Row| {
-            row.conditions.iter().zip(&found).all(|(wanted, found)| {
-                wanted.is_empty() || found.iter().any(|pattern| wanted.contains(pattern))
+        let is_match = |row: &&ChannelRow| {
+            row.conditions.iter().zip(&found).all(|(candidates, found)| {
+                candidates.is_empty() || found.iter().any(|pattern| candidates.contains(pattern))
             })
         };
-        self.rows.iter().find(holds).map(|row| &row.channel)
+        self.rows.iter().find(is_match).map(|row| &row.channel)
     }
 }
 
 impl ChannelRule {
-    /// Its conditions, in the order of the fields.
+    /// Returns the rule's conditions in field order.
     fn fields(&self) -> [(&'static str, &[Pattern]); FIELDS] {
         [
             ("source", &self.source),
@@ -97,7 +97,7 @@ impl ChannelRule {
     }
 }
 
-/// A shown referrer is the host without `www.` and the path.
+/// Returns the host of a displayed referrer, which consists of the host without `www.` and the path.
 fn host_of(referrer: &[u8]) -> &[u8] {
     referrer
         .split(|byte| *byte == b'/')

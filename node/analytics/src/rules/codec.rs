@@ -1,48 +1,52 @@
-//! A rule set as bytes: a version, then postcard.
+//! The binary encoding of a rule set: a version byte followed by postcard.
 
 use super::{RuleSet, RuleSetError};
 
 const VERSION: u8 = 1;
-/// The version of a set with what only rings of level 5 know at its end.
+/// The version of a rule set with a trailer that only rings of level 5 support.
 const LEVEL_5_VERSION: u8 = 2;
 
-/// Whether sales keep the source of the visit before, and [`RuleSet::is_of_level_5`].
-type Tail = (Option<bool>, bool);
+/// The trailer: whether sales keep the source of the previous visit, and [`RuleSet::is_of_level_5`].
+type Trailer = (Option<bool>, bool);
 
 impl RuleSet {
-    /// The bytes of a rule set that is within its limits and compiles.
+    /// Validates and encodes the rule set.
     ///
     /// # Errors
-    /// When it does not, or takes more than [`Self::ENCODED_BYTES_MAX`].
+    ///
+    /// Fails if a rule exceeds a limit or does not compile, or if the result is larger than
+    /// [`Self::ENCODED_BYTES_MAX`].
     pub fn encode(&self) -> Result<Vec<u8>, RuleSetError> {
         self.check()?;
-        let tail: Tail = (self.settings.keeps_source, self.is_of_level_5);
-        let bytes = match tail {
+        let trailer: Trailer = (self.settings.keeps_source, self.is_of_level_5);
+        let bytes = match trailer {
             (None, false) => postcard::to_extend(self, vec![VERSION]),
-            tail => postcard::to_extend(&(self, tail), vec![LEVEL_5_VERSION]),
+            trailer => postcard::to_extend(&(self, trailer), vec![LEVEL_5_VERSION]),
         };
         let bytes = bytes.map_err(malformed)?;
-        size_fits(bytes.len())?;
+        check_size(bytes.len())?;
         Ok(bytes)
     }
 
-    /// The rules of a generation: no bytes are none.
+    /// Decodes the rules of a generation. Empty input gives the empty rule set.
     ///
     /// # Errors
-    /// As [`Self::decode`].
-    pub fn of_generation(bytes: &[u8]) -> Result<Self, RuleSetError> {
+    ///
+    /// See [`Self::decode`].
+    pub fn decode_or_default(bytes: &[u8]) -> Result<Self, RuleSetError> {
         match bytes.is_empty() {
             true => Ok(Self::default()),
             false => Self::decode(bytes),
         }
     }
 
-    /// Reads what [`Self::encode`] wrote. The rules themselves are looked at by [`super::Rules::of`].
+    /// Decodes the output of [`Self::encode`]. The rules themselves are validated by [`super::CompiledRules::new`].
     ///
     /// # Errors
-    /// When the bytes are too many, of a newer version, or no rule set.
+    ///
+    /// Fails if the input is too large, has a newer version or is not a rule set.
     pub fn decode(bytes: &[u8]) -> Result<Self, RuleSetError> {
-        size_fits(bytes.len())?;
+        check_size(bytes.len())?;
         match bytes.split_first() {
             None => Err(RuleSetError::Malformed {
                 message: "it is empty".to_owned(),
@@ -51,15 +55,15 @@ impl RuleSet {
                 let (mut rules, mut rest): (Self, _) =
                     postcard::take_from_bytes(body).map_err(malformed)?;
                 if *version == LEVEL_5_VERSION {
-                    let (tail, end): (Tail, _) =
+                    let (trailer, end): (Trailer, _) =
                         postcard::take_from_bytes(rest).map_err(malformed)?;
-                    (rules.settings.keeps_source, rules.is_of_level_5) = tail;
+                    (rules.settings.keeps_source, rules.is_of_level_5) = trailer;
                     rest = end;
                 }
                 match rest.is_empty() {
                     true => Ok(rules),
                     false => Err(RuleSetError::Malformed {
-                        message: format!("{} bytes follow it", rest.len()),
+                        message: format!("it has {} trailing bytes", rest.len()),
                     }),
                 }
             }
@@ -74,7 +78,7 @@ impl RuleSet {
     }
 }
 
-fn size_fits(found: usize) -> Result<(), RuleSetError> {
+fn check_size(found: usize) -> Result<(), RuleSetError> {
     match found > RuleSet::ENCODED_BYTES_MAX {
         true => Err(RuleSetError::TooLarge {
             found,

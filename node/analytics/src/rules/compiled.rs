@@ -1,4 +1,4 @@
-//! A rule set, compiled.
+//! Compiled rule sets.
 
 use bytes::Bytes;
 use ringtail_proto::{
@@ -7,64 +7,67 @@ use ringtail_proto::{
 };
 
 use super::{
-    GoalRule, RuleSet, RuleSetError, RuledEvents, SettingsRules, ZoneRule,
-    bots::Bots,
-    channels::Channels,
-    error::{list_fits, text_fits},
-    pages::Pages,
-    pattern::Budget,
+    GoalRule, RuleSet, RuleSetError, RewrittenEvents, SettingsRules, ZoneRule,
+    bots::BotMatcher,
+    channels::ChannelTable,
+    error::{check_list_len, check_text_len},
+    pages::PageRewriter,
+    pattern::RegexBudget,
     rewriter::Rewriter,
-    subjects::Subjects,
+    subjects::ExcludedSubjects,
 };
-use crate::{Condition, Settings};
+use crate::{GoalTrigger, AppliedSettings};
 
-/// A rule set, compiled. Applying it is a pure function of the rules, the entry's stamp and the events; compiling takes
-/// milliseconds and up to some megabytes, so all sites and replicas of a node that share rules ought to share one.
+/// A compiled rule set. Applying it is a pure function of the rules, the entry's leader timestamp and the events.
+/// Compiling takes milliseconds and up to a few megabytes, so all sites and replicas on a node that have the same rules
+/// should share one instance.
 #[derive(Clone, Debug)]
-pub struct Rules {
+pub struct CompiledRules {
     pub(super) from_ms: i64,
-    pub(super) bots: Option<Bots>,
-    pub(super) channels: Option<Channels>,
-    pub(super) pages: Option<Pages>,
-    pub(super) subjects: Subjects,
-    settings: SettingsRules,
+    pub(super) bots: Option<BotMatcher>,
+    pub(super) channels: Option<ChannelTable>,
+    pub(super) pages: Option<PageRewriter>,
+    pub(super) subjects: ExcludedSubjects,
+    rewrite_settings: SettingsRules,
     flags: u32,
 }
 
-impl Rules {
-    /// Compiles a rule set that was accepted by [`RuleSet::check`] or [`RuleSet::encode`], maybe by an older binary.
+impl CompiledRules {
+    /// Compiles a rule set that was accepted by [`RuleSet::check`] or [`RuleSet::encode`], possibly in an older binary.
     ///
     /// # Errors
-    /// When a rule is over a limit or does not compile.
-    pub fn of(rules: &RuleSet) -> Result<Self, RuleSetError> {
-        Self::compile(rules, Budget::Wide)
+    ///
+    /// Fails if a rule exceeds a limit or does not compile.
+    pub fn new(rules: &RuleSet) -> Result<Self, RuleSetError> {
+        Self::compile(rules, RegexBudget::Lenient)
     }
 
-    /// Compiles an encoded rule set; no bytes at all are no rules.
+    /// Decodes and compiles a rule set. Returns `None` for empty input.
     ///
     /// # Errors
-    /// When the bytes are no rule set of a known version, or a rule does not compile.
+    ///
+    /// Fails if the bytes are not a rule set of a supported version, or if a rule does not compile.
     pub fn decode(bytes: &[u8]) -> Result<Option<Self>, RuleSetError> {
         match bytes.is_empty() {
             true => Ok(None),
-            false => Self::of(&RuleSet::decode(bytes)?).map(Some),
+            false => Self::new(&RuleSet::decode(bytes)?).map(Some),
         }
     }
 
-    pub(super) fn compile(rules: &RuleSet, budget: Budget) -> Result<Self, RuleSetError> {
-        settings_fit(&rules.settings)?;
+    pub(super) fn compile(rules: &RuleSet, budget: RegexBudget) -> Result<Self, RuleSetError> {
+        check_settings(&rules.settings)?;
         let bots = rules.bots.as_ref();
         let channels = (!rules.channels.is_empty()).then_some(&rules.channels);
         let pages = (!rules.pages.is_empty()).then_some(&rules.pages);
         Ok(Self {
             from_ms: rules.from.map_or(i64::MIN, |from| from.0),
-            bots: bots.map(|bots| Bots::compile(bots, budget)).transpose()?,
+            bots: bots.map(|bots| BotMatcher::compile(bots, budget)).transpose()?,
             channels: channels
-                .map(|rows| Channels::compile(rows, budget))
+                .map(|rows| ChannelTable::compile(rows, budget))
                 .transpose()?,
-            pages: pages.map(|rows| Pages::compile(rows, budget)).transpose()?,
-            subjects: Subjects::compile(&rules.without)?,
-            settings: rules.settings.clone(),
+            pages: pages.map(|rows| PageRewriter::compile(rows, budget)).transpose()?,
+            subjects: ExcludedSubjects::compile(&rules.exclusions)?,
+            rewrite_settings: rules.settings.clone(),
             flags: match rules.is_of_level_5 {
                 true => EventFlags::LEVEL_5,
                 false => 0,
@@ -72,59 +75,59 @@ impl Rules {
         })
     }
 
-    /// [`EventFlags`] that all events have.
+    /// Returns the [`EventFlags`] that are set on all events.
     pub(super) const fn flags(&self) -> u32 {
         self.flags
     }
 
-    /// A site's events of one entry as the rules have them.
+    /// Applies the rules to a site's events of one entry.
     #[must_use]
-    pub fn events<'a>(
+    pub fn rewrite_events<'a>(
         &self,
-        stamp: UnixMillis,
+        leader_time: UnixMillis,
         batch: &'a EventBatch,
         events: &'a SiteEvents,
-    ) -> RuledEvents<'a> {
+    ) -> RewrittenEvents<'a> {
         match self.changes_events() {
-            true => Rewriter::new(self, batch, events.events.len()).run(stamp, events),
-            false => RuledEvents::unchanged(batch, events),
+            true => Rewriter::new(self, batch, events.events.len()).run(leader_time, events),
+            false => RewrittenEvents::unchanged(batch, events),
         }
     }
 
-    /// A settings command as the rules have it.
+    /// Applies the rules to a settings command.
     #[must_use]
-    pub fn settings(&self, command: &SiteSettings) -> SiteSettings {
+    pub fn rewrite_settings(&self, command: &SiteSettings) -> SiteSettings {
         let mut settings = command.clone();
-        if command.revision > self.settings.revision_max {
+        if command.revision > self.rewrite_settings.revision_max {
             return settings;
         }
-        if let Some(minutes) = self.settings.visit_timeout_minutes {
+        if let Some(minutes) = self.rewrite_settings.visit_timeout_minutes {
             settings.visit_timeout_minutes = minutes;
         }
-        if let Some(goals) = &self.settings.goals {
+        if let Some(goals) = &self.rewrite_settings.goals {
             settings.goals = goals.iter().map(stored_goal).collect();
         }
-        if let Some(keeps_source) = self.settings.keeps_source {
+        if let Some(keeps_source) = self.rewrite_settings.keeps_source {
             settings.keeps_source = keeps_source;
         }
-        if let Some(zone) = &self.settings.zone {
+        if let Some(zone) = &self.rewrite_settings.zone {
             settings.timezone = Bytes::copy_from_slice(zone.name.as_bytes());
             settings.transitions = zone.transitions.iter().map(stored_transition).collect();
         }
         settings
     }
 
-    /// What holds before the first settings command.
+    /// Returns the settings that apply before the first settings command.
     #[must_use]
-    pub fn initial_settings(&self) -> Settings {
+    pub fn initial_settings(&self) -> AppliedSettings {
         let initial = SiteSettings {
             timezone: Bytes::from_static(b"UTC"),
             ..SiteSettings::default()
         };
-        Settings::from_command(&self.settings(&initial))
+        AppliedSettings::from_command(&self.rewrite_settings(&initial))
     }
 
-    /// False when all events stay as they came.
+    /// Returns whether the rules can change any event.
     #[must_use]
     pub fn changes_events(&self) -> bool {
         let is_any = [
@@ -142,11 +145,11 @@ fn stored_goal(goal: &GoalRule) -> stored::Goal {
     stored::Goal {
         id: goal.id,
         name: bytes(&goal.name),
-        // Since ever: no time of an event is before.
+        // The goal applies to all events, however old.
         since_ms: i64::MIN,
         condition: Some(match &goal.condition {
-            Condition::EventName(name) => stored::goal::Condition::EventName(bytes(name)),
-            Condition::PagePattern(pattern) => stored::goal::Condition::PagePattern(bytes(pattern)),
+            GoalTrigger::EventName(name) => stored::goal::Condition::EventName(bytes(name)),
+            GoalTrigger::PagePattern(pattern) => stored::goal::Condition::PagePattern(bytes(pattern)),
         }),
     }
 }
@@ -158,50 +161,50 @@ fn stored_transition((from_ms, offset_seconds): &(i64, i32)) -> ZoneTransition {
     }
 }
 
-fn settings_fit(rules: &SettingsRules) -> Result<(), RuleSetError> {
-    let limits = Settings::VISIT_TIMEOUT_MINUTES;
+fn check_settings(rules: &SettingsRules) -> Result<(), RuleSetError> {
+    let limits = AppliedSettings::VISIT_TIMEOUT_MINUTES;
     if let Some(minutes) = rules.visit_timeout_minutes
         && !limits.contains(&minutes)
     {
         return Err(RuleSetError::OutOfRange {
-            at: "settings.visit_timeout_minutes".to_owned(),
+            path: "settings.visit_timeout_minutes".to_owned(),
             found: minutes.to_string(),
             allowed: format!("{} to {}", limits.start(), limits.end()),
         });
     }
     let goals = rules.goals.as_deref().unwrap_or_default();
-    list_fits("settings.goals", goals.len(), RuleSet::GOALS_MAX)?;
+    check_list_len("settings.goals", goals.len(), RuleSet::GOALS_MAX)?;
     for (position, goal) in goals.iter().enumerate() {
-        goal_fits(&format!("settings.goals[{position}]"), goal)?;
+        check_goal(&format!("settings.goals[{position}]"), goal)?;
         let is_repeated = goals.iter().take(position).any(|known| known.id == goal.id);
         if is_repeated {
             return Err(RuleSetError::OutOfRange {
-                at: format!("settings.goals[{position}].id"),
+                path: format!("settings.goals[{position}].id"),
                 found: goal.id.to_string(),
-                allowed: "an id that no goal before it has".to_owned(),
+                allowed: "an id that no earlier goal uses".to_owned(),
             });
         }
     }
-    rules.zone.as_ref().map_or(Ok(()), zone_fits)
+    rules.zone.as_ref().map_or(Ok(()), check_zone)
 }
 
-fn goal_fits(at: &str, goal: &GoalRule) -> Result<(), RuleSetError> {
-    text_fits(
-        &format!("{at}.name"),
+fn check_goal(path: &str, goal: &GoalRule) -> Result<(), RuleSetError> {
+    check_text_len(
+        &format!("{path}.name"),
         &goal.name,
         RuleSet::GOAL_TEXT_BYTES_MAX,
     )?;
     match &goal.condition {
-        Condition::EventName(name) => {
-            text_fits(&format!("{at}.event"), name, RuleSet::GOAL_TEXT_BYTES_MAX)
+        GoalTrigger::EventName(name) => {
+            check_text_len(&format!("{path}.event"), name, RuleSet::GOAL_TEXT_BYTES_MAX)
         }
-        Condition::PagePattern(pattern) => {
-            let at = format!("{at}.page");
-            text_fits(&at, pattern, RuleSet::GOAL_TEXT_BYTES_MAX)?;
+        GoalTrigger::PagePattern(pattern) => {
+            let path = format!("{path}.page");
+            check_text_len(&path, pattern, RuleSet::GOAL_TEXT_BYTES_MAX)?;
             match pattern.starts_with(['/', '*']) {
                 true => Ok(()),
                 false => Err(RuleSetError::Pattern {
-                    at,
+                    path,
                     message: format!("{pattern:?} does not begin with / or *"),
                 }),
             }
@@ -209,29 +212,29 @@ fn goal_fits(at: &str, goal: &GoalRule) -> Result<(), RuleSetError> {
     }
 }
 
-fn zone_fits(zone: &ZoneRule) -> Result<(), RuleSetError> {
+fn check_zone(zone: &ZoneRule) -> Result<(), RuleSetError> {
     const OFFSET_SECONDS_MAX: i32 = 64_800;
     const NAME_BYTES_MAX: usize = 100;
-    text_fits("settings.zone.name", &zone.name, NAME_BYTES_MAX)?;
-    let at = "settings.zone.transitions";
-    list_fits(at, zone.transitions.len(), RuleSet::TRANSITIONS_MAX)?;
+    check_text_len("settings.zone.name", &zone.name, NAME_BYTES_MAX)?;
+    let path = "settings.zone.transitions";
+    check_list_len(path, zone.transitions.len(), RuleSet::TRANSITIONS_MAX)?;
     if zone.transitions.is_empty() {
-        return Err(RuleSetError::Empty { at: at.to_owned() });
+        return Err(RuleSetError::Empty { path: path.to_owned() });
     }
-    let refused = |found: String, allowed: &str| RuleSetError::OutOfRange {
-        at: at.to_owned(),
+    let out_of_range = |found: String, allowed: &str| RuleSetError::OutOfRange {
+        path: path.to_owned(),
         found,
         allowed: allowed.to_owned(),
     };
     if !zone.transitions.is_sorted_by(|a, b| a.0 < b.0) {
-        return Err(refused(
+        return Err(out_of_range(
             "out of order".to_owned(),
-            "each instant after the one before",
+            "strictly ascending times",
         ));
     }
-    let is_absurd = |(_, offset): &&(i64, i32)| offset.unsigned_abs() > OFFSET_SECONDS_MAX as u32;
-    match zone.transitions.iter().find(is_absurd) {
-        Some((_, offset)) => Err(refused(format!("{offset} s"), "at most 18 hours from UTC")),
+    let is_out_of_range = |(_, offset): &&(i64, i32)| offset.unsigned_abs() > OFFSET_SECONDS_MAX as u32;
+    match zone.transitions.iter().find(is_out_of_range) {
+        Some((_, offset)) => Err(out_of_range(format!("{offset} s"), "at most 18 hours from UTC")),
         None => Ok(()),
     }
 }

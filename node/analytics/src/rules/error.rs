@@ -1,50 +1,50 @@
-//! What can be wrong with a rule set.
+//! Errors of rule sets.
 
-/// What can be wrong with a rule set; `at` is the way to the rule, like `channels[2].source[0]`, counted from 0.
+/// An error in a rule set. `path` locates the rule, as in `channels[2].source[0]`, with indexes starting at 0.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum RuleSetError {
-    /// More entries than allowed.
-    #[error("{at} has {found} entries, at most {max} are allowed")]
+    /// A list has more entries than allowed.
+    #[error("{path} has {found} entries, at most {max} are allowed")]
     TooMany {
-        /// The list.
-        at: String,
-        /// Its length.
+        /// The path of the list.
+        path: String,
+        /// The number of entries.
         found: usize,
-        /// The most that it may have.
+        /// The maximum number of entries.
         max: usize,
     },
-    /// A text without a single sign that needs one.
-    #[error("{at} is empty")]
+    /// A required value is empty.
+    #[error("{path} is empty")]
     Empty {
-        /// The text.
-        at: String,
+        /// The path of the value.
+        path: String,
     },
-    /// A text longer than allowed.
-    #[error("{at} has {found} bytes, at most {max} are allowed")]
+    /// A string is longer than allowed.
+    #[error("{path} has {found} bytes, at most {max} are allowed")]
     TooLong {
-        /// The text.
-        at: String,
+        /// The path of the value.
+        path: String,
         /// Its length in bytes.
         found: usize,
-        /// The most that it may have.
+        /// The maximum number of entries.
         max: usize,
     },
-    /// A pattern that cannot be used.
-    #[error("{at}: {message}")]
+    /// A pattern is invalid.
+    #[error("{path}: {message}")]
     Pattern {
-        /// The pattern.
-        at: String,
-        /// Why.
+        /// The path of the pattern.
+        path: String,
+        /// The reason.
         message: String,
     },
-    /// A value outside its limits.
-    #[error("{at} is {found}, allowed is {allowed}")]
+    /// A value is out of range.
+    #[error("{path} is {found}, expected {allowed}")]
     OutOfRange {
-        /// The value's place.
-        at: String,
-        /// The value.
+        /// The path of the value.
+        path: String,
+        /// The value found.
         found: String,
-        /// What would be allowed.
+        /// A description of the allowed values.
         allowed: String,
     },
     /// The encoded rule set is too large.
@@ -52,30 +52,30 @@ pub enum RuleSetError {
     TooLarge {
         /// Its encoded size in bytes.
         found: usize,
-        /// The most that it may take.
+        /// The maximum size in bytes.
         max: usize,
     },
-    /// Written by a newer binary.
-    #[error("the rule set has version {found}, this binary knows up to {known}")]
+    /// The rule set was written by a newer binary.
+    #[error("the rule set has version {found}, but this binary supports versions up to {known}")]
     Newer {
         /// The version found.
         found: u8,
-        /// The newest version known.
+        /// The newest supported version.
         known: u8,
     },
-    /// Not the encoding of a rule set.
+    /// The bytes are not an encoded rule set.
     #[error("the rule set cannot be decoded: {message}")]
     Malformed {
-        /// What was found.
+        /// A description of the problem.
         message: String,
     },
 }
 
-/// Refuses a list that is too long.
-pub(super) fn list_fits(at: &str, found: usize, max: usize) -> Result<(), RuleSetError> {
+/// Fails if a list is too long.
+pub(super) fn check_list_len(path: &str, found: usize, max: usize) -> Result<(), RuleSetError> {
     match found > max {
         true => Err(RuleSetError::TooMany {
-            at: at.to_owned(),
+            path: path.to_owned(),
             found,
             max,
         }),
@@ -83,14 +83,14 @@ pub(super) fn list_fits(at: &str, found: usize, max: usize) -> Result<(), RuleSe
     }
 }
 
-/// Refuses an empty text and one that is too long.
-pub(super) fn text_fits(at: &str, text: &str, max: usize) -> Result<(), RuleSetError> {
+/// Fails if a string is empty or too long.
+pub(super) fn check_text_len(path: &str, text: &str, max: usize) -> Result<(), RuleSetError> {
     if text.is_empty() {
-        return Err(RuleSetError::Empty { at: at.to_owned() });
+        return Err(RuleSetError::Empty { path: path.to_owned() });
     }
     match text.len() > max {
         true => Err(RuleSetError::TooLong {
-            at: at.to_owned(),
+            path: path.to_owned(),
             found: text.len(),
             max,
         }),

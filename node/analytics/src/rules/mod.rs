@@ -1,11 +1,11 @@
-//! The rules of a generation: what is changed about stored events and settings before a site's state sees them.
+//! The rules of a generation, which rewrite stored events and settings before they are applied to a site's state.
 //!
-//! A [`RuleSet`] is plain data and travels in a partition's log; [`Rules`] is the same, compiled. Nothing but the rule set
-//! decides: no clock, no list that comes with the binary, no table of Unicode (patterns know ASCII letters only), so that
-//! every replica and every later version makes the same events out of the same events.
+//! A [`RuleSet`] is plain data and is replicated through a partition's log. [`CompiledRules`] is its compiled form. The
+//! result depends only on the rule set and never on a clock, a list built into the binary or a Unicode table (patterns
+//! are ASCII-only). Every replica and every later version therefore rewrites the same events in the same way.
 
 mod bots;
-mod by_position;
+mod position_cache;
 mod channels;
 mod codec;
 mod compiled;
@@ -14,18 +14,18 @@ mod pages;
 mod pattern;
 mod rewriter;
 mod rule_set;
-mod ruled_events;
-mod ruled_state;
+mod rewritten_events;
+mod generation_state;
 mod subjects;
 mod template;
 
-pub use compiled::Rules;
+pub use compiled::CompiledRules;
 pub use error::RuleSetError;
 pub use pattern::Pattern;
 pub use rule_set::{
-    BotRules, ChannelRule, GoalRule, PageRewrite, RuleSet, SettingsRules, Subject, Unlisted,
-    Without, ZoneRule,
+    BotRules, ChannelRule, GoalRule, PageRewrite, RuleSet, SettingsRules, ExclusionSubject, DefaultAction,
+    Exclusion, ZoneRule,
 };
-pub use ruled_events::RuledEvents;
-pub use ruled_state::RuledState;
-pub use subjects::LeftOut;
+pub use rewritten_events::RewrittenEvents;
+pub use generation_state::GenerationState;
+pub use subjects::ExclusionFilter;

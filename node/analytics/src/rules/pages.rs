@@ -1,4 +1,4 @@
-//! Rewrites of pages.
+//! Page rewrite rules.
 
 use std::borrow::Cow;
 
@@ -8,14 +8,14 @@ use ringtail_proto::page_name;
 
 use super::{
     PageRewrite, RuleSet, RuleSetError,
-    error::{list_fits, text_fits},
-    pattern::{Budget, expression},
+    error::{check_list_len, check_text_len},
+    pattern::{RegexBudget, expression},
     template::Template,
 };
 
-/// Rewrites of pages, compiled.
+/// The compiled page rewrites.
 #[derive(Clone, Debug)]
-pub(super) struct Pages(Vec<Rewrite>);
+pub(super) struct PageRewriter(Vec<Rewrite>);
 
 #[derive(Clone, Debug)]
 enum Rewrite {
@@ -27,20 +27,20 @@ enum Rewrite {
     Decode,
 }
 
-impl Pages {
-    pub(super) fn compile(rules: &[PageRewrite], budget: Budget) -> Result<Self, RuleSetError> {
-        list_fits("pages", rules.len(), RuleSet::PAGES_MAX)?;
+impl PageRewriter {
+    pub(super) fn compile(rules: &[PageRewrite], budget: RegexBudget) -> Result<Self, RuleSetError> {
+        check_list_len("pages", rules.len(), RuleSet::PAGES_MAX)?;
         let compiled = rules.iter().enumerate().map(|(position, rule)| {
-            let at = format!("pages[{position}]");
+            let path = format!("pages[{position}]");
             Ok(match rule {
-                PageRewrite::Replace { pattern, with } => replace(&at, pattern, with, budget)?,
+                PageRewrite::Replace { pattern, with } => compile_replace(&path, pattern, with, budget)?,
                 PageRewrite::LowerCase => Rewrite::LowerCase,
                 PageRewrite::DropTrailingSlash => Rewrite::DropTrailingSlash,
                 PageRewrite::DropPrefix(prefix) => {
-                    let at = format!("{at}.drop_prefix");
-                    text_fits(&at, prefix, RuleSet::PATTERN_BYTES_MAX)?;
+                    let path = format!("{path}.drop_prefix");
+                    check_text_len(&path, prefix, RuleSet::PATTERN_BYTES_MAX)?;
                     let prefix = prefix.trim_end_matches('/');
-                    text_fits(&at, prefix, RuleSet::PATTERN_BYTES_MAX)?;
+                    check_text_len(&path, prefix, RuleSet::PATTERN_BYTES_MAX)?;
                     Rewrite::DropPrefix(prefix.to_owned())
                 }
                 PageRewrite::DropQuery => Rewrite::DropQuery,
@@ -50,14 +50,14 @@ impl Pages {
         compiled.collect::<Result<_, _>>().map(Self)
     }
 
-    /// The page under the rules; none when they do not change it.
-    pub(super) fn rewritten(&self, page: &[u8]) -> Option<Bytes> {
-        // As the site's state reads a page that is not UTF-8.
+    /// Applies the rewrites to a page. Returns `None` if the page is unchanged.
+    pub(super) fn rewrite(&self, page: &[u8]) -> Option<Bytes> {
+        // Decode invalid UTF-8 in the same way as the site's state does.
         let original = String::from_utf8_lossy(page);
         let mut text = Cow::Borrowed(original.as_ref());
         for rewrite in &self.0 {
             if let Some(changed) = rewrite.run(&text) {
-                text = Cow::Owned(cut(changed));
+                text = Cow::Owned(truncate_page(changed));
             }
         }
         match text.as_ref() == original.as_ref() {
@@ -68,11 +68,11 @@ impl Pages {
 }
 
 impl Rewrite {
-    /// The page after this rewrite; none when it stays.
+    /// Applies this rewrite. Returns `None` if the page is unchanged.
     fn run(&self, page: &str) -> Option<String> {
         let (path, query) = page.split_at(page.find(['?', '#']).unwrap_or(page.len()));
         match self {
-            Self::Replace(regex, template) => replaced(regex, template, page),
+            Self::Replace(regex, template) => replace_all(regex, template, page),
             Self::LowerCase => page
                 .bytes()
                 .any(|byte| byte.is_ascii_uppercase())
@@ -80,34 +80,34 @@ impl Rewrite {
             Self::DropTrailingSlash => {
                 let kept = path.trim_end_matches('/');
                 let is_changed = kept.len() < path.len() && path != "/";
-                is_changed.then(|| rooted(kept, query))
+                is_changed.then(|| join_path_and_query(kept, query))
             }
             Self::DropPrefix(prefix) => {
                 let rest = path.strip_prefix(prefix.as_str())?;
-                (rest.is_empty() || rest.starts_with('/')).then(|| rooted(rest, query))
+                (rest.is_empty() || rest.starts_with('/')).then(|| join_path_and_query(rest, query))
             }
             Self::Decode => match page_name(page) {
                 Cow::Owned(name) => Some(name),
                 Cow::Borrowed(_) => None,
             },
-            Self::DropQuery => (!query.is_empty()).then(|| rooted(path, "")),
+            Self::DropQuery => (!query.is_empty()).then(|| join_path_and_query(path, "")),
         }
     }
 }
 
-fn replace(at: &str, pattern: &str, with: &str, budget: Budget) -> Result<Rewrite, RuleSetError> {
-    let regex = expression(&format!("{at}.replace"), pattern, budget)?;
-    let at = format!("{at}.with");
+fn compile_replace(path: &str, pattern: &str, with: &str, budget: RegexBudget) -> Result<Rewrite, RuleSetError> {
+    let regex = expression(&format!("{path}.replace"), pattern, budget)?;
+    let path = format!("{path}.with");
     if !with.is_empty() {
-        text_fits(&at, with, RuleSet::REPLACEMENT_BYTES_MAX)?;
+        check_text_len(&path, with, RuleSet::REPLACEMENT_BYTES_MAX)?;
     }
-    let template = Template::parse(&at, with, &regex)?;
+    let template = Template::parse(&path, with, &regex)?;
     Ok(Rewrite::Replace(regex, template))
 }
 
-/// Stops as soon as the limit is reached, so that no expression can make much out of little. A replacement that would break a
-/// letter of several bytes apart is none.
-fn replaced(regex: &Regex, template: &Template, page: &str) -> Option<String> {
+/// Replaces all matches. Stops at the length limit so that an expression cannot inflate a short input. Returns `None`
+/// if nothing matches or the replacement would split a multi-byte character.
+fn replace_all(regex: &Regex, template: &Template, page: &str) -> Option<String> {
     let bytes = page.as_bytes();
     let mut output = Vec::new();
     let mut copied = 0;
@@ -134,12 +134,12 @@ fn replaced(regex: &Regex, template: &Template, page: &str) -> Option<String> {
     })
 }
 
-fn rooted(path: &str, query: &str) -> String {
+fn join_path_and_query(path: &str, query: &str) -> String {
     let path = if path.is_empty() { "/" } else { path };
     format!("{path}{query}")
 }
 
-fn cut(mut page: String) -> String {
+fn truncate_page(mut page: String) -> String {
     page.truncate(page.floor_char_boundary(RuleSet::PAGE_BYTES_MAX));
     page
 }

@@ -1,55 +1,57 @@
-//! What a text is compared with.
+//! Text patterns used by rules.
 
 use regex::bytes::{Regex, RegexBuilder, RegexSet, RegexSetBuilder};
 use serde::{Deserialize, Serialize};
 
-use super::{RuleSet, RuleSetError, error::text_fits};
+use super::{RuleSet, RuleSetError, error::check_text_len};
 
-/// What a text is compared with. Upper and lower case of ASCII letters are the same to all of them.
+/// A text pattern. All variants ignore ASCII case.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Pattern {
-    /// The text contains this.
+    /// Matches if the text contains this string.
     Contains(String),
-    /// The whole text is this; `*` stands for any run of signs. The empty one means that there is no text.
+    /// Matches the whole text, where `*` matches any sequence of characters. The empty pattern matches only empty text.
     Whole(String),
-    /// A regular expression finds something in the text. It knows ASCII: `\w`, `\d`, `\b` and `.` go by bytes.
+    /// Matches if the regular expression is found in the text. Matching is ASCII-only: `\w`, `\d`, `\b` and `.` operate
+    /// on bytes.
     Regex(String),
 }
 
-/// How much a compiled expression may take, in bytes.
+/// The memory limit for compiled expressions.
 ///
-/// A rule set is accepted under the strict budget and applied under the wide one: a later version of the regex library
-/// that needs more for the same expression still has to apply what was accepted.
+/// A rule set is accepted under the strict budget and applied under the lenient one, so accepted rules still apply if a
+/// later version of the regex library needs more memory.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Budget {
+pub(super) enum RegexBudget {
     Strict,
-    Wide,
+    Lenient,
 }
 
-impl Budget {
-    /// A set of patterns that are matched at once.
+impl RegexBudget {
+    /// The limit for a set of patterns that are matched together.
     const SET_BYTES_MAX: usize = 6 << 20;
-    /// One expression.
+    /// The limit for a single expression.
     const REGEX_BYTES_MAX: usize = 256 << 10;
-    /// What matching may keep to be fast; beyond it, it is only slower.
+    /// The size of the matching cache. Exceeding it only makes matching slower.
     const CACHE_BYTES_MAX: usize = 512 << 10;
 
-    const fn of(self, bytes_max: usize) -> usize {
+    const fn scale(self, bytes_max: usize) -> usize {
         match self {
             Self::Strict => bytes_max,
-            Self::Wide => 4 * bytes_max,
+            Self::Lenient => 4 * bytes_max,
         }
     }
 }
 
 impl Pattern {
-    /// How a rule file writes it: `/…/` is a regular expression, anything else a part of the text.
+    /// Parses rule file syntax: `/…/` is a regular expression, and anything else is a substring.
     #[must_use]
-    pub fn part_or_regex(text: &str) -> Self {
+    pub fn substring_or_regex(text: &str) -> Self {
         Self::regex_between_slashes(text).unwrap_or_else(|| Self::Contains(text.to_owned()))
     }
 
-    /// How a rule file writes it: `/…/` is a regular expression, anything else the whole text with `*` for any run.
+    /// Parses rule file syntax: `/…/` is a regular expression, and anything else matches the whole text with `*` as a
+    /// wildcard.
     #[must_use]
     pub fn whole_or_regex(text: &str) -> Self {
         Self::regex_between_slashes(text).unwrap_or_else(|| Self::Whole(text.to_owned()))
@@ -60,92 +62,92 @@ impl Pattern {
         (!inner.is_empty()).then(|| Self::Regex(inner.to_owned()))
     }
 
-    /// The pattern as an expression, once it is within its limits.
-    fn expression(&self, at: &str) -> Result<String, RuleSetError> {
+    /// Checks the pattern's limits and converts it to a regular expression.
+    fn expression(&self, path: &str) -> Result<String, RuleSetError> {
         match self {
             Self::Whole(text) if text.is_empty() => Ok("^$".to_owned()),
             Self::Contains(text) => {
-                text_fits(at, text, RuleSet::PATTERN_BYTES_MAX)?;
+                check_text_len(path, text, RuleSet::PATTERN_BYTES_MAX)?;
                 Ok(regex::escape(text))
             }
             Self::Whole(text) => {
-                text_fits(at, text, RuleSet::PATTERN_BYTES_MAX)?;
-                let parts: Vec<String> = text.split('*').map(regex::escape).collect();
-                Ok(format!("^(?s:{})$", parts.join(".*")))
+                check_text_len(path, text, RuleSet::PATTERN_BYTES_MAX)?;
+                let literals: Vec<String> = text.split('*').map(regex::escape).collect();
+                Ok(format!("^(?s:{})$", literals.join(".*")))
             }
             Self::Regex(text) => {
-                expression_fits(at, text)?;
+                check_expression(path, text)?;
                 Ok(text.clone())
             }
         }
     }
 }
 
-/// Patterns matched at once, ignoring case.
+/// Compiles patterns into one case-insensitive set.
 pub(super) fn pattern_set<'a>(
     named: impl Iterator<Item = (String, &'a Pattern)>,
-    budget: Budget,
+    budget: RegexBudget,
 ) -> Result<RegexSet, RuleSetError> {
     let mut expressions = Vec::new();
-    for (at, pattern) in named {
-        let expression = pattern.expression(&at)?;
+    for (path, pattern) in named {
+        let expression = pattern.expression(&path)?;
         // Compiled alone first, so that an error names the pattern.
-        if matches!(pattern, Pattern::Regex(_)) && budget == Budget::Strict {
-            compile(&at, &expression, true, budget)?;
+        if matches!(pattern, Pattern::Regex(_)) && budget == RegexBudget::Strict {
+            compile(&path, &expression, true, budget)?;
         }
-        expressions.push((at, expression));
+        expressions.push((path, expression));
     }
-    let at = expressions.first().map_or("", |(at, _)| at.as_str());
+    let path = expressions.first().map_or("", |(path, _)| path.as_str());
     RegexSetBuilder::new(expressions.iter().map(|(_, expression)| expression))
         .unicode(false)
         .case_insensitive(true)
-        .size_limit(budget.of(Budget::SET_BYTES_MAX))
-        .dfa_size_limit(Budget::CACHE_BYTES_MAX)
+        .size_limit(budget.scale(RegexBudget::SET_BYTES_MAX))
+        .dfa_size_limit(RegexBudget::CACHE_BYTES_MAX)
         .build()
         .map_err(|error| RuleSetError::Pattern {
-            at: format!("{at} and those after it"),
+            path: format!("{path} and the following patterns"),
             message: one_line(&error),
         })
 }
 
-/// One expression of a rule.
-pub(super) fn expression(at: &str, text: &str, budget: Budget) -> Result<Regex, RuleSetError> {
-    expression_fits(at, text)?;
-    compile(at, text, false, budget)
+/// Validates and compiles a single case-sensitive expression.
+pub(super) fn expression(path: &str, text: &str, budget: RegexBudget) -> Result<Regex, RuleSetError> {
+    check_expression(path, text)?;
+    compile(path, text, false, budget)
 }
 
 fn compile(
-    at: &str,
+    path: &str,
     text: &str,
     ignores_case: bool,
-    budget: Budget,
+    budget: RegexBudget,
 ) -> Result<Regex, RuleSetError> {
     RegexBuilder::new(text)
         .unicode(false)
         .case_insensitive(ignores_case)
-        .size_limit(budget.of(Budget::REGEX_BYTES_MAX))
-        .dfa_size_limit(Budget::CACHE_BYTES_MAX)
+        .size_limit(budget.scale(RegexBudget::REGEX_BYTES_MAX))
+        .dfa_size_limit(RegexBudget::CACHE_BYTES_MAX)
         .build()
         .map_err(|error| RuleSetError::Pattern {
-            at: at.to_owned(),
+            path: path.to_owned(),
             message: one_line(&error),
         })
 }
 
-fn expression_fits(at: &str, text: &str) -> Result<(), RuleSetError> {
-    text_fits(at, text, RuleSet::PATTERN_BYTES_MAX)?;
-    match asks_for_unicode(text) {
+fn check_expression(path: &str, text: &str) -> Result<(), RuleSetError> {
+    check_text_len(path, text, RuleSet::PATTERN_BYTES_MAX)?;
+    match enables_unicode(text) {
         true => Err(RuleSetError::Pattern {
-            at: at.to_owned(),
-            message: "the flag `u` is not allowed: what a letter is would change between versions"
+            path: path.to_owned(),
+            message: "the flag `u` is not allowed, because Unicode tables can change between versions"
                 .to_owned(),
         }),
         false => Ok(()),
     }
 }
 
-/// True when a group like `(?u)` or `(?i-s:…)` switches the flag on.
-fn asks_for_unicode(text: &str) -> bool {
+/// Returns whether a group such as `(?u)` or `(?iu-s:…)` enables the Unicode flag.
+fn enables_unicode(text: &str) -> bool {
     text.split("(?").skip(1).any(|group| {
         let end = group.find([')', ':']);
         let flags = end.and_then(|end| group.get(..end)).unwrap_or_default();
@@ -154,7 +156,7 @@ fn asks_for_unicode(text: &str) -> bool {
     })
 }
 
-/// The last line says what is wrong; the ones before it draw the expression.
+/// Returns the last line of a regex error, which states the problem. The lines before it display the expression.
 fn one_line(error: &regex::Error) -> String {
     let text = error.to_string();
     let last = text.lines().next_back().unwrap_or_default();
@@ -167,23 +169,23 @@ mod tests {
 
     fn is_match(pattern: Pattern, text: &str) -> bool {
         let named = [("p".to_owned(), &pattern)];
-        pattern_set(named.into_iter(), Budget::Strict)
+        pattern_set(named.into_iter(), RegexBudget::Strict)
             .unwrap()
             .is_match(text.as_bytes())
     }
 
     #[test]
-    fn parts_wholes_and_expressions_match_without_regard_to_case() {
-        let part = |text: &str| Pattern::part_or_regex(text);
+    fn all_pattern_kinds_ignore_case() {
+        let substring = |text: &str| Pattern::substring_or_regex(text);
         let whole = |text: &str| Pattern::whole_or_regex(text);
         for (pattern, text, expect) in [
-            (part("Bot"), "my-robot/1.0", true),
-            (part("bot."), "robots", false),
-            (part("/^curl\\//"), "CURL/8.0", true),
-            (part("/^curl\\//"), "libcurl/8.0", false),
-            (part("/"), "a/b", true),
-            (part("//"), "a//b", true),
-            (part("ü"), "Grüße", true),
+            (substring("Bot"), "my-robot/1.0", true),
+            (substring("bot."), "robots", false),
+            (substring("/^curl\\//"), "CURL/8.0", true),
+            (substring("/^curl\\//"), "libcurl/8.0", false),
+            (substring("/"), "a/b", true),
+            (substring("//"), "a//b", true),
+            (substring("ü"), "Grüße", true),
             (whole("google"), "Google", true),
             (whole("google"), "google.de", false),
             (whole("*.google.*"), "www.google.de", true),
@@ -203,11 +205,11 @@ mod tests {
     }
 
     #[test]
-    fn what_goes_by_tables_of_unicode_is_refused() {
+    fn patterns_that_need_unicode_tables_are_rejected() {
         for text in [r"\p{Greek}", "(?u)x", "(?iu:x)", "(?i)(?u-s:x)", "(?xu )a"] {
             let pattern = Pattern::Regex(text.to_owned());
             let named = [("p".to_owned(), &pattern)];
-            let error = pattern_set(named.into_iter(), Budget::Strict).unwrap_err();
+            let error = pattern_set(named.into_iter(), RegexBudget::Strict).unwrap_err();
             assert!(matches!(error, RuleSetError::Pattern { .. }), "{error}");
         }
         assert!(is_match(
@@ -218,10 +220,10 @@ mod tests {
     }
 
     #[test]
-    fn an_expression_over_its_size_is_refused_by_name() {
+    fn oversized_expression_is_rejected_with_its_path() {
         let pattern = Pattern::Regex("((a{100}){100}){100}".to_owned());
         let named = [("bots.are[7]".to_owned(), &pattern)];
-        let error = pattern_set(named.into_iter(), Budget::Strict).unwrap_err();
+        let error = pattern_set(named.into_iter(), RegexBudget::Strict).unwrap_err();
         assert!(error.to_string().starts_with("bots.are[7]: "), "{error}");
     }
 }

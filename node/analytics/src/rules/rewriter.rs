@@ -1,4 +1,4 @@
-//! Goes through a slice of events once; what stays as it is is not copied.
+//! Applies rules to a slice of events in a single pass. An unchanged slice is not copied.
 
 use bytes::Bytes;
 use ringtail_proto::{
@@ -6,38 +6,38 @@ use ringtail_proto::{
     stored::{Acquisition, EventBatch, SiteEvents, StoredEvent},
 };
 
-use super::{RuledEvents, Rules, bots::Listed, by_position::ByPosition, subjects::KnownUsers};
-use crate::state::time_of;
+use super::{RewrittenEvents, CompiledRules, bots::AgentClass, position_cache::PositionCache, subjects::UserExclusionCache};
+use crate::state::effective_time;
 
-/// A position that no table has.
-const NOWHERE: u32 = u32::MAX;
+/// A position that is out of range in every table.
+const INVALID_POSITION: u32 = u32::MAX;
 
 pub(super) struct Rewriter<'r, 'a> {
-    rules: &'r Rules,
+    rules: &'r CompiledRules,
     batch: &'a EventBatch,
-    clients: ByPosition<Listed>,
-    pages: ByPosition<u32>,
-    acquisitions: ByPosition<u32>,
-    users: KnownUsers,
-    more_texts: Vec<Bytes>,
-    more_acquisitions: Vec<Acquisition>,
+    clients: PositionCache<AgentClass>,
+    pages: PositionCache<u32>,
+    acquisitions: PositionCache<u32>,
+    users: UserExclusionCache,
+    extra_texts: Vec<Bytes>,
+    extra_acquisitions: Vec<Acquisition>,
 }
 
-/// What the rules make of one event.
-enum Ruled {
-    Same,
-    LeftOut,
-    Other(Change),
+/// The effect of the rules on one event.
+enum RuleOutcome {
+    Unchanged,
+    Excluded,
+    Changed(EventChange),
 }
 
 #[derive(PartialEq, Eq)]
-struct Change {
+struct EventChange {
     page: u32,
     acquisition: u32,
     dropped: u32,
 }
 
-impl Change {
+impl EventChange {
     const fn none(event: &StoredEvent) -> Self {
         Self {
             page: event.page,
@@ -48,35 +48,35 @@ impl Change {
 }
 
 impl<'r, 'a> Rewriter<'r, 'a> {
-    pub(super) fn new(rules: &'r Rules, batch: &'a EventBatch, events: usize) -> Self {
+    pub(super) fn new(rules: &'r CompiledRules, batch: &'a EventBatch, events: usize) -> Self {
         Self {
             rules,
             batch,
-            clients: ByPosition::new(batch.clients.len(), events),
-            pages: ByPosition::new(batch.texts.len(), events),
-            acquisitions: ByPosition::new(batch.acquisitions.len(), events),
-            users: ByPosition::new(batch.texts.len(), events),
-            more_texts: Vec::new(),
-            more_acquisitions: Vec::new(),
+            clients: PositionCache::new(batch.clients.len(), events),
+            pages: PositionCache::new(batch.texts.len(), events),
+            acquisitions: PositionCache::new(batch.acquisitions.len(), events),
+            users: PositionCache::new(batch.texts.len(), events),
+            extra_texts: Vec::new(),
+            extra_acquisitions: Vec::new(),
         }
     }
 
-    pub(super) fn run(mut self, stamp: UnixMillis, events: &'a SiteEvents) -> RuledEvents<'a> {
+    pub(super) fn run(mut self, leader_time: UnixMillis, events: &'a SiteEvents) -> RewrittenEvents<'a> {
         let mut kept: Option<Vec<StoredEvent>> = None;
-        let mut left_out = Vec::new();
+        let mut excluded = Vec::new();
         for (position, event) in events.events.iter().enumerate() {
-            let ruled = self.ruled(event, stamp);
-            if !matches!(ruled, Ruled::Same) && kept.is_none() {
+            let outcome = self.evaluate(event, leader_time);
+            if !matches!(outcome, RuleOutcome::Unchanged) && kept.is_none() {
                 let before = events.events.get(..position).unwrap_or_default();
                 kept = Some(before.to_vec());
             }
             let Some(kept) = &mut kept else {
                 continue;
             };
-            match ruled {
-                Ruled::LeftOut => left_out.push(position),
-                Ruled::Same => kept.push(event.clone()),
-                Ruled::Other(change) => kept.push(StoredEvent {
+            match outcome {
+                RuleOutcome::Excluded => excluded.push(position),
+                RuleOutcome::Unchanged => kept.push(event.clone()),
+                RuleOutcome::Changed(change) => kept.push(StoredEvent {
                     page: change.page,
                     acquisition: change.acquisition,
                     dropped: change.dropped,
@@ -85,59 +85,60 @@ impl<'r, 'a> Rewriter<'r, 'a> {
             }
         }
         match kept {
-            None => RuledEvents::unchanged(self.batch, events),
-            Some(kept) => RuledEvents::changed(self.batch, events, kept, left_out)
-                .with_tables(self.more_texts, self.more_acquisitions),
+            None => RewrittenEvents::unchanged(self.batch, events),
+            Some(kept) => RewrittenEvents::changed(self.batch, events, kept, excluded)
+                .with_tables(self.extra_texts, self.extra_acquisitions),
         }
     }
 
-    fn ruled(&mut self, event: &StoredEvent, stamp: UnixMillis) -> Ruled {
+    fn evaluate(&mut self, event: &StoredEvent, leader_time: UnixMillis) -> RuleOutcome {
         let rules = self.rules;
-        let time_ms = time_of(event, stamp);
+        let time_ms = effective_time(event, leader_time);
         if !rules.subjects.is_empty()
             && rules
                 .subjects
-                .leave_out(event, time_ms, self.batch, &mut self.users)
+                .excludes(event, time_ms, self.batch, &mut self.users)
         {
-            return Ruled::LeftOut;
+            return RuleOutcome::Excluded;
         }
-        let mut change = Change::none(event);
-        if self.points_nowhere(event) {
-            // It is malformed and has to stay so: what it points at may become a row that the rules add.
-            change.page = NOWHERE;
+        let mut change = EventChange::none(event);
+        if self.has_invalid_position(event) {
+            // The event is malformed and must stay malformed, but its invalid position could otherwise refer to a row
+            // that the rules add.
+            change.page = INVALID_POSITION;
         } else if time_ms >= rules.from_ms {
             self.rewrite(event, &mut change);
         }
-        match change == Change::none(event) {
-            true => Ruled::Same,
-            false => Ruled::Other(change),
+        match change == EventChange::none(event) {
+            true => RuleOutcome::Unchanged,
+            false => RuleOutcome::Changed(change),
         }
     }
 
-    fn rewrite(&mut self, event: &StoredEvent, change: &mut Change) {
+    fn rewrite(&mut self, event: &StoredEvent, change: &mut EventChange) {
         let (rules, batch) = (self.rules, self.batch);
         if let Some(bots) = &rules.bots {
-            let listed = self.clients.get(event.client, || {
+            let class = self.clients.get_or_insert_with(event.client, || {
                 let client = batch.clients.get(event.client as usize);
-                client.map_or(Listed::Nowhere, |client| {
-                    bots.listed(&client.raw_user_agent)
+                client.map_or(AgentClass::Unmatched, |client| {
+                    bots.classify(&client.raw_user_agent)
                 })
             });
-            change.dropped = bots.dropped(listed, event.dropped);
+            change.dropped = bots.drop_code(class, event.dropped);
         }
         if let Some(pages) = &rules.pages {
-            let more = &mut self.more_texts;
-            change.page = self.pages.get(event.page, || {
+            let extra = &mut self.extra_texts;
+            change.page = self.pages.get_or_insert_with(event.page, || {
                 let page = batch.texts.get(event.page as usize);
-                match page.and_then(|page| pages.rewritten(page)) {
-                    Some(page) => push(batch.texts.len(), more, page),
+                match page.and_then(|page| pages.rewrite(page)) {
+                    Some(page) => push(batch.texts.len(), extra, page),
                     None => event.page,
                 }
             });
         }
         if let Some(channels) = &rules.channels {
-            let more = &mut self.more_acquisitions;
-            change.acquisition = self.acquisitions.get(event.acquisition, || {
+            let extra = &mut self.extra_acquisitions;
+            change.acquisition = self.acquisitions.get_or_insert_with(event.acquisition, || {
                 let row = batch.acquisitions.get(event.acquisition as usize);
                 let found = row.and_then(|row| Some((row, channels.channel(row)?)));
                 match found {
@@ -147,7 +148,7 @@ impl<'r, 'a> Rewriter<'r, 'a> {
                             channel,
                             ..row.clone()
                         };
-                        push(batch.acquisitions.len(), more, row)
+                        push(batch.acquisitions.len(), extra, row)
                     }
                     _ => event.acquisition,
                 }
@@ -155,9 +156,9 @@ impl<'r, 'a> Rewriter<'r, 'a> {
         }
     }
 
-    fn points_nowhere(&self, event: &StoredEvent) -> bool {
+    fn has_invalid_position(&self, event: &StoredEvent) -> bool {
         let texts = self.batch.texts.len();
-        let is_no_text = |position: u32| position as usize >= texts;
+        let is_out_of_range = |position: u32| position as usize >= texts;
         [event.name, event.page, event.hostname]
             .into_iter()
             .chain(
@@ -166,14 +167,14 @@ impl<'r, 'a> Rewriter<'r, 'a> {
                     .iter()
                     .flat_map(|pair| [pair.key, pair.value]),
             )
-            .any(is_no_text)
+            .any(is_out_of_range)
             || event.acquisition as usize >= self.batch.acquisitions.len()
     }
 }
 
-/// Adds a row behind those of the batch and answers its position.
-fn push<T>(rows: usize, more: &mut Vec<T>, row: T) -> u32 {
-    let position = u32::try_from(rows + more.len()).unwrap_or(NOWHERE);
-    more.push(row);
+/// Appends a row after those of the batch and returns its position.
+fn push<T>(rows: usize, extra: &mut Vec<T>, row: T) -> u32 {
+    let position = u32::try_from(rows + extra.len()).unwrap_or(INVALID_POSITION);
+    extra.push(row);
     position
 }

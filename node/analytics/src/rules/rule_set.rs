@@ -6,59 +6,59 @@ use ringtail_proto::{UnixMillis, VisitorId};
 use serde::{Deserialize, Serialize};
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
-use super::{Pattern, RuleSetError, Rules, pattern::Budget};
-use crate::Condition;
+use super::{Pattern, RuleSetError, CompiledRules, pattern::RegexBudget};
+use crate::GoalTrigger;
 
 /// The rules of one generation of a site. The empty set changes nothing.
 ///
-/// Bots, channels and pages are judged for each event on its own; settings hold for the whole generation. Events of a
-/// subject that is left out are gone before anything else looks at them.
+/// Bot, channel and page rules are evaluated for each event separately. Settings apply to the whole generation. Events
+/// of an excluded subject are removed before any other rule sees them.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RuleSet {
-    /// Bots, channels and pages are changed for events of this time and later; none for all events.
+    /// Bot, channel and page rules apply to events from this time on, or to all events if `None`.
     pub from: Option<UnixMillis>,
-    /// Who is a robot; none leaves every verdict as it was.
+    /// The bot rules. `None` leaves every verdict unchanged.
     pub bots: Option<BotRules>,
-    /// The first rule that holds names the channel; where none holds, it stays as it was.
+    /// The first matching rule sets the channel. If none matches, the channel is unchanged.
     pub channels: Vec<ChannelRule>,
-    /// Rewrites of the page, one after the other.
+    /// The page rewrites, applied in order.
     pub pages: Vec<PageRewrite>,
-    /// What replaces settings.
+    /// The settings overrides.
     pub settings: SettingsRules,
-    /// Whose events are left out as if they had never been sent.
-    pub without: Vec<Without>,
-    /// All events count as [`EventFlags::LEVEL_5`] has them, whenever they came: one by one, so that filters see them. It
-    /// follows the encoded set.
+    /// The subjects whose events are excluded as if they had never been sent.
+    pub exclusions: Vec<Exclusion>,
+    /// Whether all events, however old, are counted as with [`EventFlags::LEVEL_5`]: individually, so that filters can
+    /// see them. It is stored in the trailer of the encoded set.
     #[serde(skip)]
     pub is_of_level_5: bool,
 }
 
-/// Who is a robot, told by the raw user agent (of which at most 512 bytes are kept).
+/// Rules that detect bots by the raw user agent, of which at most 512 bytes are stored.
 ///
-/// Only the drop reason `bot` is touched: an event dropped for another reason stays dropped for it. Patterns look at all
-/// accepted events, those of servers and imports, too, which live collection does not test.
+/// Only the drop reason `bot` is affected: an event dropped for another reason stays dropped. The patterns apply to all
+/// accepted events, including those from servers and imports, which live collection does not check.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct BotRules {
-    /// These are robots.
+    /// User agents that are bots.
     pub are: Vec<Pattern>,
-    /// These are not, even if a pattern of `are` matches.
+    /// User agents that are not bots, even if a pattern in `are` matches.
     pub are_not: Vec<Pattern>,
-    /// What becomes of those that no pattern matches.
-    pub unlisted: Unlisted,
+    /// The action for user agents that match no pattern.
+    pub unlisted: DefaultAction,
 }
 
-/// What becomes of user agents that no pattern of a bot rule matches.
+/// The action for user agents that match no pattern of the bot rules.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Unlisted {
-    /// They stay what live collection took them for.
+pub enum DefaultAction {
+    /// Keep the classification from live collection.
     #[default]
     Keep,
-    /// They are people: the lists alone decide.
+    /// Count them as humans, so only the lists identify bots.
     Count,
 }
 
-/// A row of the channel table. All its conditions have to hold; an empty list is no condition, a list holds when one of
-/// its patterns does.
+/// A row of the channel table. All of its conditions must match. A condition matches if its list is empty or any of its
+/// patterns matches.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ChannelRule {
     /// The channel's name.
@@ -71,45 +71,45 @@ pub struct ChannelRule {
     pub referrer_host: Vec<Pattern>,
     /// `utm_campaign`.
     pub campaign: Vec<Pattern>,
-    /// The channel that live collection gave it.
+    /// The channel assigned by live collection.
     pub was: Vec<Pattern>,
 }
 
-/// One change of an event's page, which is its path with the kept part of the query.
+/// A rewrite of an event's page, which is its path plus the retained query parameters.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum PageRewrite {
-    /// Every match of an expression (which regards case) gives way to a text with `$1`, `${name}` for groups.
+    /// Replaces every match of a case-sensitive expression. The replacement can refer to groups as `$1` or `${name}`.
     Replace {
         /// The expression.
         pattern: String,
         /// The replacement.
         with: String,
     },
-    /// ASCII letters become small.
+    /// Converts ASCII letters to lowercase.
     LowerCase,
     /// `/a/?q=1` becomes `/a?q=1`; `/` stays.
     DropTrailingSlash,
     /// `/app/a` becomes `/a` for the prefix `/app`; `/apple` stays.
     DropPrefix(String),
-    /// What follows the path goes.
+    /// Removes everything after the path.
     DropQuery,
-    /// `/caf%C3%A9` becomes `/café`, as pages are spelled since the ring's level 5.
+    /// Normalizes percent-encoding as rings do since level 5: `/caf%C3%A9` becomes `/café`.
     Decode,
 }
 
-/// What replaces settings: in every settings command up to a revision, and in what holds before the first one.
+/// Overrides for the initial settings and for every settings command up to a revision.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SettingsRules {
-    /// Later commands were given in the knowledge of these rules and stand as they are. The site's zone still cannot change
-    /// once it has events.
+    /// The last revision to override. Later commands were issued with these rules in effect and apply unchanged. The
+    /// site's time zone still cannot change once it has events.
     pub revision_max: u64,
-    /// Gap that ends a visit.
+    /// The inactivity gap that ends a visit.
     pub visit_timeout_minutes: Option<u32>,
-    /// All goals of the site, counting since ever.
+    /// All goals of the site. They apply to all events, however old.
     pub goals: Option<Vec<GoalRule>>,
-    /// The site's zone.
+    /// The site's time zone.
     pub zone: Option<ZoneRule>,
-    /// Whether sales keep the source of the visit before. It follows the encoded set.
+    /// Whether sales keep the source of the previous visit. It is stored in the trailer of the encoded set.
     #[serde(skip)]
     pub keeps_source: Option<bool>,
 }
@@ -126,41 +126,43 @@ impl Default for SettingsRules {
     }
 }
 
-/// A goal.
+/// A goal defined by a rule set.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct GoalRule {
-    /// Its id; reports know the goal by it.
+    /// The id by which reports refer to the goal.
     pub id: u64,
-    /// Its name.
+    /// The display name.
     pub name: String,
-    /// What meets it.
-    pub condition: Condition,
+    /// The condition that meets the goal.
+    pub condition: GoalTrigger,
 }
 
-/// A time zone by its offsets: rules look nothing up.
+/// A time zone with explicit offsets, so that rules need no time zone database.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ZoneRule {
     /// The IANA name.
     pub name: String,
-    /// (instant in Unix ms, offset from UTC in seconds that holds from it on), ascending; the first holds since ever.
+    /// Ascending pairs of a Unix time in milliseconds and the UTC offset in seconds from then on. The first offset also
+    /// applies to all earlier times.
     pub transitions: Vec<(i64, i32)>,
 }
 
-/// Whose events are left out, and up to when.
+/// Excludes a subject's events up to a point in time.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Without {
-    /// Whose.
-    pub subject: Subject,
-    /// Later events stay; none leaves out all there will ever be.
+pub struct Exclusion {
+    /// The subject whose events are excluded.
+    pub subject: ExclusionSubject,
+    /// Events after this time are kept. `None` excludes all past and future events.
     pub until: Option<UnixMillis>,
 }
 
-/// Somebody whose events are left out. Only hashes are kept, so that the rule does not store what it removes.
+/// A person whose events are excluded. Only hashes are stored, so the rule does not retain the identifiers that it
+/// removes.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Subject {
-    /// All events of a visitor, those that carry the visitor as the one of the day before, too.
+pub enum ExclusionSubject {
+    /// All events of a visitor, including those that carry the id as the previous day's visitor.
     Visitor(u64),
-    /// All events with a user id, and those without any user id of certain visitors.
+    /// All events with a given user id, plus the events of the given visitors that have no user id.
     User {
         /// Hash of the user id.
         id: [u8; 16],
@@ -169,17 +171,17 @@ pub enum Subject {
     },
 }
 
-impl Subject {
+impl ExclusionSubject {
     const USER_CONTEXT: &'static str = "ringtail 2026-11 user id of a subject that is left out";
     const VISITOR_SEED: u64 = 0x5AB1_EC70_0FF0_0001;
 
-    /// A visitor.
+    /// Creates the subject for a visitor.
     #[must_use]
     pub fn visitor(visitor: VisitorId) -> Self {
         Self::Visitor(Self::visitor_hash(visitor.0))
     }
 
-    /// A user, and visitors whose events without user id are the same person's.
+    /// Creates the subject for a user and for the visitors whose events without a user id belong to the same person.
     #[must_use]
     pub fn user(user_id: &str, visitors: impl IntoIterator<Item = VisitorId>) -> Self {
         let mut visitors: Vec<u64> = visitors
@@ -194,13 +196,13 @@ impl Subject {
         }
     }
 
-    /// What rules know a visitor by.
+    /// Returns the hash by which rules identify a visitor.
     #[must_use]
     pub fn visitor_hash(visitor: u64) -> u64 {
         xxh3_64_with_seed(&visitor.to_le_bytes(), Self::VISITOR_SEED)
     }
 
-    /// What rules know a user id by.
+    /// Returns the hash by which rules identify a user id.
     #[must_use]
     pub fn user_hash(user_id: &[u8]) -> [u8; 16] {
         let hash = blake3::derive_key(Self::USER_CONTEXT, user_id);
@@ -211,67 +213,69 @@ impl Subject {
 }
 
 impl RuleSet {
-    /// Most bytes of an encoded rule set.
+    /// The maximum size of an encoded rule set.
     pub const ENCODED_BYTES_MAX: usize = 256 << 10;
-    /// Most bytes of a pattern or an expression.
+    /// The maximum length of a pattern or an expression.
     pub const PATTERN_BYTES_MAX: usize = 1_000;
-    /// Most patterns of each list of bots.
+    /// The maximum number of patterns in each bot list.
     pub const BOT_PATTERNS_MAX: usize = 2_000;
-    /// Most rows of the channel table.
+    /// The maximum number of rows in the channel table.
     pub const CHANNELS_MAX: usize = 200;
-    /// Most patterns of one condition.
+    /// The maximum number of patterns in one condition.
     pub const CONDITION_PATTERNS_MAX: usize = 100;
-    /// Most bytes of a channel's name.
+    /// The maximum length of a channel name.
     pub const CHANNEL_BYTES_MAX: usize = 100;
-    /// Most rewrites of pages.
+    /// The maximum number of page rewrites.
     pub const PAGES_MAX: usize = 50;
-    /// Most bytes of a replacement.
+    /// The maximum length of a replacement.
     pub const REPLACEMENT_BYTES_MAX: usize = 500;
-    /// Most bytes of a rewritten page; what is longer is cut. A page that no rewrite changes stays as it is.
+    /// The maximum length of a rewritten page. Longer results are truncated. Pages that no rewrite changes are not
+    /// affected.
     pub const PAGE_BYTES_MAX: usize = 8_000;
-    /// Most goals.
-    pub const GOALS_MAX: usize = crate::Settings::GOALS_MAX;
-    /// Most bytes of a goal's name, and of the event name or pattern that meets it.
+    /// The maximum number of goals.
+    pub const GOALS_MAX: usize = crate::AppliedSettings::GOALS_MAX;
+    /// The maximum length of a goal's name, event name or page pattern.
     pub const GOAL_TEXT_BYTES_MAX: usize = 2_000;
-    /// Most transitions of a zone.
+    /// The maximum number of transitions of a time zone.
     pub const TRANSITIONS_MAX: usize = 400;
-    /// Most subjects that are left out.
-    pub const WITHOUT_MAX: usize = 10_000;
+    /// The maximum number of excluded subjects.
+    pub const EXCLUSIONS_MAX: usize = 10_000;
 
-    /// Leaves somebody out, too. Who is left out already stays so, perhaps for longer, and so do all visitors that were ever
-    /// found to be the same user: what could tell that again is gone.
-    pub fn leave_out(&mut self, without: Without) {
-        let mut known = self.without.iter_mut();
-        let known = known.find(|known| match (&known.subject, &without.subject) {
-            (Subject::Visitor(known), Subject::Visitor(visitor)) => known == visitor,
-            (Subject::User { id: known, .. }, Subject::User { id, .. }) => known == id,
+    /// Adds an exclusion. An existing exclusion of the same subject is extended, never shortened. It also keeps every
+    /// visitor ever linked to the user, because the events that showed the link are gone.
+    pub fn exclude(&mut self, exclusion: Exclusion) {
+        let mut existing = self.exclusions.iter_mut();
+        let existing = existing.find(|existing| match (&existing.subject, &exclusion.subject) {
+            (ExclusionSubject::Visitor(existing), ExclusionSubject::Visitor(visitor)) => existing == visitor,
+            (ExclusionSubject::User { id: existing, .. }, ExclusionSubject::User { id, .. }) => existing == id,
             _ => false,
         });
-        let Some(known) = known else {
-            self.without.push(without);
+        let Some(existing) = existing else {
+            self.exclusions.push(exclusion);
             return;
         };
-        // None is for ever.
-        let until = known.until.zip(without.until);
-        known.until = until.map(|(known, until)| known.max(until));
+        // `None` means forever.
+        let until = existing.until.zip(exclusion.until);
+        existing.until = until.map(|(existing, until)| existing.max(until));
         if let (
-            Subject::User {
-                visitors: known, ..
+            ExclusionSubject::User {
+                visitors: existing, ..
             },
-            Subject::User { visitors, .. },
-        ) = (&mut known.subject, without.subject)
+            ExclusionSubject::User { visitors, .. },
+        ) = (&mut existing.subject, exclusion.subject)
         {
-            known.extend(visitors);
-            known.sort_unstable();
-            known.dedup();
+            existing.extend(visitors);
+            existing.sort_unstable();
+            existing.dedup();
         }
     }
 
-    /// Looks at every rule.
+    /// Validates every rule.
     ///
     /// # Errors
-    /// The first rule that is over a limit or does not compile.
+    ///
+    /// Returns the error of the first rule that exceeds a limit or does not compile.
     pub fn check(&self) -> Result<(), RuleSetError> {
-        Rules::compile(self, Budget::Strict).map(|_| ())
+        CompiledRules::compile(self, RegexBudget::Strict).map(|_| ())
     }
 }

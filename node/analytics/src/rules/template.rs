@@ -1,48 +1,50 @@
-//! The replacement of a page rewrite: text with groups of the expression in it.
+//! The replacement template of a page rewrite: literal text with references to capture groups.
 
 use regex::bytes::{Captures, Regex};
 
 use super::RuleSetError;
 
-/// `$1`, `${1}`, `$name` and `${name}` stand for groups, `$$` for a dollar sign.
+/// A parsed replacement. `$1`, `${1}`, `$name` and `${name}` refer to groups, and `$$` is a dollar sign.
 #[derive(Clone, Debug)]
-pub(super) struct Template(Vec<Part>);
+pub(super) struct Template(Vec<TemplateToken>);
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-enum Part {
+enum TemplateToken {
     Text(String),
     Group(usize),
 }
 
 impl Template {
-    /// Reads a replacement for an expression.
+    /// Parses a replacement for an expression.
     ///
     /// # Errors
-    /// When it names a group that the expression does not have: it would silently stand for nothing.
-    pub(super) fn parse(at: &str, text: &str, regex: &Regex) -> Result<Self, RuleSetError> {
-        let mut parts = Vec::new();
+    ///
+    /// Fails if it refers to a group that the expression does not have, which would otherwise silently expand to
+    /// nothing.
+    pub(super) fn parse(path: &str, text: &str, regex: &Regex) -> Result<Self, RuleSetError> {
+        let mut tokens = Vec::new();
         let mut rest = text;
         while let Some((before, after)) = rest.split_once('$') {
-            parts.push(Part::Text(before.to_owned()));
+            tokens.push(TemplateToken::Text(before.to_owned()));
             if let Some(after) = after.strip_prefix('$') {
-                parts.push(Part::Text("$".to_owned()));
+                tokens.push(TemplateToken::Text("$".to_owned()));
                 rest = after;
                 continue;
             }
-            let (name, after) = name_of(after);
-            parts.push(Part::Group(group_of(at, name, regex)?));
+            let (name, after) = split_group_name(after);
+            tokens.push(TemplateToken::Group(group_index(path, name, regex)?));
             rest = after;
         }
-        parts.push(Part::Text(rest.to_owned()));
-        parts.retain(|part| *part != Part::Text(String::new()));
-        Ok(Self(parts))
+        tokens.push(TemplateToken::Text(rest.to_owned()));
+        tokens.retain(|token| *token != TemplateToken::Text(String::new()));
+        Ok(Self(tokens))
     }
 
     pub(super) fn expand(&self, found: &Captures<'_>, output: &mut Vec<u8>) {
-        for part in &self.0 {
-            match part {
-                Part::Text(text) => output.extend_from_slice(text.as_bytes()),
-                Part::Group(group) => {
+        for token in &self.0 {
+            match token {
+                TemplateToken::Text(text) => output.extend_from_slice(text.as_bytes()),
+                TemplateToken::Group(group) => {
                     let group = found.get(*group).map(|group| group.as_bytes());
                     output.extend_from_slice(group.unwrap_or_default());
                 }
@@ -51,8 +53,8 @@ impl Template {
     }
 }
 
-/// The name behind a dollar sign, and what comes after it.
-fn name_of(text: &str) -> (&str, &str) {
+/// Splits the text after a dollar sign into the group name and the rest.
+fn split_group_name(text: &str) -> (&str, &str) {
     if let Some((name, after)) = text
         .strip_prefix('{')
         .and_then(|inner| inner.split_once('}'))
@@ -60,12 +62,12 @@ fn name_of(text: &str) -> (&str, &str) {
         return (name, after);
     }
     let end = text
-        .find(|sign: char| !sign.is_ascii_alphanumeric() && sign != '_')
+        .find(|character: char| !character.is_ascii_alphanumeric() && character != '_')
         .unwrap_or(text.len());
     text.split_at_checked(end).unwrap_or((text, ""))
 }
 
-fn group_of(at: &str, name: &str, regex: &Regex) -> Result<usize, RuleSetError> {
+fn group_index(path: &str, name: &str, regex: &Regex) -> Result<usize, RuleSetError> {
     let by_number = name
         .parse()
         .ok()
@@ -74,7 +76,7 @@ fn group_of(at: &str, name: &str, regex: &Regex) -> Result<usize, RuleSetError> 
     by_number
         .or_else(by_name)
         .ok_or_else(|| RuleSetError::Pattern {
-            at: at.to_owned(),
+            path: path.to_owned(),
             message: format!(
                 "the expression has no group {name:?}; write `${{1}}x` for group 1 before a letter, `$$` for a dollar sign"
             ),

@@ -1,5 +1,5 @@
-//! The visits of an hour, or of several, with their events by column: a question looks at few columns, and only those are
-//! unpacked.
+//! The visits of one or more hours, with their events stored by column. A query needs few columns, and only those are
+//! decompressed.
 
 use std::{
     borrow::Cow,
@@ -15,39 +15,39 @@ use crate::{
     cell::value_text,
     rows::{
         columns::PackedColumn,
-        event_columns::{EventColumn, number_of},
-        hour_columns::{Head, PartColumns, SHORT_DICTIONARY, Section, read_sums, value_of},
+        event_columns::{EventColumn, kind_code},
+        hour_columns::{HourHeader, SegmentColumns, SHORT_DICTIONARY, HourSection, read_sums, decode_id},
         packed_values::PackedValues,
         sections::Sections,
-        stored_hour::{StoredHour, halves, is_by_column},
+        stored_hour::{StoredHour, split_minutes_and_visits, is_by_column},
     },
-    visit::{applied_event::EventKind, derive::PartTotals, details::Details, sums::PartSums},
+    visit::{applied_event::EventKind, derive::SegmentTotals, details::Details, sums::SegmentSums},
     zone::HOUR_MS,
 };
 
 use super::{block_writer::BlockWriter, field::Attribute, unlisted::UnlistedEvents};
 
-/// The visits of one hour, or of several that were joined.
+/// The visits of one hour, or of several joined hours.
 #[derive(Debug, Default)]
 pub struct VisitBlock {
-    /// The first one.
+    /// The first hour.
     pub(super) hour: HourStart,
-    /// None for a single hour.
+    /// The last hour of a joined block, or `None` for a single hour.
     pub(super) last_hour: Option<HourStart>,
-    /// The earliest and the latest event of the chains.
-    pub(super) reach: (i64, i64),
-    /// How many events there are.
+    /// The times of the earliest and the latest event of the event runs.
+    pub(super) run_span: (i64, i64),
+    /// The number of events.
     pub(super) events: usize,
-    /// None for what is not by column in the store: then all is here.
-    pub(super) stored: Option<(Sections, Head)>,
-    /// Held by whoever unpacks: who comes second waits, instead of doing the same.
+    /// The stored sections. `None` if the block is not from a columnar row, in which case it is already fully decoded.
+    pub(super) stored: Option<(Sections, HourHeader)>,
+    /// Held during decompression, so that a second thread waits instead of repeating the work.
     pub(super) unpacking: Mutex<()>,
     pub(super) values: OnceLock<BlockValues>,
-    /// Stands for it as long as no question looks at pages, hosts or names of events.
+    /// Used instead of `values` as long as no query needs pages, hosts or event names.
     pub(super) short_values: OnceLock<BlockValues>,
-    pub(super) parts: OnceLock<Vec<VisitPart>>,
+    pub(super) segments: OnceLock<Vec<BlockSegment>>,
     pub(super) columns: [OnceLock<PackedColumn>; COLUMNS],
-    /// Of few parts, in their order.
+    /// The unlisted events of the few segments that have any, sorted by segment index.
     pub(super) unlisted: OnceLock<Vec<(u32, UnlistedEvents)>>,
 }
 
@@ -55,148 +55,150 @@ pub struct VisitBlock {
 #[derive(Clone, Debug)]
 pub(super) enum BlockValues {
     InMemory(Values),
-    OfRow(PackedValues),
+    FromRow(PackedValues),
 }
 
-/// A chain's part of an hour. Times are from the hour's beginning on.
+/// The segment of an event run in one hour. Offsets are from the start of the hour.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct VisitPart {
+pub(super) struct BlockSegment {
     pub(super) hour: HourStart,
-    /// Whom the chain counts for.
+    /// The visitor to whom the run is attributed.
     pub(super) visitor: u64,
-    /// The chain's first and last event.
-    pub(super) chain: (i64, i64),
+    /// The times of the run's first and last event.
+    pub(super) run: (i64, i64),
     pub(super) first: u32,
     pub(super) last: u32,
-    /// When the event was that the visit may have its attributes from; [`NO_ORIGIN`] when there is none.
+    /// The offset of the event that can supply the visit's attributes, or [`NO_ORIGIN`] if there is none.
     pub(super) origin: u32,
     pub(super) client: ValueId,
-    pub(super) place: ValueId,
+    pub(super) geo: ValueId,
     pub(super) acquisition: ValueId,
-    /// Where its events begin and end.
+    /// The start and end positions of the segment's events.
     pub(super) events: (u32, u32),
 }
 
 pub(super) const NO_ORIGIN: u32 = u32::MAX;
 
-/// Kinds as a block has them.
-pub(super) const PAGEVIEW: u8 = number_of(EventKind::Pageview);
-pub(super) const ENGAGEMENT: u8 = number_of(EventKind::Engagement);
+/// The codes of event kinds in a block.
+pub(super) const PAGEVIEW: u8 = kind_code(EventKind::Pageview);
+pub(super) const ENGAGEMENT: u8 = kind_code(EventKind::Engagement);
 
-/// What a question looks at beside the kinds of events.
+/// The columns that a query needs in addition to the event kinds.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct ColumnSet {
     columns: [bool; COLUMNS],
-    /// The dictionary, too.
+    /// Whether the dictionary is needed.
     with_values: bool,
 }
 
 const COLUMNS: usize = EventColumn::ALL.len();
 
 impl ColumnSet {
-    /// All there is.
+    /// All columns and the dictionary.
     pub(super) const EVERYTHING: Self = Self {
         columns: [true; COLUMNS],
         with_values: true,
     };
 
-    /// Adds columns with the dictionary; values of visits need that alone.
+    /// Adds columns and the dictionary. Visit attributes need only the dictionary.
     pub(super) fn add(&mut self, columns: &[EventColumn]) {
         self.with_values = true;
         columns.iter().for_each(|column| self.add_column(*column));
     }
 
-    /// Adds when events were.
+    /// Adds the event times.
     pub(super) fn add_times(&mut self) {
         self.add_column(EventColumn::Time);
     }
 
     fn add_column(&mut self, column: EventColumn) {
-        if let Some(is_wanted) = self.columns.get_mut(column as usize) {
-            *is_wanted = true;
+        if let Some(is_needed) = self.columns.get_mut(column as usize) {
+            *is_needed = true;
         }
     }
 
-    /// True when a column is of positions of texts.
+    /// Returns whether any selected column holds string ids.
     fn has_texts(&self) -> bool {
-        let of_texts = [EventColumn::Name, EventColumn::Page, EventColumn::Hostname];
-        of_texts.into_iter().any(|column| self.has(column))
+        let text_columns = [EventColumn::Name, EventColumn::Page, EventColumn::Hostname];
+        text_columns.into_iter().any(|column| self.has(column))
     }
 
     fn has(&self, column: EventColumn) -> bool {
         self.columns
             .get(column as usize)
-            .is_some_and(|wanted| *wanted)
+            .is_some_and(|needed| *needed)
     }
 }
 
 impl VisitBlock {
-    /// Takes a stored [`ringtail_proto::SiteRow::Rows`], to be unpacked when a question needs it.
+    /// Wraps a stored [`ringtail_proto::SiteRow::Rows`], which is decompressed when a query needs it.
     ///
     /// # Errors
-    /// When the row is damaged or of a newer version.
+    ///
+    /// Fails if the row is corrupt or has a newer version.
     pub fn decode(row: &Bytes) -> Result<Self, RowError> {
-        let (_, visits) = halves(row)?;
+        let (_, visits) = split_minutes_and_visits(row)?;
         if !is_by_column(row) {
             let hour = StoredHour::decode(row)?;
             let mut block = BlockWriter::default();
             for row in &hour.rows {
                 let facts = row.facts.as_ref();
-                let visitor = facts.map_or(row.part.first.visitor, |facts| facts.visitor);
-                block.push(visitor, (row.chain_first_ms, row.chain_last_ms), &row.part);
+                let visitor = facts.map_or(row.segment.first.visitor, |facts| facts.visitor);
+                block.push(visitor, (row.run_first_ms, row.run_last_ms), &row.segment);
             }
             return Ok(block.finish(hour.interner.values()));
         }
         let sections = Sections::read(&row.slice_ref(visits))?;
-        let head = Head::read(&sections)?;
+        let header = HourHeader::read(&sections)?;
         Ok(Self {
-            hour: HourStart(head.hour),
-            reach: head.reach,
-            events: head.events as usize,
-            stored: Some((sections, head)),
+            hour: HourStart(header.hour),
+            run_span: header.run_span,
+            events: header.events as usize,
+            stored: Some((sections, header)),
             ..Self::default()
         })
     }
 
-    /// Unpacks what a question looks at.
+    /// Decompresses the columns that a query needs.
     ///
     /// # Errors
-    /// When the row is damaged.
-    pub(super) fn unpack(&self, wanted: &ColumnSet) -> Result<(), RowError> {
-        let Some((sections, head)) = &self.stored else {
+    ///
+    /// Fails if the row is corrupt.
+    pub(super) fn unpack(&self, needed: &ColumnSet) -> Result<(), RowError> {
+        let Some((sections, header)) = &self.stored else {
             return Ok(());
         };
         let _unpacking = self.unpacking.lock();
         let _unpacking = _unpacking.unwrap_or_else(PoisonError::into_inner);
-        if self.parts.get().is_none() {
-            let parts = read_parts(head, &PartColumns::read(sections, head)?);
-            self.parts.get_or_init(|| parts);
+        if self.segments.get().is_none() {
+            let segments = read_segments(header, &SegmentColumns::read(sections, header)?);
+            self.segments.get_or_init(|| segments);
         }
-        let mut wanted = *wanted;
-        let has_sums = sections.plain_len(Section::Sums as usize) > 0;
+        let mut needed = *needed;
+        let has_sums = sections.plain_len(HourSection::Sums as usize) > 0;
         if has_sums {
-            wanted.add(&[EventColumn::Details, EventColumn::Engaged]);
+            needed.add(&[EventColumn::Details, EventColumn::Engaged]);
         }
-        if wanted.with_values && self.values.get().is_none() {
-            let is_short = !wanted.has_texts() && sections.plain_len(SHORT_DICTIONARY) > 0;
-            let (section, known) = match is_short {
+        if needed.with_values && self.values.get().is_none() {
+            let is_short = !needed.has_texts() && sections.plain_len(SHORT_DICTIONARY) > 0;
+            let (section, slot) = match is_short {
                 true => (SHORT_DICTIONARY, &self.short_values),
-                false => (Section::Dictionary as usize, &self.values),
+                false => (HourSection::Dictionary as usize, &self.values),
             };
-            if known.get().is_none() {
+            if slot.get().is_none() {
                 let values = PackedValues::read(&sections.unpack(section)?)?;
-                known.get_or_init(|| BlockValues::OfRow(values));
+                slot.get_or_init(|| BlockValues::FromRow(values));
             }
         }
-        for (column, known) in EventColumn::ALL.into_iter().zip(&self.columns) {
-            let is_wanted = column == EventColumn::Kind || wanted.has(column);
-            if is_wanted && known.get().is_none() {
-                let column = column.packed(sections, head)?;
-                known.get_or_init(|| column);
+        for (column, slot) in EventColumn::ALL.into_iter().zip(&self.columns) {
+            let is_needed = column == EventColumn::Kind || needed.has(column);
+            if is_needed && slot.get().is_none() {
+                let column = column.packed(sections, header)?;
+                slot.get_or_init(|| column);
             }
         }
         if has_sums && self.unlisted.get().is_none() {
-            let sums = read_sums(sections, head)?;
+            let sums = read_sums(sections, header)?;
             let sums = sums.iter();
             let sums = sums.map(|(number, sums, is_unlisted)| (*number, sums, *is_unlisted));
             let unlisted = self.unlisted_events(sums);
@@ -205,44 +207,45 @@ impl VisitBlock {
         Ok(())
     }
 
-    /// How many parts of visits there are.
-    pub(super) fn visits(&self) -> usize {
+    /// Returns the number of visit segments.
+    pub(super) fn segment_count(&self) -> usize {
         match &self.stored {
-            Some((_, head)) => head.parts as usize,
-            None => self.parts().len(),
+            Some((_, header)) => header.segments as usize,
+            None => self.segments().len(),
         }
     }
 
-    /// About how many bytes it takes in memory, once all of it is unpacked.
+    /// Returns the approximate memory usage in bytes when fully decompressed.
     #[must_use]
     pub fn memory_bytes(&self) -> usize {
-        let parts = self.visits() * size_of::<VisitPart>();
+        let segments = self.segment_count() * size_of::<BlockSegment>();
         match &self.stored {
             Some((sections, _)) => {
-                // Kinds, details, engaged times and depths may be little or nothing in the row, but a byte for each event here.
-                parts + sections.memory_bytes() + 4 * self.events
+                // Kinds, details, engaged times and scroll depths can take almost no space in the row, but take a byte
+                // per event here.
+                segments + sections.memory_bytes() + 4 * self.events
             }
             None => {
                 let columns = self.columns.iter().filter_map(OnceLock::get);
                 let columns: usize = columns.map(PackedColumn::memory_bytes).sum();
                 let values = match self.values() {
-                    Some(BlockValues::OfRow(values)) => values.memory_bytes(),
-                    // That of the site's state.
+                    Some(BlockValues::FromRow(values)) => values.memory_bytes(),
+                    // The dictionary belongs to the site's state.
                     Some(BlockValues::InMemory(_)) | None => 0,
                 };
                 let unlisted = self.unlisted.get();
                 let unlisted = unlisted.map_or(0, |unlisted| size_of_val(unlisted.as_slice()));
-                parts + columns + values + unlisted
+                segments + columns + values + unlisted
             }
         }
     }
 
-    /// True for several hours together: all that a visitor did in them stands side by side.
+    /// Returns whether the block joins several hours. If so, all segments of a visitor are adjacent.
     pub(super) const fn is_joined(&self) -> bool {
         self.last_hour.is_some()
     }
 
-    /// The time from its first hour to the end of its last one.
+    /// Returns the time range from the start of the first hour to the end of the last.
     pub(super) fn span(&self) -> Range<i64> {
         self.hour.0..self.last_hour.unwrap_or(self.hour).0 + HOUR_MS
     }
@@ -251,19 +254,19 @@ impl VisitBlock {
         self.values.get().or_else(|| self.short_values.get())
     }
 
-    pub(super) fn parts(&self) -> &[VisitPart] {
-        self.parts.get().map_or(&[], Vec::as_slice)
+    pub(super) fn segments(&self) -> &[BlockSegment] {
+        self.segments.get().map_or(&[], Vec::as_slice)
     }
 
-    /// Those events of a part that are in its sums alone.
-    pub(super) fn unlisted(&self, part: u32) -> Option<&UnlistedEvents> {
+    /// Returns the events of a segment that exist only in its sums.
+    pub(super) fn unlisted(&self, segment: u32) -> Option<&UnlistedEvents> {
         let unlisted = self.unlisted.get()?;
-        let found = unlisted.binary_search_by_key(&part, |(number, _)| *number);
+        let found = unlisted.binary_search_by_key(&segment, |(number, _)| *number);
         unlisted.get(found.ok()?).map(|(_, unlisted)| unlisted)
     }
 
-    /// The positions of the parts that have such events.
-    pub(super) fn parts_with_unlisted(&self) -> impl Iterator<Item = usize> {
+    /// Returns the indexes of the segments that have unlisted events.
+    pub(super) fn segments_with_unlisted(&self) -> impl Iterator<Item = usize> {
         let unlisted = self.unlisted.get().into_iter().flatten();
         unlisted.map(|(number, _)| *number as usize)
     }
@@ -272,52 +275,53 @@ impl VisitBlock {
         self.columns.get(column as usize)?.get()
     }
 
-    /// What an event has in a column of numbers; none when nobody wanted it.
+    /// Returns an event's number in a column, or `None` if the column was not decompressed.
     pub(super) fn number(&self, column: EventColumn, position: usize) -> Option<u32> {
         self.column(column)?.get(position)
     }
 
-    /// What an event has in a column of values.
+    /// Returns an event's value id in a column.
     pub(super) fn value(&self, column: EventColumn, position: usize) -> ValueId {
-        self.number(column, position).map_or(NO_VALUE, value_of)
+        self.number(column, position).map_or(NO_VALUE, decode_id)
     }
 
-    /// The values of all events of a part; none when nobody wanted the column.
-    pub(super) fn part_values(
+    /// Returns the value ids of a segment's events, or nothing if the column was not decompressed.
+    pub(super) fn segment_values(
         &self,
         column: EventColumn,
-        part: &VisitPart,
+        segment: &BlockSegment,
     ) -> impl Iterator<Item = ValueId> {
         let column = self.column(column).into_iter();
-        column.flat_map(move |column| column.numbers(part.positions()).map(value_of))
+        column.flat_map(move |column| column.numbers(segment.positions()).map(decode_id))
     }
 
-    /// Which events have a number in a column that is wanted: a bit for each, the first ones lowest. Each number is decided on
-    /// once; those of values are as they rest.
-    pub(super) fn marks(&self, column: EventColumn, is_wanted: impl Fn(u32) -> bool) -> Vec<u64> {
+    /// Returns a bitmap, least significant bit first, of the events whose number in the column satisfies the predicate.
+    /// The predicate runs once per distinct number and receives value ids in their stored form.
+    pub(super) fn match_bitmap(&self, column: EventColumn, is_needed: impl Fn(u32) -> bool) -> Vec<u64> {
         match self.column(column) {
-            Some(column) => column.marks(&is_wanted),
+            Some(column) => column.match_bitmap(&is_needed),
             None => vec![0; self.events.div_ceil(u64::BITS as usize)],
         }
     }
 
-    /// The kind of an event, as [`number_of`] says it.
+    /// Returns the [`kind_code`] of an event.
     pub(super) fn kind(&self, position: usize) -> u8 {
         let kind = self.number(EventColumn::Kind, position);
         kind.unwrap_or_default() as u8
     }
 
-    /// The kinds of the events of a part.
-    pub(super) fn kinds(&self, part: &VisitPart) -> &[u8] {
+    /// Returns the kind codes of a segment's events.
+    pub(super) fn kinds(&self, segment: &BlockSegment) -> &[u8] {
         let kinds = self.column(EventColumn::Kind);
-        kinds.map_or(&[], |kinds| kinds.lowest(&part.positions()))
+        kinds.map_or(&[], |kinds| kinds.low_bytes(&segment.positions()))
     }
 
-    /// When the events of a part were, from the hour's beginning on; all then when nobody wanted to know.
-    pub(super) fn times(&self, part: &VisitPart) -> impl Iterator<Item = u32> {
+    /// Returns the offsets of a segment's events from the start of the hour. All are 0 if the time column was not
+    /// decompressed.
+    pub(super) fn times(&self, segment: &BlockSegment) -> impl Iterator<Item = u32> {
         let steps = self.column(EventColumn::Time);
-        let mut time = part.first;
-        part.positions().map(move |position| match steps {
+        let mut time = segment.first;
+        segment.positions().map(move |position| match steps {
             Some(steps) => {
                 time = time.wrapping_add(steps.get(position).unwrap_or_default());
                 time
@@ -326,25 +330,25 @@ impl VisitBlock {
         })
     }
 
-    /// The sums over the listed events of a part, goals left out.
-    pub(super) fn totals(&self, part: &VisitPart) -> PartTotals {
+    /// Returns the sums over a segment's listed events, excluding goals.
+    pub(super) fn totals(&self, segment: &BlockSegment) -> SegmentTotals {
         let engaged = self.column(EventColumn::Engaged).into_iter();
-        let engaged = engaged.flat_map(|engaged| engaged.numbers(part.positions()));
-        PartTotals {
+        let engaged = engaged.flat_map(|engaged| engaged.numbers(segment.positions()));
+        SegmentTotals {
             engaged_ms: engaged.map(u64::from).sum(),
-            ..self.counts(part)
+            ..self.counts(segment)
         }
     }
 
-    /// The same without engaged time.
+    /// Like [`Self::totals`], but without the engaged time.
     #[inline]
-    pub(super) fn counts(&self, part: &VisitPart) -> PartTotals {
-        let kinds = self.kinds(part);
-        // One pass for all four kinds, with 16 bits each: a part lists 1,000 events at most.
+    pub(super) fn counts(&self, segment: &BlockSegment) -> SegmentTotals {
+        let kinds = self.kinds(segment);
+        // Count all four kinds in one pass with 16 bits each. A segment lists at most 1,000 events.
         let counts = kinds.iter().map(|kind| 1_u64 << (kind % 4 * 16));
         let counts = counts.fold(0, u64::wrapping_add);
-        let count = |kind: EventKind| u32::from((counts >> (number_of(kind) * 16)) as u16);
-        PartTotals {
+        let count = |kind: EventKind| u32::from((counts >> (kind_code(kind) * 16)) as u16);
+        SegmentTotals {
             events: kinds.len() as u32 - count(EventKind::Engagement),
             pageviews: count(EventKind::Pageview),
             interactions: count(EventKind::Custom {
@@ -355,48 +359,48 @@ impl VisitBlock {
         }
     }
 
-    /// What the lists of some parts lack, from the sums over all events: of each the part's number, and whether all came before
-    /// there were lists.
+    /// Computes the unlisted events of segments. Each input has the segment's index, its sums over all events, and
+    /// whether it predates event lists.
     pub(super) fn unlisted_events<'a>(
         &self,
-        sums: impl Iterator<Item = (u32, &'a PartSums, bool)>,
+        sums: impl Iterator<Item = (u32, &'a SegmentSums, bool)>,
     ) -> Vec<(u32, UnlistedEvents)> {
-        let unlisted = sums.filter_map(|(number, sums, is_of_old)| {
-            let part = self.parts().get(number as usize)?;
-            let old_hour = is_of_old.then_some(self.hour);
-            Some((number, UnlistedEvents::of(self, part, sums, old_hour)))
+        let unlisted = sums.filter_map(|(number, sums, predates_lists)| {
+            let segment = self.segments().get(number as usize)?;
+            let legacy_hour = predates_lists.then_some(self.hour);
+            Some((number, UnlistedEvents::new(self, segment, sums, legacy_hour)))
         });
         unlisted.collect()
     }
 }
 
 impl BlockValues {
-    /// A text; empty when there is none.
+    /// Returns a string, or an empty string if the id is unknown.
     pub(super) fn text(&self, id: ValueId) -> &str {
         match self {
             Self::InMemory(values) => values.text(id).map_or("", |text| text),
-            Self::OfRow(values) => values.text(id),
+            Self::FromRow(values) => values.text(id),
         }
     }
 
     pub(super) fn details(&self, id: ValueId) -> Option<&Details> {
         match self {
             Self::InMemory(values) => values.details(id),
-            Self::OfRow(values) => values.details(id),
+            Self::FromRow(values) => values.details(id),
         }
     }
 
-    /// What reports show of a value; empty for "none".
+    /// Returns the text that reports show for a value, which is empty for "none".
     pub(super) fn value(&self, dimension: Dimension, id: ValueId) -> Cow<'_, str> {
         match self {
             Self::InMemory(values) => value_text(dimension, id, values).to_string().into(),
-            Self::OfRow(values) => values.value(dimension, id),
+            Self::FromRow(values) => values.value(dimension, id),
         }
     }
 }
 
-fn read_parts(head: &Head, columns: &PartColumns) -> Vec<VisitPart> {
-    let mut parts = Vec::with_capacity(columns.visitor.len());
+fn read_segments(header: &HourHeader, columns: &SegmentColumns) -> Vec<BlockSegment> {
+    let mut segments = Vec::with_capacity(columns.visitor.len());
     let mut events = 0;
     for (number, visitor) in columns.visitor.iter().enumerate() {
         let number_of = |column: &[u32]| column.get(number).copied().unwrap_or_default();
@@ -406,46 +410,46 @@ fn read_parts(head: &Head, columns: &PartColumns) -> Vec<VisitPart> {
         let since_first = number_of(&columns.origin).checked_sub(1);
         let from = events;
         events += number_of(&columns.listed);
-        parts.push(VisitPart {
-            hour: HourStart(head.hour),
+        segments.push(BlockSegment {
+            hour: HourStart(header.hour),
             visitor: *visitor,
-            chain: (
-                head.hour + i64::from(first) - time_of(&columns.before),
-                head.hour + i64::from(last) + time_of(&columns.after),
+            run: (
+                header.hour + i64::from(first) - time_of(&columns.before),
+                header.hour + i64::from(last) + time_of(&columns.after),
             ),
             first,
             last,
             origin: since_first.map_or(NO_ORIGIN, |since_first| first + since_first),
             client: number_of(&columns.client),
-            place: number_of(&columns.place),
+            geo: number_of(&columns.geo),
             acquisition: number_of(&columns.acquisition),
             events: (from, events),
         });
     }
-    for (number, visitor) in &columns.counts_for {
-        if let Some(part) = parts.get_mut(*number as usize) {
-            part.visitor = *visitor;
+    for (number, visitor) in &columns.attributed_visitors {
+        if let Some(segment) = segments.get_mut(*number as usize) {
+            segment.visitor = *visitor;
         }
     }
-    parts
+    segments
 }
 
-impl VisitPart {
+impl BlockSegment {
     pub(super) const fn attribute(&self, attribute: Attribute) -> ValueId {
         match attribute {
             Attribute::Client => self.client,
-            Attribute::Place => self.place,
+            Attribute::Geo => self.geo,
             Attribute::Acquisition => self.acquisition,
         }
     }
 
-    /// True when no other hour has a part of the chain.
-    pub(super) const fn has_whole_chain(&self) -> bool {
-        self.chain.0 == self.hour.0 + self.first as i64
-            && self.chain.1 == self.hour.0 + self.last as i64
+    /// Returns whether the run has no segment in another hour.
+    pub(super) const fn has_whole_run(&self) -> bool {
+        self.run.0 == self.hour.0 + self.first as i64
+            && self.run.1 == self.hour.0 + self.last as i64
     }
 
-    /// When the event was that the visit may have its attributes from.
+    /// Returns the offset of the event that can supply the visit's attributes.
     pub(super) const fn origin(&self) -> Option<u32> {
         match self.origin {
             NO_ORIGIN => None,
@@ -453,7 +457,7 @@ impl VisitPart {
         }
     }
 
-    /// Those of its events in the columns of the block.
+    /// Returns the positions of the segment's events in the block's columns.
     pub(super) const fn positions(&self) -> Range<usize> {
         self.events.0 as usize..self.events.1 as usize
     }

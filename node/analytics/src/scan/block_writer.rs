@@ -1,75 +1,75 @@
-//! A block of visits that do not rest by column: those in memory, and those of the first version of rows.
+//! Builds blocks from visits that are not stored by column: those in memory and those in version 1 rows.
 
 use std::sync::OnceLock;
 
 use crate::{
     NO_VALUE, Values,
-    rows::{columns::PackedColumn, event_columns::EventsWriter, hour_columns::between},
-    visit::{part::Part, sums::PartSums},
+    rows::{columns::PackedColumn, event_columns::EventsWriter, hour_columns::elapsed_ms},
+    visit::{segment::VisitSegment, sums::SegmentSums},
 };
 
-use super::block::{BlockValues, NO_ORIGIN, VisitBlock, VisitPart};
+use super::block::{BlockValues, NO_ORIGIN, VisitBlock, BlockSegment};
 
-/// Takes the parts of one hour. They lie all over memory: each is looked at once.
+/// Collects the segments of one hour. They are scattered in memory, so each is read only once.
 #[derive(Default)]
 pub(super) struct BlockWriter<'a> {
-    parts: Vec<VisitPart>,
+    segments: Vec<BlockSegment>,
     events: EventsWriter,
-    reach: Option<(i64, i64)>,
-    /// Of parts that do not list all their events: the number, the sums, and whether they are from before there were lists.
-    sums: Vec<(u32, &'a PartSums, bool)>,
+    run_span: Option<(i64, i64)>,
+    /// For each segment that does not list all of its events: its index, its sums, and whether it predates event lists.
+    sums: Vec<(u32, &'a SegmentSums, bool)>,
 }
 
 impl<'a> BlockWriter<'a> {
-    /// With room for so many parts of one event.
-    pub(super) fn with_capacity(parts: usize) -> Self {
+    /// Creates a writer with capacity for this many single-event segments.
+    pub(super) fn with_capacity(segments: usize) -> Self {
         Self {
-            parts: Vec::with_capacity(parts),
-            events: EventsWriter::with_capacity(parts),
+            segments: Vec::with_capacity(segments),
+            events: EventsWriter::with_capacity(segments),
             ..Self::default()
         }
     }
 
-    /// Adds a part, with whom its chain counts for and that chain's first and last event.
-    pub(super) fn push(&mut self, visitor: u64, chain: (i64, i64), part: &'a Part) {
-        let reach = self.reach.unwrap_or(chain);
-        self.reach = Some((reach.0.min(chain.0), reach.1.max(chain.1)));
-        if let Some(sums) = &part.sums {
-            let number = self.parts.len() as u32;
-            self.sums.push((number, sums, part.list.is_unlisted()));
+    /// Adds a segment, given the visitor of its run and the times of the run's first and last event.
+    pub(super) fn push(&mut self, visitor: u64, run: (i64, i64), segment: &'a VisitSegment) {
+        let run_span = self.run_span.unwrap_or(run);
+        self.run_span = Some((run_span.0.min(run.0), run_span.1.max(run.1)));
+        if let Some(sums) = &segment.sums {
+            let number = self.segments.len() as u32;
+            self.sums.push((number, sums, segment.list.is_unlisted()));
         }
-        let from = self.parts.last().map_or(0, |last| last.events.1);
-        let since = |time_ms: i64| between(part.hour.0, time_ms) as u32;
-        let origin = part.origin;
-        self.parts.push(VisitPart {
-            hour: part.hour,
+        let from = self.segments.last().map_or(0, |last| last.events.1);
+        let since = |time_ms: i64| elapsed_ms(segment.hour.0, time_ms) as u32;
+        let origin = segment.origin;
+        self.segments.push(BlockSegment {
+            hour: segment.hour,
             visitor,
-            chain,
-            first: since(part.first.time_ms),
-            last: since(part.last_ms),
+            run,
+            first: since(segment.first.time_ms),
+            last: since(segment.last_ms),
             origin: origin.map_or(NO_ORIGIN, |origin| since(origin.time_ms)),
             client: origin.map_or(NO_VALUE, |origin| origin.client),
-            place: origin.map_or(NO_VALUE, |origin| origin.place),
+            geo: origin.map_or(NO_VALUE, |origin| origin.geo),
             acquisition: origin.map_or(NO_VALUE, |origin| origin.acquisition()),
-            events: (from, from + part.list.len() as u32),
+            events: (from, from + segment.list.len() as u32),
         });
-        self.events.push(part);
+        self.events.push(segment);
     }
 
-    /// With the dictionary of the parts.
+    /// Builds the block. `values` is the dictionary of the segments.
     pub(super) fn finish(self, values: &Values) -> VisitBlock {
-        let last = self.parts.last();
+        let last = self.segments.last();
         let events = last.map_or(0, |last| last.positions().end);
         let columns = self.events.finish().map(|column| {
             let column = PackedColumn::read(&column.into(), events);
-            OnceLock::from(column.expect("it was written for so many events"))
+            OnceLock::from(column.expect("the column was written with this length"))
         });
         let mut block = VisitBlock {
             hour: last.map(|last| last.hour).unwrap_or_default(),
-            reach: self.reach.unwrap_or((i64::MAX, i64::MIN)),
+            run_span: self.run_span.unwrap_or((i64::MAX, i64::MIN)),
             events,
             values: OnceLock::from(BlockValues::InMemory(values.clone())),
-            parts: OnceLock::from(self.parts),
+            segments: OnceLock::from(self.segments),
             columns,
             ..VisitBlock::default()
         };

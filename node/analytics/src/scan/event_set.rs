@@ -1,29 +1,29 @@
-//! Sets of events, 64 of them at a time: what a filter leaves of a visit.
+//! Bit sets of up to 64 events, used for the events of a visit that match a filter.
 
 use std::ops::Range;
 
 const BITS: usize = u64::BITS as usize;
 
-/// Some of 64 events that stand side by side in a block.
+/// A subset of 64 consecutive events in a block.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct EventSet {
-    /// Position of the block.
+    /// The index of the block.
     pub(super) block: u32,
-    /// Which 64 of its events.
+    /// The index of the 64-event word within the block.
     word: u32,
     bits: u64,
 }
 
 impl EventSet {
-    /// An event of which nothing is known: it passes what only its visit decides.
+    /// A placeholder event for evaluating filters that depend only on the visit.
     pub(super) const UNKNOWN: Self = Self {
         block: 0,
         word: 0,
         bits: 1,
     };
 
-    /// The events at some positions of a block, in order.
-    pub(super) fn at(block: u32, positions: Range<usize>) -> impl Iterator<Item = Self> {
+    /// Returns the sets that cover a range of positions in a block, in order.
+    pub(super) fn for_range(block: u32, positions: Range<usize>) -> impl Iterator<Item = Self> {
         let words = positions.start / BITS..positions.end.div_ceil(BITS);
         words.map(move |word| {
             let before = positions.start.saturating_sub(word * BITS);
@@ -36,8 +36,8 @@ impl EventSet {
         })
     }
 
-    /// One event.
-    pub(super) const fn only(block: u32, position: usize) -> Self {
+    /// Returns the set of a single event.
+    pub(super) const fn single(block: u32, position: usize) -> Self {
         Self {
             block,
             word: (position / BITS) as u32,
@@ -49,7 +49,7 @@ impl EventSet {
         self.bits == 0
     }
 
-    /// All of them or none.
+    /// Returns this set if `is_kept` is true, and otherwise an empty set.
     pub(super) const fn keep_if(self, is_kept: bool) -> Self {
         match is_kept {
             true => self,
@@ -57,19 +57,19 @@ impl EventSet {
         }
     }
 
-    /// Those that are not in another set of the same 64.
-    pub(super) const fn without(self, other: Self) -> Self {
+    /// Returns the events that are not in `other`, which must cover the same word.
+    pub(super) const fn difference(self, other: Self) -> Self {
         Self {
             bits: self.bits & !other.bits,
             ..self
         }
     }
 
-    pub(super) const fn has(self, position: usize) -> bool {
+    pub(super) const fn contains(self, position: usize) -> bool {
         self.bits >> (position % BITS) & 1 == 1
     }
 
-    /// Where they stand in the block.
+    /// Returns the positions of the events in the block.
     pub(super) fn positions(self) -> impl Iterator<Item = usize> {
         let (first, mut bits) = (self.word as usize * BITS, self.bits);
         std::iter::from_fn(move || {
@@ -80,18 +80,19 @@ impl EventSet {
     }
 }
 
-/// Which events of each block have something: found for all of a block at once, when one of them is asked for.
+/// For each block, a bitmap of the events that satisfy a predicate. It is computed for the whole block on first use.
 #[derive(Debug, Default)]
-pub(super) struct Marks {
+pub(super) struct MatchBitmaps {
     by_block: Vec<Vec<u64>>,
 }
 
-impl Marks {
-    /// Those of a set that have it. `find` looks at all events of the block: a bit for each, the first ones lowest.
+impl MatchBitmaps {
+    /// Returns the events of a set that satisfy the predicate. `compute` returns the bitmap of the whole block, least
+    /// significant bit first.
     #[inline]
-    pub(super) fn among(&mut self, events: EventSet, find: impl FnOnce() -> Vec<u64>) -> EventSet {
+    pub(super) fn matching(&mut self, events: EventSet, compute: impl FnOnce() -> Vec<u64>) -> EventSet {
         let word = self.word(events).or_else(|| {
-            self.learn(events.block as usize, find);
+            self.fill(events.block as usize, compute);
             self.word(events)
         });
         EventSet {
@@ -106,12 +107,12 @@ impl Marks {
     }
 
     #[cold]
-    fn learn(&mut self, block: usize, find: impl FnOnce() -> Vec<u64>) {
+    fn fill(&mut self, block: usize, compute: impl FnOnce() -> Vec<u64>) {
         if self.by_block.len() <= block {
             self.by_block.resize_with(block + 1, Vec::new);
         }
         if let Some(words) = self.by_block.get_mut(block) {
-            *words = find();
+            *words = compute();
         }
     }
 }
@@ -121,28 +122,28 @@ mod tests {
     use super::*;
 
     #[test]
-    fn sets_have_each_position_once() {
+    fn sets_contain_each_position_once() {
         for positions in [0..0, 5..5, 64..64, 0..1, 60..64, 63..66, 3..200, 128..192] {
-            let sets = || EventSet::at(7, positions.clone());
+            let sets = || EventSet::for_range(7, positions.clone());
             let found: Vec<usize> = sets().flat_map(EventSet::positions).collect();
             assert_eq!(found, positions.clone().collect::<Vec<_>>());
             for set in sets() {
                 for position in set.positions() {
-                    assert!(set.has(position));
-                    let only = EventSet::only(7, position);
+                    assert!(set.contains(position));
+                    let only = EventSet::single(7, position);
                     assert_eq!(only.positions().collect::<Vec<_>>(), [position]);
-                    assert!(!set.without(only).has(position));
+                    assert!(!set.difference(only).contains(position));
                 }
             }
         }
     }
 
     #[test]
-    fn marks_are_found_once_for_each_block() {
-        let mut marks = Marks::default();
+    fn bitmap_is_computed_once_per_block() {
+        let mut bitmaps = MatchBitmaps::default();
         let mut found = 0;
-        for set in EventSet::at(2, 10..100).chain(EventSet::at(2, 0..10)) {
-            let marked = marks.among(set, || {
+        for set in EventSet::for_range(2, 10..100).chain(EventSet::for_range(2, 0..10)) {
+            let marked = bitmaps.matching(set, || {
                 found += 1;
                 vec![1 << 3 | 1 << 12, 1]
             });

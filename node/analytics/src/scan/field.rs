@@ -1,46 +1,46 @@
-//! What filters test and reports break down by.
+//! The fields that filters test and reports group by.
 
 use ringtail_proto::Text;
 
 use crate::{Dimension, rows::event_columns::EventColumn};
 
-/// Something that an event or its visit has a value of.
+/// A field of an event or of its visit.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Field {
-    /// A dimension that cells have, too; goals and properties have their own fields.
+    /// A dimension that cells also have. Goals and properties have their own variants.
     Dimension(Dimension),
     /// Host of the visit's first page view.
     EntryHostname,
-    /// Host of its last one.
+    /// Host of the visit's last page view.
     ExitHostname,
-    /// The property of this key.
+    /// The property with this key.
     Property(Text),
-    /// The names of the properties that the event has: any number of them. Filters do not look at it.
+    /// The names of the event's properties, of which there can be any number. Filters cannot test this field.
     PropertyName,
-    /// The event's amount of money, as the shortest decimal text.
+    /// The event's revenue amount, as the shortest decimal string.
     Revenue,
     /// The currency of that amount.
     Currency,
-    /// The goals that the event meets: any number of them. The value is a goal's id as decimal text.
+    /// The goals that the event meets, of which there can be any number. The value is the goal's id in decimal.
     Goal,
 }
 
-/// What a visit has from its first event: each is one position of a dictionary, with several fields.
+/// An attribute group that a visit takes from its first event. Each is one dictionary entry with several fields.
 #[derive(Clone, Copy, Debug)]
 pub(super) enum Attribute {
     Client,
-    Place,
+    Geo,
     Acquisition,
 }
 
 impl Field {
-    /// The attribute of visits that it is a part of.
+    /// Returns the visit attribute group that contains this field.
     pub(super) const fn attribute(&self) -> Option<Attribute> {
         let Self::Dimension(dimension) = self else {
             return None;
         };
         match dimension {
-            Dimension::Country | Dimension::Region | Dimension::City => Some(Attribute::Place),
+            Dimension::Country | Dimension::Region | Dimension::City => Some(Attribute::Geo),
             Dimension::Browser
             | Dimension::BrowserVersion
             | Dimension::Os
@@ -67,11 +67,11 @@ impl Field {
         }
     }
 
-    /// True when each event has its own value.
+    /// Returns whether each event has its own value.
     #[must_use]
-    pub const fn is_of_events(&self) -> bool {
+    pub const fn is_event_field(&self) -> bool {
         match self {
-            Self::Dimension(dimension) => dimension.is_of_events(),
+            Self::Dimension(dimension) => dimension.is_event_dimension(),
             Self::EntryHostname | Self::ExitHostname => false,
             Self::Property(_)
             | Self::PropertyName
@@ -81,14 +81,14 @@ impl Field {
         }
     }
 
-    /// True when an event has one value or none.
+    /// Returns whether an event can lack a value for this field.
     #[must_use]
     pub const fn is_optional(&self) -> bool {
         matches!(self, Self::Property(_) | Self::Revenue | Self::Currency)
     }
 
-    /// True for the pages by which visits enter or end.
-    pub(super) const fn is_of_entries(&self) -> bool {
+    /// Returns whether the field describes the visit's entry or exit page.
+    pub(super) const fn is_entry_or_exit_field(&self) -> bool {
         matches!(
             self,
             Self::EntryHostname
@@ -97,15 +97,15 @@ impl Field {
         )
     }
 
-    /// True for those by which they end.
-    pub(super) const fn is_of_exits(&self) -> bool {
+    /// Returns whether the field describes the visit's exit page.
+    pub(super) const fn is_exit_field(&self) -> bool {
         matches!(
             self,
             Self::ExitHostname | Self::Dimension(Dimension::ExitPage)
         )
     }
 
-    /// The column that alone says what an event has of it; none for what visits have, and for goals.
+    /// Returns the column that determines an event's value. Visit fields and goals have none.
     pub(super) const fn column(&self) -> Option<EventColumn> {
         match self {
             Self::Property(_) | Self::Revenue | Self::Currency => Some(EventColumn::Details),
@@ -116,9 +116,9 @@ impl Field {
         }
     }
 
-    /// True for what an event has from its page: whole visits are taken by that of their entry.
+    /// Returns whether the field comes from the event's page. Visit metrics use the entry page for such fields.
     #[must_use]
-    pub const fn is_of_pages(&self) -> bool {
+    pub const fn is_page_field(&self) -> bool {
         matches!(self, Self::Dimension(Dimension::Page | Dimension::Hostname))
     }
 }

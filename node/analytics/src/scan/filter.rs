@@ -1,30 +1,30 @@
-//! Which events count.
+//! Filters that select the events to count.
 
 use std::{fmt, sync::Arc};
 
 use super::field::Field;
 
-/// A condition on an event of a visit. All parts of it hold for the same event, but for [`Filter::HasDone`].
+/// A condition on an event of a visit. All subconditions apply to the same event, except within [`Filter::HasDone`].
 #[derive(Clone, Debug)]
 pub enum Filter {
-    /// Each of them holds.
+    /// All of the filters match.
     All(Vec<Filter>),
-    /// One of them holds.
+    /// At least one of the filters matches.
     Any(Vec<Filter>),
-    /// It does not hold.
+    /// The filter does not match.
     Not(Box<Filter>),
-    /// It holds for some event of the visit.
+    /// The filter matches some event of the visit.
     HasDone(Box<Filter>),
-    /// The event, or its visit, has a value that matches. A property that the event lacks never does.
+    /// The event or its visit has a matching value. A missing property never matches.
     Value(Field, Matcher),
 }
 
-/// Decides on a value, once for each distinct one.
+/// A predicate on values, evaluated once per distinct value.
 #[derive(Clone)]
 pub struct Matcher(Arc<dyn Fn(&str) -> bool + Send + Sync>);
 
 impl Matcher {
-    /// By a function.
+    /// Creates a matcher from a function.
     pub fn new(matches: impl Fn(&str) -> bool + Send + Sync + 'static) -> Self {
         Self(Arc::new(matches))
     }
@@ -41,63 +41,63 @@ impl fmt::Debug for Matcher {
 }
 
 impl Filter {
-    /// Everything passes.
+    /// Returns the filter that matches every event.
     #[must_use]
     pub const fn everything() -> Self {
         Self::All(Vec::new())
     }
 
-    /// What decides on whole visits, and the rest: both have to hold.
+    /// Splits the filter into a visit-level part and an event-level part. Both must match.
     pub(super) fn split(&self) -> (Self, Self) {
-        let mut parts = Vec::new();
-        self.conjuncts(&mut parts);
-        let (of_events, of_visits) = parts.into_iter().partition(Self::asks_for_events);
-        (Self::All(of_visits), Self::All(of_events))
+        let mut children = Vec::new();
+        self.conjuncts(&mut children);
+        let (event_filter, visit_filter) = children.into_iter().partition(Self::needs_events);
+        (Self::All(visit_filter), Self::All(event_filter))
     }
 
     fn conjuncts(&self, found: &mut Vec<Self>) {
         match self {
-            Self::All(parts) => parts.iter().for_each(|part| part.conjuncts(found)),
-            part => found.push(part.clone()),
+            Self::All(children) => children.iter().for_each(|child| child.conjuncts(found)),
+            child => found.push(child.clone()),
         }
     }
 
-    /// True when it looks at single events.
-    pub(super) fn asks_for_events(&self) -> bool {
+    /// Returns whether the filter depends on individual events.
+    pub(super) fn needs_events(&self) -> bool {
         match self {
-            Self::All(parts) | Self::Any(parts) => parts.iter().any(Self::asks_for_events),
-            Self::Not(part) => part.asks_for_events(),
+            Self::All(children) | Self::Any(children) => children.iter().any(Self::needs_events),
+            Self::Not(child) => child.needs_events(),
             Self::HasDone(_) => true,
-            Self::Value(field, _) => field.is_of_events(),
+            Self::Value(field, _) => field.is_event_field(),
         }
     }
 
-    /// Every field that it looks at.
-    pub(super) fn each_field(&self, each: &mut dyn FnMut(&Field)) {
+    /// Calls `each` for every field that the filter uses.
+    pub(super) fn for_each_field(&self, each: &mut dyn FnMut(&Field)) {
         match self {
-            Self::All(parts) | Self::Any(parts) => {
-                parts.iter().for_each(|part| part.each_field(each));
+            Self::All(children) | Self::Any(children) => {
+                children.iter().for_each(|child| child.for_each_field(each));
             }
-            Self::Not(part) | Self::HasDone(part) => part.each_field(each),
+            Self::Not(child) | Self::HasDone(child) => child.for_each_field(each),
             Self::Value(field, _) => each(field),
         }
     }
 
-    /// True when it looks at such a field, wherever.
-    pub(super) fn looks_at(&self, is_wanted: impl Fn(&Field) -> bool) -> bool {
-        let mut looks = false;
-        self.each_field(&mut |field| looks |= is_wanted(field));
-        looks
+    /// Returns whether the filter uses a field that satisfies `predicate`, at any depth.
+    pub(super) fn uses_field(&self, predicate: impl Fn(&Field) -> bool) -> bool {
+        let mut is_used = false;
+        self.for_each_field(&mut |field| is_used |= predicate(field));
+        is_used
     }
 
-    /// True when some part of it, outside of [`Self::HasDone`], tests such a field.
+    /// Returns whether the filter uses a field that satisfies `predicate` outside of [`Self::HasDone`].
     #[must_use]
-    pub fn tests(&self, is_wanted: &dyn Fn(&Field) -> bool) -> bool {
+    pub fn uses_field_directly(&self, predicate: &dyn Fn(&Field) -> bool) -> bool {
         match self {
-            Self::All(parts) | Self::Any(parts) => parts.iter().any(|part| part.tests(is_wanted)),
-            Self::Not(part) => part.tests(is_wanted),
+            Self::All(children) | Self::Any(children) => children.iter().any(|child| child.uses_field_directly(predicate)),
+            Self::Not(child) => child.uses_field_directly(predicate),
             Self::HasDone(_) => false,
-            Self::Value(field, _) => is_wanted(field),
+            Self::Value(field, _) => predicate(field),
         }
     }
 }

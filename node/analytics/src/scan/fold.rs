@@ -1,93 +1,93 @@
 //! From visits to numbers: what each metric means under filters and by several fields (`ops/docs/definitions.md`).
 
 mod engagement;
-mod entrance;
+mod visit_metrics;
 
 use std::{hint::black_box, ops::BitXor, sync::Arc};
 
 use ringtail_proto::HourStart;
 
-use crate::{Dimension, visit::derive::PartTotals, zone::HOUR_MS};
+use crate::{Dimension, visit::derive::SegmentTotals, zone::HOUR_MS};
 
 use super::{
     block::{ENGAGEMENT, PAGEVIEW, VisitBlock},
-    condition::{Around, Condition, Passes, Sieved},
+    evaluator::{FilterContext, FilterEvaluator, SegmentMatch, PrefilterResult},
     event_set::EventSet,
     field::Field,
-    goals::Goals,
+    goals::GoalMatcher,
     groups::{GroupList, Groups},
-    names::Names,
-    question::{Measure, Question, ScanError, ScanLimits, Scanned},
-    rows::Rows,
-    seen::{SeenEvent, SeenVisit},
-    site_visits::damage_in,
+    field_values::FieldValues,
+    query::{Measure, ScanQuery, ScanError, ScanLimits, ScanResult},
+    rows::RowAccumulator,
+    refs::{EventRef, VisitRef},
+    site_visits::row_error_for,
     unlisted::UnlistedEvents,
-    whole_visits::BlockPart,
+    whole_visits::SegmentRef,
 };
-use engagement::Reading;
-use entrance::Entrances;
+use engagement::EngagementScratch;
+use visit_metrics::VisitMetricOptions;
 
-/// Counts the visits of a shard.
-pub(super) struct Fold<'a> {
-    question: &'a Question,
+/// Aggregates the visits of a shard.
+pub(super) struct ScanFold<'a> {
+    query: &'a ScanQuery,
     blocks: &'a [Arc<VisitBlock>],
-    /// By block, once it has come up: whether one of its hours lies in several buckets, or only in part in one.
-    is_cut: Vec<Option<bool>>,
-    goals: Goals,
-    /// What decides on whole visits, and the rest of the filter.
-    of_visits: Condition,
-    of_events: Condition,
+    /// For each block once it is opened: whether a bucket boundary falls inside one of its hours.
+    is_split: Vec<Option<bool>>,
+    goals: GoalMatcher,
+    /// The visit-level and the event-level part of the filter.
+    visit_filter: FilterEvaluator,
+    event_filter: FilterEvaluator,
     groups: Groups,
-    /// All events of a visit are in the same groups.
+    /// Whether all events of a visit are in the same groups.
     shares_groups: bool,
-    pages: Names,
-    /// Pages of entry and exit are looked at.
+    pages: FieldValues,
+    /// Whether entry and exit pages are needed.
     with_pages: bool,
     with_exits: bool,
-    /// By the filter, too.
+    /// Whether the filter needs them too.
     tests_entries: bool,
     with_revenue: bool,
-    entrances: Option<Entrances>,
-    reading: Option<Reading>,
-    /// No filter leaves events out.
+    visit_metrics: Option<VisitMetricOptions>,
+    engagement: Option<EngagementScratch>,
+    /// Whether there is no filter.
     counts_all: bool,
-    /// Sums alone do not answer it.
+    /// Whether the query needs individual events rather than only sums.
     needs_events: bool,
-    /// Only the filter may look at single events: no group does, nor money or how they were read.
-    counts_parts: bool,
-    rows: Rows<'a>,
+    /// Whether only the filter can need individual events, and no grouping, revenue or engagement measure does.
+    counts_segments: bool,
+    rows: RowAccumulator<'a>,
     unlisted_events: u64,
     last_unlisted_hour: Option<HourStart>,
-    /// Scratch space: the events of a visit that pass, behind the positions of their parts.
+    /// Scratch space for the matching events of a visit, each set paired with the index of its segment.
     passing: Vec<(usize, EventSet)>,
 }
 
-impl<'a> Fold<'a> {
-    pub(super) fn new(question: &'a Question, blocks: &'a [Arc<VisitBlock>]) -> Self {
-        let goals = Goals::new(&question.goals);
-        let shares_groups = !question.by.iter().any(Field::is_of_events);
-        let needs_events = !shares_groups || question.filter.asks_for_events();
-        let measures = [Measure::Revenue, Measure::Reading, Measure::EngagedVisits];
-        let (of_visits, of_events) = question.filter.split();
+impl<'a> ScanFold<'a> {
+    pub(super) fn new(query: &'a ScanQuery, blocks: &'a [Arc<VisitBlock>]) -> Self {
+        let goals = GoalMatcher::new(&query.goals);
+        let shares_groups = !query.group_by.iter().any(Field::is_event_field);
+        let needs_events = !shares_groups || query.filter.needs_events();
+        let measures = [Measure::Revenue, Measure::Engagement, Measure::EngagedVisits];
+        let (visit_filter, event_filter) = query.filter.split();
         Self {
-            is_cut: vec![None; blocks.len()],
-            of_visits: Condition::new(&of_visits, &goals),
-            of_events: Condition::new(&of_events, &goals),
-            groups: Groups::new(&question.by, &goals),
+            is_split: vec![None; blocks.len()],
+            visit_filter: FilterEvaluator::new(&visit_filter, &goals),
+            event_filter: FilterEvaluator::new(&event_filter, &goals),
+            groups: Groups::new(&query.group_by, &goals),
             shares_groups,
-            pages: Names::new(Field::Dimension(Dimension::Page), &goals),
-            with_pages: question.looks_at_entries(),
-            with_exits: question.by.iter().any(Field::is_of_exits)
-                || question.filter.looks_at(Field::is_of_exits),
-            tests_entries: question.filter.looks_at(Field::is_of_entries),
-            with_revenue: question.wants(Measure::Revenue),
-            entrances: Entrances::of(question),
-            reading: question.wants(Measure::Reading).then(Reading::default),
-            counts_all: !question.filter.looks_at(|_| true),
+            pages: FieldValues::new(Field::Dimension(Dimension::Page), &goals),
+            with_pages: query.needs_entry_or_exit_pages(),
+            with_exits: query.group_by.iter().any(Field::is_exit_field)
+                || query.filter.uses_field(Field::is_exit_field),
+            tests_entries: query.filter.uses_field(Field::is_entry_or_exit_field),
+            with_revenue: query.has_measure(Measure::Revenue),
+            visit_metrics: VisitMetricOptions::for_query(query),
+            engagement: query.has_measure(Measure::Engagement).then(EngagementScratch::default),
+            counts_all: !query.filter.uses_field(|_| true),
             needs_events,
-            counts_parts: shares_groups && !measures.iter().any(|it| question.wants(*it)),
-            rows: Rows::new(&question.buckets),
-            question,
+            counts_segments: shares_groups && !measures.iter().any(|it| query.has_measure(*it)),
+            rows: RowAccumulator::new(&query.buckets),
+            query,
             blocks,
             goals,
             unlisted_events: 0,
@@ -96,26 +96,26 @@ impl<'a> Fold<'a> {
         }
     }
 
-    /// Unpacks what is looked at in a block, and tells what passes of each part.
-    pub(super) fn sieve(&mut self, at: usize) -> Result<Vec<Passes>, ScanError> {
-        let Some(block) = self.blocks.get(at) else {
+    /// Decompresses the needed columns of a block and returns the prefilter result for each segment.
+    pub(super) fn prefilter(&mut self, block_index: usize) -> Result<Vec<SegmentMatch>, ScanError> {
+        let Some(block) = self.blocks.get(block_index) else {
             return Ok(Vec::new());
         };
-        let wanted = self.question.columns(&block.span());
-        block.unpack(&wanted).map_err(damage_in(block))?;
-        let of_visits = self.of_visits.sieve(at, self.blocks, &mut self.goals);
-        let of_events = self.of_events.sieve(at, self.blocks, &mut self.goals);
-        let mut by_part = match of_visits.and(of_events, block.parts()) {
-            Sieved::Alike(passes) => vec![passes; block.parts().len()],
-            Sieved::ByPart(by_part) => by_part,
+        let columns = self.query.columns(&block.span());
+        block.unpack(&columns).map_err(row_error_for(block))?;
+        let visit_filter = self.visit_filter.prefilter(block_index, self.blocks, &mut self.goals);
+        let event_filter = self.event_filter.prefilter(block_index, self.blocks, &mut self.goals);
+        let mut by_segment = match visit_filter.and(event_filter, block.segments()) {
+            PrefilterResult::Uniform(passes) => vec![passes; block.segments().len()],
+            PrefilterResult::BySegment(by_segment) => by_segment,
         };
-        // The answer says how many events it could not look at.
-        for part in block.parts_with_unlisted() {
-            if let Some(passes) = by_part.get_mut(part) {
-                *passes = Passes::Maybe;
+        // Keep these segments so that the result can report how many events it could not inspect.
+        for segment in block.segments_with_unlisted() {
+            if let Some(passes) = by_segment.get_mut(segment) {
+                *passes = SegmentMatch::Maybe;
             }
         }
-        Ok(by_part)
+        Ok(by_segment)
     }
 
     /// Fails when a limit is reached.
@@ -123,153 +123,153 @@ impl<'a> Fold<'a> {
         limits.check(self.rows.len())
     }
 
-    /// Prepares for a block when it comes up first.
+    /// Prepares a block on its first use.
     #[inline(always)]
-    fn open(&mut self, part: &BlockPart<'_>) {
-        if let Some(is_cut @ None) = self.is_cut.get_mut(part.at as usize) {
-            *is_cut = Some(self.question.cuts(&part.block.span()));
+    fn open(&mut self, segment: &SegmentRef<'_>) {
+        if let Some(is_split @ None) = self.is_split.get_mut(segment.block_index as usize) {
+            *is_split = Some(self.query.splits_an_hour(&segment.block.span()));
             if self.counts_all {
-                self.groups.learn(part.at, self.blocks);
+                self.groups.preload(segment.block_index, self.blocks);
             }
         }
     }
 
-    /// True when its hour lies in several buckets, or only in part in one.
+    /// Returns whether a bucket boundary falls inside the segment's hour.
     #[inline(always)]
-    fn is_cut(&self, part: &BlockPart<'_>) -> bool {
-        let start = part.time_ms(0);
-        let is_hour_cut = || self.question.cuts(&(start..start + HOUR_MS));
-        self.is_cut.get(part.at as usize) == Some(&Some(true))
-            && (!part.block.is_joined() || is_hour_cut())
+    fn is_split(&self, segment: &SegmentRef<'_>) -> bool {
+        let start = segment.time_ms(0);
+        let is_hour_split = || self.query.splits_an_hour(&(start..start + HOUR_MS));
+        self.is_split.get(segment.block_index as usize) == Some(&Some(true))
+            && (!segment.block.is_joined() || is_hour_split())
     }
 
-    /// Brings parts, by block and number, into the processor's cache, then their events. Short loops fetch many side by side,
-    /// where counting would wait for one after the other.
-    pub(super) fn fetch(&self, places: impl Iterator<Item = (u32, u32)> + Clone) {
-        let parts = places
-            .filter_map(|(at, number)| BlockPart::new(at, self.blocks.get(at as usize)?, number));
-        let fetched = parts
+    /// Prefetches segments, given by block and index, and then their events into the CPU cache. Short loops let the
+    /// loads overlap, whereas counting would wait for each in turn.
+    pub(super) fn prefetch(&self, locations: impl Iterator<Item = (u32, u32)> + Clone) {
+        let segments = locations
+            .filter_map(|(block_index, number)| SegmentRef::new(block_index, self.blocks.get(block_index as usize)?, number));
+        let fetched = segments
             .clone()
-            .map(|part| part.part.events.0 ^ part.part.origin().unwrap_or_default());
+            .map(|segment| segment.segment.events.0 ^ segment.segment.origin().unwrap_or_default());
         black_box(fetched.fold(0, BitXor::bitxor));
-        let fetched = parts.map(|part| {
-            let first = part.part.positions().start;
-            let values = self.groups.column(part.at, self.blocks);
+        let fetched = segments.map(|segment| {
+            let first = segment.segment.positions().start;
+            let values = self.groups.column(segment.block_index, self.blocks);
             let value = values.and_then(|values| values.get(first));
-            let kind = part.block.kinds(part.part).first().copied();
+            let kind = segment.block.kinds(segment.segment).first().copied();
             u32::from(kind.unwrap_or_default()) ^ value.unwrap_or_default()
         });
         black_box(fetched.fold(0, BitXor::bitxor));
     }
 
-    /// Counts a visit. Those of one visitor have to follow each other.
-    pub(super) fn count(&mut self, parts: &[BlockPart<'_>]) {
-        self.visit(parts, false);
+    /// Counts a visit. All visits of a visitor must be counted consecutively.
+    pub(super) fn count(&mut self, segments: &[SegmentRef<'_>]) {
+        self.count_visit(segments, false);
     }
 
-    /// The same for a visit in one part that passes as a whole, as most do.
-    pub(super) fn count_passing(&mut self, part: BlockPart<'_>) {
-        self.visit(&[part], true);
+    /// Like [`Self::count`], for the common case of a single segment whose events all match.
+    pub(super) fn count_passing(&mut self, segment: SegmentRef<'_>) {
+        self.count_visit(&[segment], true);
     }
 
-    /// Inlined with its steps, so that the usual visit costs neither loops nor tests.
+    /// Counts a visit. It is inlined with its steps, so the common case needs no loops or filter tests.
     #[inline(always)]
-    fn visit(&mut self, parts: &[BlockPart<'_>], all_pass: bool) {
-        parts.iter().for_each(|part| self.open(part));
-        let (Some(mut visit), Some(first)) = (SeenVisit::of(parts), parts.first()) else {
+    fn count_visit(&mut self, segments: &[SegmentRef<'_>], all_match: bool) {
+        segments.iter().for_each(|segment| self.open(segment));
+        let (Some(mut visit), Some(first)) = (VisitRef::from_segments(segments), segments.first()) else {
             return;
         };
         if self.tests_entries {
-            visit.find_pages(parts, self.with_exits);
+            visit.find_pages(segments, self.with_exits);
         }
-        let mut around = Around {
+        let mut context = FilterContext {
             blocks: self.blocks,
             visit: &visit,
-            parts,
+            segments,
             page: None,
             goals: &mut self.goals,
         };
-        if !all_pass
+        if !all_match
             && self
-                .of_visits
-                .among(EventSet::UNKNOWN, &mut around)
+                .visit_filter
+                .matching(EventSet::UNKNOWN, &mut context)
                 .is_empty()
         {
             return;
         }
-        if self.needs_events && !all_pass {
-            self.note_unlisted(&visit, parts);
+        if self.needs_events && !all_match {
+            self.record_unlisted(&visit, segments);
         }
-        let counts_parts = self.counts_parts
-            && (all_pass || !self.needs_events)
-            && !parts.iter().any(|part| self.is_cut(part));
-        if !counts_parts {
-            self.find_passing(&visit, parts, all_pass);
+        let counts_segments = self.counts_segments
+            && (all_match || !self.needs_events)
+            && !segments.iter().any(|segment| self.is_split(segment));
+        if !counts_segments {
+            self.find_passing(&visit, segments, all_match);
             if self.needs_events && self.passing.iter().all(|(_, events)| events.is_empty()) {
                 return;
             }
         }
         if self.with_pages && !self.tests_entries {
-            visit.find_pages(parts, self.with_exits);
+            visit.find_pages(segments, self.with_exits);
         }
-        self.rows.begin_visit(first.part.visitor);
+        self.rows.begin_visit(first.segment.visitor);
         let shared = self.shares_groups;
-        let shared = shared.then(|| self.groups(&visit, &SeenEvent::on(None)));
-        let mut is_counted = match counts_parts {
-            true => self.count_parts(parts, shared.as_deref().unwrap_or_default()),
-            false => self.count_events(&visit, parts, shared.as_deref()),
+        let shared = shared.then(|| self.groups(&visit, &EventRef::placeholder(None)));
+        let mut is_counted = match counts_segments {
+            true => self.count_segments(segments, shared.as_deref().unwrap_or_default()),
+            false => self.count_events(&visit, segments, shared.as_deref()),
         };
         if let Some(groups) = shared
             .as_deref()
-            .filter(|_| !self.needs_events && !all_pass)
+            .filter(|_| !self.needs_events && !all_match)
         {
-            is_counted |= self.count_unlisted(&visit, parts, groups);
+            is_counted |= self.count_unlisted(&visit, segments, groups);
         }
         if is_counted {
-            self.count_entrance(&visit, parts, all_pass);
+            self.count_visit_metrics(&visit, segments, all_match);
         }
-        if self.reading.is_some() {
-            self.count_engagement(&visit, parts, shared.as_ref());
+        if self.engagement.is_some() {
+            self.count_engagement(&visit, segments, shared.as_ref());
         }
     }
 
     #[inline(always)]
-    fn find_passing(&mut self, visit: &SeenVisit, parts: &[BlockPart<'_>], all_pass: bool) {
+    fn find_passing(&mut self, visit: &VisitRef, segments: &[SegmentRef<'_>], all_match: bool) {
         self.passing.clear();
-        self.of_events.forget_visit();
-        let mut around = Around {
+        self.event_filter.begin_visit();
+        let mut context = FilterContext {
             blocks: self.blocks,
             visit,
-            parts,
+            segments,
             page: None,
             goals: &mut self.goals,
         };
-        for (number, part) in parts.iter().enumerate() {
-            let events = part.events();
-            let passing = events.map(|events| match all_pass {
+        for (number, segment) in segments.iter().enumerate() {
+            let events = segment.events();
+            let passing = events.map(|events| match all_match {
                 true => events,
-                false => self.of_events.among(events, &mut around),
+                false => self.event_filter.matching(events, &mut context),
             });
             self.passing.extend(passing.map(|events| (number, events)));
         }
     }
 
-    /// Counts the events that pass, where they share no groups each in its own. True when there are any.
+    /// Counts the matching events, each in its own groups unless `shared` is given. Returns whether any were counted.
     fn count_events(
         &mut self,
-        visit: &SeenVisit,
-        parts: &[BlockPart<'_>],
+        visit: &VisitRef,
+        segments: &[SegmentRef<'_>],
         shared: Option<&[u32]>,
     ) -> bool {
         let mut is_counted = false;
         for (number, events) in &self.passing {
-            let Some(part) = parts.get(*number) else {
+            let Some(segment) = segments.get(*number) else {
                 continue;
             };
-            let times = Times::of(part, self.is_cut(part));
-            let hour = self.rows.bucket(part.time_ms(0));
-            let kinds = part.block.kinds(part.part);
-            let first = part.part.positions().start;
+            let times = EventTimes::new(segment, self.is_split(segment));
+            let hour = self.rows.bucket(segment.time_ms(0));
+            let kinds = segment.block.kinds(segment.segment);
+            let first = segment.segment.positions().start;
             let values = self.groups.column(events.block, self.blocks);
             for position in events.positions() {
                 let kind = kinds.get(position - first).copied();
@@ -283,25 +283,25 @@ impl<'a> Fold<'a> {
                 let counted = (1, u32::from(kind == Some(PAGEVIEW)));
                 if let Some(values) = values.filter(|_| !self.with_revenue) {
                     let value = values.get(position).unwrap_or_default();
-                    let group = self.groups.of_value(events.block, value, self.blocks);
+                    let group = self.groups.for_value(events.block, value, self.blocks);
                     self.rows.count(bucket, group, counted);
                     is_counted = true;
                     continue;
                 }
-                let event = SeenEvent::at(events.block, position);
+                let event = EventRef::at(events.block, position);
                 let details = self.with_revenue.then(|| event.details(self.blocks));
                 let revenue = details.flatten().and_then(|details| details.revenue);
                 let own = match shared {
                     Some(_) => GroupList::new(),
-                    None => self.groups.of(visit, &event, &mut self.goals, self.blocks),
+                    None => self.groups.for_event(visit, &event, &mut self.goals, self.blocks),
                 };
                 for group in shared.unwrap_or(&own) {
                     is_counted = true;
                     self.rows.count(bucket, *group, counted);
                     if let Some(money) = revenue
-                        && let Some(more) = self.rows.more(bucket, *group)
+                        && let Some(extra) = self.rows.extra(bucket, *group)
                     {
-                        more.cell.add_money(&[money]);
+                        extra.cell.add_money(&[money]);
                     }
                 }
             }
@@ -309,47 +309,48 @@ impl<'a> Fold<'a> {
         is_counted
     }
 
-    /// The groups of an event.
+    /// Returns the groups of an event.
     #[inline(always)]
-    fn groups(&mut self, visit: &SeenVisit, event: &SeenEvent) -> GroupList {
-        self.groups.of(visit, event, &mut self.goals, self.blocks)
+    fn groups(&mut self, visit: &VisitRef, event: &EventRef) -> GroupList {
+        self.groups.for_event(visit, event, &mut self.goals, self.blocks)
     }
 
-    /// Events that a question about single ones cannot look at.
-    fn note_unlisted(&mut self, visit: &SeenVisit, parts: &[BlockPart<'_>]) {
-        for (unlisted, time_ms) in unlisted(visit, parts) {
+    /// Records the unlisted events, which a query on individual events cannot inspect.
+    fn record_unlisted(&mut self, visit: &VisitRef, segments: &[SegmentRef<'_>]) {
+        for (unlisted, time_ms) in unlisted(visit, segments) {
             if self.rows.bucket(time_ms).is_some() {
                 self.unlisted_events += u64::from(unlisted.totals.events);
-                self.last_unlisted_hour = self.last_unlisted_hour.max(unlisted.old_hour);
+                self.last_unlisted_hour = self.last_unlisted_hour.max(unlisted.legacy_hour);
             }
         }
     }
 
-    /// Where all events of a visit are alike, the sums of its hours are enough. True when there are any.
+    /// Counts a visit from its segment sums, which suffice if all of its events are in the same groups. Returns whether
+    /// any events were counted.
     #[inline(always)]
-    fn count_parts(&mut self, parts: &[BlockPart<'_>], groups: &[u32]) -> bool {
+    fn count_segments(&mut self, segments: &[SegmentRef<'_>], groups: &[u32]) -> bool {
         let mut is_counted = false;
-        for part in parts {
-            is_counted |= self.count_sums(part.time_ms(0), &part.block.counts(part.part), groups);
+        for segment in segments {
+            is_counted |= self.count_sums(segment.time_ms(0), &segment.block.counts(segment.segment), groups);
         }
         is_counted
     }
 
-    /// Events that only sums know of count where all events of a visit are alike. True when there are any.
+    /// Counts the unlisted events of a visit whose events are all in the same groups. Returns whether any were counted.
     fn count_unlisted(
         &mut self,
-        visit: &SeenVisit,
-        parts: &[BlockPart<'_>],
+        visit: &VisitRef,
+        segments: &[SegmentRef<'_>],
         groups: &[u32],
     ) -> bool {
         let mut is_counted = false;
-        for (unlisted, time_ms) in unlisted(visit, parts) {
+        for (unlisted, time_ms) in unlisted(visit, segments) {
             is_counted |= self.count_sums(time_ms, &unlisted.totals, groups);
             if self.with_revenue && !unlisted.revenue.is_empty() {
                 let bucket = self.rows.bucket(time_ms);
                 for group in groups {
-                    if let Some(more) = self.rows.more(bucket, *group) {
-                        more.cell.add_money(&unlisted.revenue);
+                    if let Some(extra) = self.rows.extra(bucket, *group) {
+                        extra.cell.add_money(&unlisted.revenue);
                     }
                 }
             }
@@ -357,9 +358,9 @@ impl<'a> Fold<'a> {
         is_counted
     }
 
-    /// Events of one visit and one hour. True when there are any.
+    /// Counts the events of one visit in one hour. Returns whether any were counted.
     #[inline(always)]
-    fn count_sums(&mut self, time_ms: i64, totals: &PartTotals, groups: &[u32]) -> bool {
+    fn count_sums(&mut self, time_ms: i64, totals: &SegmentTotals, groups: &[u32]) -> bool {
         if totals.events == 0 {
             return false;
         }
@@ -371,12 +372,12 @@ impl<'a> Fold<'a> {
         !groups.is_empty()
     }
 
-    pub(super) fn finish(self, limits: &ScanLimits<'_>) -> Result<Scanned, ScanError> {
+    pub(super) fn finish(self, limits: &ScanLimits<'_>) -> Result<ScanResult, ScanError> {
         let rows = self.rows.finish(&self.groups);
         let rows = rows
             .zip(1..)
             .map(|(row, rows)| limits.check(rows).map(|()| row));
-        Ok(Scanned {
+        Ok(ScanResult {
             rows: rows.collect::<Result<_, _>>()?,
             unlisted_events: self.unlisted_events,
             last_unlisted_hour: self.last_unlisted_hour,
@@ -384,39 +385,40 @@ impl<'a> Fold<'a> {
     }
 }
 
-/// When the events of a part were, where that makes a difference.
-struct Times {
+/// The event times of a segment. They are loaded only if a bucket boundary falls inside its hour.
+struct EventTimes {
     hour_ms: i64,
     /// Position of the first event.
     first: usize,
     offsets_ms: Vec<u32>,
 }
 
-impl Times {
-    fn of(part: &BlockPart<'_>, is_cut: bool) -> Self {
-        let times = is_cut.then(|| part.block.times(part.part).collect());
+impl EventTimes {
+    fn new(segment: &SegmentRef<'_>, is_split: bool) -> Self {
+        let times = is_split.then(|| segment.block.times(segment.segment).collect());
         Self {
-            hour_ms: part.time_ms(0),
-            first: part.part.positions().start,
+            hour_ms: segment.time_ms(0),
+            first: segment.segment.positions().start,
             offsets_ms: times.unwrap_or_default(),
         }
     }
 
-    /// None where all of the hour is in one bucket.
+    /// Returns the time of an event, or `None` if the whole hour is in one bucket.
     fn get(&self, position: usize) -> Option<i64> {
         let offset_ms = self.offsets_ms.get(position - self.first)?;
         Some(self.hour_ms + i64::from(*offset_ms))
     }
 }
 
-/// Events that are not listed. When exactly those happened is not known: within the hour, and not before the visit.
+/// Returns the unlisted events of a visit. Their exact times are unknown, so each gets the start of its hour or of the
+/// visit, whichever is later.
 fn unlisted<'a>(
-    visit: &'a SeenVisit,
-    parts: &'a [BlockPart<'a>],
+    visit: &'a VisitRef,
+    segments: &'a [SegmentRef<'a>],
 ) -> impl Iterator<Item = (&'a UnlistedEvents, i64)> {
-    parts.iter().filter_map(|part| {
-        let unlisted = part.unlisted()?;
-        let time_ms = part.time_ms(0).max(visit.first_ms);
+    segments.iter().filter_map(|segment| {
+        let unlisted = segment.unlisted()?;
+        let time_ms = segment.time_ms(0).max(visit.first_ms);
         (unlisted.totals.events > 0).then_some((unlisted, time_ms))
     })
 }

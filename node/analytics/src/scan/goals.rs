@@ -1,32 +1,32 @@
-//! Which goals events meet. They count over all of the past, whenever they were set.
+//! Goal matching in scans. Goals apply to all events, regardless of when they were created.
 
 use std::sync::Arc;
 
 use crate::{
     Goal,
-    goal::Condition,
+    goal::GoalTrigger,
     rows::{
-        event_columns::{EventColumn, number_of},
-        hour_columns::value_of,
+        event_columns::{EventColumn, kind_code},
+        hour_columns::decode_id,
     },
     visit::applied_event::EventKind,
 };
 
 use super::{
     block::VisitBlock,
-    event_set::{EventSet, Marks},
+    event_set::{EventSet, MatchBitmaps},
 };
 
-/// Goals with what is known of events.
-pub(super) struct Goals {
-    goals: Vec<(Goal, Marks)>,
+/// The goals of a query, each with cached bitmaps of its matching events.
+pub(super) struct GoalMatcher {
+    goals: Vec<(Goal, MatchBitmaps)>,
 }
 
-impl Goals {
+impl GoalMatcher {
     pub(super) fn new(goals: &[Goal]) -> Self {
         let goals = goals.iter().cloned();
         Self {
-            goals: goals.map(|goal| (goal, Marks::default())).collect(),
+            goals: goals.map(|goal| (goal, MatchBitmaps::default())).collect(),
         }
     }
 
@@ -34,19 +34,19 @@ impl Goals {
         self.goals.iter().map(|(goal, _)| goal.id)
     }
 
-    /// Those of some events that meet the goal at a position.
-    pub(super) fn among(
+    /// Returns the events of a set that meet the goal at `position`.
+    pub(super) fn matching(
         &mut self,
         position: usize,
         events: EventSet,
         blocks: &[Arc<VisitBlock>],
     ) -> EventSet {
-        let Some((goal, marks)) = self.goals.get_mut(position) else {
+        let Some((goal, bitmaps)) = self.goals.get_mut(position) else {
             return events.keep_if(false);
         };
-        marks.among(events, || {
+        bitmaps.matching(events, || {
             let block = blocks.get(events.block as usize);
-            block.map_or_else(Vec::new, |block| find(goal, block))
+            block.map_or_else(Vec::new, |block| goal_bitmap(goal, block))
         })
     }
 
@@ -55,21 +55,21 @@ impl Goals {
     }
 }
 
-/// All events of a block that meet a goal.
-fn find(goal: &Goal, block: &VisitBlock) -> Vec<u64> {
-    let is_kind = |kind: EventKind| move |number: u32| number == u32::from(number_of(kind));
+/// Returns the bitmap of all events in a block that meet a goal.
+fn goal_bitmap(goal: &Goal, block: &VisitBlock) -> Vec<u64> {
+    let is_kind = |kind: EventKind| move |number: u32| number == u32::from(kind_code(kind));
     let values = block.values();
-    let text = |number: u32| values.map_or("", |values| values.text(value_of(number)));
+    let text = |number: u32| values.map_or("", |values| values.text(decode_id(number)));
     let (mut found, kinds) = match goal.condition() {
-        Condition::EventName(name) => (
-            block.marks(EventColumn::Name, |number| name == text(number)),
-            block.marks(EventColumn::Kind, |number| {
+        GoalTrigger::EventName(name) => (
+            block.match_bitmap(EventColumn::Name, |number| name == text(number)),
+            block.match_bitmap(EventColumn::Kind, |number| {
                 !is_kind(EventKind::Engagement)(number)
             }),
         ),
-        Condition::PagePattern(_) => (
-            block.marks(EventColumn::Page, |number| goal.is_page(text(number), true)),
-            block.marks(EventColumn::Kind, is_kind(EventKind::Pageview)),
+        GoalTrigger::PagePattern(_) => (
+            block.match_bitmap(EventColumn::Page, |number| goal.matches_page(text(number), true)),
+            block.match_bitmap(EventColumn::Kind, is_kind(EventKind::Pageview)),
         ),
     };
     for (found, kinds) in found.iter_mut().zip(kinds) {

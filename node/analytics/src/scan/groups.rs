@@ -1,4 +1,4 @@
-//! One number for each combination of values that events have.
+//! Group ids: one for each combination of field values.
 
 use std::sync::Arc;
 
@@ -11,98 +11,98 @@ use crate::rows::columns::PackedColumn;
 use super::{
     block::VisitBlock,
     field::{Attribute, Field},
-    goals::Goals,
-    names::Names,
-    seen::{SeenEvent, SeenVisit},
+    goals::GoalMatcher,
+    field_values::FieldValues,
+    refs::{EventRef, VisitRef},
 };
 
-/// The numbers of an event's combinations: several where it meets several goals, none where it meets none.
+/// The group ids of an event. When grouping by goal, an event has one per goal that it meets, possibly none.
 pub(super) type GroupList = SmallVec<[u32; 4]>;
 
-/// A list of one.
-pub(super) fn only(group: u32) -> GroupList {
+/// Returns a list with a single group.
+pub(super) fn single_group(group: u32) -> GroupList {
     GroupList::from_buf_and_len([group; 4], 1)
 }
 
-/// The numbers of the values, by field.
-type Key = SmallVec<[u32; 4]>;
+/// The value number for each field.
+type GroupKey = SmallVec<[u32; 4]>;
 
-/// The combinations of the values of some fields.
+/// The distinct combinations of the values of the grouping fields.
 pub(super) struct Groups {
-    names: Vec<Names>,
-    /// That of the first field.
+    fields: Vec<FieldValues>,
+    /// The attribute group of the first field.
     attribute: Option<Attribute>,
-    /// Only several fields need them: else a value's number is that of the group.
-    keys: Vec<Key>,
-    by_key: HashMap<Key, u32>,
+    /// Used only with several fields. With one field, the value's number is the group id.
+    keys: Vec<GroupKey>,
+    by_key: HashMap<GroupKey, u32>,
 }
 
 impl Groups {
-    pub(super) fn new(fields: &[Field], goals: &Goals) -> Self {
-        let names = fields.iter().map(|field| Names::new(field.clone(), goals));
+    pub(super) fn new(fields: &[Field], goals: &GoalMatcher) -> Self {
+        let field_values = fields.iter().map(|field| FieldValues::new(field.clone(), goals));
         Self {
-            names: names.collect(),
+            fields: field_values.collect(),
             attribute: fields.first().and_then(Field::attribute),
             keys: Vec::new(),
             by_key: HashMap::new(),
         }
     }
 
-    /// The column of a block that alone says of which group an event is, if there is one.
+    /// Returns the column of a block that alone determines an event's group, if there is one.
     pub(super) fn column<'a>(
         &self,
         block: u32,
         blocks: &'a [Arc<VisitBlock>],
     ) -> Option<&'a PackedColumn> {
-        match self.names.as_slice() {
-            [names] => names.column(block, blocks),
+        match self.fields.as_slice() {
+            [field_values] => field_values.column(block, blocks),
             _ => None,
         }
     }
 
-    /// The group of a value in that column.
-    pub(super) fn of_value(&mut self, block: u32, value: u32, blocks: &[Arc<VisitBlock>]) -> u32 {
-        let names = self.names.first_mut();
-        names.map_or(0, |names| names.of_value(block, value, blocks))
+    /// Returns the group of a value in that column.
+    pub(super) fn for_value(&mut self, block: u32, value: u32, blocks: &[Arc<VisitBlock>]) -> u32 {
+        let field_values = self.fields.first_mut();
+        field_values.map_or(0, |field_values| field_values.number_for_stored(block, value, blocks))
     }
 
-    /// Prepares for all events of a block.
-    pub(super) fn learn(&mut self, block: u32, blocks: &[Arc<VisitBlock>]) {
-        self.names
+    /// Resolves all values of a block in advance.
+    pub(super) fn preload(&mut self, block: u32, blocks: &[Arc<VisitBlock>]) {
+        self.fields
             .iter_mut()
-            .for_each(|names| names.learn(block, blocks));
+            .for_each(|field_values| field_values.preload(block, blocks));
     }
 
-    /// The groups of an event.
+    /// Returns the groups of an event.
     #[inline(always)]
-    pub(super) fn of(
+    pub(super) fn for_event(
         &mut self,
-        visit: &SeenVisit,
-        event: &SeenEvent,
-        goals: &mut Goals,
+        visit: &VisitRef,
+        event: &EventRef,
+        goals: &mut GoalMatcher,
         blocks: &[Arc<VisitBlock>],
     ) -> GroupList {
-        match (self.names.as_mut_slice(), self.attribute) {
-            ([], _) => only(0),
-            ([names], Some(attribute)) => only(names.number(visit.attribute(attribute), blocks)),
-            _ => self.of_any(visit, event, goals, blocks),
+        match (self.fields.as_mut_slice(), self.attribute) {
+            ([], _) => single_group(0),
+            ([field_values], Some(attribute)) => single_group(field_values.number(visit.attribute(attribute), blocks)),
+            _ => self.for_event_slow(visit, event, goals, blocks),
         }
     }
 
-    fn of_any(
+    fn for_event_slow(
         &mut self,
-        visit: &SeenVisit,
-        event: &SeenEvent,
-        goals: &mut Goals,
+        visit: &VisitRef,
+        event: &EventRef,
+        goals: &mut GoalMatcher,
         blocks: &[Arc<VisitBlock>],
     ) -> GroupList {
-        match self.names.as_mut_slice() {
-            [names] => names.of(visit, event, goals, blocks),
+        match self.fields.as_mut_slice() {
+            [field_values] => field_values.for_event(visit, event, goals, blocks),
             all => {
-                let mut keys: SmallVec<[Key; 1]> = SmallVec::new();
-                keys.push(Key::new());
-                for names in all {
-                    let values = names.of(visit, event, goals, blocks);
+                let mut keys: SmallVec<[GroupKey; 1]> = SmallVec::new();
+                keys.push(GroupKey::new());
+                for field_values in all {
+                    let values = field_values.for_event(visit, event, goals, blocks);
                     if let ([value], [key]) = (values.as_slice(), keys.as_mut_slice()) {
                         key.push(*value);
                         continue;
@@ -116,12 +116,12 @@ impl Groups {
                     });
                     keys = combined.collect();
                 }
-                keys.into_iter().map(|key| self.number(key)).collect()
+                keys.into_iter().map(|key| self.intern(key)).collect()
             }
         }
     }
 
-    fn number(&mut self, key: Key) -> u32 {
+    fn intern(&mut self, key: GroupKey) -> u32 {
         let next = self.keys.len() as u32;
         let keys = &mut self.keys;
         *self.by_key.entry(key).or_insert_with_key(|key| {
@@ -130,16 +130,16 @@ impl Groups {
         })
     }
 
-    /// The texts of a group, one for each field; none for values that a cap has put together.
+    /// Returns a group's value for each field, or `None` for values folded into the remainder.
     pub(super) fn values(&self, group: u32) -> Vec<Option<Text>> {
-        match self.names.as_slice() {
+        match self.fields.as_slice() {
             [] => Vec::new(),
-            [names] => vec![names.text(group)],
+            [field_values] => vec![field_values.text(group)],
             all => {
                 let key = self.keys.get(group as usize).into_iter().flatten();
                 all.iter()
                     .zip(key)
-                    .map(|(names, name)| names.text(*name))
+                    .map(|(field_values, name)| field_values.text(*name))
                     .collect()
             }
         }

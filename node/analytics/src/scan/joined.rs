@@ -1,4 +1,5 @@
-//! Many small hours as one block: visitors who come again stand side by side, and each value is looked at once.
+//! Joins many small hours into one block, so that a returning visitor's segments are adjacent and each value is tested
+//! once.
 
 use std::sync::{Arc, OnceLock};
 
@@ -7,149 +8,149 @@ use ringtail_proto::HourStart;
 use crate::{
     rows::{
         columns::PackedColumn, event_columns::EventColumn, joined_values::JoinedValues,
-        stored_values::Translation,
+        stored_values::IdTranslation,
     },
-    visit::part::Remap,
+    visit::segment::Remap,
     zone::HOUR_MS,
 };
 
 use super::{
-    block::{BlockValues, ColumnSet, VisitBlock, VisitPart},
+    block::{BlockValues, ColumnSet, VisitBlock, BlockSegment},
     unlisted::UnlistedEvents,
 };
 
-/// Hours with more gain little: what they have in common is small beside what each has.
+/// Larger hours gain little from joining, because their shared values are small compared with their own data.
 const BYTES_MAX: usize = 16 << 20;
-/// About what an event takes.
+/// The approximate size of an event.
 const EVENT_BYTES: usize = 12;
 
 impl VisitBlock {
-    /// Puts hours together, each visitor in one place. None for what is better left apart: much, one hour alone, rows that are
-    /// damaged or not by column, and hours around a change of the clock by half an hour.
+    /// Joins hours and groups their segments by visitor. Returns `None` for too much data, a single hour, corrupt or
+    /// non-columnar rows, and hours around a half-hour clock change.
     pub(super) fn join(hours: &[Arc<Self>]) -> Option<Self> {
         let (first, last) = (hours.first()?, hours.last()?);
         let bytes = hours
             .iter()
-            .map(|hour| hour.visits() * size_of::<VisitPart>() + hour.events * EVENT_BYTES);
+            .map(|hour| hour.segment_count() * size_of::<BlockSegment>() + hour.events * EVENT_BYTES);
         let is_shifted = |hour: &Arc<Self>| (hour.hour.0 - first.hour.0) % HOUR_MS != 0;
         if hours.len() < 2 || bytes.sum::<usize>() > BYTES_MAX || hours.iter().any(is_shifted) {
             return None;
         }
-        let mut joining = Joining::default();
+        let mut joiner = BlockJoiner::default();
         for hour in hours {
             hour.unpack(&ColumnSet::EVERYTHING).ok()?;
-            let Some(BlockValues::OfRow(values)) = hour.values() else {
+            let Some(BlockValues::FromRow(values)) = hour.values() else {
                 return None;
             };
-            let moved = joining.values.add(values);
-            joining.add(hour, moved);
+            let translation = joiner.values.add(values);
+            joiner.add(hour, translation);
         }
-        let reach = hours.iter().map(|hour| hour.reach);
-        let reach = reach.reduce(|all, hour| (all.0.min(hour.0), all.1.max(hour.1)));
+        let run_span = hours.iter().map(|hour| hour.run_span);
+        let run_span = run_span.reduce(|all, hour| (all.0.min(hour.0), all.1.max(hour.1)));
         Some(Self {
             hour: first.hour,
             last_hour: Some(last.hour),
-            reach: reach.unwrap_or_default(),
-            ..joining.finish(hours)
+            run_span: run_span.unwrap_or_default(),
+            ..joiner.finish(hours)
         })
     }
 }
 
 #[derive(Default)]
-struct Joining {
+struct BlockJoiner {
     values: JoinedValues,
-    /// By hour.
-    moved: Vec<Translation>,
-    /// Their events are positions among those of all hours behind each other.
-    parts: Vec<JoinedPart>,
+    /// One per hour.
+    translations: Vec<IdTranslation>,
+    /// Their event positions refer to the concatenated events of all hours.
+    segments: Vec<JoinedSegment>,
     events: u32,
 }
 
-struct JoinedPart {
-    part: VisitPart,
-    /// Of its visitor.
+struct JoinedSegment {
+    segment: BlockSegment,
+    /// The first hour of the segment's visitor.
     first_hour: HourStart,
     unlisted: Option<Box<UnlistedEvents>>,
 }
 
-impl Joining {
-    fn add(&mut self, hour: &VisitBlock, mut moved: Translation) {
+impl BlockJoiner {
+    fn add(&mut self, hour: &VisitBlock, mut translation: IdTranslation) {
         let before = self.events;
-        for (number, part) in (0..).zip(hour.parts()) {
+        for (number, segment) in (0..).zip(hour.segments()) {
             let unlisted = hour.unlisted(number).map(|known| {
                 let mut unlisted = known.clone();
-                unlisted.views.remap(&mut moved);
+                unlisted.views.remap(&mut translation);
                 Box::new(unlisted)
             });
-            let part = VisitPart {
-                client: moved.client(part.client),
-                place: moved.place(part.place),
-                acquisition: moved.acquisition(part.acquisition),
-                events: (before + part.events.0, before + part.events.1),
-                ..*part
+            let segment = BlockSegment {
+                client: translation.client(segment.client),
+                geo: translation.geo(segment.geo),
+                acquisition: translation.acquisition(segment.acquisition),
+                events: (before + segment.events.0, before + segment.events.1),
+                ..*segment
             };
-            self.parts.push(JoinedPart {
-                part,
-                first_hour: part.hour,
+            self.segments.push(JoinedSegment {
+                segment,
+                first_hour: segment.hour,
                 unlisted,
             });
         }
         self.events += hour.events as u32;
-        self.moved.push(moved);
+        self.translations.push(translation);
     }
 
     fn finish(mut self, hours: &[Arc<VisitBlock>]) -> VisitBlock {
-        let order = |of: &JoinedPart| (of.part.visitor, of.part.chain.0, of.part.hour);
-        self.parts.sort_unstable_by_key(order);
-        // Visitors in the order of their first hours: the next visit is nearly always in the same bucket of time.
-        for parts in self
-            .parts
-            .chunk_by_mut(|one, other| one.part.visitor == other.part.visitor)
+        let order = |of: &JoinedSegment| (of.segment.visitor, of.segment.run.0, of.segment.hour);
+        self.segments.sort_unstable_by_key(order);
+        // Order visitors by their first hour, so the next visit is nearly always in the same time bucket.
+        for segments in self
+            .segments
+            .chunk_by_mut(|one, other| one.segment.visitor == other.segment.visitor)
         {
-            let first_hour = parts
+            let first_hour = segments
                 .first()
-                .map(|first| first.part.hour)
+                .map(|first| first.segment.hour)
                 .unwrap_or_default();
-            parts
+            segments
                 .iter_mut()
-                .for_each(|part| part.first_hour = first_hour);
+                .for_each(|segment| segment.first_hour = first_hour);
         }
-        self.parts.sort_by_cached_key(|part| part.first_hour);
+        self.segments.sort_by_cached_key(|segment| segment.first_hour);
         let columns = EventColumn::ALL.map(|column| OnceLock::from(self.column(column, hours)));
-        let (mut parts, mut unlisted) = (Vec::with_capacity(self.parts.len()), Vec::new());
+        let (mut segments, mut unlisted) = (Vec::with_capacity(self.segments.len()), Vec::new());
         let mut events = 0;
-        for (number, joined) in (0..).zip(self.parts) {
+        for (number, joined) in (0..).zip(self.segments) {
             let from = events;
-            events += joined.part.positions().len() as u32;
-            parts.push(VisitPart {
+            events += joined.segment.positions().len() as u32;
+            segments.push(BlockSegment {
                 events: (from, events),
-                ..joined.part
+                ..joined.segment
             });
             unlisted.extend(joined.unlisted.map(|unlisted| (number, *unlisted)));
         }
         VisitBlock {
             events: events as usize,
-            values: OnceLock::from(BlockValues::OfRow(self.values.finish())),
-            parts: OnceLock::from(parts),
+            values: OnceLock::from(BlockValues::FromRow(self.values.finish())),
+            segments: OnceLock::from(segments),
             columns,
             unlisted: OnceLock::from(unlisted),
             ..VisitBlock::default()
         }
     }
 
-    /// A column of all events, in the order of the parts.
+    /// Builds a column of all events in segment order.
     fn column(&self, column: EventColumn, hours: &[Arc<VisitBlock>]) -> PackedColumn {
         let mut all = Vec::with_capacity(self.events as usize);
-        for (hour, moved) in hours.iter().zip(&self.moved) {
+        for (hour, translation) in hours.iter().zip(&self.translations) {
             let numbers = hour.column(column).into_iter();
             let numbers = numbers.flat_map(|numbers| numbers.numbers(0..hour.events));
-            all.extend(numbers.map(|number| moved.number(column, number)));
+            all.extend(numbers.map(|number| translation.translate_number(column, number)));
         }
         let mut ordered = Vec::with_capacity(all.len());
-        for joined in &self.parts {
-            let numbers = all.get(joined.part.positions());
+        for joined in &self.segments {
+            let numbers = all.get(joined.segment.positions());
             ordered.extend_from_slice(numbers.unwrap_or_default());
         }
-        PackedColumn::of(&ordered)
+        PackedColumn::from_numbers(&ordered)
     }
 }

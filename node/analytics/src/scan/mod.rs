@@ -1,11 +1,12 @@
-//! Questions with filters and several dimensions: answered from whole visits with their events, whatever hours they lie in.
+//! Scans: queries with filters and several dimensions, computed from whole visits and their events across hours.
 //!
-//! [`VisitBlock`]s hold the visits of stored hours or of memory. A scan walks them in the order of visitors, so that
-//! distinct visitors are counted in passing, and folds what passes the [`Filter`] by one set of definitions.
+//! A [`VisitBlock`] holds the visits of stored or in-memory hours. A scan walks the blocks visitor by visitor, so
+//! distinct visitors are counted along the way, and aggregates the events that match the [`Filter`] with one set of
+//! metric definitions.
 
 mod block;
 mod block_writer;
-mod condition;
+mod evaluator;
 mod event_set;
 mod field;
 mod filter;
@@ -13,12 +14,12 @@ mod fold;
 mod goals;
 mod groups;
 mod joined;
-mod memo;
-mod names;
-mod question;
+mod value_cache;
+mod field_values;
+mod query;
 mod returning;
 mod rows;
-mod seen;
+mod refs;
 mod site_visits;
 mod stored_hours;
 mod unlisted;
@@ -28,7 +29,7 @@ mod whole_visits;
 pub use block::VisitBlock;
 pub use field::Field;
 pub use filter::{Filter, Matcher};
-pub use question::{Measure, Question, ScanError, ScanLimits, Scanned, Tally};
+pub use query::{Measure, ScanQuery, ScanError, ScanLimits, ScanResult, ScanRow};
 pub use site_visits::{Shard, SiteVisits};
-pub use stored_hours::{ReadHours, StoredHours};
+pub use stored_hours::{ReadHours, StoredHoursKey};
 pub use walk::Scan;

@@ -1,4 +1,4 @@
-//! The rows of an answer while they grow.
+//! Accumulation of a scan's result rows.
 
 use std::ops::Range;
 
@@ -6,22 +6,23 @@ use ringtail_proto::UnixMillis;
 
 use crate::{Cell, Precision, state::id_hash::IdMap};
 
-use super::{groups::Groups, question::Tally};
+use super::{groups::Groups, query::ScanRow};
 
-/// What each event adds to. A question by page jumps from one to the other, so that few bytes keep them at hand.
+/// The counters that every event updates. A query by page jumps between rows, so they are kept small to stay in the CPU
+/// cache.
 #[derive(Clone, Copy, Default)]
 struct Counts {
     events: u64,
     pageviews: u64,
     visits: u32,
     visitors: u32,
-    /// The latest visit that was counted; 0 before any.
+    /// The number of the last visit that was counted, or 0 if none.
     visit: u32,
     bucket: u32,
 }
 
 impl Counts {
-    /// For a visit, and the first one of its visitor.
+    /// Adds events of a visit. `first_visit` is the number of the visitor's first visit.
     fn add(
         &mut self,
         (events, pageviews): (u32, u32),
@@ -36,77 +37,77 @@ impl Counts {
     }
 }
 
-/// The rest of a row.
-struct Row {
+/// The less frequently used fields of a row.
+struct RowDetails {
     group: u32,
-    more: Option<Box<More>>,
+    extra: Option<Box<ExtraSums>>,
 }
 
-/// What few questions ask for.
-pub(super) struct More {
+/// The sums that few queries need.
+pub(super) struct ExtraSums {
     pub(super) cell: Cell,
-    pub(super) entered: u64,
-    pub(super) readers: u64,
+    pub(super) bounce_base_visits: u64,
+    pub(super) engaged_time_visits: u64,
 }
 
-impl More {
+impl ExtraSums {
     fn new() -> Box<Self> {
         Box::new(Self {
             cell: Cell::new(Precision::Value),
-            entered: 0,
-            readers: 0,
+            bounce_base_visits: 0,
+            engaged_time_visits: 0,
         })
     }
 }
 
-/// All rows, by time and group.
-pub(super) struct Rows<'a> {
+/// All result rows, by time bucket and group.
+pub(super) struct RowAccumulator<'a> {
     buckets: &'a [Range<UnixMillis>],
-    /// Where the last event was: the next one is there, too, nearly always.
+    /// The bucket of the last event. The next event is nearly always in the same one.
     last_bucket: usize,
-    /// By bucket and group.
-    places: IdMap<u64, u32>,
-    /// By group, where its row is in which it was counted last: it is counted there again, nearly always.
+    /// Row indexes by bucket and group.
+    index_by_key: IdMap<u64, u32>,
+    /// For each group, the row in which it was last counted. It is nearly always counted there again.
     latest: Vec<u32>,
-    /// How many visits have begun, and which of them was the visitor's first.
+    /// The number of visits begun so far, and the number of the current visitor's first visit.
     visits: u32,
     first_visit: u32,
     visitor: Option<u64>,
-    /// The first ones are nobody's: those of groups that were not counted yet.
+    /// The first entry is a placeholder for groups that have not been counted yet.
     counts: Vec<Counts>,
-    rows: Vec<Row>,
-    /// How many rows are no part of the answer.
-    left_out: usize,
+    rows: Vec<RowDetails>,
+    /// The number of rows that are not part of the result.
+    hidden_rows: usize,
 }
 
-/// Stands for all time out of the range: a visit that begins there is counted nowhere.
+/// The bucket for all times outside the range. A visit that begins there is not counted in any result row.
 const OUTSIDE: u32 = u32::MAX;
-/// No time at all.
+/// The bucket of the placeholder row.
 const NEVER: u32 = u32::MAX - 1;
 
-impl<'a> Rows<'a> {
+impl<'a> RowAccumulator<'a> {
     pub(super) fn new(buckets: &'a [Range<UnixMillis>]) -> Self {
         let mut rows = Self {
             buckets,
             last_bucket: 0,
-            places: IdMap::default(),
+            index_by_key: IdMap::default(),
             latest: Vec::new(),
             visits: 0,
             first_visit: 0,
             visitor: None,
             counts: Vec::new(),
             rows: Vec::new(),
-            left_out: 0,
+            hidden_rows: 0,
         };
-        rows.place(NEVER, 0);
+        rows.row_index(NEVER, 0);
         rows
     }
 
     pub(super) const fn len(&self) -> usize {
-        self.rows.len() - self.left_out
+        self.rows.len() - self.hidden_rows
     }
 
-    /// The bucket of an instant; none outside of the range.
+    /// Returns the bucket of an instant, or `None` if it is outside the range.
     #[inline]
     pub(super) fn bucket(&mut self, time_ms: i64) -> Option<u32> {
         let has_time =
@@ -124,7 +125,7 @@ impl<'a> Rows<'a> {
         })
     }
 
-    /// What [counts](Self::count) from now on is another visit; those of a visitor follow each other.
+    /// Starts a new visit for the following calls to [`Self::count`]. The visits of a visitor must be consecutive.
     pub(super) fn begin_visit(&mut self, visitor: u64) {
         self.visits += 1;
         if self.visitor != Some(visitor) {
@@ -132,7 +133,7 @@ impl<'a> Rows<'a> {
         }
     }
 
-    /// Counts events and page views of the visit.
+    /// Counts events and page views of the current visit.
     #[inline]
     pub(super) fn count(&mut self, bucket: Option<u32>, group: u32, counted: (u32, u32)) {
         let bucket = bucket.unwrap_or(OUTSIDE);
@@ -146,73 +147,73 @@ impl<'a> Rows<'a> {
                 return counts.add(counted, is_first, (visit, first_visit));
             }
         }
-        self.count_elsewhere(bucket, group, counted, is_first);
+        self.count_in_other_row(bucket, group, counted, is_first);
     }
 
-    /// In another row than the group was counted in last.
+    /// Counts in a row other than the one in which the group was last counted.
     #[inline(never)]
-    fn count_elsewhere(&mut self, bucket: u32, group: u32, counted: (u32, u32), is_first: bool) {
+    fn count_in_other_row(&mut self, bucket: u32, group: u32, counted: (u32, u32), is_first: bool) {
         let (visit, first_visit) = (self.visits, self.first_visit);
-        let place = self.place(bucket, group);
+        let index = self.row_index(bucket, group);
         let group = group as usize;
         if self.latest.len() <= group {
             self.latest.resize((group + 1).next_power_of_two(), 0);
         }
         if let (Some(latest), Some(counts)) = (
             self.latest.get_mut(group),
-            self.counts.get_mut(place as usize),
+            self.counts.get_mut(index as usize),
         ) {
-            *latest = place;
+            *latest = index;
             counts.add(counted, is_first, (visit, first_visit));
         }
     }
 
-    /// The rest of a row; none outside of the range.
+    /// Returns the extra sums of a row, or `None` outside the range.
     #[inline]
-    pub(super) fn more(&mut self, bucket: Option<u32>, group: u32) -> Option<&mut More> {
+    pub(super) fn extra(&mut self, bucket: Option<u32>, group: u32) -> Option<&mut ExtraSums> {
         let bucket = bucket?;
         let latest = self.latest.get(group as usize).copied();
         let latest = latest.unwrap_or_default() as usize;
         let known = self.counts.get(latest);
-        let place = match known.is_some_and(|known| known.bucket == bucket) {
+        let index = match known.is_some_and(|known| known.bucket == bucket) {
             true => latest,
-            false => self.place(bucket, group) as usize,
+            false => self.row_index(bucket, group) as usize,
         };
-        let row = self.rows.get_mut(place)?;
-        Some(row.more.get_or_insert_with(More::new))
+        let row = self.rows.get_mut(index)?;
+        Some(row.extra.get_or_insert_with(ExtraSums::new))
     }
 
-    /// Where a row is, made when it is missing.
-    fn place(&mut self, bucket: u32, group: u32) -> u32 {
+    /// Returns the index of a row, creating the row if necessary.
+    fn row_index(&mut self, bucket: u32, group: u32) -> u32 {
         let next = self.rows.len() as u32;
         let key = u64::from(bucket) << 32 | u64::from(group);
-        let place = *self.places.entry(key).or_insert(next);
-        if place == next {
-            self.left_out += usize::from(bucket >= NEVER);
-            self.rows.push(Row { group, more: None });
+        let index = *self.index_by_key.entry(key).or_insert(next);
+        if index == next {
+            self.hidden_rows += usize::from(bucket >= NEVER);
+            self.rows.push(RowDetails { group, extra: None });
             self.counts.push(Counts {
                 bucket,
                 ..Counts::default()
             });
         }
-        place
+        index
     }
 
-    pub(super) fn finish(self, groups: &Groups) -> impl Iterator<Item = Tally> {
+    pub(super) fn finish(self, groups: &Groups) -> impl Iterator<Item = ScanRow> {
         let rows = self.rows.into_iter().zip(self.counts);
         let rows = rows.filter(|(_, counts)| counts.bucket < NEVER);
         rows.map(|(row, counts)| {
-            let mut more = row.more.unwrap_or_else(More::new);
-            more.cell.events += counts.events;
-            more.cell.pageviews += counts.pageviews;
-            more.cell.visits += u64::from(counts.visits);
-            Tally {
+            let mut extra = row.extra.unwrap_or_else(ExtraSums::new);
+            extra.cell.events += counts.events;
+            extra.cell.pageviews += counts.pageviews;
+            extra.cell.visits += u64::from(counts.visits);
+            ScanRow {
                 bucket: counts.bucket as usize,
                 values: groups.values(row.group),
-                cell: more.cell,
+                cell: extra.cell,
                 visitors: counts.visitors.into(),
-                entered: more.entered,
-                readers: more.readers,
+                bounce_base_visits: extra.bounce_base_visits,
+                engaged_time_visits: extra.engaged_time_visits,
             }
         })
     }

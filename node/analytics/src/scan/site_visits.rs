@@ -1,4 +1,4 @@
-//! The visits that a question needs: from memory, and from the hours in the store around its range.
+//! Loading of the visits that a query needs, from memory and from the stored hours around its range.
 
 use std::{collections::BTreeMap, mem::replace, ops::Range, sync::Arc};
 
@@ -13,78 +13,80 @@ use crate::{
 };
 
 use super::{
-    block::{VisitBlock, VisitPart},
+    block::{VisitBlock, BlockSegment},
     block_writer::BlockWriter,
-    stored_hours::{Loading, ReadHours},
+    stored_hours::{BlockLoader, ReadHours},
 };
 
-/// Events may come late, and visits go on: the hours of the last day are written anew now and then.
-const SETTLING_MS: i64 = 6 * HOUR_MS;
+/// Stored hours of roughly the last day are not joined, because late events and ongoing visits still cause them to be
+/// rewritten.
+const STABLE_AFTER_MS: i64 = 6 * HOUR_MS;
 
-/// All visits with an event in a range, as whole as they are.
+/// All visits with an event in a range, including their segments outside the range.
 #[derive(Clone, Debug, Default)]
 pub struct SiteVisits {
-    /// Those of memory come first.
+    /// The in-memory blocks come first.
     pub(super) blocks: Vec<Arc<VisitBlock>>,
     in_memory: usize,
-    /// First and last event of the chains in memory that reach into stored hours, by visitor id: what rows say of them is
-    /// out of date.
+    /// By visitor id, the time spans of the in-memory runs that extend into stored hours. The stored rows of these runs
+    /// are out of date.
     spans_in_memory: IdMap<u64, SmallVec<[(i64, i64); 1]>>,
 }
 
-/// One of several shares of the work, which may be done at the same time: each has its visitors.
+/// A share of a scan's work. Each shard has its own visitors, and shards can run concurrently.
 #[derive(Clone, Copy, Debug)]
 pub struct Shard {
-    /// Which one, from 0 on.
-    pub number: usize,
-    /// Of how many.
-    pub of: usize,
+    /// The index of the shard, starting at 0.
+    pub index: usize,
+    /// The total number of shards.
+    pub count: usize,
 }
 
 impl Shard {
-    /// All of the work.
-    pub const WHOLE: Self = Self { number: 0, of: 1 };
+    /// A single shard that covers all the work.
+    pub const WHOLE: Self = Self { index: 0, count: 1 };
 
-    /// All shards of work that is cut so.
-    pub fn all(of: usize) -> impl Iterator<Item = Self> {
-        (0..of).map(move |number| Self { number, of })
+    /// Returns all `count` shards.
+    pub fn all(count: usize) -> impl Iterator<Item = Self> {
+        (0..count).map(move |number| Self { index: number, count })
     }
 
-    /// Its part of so many things.
-    pub(super) const fn part_of(self, all: usize) -> Range<usize> {
-        all * self.number / self.of..all * (self.number + 1) / self.of
+    /// Returns this shard's range out of `all` items.
+    pub(super) const fn range_of(self, all: usize) -> Range<usize> {
+        all * self.index / self.count..all * (self.index + 1) / self.count
     }
 }
 
 impl SiteVisits {
-    /// Loads the visits of a range; none when they take more memory than allowed.
+    /// Loads the visits of a range. Returns `None` if they need more than `bytes_max` of memory.
     ///
     /// # Errors
-    /// When a row cannot be read.
+    ///
+    /// Fails if a row cannot be read.
     pub fn load(
         view: &SiteView,
         (from, to): (UnixMillis, UnixMillis),
         rows: &dyn RowReader,
-        read: &dyn ReadHours,
+        hour_reader: &dyn ReadHours,
         bytes_max: usize,
     ) -> Result<Option<Self>, StateError> {
         let hot_from = view.hot_from();
         let mut visits = Self::default();
         let mut hours: BTreeMap<HourStart, BlockWriter<'_>> = BTreeMap::new();
-        view.in_batches(|chains| {
-            for chain in chains {
-                let span = (chain.first_ms(), chain.last_ms());
+        view.for_each_run_batch(|runs| {
+            for run in runs {
+                let span = (run.first_ms(), run.last_ms());
                 if span.0 >= to.0 || span.1 < from.0 {
                     continue;
                 }
-                for part in &chain.parts {
-                    let hour = hours.entry(part.hour).or_insert_with(|| {
-                        BlockWriter::with_capacity(view.visits_at_most(part.hour))
+                for segment in &run.segments {
+                    let hour = hours.entry(segment.hour).or_insert_with(|| {
+                        BlockWriter::with_capacity(view.visits_at_most(segment.hour))
                     });
-                    hour.push(chain.visitor(), span, part);
+                    hour.push(run.visitor(), span, segment);
                 }
-                if chain.parts.iter().any(|part| part.hour < hot_from) {
-                    for id in &chain.ids {
+                if run.segments.iter().any(|segment| segment.hour < hot_from) {
+                    for id in &run.ids {
                         visits.spans_in_memory.entry(*id).or_default().push(span);
                     }
                 }
@@ -94,41 +96,41 @@ impl SiteVisits {
         let blocks: Vec<Arc<VisitBlock>> = hot.map(Arc::new).collect();
         visits.in_memory = blocks.len();
         let bytes: usize = blocks.iter().map(|block| block.memory_bytes()).sum();
-        let mut loading = Loading {
+        let mut loader = BlockLoader {
             bytes_left: bytes_max.checked_sub(bytes),
             rows,
-            read,
+            hour_reader,
             blocks,
         };
         let zone = view.zone();
         let (first, end) = (zone.hour_of(from), to.0.min(hot_from.0));
-        let settled = hot_from.0.saturating_sub(SETTLING_MS);
-        let settled = settled.saturating_sub(settled.rem_euclid(DAY_MS));
-        let settled = settled.min(end).max(first.0);
-        loading.load_joined(view.stored_hours(first, HourStart(settled)))?;
-        loading.load(settled, end)?;
-        // Only as far as some visit reaches beyond the range.
+        let stable_until = hot_from.0.saturating_sub(STABLE_AFTER_MS);
+        let stable_until = stable_until.saturating_sub(stable_until.rem_euclid(DAY_MS));
+        let stable_until = stable_until.min(end).max(first.0);
+        loader.load_joined(view.stored_hours(first, HourStart(stable_until)))?;
+        loader.load(stable_until, end)?;
+        // Load neighbouring hours only as far as some visit extends beyond the range.
         let reach_ms = VISIT_HOURS_MAX * HOUR_MS;
-        let reaches = || loading.blocks.iter().map(|block| block.reach);
-        let earliest = reaches().map(|reach| reach.0).min().unwrap_or(first.0);
-        let latest = reaches().map(|reach| reach.1).max().unwrap_or(end);
+        let run_spans = || loader.blocks.iter().map(|block| block.run_span);
+        let earliest = run_spans().map(|run_span| run_span.0).min().unwrap_or(first.0);
+        let latest = run_spans().map(|run_span| run_span.1).max().unwrap_or(end);
         let before = zone.hour_of(UnixMillis(earliest.max(first.0 - reach_ms)));
         let after = latest.saturating_add(1).min(end.saturating_add(reach_ms));
-        loading.load(before.0, first.0)?;
-        loading.load(end, after.min(hot_from.0))?;
-        visits.blocks = loading.blocks;
-        Ok(loading.bytes_left.map(|_| visits))
+        loader.load(before.0, first.0)?;
+        loader.load(end, after.min(hot_from.0))?;
+        visits.blocks = loader.blocks;
+        Ok(loader.bytes_left.map(|_| visits))
     }
 
-    /// About how many events there are.
+    /// Returns the approximate number of events.
     #[must_use]
     pub fn events(&self) -> usize {
         self.blocks.iter().map(|block| block.events).sum()
     }
 
-    /// The blocks of a shard: each has about as many events.
+    /// Returns the blocks of a shard. All shards get about the same number of events.
     pub(super) fn blocks_of(&self, shard: Shard) -> Range<usize> {
-        let events = shard.part_of(self.events() + 1);
+        let events = shard.range_of(self.events() + 1);
         let begun_before = |event: usize| {
             let starts = self
                 .blocks
@@ -139,19 +141,20 @@ impl SiteVisits {
         begun_before(events.start)..begun_before(events.end)
     }
 
-    /// False when memory knows more of the chain: it has all ids that a stored part of it has.
-    pub(super) fn is_current(&self, block: usize, part: &VisitPart) -> bool {
+    /// Returns `false` if a newer version of the segment's run is in memory. The in-memory run has every id of its
+    /// stored segments.
+    pub(super) fn is_current(&self, block: usize, segment: &BlockSegment) -> bool {
         if block < self.in_memory || self.spans_in_memory.is_empty() {
             return true;
         }
-        let (first, last) = part.chain;
-        let spans = self.spans_in_memory.get(&part.visitor);
+        let (first, last) = segment.run;
+        let spans = self.spans_in_memory.get(&segment.visitor);
         !spans.is_some_and(|spans| spans.iter().any(|span| span.0 <= first && last <= span.1))
     }
 }
 
-/// Names the row of a block that cannot be unpacked.
-pub(super) fn damage_in(block: &VisitBlock) -> impl FnOnce(RowError) -> StateError {
+/// Returns a function that adds the block's row to a decoding error.
+pub(super) fn row_error_for(block: &VisitBlock) -> impl FnOnce(RowError) -> StateError {
     let row = SiteRow::Rows(block.hour);
     move |source| StateError::Row { row, source }
 }

@@ -1,4 +1,4 @@
-//! Reads the visits of stored hours, or takes what is known of them.
+//! Loading of the visits of stored hours, through an optional cache.
 
 use std::{ops::ControlFlow, sync::Arc};
 
@@ -9,33 +9,35 @@ use crate::StateError;
 
 use super::block::VisitBlock;
 
-/// Names hours of a site in the store: once they are written anew they have another name.
+/// A cache key for a range of a site's stored hours. The key changes when the hours are rewritten.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub struct StoredHours {
-    /// When stored hours were last written anew.
+pub struct StoredHoursKey {
+    /// The log index at which stored hours were last rewritten.
     pub(crate) written: LogIndex,
-    /// The first one.
+    /// The first hour.
     pub(crate) from: HourStart,
-    /// Where the last one ends, or what is asked of it.
+    /// The end of the last hour, or of its requested part.
     pub(crate) to: HourStart,
 }
 
-/// Reads visits, and may keep what it has read.
+/// Decodes stored hours into visit blocks, possibly with caching.
 pub trait ReadHours {
-    /// The visits of a row.
+    /// Returns the visits of a row.
     ///
     /// # Errors
-    /// When the row is damaged.
+    ///
+    /// Fails if the row is corrupt.
     fn row(&self, row: SiteRow, bytes: &Bytes) -> Result<Arc<VisitBlock>, StateError>;
 
-    /// What `join` makes of the hours; none when they are better left apart. To join them takes longer than to answer a
-    /// question, so only who keeps the block asks for it.
+    /// Returns the result of `join` for these hours, or `None` if they should stay separate. Joining takes longer than
+    /// running a query, so only implementations that cache the block should call `join`.
     ///
     /// # Errors
-    /// When `join` fails.
+    ///
+    /// Fails if `join` fails.
     fn joined(
         &self,
-        _hours: StoredHours,
+        _hours: StoredHoursKey,
         _join: &mut dyn FnMut() -> Result<Option<Arc<VisitBlock>>, StateError>,
     ) -> Result<Option<Arc<VisitBlock>>, StateError> {
         Ok(None)
@@ -51,30 +53,30 @@ where
     }
 }
 
-/// What was loaded so far.
-pub(super) struct Loading<'a> {
+/// Loads blocks within a memory limit.
+pub(super) struct BlockLoader<'a> {
     pub(super) rows: &'a dyn RowReader,
-    pub(super) read: &'a dyn ReadHours,
+    pub(super) hour_reader: &'a dyn ReadHours,
     pub(super) blocks: Vec<Arc<VisitBlock>>,
-    /// None once it was too much.
+    /// `None` once the limit is exceeded.
     pub(super) bytes_left: Option<usize>,
 }
 
-impl Loading<'_> {
-    /// Loads hours, as one block if that is better.
-    pub(super) fn load_joined(&mut self, hours: StoredHours) -> Result<(), StateError> {
+impl BlockLoader<'_> {
+    /// Loads hours, joined into one block if that is worthwhile.
+    pub(super) fn load_joined(&mut self, hours: StoredHoursKey) -> Result<(), StateError> {
         let (from, to) = (hours.from.0, hours.to.0);
         if from >= to {
             return Ok(());
         }
-        let (read, before, bytes_left) = (self.read, self.blocks.len(), self.bytes_left);
-        let joined = read.joined(hours, &mut || {
+        let (hour_reader, before, bytes_left) = (self.hour_reader, self.blocks.len(), self.bytes_left);
+        let joined = hour_reader.joined(hours, &mut || {
             self.load(from, to)?;
-            let apart = self.blocks.get(before..).unwrap_or_default();
+            let separate = self.blocks.get(before..).unwrap_or_default();
             if self.bytes_left.is_none() {
                 return Ok(None);
             }
-            Ok(VisitBlock::join(apart).map(Arc::new))
+            Ok(VisitBlock::join(separate).map(Arc::new))
         })?;
         match joined {
             Some(joined) => {
@@ -103,7 +105,7 @@ impl Loading<'_> {
             if self.bytes_left.is_none() {
                 return ControlFlow::Break(());
             }
-            match self.read.row(row, &bytes) {
+            match self.hour_reader.row(row, &bytes) {
                 Ok(block) => {
                     self.add(block);
                     ControlFlow::Continue(())

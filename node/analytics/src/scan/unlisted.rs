@@ -1,48 +1,49 @@
-//! Events that only sums know of: a visit lists the first thousand of an hour, and none from before there were lists.
+//! Unlisted events, which exist only in sums. A visit lists only its first thousand events per hour, and none that
+//! predate event lists.
 
 use ringtail_proto::HourStart;
 
 use crate::{
     Money, money,
-    rows::event_columns::{EventColumn, number_of},
+    rows::event_columns::{EventColumn, kind_code},
     visit::{
-        applied_event::EventKind, derive::PartTotals, sums::PartSums, touch_sum::TouchKind,
-        views::Views,
+        applied_event::EventKind, derive::SegmentTotals, sums::SegmentSums, hit_sum::HitKind,
+        views::EntryExitViews,
     },
 };
 
-use super::block::{VisitBlock, VisitPart};
+use super::block::{VisitBlock, BlockSegment};
 
-/// Those of one part.
+/// The unlisted events of one segment.
 #[derive(Clone, Debug)]
 pub(super) struct UnlistedEvents {
-    pub(super) totals: PartTotals,
+    pub(super) totals: SegmentTotals,
     pub(super) revenue: Vec<Money>,
-    /// The first and the latest view of all.
-    pub(super) views: Views,
-    /// Their hour, if they came before events were listed.
-    pub(super) old_hour: Option<HourStart>,
+    /// The first and last page view among all of the segment's events.
+    pub(super) views: EntryExitViews,
+    /// The hour of the events, if they predate event lists.
+    pub(super) legacy_hour: Option<HourStart>,
 }
 
 impl UnlistedEvents {
-    /// All events of a part but the listed ones.
-    pub(super) fn of(
+    /// Subtracts a segment's listed events from its sums over all events.
+    pub(super) fn new(
         block: &VisitBlock,
-        part: &VisitPart,
-        all: &PartSums,
-        old_hour: Option<HourStart>,
+        segment: &BlockSegment,
+        all: &SegmentSums,
+        legacy_hour: Option<HourStart>,
     ) -> Self {
         let (views, all) = (all.views, &all.sums);
-        let listed = block.totals(part);
+        let listed = block.totals(segment);
         let (mut goals, mut listed_revenue) = (0, Vec::new());
-        let details = block.part_values(EventColumn::Details, part);
-        for (kind, details) in block.kinds(part).iter().zip(details) {
-            let is_counted = *kind != number_of(EventKind::Engagement);
+        let details = block.segment_values(EventColumn::Details, segment);
+        for (kind, details) in block.kinds(segment).iter().zip(details) {
+            let is_counted = *kind != kind_code(EventKind::Engagement);
             let values = block.values().filter(|_| is_counted);
             let Some(details) = values.and_then(|values| values.details(details)) else {
                 continue;
             };
-            let is_goal = details.values.iter().map(|it| it.kind == TouchKind::GOAL);
+            let is_goal = details.values.iter().map(|it| it.kind == HitKind::GOAL);
             goals += is_goal.map(u32::from).sum::<u32>();
             if let Some(money) = details.revenue {
                 money::add(&mut listed_revenue, money);
@@ -50,11 +51,11 @@ impl UnlistedEvents {
         }
         let mut revenue = all.revenue.clone();
         for money in listed_revenue {
-            // Sums wrap, so that this gives what is left in every case.
+            // Sums wrap, so the subtraction always gives the correct rest.
             money::subtract(&mut revenue, money);
         }
         Self {
-            totals: PartTotals {
+            totals: SegmentTotals {
                 events: all.events.saturating_sub(listed.events),
                 pageviews: all.pageviews.saturating_sub(listed.pageviews),
                 interactions: all.interactions.saturating_sub(listed.interactions),
@@ -63,7 +64,7 @@ impl UnlistedEvents {
             },
             revenue,
             views,
-            old_hour,
+            legacy_hour,
         }
     }
 }

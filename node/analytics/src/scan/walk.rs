@@ -1,111 +1,112 @@
-//! The order in which shards take the visits of a question.
+//! The order in which shards process the visits of a query.
 //!
-//! Each shard has a run of blocks, and the visitors who begin in them, so that it looks at few dictionaries. What all need
-//! is made once, by whoever comes first.
+//! Each shard takes a range of blocks and the visitors that first appear in them, so it touches few dictionaries.
+//! Shared data is computed once, by the first shard that needs it.
 
 use std::{ops::Range, sync::OnceLock};
 
 use super::{
-    block::VisitPart,
-    condition::Passes,
-    fold::Fold,
-    question::{Question, ScanError, ScanLimits, Scanned},
-    returning::Returning,
+    block::BlockSegment,
+    evaluator::SegmentMatch,
+    fold::ScanFold,
+    query::{ScanQuery, ScanError, ScanLimits, ScanResult},
+    returning::ReturningVisitors,
     site_visits::{Shard, SiteVisits},
-    whole_visits::{BlockPart, PartAt, visits},
+    whole_visits::{SegmentRef, SegmentLocation, for_each_visit},
 };
 
-/// So many lone visits are counted between two looks at the limits.
-const VISITS_BETWEEN_LOOKS: usize = 256;
-/// Parts of returning visitors are sorted in so many piles, by the lowest bits of their ids.
-const PILES: usize = 16;
+/// The number of visits counted between two checks of the limits.
+const VISITS_PER_LIMIT_CHECK: usize = 256;
+/// The segments of returning visitors are sorted in this many bins, chosen by the lowest bits of the visitor id.
+const BINS: usize = 16;
 
-/// One question about visits, shared by its shards.
+/// The state of one scan, shared by its shards.
 pub struct Scan<'a> {
     visits: &'a SiteVisits,
-    question: &'a Question,
-    /// By block.
+    query: &'a ScanQuery,
+    /// One per block.
     candidates: Vec<OnceLock<Result<Candidates, ScanError>>>,
-    returning: OnceLock<Returning>,
-    /// By block.
-    companies: Vec<OnceLock<Company>>,
-    piles: [OnceLock<Vec<PartAt>>; PILES],
+    find_returning_visitors: OnceLock<ReturningVisitors>,
+    /// One per block.
+    splits: Vec<OnceLock<SplitCandidates>>,
+    bins: [OnceLock<Vec<SegmentLocation>>; BINS],
 }
 
-/// The parts of a block that the filter may leave something of.
+/// The segments of a block that may match the filter.
 #[derive(Default)]
 struct Candidates {
-    /// By part.
-    passes: Vec<Passes>,
-    /// Visitor and position of whole visits.
+    /// One per segment.
+    passes: Vec<SegmentMatch>,
+    /// The visitor and index of each segment that is a whole visit.
     whole: Vec<(u64, u32)>,
-    /// The same of all parts whose chains go on in other hours.
+    /// The visitor and index of each segment whose run continues in other hours.
     partial: Vec<(u64, u32)>,
-    /// The visitors of those of them that may pass.
+    /// The visitors of the partial segments that may match.
     partial_visitors: Vec<u64>,
 }
 
-/// Those parts by what belongs together with them.
+/// The candidates of a block, split by whether other segments may belong to the same visitor.
 #[derive(Default)]
-struct Company {
-    /// Nothing: each is a whole visit, and no other block has anything of its visitor. True where all events pass.
-    alone: Vec<(u32, bool)>,
-    /// Maybe parts elsewhere; by pile.
-    others: [Vec<PartAt>; PILES],
+struct SplitCandidates {
+    /// Whole visits whose visitor occurs in no other block. The flag is `true` if all events match.
+    standalone: Vec<(u32, bool)>,
+    /// Segments whose visitor may have other segments, by bin.
+    linked: [Vec<SegmentLocation>; BINS],
 }
 
 impl<'a> Scan<'a> {
-    /// For a question whose buckets lie in the range of the visits.
+    /// Creates a scan. The query's buckets must lie within the range of `visits`.
     #[must_use]
-    pub fn new(visits: &'a SiteVisits, question: &'a Question) -> Self {
+    pub fn new(visits: &'a SiteVisits, query: &'a ScanQuery) -> Self {
         Self {
             visits,
-            question,
+            query,
             candidates: visits.blocks.iter().map(|_| OnceLock::new()).collect(),
-            returning: OnceLock::new(),
-            companies: visits.blocks.iter().map(|_| OnceLock::new()).collect(),
-            piles: Default::default(),
+            find_returning_visitors: OnceLock::new(),
+            splits: visits.blocks.iter().map(|_| OnceLock::new()).collect(),
+            bins: Default::default(),
         }
     }
 
-    /// Counts the visitors of a shard. Shards may run at the same time or one after the other.
+    /// Runs the scan for the visitors of one shard. Shards can run concurrently or sequentially.
     ///
     /// # Errors
-    /// When a limit is reached or a row is damaged.
-    pub fn count(&self, shard: Shard, limits: &ScanLimits<'_>) -> Result<Scanned, ScanError> {
+    ///
+    /// Fails if a limit is reached or a row is corrupt.
+    pub fn count(&self, shard: Shard, limits: &ScanLimits<'_>) -> Result<ScanResult, ScanError> {
         let blocks = &self.visits.blocks;
         let own = self.visits.blocks_of(shard);
-        let mut fold = Fold::new(self.question, blocks);
-        let candidates = share(&self.candidates, &own, |at| {
+        let mut fold = ScanFold::new(self.query, blocks);
+        let candidates = compute_shared(&self.candidates, &own, |index| {
             fold.check(limits)?;
-            Ok(self.find_candidates(at, fold.sieve(at)?))
+            Ok(self.find_candidates(index, fold.prefilter(index)?))
         });
         let candidates = candidates.into_iter().map(Result::as_ref);
         let candidates: Vec<_> = candidates.collect::<Result<_, _>>().map_err(Clone::clone)?;
-        let returning = self.returning.get_or_init(|| returning(&candidates));
-        let companies = share(&self.companies, &own, |at| {
-            let candidates = candidates.get(at);
-            candidates.map_or_else(Company::default, |it| self.company(at, it, returning))
+        let returning = self.find_returning_visitors.get_or_init(|| find_returning_visitors(&candidates));
+        let splits = compute_shared(&self.splits, &own, |index| {
+            let candidates = candidates.get(index);
+            candidates.map_or_else(SplitCandidates::default, |it| self.split_candidates(index, it, returning))
         });
-        let others = self.by_first_block(&companies, shard, &own);
-        let all = (0..).zip(blocks).zip(companies).skip(own.start);
-        for (((at, block), company), others) in all.zip(others) {
-            for numbers in company.alone.chunks(VISITS_BETWEEN_LOOKS) {
-                fold.fetch(numbers.iter().map(|(number, _)| (at, *number)));
-                for (number, all_pass) in numbers {
-                    match BlockPart::new(at, block, *number) {
-                        Some(part) if *all_pass => fold.count_passing(part),
-                        part => fold.count(part.as_slice()),
+        let linked = self.by_first_block(&splits, shard, &own);
+        let all = (0..).zip(blocks).zip(splits).skip(own.start);
+        for (((index, block), split), linked) in all.zip(linked) {
+            for numbers in split.standalone.chunks(VISITS_PER_LIMIT_CHECK) {
+                fold.prefetch(numbers.iter().map(|(number, _)| (index, *number)));
+                for (number, all_match) in numbers {
+                    match SegmentRef::new(index, block, *number) {
+                        Some(segment) if *all_match => fold.count_passing(segment),
+                        segment => fold.count(segment.as_slice()),
                     }
                 }
                 fold.check(limits)?;
             }
-            for visitors in others.chunks(VISITS_BETWEEN_LOOKS) {
-                let places = visitors.iter().copied().flatten();
-                fold.fetch(places.map(|place| (place.block, place.part)));
-                for parts in visitors {
-                    visits(blocks, parts, |parts| {
-                        fold.count(parts);
+            for visitors in linked.chunks(VISITS_PER_LIMIT_CHECK) {
+                let locations = visitors.iter().copied().flatten();
+                fold.prefetch(locations.map(|location| (location.block, location.segment)));
+                for segments in visitors {
+                    for_each_visit(blocks, segments, |segments| {
+                        fold.count(segments);
                         fold.check(limits)
                     })?;
                 }
@@ -114,90 +115,91 @@ impl<'a> Scan<'a> {
         fold.finish(limits)
     }
 
-    fn parts(&self, block: usize) -> &[VisitPart] {
+    fn segments(&self, block: usize) -> &[BlockSegment] {
         let block = self.visits.blocks.get(block);
-        block.map_or(&[], |block| block.parts())
+        block.map_or(&[], |block| block.segments())
     }
 
-    fn find_candidates(&self, block: usize, passes: Vec<Passes>) -> Candidates {
+    fn find_candidates(&self, block: usize, passes: Vec<SegmentMatch>) -> Candidates {
         let mut found = Candidates::default();
-        let buckets = &self.question.buckets;
+        let buckets = &self.query.buckets;
         let Some((first, last)) = buckets.first().zip(buckets.last()) else {
             return found;
         };
         found
             .whole
-            .reserve(passes.iter().filter(|it| **it != Passes::No).count());
-        for ((number, part), passes) in (0..).zip(self.parts(block)).zip(&passes) {
-            let may_pass = *passes != Passes::No;
-            let is_whole = part.has_whole_chain();
-            let is_in_range = part.chain.0 < last.end.0 && part.chain.1 >= first.start.0;
-            if is_whole && !may_pass || !is_in_range || !self.visits.is_current(block, part) {
+            .reserve(passes.iter().filter(|it| **it != SegmentMatch::No).count());
+        for ((number, segment), passes) in (0..).zip(self.segments(block)).zip(&passes) {
+            let may_pass = *passes != SegmentMatch::No;
+            let is_whole = segment.has_whole_run();
+            let is_in_range = segment.run.0 < last.end.0 && segment.run.1 >= first.start.0;
+            if is_whole && !may_pass || !is_in_range || !self.visits.is_current(block, segment) {
                 continue;
             }
             if is_whole {
-                found.whole.push((part.visitor, number));
+                found.whole.push((segment.visitor, number));
             } else {
-                found.partial.push((part.visitor, number));
+                found.partial.push((segment.visitor, number));
                 found
                     .partial_visitors
-                    .extend(may_pass.then_some(part.visitor));
+                    .extend(may_pass.then_some(segment.visitor));
             }
         }
         Candidates { passes, ..found }
     }
 
-    fn company(&self, block: usize, candidates: &Candidates, returning: &Returning) -> Company {
-        let mut alone = Vec::with_capacity(candidates.whole.len());
+    fn split_candidates(&self, block: usize, candidates: &Candidates, returning: &ReturningVisitors) -> SplitCandidates {
+        let mut standalone = Vec::with_capacity(candidates.whole.len());
         let mut numbers = Vec::new();
         for (visitor, number) in &candidates.whole {
-            match returning.has(*visitor) {
+            match returning.may_contain(*visitor) {
                 true => numbers.push(*number),
                 false => {
                     let passes = candidates.passes.get(*number as usize);
-                    alone.push((*number, passes == Some(&Passes::Yes)));
+                    standalone.push((*number, passes == Some(&SegmentMatch::Yes)));
                 }
             }
         }
         let partial = candidates.partial.iter();
-        let partial = partial.filter(|(visitor, _)| returning.has(*visitor));
+        let partial = partial.filter(|(visitor, _)| returning.may_contain(*visitor));
         numbers.extend(partial.map(|(_, number)| number));
-        // In a loop of its own the parts come from memory side by side.
-        let parts = self.parts(block);
-        let places = numbers.into_iter().filter_map(|number| {
-            let part = parts.get(number as usize)?;
-            Some(PartAt::new(part, block, number))
+        // A separate loop lets the memory loads of the segments overlap.
+        let segments = self.segments(block);
+        let locations = numbers.into_iter().filter_map(|number| {
+            let segment = segments.get(number as usize)?;
+            Some(SegmentLocation::new(segment, block, number))
         });
-        let places: Vec<PartAt> = places.collect();
-        let mut others: [Vec<PartAt>; PILES] = Default::default();
-        for place in places {
-            if let Some(pile) = others.get_mut(place.visitor as usize % PILES) {
-                pile.push(place);
+        let locations: Vec<SegmentLocation> = locations.collect();
+        let mut linked: [Vec<SegmentLocation>; BINS] = Default::default();
+        for location in locations {
+            if let Some(bin) = linked.get_mut(location.visitor as usize % BINS) {
+                bin.push(location);
             }
         }
-        Company { alone, others }
+        SplitCandidates { standalone, linked }
     }
 
-    /// For each of a shard's blocks the returning visitors who begin in it, with their parts in order.
+    /// Returns, for each block of a shard, the returning visitors that first appear in it, with their segments in
+    /// order.
     fn by_first_block(
         &self,
-        companies: &[&Company],
+        splits: &[&SplitCandidates],
         shard: Shard,
         blocks: &Range<usize>,
-    ) -> Vec<Vec<&[PartAt]>> {
-        let piles = share(&self.piles, &shard.part_of(PILES), |pile| {
-            let parts = companies.iter().filter_map(|it| it.others.get(pile));
-            let mut parts = parts.map(Vec::as_slice).collect::<Vec<_>>().concat();
-            parts.sort_unstable();
-            parts
+    ) -> Vec<Vec<&[SegmentLocation]>> {
+        let bins = compute_shared(&self.bins, &shard.range_of(BINS), |bin| {
+            let segments = splits.iter().filter_map(|it| it.linked.get(bin));
+            let mut segments = segments.map(Vec::as_slice).collect::<Vec<_>>().concat();
+            segments.sort_unstable();
+            segments
         });
         let mut by_block = vec![Vec::new(); blocks.len()];
-        for pile in piles {
-            for parts in pile.chunk_by(|one, other| one.visitor == other.visitor) {
-                let first = parts.first().map_or(0, |first| first.block as usize);
+        for bin in bins {
+            for segments in bin.chunk_by(|one, other| one.visitor == other.visitor) {
+                let first = segments.first().map_or(0, |first| first.block as usize);
                 let own = first.checked_sub(blocks.start);
                 if let Some(visitors) = own.and_then(|own| by_block.get_mut(own)) {
-                    visitors.push(parts);
+                    visitors.push(segments);
                 }
             }
         }
@@ -205,12 +207,12 @@ impl<'a> Scan<'a> {
     }
 }
 
-/// The visitors whose candidates do not all stand side by side, and some others.
-fn returning(blocks: &[&Candidates]) -> Returning {
+/// Returns a filter of the visitors whose candidates are not all adjacent, with some false positives.
+fn find_returning_visitors(blocks: &[&Candidates]) -> ReturningVisitors {
     let visitors = blocks
         .iter()
         .map(|it| it.whole.len() + 2 * it.partial_visitors.len());
-    let mut found = Returning::new(visitors.sum());
+    let mut found = ReturningVisitors::new(visitors.sum());
     for block in blocks {
         let mut last = None;
         for (visitor, _) in &block.whole {
@@ -226,15 +228,16 @@ fn returning(blocks: &[&Candidates]) -> Returning {
     found
 }
 
-/// All values, each made once. A shard makes its own first, then helps the others from their ends.
-fn share<'a, T>(
+/// Computes each value once and returns all of them. A shard computes its own range first and then helps the others,
+/// starting from the end.
+fn compute_shared<'a, T>(
     values: &'a [OnceLock<T>],
     own: &Range<usize>,
-    mut make: impl FnMut(usize) -> T,
+    mut compute: impl FnMut(usize) -> T,
 ) -> Vec<&'a T> {
-    for at in own.clone().chain((0..values.len()).rev()) {
-        if let Some(value) = values.get(at) {
-            value.get_or_init(|| make(at));
+    for index in own.clone().chain((0..values.len()).rev()) {
+        if let Some(value) = values.get(index) {
+            value.get_or_init(|| compute(index));
         }
     }
     values.iter().map(OnceLock::wait).collect()

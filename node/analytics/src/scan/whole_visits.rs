@@ -1,4 +1,4 @@
-//! From parts in many blocks to whole visits, those of one visitor one after the other.
+//! Assembly of segments from many blocks into whole visits, visitor by visitor.
 
 use std::sync::Arc;
 
@@ -7,107 +7,107 @@ use smallvec::SmallVec;
 use crate::{ValueId, visit::derive::VISIT_HOURS_MAX, zone::HOUR_MS};
 
 use super::{
-    block::{VisitBlock, VisitPart},
+    block::{VisitBlock, BlockSegment},
     event_set::EventSet,
-    question::ScanError,
-    seen::At,
+    query::ScanError,
+    refs::ValueRef,
     unlisted::UnlistedEvents,
 };
 
-/// Where a part is, behind what the parts of a visit have in common.
+/// The location of a segment, preceded by the fields that sort the segments of a visit together.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct PartAt {
+pub(super) struct SegmentLocation {
     pub(super) visitor: u64,
-    chain_first_ms: i64,
+    run_first_ms: i64,
     hour_ms: i64,
     pub(super) block: u32,
-    pub(super) part: u32,
+    pub(super) segment: u32,
 }
 
-impl PartAt {
-    /// Of a part with its number in a block.
-    pub(super) const fn new(part: &VisitPart, block: usize, number: u32) -> Self {
+impl SegmentLocation {
+    /// Creates the location of the segment at index `number` of a block.
+    pub(super) const fn new(segment: &BlockSegment, block: usize, number: u32) -> Self {
         Self {
-            visitor: part.visitor,
-            chain_first_ms: part.chain.0,
-            hour_ms: part.hour.0,
+            visitor: segment.visitor,
+            run_first_ms: segment.run.0,
+            hour_ms: segment.hour.0,
             block: block as u32,
-            part: number,
+            segment: number,
         }
     }
 }
 
-/// A visit's part with its block.
+/// A visit segment together with its block.
 #[derive(Clone, Copy)]
-pub(super) struct BlockPart<'a> {
-    /// Position of the block.
-    pub(super) at: u32,
+pub(super) struct SegmentRef<'a> {
+    /// The index of the block.
+    pub(super) block_index: u32,
     pub(super) block: &'a VisitBlock,
-    pub(super) part: &'a VisitPart,
-    /// Position of the part in the block.
+    pub(super) segment: &'a BlockSegment,
+    /// The index of the segment in the block.
     number: u32,
 }
 
-impl<'a> BlockPart<'a> {
-    /// The part of this number in the block at a position.
-    pub(super) fn new(at: u32, block: &'a VisitBlock, number: u32) -> Option<Self> {
-        let part = block.parts().get(number as usize)?;
+impl<'a> SegmentRef<'a> {
+    /// Returns the segment at index `number` of a block.
+    pub(super) fn new(block_index: u32, block: &'a VisitBlock, number: u32) -> Option<Self> {
+        let segment = block.segments().get(number as usize)?;
         Some(Self {
-            at,
+            block_index,
             block,
-            part,
+            segment,
             number,
         })
     }
 
-    /// Its listed events, in order.
+    /// Returns the segment's listed events, in order.
     pub(super) fn events(&self) -> impl Iterator<Item = EventSet> {
-        EventSet::at(self.at, self.part.positions())
+        EventSet::for_range(self.block_index, self.segment.positions())
     }
 
-    /// Its events that are not listed.
+    /// Returns the segment's unlisted events.
     pub(super) fn unlisted(&self) -> Option<&'a UnlistedEvents> {
         self.block.unlisted(self.number)
     }
 
-    /// An instant of its hour.
+    /// Converts an offset within the segment's hour to a Unix time.
     pub(super) fn time_ms(&self, offset_ms: u32) -> i64 {
-        self.part.hour.0 + i64::from(offset_ms)
+        self.segment.hour.0 + i64::from(offset_ms)
     }
 
-    /// Where a value of its dictionary stands.
-    pub(super) const fn value_at(&self, id: ValueId) -> At {
-        At { block: self.at, id }
+    /// Returns a reference to a value in the block's dictionary.
+    pub(super) const fn value_at(&self, id: ValueId) -> ValueRef {
+        ValueRef { block: self.block_index, id }
     }
 }
 
-/// Cuts the ordered parts of a visitor into visits, as [`crate::visit::derive::visits`] does.
-pub(super) fn visits<'a>(
+/// Splits a visitor's ordered segments into visits, as [`crate::visit::derive::for_each_visit`] does.
+pub(super) fn for_each_visit<'a>(
     blocks: &'a [Arc<VisitBlock>],
-    places: &[PartAt],
-    mut each: impl FnMut(&[BlockPart<'a>]) -> Result<(), ScanError>,
+    locations: &[SegmentLocation],
+    mut each: impl FnMut(&[SegmentRef<'a>]) -> Result<(), ScanError>,
 ) -> Result<(), ScanError> {
-    let mut visit: SmallVec<[BlockPart<'a>; 4]> = SmallVec::new();
-    // Whose it is, and when its last hour begins.
-    let mut first: Option<(&PartAt, i64)> = None;
-    for place in places {
-        let Some(block) = blocks.get(place.block as usize) else {
+    let mut visit: SmallVec<[SegmentRef<'a>; 4]> = SmallVec::new();
+    // The first segment of the current visit, and the time at which the visit must end.
+    let mut first: Option<(&SegmentLocation, i64)> = None;
+    for location in locations {
+        let Some(block) = blocks.get(location.block as usize) else {
             continue;
         };
-        let Some(part) = BlockPart::new(place.block, block, place.part) else {
+        let Some(segment) = SegmentRef::new(location.block, block, location.segment) else {
             continue;
         };
-        let is_same_chain =
-            first.is_some_and(|(first, _)| first.chain_first_ms == place.chain_first_ms);
-        let goes_on = is_same_chain && first.is_some_and(|(_, end_ms)| place.hour_ms < end_ms);
-        if !goes_on {
+        let is_same_run =
+            first.is_some_and(|(first, _)| first.run_first_ms == location.run_first_ms);
+        let continues = is_same_run && first.is_some_and(|(_, end_ms)| location.hour_ms < end_ms);
+        if !continues {
             if !visit.is_empty() {
                 each(&visit)?;
             }
             visit.clear();
-            first = Some((place, end_of_visit(place, is_same_chain)));
+            first = Some((location, end_of_visit(location, is_same_run)));
         }
-        visit.push(part);
+        visit.push(segment);
     }
     match visit.is_empty() {
         true => Ok(()),
@@ -115,15 +115,15 @@ pub(super) fn visits<'a>(
     }
 }
 
-/// A visit takes so many hours from its first one on. Where a chain's beginning was not loaded, its visits follow each other
-/// without a pause.
-fn end_of_visit(first: &PartAt, is_next_of_chain: bool) -> i64 {
+/// Returns the time at which a visit must end, [`VISIT_HOURS_MAX`] hours after its first hour starts. If the start of
+/// the run was not loaded, its visits are assumed to follow each other without a gap.
+fn end_of_visit(first: &SegmentLocation, is_next_in_run: bool) -> i64 {
     const VISIT_MS: i64 = VISIT_HOURS_MAX * HOUR_MS;
-    let since_chain_ms = first.hour_ms - first.chain_first_ms;
-    let begun_ms = match is_next_of_chain || since_chain_ms < 0 {
+    let since_run_ms = first.hour_ms - first.run_first_ms;
+    let elapsed_ms = match is_next_in_run || since_run_ms < 0 {
         true => 0,
-        // The chain's first hour begins up to an hour before its first event.
-        false => (since_chain_ms + HOUR_MS - 1) / HOUR_MS * HOUR_MS % VISIT_MS,
+        // The run's first hour starts up to an hour before its first event.
+        false => (since_run_ms + HOUR_MS - 1) / HOUR_MS * HOUR_MS % VISIT_MS,
     };
-    first.hour_ms - begun_ms + VISIT_MS
+    first.hour_ms - elapsed_ms + VISIT_MS
 }

@@ -1,4 +1,4 @@
-//! From memory to rows: one batch that brings the store to the state's index.
+//! Checkpoints: one batch of writes that brings the store up to the state's log index.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -7,43 +7,45 @@ use ringtail_proto::{HourStart, RowReader, RowWrite, SiteRow};
 
 use super::{
     error::StateError,
-    site_row::{SiteRowBody, StoredSettings, Tail, encode_hot},
+    site_row::{SiteRowBody, StoredSettings, SiteRowTrailer, encode_hot},
     site_state::{REBUILD_BYTES_MIN, SiteState},
-    store_hours::read_hour,
+    hour_cache::read_hour,
 };
 use crate::{
     Dimension,
-    cell::{HourPage, fold_dimension, fold_hour, remove_pages_over},
+    cell::{HourRollup, fold_dimension, fold_hour, remove_rollups_covering},
     interner::Interner,
     rows::{
-        hour_rows::Touches,
-        stored_hour::{StoredChains, StoredHour, rows_of_chain},
-        stored_values::Transfer,
+        hour_rows::HitSelection,
+        stored_hour::{StoredRuns, StoredHour, rows_of_run},
+        stored_values::ValueTransfer,
     },
-    visit::chain::Chain,
+    visit::event_run::EventRun,
 };
 
-/// With more hot rows than this all chains are written anew, into one.
+/// With this many hot rows, all event runs are rewritten into one row.
 const HOT_ROWS_MAX: usize = 128;
 
 impl SiteState {
-    /// The rows that bring the store from the last checkpoint to this state. Afterwards the state is clean: late events are
-    /// merged, hours that left the hot window are rows and pages, chains that nothing can join any more are gone.
+    /// Returns the writes that bring the store from the last checkpoint to this state. Afterwards the state is clean:
+    /// late events are merged, hours that left the hot window are stored as rows and rollups, and event runs that no
+    /// event can join any more are evicted.
     ///
-    /// If the store refuses the rows, the state must be thrown away.
+    /// If the store rejects the writes, the state must be discarded.
     ///
     /// # Errors
-    /// When a row that is needed cannot be read; the state must then be thrown away.
+    ///
+    /// Fails if a required row cannot be read. The state must then be discarded.
     pub fn checkpoint(&mut self, rows: &dyn RowReader) -> Result<Vec<RowWrite>, StateError> {
         self.merge_late(rows)?;
         self.keep_sources(rows)?;
         let mut writes = Vec::new();
         if let Some(hot_from) = self.hot_from {
-            self.leave_hours(hot_from, rows, &mut writes)?;
+            self.advance_hot_window(hot_from, rows, &mut writes)?;
         }
         self.dedup
-            .checkpoint(self.stamp, self.index, rows, &mut writes)?;
-        self.lines.checkpoint(self.stamp, rows, &mut writes)?;
+            .checkpoint(self.leader_time, self.index, rows, &mut writes)?;
+        self.lines.checkpoint(self.leader_time, rows, &mut writes)?;
         if self.interner.bytes() >= self.rebuild_at_bytes {
             self.rebuild_dictionary();
         }
@@ -54,12 +56,13 @@ impl SiteState {
         });
         self.dirty_since = None;
         self.incomplete_since = None;
-        self.is_checkpoint_wanted = false;
+        self.is_checkpoint_requested = false;
         Ok(writes)
     }
 
-    /// Moves the hot window up to the stamp; writes hours that left it and hours whose rows are out of date.
-    fn leave_hours(
+    /// Advances the hot window to the leader timestamp, and writes the hours that left it and those whose rows are
+    /// stale.
+    fn advance_hot_window(
         &mut self,
         old_hot_from: HourStart,
         rows: &dyn RowReader,
@@ -68,26 +71,26 @@ impl SiteState {
         let settings = self.settings.clone();
         let zone = &settings.zone;
         let hot_from = zone
-            .previous_hour(zone.hour_of(self.stamp))
+            .previous_hour(zone.hour_of(self.leader_time))
             .max(old_hot_from);
         let left = self.hours.range(..hot_from).map(|(hour, _)| *hour);
         self.stale.extend(left);
         let stale = std::mem::take(&mut self.stale);
         if let Some(first) = stale.first().filter(|hour| **hour < old_hot_from) {
-            self.rewritten.note(*first, self.index);
+            self.rewrite_log.record(*first, self.index);
         }
         stale
             .iter()
-            .for_each(|hour| self.hour_visitors.forget(*hour));
+            .for_each(|hour| self.hour_visitors.invalidate(*hour));
         self.write_hours(&stale, old_hot_from, rows, writes)?;
         self.hours.retain(|hour, _| *hour >= hot_from);
-        self.chains
-            .evict(|chain| chain.last_ms().saturating_add(settings.visit_timeout_ms) < hot_from.0);
+        self.runs
+            .evict(|run| run.last_ms().saturating_add(settings.visit_timeout_ms) < hot_from.0);
         self.hot_from = Some(hot_from);
         Ok(())
     }
 
-    /// Rows and pages of these hours; the store has rows of those before `stored_before`.
+    /// Writes the rows and rollups of these hours. Hours before `stored_before` already have rows in the store.
     fn write_hours(
         &self,
         stale: &BTreeSet<HourStart>,
@@ -95,10 +98,10 @@ impl SiteState {
         rows: &dyn RowReader,
         writes: &mut Vec<RowWrite>,
     ) -> Result<(), StateError> {
-        let mut chains: HashMap<HourStart, Vec<&Chain>> = HashMap::new();
-        for chain in self.chains.iter() {
-            for part in chain.parts.iter().filter(|part| stale.contains(&part.hour)) {
-                chains.entry(part.hour).or_default().push(chain);
+        let mut runs: HashMap<HourStart, Vec<&EventRun>> = HashMap::new();
+        for run in self.runs.iter() {
+            for segment in run.segments.iter().filter(|segment| stale.contains(&segment.hour)) {
+                runs.entry(segment.hour).or_default().push(run);
             }
         }
         for hour in stale {
@@ -106,18 +109,18 @@ impl SiteState {
                 true => read_hour(rows, *hour)?,
                 false => None,
             };
-            let chains = chains.remove(hour).unwrap_or_default();
-            let stored = self.refold(*hour, stored.unwrap_or_default(), chains);
+            let runs = runs.remove(hour).unwrap_or_default();
+            let stored = self.merge_with_stored(*hour, stored.unwrap_or_default(), runs);
             let encoded = stored.encode();
             let key = self.settings.sketch_key;
-            let page = match stored.lists_events() {
+            let rollup = match stored.lists_events() {
                 true => {
-                    let rows = stored.hour_rows(Touches::Of(Dimension::Total));
+                    let rows = stored.hour_rows(HitSelection::Of(Dimension::Total));
                     let total = fold_dimension(rows.iter(), &rows, Dimension::Total, key);
-                    HourPage::encode_total(total, &encoded)
+                    HourRollup::encode_total(total, &encoded)
                 }
                 false => {
-                    let rows = stored.hour_rows(Touches::All);
+                    let rows = stored.hour_rows(HitSelection::All);
                     fold_hour(rows.iter(), &rows, key).encode()
                 }
             };
@@ -127,9 +130,9 @@ impl SiteState {
             });
             writes.push(RowWrite {
                 row: SiteRow::HourRollup(*hour),
-                value: Some(page),
+                value: Some(rollup),
             });
-            for write in remove_pages_over(rows, &self.settings.zone, *hour)? {
+            for write in remove_rollups_covering(rows, &self.settings.zone, *hour)? {
                 if !writes.contains(&write) {
                     writes.push(write);
                 }
@@ -138,50 +141,51 @@ impl SiteState {
         Ok(())
     }
 
-    /// The rows of an hour as memory knows them: stored rows of chains that memory holds give way to those chains' own.
-    fn refold(&self, hour: HourStart, mut stored: StoredHour, chains: Vec<&Chain>) -> StoredHour {
+    /// Returns the current rows of an hour: the stored rows, with those of in-memory runs replaced by their current
+    /// segments.
+    fn merge_with_stored(&self, hour: HourStart, mut stored: StoredHour, runs: Vec<&EventRun>) -> StoredHour {
         stored.rows.retain(|row| {
             !self
-                .chains
-                .covers(&row.ids, row.chain_first_ms, row.chain_last_ms)
+                .runs
+                .covers(&row.ids, row.run_first_ms, row.run_last_ms)
         });
-        let mut transfer = Transfer::new(self.interner.values(), &mut stored.interner);
-        for chain in chains {
-            for mut row in rows_of_chain(chain, self.interner.values(), |wanted| wanted == hour) {
+        let mut transfer = ValueTransfer::new(self.interner.values(), &mut stored.interner);
+        for run in runs {
+            for mut row in rows_of_run(run, self.interner.values(), |candidate| candidate == hour) {
                 row.remap(&mut transfer);
                 stored.rows.push(row);
             }
         }
         if let Some(sums) = self.hours.get(&hour) {
             stored.minutes.merge(&sums.minutes);
-            stored.folded.merge(&sums.folded);
+            stored.remainder_counts.merge(&sums.remainder_counts);
         }
         stored.cap_values();
         stored
     }
 
-    /// The chains of a big site rest in hot rows, each with the chains that changed since the row before: a chain is written
-    /// once per checkpoint in which it changed. Rows of which nothing counts any more are removed; that takes no longer
-    /// than chains stay in memory. A small site's chains rest in its site row.
+    /// Writes the in-memory event runs. A large site stores them in hot rows, each holding the runs that changed since
+    /// the previous row, so a run is written once per checkpoint in which it changed. A hot row is removed when all of
+    /// its runs are superseded, at the latest when they leave memory. A small site stores its runs in the site row.
     fn write_hot(&mut self, writes: &mut Vec<RowWrite>) {
         let remove = |slot: u8| RowWrite {
             row: SiteRow::Hot(slot),
             value: None,
         };
-        if self.chains.is_small() {
+        if self.runs.is_small() {
             if !self.hot_slots.is_empty() {
                 writes.extend(std::mem::take(&mut self.hot_slots).into_iter().map(remove));
-                self.chains.set_unwritten();
+                self.runs.set_unwritten();
             }
             return;
         }
         if self.hot_slots.len() >= HOT_ROWS_MAX {
-            self.chains.set_unwritten();
+            self.runs.set_unwritten();
         }
         let used: BTreeSet<u8> = self
-            .chains
+            .runs
             .iter()
-            .filter_map(|chain| chain.written_in)
+            .filter_map(|run| run.written_in)
             .collect();
         let mut slots = Vec::new();
         for slot in std::mem::take(&mut self.hot_slots) {
@@ -190,16 +194,16 @@ impl SiteState {
                 false => writes.push(remove(slot)),
             }
         }
-        if self.chains.unwritten().next().is_some() {
+        if self.runs.unwritten().next().is_some() {
             let free = (0..=u8::MAX).find(|slot| !slots.contains(slot));
             let slot = free.expect("there are more slots than HOT_ROWS_MAX");
-            let chains = StoredChains::of(self.chains.unwritten(), self.interner.values());
+            let runs = StoredRuns::from_runs(self.runs.unwritten(), self.interner.values());
             writes.retain(|write| write.row != SiteRow::Hot(slot));
             writes.push(RowWrite {
                 row: SiteRow::Hot(slot),
-                value: Some(encode_hot(&chains)),
+                value: Some(encode_hot(&runs)),
             });
-            self.chains.set_written(slot);
+            self.runs.set_written(slot);
             slots.push(slot);
         }
         self.hot_slots = slots;
@@ -207,15 +211,15 @@ impl SiteState {
 
     fn site_row(&self) -> SiteRowBody {
         let values = self.interner.values();
-        let chains = self
-            .chains
+        let runs = self
+            .runs
             .is_small()
-            .then(|| StoredChains::of(self.chains.with_homes(), values));
+            .then(|| StoredRuns::from_runs(self.runs.with_homes(), values));
         let (recent, recent_values) = self.recent.to_stored(values);
         SiteRowBody {
             index: self.index,
-            stamp: self.stamp,
-            settings: StoredSettings::of(&self.settings),
+            leader_time: self.leader_time,
+            settings: StoredSettings::from_settings(&self.settings),
             timeout_ms_max: self.timeout_ms_max,
             hot_from: self.hot_from,
             first_hour: self.first_hour,
@@ -225,39 +229,40 @@ impl SiteState {
             hours: self
                 .hours
                 .iter()
-                .map(|(hour, sums)| (*hour, sums.minutes.to_stored(), sums.folded.clone()))
+                .map(|(hour, sums)| (*hour, sums.minutes.to_stored(), sums.remainder_counts.clone()))
                 .collect(),
             recent_values,
             recent,
             hot_slots: self.hot_slots.clone(),
-            old_chains: None,
-            tail: Tail {
+            v1_runs: None,
+            trailer: SiteRowTrailer {
                 keeps_source: self.ever_kept_source.then_some(self.settings.keeps_source),
-                chains,
+                runs,
             },
         }
     }
 
-    /// A dictionary of what is in use only. Stored rows have dictionaries of their own, so that none of them changes.
+    /// Rebuilds the dictionary with only the values in use. Stored rows have their own dictionaries and are not
+    /// affected.
     fn rebuild_dictionary(&mut self) {
         let old = std::mem::take(&mut self.interner);
         let mut interner = Interner::default();
-        let mut transfer = Transfer::new(old.values(), &mut interner);
-        self.chains.translate(&mut transfer);
+        let mut transfer = ValueTransfer::new(old.values(), &mut interner);
+        self.runs.translate(&mut transfer);
         self.recent.remap(&mut transfer);
         self.interner = interner;
         self.rebuild_at_bytes = REBUILD_BYTES_MIN.max(2 * self.interner.bytes());
         self.rebuild_caps();
     }
 
-    /// The distinct values of each hot hour, from its parts.
+    /// Recomputes the distinct values of each hot hour from its segments.
     pub(super) fn rebuild_caps(&mut self) {
         let mut caps: BTreeMap<HourStart, super::value_caps::ValueCaps> = BTreeMap::new();
-        for part in self.chains.iter().flat_map(|chain| &chain.parts) {
-            if self.hours.contains_key(&part.hour) {
-                caps.entry(part.hour)
+        for segment in self.runs.iter().flat_map(|run| &run.segments) {
+            if self.hours.contains_key(&segment.hour) {
+                caps.entry(segment.hour)
                     .or_default()
-                    .note_part(part, self.interner.values());
+                    .record_segment(segment, self.interner.values());
             }
         }
         for (hour, caps) in caps {

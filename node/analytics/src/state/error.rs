@@ -1,30 +1,30 @@
-//! What can go wrong with a site's state.
+//! Errors of a site's state.
 
 use ringtail_proto::{RowReadError, SiteRow};
 
-use crate::{cell::PageError, rows::RowError};
+use crate::{cell::RollupDecodeError, rows::RowError};
 
-/// What can go wrong with a site's state: only its rows can.
+/// An error from reading or decoding the rows of a site's state.
 #[derive(Clone, Debug, thiserror::Error)]
 pub enum StateError {
-    /// The store did not answer.
+    /// Reading from the store failed.
     #[error(transparent)]
     Read(#[from] RowReadError),
-    /// A row cannot be used.
+    /// A row cannot be decoded.
     #[error("{row:?}: {source}")]
     Row {
-        /// The row.
+        /// The row's key.
         row: SiteRow,
-        /// What is wrong with it.
+        /// The decoding error.
         source: RowError,
     },
-    /// A row that another one names is absent.
-    #[error("{row:?} is absent, but the site row names it")]
+    /// A row that the site row refers to is missing.
+    #[error("{row:?} is missing, but the site row refers to it")]
     Missing {
-        /// The row.
+        /// The row's key.
         row: SiteRow,
     },
-    /// A page cannot be used.
-    #[error("page: {0}")]
-    Page(#[from] PageError),
+    /// A rollup cannot be decoded.
+    #[error("cannot decode a rollup: {0}")]
+    Rollup(#[from] RollupDecodeError),
 }

@@ -1,16 +1,17 @@
-//! What memory holds of an hour beside its visits.
+//! The in-memory data of an hour other than its visits.
 
 use std::sync::Arc;
 
 use super::value_caps::ValueCaps;
-use crate::rows::{hour_rows::Folded, minute::Minutes};
+use crate::rows::{hour_rows::RemainderCounts, minute::Minutes};
 
-/// Minutes and caps of one hour. For an hour that rests in the store, the minutes are what came since.
+/// The minutes and value caps of one hour. For a stored hour, the minutes hold only the events added since it was
+/// stored.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct HourSums {
     /// Shared with views.
     pub(crate) minutes: Arc<Minutes>,
-    /// Values folded into the remainder.
-    pub(crate) folded: Folded,
+    /// The number of values folded into the remainder.
+    pub(crate) remainder_counts: RemainderCounts,
     pub(crate) caps: ValueCaps,
 }

@@ -2,8 +2,8 @@
 
 use std::hash::{BuildHasher, Hasher};
 
-/// Maps keyed by visitor or event ids: those are keyed hashes, so that one multiplication spreads them enough. Equal on
-/// every replica and in every run, unlike the default hasher.
+/// A hasher builder for maps keyed by visitor or event ids. These ids are already keyed hashes, so one multiplication
+/// spreads them well enough. Unlike the default hasher, it gives the same results on every replica and in every run.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct IdHash;
 
@@ -38,7 +38,7 @@ impl Hasher for IdHasher {
     }
 
     fn write_u64(&mut self, value: u64) {
-        // A multiplication folded onto itself, so that high bits of the input reach low bits of the hash.
+        // A folded multiplication, so that high input bits affect low hash bits.
         let product = u128::from(self.0 ^ value ^ 0x9E37_79B9_7F4A_7C15) * 0xD6E8_FEB8_6659_FD93;
         self.0 = (product as u64) ^ ((product >> 64) as u64);
     }

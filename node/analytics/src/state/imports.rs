@@ -1,23 +1,24 @@
-//! Where imports stand.
+//! Progress tracking for imports.
 
 use std::collections::BTreeMap;
 
 use ringtail_proto::{Text, stored};
 use serde::{Deserialize, Serialize};
 
-/// Most sources of imports that a site remembers. Of logs whose lines are known by themselves, the shortest gives way.
+/// The maximum number of import sources that a site tracks. At the limit, an import whose lines are deduplicated
+/// individually evicts the shortest finished source.
 pub const IMPORT_SOURCES_MAX: usize = 1_000;
-/// Longest name of a source and longest prefix hash.
+/// The maximum length of a source name and of a prefix hash.
 const SOURCE_BYTES_MAX: usize = 256;
 
-/// How far the import of one source came.
+/// The progress of the import of one source.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ImportProgress {
-    /// The highest line applied, from 1.
+    /// The highest line applied, counted from 1.
     pub last_line: u64,
-    /// Hash over all lines up to it.
+    /// The hash of all lines up to `last_line`.
     pub prefix_hash: Vec<u8>,
-    /// The import said that it is finished; a longer file may still resume it.
+    /// Whether the import reported that it is finished. A longer file can still resume it.
     pub is_finished: bool,
 }
 
@@ -27,13 +28,13 @@ pub(crate) struct Imports {
     sources: BTreeMap<Vec<u8>, ImportProgress>,
 }
 
-/// Which events of a marked batch are new.
+/// The result of checking a batch's import mark.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum MarkVerdict {
-    /// Events of lines up to this one were applied before; the others are new.
+    /// Events up to this line were already applied. The others are new.
     AppliedUpTo(u64),
-    /// The mark contradicts itself, leaves a gap, or is one source too many: nothing is applied.
-    Refused,
+    /// The mark is inconsistent, leaves a gap or exceeds the source limit, so nothing is applied.
+    Rejected,
 }
 
 impl Imports {
@@ -47,17 +48,17 @@ impl Imports {
             .map(|(source, progress)| (Text::from_bytes(source.clone().into()), progress))
     }
 
-    /// Judges a mark and, unless it is refused, moves its source up to its last line.
+    /// Checks a mark and, unless it is rejected, advances its source to the mark's last line.
     pub(crate) fn advance(&mut self, mark: &stored::ImportMark, events: usize) -> MarkVerdict {
         let known = self.sources.get(mark.source.as_ref());
         let applied = known.map_or(0, |progress| progress.last_line);
         let leaves_gap = mark.first_line > applied.saturating_add(1);
-        if is_broken_mark(mark, events) || leaves_gap {
-            return MarkVerdict::Refused;
+        if is_invalid_mark(mark, events) || leaves_gap {
+            return MarkVerdict::Rejected;
         }
         let is_full = known.is_none() && self.sources.len() >= IMPORT_SOURCES_MAX;
-        if is_full && !(mark.names_lines && self.forget_shortest()) {
-            return MarkVerdict::Refused;
+        if is_full && !(mark.names_lines && self.evict_shortest()) {
+            return MarkVerdict::Rejected;
         }
         if mark.last_line > applied {
             let progress = self.sources.entry(mark.source.to_vec()).or_default();
@@ -68,8 +69,8 @@ impl Imports {
         MarkVerdict::AppliedUpTo(applied)
     }
 
-    /// Makes room; false while all imports are under way.
-    fn forget_shortest(&mut self) -> bool {
+    /// Evicts the shortest finished source. Returns `false` if all imports are still in progress.
+    fn evict_shortest(&mut self) -> bool {
         let finished = self.sources.iter().filter(|(_, log)| log.is_finished);
         let shortest = finished.min_by_key(|(_, log)| log.last_line);
         let name = shortest.map(|(name, _)| name.clone());
@@ -83,8 +84,8 @@ impl Imports {
     }
 }
 
-/// True when a mark contradicts itself or the number of events that it comes with.
-pub(crate) fn is_broken_mark(mark: &stored::ImportMark, events: usize) -> bool {
+/// Returns whether a mark is inconsistent in itself or with the number of its events.
+pub(crate) fn is_invalid_mark(mark: &stored::ImportMark, events: usize) -> bool {
     mark.lines.len() != events
         || mark.first_line == 0
         || mark.last_line < mark.first_line

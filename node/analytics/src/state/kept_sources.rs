@@ -1,7 +1,9 @@
-//! Sales that are confirmed late: a visit that one opens has the source of the visitor's last visit.
+//! Source attribution for sales that are confirmed late: a visit opened by such a sale keeps the source of the
+//! visitor's previous visit.
 //!
-//! The last visit may rest in the store, and late events may change it: checkpoints look it up, for every such visit in
-//! memory, and bring those into memory whose last visit has changed. So the numbers follow from the events alone.
+//! The previous visit can be in the store, and late events can change it. Each checkpoint therefore looks it up for
+//! every such visit in memory, and loads the stored sales whose previous visit has changed. As a result, the numbers
+//! depend only on the events.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -10,78 +12,78 @@ use smallvec::SmallVec;
 
 use super::{
     error::StateError,
-    hot_chains::ChainAt,
+    hot_runs::RunLocation,
     id_hash::IdMap,
     site_state::SiteState,
-    store_hours::{StoreHours, read_hour},
+    hour_cache::{HourCache, read_hour},
 };
 use crate::{
     Dimension, NO_VALUE, ValueId,
     dedup::IdFilter,
-    rows::{Touches, stored_hour::StoredHour, stored_values::Transfer},
+    rows::{HitSelection, stored_hour::StoredHour, stored_values::ValueTransfer},
     visit::{
-        chain::Chain,
+        event_run::EventRun,
         derive::visits,
-        part::{FirstEvent, Part, Remap},
+        segment::{FirstEvent, VisitSegment, Remap},
     },
     zone::{DAY_MS, HOUR_MS},
 };
 
-/// A visit that ended longer before a sale has nothing to do with it.
+/// The maximum time between the end of a visit and a sale that keeps its source.
 pub(crate) const SOURCE_KEPT_MS_MAX: i64 = 7 * DAY_MS;
 
-/// A chain of visits that opens with a sale.
+/// An event run that starts with a sale.
 struct Sale {
-    at: ChainAt,
+    location: RunLocation,
     ids: SmallVec<[u64; 2]>,
     first_ms: i64,
-    /// The last visit before it in the store.
+    /// The latest earlier visit found in the store.
     stored: Option<LastVisit>,
-    /// What ended before is not looked for.
-    known_ms: i64,
+    /// Visits that ended before this time need not be searched for.
+    search_from_ms: i64,
 }
 
-/// How a visitor came the last time.
+/// The acquisition of a visitor's previous visit.
 #[derive(Clone, Copy)]
 struct LastVisit {
-    /// Its last event, and what tells it from others that ended then.
-    ended: (i64, FirstEvent),
+    /// The time of the visit's last event, with a tie-breaker.
+    end_key: (i64, FirstEvent),
     acquisition: ValueId,
 }
 
 impl LastVisit {
-    fn of(chain: &Chain) -> Option<Self> {
+    fn from_run(run: &EventRun) -> Option<Self> {
         let visits =
-            visits(chain).filter_map(|visit| Some((visit.origin()?, *visit.parts.last()?)));
-        let (origin, part) = visits.last()?;
+            visits(run).filter_map(|visit| Some((visit.origin()?, *visit.segments.last()?)));
+        let (origin, segment) = visits.last()?;
         Some(Self {
-            ended: ended(part),
+            end_key: end_key(segment),
             acquisition: origin.acquisition(),
         })
     }
 }
 
-const fn ended(part: &Part) -> (i64, FirstEvent) {
-    (part.last_ms, part.first)
+const fn end_key(segment: &VisitSegment) -> (i64, FirstEvent) {
+    (segment.last_ms, segment.first)
 }
 
-/// True when a sale at one instant keeps the source of a visit that ended at another.
-const fn reaches(sale_ms: i64, ended_ms: i64) -> bool {
+/// Returns whether a sale at `sale_ms` keeps the source of a visit that ended at `ended_ms`.
+const fn is_within_attribution_window(sale_ms: i64, ended_ms: i64) -> bool {
     ended_ms < sale_ms && sale_ms - ended_ms <= SOURCE_KEPT_MS_MAX
 }
 
-/// Until when sales of some visitors may keep the source of a visit that is not what it was.
+/// For each visitor with a changed visit, the time until which sales can be affected.
 #[derive(Default)]
 pub(super) struct ChangedVisits {
     until_ms: IdMap<u64, i64>,
-    /// Those in which such sales may be.
+    /// The days on which affected sales can occur.
     days: BTreeSet<i64>,
 }
 
 impl ChangedVisits {
-    pub(super) fn note(&mut self, ids: &[u64], first_ms: i64, last_ms: i64) {
+    pub(super) fn record(&mut self, ids: &[u64], first_ms: i64, last_ms: i64) {
         let reach_ms = last_ms.saturating_add(SOURCE_KEPT_MS_MAX);
-        // The hour of the first may begin on the day before.
+        // The hour of the first event can start on the previous day.
         let first_day = (first_ms - HOUR_MS).div_euclid(DAY_MS);
         self.days.extend(first_day..=reach_ms.div_euclid(DAY_MS));
         for id in ids {
@@ -90,29 +92,30 @@ impl ChangedVisits {
         }
     }
 
-    fn concern(&self, ids: &[u64], first_ms: i64) -> bool {
+    fn affects(&self, ids: &[u64], first_ms: i64) -> bool {
         let mut known = ids.iter().filter_map(|id| self.until_ms.get(id));
         known.any(|until_ms| first_ms <= *until_ms)
     }
 }
 
-/// Who was there in hours at rest, as far as those were read for a sale: most need not be read for the next one.
+/// Visitor filters for the stored hours that were read for a sale, so that most need not be read again for the next
+/// one.
 #[derive(Clone, Debug, Default)]
 pub(super) struct HourVisitors {
     hours: BTreeMap<HourStart, IdFilter>,
 }
 
 impl HourVisitors {
-    /// The hour is written anew.
-    pub(super) fn forget(&mut self, hour: HourStart) {
+    /// Drops the filter of an hour that is being rewritten.
+    pub(super) fn invalidate(&mut self, hour: HourStart) {
         self.hours.remove(&hour);
     }
 
-    fn forget_before(&mut self, hour: HourStart) {
+    fn evict_before(&mut self, hour: HourStart) {
         self.hours = self.hours.split_off(&hour);
     }
 
-    fn note(&mut self, hour: HourStart, stored: &StoredHour) {
+    fn record(&mut self, hour: HourStart, stored: &StoredHour) {
         let mut ids: Vec<u64> = stored
             .rows
             .iter()
@@ -121,22 +124,23 @@ impl HourVisitors {
             .collect();
         ids.sort_unstable();
         ids.dedup();
-        self.hours.insert(hour, IdFilter::of(&ids));
+        self.hours.insert(hour, IdFilter::from_hashes(&ids));
     }
 
-    /// True when certainly none of them was there.
-    fn lack<'a>(&self, hour: HourStart, mut ids: impl Iterator<Item = &'a u64>) -> bool {
+    /// Returns whether the hour definitely has none of these visitors.
+    fn has_none_of<'a>(&self, hour: HourStart, mut ids: impl Iterator<Item = &'a u64>) -> bool {
         let known = self.hours.get(&hour);
         known.is_some_and(|filter| !ids.any(|id| filter.may_contain(*id)))
     }
 }
 
 impl SiteState {
-    /// Brings the sales at rest into memory that may keep the source of a changed visit, and those that may keep theirs.
-    pub(super) fn recall_sales(
+    /// Loads the stored sales that can keep the source of a changed visit, and those that can in turn keep the source
+    /// of these sales.
+    pub(super) fn load_affected_sales(
         &mut self,
         mut changed: ChangedVisits,
-        store: &mut StoreHours<'_>,
+        store: &mut HourCache<'_>,
     ) -> Result<(), StateError> {
         let (Some(first_day), Some(hot_from)) = (changed.days.first(), self.hot_from) else {
             return Ok(());
@@ -148,54 +152,54 @@ impl SiteState {
             if !changed.days.contains(&hour.0.div_euclid(DAY_MS)) {
                 continue;
             }
-            if self.hour_visitors.lack(hour, changed.until_ms.keys()) {
+            if self.hour_visitors.has_none_of(hour, changed.until_ms.keys()) {
                 continue;
             }
             let hour = store.get(hour)?;
-            for row in hour.hour.rows.iter().filter(|row| row.part.keeps_source()) {
-                let (first_ms, last_ms) = (row.chain_first_ms, row.chain_last_ms);
-                if !changed.concern(&row.ids, first_ms) {
+            for row in hour.hour.rows.iter().filter(|row| row.segment.keeps_source()) {
+                let (first_ms, last_ms) = (row.run_first_ms, row.run_last_ms);
+                if !changed.affects(&row.ids, first_ms) {
                     continue;
                 }
-                changed.note(&row.ids, first_ms, last_ms);
-                if !self.chains.covers(&row.ids, first_ms, last_ms) {
-                    let chain = store.chain(row, &settings.zone, &mut self.interner)?;
-                    self.chains.adopt(chain);
+                changed.record(&row.ids, first_ms, last_ms);
+                if !self.runs.covers(&row.ids, first_ms, last_ms) {
+                    let run = store.load_run(row, &settings.zone, &mut self.interner)?;
+                    self.runs.adopt(run);
                 }
             }
         }
         Ok(())
     }
 
-    /// Gives the visits in memory that open with a sale the source of the visitor's last one.
+    /// Gives each in-memory visit that starts with a sale the source of the visitor's previous visit.
     pub(super) fn keep_sources(&mut self, rows: &dyn RowReader) -> Result<(), StateError> {
         if !self.ever_kept_source {
             return Ok(());
         }
-        let keeps_source = |chain: &Chain| chain.parts.iter().any(|part| part.keeps_source());
-        let chains = self
-            .chains
-            .places()
-            .filter(|(_, chain)| keeps_source(chain));
-        let mut sales: Vec<Sale> = chains
-            .map(|(at, chain)| {
-                let first_ms = chain.first_ms();
-                let opening = chain.parts.iter().find_map(|part| part.origin);
-                let in_memory = self.last_in_memory(&chain.ids, first_ms);
+        let keeps_source = |run: &EventRun| run.segments.iter().any(|segment| segment.keeps_source());
+        let runs = self
+            .runs
+            .with_locations()
+            .filter(|(_, run)| keeps_source(run));
+        let mut sales: Vec<Sale> = runs
+            .map(|(location, run)| {
+                let first_ms = run.first_ms();
+                let opening = run.segments.iter().find_map(|segment| segment.origin);
+                let in_memory = self.last_in_memory(&run.ids, first_ms);
                 Sale {
-                    at,
-                    ids: chain.ids.clone(),
+                    location,
+                    ids: run.ids.clone(),
                     first_ms,
                     stored: None,
-                    known_ms: match opening.and_then(|origin| origin.kept) {
-                        Some(_) => in_memory.map_or(i64::MIN, |last| last.ended.0),
+                    search_from_ms: match opening.and_then(|origin| origin.inherited) {
+                        Some(_) => in_memory.map_or(i64::MIN, |last| last.end_key.0),
                         None => i64::MAX,
                     },
                 }
             })
             .collect();
-        self.look_up(&mut sales, rows)?;
-        // The earliest first: a later one may keep what it kept.
+        self.find_stored_last_visits(&mut sales, rows)?;
+        // Process the earliest sale first, because a later one can inherit its source.
         sales.sort_by_key(|sale| sale.first_ms);
         for sale in &sales {
             self.keep_source(sale);
@@ -204,23 +208,23 @@ impl SiteState {
     }
 
     fn last_in_memory(&self, ids: &[u64], first_ms: i64) -> Option<LastVisit> {
-        self.chains
-            .of_visitor(ids)
-            .filter_map(LastVisit::of)
-            .filter(|last| reaches(first_ms, last.ended.0))
-            .max_by_key(|last| last.ended)
+        self.runs
+            .for_visitor(ids)
+            .filter_map(LastVisit::from_run)
+            .filter(|last| is_within_attribution_window(first_ms, last.end_key.0))
+            .max_by_key(|last| last.end_key)
     }
 
-    /// Finds the last visits in the store, from the latest hour back, as far as one is missing.
-    fn look_up(&mut self, sales: &mut [Sale], rows: &dyn RowReader) -> Result<(), StateError> {
+    /// Searches the store for the previous visits, from the latest hour backwards, as long as one is missing.
+    fn find_stored_last_visits(&mut self, sales: &mut [Sale], rows: &dyn RowReader) -> Result<(), StateError> {
         let earliest = sales.iter().map(|sale| sale.first_ms).min();
         let (Some(earliest_ms), Some(hot_from)) = (earliest, self.hot_from) else {
             return Ok(());
         };
-        let mut of_visitor: IdMap<u64, SmallVec<[usize; 1]>> = IdMap::default();
+        let mut sales_by_visitor: IdMap<u64, SmallVec<[usize; 1]>> = IdMap::default();
         for (position, sale) in sales.iter().enumerate() {
             for id in &sale.ids {
-                of_visitor.entry(*id).or_default().push(position);
+                sales_by_visitor.entry(*id).or_default().push(position);
             }
         }
         let zone = &self.settings.zone;
@@ -232,35 +236,35 @@ impl SiteState {
             let is_missing = |sale: &Sale| {
                 hour.0 < sale.first_ms
                     && sale.first_ms - SOURCE_KEPT_MS_MAX <= last_ms
-                    && sale.known_ms <= last_ms
+                    && sale.search_from_ms <= last_ms
             };
             let missing = sales.iter().filter(|sale| is_missing(sale));
             let mut ids = missing.flat_map(|sale| &sale.ids).peekable();
-            if ids.peek().is_none() || self.hour_visitors.lack(hour, ids) {
+            if ids.peek().is_none() || self.hour_visitors.has_none_of(hour, ids) {
                 continue;
             }
             let stored = read_hour(rows, hour)?.unwrap_or_default();
-            self.hour_visitors.note(hour, &stored);
-            let mut transfer = Transfer::new(stored.interner.values(), &mut self.interner);
+            self.hour_visitors.record(hour, &stored);
+            let mut transfer = ValueTransfer::new(stored.interner.values(), &mut self.interner);
             for row in &stored.rows {
-                let wanted = Touches::Of(Dimension::Total);
-                let Some((_, facts)) = row.counted(stored.interner.values(), wanted) else {
+                let selection = HitSelection::Of(Dimension::Total);
+                let Some((_, facts)) = row.sums_and_facts(stored.interner.values(), selection) else {
                     continue;
                 };
-                for position in row.ids.iter().filter_map(|id| of_visitor.get(id)).flatten() {
+                for position in row.ids.iter().filter_map(|id| sales_by_visitor.get(id)).flatten() {
                     let Some(sale) = sales.get_mut(*position) else {
                         continue;
                     };
-                    let ended = ended(&row.part);
-                    if reaches(sale.first_ms, ended.0)
-                        && sale.stored.is_none_or(|last| last.ended < ended)
+                    let ended = end_key(&row.segment);
+                    if is_within_attribution_window(sale.first_ms, ended.0)
+                        && sale.stored.is_none_or(|last| last.end_key < ended)
                         && !self
-                            .chains
-                            .covers(&row.ids, row.chain_first_ms, row.chain_last_ms)
+                            .runs
+                            .covers(&row.ids, row.run_first_ms, row.run_last_ms)
                     {
-                        sale.known_ms = sale.known_ms.max(ended.0);
+                        sale.search_from_ms = sale.search_from_ms.max(ended.0);
                         sale.stored = Some(LastVisit {
-                            ended,
+                            end_key: ended,
                             acquisition: transfer.acquisition(facts.acquisition),
                         });
                     }
@@ -268,37 +272,37 @@ impl SiteState {
             }
         }
         let oldest = UnixMillis(hot_from.0 - SOURCE_KEPT_MS_MAX);
-        self.hour_visitors.forget_before(zone.hour_of(oldest));
+        self.hour_visitors.evict_before(zone.hour_of(oldest));
         Ok(())
     }
 
     fn keep_source(&mut self, sale: &Sale) {
         let in_memory = self.last_in_memory(&sale.ids, sale.first_ms);
         let last = sale.stored.into_iter().chain(in_memory);
-        let last = last.max_by_key(|last| last.ended);
+        let last = last.max_by_key(|last| last.end_key);
         let mut acquisition = last.map_or(NO_VALUE, |last| last.acquisition);
-        let Some(chain) = self.chains.get(sale.at) else {
+        let Some(run) = self.runs.get(sale.location) else {
             return;
         };
         let mut changes: SmallVec<[(HourStart, ValueId); 1]> = SmallVec::new();
-        for visit in visits(chain) {
+        for visit in visits(run) {
             let opening = visit.origin();
-            for part in visit.parts {
-                let Some((origin, kept)) = part.origin.and_then(|one| Some((one, one.kept?)))
+            for segment in visit.segments {
+                let Some((origin, kept)) = segment.origin.and_then(|one| Some((one, one.inherited?)))
                 else {
                     continue;
                 };
-                // What opens no visit keeps nothing.
-                let keeps = match Some(origin) == opening {
+                // A segment that does not open a visit inherits nothing.
+                let new_acquisition = match Some(origin) == opening {
                     true => acquisition,
                     false => NO_VALUE,
                 };
-                if kept != keeps {
-                    changes.push((part.hour, keeps));
+                if kept != new_acquisition {
+                    changes.push((segment.hour, new_acquisition));
                 }
             }
             if let Some(origin) = opening
-                && (origin.kept.is_none() || acquisition == NO_VALUE)
+                && (origin.inherited.is_none() || acquisition == NO_VALUE)
             {
                 acquisition = origin.acquisition;
             }
@@ -307,14 +311,14 @@ impl SiteState {
             return;
         }
         let hot_from = self.hot_from.unwrap_or(HourStart(i64::MIN));
-        let hours = chain.parts.iter().map(|part| part.hour);
+        let hours = run.segments.iter().map(|segment| segment.hour);
         self.stale.extend(hours.filter(|hour| *hour < hot_from));
-        let Some(chain) = self.chains.get_mut(sale.at) else {
+        let Some(run) = self.runs.get_mut(sale.location) else {
             return;
         };
-        for (hour, keeps) in changes {
-            if let Some(origin) = chain.part_mut(hour).and_then(|part| part.origin.as_mut()) {
-                origin.kept = Some(keeps);
+        for (hour, new_acquisition) in changes {
+            if let Some(origin) = run.segment_mut(hour).and_then(|segment| segment.origin.as_mut()) {
+                origin.inherited = Some(new_acquisition);
             }
         }
     }

@@ -1,4 +1,4 @@
-//! From rows to memory.
+//! Loading of a site's state from its rows.
 
 use std::{collections::BTreeMap, sync::Arc};
 
@@ -7,8 +7,8 @@ use ringtail_proto::{HourStart, RowReader, SiteId, SiteRow};
 use super::{
     error::StateError,
     hour_sums::HourSums,
-    recent::Recent,
-    rewritten::Rewritten,
+    recent::RecentMinutes,
+    rewrite_log::RewriteLog,
     site_row::{SiteRowBody, decode_hot},
     site_state::SiteState,
     value_caps::ValueCaps,
@@ -23,22 +23,23 @@ use crate::{
     },
 };
 
-/// What background work on a site's rows has to know.
+/// The information about a site that background jobs on its rows need.
 #[derive(Clone, Debug)]
-pub struct SiteOutline {
-    /// Its zone.
+pub struct SiteHeader {
+    /// The site's time zone.
     pub zone: Zone,
-    /// Hours from here on are not in rows; none before the first accepted event.
+    /// The first hour that is not stored in rows, or `None` before the first accepted event.
     pub hot_from: Option<HourStart>,
-    /// Key of its unique-visitor hashes.
+    /// The key of the site's visitor hashes.
     pub sketch_key: u64,
 }
 
-impl SiteOutline {
-    /// Reads the site row alone; none for a site never seen.
+impl SiteHeader {
+    /// Reads only the site row. Returns `None` if the site has none.
     ///
     /// # Errors
-    /// When the row cannot be read or understood.
+    ///
+    /// Fails if the row cannot be read or decoded.
     pub fn load(rows: &dyn RowReader) -> Result<Option<Self>, StateError> {
         let Some(bytes) = rows.get(SiteRow::Site)? else {
             return Ok(None);
@@ -57,44 +58,45 @@ impl SiteOutline {
 }
 
 impl SiteState {
-    /// The state that the rows hold; absent rows are a site never seen.
+    /// Loads the state from its rows. Without rows, the site is new.
     ///
     /// # Errors
-    /// When a row cannot be read or understood.
+    ///
+    /// Fails if a row cannot be read or decoded.
     pub fn load(site: SiteId, rows: &dyn RowReader) -> Result<Self, StateError> {
         let Some(bytes) = rows.get(SiteRow::Site)? else {
             return Ok(Self::new(site));
         };
-        let failed = |source: RowError| StateError::Row {
+        let row_error = |source: RowError| StateError::Row {
             row: SiteRow::Site,
             source,
         };
-        let body = SiteRowBody::decode(&bytes).map_err(failed)?;
+        let body = SiteRowBody::decode(&bytes).map_err(row_error)?;
         let mut state = Self::new(site);
-        if let Some(stored) = body.tail.chains {
-            let chains = &mut state.chains;
-            stored.load(&mut state.interner, |home, chain| {
-                chains.restore(home, chain);
+        if let Some(stored) = body.trailer.runs {
+            let runs = &mut state.runs;
+            stored.load(&mut state.interner, |home, run| {
+                runs.restore(home, run);
             });
         }
-        let keeps_source = body.tail.keeps_source == Some(true);
+        let keeps_source = body.trailer.keeps_source == Some(true);
         state.settings = Arc::new(body.settings.restore(keeps_source));
-        state.ever_kept_source = body.tail.keeps_source.is_some();
+        state.ever_kept_source = body.trailer.keeps_source.is_some();
         state.hot_from = body.hot_from;
-        // The newest row first: what an older one says of the same chain, or of chains that have left, no longer counts.
+        // Load the newest row first. Older copies of the same run, and runs that left the hot window, are ignored.
         for slot in body.hot_slots.iter().rev() {
             state.load_hot_row(*slot, rows)?;
         }
         state.hot_slots = body.hot_slots;
         state.recent = load_recent(body.recent, &body.recent_values, &mut state.interner)
-            .ok_or_else(|| failed(damaged("recent visitors")))?;
+            .ok_or_else(|| row_error(damaged("the set of recent visitors is invalid")))?;
         let mut hours = BTreeMap::new();
-        for (hour, minutes, folded) in body.hours {
+        for (hour, minutes, remainder_counts) in body.hours {
             let minutes = Minutes::from_stored(minutes)
-                .ok_or_else(|| failed(damaged("visitors of a minute")))?;
+                .ok_or_else(|| row_error(damaged("the visitor set of a minute is invalid")))?;
             let sums = HourSums {
                 minutes: Arc::new(minutes),
-                folded,
+                remainder_counts,
                 caps: ValueCaps::default(),
             };
             hours.insert(hour, sums);
@@ -102,8 +104,8 @@ impl SiteState {
         state.hours = hours;
         state.rebuild_caps();
         state.index = body.index;
-        state.rewritten = Rewritten::since(body.index);
-        state.stamp = body.stamp;
+        state.rewrite_log = RewriteLog::since(body.index);
+        state.leader_time = body.leader_time;
         state.timeout_ms_max = body.timeout_ms_max;
         state.first_hour = body.first_hour;
         state.imports = Arc::new(body.imports);
@@ -118,12 +120,12 @@ impl SiteState {
         let stored = decode_hot(&bytes).map_err(|source| StateError::Row { row, source })?;
         let hot_from = self.hot_from.map_or(i64::MIN, |hour| hour.0);
         let timeout_ms = self.settings.visit_timeout_ms;
-        let chains = &mut self.chains;
-        stored.load(&mut self.interner, |home, mut chain| {
-            let has_left = chain.last_ms().saturating_add(timeout_ms) < hot_from;
-            if !has_left && !chains.covers(&chain.ids, chain.first_ms(), chain.last_ms()) {
-                chain.written_in = Some(slot);
-                chains.restore(home, chain);
+        let runs = &mut self.runs;
+        stored.load(&mut self.interner, |home, mut run| {
+            let has_left = run.last_ms().saturating_add(timeout_ms) < hot_from;
+            if !has_left && !runs.covers(&run.ids, run.first_ms(), run.last_ms()) {
+                run.written_in = Some(slot);
+                runs.restore(home, run);
             }
         });
         Ok(())
@@ -134,8 +136,8 @@ fn load_recent(
     stored: super::recent::StoredRecent,
     values: &crate::rows::stored_values::StoredValues,
     interner: &mut Interner,
-) -> Option<Recent> {
-    let mut recent = Recent::from_stored(stored)?;
+) -> Option<RecentMinutes> {
+    let mut recent = RecentMinutes::from_stored(stored)?;
     recent.remap(&mut values.load(interner));
     Some(recent)
 }

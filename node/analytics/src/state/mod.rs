@@ -1,10 +1,10 @@
-//! A site's state: what one log entry does to it, how it rests in rows, and the handle that queries take.
+//! A site's state: applying log entries, storing the state in rows, and the views that queries read.
 
 mod batch_tables;
 mod checkpoint;
 pub(crate) mod error;
-mod folding;
-pub(crate) mod hot_chains;
+mod value_overflow;
+pub(crate) mod hot_runs;
 mod hour_sums;
 pub(crate) mod id_hash;
 mod imports;
@@ -13,20 +13,20 @@ mod late_merge;
 mod load;
 mod recent;
 mod resolve;
-mod rewritten;
+mod rewrite_log;
 mod site_row;
 mod site_state;
 mod state_hash;
-mod store_hours;
+mod hour_cache;
 mod value_caps;
 mod view;
 
 pub(crate) use batch_tables::BatchTables;
 pub use error::StateError;
-pub(crate) use imports::is_broken_mark;
+pub(crate) use imports::is_invalid_mark;
 pub use imports::{IMPORT_SOURCES_MAX, ImportProgress};
-pub use load::SiteOutline;
+pub use load::SiteHeader;
 pub use recent::{RECENT_MINUTES, RecentCell, RecentTable};
-pub(crate) use resolve::time_of;
+pub(crate) use resolve::effective_time;
 pub use site_state::{DICTIONARY_BYTES_MAX, LATE_EVENTS_HARD_MAX, LATE_EVENTS_MAX, SiteState};
 pub use view::{RangeVersion, SiteView, VisitSpan};

@@ -1,4 +1,4 @@
-//! The last half hour, minute by minute: what the realtime view shows.
+//! Per-minute data of the last half hour for the realtime view.
 
 use std::{borrow::Cow, collections::BTreeMap, sync::Arc};
 
@@ -9,31 +9,32 @@ use serde::{Deserialize, Serialize};
 use crate::{
     ValueId, Values,
     cell::{Precision, Uniques},
-    growth::make_room,
+    growth::reserve_one,
     rows::stored_values::{StoredValues, ValuesWriter},
     visit::{
         applied_event::{AppliedEvent, EventKind},
-        part::Remap,
-        touch_sum::TouchKind,
+        segment::Remap,
+        hit_sum::HitKind,
     },
 };
 
-/// So many minutes, the current one included.
+/// The number of recent minutes, including the current one.
 pub const RECENT_MINUTES: i64 = 30;
-/// Values kept apart per minute and table; the rest is counted together.
+/// The maximum number of distinct values per minute and table. Further values go into the remainder.
 const RECENT_VALUES_MAX: usize = 200;
-/// A minute lists so many events. Cells take more memory than that: few events share one.
+/// A minute lists up to this many events before switching to cells. Below that, cells take more memory because few
+/// events share one.
 const LISTED_MAX: usize = 512;
 const MINUTE_MS: i64 = 60_000;
 
-/// What the realtime view breaks down by.
+/// A breakdown of the realtime view.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum RecentTable {
     /// Path of the page.
     Pages,
-    /// Source.
+    /// Traffic source.
     Sources,
-    /// ISO 3166-1 alpha-2.
+    /// Country, as an ISO 3166-1 alpha-2 code.
     Countries,
 }
 
@@ -42,19 +43,19 @@ impl RecentTable {
 
     fn remap(self, value: ValueId, remap: &mut dyn Remap) -> ValueId {
         match self {
-            Self::Pages => remap.text(TouchKind::PAGE, value),
+            Self::Pages => remap.text(HitKind::PAGE, value),
             Self::Sources => remap.acquisition(value),
-            Self::Countries => remap.place(value),
+            Self::Countries => remap.geo(value),
         }
     }
 }
 
-/// Sums of one value.
+/// The sums of one value in the realtime view.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RecentCell {
-    /// Events, engagement left out.
+    /// The number of events, excluding engagement events.
     pub events: u64,
-    /// Who had one.
+    /// The visitors with such an event.
     pub visitors: Uniques,
 }
 
@@ -79,9 +80,10 @@ impl RecentCell {
     }
 }
 
-/// The recent minutes; pages by text, sources by acquisition, countries by place. Each minute is shared with views.
+/// The recent minutes. Pages are keyed by string id, sources by acquisition and countries by location. Each minute is
+/// shared with views.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Recent {
+pub(crate) struct RecentMinutes {
     /// By start of the minute.
     minutes: BTreeMap<i64, Arc<RecentMinute>>,
 }
@@ -90,19 +92,19 @@ pub(crate) struct Recent {
 #[derive(Clone, Debug, Default)]
 pub(crate) struct RecentMinute {
     pub(crate) total: RecentCell,
-    by_value: ByValue,
+    by_value: MinuteBreakdown,
 }
 
-/// Both come to the same cells.
+/// The breakdowns of a minute. Both representations give the same cells.
 #[derive(Clone, Debug)]
-enum ByValue {
-    /// In the order in which they came.
+enum MinuteBreakdown {
+    /// In arrival order.
     Events(Vec<RecentEvent>),
     /// In the order of [`RecentTable::ALL`].
     Cells(Box<[ValueCells; 3]>),
 }
 
-impl Default for ByValue {
+impl Default for MinuteBreakdown {
     fn default() -> Self {
         Self::Events(Vec::new())
     }
@@ -118,9 +120,9 @@ struct RecentEvent {
 /// One table of a minute.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct ValueCells {
-    /// By position.
+    /// Keyed by value id.
     pub(crate) cells: HashMap<ValueId, RecentCell>,
-    /// What was counted together.
+    /// The values beyond the limit.
     pub(crate) remainder: RecentCell,
 }
 
@@ -138,10 +140,10 @@ struct StoredMinute {
 #[derive(Serialize, Deserialize)]
 struct StoredCell(u64, Vec<u8>);
 
-impl Recent {
-    /// Adds an event if it is recent at this stamp; forgets minutes that no longer are.
-    pub(crate) fn add(&mut self, event: &AppliedEvent, visitor_hash: u64, stamp: UnixMillis) {
-        let first = first_minute(stamp);
+impl RecentMinutes {
+    /// Removes expired minutes and adds the event if it is recent at `leader_time`.
+    pub(crate) fn add(&mut self, event: &AppliedEvent, visitor_hash: u64, leader_time: UnixMillis) {
+        let first = first_minute(leader_time);
         while let Some(oldest) = self.minutes.first_entry() {
             if *oldest.key() >= first {
                 break;
@@ -155,33 +157,33 @@ impl Recent {
         let minute = Arc::make_mut(self.minutes.entry(minute).or_default());
         minute.add(RecentEvent {
             visitor_hash,
-            values: [event.page, event.acquisition, event.place],
+            values: [event.page, event.acquisition, event.geo],
         });
     }
 
-    /// The minutes that are recent at this stamp, by their start.
+    /// Returns the minutes that are recent at `leader_time`, with their start times.
     pub(crate) fn minutes(
         &self,
-        stamp: UnixMillis,
+        leader_time: UnixMillis,
     ) -> impl Iterator<Item = (UnixMillis, &RecentMinute)> {
         self.minutes
-            .range(first_minute(stamp)..)
+            .range(first_minute(leader_time)..)
             .map(|(start, minute)| (UnixMillis(*start), &**minute))
     }
 
-    /// Whether an event of this time would be recent.
-    pub(crate) fn reaches(time_ms: i64, stamp: UnixMillis) -> bool {
-        time_ms >= first_minute(stamp)
+    /// Returns whether an event at this time would be recent.
+    pub(crate) fn is_recent(time_ms: i64, leader_time: UnixMillis) -> bool {
+        time_ms >= first_minute(leader_time)
     }
 
-    /// Translates every position, in place.
+    /// Translates every value id in place.
     pub(crate) fn remap(&mut self, remap: &mut dyn Remap) {
         for minute in self.minutes.values_mut() {
             Arc::make_mut(minute).remap(remap);
         }
     }
 
-    /// As it rests, with a dictionary of its own.
+    /// Converts to the stored form, which has its own dictionary.
     pub(crate) fn to_stored(&self, values: &Values) -> (StoredRecent, StoredValues) {
         let minutes = self.minutes.values();
         let tables =
@@ -205,14 +207,14 @@ impl Recent {
         (StoredRecent { minutes }, dictionary)
     }
 
-    /// None when a set of visitors is damaged.
+    /// Restores the stored form. Returns `None` if a visitor set is corrupt.
     pub(crate) fn from_stored(stored: StoredRecent) -> Option<Self> {
         let mut recent = Self::default();
         for (start, minute) in stored.minutes {
-            let [pages, acquisitions, places] = minute.tables.map(ValueCells::from_stored);
+            let [pages, acquisitions, geos] = minute.tables.map(ValueCells::from_stored);
             let minute = RecentMinute {
                 total: restore(minute.total)?,
-                by_value: ByValue::Cells(Box::new([pages?, acquisitions?, places?])),
+                by_value: MinuteBreakdown::Cells(Box::new([pages?, acquisitions?, geos?])),
             };
             recent.minutes.insert(start, Arc::new(minute));
         }
@@ -221,15 +223,15 @@ impl Recent {
 }
 
 impl RecentMinute {
-    /// The cells of a table.
+    /// Returns the cells of a table.
     pub(crate) fn table(&self, table: RecentTable) -> Cow<'_, ValueCells> {
         match &self.by_value {
-            ByValue::Cells(tables) => Cow::Borrowed(of_table(tables, table)),
-            ByValue::Events(events) => {
+            MinuteBreakdown::Cells(tables) => Cow::Borrowed(select_table(tables, table)),
+            MinuteBreakdown::Events(events) => {
                 let mut cells = ValueCells::default();
                 cells.cells.reserve(events.len().min(RECENT_VALUES_MAX));
                 for event in events {
-                    cells.add(*of_table(&event.values, table), event.visitor_hash);
+                    cells.add(*select_table(&event.values, table), event.visitor_hash);
                 }
                 Cow::Owned(cells)
             }
@@ -238,16 +240,16 @@ impl RecentMinute {
 
     fn add(&mut self, event: RecentEvent) {
         self.total.add(event.visitor_hash);
-        if matches!(&self.by_value, ByValue::Events(events) if events.len() >= LISTED_MAX) {
+        if matches!(&self.by_value, MinuteBreakdown::Events(events) if events.len() >= LISTED_MAX) {
             let tables = RecentTable::ALL.map(|table| self.table(table).into_owned());
-            self.by_value = ByValue::Cells(Box::new(tables));
+            self.by_value = MinuteBreakdown::Cells(Box::new(tables));
         }
         match &mut self.by_value {
-            ByValue::Events(events) => {
-                make_room(events);
+            MinuteBreakdown::Events(events) => {
+                reserve_one(events);
                 events.push(event);
             }
-            ByValue::Cells(tables) => {
+            MinuteBreakdown::Cells(tables) => {
                 for (cells, value) in tables.iter_mut().zip(event.values) {
                     cells.add(value, event.visitor_hash);
                 }
@@ -257,14 +259,14 @@ impl RecentMinute {
 
     fn remap(&mut self, remap: &mut dyn Remap) {
         match &mut self.by_value {
-            ByValue::Events(events) => {
+            MinuteBreakdown::Events(events) => {
                 for event in events {
                     for (table, value) in RecentTable::ALL.into_iter().zip(&mut event.values) {
                         *value = table.remap(*value, remap);
                     }
                 }
             }
-            ByValue::Cells(tables) => {
+            MinuteBreakdown::Cells(tables) => {
                 for (table, cells) in RecentTable::ALL.into_iter().zip(tables.iter_mut()) {
                     cells.remap(|value| table.remap(value, remap));
                 }
@@ -273,7 +275,7 @@ impl RecentMinute {
     }
 }
 
-const fn of_table<T>([pages, sources, countries]: &[T; 3], table: RecentTable) -> &T {
+const fn select_table<T>([pages, sources, countries]: &[T; 3], table: RecentTable) -> &T {
     match table {
         RecentTable::Pages => pages,
         RecentTable::Sources => sources,
@@ -307,7 +309,7 @@ impl ValueCells {
             .map(|(value, cell)| (to(*value), Cow::Borrowed(cell)));
         let mut cells: Vec<(ValueId, Cow<'_, RecentCell>)> = cells.collect();
         cells.sort_unstable_by_key(|(value, _)| *value);
-        // Values of equal texts have one position there.
+        // Values with equal strings share one stored id.
         cells.dedup_by(|(value, cell), (known, sum)| {
             if value == known {
                 sum.to_mut().merge(cell);
@@ -341,8 +343,8 @@ fn restore(cell: StoredCell) -> Option<RecentCell> {
     })
 }
 
-fn first_minute(stamp: UnixMillis) -> i64 {
-    stamp.0.div_euclid(MINUTE_MS) * MINUTE_MS - (RECENT_MINUTES - 1) * MINUTE_MS
+fn first_minute(leader_time: UnixMillis) -> i64 {
+    leader_time.0.div_euclid(MINUTE_MS) * MINUTE_MS - (RECENT_MINUTES - 1) * MINUTE_MS
 }
 
 #[cfg(test)]
@@ -350,11 +352,11 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_minute_has_the_same_cells_whether_it_lists_its_events_or_not() {
+    fn minute_has_the_same_cells_in_both_representations() {
         let mut minute = RecentMinute::default();
         let mut expect: [ValueCells; 3] = Default::default();
         for number in 0..LISTED_MAX as u32 + 20 {
-            // More pages than are kept apart, and more visitors of a country than are counted exactly.
+            // Use more pages than the value limit, and more visitors per country than are counted exactly.
             let event = RecentEvent {
                 visitor_hash: Uniques::hash(u64::from(number % 400).into(), 1),
                 values: [number * 7 % 300, number % 9, 1],
@@ -365,6 +367,6 @@ mod tests {
                 assert_eq!(*minute.table(table), expect[table as usize], "{number}");
             }
         }
-        assert!(matches!(minute.by_value, ByValue::Cells(_)));
+        assert!(matches!(minute.by_value, MinuteBreakdown::Cells(_)));
     }
 }

@@ -1,4 +1,4 @@
-//! From an event of a batch to an event of the site: checked, its time decided, its values interned.
+//! Conversion of a batch's event into an applied event: validation, choice of its time, and interning of its values.
 
 use ringtail_proto::{
     CurrencyCode, DropReason, EventFlags, EventId, UnixMillis,
@@ -7,41 +7,41 @@ use ringtail_proto::{
 
 use super::batch_tables::BatchTables;
 use crate::{
-    Money, NO_VALUE, Settings, ValueId,
+    Money, NO_VALUE, AppliedSettings, ValueId,
     interner::Interner,
     visit::{
         applied_event::{AppliedEvent, EventKind},
         derive::VISIT_HOURS_MAX,
         details::{Detail, Details},
-        touch_sum::TouchKind,
+        hit_sum::HitKind,
     },
     zone::HOUR_MS,
 };
 
-/// Client times further ahead of the stamp become the stamp.
+/// A client time further ahead of the leader timestamp is replaced by that timestamp.
 const AHEAD_MS_MAX: i64 = 60_000;
-/// Client times further behind the stamp are too late.
+/// A client time further behind the leader timestamp is too late.
 pub(crate) const BEHIND_MS_MAX: i64 = 72 * 3_600_000;
-/// 1990-01-01 and 2200-01-01: nothing outside can be the time of an event.
+/// The range of plausible event times, from 1990-01-01 to 2200-01-01.
 const SANE_MS: std::ops::Range<i64> = 631_152_000_000..7_258_118_400_000;
 /// A billion units of any currency.
 const REVENUE_MICROS_MAX: u64 = 1_000_000_000_000_000;
 
-/// The positions of a batch's attribute groups in the site's dictionary, found as they are needed.
+/// Maps a batch's attribute groups to ids in the site's dictionary, filled on demand.
 pub(crate) struct BatchPositions {
     clients: Positions,
-    places: Positions,
+    geos: Positions,
     acquisitions: Positions,
 }
 
-/// By position in the batch; empty when the site has too few of the batch's events to be worth a table.
+/// Indexed by position in the batch. It is empty if the site has too few of the batch's events to justify a table.
 struct Positions(Vec<ValueId>);
 
 impl BatchPositions {
     pub(crate) fn new(tables: BatchTables<'_>, events: usize) -> Self {
         Self {
             clients: Positions::new(tables.clients(), events),
-            places: Positions::new(tables.places(), events),
+            geos: Positions::new(tables.geos(), events),
             acquisitions: Positions::new(tables.acquisitions(), events),
         }
     }
@@ -68,42 +68,42 @@ impl Positions {
     }
 }
 
-/// The time that counts, or why there is none.
+/// Returns the effective time of an event, or the reason for dropping it.
 pub(crate) fn decide_time(
     event: &StoredEvent,
-    stamp: UnixMillis,
+    leader_time: UnixMillis,
     is_import: bool,
 ) -> Result<i64, DropReason> {
     let time_ms = match event.time_ms {
-        0 => stamp.0,
+        0 => leader_time.0,
         time_ms => time_ms,
     };
     if !SANE_MS.contains(&time_ms) {
         return Err(DropReason::AbsurdTime);
     }
-    let time_ms = time_of(event, stamp);
-    if !is_import && time_ms < stamp.0.saturating_sub(BEHIND_MS_MAX) {
+    let time_ms = effective_time(event, leader_time);
+    if !is_import && time_ms < leader_time.0.saturating_sub(BEHIND_MS_MAX) {
         return Err(DropReason::TooLate);
     }
     Ok(time_ms)
 }
 
-/// The time that counts, if one does.
-pub(crate) fn time_of(event: &StoredEvent, stamp: UnixMillis) -> i64 {
+/// Returns the effective time of an event without validating it.
+pub(crate) fn effective_time(event: &StoredEvent, leader_time: UnixMillis) -> i64 {
     match event.time_ms {
-        0 => stamp.0,
-        ahead if ahead > stamp.0.saturating_add(AHEAD_MS_MAX) => stamp.0,
+        0 => leader_time.0,
+        ahead if ahead > leader_time.0.saturating_add(AHEAD_MS_MAX) => leader_time.0,
         time_ms => time_ms,
     }
 }
 
-/// Checks every position and interns the values; none when a position points nowhere or a value cannot be.
+/// Validates an event and interns its values. Returns `None` if a position is out of range or a value is invalid.
 pub(crate) fn resolve(
     event: &StoredEvent,
     flags: EventFlags,
     tables: BatchTables<'_>,
     time_ms: i64,
-    settings: &Settings,
+    settings: &AppliedSettings,
     interner: &mut Interner,
     positions: &mut BatchPositions,
 ) -> Option<AppliedEvent> {
@@ -130,7 +130,7 @@ pub(crate) fn resolve(
         return None;
     }
     let client = tables.client(event.client)?;
-    let place = tables.place(event.place)?;
+    let geo = tables.geo(event.place)?;
     let acquisition = tables.acquisition(event.acquisition)?;
 
     let kind = match name.as_ref() {
@@ -148,11 +148,11 @@ pub(crate) fn resolve(
         if !settings.goals.is_empty() {
             let name = String::from_utf8_lossy(name);
             let page = String::from_utf8_lossy(page);
-            // Only rings of level 5 have pages beyond ASCII: a rule may have decoded those of before.
-            let is_spelled = flags.is_level_5() || !page.is_ascii();
-            for goal in settings.goals_met(&name, &page, UnixMillis(time_ms), is_spelled) {
+            // Pages contain non-ASCII characters only since level 5, or if a rule has decoded an older page.
+            let is_normalized = flags.is_level_5() || !page.is_ascii();
+            for goal in settings.goals_met(&name, &page, UnixMillis(time_ms), is_normalized) {
                 details.values.push(Detail {
-                    kind: TouchKind::GOAL,
+                    kind: HitKind::GOAL,
                     key: NO_VALUE,
                     value: interner.text(&goal.id.to_string()),
                 });
@@ -169,10 +169,10 @@ pub(crate) fn resolve(
             }
             let key = interner.text_bytes(key);
             let properties = details.values.get(goals..).unwrap_or_default();
-            // A key that stands twice counts once, by its first value.
+            // A duplicate key counts once, with its first value.
             if properties.iter().all(|known| known.key != key) {
                 details.values.push(Detail {
-                    kind: slot.map_or(TouchKind::UNCOUNTED, TouchKind::property),
+                    kind: slot.map_or(HitKind::UNCOUNTED, HitKind::property),
                     key,
                     value: interner.text_bytes(value),
                 });
@@ -182,7 +182,7 @@ pub(crate) fn resolve(
     let meets_goal = details
         .values
         .iter()
-        .any(|detail| detail.kind == TouchKind::GOAL);
+        .any(|detail| detail.kind == HitKind::GOAL);
     let keeps_source = settings.keeps_source
         && flags.is_level_5()
         && (meets_goal || revenue.is_some())
@@ -206,9 +206,9 @@ pub(crate) fn resolve(
         client: positions
             .clients
             .get(event.client, || interner.stored_client(client)),
-        place: positions
-            .places
-            .get(event.place, || interner.stored_place(place)),
+        geo: positions
+            .geos
+            .get(event.place, || interner.stored_geo(geo)),
         acquisition: positions.acquisitions.get(event.acquisition, || {
             interner.stored_acquisition(acquisition)
         }),
@@ -220,7 +220,8 @@ pub(crate) fn resolve(
     })
 }
 
-/// True when nothing says how the visitor came; the channel alone follows from the other fields.
+/// Returns whether the acquisition has no source information. The channel is ignored because it derives from the other
+/// fields.
 fn has_no_source(acquisition: &Acquisition) -> bool {
     let Acquisition {
         referrer,

@@ -1,4 +1,5 @@
-//! The site row: all of a site's state but its hours in the store, its ids, and the hot rows of a big site.
+//! The site row, which holds all of a site's state except its stored hours, its event ids and the hot rows of a large
+//! site.
 
 use std::{collections::BTreeMap, ops::RangeInclusive};
 
@@ -8,19 +9,20 @@ use serde::{Deserialize, Serialize};
 
 use super::{imports::Imports, recent::StoredRecent};
 use crate::{
-    Settings, Zone,
+    AppliedSettings, Zone,
     dedup::StoredDedup,
-    goal::{Condition, Goal},
+    goal::{GoalTrigger, Goal},
     rows::{
-        hour_rows::Folded,
+        hour_rows::RemainderCounts,
         minute::StoredMinute,
-        stored_hour::{RowError, StoredChains, damaged, pack, unpack, versioned},
+        stored_hour::{RowError, StoredRuns, damaged, pack, unpack, strip_version},
         stored_values::StoredValues,
-        version_1::ChainsV1,
+        version_1::RunsV1,
     },
 };
 
-/// The newest is written only where events are listed or sales keep sources: the [`Tail`] follows the body.
+/// The newest version, in which a [`SiteRowTrailer`] follows the body, is written only if events are listed or sales
+/// keep sources.
 const SITE_VERSIONS: RangeInclusive<u8> = 2..=3;
 const HOT_VERSIONS: RangeInclusive<u8> = 1..=2;
 /// Hot state is written often and read only after a restart.
@@ -29,7 +31,7 @@ const COMPRESSION_LEVEL: i32 = 1;
 #[derive(Serialize, Deserialize)]
 pub(super) struct SiteRowBody {
     pub(super) index: LogIndex,
-    pub(super) stamp: UnixMillis,
+    pub(super) leader_time: UnixMillis,
     pub(super) settings: StoredSettings,
     pub(super) timeout_ms_max: i64,
     pub(super) hot_from: Option<HourStart>,
@@ -37,69 +39,69 @@ pub(super) struct SiteRowBody {
     pub(super) imports: Imports,
     pub(super) dropped: BTreeMap<u8, u64>,
     pub(super) dedup: StoredDedup,
-    pub(super) hours: Vec<(HourStart, Vec<StoredMinute>, Folded)>,
+    pub(super) hours: Vec<(HourStart, Vec<StoredMinute>, RemainderCounts)>,
     pub(super) recent_values: StoredValues,
     pub(super) recent: StoredRecent,
-    /// The hot rows, oldest first: a chain counts as the newest of them has it.
+    /// The hot rows, oldest first. The newest copy of a run is the valid one.
     pub(super) hot_slots: Vec<u8>,
-    /// The chains of a small site without listed events.
-    pub(super) old_chains: Option<ChainsV1>,
+    /// The runs of a small site without listed events, in the version 1 format.
+    pub(super) v1_runs: Option<RunsV1>,
     #[serde(skip)]
-    pub(super) tail: Tail,
+    pub(super) trailer: SiteRowTrailer,
 }
 
-/// What older binaries do not know.
+/// The fields that older binaries do not support.
 #[derive(Default, Serialize, Deserialize)]
-pub(super) struct Tail {
-    /// [`Settings::keeps_source`]; none where it never held.
+pub(super) struct SiteRowTrailer {
+    /// [`AppliedSettings::keeps_source`], or `None` if it was never enabled.
     pub(super) keeps_source: Option<bool>,
-    /// The chains of a small site.
-    pub(super) chains: Option<StoredChains>,
+    /// The runs of a small site.
+    pub(super) runs: Option<StoredRuns>,
 }
 
 impl SiteRowBody {
     pub(super) fn encode(mut self) -> Bytes {
-        let chains = self.tail.chains.as_ref();
-        let old_chains = chains.and_then(StoredChains::to_version_1);
-        if old_chains.is_some() {
-            self.tail.chains = None;
-            self.old_chains = old_chains;
+        let runs = self.trailer.runs.as_ref();
+        let v1_runs = runs.and_then(StoredRuns::to_version_1);
+        if v1_runs.is_some() {
+            self.trailer.runs = None;
+            self.v1_runs = v1_runs;
         }
-        match &self.tail {
-            Tail {
+        match &self.trailer {
+            SiteRowTrailer {
                 keeps_source: None,
-                chains: None,
+                runs: None,
             } => encode(*SITE_VERSIONS.start(), &self),
-            tail => encode(*SITE_VERSIONS.end(), &(&self, tail)),
+            trailer => encode(*SITE_VERSIONS.end(), &(&self, trailer)),
         }
     }
 
     pub(super) fn decode(bytes: &[u8]) -> Result<Self, RowError> {
-        let plain = unpack(versioned(bytes, SITE_VERSIONS)?)?;
+        let plain = unpack(strip_version(bytes, SITE_VERSIONS)?)?;
         let (mut body, rest) = postcard::take_from_bytes::<Self>(&plain).map_err(damaged)?;
         if !rest.is_empty() {
-            body.tail = postcard::from_bytes(rest).map_err(damaged)?;
+            body.trailer = postcard::from_bytes(rest).map_err(damaged)?;
         }
-        if let Some(old) = body.old_chains.take() {
-            body.tail.chains = Some(old.into());
+        if let Some(old) = body.v1_runs.take() {
+            body.trailer.runs = Some(old.into());
         }
         Ok(body)
     }
 }
 
-/// A hot row.
-pub(super) fn encode_hot(chains: &StoredChains) -> Bytes {
-    match chains.to_version_1() {
+/// Encodes a hot row.
+pub(super) fn encode_hot(runs: &StoredRuns) -> Bytes {
+    match runs.to_version_1() {
         Some(old) => encode(*HOT_VERSIONS.start(), &old),
-        None => encode(*HOT_VERSIONS.end(), chains),
+        None => encode(*HOT_VERSIONS.end(), runs),
     }
 }
 
 /// Reads a hot row.
-pub(super) fn decode_hot(bytes: &[u8]) -> Result<StoredChains, RowError> {
-    let plain = unpack(versioned(bytes, HOT_VERSIONS)?)?;
+pub(super) fn decode_hot(bytes: &[u8]) -> Result<StoredRuns, RowError> {
+    let plain = unpack(strip_version(bytes, HOT_VERSIONS)?)?;
     match bytes.first() == Some(HOT_VERSIONS.start()) {
-        true => postcard::from_bytes::<ChainsV1>(&plain).map(StoredChains::from),
+        true => postcard::from_bytes::<RunsV1>(&plain).map(StoredRuns::from),
         false => postcard::from_bytes(&plain),
     }
     .map_err(damaged)
@@ -133,12 +135,12 @@ struct StoredGoal {
 }
 
 impl StoredSettings {
-    pub(super) fn of(settings: &Settings) -> Self {
+    pub(super) fn from_settings(settings: &AppliedSettings) -> Self {
         let (first_offset_ms, transitions) = settings.zone.to_rows();
         let goals = settings.goals.iter().map(|goal| {
             let (is_page_pattern, condition) = match goal.condition() {
-                Condition::EventName(name) => (false, name),
-                Condition::PagePattern(pattern) => (true, pattern),
+                GoalTrigger::EventName(name) => (false, name),
+                GoalTrigger::PagePattern(pattern) => (true, pattern),
             };
             StoredGoal {
                 id: goal.id,
@@ -164,15 +166,15 @@ impl StoredSettings {
         }
     }
 
-    pub(super) fn restore(self, keeps_source: bool) -> Settings {
+    pub(super) fn restore(self, keeps_source: bool) -> AppliedSettings {
         let goals = self.goals.into_iter().map(|goal| {
             let condition = match goal.is_page_pattern {
-                true => Condition::PagePattern(goal.condition),
-                false => Condition::EventName(goal.condition),
+                true => GoalTrigger::PagePattern(goal.condition),
+                false => GoalTrigger::EventName(goal.condition),
             };
             Goal::new(goal.id, goal.name, goal.since, condition)
         });
-        Settings {
+        AppliedSettings {
             revision: self.revision,
             zone: Zone::from_rows(self.zone, self.first_offset_ms, self.transitions),
             visit_timeout_ms: self.visit_timeout_ms,

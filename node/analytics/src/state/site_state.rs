@@ -1,4 +1,4 @@
-//! A site's state in memory, and what one log entry does to it.
+//! A site's in-memory state and the application of log entries to it.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -15,104 +15,104 @@ use ringtail_proto::{
 use super::{
     batch_tables::BatchTables,
     error::StateError,
-    hot_chains::{Added, HotChains},
+    hot_runs::{AddOutcome, HotRuns},
     hour_sums::HourSums,
     imports::{Imports, MarkVerdict},
     kept_sources::HourVisitors,
-    recent::Recent,
+    recent::RecentMinutes,
     resolve::{BatchPositions, decide_time, resolve},
-    rewritten::Rewritten,
+    rewrite_log::RewriteLog,
 };
 use crate::{
-    RuledEvents, Settings,
+    RewrittenEvents, AppliedSettings,
     cell::Uniques,
-    dedup::{Dedup, KnownLines},
+    dedup::{Dedup, ImportedLines},
     interner::Interner,
     visit::applied_event::{AppliedEvent, EventKind},
 };
 
-/// So many late events wait before a checkpoint is due at once.
+/// With this many pending late events, a checkpoint is due immediately.
 pub const LATE_EVENTS_MAX: usize = 50_000;
-/// So many late events wait at all: one more merges them before it returns.
+/// With this many pending late events, they are merged before applying the entry returns.
 pub const LATE_EVENTS_HARD_MAX: usize = 200_000;
-/// Values of the dictionary beyond this ask for a checkpoint, which drops those that nothing uses.
+/// A dictionary of this size requests a checkpoint, which drops unused values.
 pub const DICTIONARY_BYTES_MAX: usize = 64 << 20;
 /// A smaller dictionary is not worth rebuilding.
 pub(super) const REBUILD_BYTES_MIN: usize = 64 << 10;
 const MINUTE_MS: i64 = 60_000;
 
-/// All that apply knows about one site.
+/// The complete analytics state of one site.
 ///
-/// What counts is a function of the set of accepted events and the settings under which each was accepted; neither the
-/// order of arrival nor the moments of checkpoints show in it.
+/// The counts are a function of the set of accepted events and the settings under which each was accepted. They depend
+/// neither on the order of arrival nor on the timing of checkpoints.
 #[derive(Clone, Debug)]
 pub struct SiteState {
     pub(super) site: SiteId,
-    /// [`EventFlags`] that all events have, as the rules of the site's generation say.
+    /// The [`EventFlags`] that the rules of the site's generation set on all events.
     pub(crate) flags: u32,
     pub(super) index: LogIndex,
-    pub(super) stamp: UnixMillis,
-    pub(super) settings: Arc<Settings>,
+    pub(super) leader_time: UnixMillis,
+    pub(super) settings: Arc<AppliedSettings>,
     pub(super) interner: Interner,
-    pub(super) chains: HotChains,
-    /// Hours in memory, and hours in the store whose minutes grew since.
+    pub(super) runs: HotRuns,
+    /// The in-memory hours, and the stored hours whose minutes have grown since they were stored.
     pub(super) hours: BTreeMap<HourStart, HourSums>,
-    /// Hours from here on live in memory, earlier ones in rows; none before the first accepted event.
+    /// The first hour held in memory. Earlier hours are in rows. `None` before the first accepted event.
     pub(super) hot_from: Option<HourStart>,
-    /// Hours in the store whose rows no longer say what memory knows.
+    /// The stored hours whose rows are out of date.
     pub(super) stale: BTreeSet<HourStart>,
-    /// The last entries after which rows of hours that were in the store already were written anew.
-    pub(super) rewritten: Rewritten,
-    /// Accepted events of hours in the store; empty in every written site row.
+    /// The log indexes at which stored hours were last rewritten.
+    pub(super) rewrite_log: RewriteLog,
+    /// Accepted events that belong to stored hours. Every checkpoint empties this list.
     pub(super) late: Vec<AppliedEvent>,
-    /// The first entry with an event that written rows ought to show and do not yet.
+    /// The first entry with an event that the stored rows should reflect but do not yet.
     pub(super) incomplete_since: Option<LogIndex>,
     pub(super) dedup: Dedup,
-    pub(super) lines: KnownLines,
+    pub(super) lines: ImportedLines,
     pub(super) imports: Arc<Imports>,
     pub(super) dropped: Arc<BTreeMap<u8, u64>>,
-    pub(super) recent: Recent,
+    pub(super) recent: RecentMinutes,
     /// The earliest hour with an accepted event.
     pub(super) first_hour: Option<HourStart>,
     pub(super) dirty_since: Option<LogIndex>,
-    pub(super) is_checkpoint_wanted: bool,
+    pub(super) is_checkpoint_requested: bool,
     /// The hot rows in the store, oldest first.
     pub(super) hot_slots: Vec<u8>,
-    /// The longest visit timeout that ever held.
+    /// The longest visit timeout that was ever in effect.
     pub(super) timeout_ms_max: i64,
-    /// [`Settings::keeps_source`] held at some time.
+    /// Whether [`AppliedSettings::keeps_source`] was ever enabled.
     pub(super) ever_kept_source: bool,
     pub(super) hour_visitors: HourVisitors,
-    /// The dictionary is rebuilt from what is in use when it has grown to this.
+    /// The dictionary size at which unused values are dropped.
     pub(super) rebuild_at_bytes: usize,
 }
 
 impl SiteState {
-    /// A site never seen.
+    /// Creates the state of a new site.
     #[must_use]
     pub fn new(site: SiteId) -> Self {
         Self {
             site,
             flags: 0,
             index: LogIndex(0),
-            stamp: UnixMillis(i64::MIN),
+            leader_time: UnixMillis(i64::MIN),
             settings: Arc::default(),
             interner: Interner::default(),
-            chains: HotChains::default(),
+            runs: HotRuns::default(),
             hours: BTreeMap::new(),
             hot_from: None,
             stale: BTreeSet::new(),
-            rewritten: Rewritten::default(),
+            rewrite_log: RewriteLog::default(),
             late: Vec::new(),
             incomplete_since: None,
             dedup: Dedup::default(),
-            lines: KnownLines::default(),
+            lines: ImportedLines::default(),
             imports: Arc::default(),
             dropped: Arc::default(),
-            recent: Recent::default(),
+            recent: RecentMinutes::default(),
             first_hour: None,
             dirty_since: None,
-            is_checkpoint_wanted: false,
+            is_checkpoint_requested: false,
             hot_slots: Vec::new(),
             timeout_ms_max: 0,
             ever_kept_source: false,
@@ -121,8 +121,8 @@ impl SiteState {
         }
     }
 
-    /// A site never seen, of which settings other than the usual ones hold from the start.
-    pub(crate) fn with_settings(site: SiteId, settings: Settings) -> Self {
+    /// Creates the state of a new site with non-default initial settings.
+    pub(crate) fn with_settings(site: SiteId, settings: AppliedSettings) -> Self {
         Self {
             ever_kept_source: settings.keeps_source,
             settings: Arc::new(settings),
@@ -130,91 +130,93 @@ impl SiteState {
         }
     }
 
-    /// The site.
+    /// Returns the site's id.
     #[must_use]
     pub const fn site(&self) -> SiteId {
         self.site
     }
 
-    /// The last entry applied.
+    /// Returns the index of the last applied entry.
     #[must_use]
     pub const fn index(&self) -> LogIndex {
         self.index
     }
 
-    /// The highest stamp applied.
-    pub(crate) const fn stamp(&self) -> UnixMillis {
-        self.stamp
+    /// Returns the highest leader timestamp applied.
+    pub(crate) const fn leader_time(&self) -> UnixMillis {
+        self.leader_time
     }
 
-    /// The first entry that the store's rows do not hold.
+    /// Returns the first entry that is not yet reflected in the store.
     #[must_use]
     pub const fn dirty_since(&self) -> Option<LogIndex> {
         self.dirty_since
     }
 
-    /// Events that wait for the next checkpoint.
+    /// Returns the number of late events that wait for the next checkpoint.
     #[must_use]
     pub fn pending_late(&self) -> usize {
         self.late.len()
     }
 
-    /// True when a checkpoint is due now: the late list or the dictionary is full, or an import is finished.
+    /// Returns whether a checkpoint is due now, because the late event list or the dictionary is full or an import has
+    /// finished.
     #[must_use]
-    pub fn wants_checkpoint(&self) -> bool {
-        self.is_checkpoint_wanted
+    pub fn needs_checkpoint(&self) -> bool {
+        self.is_checkpoint_requested
             || self.late.len() >= LATE_EVENTS_MAX
             || self.interner.bytes() >= DICTIONARY_BYTES_MAX.max(self.rebuild_at_bytes)
     }
 
-    /// About how many bytes the state takes in memory beside its visits.
+    /// Returns the approximate memory usage of the state, excluding its visits.
     #[must_use]
     pub fn dictionary_bytes(&self) -> usize {
         self.interner.bytes() + self.dedup.bytes() + self.lines.bytes()
     }
 
-    /// Applies the site's events of one entry: one verdict for each, in order.
+    /// Applies the site's events of one entry and returns one verdict per event, in order.
     ///
     /// # Errors
-    /// When a row that is needed cannot be read; the state must then be thrown away.
+    ///
+    /// Fails if a required row cannot be read. The state must then be discarded.
     pub fn apply_events(
         &mut self,
         index: LogIndex,
-        stamp: UnixMillis,
+        leader_time: UnixMillis,
         batch: &EventBatch,
         events: &SiteEvents,
         rows: &dyn RowReader,
     ) -> Result<Vec<Verdict>, StateError> {
-        self.apply_slice(index, stamp, BatchTables::of(batch), events, rows)
+        self.apply_slice(index, leader_time, BatchTables::from_batch(batch), events, rows)
     }
 
-    /// Applies events after the rules of a generation: one verdict for each that is left.
-    pub(crate) fn apply_ruled(
+    /// Applies events that a generation's rules have rewritten, and returns one verdict per remaining event.
+    pub(crate) fn apply_rewritten(
         &mut self,
         index: LogIndex,
-        stamp: UnixMillis,
-        ruled: &RuledEvents<'_>,
+        leader_time: UnixMillis,
+        rewritten: &RewrittenEvents<'_>,
         rows: &dyn RowReader,
     ) -> Result<Vec<Verdict>, StateError> {
-        self.apply_slice(index, stamp, ruled.tables(), ruled.events(), rows)
+        self.apply_slice(index, leader_time, rewritten.tables(), rewritten.events(), rows)
     }
 
     fn apply_slice(
         &mut self,
         index: LogIndex,
-        stamp: UnixMillis,
+        leader_time: UnixMillis,
         tables: BatchTables<'_>,
         events: &SiteEvents,
         rows: &dyn RowReader,
     ) -> Result<Vec<Verdict>, StateError> {
-        self.begin(index, stamp);
+        self.begin(index, leader_time);
         let applied_up_to = match &events.import {
             None => None,
             Some(mark) => {
                 let imports = Arc::make_mut(&mut self.imports);
                 match imports.advance(mark, events.events.len()) {
                     MarkVerdict::AppliedUpTo(line) => Some((mark, line)),
-                    MarkVerdict::Refused => return Ok(self.refuse(events.events.len())),
+                    MarkVerdict::Rejected => return Ok(self.reject(events.events.len())),
                 }
             }
         };
@@ -229,7 +231,7 @@ impl SiteState {
         }
         if self.late.len() >= LATE_EVENTS_HARD_MAX {
             self.merge_late(rows)?;
-            self.is_checkpoint_wanted = true;
+            self.is_checkpoint_requested = true;
         }
         Ok(verdicts)
     }
@@ -237,37 +239,38 @@ impl SiteState {
     /// Applies a change of the site's settings or the end of an import.
     ///
     /// # Errors
-    /// When a row that is needed cannot be read; the state must then be thrown away.
+    ///
+    /// Fails if a required row cannot be read. The state must then be discarded.
     pub fn apply_command(
         &mut self,
         index: LogIndex,
-        stamp: UnixMillis,
+        leader_time: UnixMillis,
         command: &SiteCommand,
         rows: &dyn RowReader,
     ) -> Result<(), StateError> {
-        self.begin(index, stamp);
+        self.begin(index, leader_time);
         match &command.change {
             Some(stored::site_command::Change::Settings(settings)) => {
                 self.change_settings(settings, rows)
             }
             Some(stored::site_command::Change::ImportFinished(source)) => {
                 Arc::make_mut(&mut self.imports).finish(source);
-                self.is_checkpoint_wanted = true;
+                self.is_checkpoint_requested = true;
                 Ok(())
             }
             None => Ok(()),
         }
     }
 
-    /// Moves past an entry that made apply fail; counted once, as the entry may not even say how many events it has.
-    pub fn skip_poisoned(&mut self, index: LogIndex, stamp: UnixMillis) {
-        self.begin(index, stamp);
+    /// Skips an entry that could not be applied. It counts as one drop, because its number of events can be unknown.
+    pub fn skip_poisoned(&mut self, index: LogIndex, leader_time: UnixMillis) {
+        self.begin(index, leader_time);
         self.count_dropped(DropReason::Poisoned, 1);
     }
 
-    fn begin(&mut self, index: LogIndex, stamp: UnixMillis) {
+    fn begin(&mut self, index: LogIndex, leader_time: UnixMillis) {
         self.index = self.index.max(index);
-        self.stamp = self.stamp.max(stamp);
+        self.leader_time = self.leader_time.max(leader_time);
         self.dirty_since.get_or_insert(index);
     }
 
@@ -279,22 +282,22 @@ impl SiteState {
         if command.revision < self.settings.revision {
             return Ok(());
         }
-        let mut settings = Settings::from_command(command);
+        let mut settings = AppliedSettings::from_command(command);
         if command.keeps_property_slots {
             settings.keep_property_slots(&self.settings.property_keys);
         }
         let has_events = self.first_hour.is_some();
-        let soon = UnixMillis(self.stamp.0.saturating_add(2 * MINUTE_MS));
+        let soon = UnixMillis(self.leader_time.0.saturating_add(2 * MINUTE_MS));
         if has_events && !settings.zone.agrees_until(&self.settings.zone, soon) {
             settings.zone = self.settings.zone.clone();
         }
         if has_events {
-            // Events count by the hashes they were counted by: a new key would count everybody twice.
+            // Keep the key with which existing events were hashed. A new key would count every visitor twice.
             settings.sketch_key = self.settings.sketch_key;
         }
         let is_timeout_changed = settings.visit_timeout_ms != self.settings.visit_timeout_ms;
         if is_timeout_changed {
-            // Every event is joined to visits under the timeout that held when it was accepted, on every replica.
+            // On every replica, an event must join visits under the timeout that was in effect when it was accepted.
             self.merge_late(rows)?;
         }
         let is_longer = settings.visit_timeout_ms > self.settings.visit_timeout_ms;
@@ -302,12 +305,12 @@ impl SiteState {
         self.ever_kept_source |= settings.keeps_source;
         self.settings = Arc::new(settings);
         if is_longer {
-            self.recall_chains(rows)?;
+            self.load_reachable_runs(rows)?;
         }
         Ok(())
     }
 
-    fn refuse(&mut self, events: usize) -> Vec<Verdict> {
+    fn reject(&mut self, events: usize) -> Vec<Verdict> {
         self.count_dropped(DropReason::Malformed, events as u64);
         vec![Verdict::Dropped(DropReason::Malformed); events]
     }
@@ -325,21 +328,21 @@ impl SiteState {
             let reason = code.and_then(DropReason::from_code);
             return Ok(self.drop_event(reason.unwrap_or(DropReason::Malformed)));
         }
-        let time_ms = match decide_time(event, self.stamp, is_import) {
+        let time_ms = match decide_time(event, self.leader_time, is_import) {
             Ok(time_ms) => time_ms,
             Err(reason) => return Ok(self.drop_event(reason)),
         };
         let id = EventId(u128::from(event.id_high) << 64 | u128::from(event.id_low)).hash();
-        if !is_import && self.dedup.find(id, self.stamp, rows)?.is_some() {
+        if !is_import && self.dedup.find(id, self.leader_time, rows)?.is_some() {
             return Ok(Verdict::Duplicate);
         }
         let names_line = is_import && EventFlags(event.flags).names_line();
-        if names_line && self.lines.contains(id, event.time_ms, self.stamp, rows)? {
+        if names_line && self.lines.contains(id, event.time_ms, self.leader_time, rows)? {
             return Ok(Verdict::Duplicate);
         }
         let flags = EventFlags(event.flags | self.flags);
         if flags.is_level_5() {
-            self.find_properties(event, tables);
+            self.discover_property_keys(event, tables);
         }
         let settings = self.settings.clone();
         let interner = &mut self.interner;
@@ -350,24 +353,24 @@ impl SiteState {
             return Ok(self.drop_event(DropReason::Malformed));
         };
         if !is_import {
-            self.dedup.insert(id, self.stamp, self.index);
+            self.dedup.insert(id, self.leader_time, self.index);
         }
         if names_line {
-            self.lines.insert(id, event.time_ms, self.stamp);
+            self.lines.insert(id, event.time_ms, self.leader_time);
         }
         Ok(self.accept(resolved))
     }
 
-    /// Gives slots to the first keys that come, so that reports have them from their first event on. The log has one order
-    /// for all replicas.
-    fn find_properties(&mut self, event: &stored::StoredEvent, tables: BatchTables<'_>) {
+    /// Assigns slots to new property keys in order of appearance, so reports include a key from its first event on. The
+    /// log order is the same on all replicas.
+    fn discover_property_keys(&mut self, event: &stored::StoredEvent, tables: BatchTables<'_>) {
         for property in &event.properties {
             if let Some(key) = tables.text(property.key)
-                && self.settings.misses_property_key(key)
+                && self.settings.can_add_property_key(key)
             {
-                // Not the bytes of the entry: they would keep all of it in memory.
+                // Copy the key, because a slice of the entry would keep the whole entry in memory.
                 let key = Text::from_bytes(Bytes::copy_from_slice(key));
-                Arc::make_mut(&mut self.settings).find_property_key(key);
+                Arc::make_mut(&mut self.settings).add_property_key(key);
             }
         }
     }
@@ -376,18 +379,18 @@ impl SiteState {
         let settings = self.settings.clone();
         let zone = &settings.zone;
         let hour = zone.hour_of(UnixMillis(event.time_ms));
-        // The verdict follows from the stamp alone; which hours are in memory differs between replicas.
-        let late_before = zone.previous_hour(zone.hour_of(self.stamp));
-        if event.kind != EventKind::Engagement && Recent::reaches(event.time_ms, self.stamp) {
+        // The verdict depends only on the leader timestamp, because the in-memory hours differ between replicas.
+        let late_before = zone.previous_hour(zone.hour_of(self.leader_time));
+        if event.kind != EventKind::Engagement && RecentMinutes::is_recent(event.time_ms, self.leader_time) {
             let hash = self.visitor_hash(event.visitor);
-            self.recent.add(&event, hash, self.stamp);
+            self.recent.add(&event, hash, self.leader_time);
         }
         let hot_from = *self.hot_from.get_or_insert(late_before);
         match event.begins_ms >= hour.0 {
             true => self.add(hour, event, hot_from),
             false => {
-                for (hour, piece) in event.by_hour(zone) {
-                    self.add(hour, piece, hot_from);
+                for (hour, hour_event) in event.split_by_hour(zone) {
+                    self.add(hour, hour_event, hot_from);
                 }
             }
         }
@@ -397,20 +400,20 @@ impl SiteState {
         }
     }
 
-    /// Adds an event of one hour to the visits, now or when late events are merged.
+    /// Adds an event within one hour to the visits, either now or when late events are merged.
     fn add(&mut self, hour: HourStart, event: AppliedEvent, hot_from: HourStart) {
         self.first_hour = Some(self.first_hour.map_or(hour, |first| first.min(hour)));
-        let added = match hour < hot_from {
-            true => Added::NeedsStore,
-            false => self.add_to_chains(hour, &event, false),
+        let outcome = match hour < hot_from {
+            true => AddOutcome::NeedsStore,
+            false => self.add_to_runs(hour, &event, false),
         };
-        match added {
-            Added::NeedsStore => {
+        match outcome {
+            AddOutcome::NeedsStore => {
                 self.incomplete_since.get_or_insert(self.index);
                 self.late.push(event);
             }
-            Added::InChain { .. } => {
-                if event.keeps_source && self.chains.opens_visit(&event) {
+            AddOutcome::InRun { .. } => {
+                if event.keeps_source && self.runs.opens_visit(&event) {
                     // Reports show its source once a checkpoint has looked it up.
                     self.incomplete_since.get_or_insert(self.index);
                 }
@@ -419,27 +422,27 @@ impl SiteState {
         }
     }
 
-    /// Adds an event to the chains; hours in the store that it changed become stale.
-    pub(super) fn add_to_chains(
+    /// Adds an event to the runs and marks the stored hours that it changed as stale.
+    pub(super) fn add_to_runs(
         &mut self,
         hour: HourStart,
         event: &AppliedEvent,
         is_store_loaded: bool,
-    ) -> Added {
+    ) -> AddOutcome {
         let hot_from = self.hot_from.unwrap_or(HourStart(i64::MIN));
         let timeout_ms = self.settings.visit_timeout_ms;
         let values = self.interner.values();
-        let added = self
-            .chains
+        let outcome = self
+            .runs
             .add(hour, event, timeout_ms, hot_from, is_store_loaded, values);
-        if let Added::InChain { stale } = &added {
+        if let AddOutcome::InRun { stale } = &outcome {
             if !stale.is_empty() {
-                // Reports read those hours from rows that do not know of this event yet.
+                // Reports read those hours from rows that do not include this event yet.
                 self.incomplete_since.get_or_insert(self.index);
             }
             self.stale.extend(stale.iter().copied());
         }
-        added
+        outcome
     }
 
     /// Counts an event in the minutes of its hour, and its values against the caps.
@@ -450,15 +453,15 @@ impl SiteState {
             let number = (event.time_ms - hour.0).div_euclid(MINUTE_MS).clamp(0, 59);
             let is_pageview = event.kind == EventKind::Pageview;
             Arc::make_mut(&mut sums.minutes)
-                .at(number as u8)
+                .get_or_insert(number as u8)
                 .add(hash, is_pageview);
         }
         if is_late {
             return;
         }
-        sums.caps.note(event, self.interner.values());
-        if sums.caps.over().next().is_some() {
-            self.fold_lightest(hour);
+        sums.caps.record_event(event, self.interner.values());
+        if sums.caps.tables_over_cap().next().is_some() {
+            self.fold_rarest_values(hour);
         }
     }
 
@@ -477,7 +480,7 @@ impl SiteState {
     }
 }
 
-/// The line of an event of an import; marks with other numbers of lines than events were refused.
+/// Returns the line number of an imported event. Marks without exactly one line per event were already rejected.
 fn line_of(mark: &stored::ImportMark, position: usize) -> u64 {
     let offset = mark.lines.get(position).copied().unwrap_or(0);
     mark.first_line.saturating_add(u64::from(offset))

@@ -1,4 +1,4 @@
-//! One hash for everything that a site counts, whatever its way into memory or the store.
+//! A hash of all of a site's counted data that does not depend on how it is split between memory and the store.
 
 use std::{collections::BTreeMap, ops::ControlFlow};
 
@@ -6,14 +6,16 @@ use bytes::Bytes;
 use ringtail_proto::{HourStart, RowReader, SiteRow};
 
 use super::{error::StateError, site_state::SiteState};
-use crate::rows::stored_hour::{StoredHour, rows_of_chain};
+use crate::rows::stored_hour::{StoredHour, rows_of_run};
 
 impl SiteState {
-    /// blake3 over the visits' parts of all hours, of rows and memory and late events merged, in order, with texts instead
-    /// of positions; and over the minutes. Equal sets of accepted events have equal hashes (below the caps on values).
+    /// Returns a blake3 hash over the minutes and visit segments of all hours, stored or in memory, with late events
+    /// merged. It uses a canonical order and strings instead of value ids. Equal sets of accepted events have equal
+    /// hashes as long as no value cap is exceeded.
     ///
     /// # Errors
-    /// When a row cannot be read.
+    ///
+    /// Fails if a row cannot be read.
     pub fn state_hash(&self, rows: &dyn RowReader) -> Result<[u8; 32], StateError> {
         let mut merged = self.clone();
         let mut hours = stored_hours(rows)?;
@@ -32,9 +34,9 @@ impl SiteState {
             hash_hour(hour, stored, &mut hashes);
         }
         let mut hot: BTreeMap<HourStart, StoredHour> = BTreeMap::new();
-        for chain in merged.chains.iter() {
-            for row in rows_of_chain(chain, merged.interner.values(), |hour| hour >= hot_from) {
-                let hour = hot.entry(row.part.hour).or_insert_with(|| StoredHour {
+        for run in merged.runs.iter() {
+            for row in rows_of_run(run, merged.interner.values(), |hour| hour >= hot_from) {
+                let hour = hot.entry(row.segment.hour).or_insert_with(|| StoredHour {
                     interner: merged.interner.clone(),
                     ..StoredHour::default()
                 });
@@ -49,8 +51,8 @@ impl SiteState {
         }
         hashes.sort_unstable();
         let mut hash = blake3::Hasher::new();
-        for part in hashes {
-            hash.update(&part);
+        for item_hash in hashes {
+            hash.update(&item_hash);
         }
         Ok(*hash.finalize().as_bytes())
     }

@@ -6,33 +6,33 @@ use super::id_hash::IdSet;
 use crate::{
     NO_VALUE, REMAINDER, ValueId, Values,
     interner::Interner,
-    rows::{Touches, hour_rows::Folded},
+    rows::{HitSelection, hour_rows::RemainderCounts},
     visit::{
         applied_event::{AppliedEvent, EventKind},
-        part::{Part, Remap},
-        touch_sum::TouchKind,
+        segment::{VisitSegment, Remap},
+        hit_sum::HitKind,
     },
 };
 
-/// An hour keeps up to this many values per table apart.
+/// The maximum number of distinct values per table in an hour.
 pub(crate) const HOUR_VALUES_MAX: usize = 10_000;
 
-/// A table of values: one for each event dimension, one for each attribute group.
+/// A table of values. There is one per event dimension and one per attribute group.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub(crate) enum ValueTable {
-    /// Over its cap, properties without a slot lose their values.
+    /// When this table exceeds its cap, properties without a slot lose their values.
     Details,
     Clients,
-    Places,
+    Geos,
     Acquisitions,
-    Texts(TouchKind),
+    Texts(HitKind),
 }
 
 impl ValueTable {
     const fn code(self) -> u8 {
         match self {
             Self::Clients => 0,
-            Self::Places => 1,
+            Self::Geos => 1,
             Self::Acquisitions => 2,
             Self::Details => 3,
             Self::Texts(kind) => 4 + kind.0,
@@ -42,10 +42,10 @@ impl ValueTable {
     const fn from_code(code: u8) -> Self {
         match code {
             0 => Self::Clients,
-            1 => Self::Places,
+            1 => Self::Geos,
             2 => Self::Acquisitions,
             3 => Self::Details,
-            code => Self::Texts(TouchKind(code - 4)),
+            code => Self::Texts(HitKind(code - 4)),
         }
     }
 }
@@ -53,60 +53,60 @@ impl ValueTable {
 /// The distinct values of one hour in memory.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct ValueCaps {
-    /// (table, value) in one number.
+    /// Pairs of table and value, each packed into one number.
     seen: IdSet<u64>,
     /// Number of values by table code.
     counts: Vec<u32>,
 }
 
 impl ValueCaps {
-    /// Notes the values of an event.
-    pub(crate) fn note(&mut self, event: &AppliedEvent, values: &Values) {
-        self.see(ValueTable::Texts(TouchKind::PAGE), event.page);
+    /// Records the values of an event.
+    pub(crate) fn record_event(&mut self, event: &AppliedEvent, values: &Values) {
+        self.record_value(ValueTable::Texts(HitKind::PAGE), event.page);
         if event.kind == EventKind::Engagement {
             return;
         }
-        self.see(ValueTable::Clients, event.client);
-        self.see(ValueTable::Places, event.place);
-        self.see(ValueTable::Acquisitions, event.acquisition);
-        self.see(ValueTable::Texts(TouchKind::HOSTNAME), event.hostname);
-        self.see(ValueTable::Texts(TouchKind::EVENT_NAME), event.name);
-        self.see(ValueTable::Details, event.details);
+        self.record_value(ValueTable::Clients, event.client);
+        self.record_value(ValueTable::Geos, event.geo);
+        self.record_value(ValueTable::Acquisitions, event.acquisition);
+        self.record_value(ValueTable::Texts(HitKind::HOSTNAME), event.hostname);
+        self.record_value(ValueTable::Texts(HitKind::EVENT_NAME), event.name);
+        self.record_value(ValueTable::Details, event.details);
         for detail in values
             .details(event.details)
             .iter()
             .flat_map(|details| &details.values)
         {
-            if detail.kind != TouchKind::UNCOUNTED {
-                self.see(ValueTable::Texts(detail.kind), detail.value);
+            if detail.kind != HitKind::UNCOUNTED {
+                self.record_value(ValueTable::Texts(detail.kind), detail.value);
             }
         }
     }
 
-    /// Notes the values of a part.
-    pub(crate) fn note_part(&mut self, part: &Part, values: &Values) {
-        if let Some(origin) = &part.origin {
-            self.see(ValueTable::Clients, origin.client);
-            self.see(ValueTable::Places, origin.place);
-            self.see(ValueTable::Acquisitions, origin.acquisition());
+    /// Records the values of a segment.
+    pub(crate) fn record_segment(&mut self, segment: &VisitSegment, values: &Values) {
+        if let Some(origin) = &segment.origin {
+            self.record_value(ValueTable::Clients, origin.client);
+            self.record_value(ValueTable::Geos, origin.geo);
+            self.record_value(ValueTable::Acquisitions, origin.acquisition());
         }
-        for event in part.list.events() {
-            self.see(ValueTable::Details, event.details);
+        for event in segment.list.events() {
+            self.record_value(ValueTable::Details, event.details);
         }
-        for touch in &part.sums(values, Touches::All).touches {
-            self.see(ValueTable::Texts(touch.kind), touch.value);
+        for hit in &segment.sums(values, HitSelection::All).hits {
+            self.record_value(ValueTable::Texts(hit.kind), hit.value);
         }
     }
 
-    /// Tables with more values than the cap.
-    pub(crate) fn over(&self) -> impl Iterator<Item = ValueTable> + '_ {
+    /// Returns the tables that have more values than the cap.
+    pub(crate) fn tables_over_cap(&self) -> impl Iterator<Item = ValueTable> + '_ {
         let tables = (0_u8..).zip(&self.counts);
         tables
             .filter(|(_, count)| **count as usize > HOUR_VALUES_MAX)
             .map(|(code, _)| ValueTable::from_code(code))
     }
 
-    fn see(&mut self, table: ValueTable, value: ValueId) {
+    fn record_value(&mut self, table: ValueTable, value: ValueId) {
         if value == NO_VALUE || value == REMAINDER {
             return;
         }
@@ -123,41 +123,42 @@ impl ValueCaps {
     }
 }
 
-/// Events per value of some tables in some parts.
+/// The number of events per value, for selected tables.
 #[derive(Debug, Default)]
 pub(crate) struct ValueWeights {
     events: HashMap<(ValueTable, ValueId), u64>,
 }
 
 impl ValueWeights {
-    /// Adds the events of a part, for the tables asked for.
-    pub(crate) fn add(&mut self, part: &Part, tables: &[ValueTable], values: &Values) {
-        let sums = part.sums(values, Touches::All);
+    /// Adds the events of a segment for the given tables.
+    pub(crate) fn add(&mut self, segment: &VisitSegment, tables: &[ValueTable], values: &Values) {
+        let sums = segment.sums(values, HitSelection::All);
         let mut weigh = |table: ValueTable, value: ValueId, events: u32| {
             if value != REMAINDER && value != NO_VALUE && tables.contains(&table) {
                 *self.events.entry((table, value)).or_default() += u64::from(events);
             }
         };
-        if let Some(origin) = &part.origin {
+        if let Some(origin) = &segment.origin {
             weigh(ValueTable::Clients, origin.client, sums.events);
-            weigh(ValueTable::Places, origin.place, sums.events);
+            weigh(ValueTable::Geos, origin.geo, sums.events);
             weigh(ValueTable::Acquisitions, origin.acquisition(), sums.events);
         }
-        for event in part.list.events() {
+        for event in segment.list.events() {
             weigh(ValueTable::Details, event.details, 1);
         }
-        for touch in &sums.touches {
-            weigh(ValueTable::Texts(touch.kind), touch.value, touch.events);
+        for hit in &sums.hits {
+            weigh(ValueTable::Texts(hit.kind), hit.value, hit.events);
         }
     }
 
-    /// The lightest half of each table: by events, and among equals those whose bytes come last.
-    pub(crate) fn lightest(self, values: &Values) -> FoldedValues {
+    /// Selects the values to fold, keeping half the cap for each table that exceeds it. Values with fewer events are
+    /// folded first, and ties fold the value whose bytes sort last.
+    pub(crate) fn rarest(self, values: &Values) -> FoldedValues {
         let mut tables: HashMap<ValueTable, Vec<(u64, ValueId)>> = HashMap::new();
         for ((table, value), events) in self.events {
             tables.entry(table).or_default().push((events, value));
         }
-        let mut folded = FoldedValues::default();
+        let mut result = FoldedValues::default();
         for (table, mut rows) in tables {
             if rows.len() <= HOUR_VALUES_MAX {
                 continue;
@@ -167,10 +168,10 @@ impl ValueWeights {
             });
             let keep = HOUR_VALUES_MAX / 2;
             for (_, value) in rows.split_off(keep.min(rows.len())) {
-                folded.values.insert((table, value));
+                result.values.insert((table, value));
             }
         }
-        folded
+        result
     }
 }
 
@@ -180,7 +181,7 @@ fn sort_text(table: ValueTable, value: ValueId, values: &Values) -> Vec<u8> {
             .text(value)
             .map_or_else(Vec::new, |text| text.to_bytes().to_vec()),
         ValueTable::Clients => format!("{:?}", values.client(value)).into_bytes(),
-        ValueTable::Places => format!("{:?}", values.place(value)).into_bytes(),
+        ValueTable::Geos => format!("{:?}", values.geo(value)).into_bytes(),
         ValueTable::Acquisitions => format!("{:?}", values.acquisition(value)).into_bytes(),
         ValueTable::Details => {
             let details = values.details(value).cloned().unwrap_or_default();
@@ -191,7 +192,7 @@ fn sort_text(table: ValueTable, value: ValueId, values: &Values) -> Vec<u8> {
     }
 }
 
-/// Values that become the remainder.
+/// The values to fold into the remainder.
 #[derive(Debug, Default)]
 pub(crate) struct FoldedValues {
     values: HashSet<(ValueTable, ValueId)>,
@@ -202,48 +203,48 @@ impl FoldedValues {
         self.values.is_empty()
     }
 
-    /// How many values of each table were folded.
-    pub(crate) fn counts(&self) -> Folded {
-        let mut folded = Folded::default();
+    /// Returns the number of folded values per table.
+    pub(crate) fn counts(&self) -> RemainderCounts {
+        let mut result = RemainderCounts::default();
         for (table, _) in &self.values {
             match table {
-                ValueTable::Clients => folded.clients += 1,
-                ValueTable::Places => folded.places += 1,
-                ValueTable::Acquisitions => folded.acquisitions += 1,
-                // No cells are made of them.
+                ValueTable::Clients => result.clients += 1,
+                ValueTable::Geos => result.geos += 1,
+                ValueTable::Acquisitions => result.acquisitions += 1,
+                // Details have no cells.
                 ValueTable::Details => {}
-                ValueTable::Texts(kind) => folded.add_kind(kind.0, 1),
+                ValueTable::Texts(kind) => result.add_kind(kind.0, 1),
             }
         }
-        folded
+        result
     }
 
-    /// To be applied to parts whose values are in a dictionary.
-    pub(crate) fn folding<'a>(&'a self, interner: &'a mut Interner) -> Folding<'a> {
-        Folding {
-            folded: self,
+    /// Returns a [`Remap`] that folds these values in segments that use this interner.
+    pub(crate) fn folder<'a>(&'a self, interner: &'a mut Interner) -> ValueFolder<'a> {
+        ValueFolder {
+            values: self,
             interner,
         }
     }
 }
 
-/// Folds values as a translation does.
-pub(crate) struct Folding<'a> {
-    folded: &'a FoldedValues,
+/// A [`Remap`] that replaces the selected values with the remainder.
+pub(crate) struct ValueFolder<'a> {
+    values: &'a FoldedValues,
     interner: &'a mut Interner,
 }
 
-impl Folding<'_> {
+impl ValueFolder<'_> {
     fn fold(&self, table: ValueTable, value: ValueId) -> ValueId {
-        match self.folded.values.contains(&(table, value)) {
+        match self.values.values.contains(&(table, value)) {
             true => REMAINDER,
             false => value,
         }
     }
 }
 
-impl Remap for Folding<'_> {
-    fn text(&mut self, kind: TouchKind, value: ValueId) -> ValueId {
+impl Remap for ValueFolder<'_> {
+    fn text(&mut self, kind: HitKind, value: ValueId) -> ValueId {
         self.fold(ValueTable::Texts(kind), value)
     }
 
@@ -251,8 +252,8 @@ impl Remap for Folding<'_> {
         self.fold(ValueTable::Clients, value)
     }
 
-    fn place(&mut self, value: ValueId) -> ValueId {
-        self.fold(ValueTable::Places, value)
+    fn geo(&mut self, value: ValueId) -> ValueId {
+        self.fold(ValueTable::Geos, value)
     }
 
     fn acquisition(&mut self, value: ValueId) -> ValueId {
@@ -264,15 +265,15 @@ impl Remap for Folding<'_> {
             return value;
         };
         let is_folded = self.fold(ValueTable::Details, value) == REMAINDER;
-        let mut folded = known.remapped(self);
-        for detail in &mut folded.values {
-            if is_folded && detail.kind == TouchKind::UNCOUNTED {
+        let mut result = known.remapped(self);
+        for detail in &mut result.values {
+            if is_folded && detail.kind == HitKind::UNCOUNTED {
                 detail.value = REMAINDER;
             }
         }
-        match folded == known {
+        match result == known {
             true => value,
-            false => self.interner.details(folded),
+            false => self.interner.details(result),
         }
     }
 }

@@ -1,4 +1,4 @@
-//! A handle on a site's state for queries.
+//! A read-only view of a site's state for queries.
 
 mod hot_hours;
 
@@ -11,95 +11,96 @@ use ringtail_proto::{
 
 use super::{
     error::StateError,
-    hot_chains::Chunk,
+    hot_runs::RunChunk,
     imports::{ImportProgress, Imports},
-    recent::{Recent, RecentCell, RecentTable},
-    rewritten::Rewritten,
+    recent::{RecentMinutes, RecentCell, RecentTable},
+    rewrite_log::RewriteLog,
     site_state::SiteState,
 };
 use crate::{
-    Dimension, Settings, StoredHours, ValueId, Values, Zone,
+    Dimension, AppliedSettings, StoredHoursKey, ValueId, Values, Zone,
     dedup::DedupView,
     rows::{
-        HourRows, Minute, Touches, decode_minutes, hour_rows::Folded, minute::Minutes,
+        HourRows, Minute, HitSelection, decode_minutes, hour_rows::RemainderCounts, minute::Minutes,
         stored_hour::StoredHour,
     },
     visit::{
-        chain::Chain,
+        event_run::EventRun,
         derive::{VISIT_HOURS_MAX, visits},
-        part::Part,
+        segment::VisitSegment,
     },
     zone::HOUR_MS,
 };
 
 const MINUTE_MS: i64 = 60_000;
 
-/// The state as of one index: later changes do not show. Cheap to take; it shares the state's chunks until they change.
+/// A snapshot of the state at one log index. It is cheap to take because it shares the state's chunks until they
+/// change.
 ///
-/// Hours from [`Self::hot_from`] on are here, earlier ones in rows and pages, so that each event is in exactly one place;
-/// late events in [`Self::pending_late`] are in neither yet.
+/// The view holds the hours from [`Self::hot_from`] on, and earlier hours are in rows and rollups, so each event is in
+/// exactly one place. The late events counted by [`Self::pending_late`] are in neither yet.
 #[derive(Clone, Debug)]
 pub struct SiteView {
     site: SiteId,
     index: LogIndex,
-    stamp: UnixMillis,
-    settings: Arc<Settings>,
+    leader_time: UnixMillis,
+    settings: Arc<AppliedSettings>,
     values: Values,
-    chunks: Vec<Arc<Chunk>>,
-    hours: BTreeMap<HourStart, (Arc<Minutes>, Folded)>,
+    chunks: Vec<Arc<RunChunk>>,
+    hours: BTreeMap<HourStart, (Arc<Minutes>, RemainderCounts)>,
     hot_from: Option<HourStart>,
     first_hour: Option<HourStart>,
-    rewritten: Rewritten,
-    /// A checkpoint may still change what is in memory.
+    rewrite_log: RewriteLog,
+    /// Whether a checkpoint can still change the in-memory data.
     is_dirty: bool,
     pending_late: usize,
     incomplete_since: Option<LogIndex>,
     imports: Arc<Imports>,
     dropped: Arc<BTreeMap<u8, u64>>,
-    recent: Recent,
+    recent: RecentMinutes,
     ids: DedupView,
 }
 
-/// A visit around an event.
+/// The visitor and time span of the visit that contains an event.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct VisitSpan {
-    /// Whom the visit counts for.
+    /// The visitor to whom the visit is attributed.
     pub visitor: VisitorId,
-    /// Its first event, engagement included.
+    /// The time of the first event, including engagement events.
     pub first: UnixMillis,
-    /// Its last event.
+    /// The time of the last event.
     pub last: UnixMillis,
 }
 
-/// Names what is known of a range.
+/// Identifies the version of the data in a time range.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct RangeVersion {
-    /// When stored hours were last written anew.
+    /// The log index at which stored hours were last rewritten.
     stored: LogIndex,
-    /// The last entry, and whether a checkpoint is still to come; none when memory has nothing of the range.
+    /// The last applied entry and whether a checkpoint is pending, or `None` if no data of the range is in memory.
     in_memory: Option<(LogIndex, bool)>,
 }
 
 impl SiteState {
-    /// A handle that later changes do not alter.
+    /// Returns a snapshot that later changes do not affect.
     #[must_use]
     pub fn view(&self) -> SiteView {
         let hot_from = self.hot_from.unwrap_or(HourStart(i64::MIN));
         SiteView {
             site: self.site,
             index: self.index,
-            stamp: self.stamp,
+            leader_time: self.leader_time,
             settings: self.settings.clone(),
             values: self.interner.values().clone(),
-            chunks: self.chains.chunks().to_vec(),
+            chunks: self.runs.chunks().to_vec(),
             hours: self
                 .hours
                 .range(hot_from..)
-                .map(|(hour, sums)| (*hour, (sums.minutes.clone(), sums.folded.clone())))
+                .map(|(hour, sums)| (*hour, (sums.minutes.clone(), sums.remainder_counts.clone())))
                 .collect(),
             hot_from: self.hot_from,
             first_hour: self.first_hour,
-            rewritten: self.rewritten.clone(),
+            rewrite_log: self.rewrite_log.clone(),
             is_dirty: self.dirty_since.is_some(),
             pending_late: self.late.len(),
             incomplete_since: self.incomplete_since,
@@ -112,116 +113,117 @@ impl SiteState {
 }
 
 impl SiteView {
-    /// The site.
+    /// Returns the site's id.
     #[must_use]
     pub const fn site(&self) -> SiteId {
         self.site
     }
 
-    /// The last entry that this includes.
+    /// Returns the index of the last entry that the view includes.
     #[must_use]
     pub const fn index(&self) -> LogIndex {
         self.index
     }
 
-    /// The stamp of that entry.
+    /// Returns the leader timestamp of that entry.
     #[must_use]
-    pub const fn stamp(&self) -> UnixMillis {
-        self.stamp
+    pub const fn leader_time(&self) -> UnixMillis {
+        self.leader_time
     }
 
-    /// The site's settings.
+    /// Returns the site's settings.
     #[must_use]
-    pub fn settings(&self) -> &Settings {
+    pub fn settings(&self) -> &AppliedSettings {
         &self.settings
     }
 
-    /// The site's zone.
+    /// Returns the site's time zone.
     #[must_use]
     pub fn zone(&self) -> &Zone {
         &self.settings.zone
     }
 
-    /// Hours from here on are in memory, earlier ones in rows and pages.
+    /// Returns the first hour held in memory. Earlier hours are in rows and rollups.
     #[must_use]
     pub fn hot_from(&self) -> HourStart {
         self.hot_from.unwrap_or(HourStart(i64::MIN))
     }
 
-    /// The earliest hour with an accepted event.
+    /// Returns the earliest hour with an accepted event.
     #[must_use]
     pub const fn first_hour(&self) -> Option<HourStart> {
         self.first_hour
     }
 
-    /// Events accepted but not yet visible, because they belong to hours that rest in the store.
+    /// Returns the number of accepted events that are not visible yet because they belong to stored hours.
     #[must_use]
     pub const fn pending_late(&self) -> usize {
         self.pending_late
     }
 
-    /// The first entry with an event that is accepted but not visible yet.
+    /// Returns the first entry with an event that is accepted but not visible yet.
     #[must_use]
     pub const fn incomplete_since(&self) -> Option<LogIndex> {
         self.incomplete_since
     }
 
-    /// Another one whenever something may have changed about the visits with an event in a range.
+    /// Returns a version that changes whenever the visits with an event in the range may have changed.
     #[must_use]
     pub fn version(&self, from: UnixMillis, to: UnixMillis) -> RangeVersion {
-        let is_in_range = |chain: &Chain| chain.first_ms() < to.0 && chain.last_ms() >= from.0;
-        let is_hot = to.0 > self.hot_from().0 || self.chains().any(is_in_range);
-        // Later hours may say how a visit went on.
-        let reach = HourStart(to.0.saturating_add(VISIT_HOURS_MAX * HOUR_MS));
+        let is_in_range = |run: &EventRun| run.first_ms() < to.0 && run.last_ms() >= from.0;
+        let is_hot = to.0 > self.hot_from().0 || self.runs().any(is_in_range);
+        // A visit can continue in later hours.
+        let visits_end = HourStart(to.0.saturating_add(VISIT_HOURS_MAX * HOUR_MS));
         RangeVersion {
-            stored: self.rewritten.before(reach),
+            stored: self.rewrite_log.last_rewrite_before(visits_end),
             in_memory: is_hot.then_some((self.index, self.is_dirty)),
         }
     }
 
-    /// Names the hours of a range that are not in memory.
-    pub(crate) fn stored_hours(&self, from: HourStart, to: HourStart) -> StoredHours {
-        StoredHours {
-            written: self.rewritten.before(to),
+    /// Returns the cache key of a range of stored hours.
+    pub(crate) fn stored_hours(&self, from: HourStart, to: HourStart) -> StoredHoursKey {
+        StoredHoursKey {
+            written: self.rewrite_log.last_rewrite_before(to),
             from,
             to,
         }
     }
 
-    /// Events that were not counted, by reason.
+    /// Returns the number of dropped events by reason.
     pub fn dropped(&self) -> impl Iterator<Item = (DropReason, u64)> + '_ {
         self.dropped
             .iter()
             .filter_map(|(code, events)| Some((DropReason::from_code(*code)?, *events)))
     }
 
-    /// How far the import of a source came.
+    /// Returns the import progress of a source.
     #[must_use]
     pub fn import(&self, source: &[u8]) -> Option<&ImportProgress> {
         self.imports.get(source)
     }
 
-    /// All imports, by source.
+    /// Returns the progress of all imports, by source.
     pub fn imports(&self) -> impl Iterator<Item = (Text, &ImportProgress)> {
         self.imports.iter()
     }
 
-    /// The hours in memory that have events, in order.
+    /// Returns the in-memory hours that have events, in order.
     pub fn hot_hours(&self) -> impl Iterator<Item = HourStart> + '_ {
         self.hours.keys().copied()
     }
 
-    /// The rows of an hour in memory; empty for other hours.
+    /// Returns the rows of an in-memory hour, or no rows for any other hour.
     #[must_use]
-    pub fn hour_rows(&self, hour: HourStart, wanted: Touches) -> HourRows {
-        self.hot_rows(hour, wanted, |_| true)
+    pub fn hour_rows(&self, hour: HourStart, selection: HitSelection) -> HourRows {
+        self.hot_rows(hour, selection, |_| true)
     }
 
-    /// The rows of the visits that have an event before an instant in an hour, wherever the hour rests, with the
-    /// dimension's touches only.
+    /// Returns the rows of an hour's visits that have an event before `until`, with only the hits of `dimension`. The
+    /// hour can be in memory or in the store.
     ///
     /// # Errors
-    /// When the rows of an hour that rests in the store cannot be read.
+    ///
+    /// Fails if the rows of a stored hour cannot be read.
     pub fn hour_rows_until(
         &self,
         hour: HourStart,
@@ -230,10 +232,10 @@ impl SiteView {
         rows: &dyn RowReader,
     ) -> Result<HourRows, StateError> {
         let has_begun =
-            |part: &Part| matches!(part.origin, Some(origin) if origin.time_ms < until.0);
-        let wanted = Touches::Of(dimension);
+            |segment: &VisitSegment| matches!(segment.origin, Some(origin) if origin.time_ms < until.0);
+        let selection = HitSelection::Of(dimension);
         if hour >= self.hot_from() {
-            return Ok(self.hot_rows(hour, wanted, has_begun));
+            return Ok(self.hot_rows(hour, selection, has_begun));
         }
         let row = SiteRow::Rows(hour);
         let Some(bytes) = rows.get(row)? else {
@@ -241,14 +243,15 @@ impl SiteView {
         };
         let mut stored =
             StoredHour::decode(&bytes).map_err(|source| StateError::Row { row, source })?;
-        stored.rows.retain(|row| has_begun(&row.part));
-        Ok(stored.hour_rows(wanted))
+        stored.rows.retain(|row| has_begun(&row.segment));
+        Ok(stored.hour_rows(selection))
     }
 
-    /// The minutes with events within `from..to`, by their start.
+    /// Returns the minutes in `from..to` that have events, with their start times.
     ///
     /// # Errors
-    /// When the rows of an hour that rests in the store cannot be read.
+    ///
+    /// Fails if the rows of a stored hour cannot be read.
     pub fn minutes(
         &self,
         from: UnixMillis,
@@ -263,7 +266,7 @@ impl SiteView {
             }
         };
         let first = self.zone().hour_of(from);
-        let mut failed = None;
+        let mut row_error = None;
         let last_stored = HourStart(self.hot_from().0.saturating_sub(1).min(to.0));
         if first <= last_stored {
             rows.range(
@@ -281,14 +284,14 @@ impl SiteView {
                             ControlFlow::Continue(())
                         }
                         Err(source) => {
-                            failed = Some(StateError::Row { row, source });
+                            row_error = Some(StateError::Row { row, source });
                             ControlFlow::Break(())
                         }
                     }
                 },
             )?;
         }
-        if let Some(error) = failed {
+        if let Some(error) = row_error {
             return Err(error);
         }
         for (hour, (hot, _)) in self.hours.range(first..) {
@@ -299,7 +302,7 @@ impl SiteView {
         Ok(minutes)
     }
 
-    /// The site's totals of the last half hour, by minute.
+    /// Returns the site's totals for each minute of the last half hour.
     pub fn recent_minutes(
         &self,
         now: UnixMillis,
@@ -309,7 +312,8 @@ impl SiteView {
             .map(|(start, minute)| (start, &minute.total))
     }
 
-    /// Values of the recent minutes from `since` on, by events, then text; last of all what was counted together.
+    /// Returns the values of the recent minutes from `since` on, sorted by event count and then by text, and the
+    /// remainder.
     #[must_use]
     pub fn recent(
         &self,
@@ -338,35 +342,38 @@ impl SiteView {
         (cells, remainder)
     }
 
-    /// The log index under which an event was first accepted, as long as its id is remembered.
+    /// Returns the log index at which an event was first accepted, unless its id has expired.
     ///
     /// # Errors
-    /// When ids cannot be read.
+    ///
+    /// Fails if the id rows cannot be read.
     pub fn find_event(
         &self,
         id: EventId,
         rows: &dyn RowReader,
     ) -> Result<Option<LogIndex>, StateError> {
-        self.ids.find(id.hash(), self.stamp, rows)
+        self.ids.find(id.hash(), self.leader_time, rows)
     }
 
-    /// The visit of a visitor around an instant. Searches all of memory, so it may take milliseconds.
+    /// Returns a visitor's visit that contains an instant. This searches all in-memory runs, so it can take
+    /// milliseconds.
     ///
     /// # Errors
-    /// When the rows of the hour cannot be read.
+    ///
+    /// Fails if the rows of the hour cannot be read.
     pub fn visit_at(
         &self,
         visitor: VisitorId,
         time: UnixMillis,
         rows: &dyn RowReader,
     ) -> Result<Option<VisitSpan>, StateError> {
-        for chain in self.chains().filter(|chain| chain.ids.contains(&visitor.0)) {
-            for visit in visits(chain) {
+        for run in self.runs().filter(|run| run.ids.contains(&visitor.0)) {
+            for visit in visits(run) {
                 let first = visit
-                    .parts
+                    .segments
                     .first()
-                    .map_or(i64::MAX, |part| part.first.time_ms);
-                let last = visit.parts.last().map_or(i64::MIN, |part| part.last_ms);
+                    .map_or(i64::MAX, |segment| segment.first.time_ms);
+                let last = visit.segments.last().map_or(i64::MIN, |segment| segment.last_ms);
                 if (first..=last).contains(&time.0) {
                     return Ok(Some(VisitSpan {
                         visitor: VisitorId(visit.visitor),
@@ -385,14 +392,14 @@ impl SiteView {
             StoredHour::decode(&bytes).map_err(|source| StateError::Row { row, source })?;
         let found = stored.rows.iter().find(|row| {
             row.ids.contains(&visitor.0)
-                && (row.chain_first_ms..=row.chain_last_ms).contains(&time.0)
+                && (row.run_first_ms..=row.run_last_ms).contains(&time.0)
         });
         Ok(found.map(|row| VisitSpan {
             visitor: row
-                .counted(stored.interner.values(), Touches::Of(Dimension::Total))
+                .sums_and_facts(stored.interner.values(), HitSelection::Of(Dimension::Total))
                 .map_or(visitor, |(_, facts)| facts.visitor_id()),
-            first: UnixMillis(row.chain_first_ms),
-            last: UnixMillis(row.chain_last_ms),
+            first: UnixMillis(row.run_first_ms),
+            last: UnixMillis(row.run_last_ms),
         }))
     }
 
@@ -400,7 +407,7 @@ impl SiteView {
         &self.values
     }
 
-    pub(crate) fn chains(&self) -> impl Iterator<Item = &Chain> {
+    pub(crate) fn runs(&self) -> impl Iterator<Item = &EventRun> {
         self.chunks
             .iter()
             .flat_map(|chunk| chunk.values().flatten())
@@ -413,7 +420,7 @@ impl SiteView {
                 .values
                 .acquisition(value)
                 .map(|acquisition| acquisition.source.clone()),
-            RecentTable::Countries => self.values.place(value).map(|place| place.country.clone()),
+            RecentTable::Countries => self.values.geo(value).map(|geo| geo.country.clone()),
         };
         text.unwrap_or_default()
     }

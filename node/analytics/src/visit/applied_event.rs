@@ -1,4 +1,4 @@
-//! An event as the state knows it: checked, its time decided, its values interned.
+//! An event in the form that the state uses: validated, with its effective time and interned values.
 
 use ringtail_proto::{HourStart, UnixMillis};
 use serde::{Deserialize, Serialize};
@@ -7,11 +7,11 @@ use smallvec::SmallVec;
 use super::event_list::ListedEvent;
 use crate::{ValueId, Zone};
 
-/// What an event does to a visit.
+/// The kind of an event, which determines its effect on a visit.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub(crate) enum EventKind {
     Pageview,
-    /// Joins or extends a visit, never makes one.
+    /// Joins or extends a visit but never creates one.
     Engagement,
     Custom {
         is_interactive: bool,
@@ -22,37 +22,39 @@ pub(crate) enum EventKind {
 #[derive(Clone, Debug)]
 pub(crate) struct AppliedEvent {
     pub(crate) time_ms: i64,
-    /// Engagement is told when it ends: the visitor has been there since this instant. Other events begin when they are.
-    /// See [`Self::by_hour`].
+    /// The time at which the event began. Engagement is reported when it ends, so it begins earlier. For other events
+    /// this equals `time_ms`. See [`Self::split_by_hour`].
     pub(crate) begins_ms: i64,
-    /// Hash of the event id: breaks ties of time.
+    /// The hash of the event id, which breaks ties between equal times.
     pub(crate) id: u64,
     pub(crate) visitor: u64,
-    /// The visitor under the salt of the day before; 0 when there is none.
+    /// The visitor id under the previous day's salt, or 0 if there is none.
     pub(crate) visitor_previous: u64,
     pub(crate) kind: EventKind,
     pub(crate) name: ValueId,
     pub(crate) page: ValueId,
     pub(crate) hostname: ValueId,
     pub(crate) client: ValueId,
-    pub(crate) place: ValueId,
+    pub(crate) geo: ValueId,
     pub(crate) acquisition: ValueId,
     pub(crate) scroll_plus_one: u8,
     pub(crate) engaged_ms: u32,
-    /// Its properties, goals and money.
+    /// The event's properties, goals and revenue.
     pub(crate) details: ValueId,
-    /// Nodes of older versions in the ring do not know lists: then it is summed alone, on every replica alike.
+    /// Whether the event goes into the event list. While the ring has older nodes without event lists, every replica
+    /// only adds it to the sums.
     pub(crate) is_listed: bool,
-    /// A sale or a goal without a source of its own: a visit that it opens has that of the visitor's last one.
+    /// Whether this is a sale or goal without its own source. A visit that it opens keeps the source of the visitor's
+    /// previous visit.
     pub(crate) keeps_source: bool,
 }
 
 impl AppliedEvent {
-    /// The event in each hour that it lasted in, so that whatever lies between its beginning and its end finds it. Each hour
-    /// has its share of the engaged time; the last one has the rest.
-    pub(crate) fn by_hour(self, zone: &Zone) -> SmallVec<[(HourStart, Self); 1]> {
+    /// Splits the event across the hours that it spans, so that events between its start and end can join it. Each hour
+    /// gets its share of the engaged time, and the last one gets the rest.
+    pub(crate) fn split_by_hour(self, zone: &Zone) -> SmallVec<[(HourStart, Self); 1]> {
         let (begins, ends) = (UnixMillis(self.begins_ms), UnixMillis(self.time_ms));
-        let mut pieces = SmallVec::new();
+        let mut events = SmallVec::new();
         for hour in zone.hours(begins, ends) {
             let begins_ms = self.begins_ms.max(hour.0);
             let end_ms = zone.hour_end(hour).0;
@@ -61,7 +63,7 @@ impl AppliedEvent {
                     true => (self.time_ms - begins_ms) as u32,
                     false => self.engaged_ms,
                 };
-                pieces.push((
+                events.push((
                     hour,
                     Self {
                         begins_ms,
@@ -71,7 +73,7 @@ impl AppliedEvent {
                 ));
                 break;
             }
-            pieces.push((
+            events.push((
                 hour,
                 Self {
                     begins_ms,
@@ -82,11 +84,11 @@ impl AppliedEvent {
                 },
             ));
         }
-        pieces
+        events
     }
 
-    /// As the part of its hour lists it.
-    pub(crate) fn listed(&self, hour: HourStart) -> ListedEvent {
+    /// Converts the event to an entry of its hour's event list.
+    pub(crate) fn to_listed(&self, hour: HourStart) -> ListedEvent {
         ListedEvent {
             offset_ms: u32::try_from(self.time_ms - hour.0).unwrap_or(0),
             kind: self.kind,
@@ -99,7 +101,7 @@ impl AppliedEvent {
         }
     }
 
-    /// The visitor's ids, without the absent one.
+    /// Returns the visitor id and, if there is one, the previous day's id.
     pub(crate) fn ids(&self) -> impl Iterator<Item = u64> {
         let previous = (self.visitor_previous != 0 && self.visitor_previous != self.visitor)
             .then_some(self.visitor_previous);

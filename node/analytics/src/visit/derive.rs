@@ -1,4 +1,4 @@
-//! From the parts of a chain to its visits, and to what each hour's cells need of them.
+//! Derivation of visits from the segments of an event run, and of the visit facts that each hour's cells need.
 
 use std::borrow::Cow;
 
@@ -7,77 +7,79 @@ use serde::{Deserialize, Serialize};
 use smallvec::SmallVec;
 
 use super::{
-    chain::Chain,
+    event_run::EventRun,
     origin::Origin,
-    part::{Part, Remap},
-    sums::Sums,
-    touch_sum::{TouchKind, TouchSum},
-    views::{PageView, Views},
+    segment::{VisitSegment, Remap},
+    sums::EventSums,
+    hit_sum::{HitKind, HitSum},
+    views::{PageView, EntryExitViews},
 };
-use crate::{NO_VALUE, ValueId, Values, VisitTotals, rows::Touches, zone::HOUR_MS};
+use crate::{NO_VALUE, ValueId, Values, VisitTotals, rows::HitSelection, zone::HOUR_MS};
 
-/// A visit spans at most this many consecutive hours: a part that begins as much later opens a new visit.
+/// The maximum number of consecutive hours in a visit. A segment that starts this many hours after the first opens a
+/// new visit.
 ///
-/// Counted in hours, not in milliseconds of events, so that the cut follows from the set of hours with events alone.
+/// The limit is in whole hours rather than event times, so the split depends only on the set of hours with events.
 pub(crate) const VISIT_HOURS_MAX: i64 = 24;
 
-/// Lasting or engaged this long makes a visit engaged.
+/// A visit with at least this much engaged time, or else duration, counts as engaged.
 const ENGAGED_MS_MIN: u64 = 10_000;
 
-/// The visits of a chain: runs of its parts.
-pub(crate) fn visits(chain: &Chain) -> impl Iterator<Item = Visit<'_>> {
-    let mut rest = chain.parts.as_slice();
+/// Splits a run's segments into visits.
+pub(crate) fn visits(run: &EventRun) -> impl Iterator<Item = Visit<'_>> {
+    let mut rest = run.segments.as_slice();
     std::iter::from_fn(move || {
         let first_hour = rest.first()?.hour;
         let end_hour = first_hour.0.saturating_add(VISIT_HOURS_MAX * HOUR_MS);
-        let len = rest.partition_point(|part| part.hour.0 < end_hour);
-        let (parts, later) = rest.split_at(len);
+        let len = rest.partition_point(|segment| segment.hour.0 < end_hour);
+        let (segments, later) = rest.split_at(len);
         rest = later;
         Some(Visit {
-            visitor: chain.visitor(),
-            parts: parts.iter().map(|part| &**part).collect(),
+            visitor: run.visitor(),
+            segments: segments.iter().map(|segment| &**segment).collect(),
         })
     })
 }
 
-/// The visit of a chain that has a part in an hour.
-pub(crate) fn visit_of_hour(chain: &Chain, hour: HourStart) -> Option<Visit<'_>> {
-    if let [only] = chain.parts.as_slice() {
-        return (only.hour == hour).then(|| Visit::within(only));
+/// Returns the visit of a run that has a segment in this hour.
+pub(crate) fn visit_of_hour(run: &EventRun, hour: HourStart) -> Option<Visit<'_>> {
+    if let [only] = run.segments.as_slice() {
+        return (only.hour == hour).then(|| Visit::from_segment(only));
     }
-    visits(chain).find(|visit| visit.parts.iter().any(|part| part.hour == hour))
+    visits(run).find(|visit| visit.segments.iter().any(|segment| segment.hour == hour))
 }
 
-/// Part of a chain of at most [`VISIT_HOURS_MAX`] hours.
+/// A section of an event run that spans at most [`VISIT_HOURS_MAX`] hours.
 pub(crate) struct Visit<'a> {
     pub(crate) visitor: u64,
-    pub(crate) parts: SmallVec<[&'a Part; 1]>,
+    pub(crate) segments: SmallVec<[&'a VisitSegment; 1]>,
 }
 
-/// A visit with the sums of its parts.
+/// A visit with the sums of its segments.
 pub(crate) struct SummedVisit<'a> {
     visit: Visit<'a>,
-    /// One for each part.
-    sums: SmallVec<[Cow<'a, Sums>; 1]>,
-    views: Views,
+    /// One per segment.
+    sums: SmallVec<[Cow<'a, EventSums>; 1]>,
+    views: EntryExitViews,
 }
 
-/// A visit's facts for the cells of one hour: stored beside the part, so that an hour folds from its own rows alone.
+/// The facts about a visit that the cells of one hour need. They are stored with the segment, so an hour can be folded
+/// from its own rows.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct VisitFacts {
     pub(crate) visitor: u64,
     pub(crate) client: ValueId,
-    pub(crate) place: ValueId,
+    pub(crate) geo: ValueId,
     pub(crate) acquisition: ValueId,
     pub(crate) entry_page: ValueId,
     pub(crate) exit_page: ValueId,
     /// Present in the hour in which the visit starts.
     pub(crate) start: Option<StartFacts>,
-    /// In the order of (dimension, value), as touches are.
-    pub(crate) touches: SmallVec<[TouchFacts; 4]>,
+    /// Sorted by (dimension, value), like the segment's hits.
+    pub(crate) hits: SmallVec<[HitFacts; 4]>,
 }
 
-/// Totals of the visit.
+/// The totals of a visit, recorded in the hour in which it starts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct StartFacts {
     pub(crate) events: u32,
@@ -87,9 +89,9 @@ pub(crate) struct StartFacts {
     pub(crate) is_engaged: bool,
 }
 
-/// What the totals of a visit need of each part.
+/// A segment's contribution to the totals of its visit.
 #[derive(Clone, Copy, Debug, Default)]
-pub(crate) struct PartTotals {
+pub(crate) struct SegmentTotals {
     pub(crate) events: u32,
     pub(crate) pageviews: u32,
     pub(crate) interactions: u32,
@@ -97,8 +99,8 @@ pub(crate) struct PartTotals {
     pub(crate) engaged_ms: u64,
 }
 
-impl From<&Sums> for PartTotals {
-    fn from(sums: &Sums) -> Self {
+impl From<&EventSums> for SegmentTotals {
+    fn from(sums: &EventSums) -> Self {
         Self {
             events: sums.events,
             pageviews: sums.pageviews,
@@ -110,12 +112,13 @@ impl From<&Sums> for PartTotals {
 }
 
 impl StartFacts {
-    /// Of a visit's first event that is not engagement, its last event, and its parts.
+    /// Computes the totals from the time of the first non-engagement event, the time of the last event and the
+    /// segments.
     #[inline]
     pub(crate) fn new(
         first_ms: i64,
         last_ms: i64,
-        parts: impl Iterator<Item = PartTotals>,
+        segments: impl Iterator<Item = SegmentTotals>,
     ) -> Self {
         let mut facts = Self {
             events: 0,
@@ -125,12 +128,12 @@ impl StartFacts {
             is_engaged: false,
         };
         let (mut interactions, mut goals, mut engaged_ms) = (0_u32, 0_u32, 0_u64);
-        for part in parts {
-            facts.events = facts.events.saturating_add(part.events);
-            facts.pageviews = facts.pageviews.saturating_add(part.pageviews);
-            interactions = interactions.saturating_add(part.interactions);
-            goals = goals.saturating_add(part.goals);
-            engaged_ms = engaged_ms.saturating_add(part.engaged_ms);
+        for segment in segments {
+            facts.events = facts.events.saturating_add(segment.events);
+            facts.pageviews = facts.pageviews.saturating_add(segment.pageviews);
+            interactions = interactions.saturating_add(segment.interactions);
+            goals = goals.saturating_add(segment.goals);
+            engaged_ms = engaged_ms.saturating_add(segment.engaged_ms);
         }
         let engaged_or_lasting_ms = match engaged_ms {
             0 => facts.duration_ms,
@@ -155,49 +158,50 @@ impl From<StartFacts> for VisitTotals {
     }
 }
 
-/// What the rest of the visit says about one touch.
+/// The facts about one dimension hit that depend on the rest of the visit.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct TouchFacts {
-    pub(crate) kind: TouchKind,
+pub(crate) struct HitFacts {
+    pub(crate) kind: HitKind,
     pub(crate) value: ValueId,
     pub(crate) is_first: bool,
-    /// The visit's deepest scroll on the page plus one, in the hour of its first view; else 0.
+    /// The visit's deepest scroll on the page plus one in the hour of its first view, and otherwise 0.
     pub(crate) scroll_plus_one: u8,
 }
 
 impl<'a> Visit<'a> {
-    /// The visit of a part that has all of it.
-    pub(crate) fn within(part: &'a Part) -> Self {
+    /// Returns the visit that consists of a single segment.
+    pub(crate) fn from_segment(segment: &'a VisitSegment) -> Self {
         Self {
-            visitor: part.first.visitor,
-            parts: SmallVec::from_buf([part]),
+            visitor: segment.first.visitor,
+            segments: SmallVec::from_buf([segment]),
         }
     }
 
-    /// The event that the visit has its attributes from; none when it has engagement only and does not count.
+    /// Returns the event that supplies the visit's attributes, or `None` if the visit has only engagement events and
+    /// does not count.
     pub(crate) fn origin(&self) -> Option<Origin> {
-        self.parts.iter().find_map(|part| part.origin)
+        self.segments.iter().find_map(|segment| segment.origin)
     }
 
-    /// With its sums, and the touches that are wanted.
-    pub(crate) fn summed(self, values: &Values, wanted: Touches) -> SummedVisit<'a> {
-        if let [only] = *self.parts {
+    /// Computes the visit's sums, with the selected hits.
+    pub(crate) fn with_sums(self, values: &Values, selection: HitSelection) -> SummedVisit<'a> {
+        if let [only] = *self.segments {
             return SummedVisit {
                 views: only.views(values),
-                sums: SmallVec::from_buf([only.sums(values, wanted)]),
+                sums: SmallVec::from_buf([only.sums(values, selection)]),
                 visit: self,
             };
         }
-        let mut views = Views::default();
-        for part in &self.parts {
-            views.merge(part.views(values));
+        let mut views = EntryExitViews::default();
+        for segment in &self.segments {
+            views.merge(segment.views(values));
         }
         SummedVisit {
             views,
             sums: self
-                .parts
+                .segments
                 .iter()
-                .map(|part| part.sums(values, wanted))
+                .map(|segment| segment.sums(values, selection))
                 .collect(),
             visit: self,
         }
@@ -205,61 +209,61 @@ impl<'a> Visit<'a> {
 }
 
 impl<'a> SummedVisit<'a> {
-    /// The first part's sums and facts; none when the visit does not count.
-    pub(crate) fn into_first(mut self) -> Option<(Cow<'a, Sums>, VisitFacts)> {
+    /// Returns the first segment's sums and facts, or `None` if the visit does not count.
+    pub(crate) fn into_first(mut self) -> Option<(Cow<'a, EventSums>, VisitFacts)> {
         let facts = self.facts(0)?;
         Some((self.sums.swap_remove(0), facts))
     }
 
-    /// The sums of the part at a position.
-    pub(crate) fn sums(&self, position: usize) -> Option<&Sums> {
+    /// Returns the sums of the segment at a position.
+    pub(crate) fn sums(&self, position: usize) -> Option<&EventSums> {
         self.sums.get(position).map(|sums| &**sums)
     }
 
-    /// Sums over the whole visit.
+    /// Returns the totals of the whole visit.
     pub(crate) fn totals(&self) -> Option<StartFacts> {
         let first_ms = self.visit.origin()?.time_ms;
-        let last_ms = self.visit.parts.last()?.last_ms;
-        let parts = self.sums.iter().map(|sums| PartTotals::from(&**sums));
-        Some(StartFacts::new(first_ms, last_ms, parts))
+        let last_ms = self.visit.segments.last()?.last_ms;
+        let segments = self.sums.iter().map(|sums| SegmentTotals::from(&**sums));
+        Some(StartFacts::new(first_ms, last_ms, segments))
     }
 
-    /// The facts for the part at a position; none when the visit does not count.
+    /// Returns the facts for the segment at a position, or `None` if the visit does not count.
     pub(crate) fn facts(&self, position: usize) -> Option<VisitFacts> {
         let visit = &self.visit;
-        let part = visit.parts.get(position)?;
+        let segment = visit.segments.get(position)?;
         let origin = visit.origin()?;
-        let is_start = part.origin == Some(origin);
+        let is_start = segment.origin == Some(origin);
         let page = |view: Option<PageView>| view.map_or(NO_VALUE, |view| view.page);
         Some(VisitFacts {
             visitor: visit.visitor,
             client: origin.client,
-            place: origin.place,
+            geo: origin.geo,
             acquisition: origin.acquisition(),
             entry_page: page(self.views.entry),
             exit_page: page(self.views.exit),
             start: if is_start { self.totals() } else { None },
-            touches: self.touch_facts(position).collect(),
+            hits: self.hit_facts(position).collect(),
         })
     }
 
-    fn touch_facts(&self, position: usize) -> impl Iterator<Item = TouchFacts> {
-        let touches = self.sums.get(position).map(|sums| &*sums.touches);
-        touches.unwrap_or_default().iter().map(move |touch| {
+    fn hit_facts(&self, position: usize) -> impl Iterator<Item = HitFacts> {
+        let hits = self.sums.get(position).map(|sums| &*sums.hits);
+        hits.unwrap_or_default().iter().map(move |hit| {
             let earlier = self.sums.get(..position).unwrap_or_default();
             let is_first =
-                touch.events > 0 && in_sums(earlier, touch).all(|touch| touch.events == 0);
-            let is_first_view = touch.kind == TouchKind::PAGE
-                && touch.pageviews > 0
-                && in_sums(earlier, touch).all(|touch| touch.pageviews == 0);
+                hit.events > 0 && same_value_hits(earlier, hit).all(|hit| hit.events == 0);
+            let is_first_view = hit.kind == HitKind::PAGE
+                && hit.pageviews > 0
+                && same_value_hits(earlier, hit).all(|hit| hit.pageviews == 0);
             let deepest = || {
-                in_sums(&self.sums, touch)
-                    .map(|touch| touch.scroll_plus_one)
+                same_value_hits(&self.sums, hit)
+                    .map(|hit| hit.scroll_plus_one)
                     .max()
             };
-            TouchFacts {
-                kind: touch.kind,
-                value: touch.value,
+            HitFacts {
+                kind: hit.kind,
+                value: hit.value,
                 is_first,
                 scroll_plus_one: is_first_view.then(deepest).flatten().unwrap_or(0),
             }
@@ -267,13 +271,13 @@ impl<'a> SummedVisit<'a> {
     }
 }
 
-/// What parts say of one value.
-fn in_sums<'a>(
-    sums: &'a [Cow<'_, Sums>],
-    touch: &'a TouchSum,
-) -> impl Iterator<Item = &'a TouchSum> {
+/// Returns each segment's sums for the same value as `hit`.
+fn same_value_hits<'a>(
+    sums: &'a [Cow<'_, EventSums>],
+    hit: &'a HitSum,
+) -> impl Iterator<Item = &'a HitSum> {
     sums.iter()
-        .filter_map(|sums| sums.find_touch(touch.kind, touch.value))
+        .filter_map(|sums| sums.find_hit(hit.kind, hit.value))
 }
 
 impl VisitFacts {
@@ -281,11 +285,11 @@ impl VisitFacts {
         VisitorId(self.visitor)
     }
 
-    /// What the visit says about a touch.
-    pub(crate) fn of_touch(&self, key: (TouchKind, ValueId)) -> TouchFacts {
-        let found = self.touches.binary_search_by_key(&key, TouchFacts::key);
-        let found = found.ok().and_then(|position| self.touches.get(position));
-        found.copied().unwrap_or(TouchFacts {
+    /// Returns the facts about a hit.
+    pub(crate) fn for_hit(&self, key: (HitKind, ValueId)) -> HitFacts {
+        let found = self.hits.binary_search_by_key(&key, HitFacts::key);
+        let found = found.ok().and_then(|position| self.hits.get(position));
+        found.copied().unwrap_or(HitFacts {
             kind: key.0,
             value: key.1,
             is_first: false,
@@ -293,40 +297,40 @@ impl VisitFacts {
         })
     }
 
-    /// Replaces every position, for another dictionary or for a remainder; what is said about values that become one is
-    /// said about that one.
+    /// Translates every value id to another dictionary or to the remainder. The facts of values that become equal are
+    /// merged.
     pub(crate) fn remap(&mut self, remap: &mut dyn Remap) {
         self.client = remap.client(self.client);
-        self.place = remap.place(self.place);
+        self.geo = remap.geo(self.geo);
         self.acquisition = remap.acquisition(self.acquisition);
-        self.entry_page = remap.text(TouchKind::PAGE, self.entry_page);
-        self.exit_page = remap.text(TouchKind::PAGE, self.exit_page);
-        for touch in &mut self.touches {
-            touch.value = remap.text(touch.kind, touch.value);
+        self.entry_page = remap.text(HitKind::PAGE, self.entry_page);
+        self.exit_page = remap.text(HitKind::PAGE, self.exit_page);
+        for hit in &mut self.hits {
+            hit.value = remap.text(hit.kind, hit.value);
         }
-        self.touches.sort_by_key(TouchFacts::key);
-        self.touches.dedup_by(|touch, known| {
-            let is_same = touch.key() == known.key();
+        self.hits.sort_by_key(HitFacts::key);
+        self.hits.dedup_by(|hit, known| {
+            let is_same = hit.key() == known.key();
             if is_same {
-                known.is_first |= touch.is_first;
-                known.scroll_plus_one = known.scroll_plus_one.max(touch.scroll_plus_one);
+                known.is_first |= hit.is_first;
+                known.scroll_plus_one = known.scroll_plus_one.max(hit.scroll_plus_one);
             }
             is_same
         });
     }
 
-    /// Notes every value that it uses beside those of its part.
+    /// Passes the visit-level values to `values`. The segment reports its own.
     pub(crate) fn collect(&self, values: &mut dyn Remap) {
         values.client(self.client);
-        values.place(self.place);
+        values.geo(self.geo);
         values.acquisition(self.acquisition);
-        values.text(TouchKind::PAGE, self.entry_page);
-        values.text(TouchKind::PAGE, self.exit_page);
+        values.text(HitKind::PAGE, self.entry_page);
+        values.text(HitKind::PAGE, self.exit_page);
     }
 }
 
-impl TouchFacts {
-    const fn key(&self) -> (TouchKind, ValueId) {
+impl HitFacts {
+    const fn key(&self) -> (HitKind, ValueId) {
         (self.kind, self.value)
     }
 }

@@ -1,24 +1,24 @@
-//! What few events have: properties, goals and money.
+//! Optional event data: properties, goals and revenue.
 
 use serde::Deserialize;
 use smallvec::SmallVec;
 
-use super::{part::Remap, touch_sum::TouchKind};
+use super::{segment::Remap, hit_sum::HitKind};
 use crate::{Money, ValueId};
 
-/// What an event says beside its name and its page. Equal ones of a site share a position of the dictionary.
+/// The data of an event besides its name and page. Equal details within a site share one dictionary entry.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Deserialize)]
 pub(crate) struct Details {
-    /// The goals that the event met when it came, and its properties, each key once.
+    /// The goals that the event met when it was applied, and its properties with distinct keys.
     pub(crate) values: SmallVec<[Detail; 2]>,
     pub(crate) revenue: Option<Money>,
 }
 
-/// A property, or a goal without a key.
+/// A property, or a goal, which has no key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Deserialize)]
 pub(crate) struct Detail {
-    /// What it counts as in cells; [`TouchKind::UNCOUNTED`] for a property without a slot.
-    pub(crate) kind: TouchKind,
+    /// The dimension in which it is counted, or [`HitKind::UNCOUNTED`] for a property without a slot.
+    pub(crate) kind: HitKind,
     pub(crate) key: ValueId,
     pub(crate) value: ValueId,
 }
@@ -28,11 +28,11 @@ impl Details {
         self.values.is_empty() && self.revenue.is_none()
     }
 
-    /// The same with other positions.
+    /// Returns a copy with translated value ids.
     pub(crate) fn remapped(&self, remap: &mut dyn Remap) -> Self {
         let values = self.values.iter().map(|detail| Detail {
             kind: detail.kind,
-            key: remap.text(TouchKind::UNCOUNTED, detail.key),
+            key: remap.text(HitKind::UNCOUNTED, detail.key),
             value: remap.text(detail.kind, detail.value),
         });
         Self {

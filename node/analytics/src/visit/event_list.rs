@@ -1,52 +1,53 @@
-//! What happened in a visit's part of an hour, event by event: what filters and combinations look at.
+//! The individual events of a visit segment, which filters and multi-field breakdowns need.
 
 use serde::{Deserialize, Serialize};
 
-use super::{applied_event::EventKind, part::Remap, touch_sum::TouchKind};
-use crate::{ValueId, growth::make_room};
+use super::{applied_event::EventKind, segment::Remap, hit_sum::HitKind};
+use crate::{ValueId, growth::reserve_one};
 
-/// A part lists its first events up to so many. Robots have more; people do not.
+/// The maximum number of events that a segment lists. In practice only bots exceed it.
 pub(crate) const LISTED_EVENTS_MAX: usize = 1_000;
 
-/// One event. Those that are alike in all of this are interchangeable.
+/// A listed event. Events that are equal in all fields are interchangeable.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub(crate) struct ListedEvent {
-    /// Since the beginning of the hour.
+    /// The time since the start of the hour.
     pub(crate) offset_ms: u32,
     pub(crate) kind: EventKind,
     pub(crate) name: ValueId,
     pub(crate) page: ValueId,
     pub(crate) hostname: ValueId,
-    /// Position of its [`super::details::Details`].
+    /// The id of the event's [`super::details::Details`].
     pub(crate) details: ValueId,
     pub(crate) engaged_ms: u32,
     pub(crate) scroll_plus_one: u8,
 }
 
 impl ListedEvent {
-    /// An hour's first two milliseconds are one instant here: a cut at 0 marks parts from before there were lists.
-    fn is_before(&self, cut_ms: u32) -> bool {
-        self.offset_ms.max(1) < cut_ms
+    /// Returns whether the event is before `limit_ms`. Offsets 0 and 1 count as the same instant, because a limit of 0
+    /// marks segments that predate event lists.
+    fn is_before(&self, limit_ms: u32) -> bool {
+        self.offset_ms.max(1) < limit_ms
     }
 }
 
-/// The events of a part in order, up to an instant. A commutative monoid: what is beyond the first
-/// [`LISTED_EVENTS_MAX`] events of a set is so in every larger set.
+/// The events of a segment in order, up to a time limit. It is a commutative monoid: an event beyond the first
+/// [`LISTED_EVENTS_MAX`] of a set is also beyond them in every superset.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct EventList {
     events: Vec<ListedEvent>,
-    /// Events from here on are in the part's sums alone.
+    /// Events from this offset on exist only in the segment's sums.
     until_ms: u32,
 }
 
 impl Default for EventList {
     fn default() -> Self {
-        Self::of(Vec::new())
+        Self::from_sorted(Vec::new())
     }
 }
 
 impl EventList {
-    /// Of events that came before there were lists.
+    /// Returns the list of a segment that predates event lists.
     pub(crate) const fn unlisted() -> Self {
         Self {
             events: Vec::new(),
@@ -54,25 +55,25 @@ impl EventList {
         }
     }
 
-    /// Of events in order, all that there are.
-    pub(crate) const fn of(events: Vec<ListedEvent>) -> Self {
+    /// Creates a complete list from sorted events.
+    pub(crate) const fn from_sorted(events: Vec<ListedEvent>) -> Self {
         Self {
             events,
             until_ms: u32::MAX,
         }
     }
 
-    /// Events from here on, in milliseconds of the hour, are not listed.
+    /// Returns the offset in the hour from which events are not listed.
     pub(crate) const fn until_ms(&self) -> u32 {
         self.until_ms
     }
 
-    /// True when it has every event.
-    pub(crate) const fn is_whole(&self) -> bool {
+    /// Returns whether every event is listed.
+    pub(crate) const fn is_complete(&self) -> bool {
         self.until_ms == u32::MAX
     }
 
-    /// True when it has none because there were no lists.
+    /// Returns whether the list is empty because the segment predates event lists.
     pub(crate) const fn is_unlisted(&self) -> bool {
         self.until_ms == 0
     }
@@ -86,7 +87,7 @@ impl EventList {
     }
 
     pub(crate) fn merge(&mut self, other: &Self) {
-        self.cut(other.until_ms);
+        self.truncate_at(other.until_ms);
         for event in &other.events {
             self.add(*event);
         }
@@ -96,21 +97,21 @@ impl EventList {
         if !event.is_before(self.until_ms) {
             return;
         }
-        // Nearly every event comes after those before it.
-        let place = match self.events.last() {
+        // Events nearly always arrive in order.
+        let index = match self.events.last() {
             Some(last) if *last > event => self.events.partition_point(|known| *known < event),
             _ => self.events.len(),
         };
-        make_room(&mut self.events);
-        self.events.insert(place, event);
+        reserve_one(&mut self.events);
+        self.events.insert(index, event);
         if let Some(first_over) = self.events.get(LISTED_EVENTS_MAX) {
-            // With all of its instant, so that nothing but time decides.
-            self.cut(first_over.offset_ms.max(1));
+            // Drop all events of that instant, so that the limit depends only on time.
+            self.truncate_at(first_over.offset_ms.max(1));
         }
     }
 
-    /// Lets go of the events from an instant on.
-    pub(crate) fn cut(&mut self, until_ms: u32) {
+    /// Drops the events from this offset on.
+    pub(crate) fn truncate_at(&mut self, until_ms: u32) {
         if until_ms < self.until_ms {
             self.until_ms = until_ms;
             let listed = self
@@ -120,23 +121,23 @@ impl EventList {
         }
     }
 
-    /// Replaces every position, for another dictionary or for a remainder.
+    /// Translates every value id to another dictionary or to the remainder.
     pub(crate) fn remap(&mut self, remap: &mut dyn Remap) {
         for event in &mut self.events {
-            event.name = remap.text(TouchKind::EVENT_NAME, event.name);
-            event.page = remap.text(TouchKind::PAGE, event.page);
-            event.hostname = remap.text(TouchKind::HOSTNAME, event.hostname);
+            event.name = remap.text(HitKind::EVENT_NAME, event.name);
+            event.page = remap.text(HitKind::PAGE, event.page);
+            event.hostname = remap.text(HitKind::HOSTNAME, event.hostname);
             event.details = remap.details(event.details);
         }
         self.events.sort_unstable();
     }
 
-    /// Notes every value that it uses.
+    /// Passes every value that the list uses to `values`.
     pub(crate) fn collect(&self, values: &mut dyn Remap) {
         for event in &self.events {
-            values.text(TouchKind::EVENT_NAME, event.name);
-            values.text(TouchKind::PAGE, event.page);
-            values.text(TouchKind::HOSTNAME, event.hostname);
+            values.text(HitKind::EVENT_NAME, event.name);
+            values.text(HitKind::PAGE, event.page);
+            values.text(HitKind::HOSTNAME, event.hostname);
             values.details(event.details);
         }
     }

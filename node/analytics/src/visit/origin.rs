@@ -2,11 +2,11 @@
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
 
-use super::{applied_event::AppliedEvent, part::Remap};
+use super::{applied_event::AppliedEvent, segment::Remap};
 use crate::{NO_VALUE, ValueId};
 
-/// At rest this bit of the acquisition says that the kept one follows. Rows without such an event are those of the version
-/// before.
+/// In the stored form, this bit of the acquisition means that an inherited acquisition follows. Rows without such an
+/// event keep the format of the previous version.
 const KEEPS_SOURCE: u64 = 1 << 32;
 
 /// The event that gives a visit its attributes. Ordered by time, then event id.
@@ -15,83 +15,83 @@ pub(crate) struct Origin {
     pub(crate) time_ms: i64,
     pub(crate) id: u64,
     pub(crate) client: ValueId,
-    pub(crate) place: ValueId,
-    /// How the event itself came.
+    pub(crate) geo: ValueId,
+    /// The event's own acquisition.
     pub(crate) acquisition: ValueId,
-    /// How the visitor came the time before, for an event that [keeps](AppliedEvent::keeps_source) it and opens a visit;
-    /// [`NO_VALUE`] as long as no visit before is known.
-    pub(crate) kept: Option<ValueId>,
+    /// The acquisition of the visitor's previous visit, for an event that [keeps](AppliedEvent::keeps_source) it and
+    /// opens a visit. It is [`NO_VALUE`] while no previous visit is known.
+    pub(crate) inherited: Option<ValueId>,
 }
 
 impl Origin {
-    pub(crate) fn of(event: &AppliedEvent) -> Self {
+    pub(crate) fn from_event(event: &AppliedEvent) -> Self {
         Self {
             time_ms: event.time_ms,
             id: event.id,
             client: event.client,
-            place: event.place,
+            geo: event.geo,
             acquisition: event.acquisition,
-            kept: event.keeps_source.then_some(NO_VALUE),
+            inherited: event.keeps_source.then_some(NO_VALUE),
         }
     }
 
-    /// How the visitor came, as far as the visit that the event opens is concerned.
+    /// Returns the effective acquisition of the visit that the event opens.
     pub(crate) fn acquisition(&self) -> ValueId {
-        match self.kept {
-            Some(kept) if kept != NO_VALUE => kept,
+        match self.inherited {
+            Some(inherited) if inherited != NO_VALUE => inherited,
             _ => self.acquisition,
         }
     }
 
-    /// Replaces every position.
+    /// Translates every value id.
     pub(crate) fn remap(&mut self, remap: &mut dyn Remap) {
         self.client = remap.client(self.client);
-        self.place = remap.place(self.place);
+        self.geo = remap.geo(self.geo);
         self.acquisition = remap.acquisition(self.acquisition);
-        self.kept = self.kept.map(|kept| remap.acquisition(kept));
+        self.inherited = self.inherited.map(|inherited| remap.acquisition(inherited));
     }
 }
 
 impl Serialize for Origin {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        let begin = (self.time_ms, self.id, self.client, self.place);
+        let begin = (self.time_ms, self.id, self.client, self.geo);
         let acquisition = u64::from(self.acquisition);
-        match self.kept {
+        match self.inherited {
             None => (begin, acquisition).serialize(serializer),
-            Some(kept) => (begin, acquisition | KEEPS_SOURCE, kept).serialize(serializer),
+            Some(inherited) => (begin, acquisition | KEEPS_SOURCE, inherited).serialize(serializer),
         }
     }
 }
 
 impl<'de> Deserialize<'de> for Origin {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        struct Parts;
-        impl<'de> de::Visitor<'de> for Parts {
+        struct OriginVisitor;
+        impl<'de> de::Visitor<'de> for OriginVisitor {
             type Value = Origin;
 
             fn expecting(&self, formatter: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-                formatter.write_str("the event that a visit has its attributes from")
+                formatter.write_str("the origin event of a visit")
             }
 
-            fn visit_seq<A: de::SeqAccess<'de>>(self, mut parts: A) -> Result<Origin, A::Error> {
-                let missing = || de::Error::custom("an event is cut short");
-                let (time_ms, id, client, place) = parts.next_element()?.ok_or_else(missing)?;
-                let acquisition: u64 = parts.next_element()?.ok_or_else(missing)?;
+            fn visit_seq<A: de::SeqAccess<'de>>(self, mut elements: A) -> Result<Origin, A::Error> {
+                let missing = || de::Error::custom("the origin event is truncated");
+                let (time_ms, id, client, geo) = elements.next_element()?.ok_or_else(missing)?;
+                let acquisition: u64 = elements.next_element()?.ok_or_else(missing)?;
                 Ok(Origin {
                     time_ms,
                     id,
                     client,
-                    place,
+                    geo,
                     acquisition: ValueId::try_from(acquisition & !KEEPS_SOURCE)
                         .map_err(|_| de::Error::custom("an acquisition is out of range"))?,
-                    kept: match acquisition & KEEPS_SOURCE {
+                    inherited: match acquisition & KEEPS_SOURCE {
                         0 => None,
-                        _ => Some(parts.next_element()?.ok_or_else(missing)?),
+                        _ => Some(elements.next_element()?.ok_or_else(missing)?),
                     },
                 })
             }
         }
-        deserializer.deserialize_tuple(3, Parts)
+        deserializer.deserialize_tuple(3, OriginVisitor)
     }
 }
 
@@ -100,20 +100,20 @@ mod tests {
     use super::*;
 
     #[test]
-    fn events_that_keep_no_source_keep_their_bytes() {
-        let check = |acquisition: ValueId, kept: Option<ValueId>, expect: &[u8]| {
+    fn origin_without_inherited_source_keeps_its_encoding() {
+        let check = |acquisition: ValueId, inherited: Option<ValueId>, expect: &[u8]| {
             let origin = Origin {
                 time_ms: -1,
                 id: 2,
                 client: 3,
-                place: 4,
+                geo: 4,
                 acquisition,
-                kept,
+                inherited,
             };
             assert_eq!(postcard::to_stdvec(&origin).as_deref(), Ok(expect));
             assert_eq!(postcard::from_bytes(expect), Ok(origin));
-            // What follows is not touched.
-            let two = postcard::to_stdvec(&(origin, origin, 7_u8)).expect("it serialises");
+            // Decoding does not consume the bytes that follow.
+            let two = postcard::to_stdvec(&(origin, origin, 7_u8)).expect("the tuple serializes");
             assert_eq!(postcard::from_bytes(&two), Ok((origin, origin, 7_u8)));
         };
         check(5, None, &[1, 2, 3, 4, 5]);

@@ -1,84 +1,85 @@
-//! What the events of a part sum up to.
+//! The sums over the events of a segment.
 
 use serde::{Deserialize, Serialize};
 
 use super::{
     applied_event::EventKind,
     event_list::ListedEvent,
-    part::Remap,
-    touch_sum::{TouchKind, TouchSum},
-    views::Views,
+    segment::Remap,
+    hit_sum::{HitKind, HitSum},
+    views::EntryExitViews,
 };
-use crate::{Money, REMAINDER, ValueId, Values, money, rows::Touches};
+use crate::{Money, REMAINDER, ValueId, Values, money, rows::HitSelection};
 
-/// Most values of event dimensions that one part keeps apart; further ones share a remainder per dimension.
-pub const PART_TOUCHES_MAX: usize = 500;
+/// The maximum number of distinct event dimension values in one segment. Further values share one remainder per
+/// dimension.
+pub const SEGMENT_HITS_MAX: usize = 500;
 
-/// Sums over events: a commutative monoid.
+/// Sums over events, which form a commutative monoid.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Sums {
-    /// Events, engagement left out.
+pub(crate) struct EventSums {
+    /// The number of events, excluding engagement events.
     pub(crate) events: u32,
     pub(crate) pageviews: u32,
-    /// Interactive events that are no page views.
+    /// The number of interactive events other than page views.
     pub(crate) interactions: u32,
-    /// Goals met.
+    /// The number of goals met.
     pub(crate) goals: u32,
     pub(crate) engaged_ms: u64,
     pub(crate) revenue: Vec<Money>,
-    /// In the order of (dimension, value).
-    pub(crate) touches: Vec<TouchSum>,
+    /// Sorted by (dimension, value).
+    pub(crate) hits: Vec<HitSum>,
 }
 
-/// What stands in place of a list that has not all events of a part.
+/// The aggregates of a segment whose event list is incomplete.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct PartSums {
-    /// Over all events, listed or not.
-    pub(crate) sums: Sums,
-    pub(crate) views: Views,
+pub(crate) struct SegmentSums {
+    /// The sums over all events, listed or not.
+    pub(crate) sums: EventSums,
+    pub(crate) views: EntryExitViews,
 }
 
-impl PartSums {
-    /// Replaces every position, for another dictionary or for a remainder.
+impl SegmentSums {
+    /// Translates every value id to another dictionary or to the remainder.
     pub(crate) fn remap(&mut self, remap: &mut dyn Remap) {
         self.views.remap(remap);
         self.sums.remap(remap);
     }
 
-    /// Notes every value that they use.
+    /// Passes every value that the sums use to `values`.
     pub(crate) fn collect(&self, values: &mut dyn Remap) {
         let mut views = self.views;
         views.remap(values);
-        for touch in &self.sums.touches {
-            values.text(touch.kind, touch.value);
+        for hit in &self.sums.hits {
+            values.text(hit.kind, hit.value);
         }
     }
 }
 
-impl Sums {
-    /// Sums over a list, with the touches that are wanted.
-    pub(crate) fn of(events: &[ListedEvent], values: &Values, wanted: Touches) -> Self {
+impl EventSums {
+    /// Sums a list of events, with the selected hits.
+    pub(crate) fn from_events(events: &[ListedEvent], values: &Values, selection: HitSelection) -> Self {
         let mut sums = Self::default();
         for event in events {
-            sums.add(event, values, wanted);
+            sums.add(event, values, selection);
         }
         sums
     }
 
-    pub(crate) fn add(&mut self, event: &ListedEvent, values: &Values, wanted: Touches) {
+    pub(crate) fn add(&mut self, event: &ListedEvent, values: &Values, selection: HitSelection) {
         self.engaged_ms = self.engaged_ms.saturating_add(u64::from(event.engaged_ms));
         if event.kind != EventKind::Engagement {
-            self.add_counted(event, values, wanted);
+            self.add_counted(event, values, selection);
         }
         let has_engagement = event.engaged_ms > 0 || event.scroll_plus_one > 0;
-        if has_engagement && wanted.include(TouchKind::PAGE) {
-            let touch = self.touch(TouchKind::PAGE, event.page);
-            touch.engaged_ms = touch.engaged_ms.saturating_add(u64::from(event.engaged_ms));
-            touch.scroll_plus_one = touch.scroll_plus_one.max(event.scroll_plus_one);
+        if has_engagement && selection.include(HitKind::PAGE) {
+            let hit = self.hit_mut(HitKind::PAGE, event.page);
+            hit.engaged_ms = hit.engaged_ms.saturating_add(u64::from(event.engaged_ms));
+            hit.scroll_plus_one = hit.scroll_plus_one.max(event.scroll_plus_one);
         }
     }
 
-    fn add_counted(&mut self, event: &ListedEvent, values: &Values, wanted: Touches) {
+    fn add_counted(&mut self, event: &ListedEvent, values: &Values, selection: HitSelection) {
         let is_pageview = event.kind == EventKind::Pageview;
         self.events = self.events.saturating_add(1);
         self.pageviews = self.pageviews.saturating_add(u32::from(is_pageview));
@@ -97,22 +98,22 @@ impl Sums {
         let details = details.iter().flat_map(|details| &details.values);
         let details = details.map(|detail| (detail.kind, detail.value));
         let fixed = [
-            (TouchKind::PAGE, event.page),
-            (TouchKind::HOSTNAME, event.hostname),
-            (TouchKind::EVENT_NAME, event.name),
+            (HitKind::PAGE, event.page),
+            (HitKind::HOSTNAME, event.hostname),
+            (HitKind::EVENT_NAME, event.name),
         ];
         for (kind, value) in fixed.into_iter().chain(details) {
             self.goals = self
                 .goals
-                .saturating_add(u32::from(kind == TouchKind::GOAL));
-            if kind == TouchKind::UNCOUNTED || !wanted.include(kind) {
+                .saturating_add(u32::from(kind == HitKind::GOAL));
+            if kind == HitKind::UNCOUNTED || !selection.include(kind) {
                 continue;
             }
-            let touch = self.touch(kind, value);
-            touch.events = touch.events.saturating_add(1);
-            touch.pageviews = touch.pageviews.saturating_add(u32::from(is_pageview));
+            let hit = self.hit_mut(kind, value);
+            hit.events = hit.events.saturating_add(1);
+            hit.pageviews = hit.pageviews.saturating_add(u32::from(is_pageview));
             if let Some(money) = revenue {
-                touch.add_revenue(money);
+                hit.add_revenue(money);
             }
         }
     }
@@ -126,56 +127,56 @@ impl Sums {
         for money in &other.revenue {
             money::add(&mut self.revenue, *money);
         }
-        for touch in &other.touches {
-            self.touch(touch.kind, touch.value).merge(touch);
+        for hit in &other.hits {
+            self.hit_mut(hit.kind, hit.value).merge(hit);
         }
     }
 
-    /// The sums of a value, if there are any.
-    pub(crate) fn find_touch(&self, kind: TouchKind, value: ValueId) -> Option<&TouchSum> {
+    /// Returns the sums of a value, if there are any.
+    pub(crate) fn find_hit(&self, kind: HitKind, value: ValueId) -> Option<&HitSum> {
         let position = self.find(kind, value).ok()?;
-        self.touches.get(position)
+        self.hits.get(position)
     }
 
-    /// Replaces every position, for another dictionary or for a remainder.
+    /// Translates every value id to another dictionary or to the remainder.
     pub(crate) fn remap(&mut self, remap: &mut dyn Remap) {
-        let touches = std::mem::take(&mut self.touches);
-        self.touches.reserve(touches.len());
-        for mut touch in touches {
-            touch.value = remap.text(touch.kind, touch.value);
-            match self.find(touch.kind, touch.value) {
+        let hits = std::mem::take(&mut self.hits);
+        self.hits.reserve(hits.len());
+        for mut hit in hits {
+            hit.value = remap.text(hit.kind, hit.value);
+            match self.find(hit.kind, hit.value) {
                 Ok(position) => {
-                    if let Some(known) = self.touches.get_mut(position) {
-                        known.merge(&touch);
+                    if let Some(known) = self.hits.get_mut(position) {
+                        known.merge(&hit);
                     }
                 }
-                Err(position) => self.touches.insert(position, touch),
+                Err(position) => self.hits.insert(position, hit),
             }
         }
     }
 
-    fn find(&self, kind: TouchKind, value: ValueId) -> Result<usize, usize> {
-        self.touches
-            .binary_search_by_key(&(kind, value), TouchSum::key)
+    fn find(&self, kind: HitKind, value: ValueId) -> Result<usize, usize> {
+        self.hits
+            .binary_search_by_key(&(kind, value), HitSum::key)
     }
 
-    fn touch(&mut self, kind: TouchKind, value: ValueId) -> &mut TouchSum {
+    fn hit_mut(&mut self, kind: HitKind, value: ValueId) -> &mut HitSum {
         let position = match self.find(kind, value) {
             Ok(position) => position,
-            Err(position) if self.touches.len() < PART_TOUCHES_MAX => {
-                self.touches.insert(position, TouchSum::new(kind, value));
+            Err(position) if self.hits.len() < SEGMENT_HITS_MAX => {
+                self.hits.insert(position, HitSum::new(kind, value));
                 position
             }
             Err(_) => match self.find(kind, REMAINDER) {
                 Ok(position) => position,
                 Err(position) => {
-                    self.touches
-                        .insert(position, TouchSum::new(kind, REMAINDER));
+                    self.hits
+                        .insert(position, HitSum::new(kind, REMAINDER));
                     position
                 }
             },
         };
-        self.touches
+        self.hits
             .get_mut(position)
             .expect("the position was found or filled above")
     }

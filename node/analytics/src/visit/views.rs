@@ -1,4 +1,4 @@
-//! The first and the latest page view: where a visit enters and where it ends.
+//! The first and last page view, which give a visit's entry and exit page.
 
 use ringtail_proto::HourStart;
 use serde::{Deserialize, Serialize};
@@ -7,22 +7,22 @@ use xxhash_rust::xxh3::xxh3_64;
 use super::{
     applied_event::EventKind,
     event_list::ListedEvent,
-    part::{Remap, earlier},
-    touch_sum::TouchKind,
+    segment::{Remap, earlier},
+    hit_sum::HitKind,
 };
 use crate::{ValueId, Values};
 
-/// A page view. Ordered by time, then by what the page is called, so that every replica finds the same one.
+/// A page view. Views are ordered by time and then by a hash of the page, so every replica picks the same one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub(crate) struct PageView {
     pub(crate) time_ms: i64,
-    /// Of the page's text; in sums from before events were listed, of the event's id.
+    /// The hash of the page path, or of the event id in sums that predate event lists.
     pub(crate) hash: u64,
     pub(crate) page: ValueId,
 }
 
 impl PageView {
-    fn of(event: &ListedEvent, hour: HourStart, hash: u64) -> Self {
+    fn new(event: &ListedEvent, hour: HourStart, hash: u64) -> Self {
         Self {
             time_ms: hour.0 + i64::from(event.offset_ms),
             hash,
@@ -31,16 +31,16 @@ impl PageView {
     }
 }
 
-/// The first and the latest page view of some events.
+/// The first and last page view of a set of events.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Views {
+pub(crate) struct EntryExitViews {
     pub(crate) entry: Option<PageView>,
     pub(crate) exit: Option<PageView>,
 }
 
-impl Views {
-    /// Of an hour's events in order.
-    pub(crate) fn of(events: &[ListedEvent], hour: HourStart, values: &Values) -> Self {
+impl EntryExitViews {
+    /// Finds the views among an hour's sorted events.
+    pub(crate) fn from_events(events: &[ListedEvent], hour: HourStart, values: &Values) -> Self {
         let is_view = |event: &&ListedEvent| event.kind == EventKind::Pageview;
         let mut views = events.iter().filter(is_view);
         let (Some(first), second) = (views.next(), views.next()) else {
@@ -52,31 +52,31 @@ impl Views {
             other.is_some_and(|other| other.offset_ms == one.offset_ms)
         };
         if !is_tied(first, second) && !is_tied(last, before) {
-            // Nothing to decide between, as nearly always.
+            // The common case has no ties, so no hashes are needed.
             return Self {
-                entry: Some(PageView::of(first, hour, 0)),
-                exit: Some(PageView::of(last, hour, 0)),
+                entry: Some(PageView::new(first, hour, 0)),
+                exit: Some(PageView::new(last, hour, 0)),
             };
         }
-        Self::hashed(events, hour, values)
+        Self::from_events_hashed(events, hour, values)
     }
 
-    /// The same, to be merged with others of the same hour.
-    pub(crate) fn hashed(events: &[ListedEvent], hour: HourStart, values: &Values) -> Self {
+    /// Like [`Self::from_events`], but always with hashes, so the result can be merged with others of the same hour.
+    pub(crate) fn from_events_hashed(events: &[ListedEvent], hour: HourStart, values: &Values) -> Self {
         let mut views = Self::default();
         for event in events {
             let page = values.text(event.page).map_or("", |page| page);
-            views.add(event, hour, hash_of(page));
+            views.add(event, hour, page_hash(page));
         }
         views
     }
 
-    /// Adds an event; the hash decides between views of the same instant.
+    /// Adds an event. The hash breaks ties between views at the same instant.
     pub(crate) fn add(&mut self, event: &ListedEvent, hour: HourStart, hash: u64) {
         if event.kind != EventKind::Pageview {
             return;
         }
-        let view = PageView::of(event, hour, hash);
+        let view = PageView::new(event, hour, hash);
         self.merge(Self {
             entry: Some(view),
             exit: Some(view),
@@ -88,16 +88,16 @@ impl Views {
         self.exit = self.exit.max(other.exit);
     }
 
-    /// Replaces every position, or only notes them.
+    /// Passes every value id through `remap`.
     pub(crate) fn remap(&mut self, remap: &mut dyn Remap) {
         for view in [&mut self.entry, &mut self.exit].into_iter().flatten() {
-            view.page = remap.text(TouchKind::PAGE, view.page);
+            view.page = remap.text(HitKind::PAGE, view.page);
         }
     }
 }
 
-/// Of the text of a page: decides between views of the same instant.
-pub(crate) fn hash_of(page: &str) -> u64 {
+/// Returns the hash of a page path, which breaks ties between views at the same instant.
+pub(crate) fn page_hash(page: &str) -> u64 {
     match page {
         "" => 0,
         page => xxh3_64(page.as_bytes()),

@@ -1,7 +1,7 @@
-//! Cells keep their promises: they fold the same however rows are split, merge in any order, and survive their bytes.
+//! Tests that cells fold identically however rows are split, merge in any order and round-trip through their encoding.
 
 mod fold;
-mod pages;
-mod roll_up;
+mod rollups;
+mod roll_up_job;
 mod sample;
 mod uniques;

@@ -1,4 +1,4 @@
-//! The pure core: a site's state, and the cells that are folded from its rows.
+//! Tests of the analytics core: a site's state and the cells folded from its rows.
 
 #![allow(missing_docs, unreachable_pub)]
 #![allow(clippy::unwrap_used, clippy::indexing_slicing)]

@@ -1,8 +1,8 @@
-//! Rule files: what they mean, and what is said of those that are wrong.
+//! Tests for parsing rule files and for their error messages.
 
 use ringtail_analytics::{
-    BotRules, ChannelRule, Condition, GoalRule, PageRewrite, Pattern, RuleFile, RuleFileError,
-    RuleSet, SettingsRules, Unlisted, ZoneRule,
+    BotRules, ChannelRule, GoalTrigger, GoalRule, PageRewrite, Pattern, RuleFile, RuleFileError,
+    RuleSet, SettingsRules, DefaultAction, ZoneRule,
 };
 use ringtail_proto::stored::ZoneTransition;
 
@@ -57,7 +57,7 @@ fn berlin(name: &str) -> Result<Vec<ZoneTransition>, String> {
 }
 
 #[test]
-fn a_file_becomes_the_rule_set_that_it_says() {
+fn file_is_parsed_into_the_expected_rule_set() {
     let file = RuleFile::parse(FULL).unwrap();
     assert_eq!(file.timezone(), Some("Europe/Berlin"));
     let rules = file
@@ -74,7 +74,7 @@ fn a_file_becomes_the_rule_set_that_it_says() {
                 Pattern::Regex(r"^curl\/".to_owned()),
             ],
             are_not: vec![contains("KioskBrowser")],
-            unlisted: Unlisted::Count,
+            unlisted: DefaultAction::Count,
         }),
         channels: vec![
             ChannelRule {
@@ -106,12 +106,12 @@ fn a_file_becomes_the_rule_set_that_it_says() {
                 GoalRule {
                     id: 17,
                     name: "Sign up".to_owned(),
-                    condition: Condition::EventName("signup".to_owned()),
+                    condition: GoalTrigger::EventName("signup".to_owned()),
                 },
                 GoalRule {
                     id: 14,
                     name: "Docs".to_owned(),
-                    condition: Condition::PagePattern("/docs/**".to_owned()),
+                    condition: GoalTrigger::PagePattern("/docs/**".to_owned()),
                 },
             ]),
             zone: Some(ZoneRule {
@@ -120,14 +120,14 @@ fn a_file_becomes_the_rule_set_that_it_says() {
             }),
             keeps_source: Some(true),
         },
-        without: Vec::new(),
+        exclusions: Vec::new(),
     };
     assert_eq!(rules, expect);
     rules.encode().unwrap();
 }
 
 #[test]
-fn what_is_wrong_is_named_with_its_place_and_what_is_allowed() {
+fn errors_name_the_location_and_the_expected_input() {
     let check = |text: &str, expect: &str| {
         let error = RuleFile::parse(text).unwrap_err();
         assert_eq!(error.to_string(), expect, "{text}");
@@ -146,11 +146,11 @@ fn what_is_wrong_is_named_with_its_place_and_what_is_allowed() {
     );
     check(
         "[bots]\nare = 7\n",
-        "line 2, column 7: invalid type: integer `7`, expected a text or a list of texts",
+        "line 2, column 7: invalid type: integer `7`, expected a string or a list of strings",
     );
     check(
         "[[channels]]\nchannel = \"x\"\nsource = []\n",
-        "line 3, column 10: invalid length 0, expected at least one text",
+        "line 3, column 10: invalid length 0, expected at least one string",
     );
     check(
         "[[channels]]\nsource = \"x\"\n",
@@ -158,16 +158,16 @@ fn what_is_wrong_is_named_with_its_place_and_what_is_allowed() {
     );
     check(
         "[[pages]]\n",
-        "pages[0]: it says nothing; allowed is exactly one of `replace` (with `with`), `lower_case`, \
-           `drop_trailing_slash`, `drop_prefix`, `drop_query`, `decode`",
+        "pages[0]: the entry is empty; expected exactly one of `replace` (with `with`), `lower_case`, \
+         `drop_trailing_slash`, `drop_prefix`, `drop_query`, `decode`",
     );
     let page = |text: &str, expect: &str| {
         let error = RuleFile::parse(&format!("[[pages]]\n{text}\n")).unwrap_err();
-        let expect = format!("pages[0]: {expect}; allowed is ");
+        let expect = format!("pages[0]: {expect}; expected exactly ");
         assert!(error.to_string().starts_with(&expect), "{error}");
     };
-    page("lower_case = true\ndrop_query = true", "it says two things");
-    page("lower_case = false", "a switch can only be true");
+    page("lower_case = true\ndrop_query = true", "the entry has more than one rewrite");
+    page("lower_case = false", "a flag can only be true");
     page("replace = \"a\"", "`replace` needs `with`");
     page("lower_case = true\nwith = \"a\"", "`with` needs `replace`");
     check(
@@ -180,7 +180,7 @@ fn what_is_wrong_is_named_with_its_place_and_what_is_allowed() {
     );
     check(
         "[settings]\nvisit_timeout_minutes = 241\n",
-        "settings.visit_timeout_minutes is 241, allowed is 1 to 240",
+        "settings.visit_timeout_minutes is 241, expected 1 to 240",
     );
     check(
         "[settings]\nvisit_timeout_minutes = -1\n",
@@ -188,7 +188,7 @@ fn what_is_wrong_is_named_with_its_place_and_what_is_allowed() {
     );
     check(
         "[settings]\ngoals = [{ name = \"a\", event = \"b\", page = \"/\" }]\n",
-        "settings.goals[0]: a goal has either `event` or `page`",
+        "settings.goals[0]: a goal needs exactly one of `event` and `page`",
     );
     check(
         "[settings]\ngoals = [{ name = \"a\", page = \"thanks\" }]\n",
@@ -196,11 +196,11 @@ fn what_is_wrong_is_named_with_its_place_and_what_is_allowed() {
     );
     check(
         "[settings]\ngoals = [{ name = \"a\", page = \"/\" }, { name = \"a\", event = \"b\" }]\n",
-        "settings.goals[1]: a goal before it is called \"a\", too",
+        "settings.goals[1]: an earlier goal is also named \"a\"",
     );
     check(
         "",
-        "the rule file: it changes nothing; allowed are bots, channels, pages and settings",
+        "the rule file: it changes nothing; add bots, channels, pages or settings",
     );
     check(
         &"#".repeat(RuleFile::BYTES_MAX + 1),
@@ -213,7 +213,7 @@ fn what_is_wrong_is_named_with_its_place_and_what_is_allowed() {
 }
 
 #[test]
-fn a_zone_that_there_is_not_is_refused() {
+fn unknown_time_zone_is_rejected() {
     let file = RuleFile::parse("[settings]\ntimezone = \"Mars/Olympus\"\n").unwrap();
     let error = file.rule_set(|_| 1, berlin).unwrap_err();
     assert_eq!(
@@ -223,14 +223,14 @@ fn a_zone_that_there_is_not_is_refused() {
 }
 
 #[test]
-fn goals_that_share_an_id_are_refused() {
+fn goals_that_share_an_id_are_rejected() {
     let file = RuleFile::parse(FULL).unwrap();
     let error = file.rule_set(|_| 1, berlin).unwrap_err();
     assert!(matches!(error, RuleFileError::Rule(_)), "{error}");
 }
 
 #[test]
-fn no_goals_are_another_thing_than_goals_that_stay() {
+fn empty_goal_list_differs_from_an_absent_one() {
     let none = RuleFile::parse("[settings]\ngoals = []\n").unwrap();
     let rules = none.rule_set(|_| 1, berlin).unwrap();
     assert_eq!(rules.settings.goals, Some(Vec::new()));

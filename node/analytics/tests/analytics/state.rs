@@ -1,4 +1,4 @@
-//! The site's state as a whole: arrival order, visits, deduplication, imports, caps, zones, stored formats, scans.
+//! Tests of a site's state: arrival order, visits, deduplication, imports, caps, time zones, stored formats and scans.
 
 mod arrival_order;
 mod caps;
@@ -11,7 +11,7 @@ mod late;
 mod range_versions;
 mod rule_set;
 mod rules;
-mod rules_anywhere;
+mod rules_model;
 mod scans;
 mod support;
 mod visits;

@@ -237,7 +237,7 @@ impl Site {
             let mut writer = BatchWriter::new();
             writer.add(SiteId(7), &events, None);
             let batch = writer.finish();
-            let stamp = hit.time.max(self.state.view().stamp());
+            let stamp = hit.time.max(self.state.view().leader_time());
             self.state
                 .apply_events(
                     LogIndex(self.index),
@@ -306,7 +306,7 @@ impl Site {
         let view = self.state.view();
         Standing {
             index: view.index(),
-            stamp: view.stamp(),
+            stamp: view.leader_time(),
             is_fresh: self.is_fresh,
         }
     }

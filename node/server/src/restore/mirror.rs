@@ -85,12 +85,12 @@ pub(super) async fn restore(
 
 /// True when a generation under these rules knows nothing of whom an erasure means: to leave them out once more changes nothing.
 fn leaves_out(rules: &[u8], erasure: &Erasure) -> bool {
-    let Ok(rules) = RuleSet::of_generation(rules) else {
+    let Ok(rules) = RuleSet::decode_or_default(rules) else {
         return false;
     };
     let mut without_them = rules.clone();
     for without in withouts(erasure) {
-        without_them.leave_out(without);
+        without_them.exclude(without);
     }
     without_them == rules
 }

@@ -2,22 +2,22 @@
 
 use std::sync::Arc;
 
-use ringtail_analytics::{LeftOut, Subject, Without};
+use ringtail_analytics::{ExclusionFilter, ExclusionSubject, Exclusion};
 use ringtail_archive::{RowView, TableKind};
 use ringtail_history::{Removal, RemovedRows};
 use ringtail_metadata::{Erasure, ErasureStage, ErasureSubject};
 use ringtail_proto::{Generation, UnixMillis};
 
 /// Whom the rules of a site's generations have to leave out; nobody when the site itself is deleted.
-pub fn withouts(erasure: &Erasure) -> Vec<Without> {
+pub fn withouts(erasure: &Erasure) -> Vec<Exclusion> {
     let until = Some(erasure.until);
-    let without = |subject| Without { subject, until };
+    let without = |subject| Exclusion { subject, until };
     match &erasure.subject {
         ErasureSubject::Visitor(visitors) => {
             let visitors = visitors.iter().copied();
-            visitors.map(Subject::Visitor).map(without).collect()
+            visitors.map(ExclusionSubject::Visitor).map(without).collect()
         }
-        ErasureSubject::User(id) => vec![without(Subject::User {
+        ErasureSubject::User(id) => vec![without(ExclusionSubject::User {
             id: *id,
             visitors: erasure.visitors.clone(),
         })],
@@ -46,7 +46,7 @@ pub(crate) fn removal(erasure: &Erasure) -> Option<Removal> {
 
 /// None when the erasure's rules are more than may be, and so hold nowhere.
 fn chosen(erasure: &Erasure) -> Option<RemovedRows> {
-    let left_out = LeftOut::new(&withouts(erasure)).ok()?;
+    let left_out = ExclusionFilter::new(&withouts(erasure)).ok()?;
     let first = Generation(erasure.generation);
     let is_chosen = move |row: &RowView<'_>| match row.table {
         TableKind::Events => row.visitor.is_some_and(|visitor| {

@@ -52,7 +52,7 @@ pub(super) fn encoded(
         .map(|from| instant(from, site))
         .transpose()?;
     rules.settings.revision_max = site.settings.revision;
-    rules.without = left_out(served)?;
+    rules.exclusions = left_out(served)?;
     if rules.pages.contains(&PageRewrite::Decode) || rules.settings.keeps_source.is_some() {
         directory.check_feature_level(LEVEL_5)?;
     }
@@ -65,7 +65,7 @@ fn renewed(served: &[u8], directory: &MetadataView) -> Result<Vec<u8>, RuleSetEr
     if !directory.is_feature_level_enabled(LEVEL_5) {
         return Ok(served.to_vec());
     }
-    let mut rules = RuleSet::of_generation(served)?;
+    let mut rules = RuleSet::decode_or_default(served)?;
     rules.is_of_level_5 = true;
     rules.encode()
 }
@@ -86,9 +86,9 @@ pub(super) fn check_left_out(served: &[u8], next: &[u8]) -> Result<(), ApiError>
 }
 
 /// Whom the served generation leaves out, the next one leaves out, too.
-fn left_out(served: &[u8]) -> Result<Vec<ringtail_analytics::Without>, ApiError> {
-    let rules = RuleSet::of_generation(served).map_err(ApiError::internal)?;
-    Ok(rules.without)
+fn left_out(served: &[u8]) -> Result<Vec<ringtail_analytics::Exclusion>, ApiError> {
+    let rules = RuleSet::decode_or_default(served).map_err(ApiError::internal)?;
+    Ok(rules.exclusions)
 }
 
 /// A date begins with its first moment in the site's zone.

@@ -11,7 +11,7 @@ use std::{
 
 use datafusion::arrow::{array::RecordBatch, buffer::BooleanBuffer};
 use futures::{StreamExt as _, TryStreamExt as _, stream};
-use ringtail_analytics::Rules;
+use ringtail_analytics::CompiledRules;
 use ringtail_archive::{Archive, EntryHead, TableKind, event_rows};
 use ringtail_history::{EventStream, EventPosition, StreamItem, StreamSlice, StreamSource};
 use ringtail_partition::ArchiveManifest;
@@ -58,12 +58,12 @@ pub(super) fn pieces(scan: &Arc<GroupScan>) -> Result<Pieces> {
 }
 
 /// Those of the generation that serves, where they change events.
-fn rules_of(scan: &GroupScan, site: SiteId) -> Result<Option<Rules>> {
+fn rules_of(scan: &GroupScan, site: SiteId) -> Result<Option<CompiledRules>> {
     let Some(past) = scan.ring().directory.generation_set(site) else {
         return Ok(None);
     };
-    let rules = Rules::decode(&past.serving.rules).map_err(|error| Kind::Internal.error(error))?;
-    Ok(rules.filter(Rules::changes_events))
+    let rules = CompiledRules::decode(&past.serving.rules).map_err(|error| Kind::Internal.error(error))?;
+    Ok(rules.filter(CompiledRules::changes_events))
 }
 
 /// The last entry before the objects that may have events of the scan's time.
@@ -102,7 +102,7 @@ struct Following {
     scan: Arc<GroupScan>,
     feed: EventStream,
     sites: BTreeSet<SiteId>,
-    rules: Option<Rules>,
+    rules: Option<CompiledRules>,
     /// Events that the rules count and that were dropped when they came: nobody has looked for copies of them.
     recovered: HashSet<(u64, u64)>,
 }
@@ -112,7 +112,7 @@ impl Following {
         scan: &Arc<GroupScan>,
         feed: EventStream,
         sites: BTreeSet<SiteId>,
-        rules: Option<Rules>,
+        rules: Option<CompiledRules>,
     ) -> Piece {
         let following = Self {
             scan: Arc::clone(scan),
@@ -169,13 +169,13 @@ impl Following {
     /// A slice as the rules have it, alone in its batch, with its verdicts.
     fn ruled(
         &mut self,
-        rules: &Rules,
+        rules: &CompiledRules,
         slice: &StreamSlice,
     ) -> Option<(EntryHead, EventBatch, Vec<u8>)> {
         let came = slice.events()?;
-        let ruled = rules.events(slice.entry.leader_time, &slice.batch, came);
+        let ruled = rules.rewrite_events(slice.entry.leader_time, &slice.batch, came);
         let kept = came.events.iter().zip(&slice.codes).enumerate();
-        let kept = kept.filter(|(at, _)| ruled.left_out().binary_search(at).is_err());
+        let kept = kept.filter(|(at, _)| ruled.excluded().binary_search(at).is_err());
         let codes = kept
             .zip(&ruled.events().events)
             .map(|((_, (before, code)), after)| {

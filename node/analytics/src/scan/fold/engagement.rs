@@ -1,4 +1,4 @@
-//! How pages were read: engaged time and scroll depth.
+//! Page engagement metrics: engaged time and scroll depth.
 
 use smallvec::SmallVec;
 
@@ -9,116 +9,117 @@ use super::{
         block::PAGEVIEW,
         event_set::EventSet,
         groups::GroupList,
-        seen::{SeenEvent, SeenVisit},
-        whole_visits::BlockPart,
+        refs::{EventRef, VisitRef},
+        whole_visits::SegmentRef,
     },
-    Fold, Times,
+    ScanFold, EventTimes,
 };
 
-/// So many are looked for among the pages of a visit.
+/// The maximum number of distinct pages to which the search within a visit is restricted.
 const PAGES_MAX: usize = 8;
 
-/// Scratch space: what a visit has viewed, and how it was read.
+/// Scratch space for a visit's page views and engagement samples.
 #[derive(Default)]
-pub(super) struct Reading {
-    views: Vec<View>,
-    reads: Vec<Read>,
+pub(super) struct EngagementScratch {
+    views: Vec<ViewedPage>,
+    samples: Vec<EngagementSample>,
 }
 
-/// A page view, for the engagement that belongs to it.
-struct View {
+/// A page view to which engagement can be attributed.
+struct ViewedPage {
     page: u32,
     bucket: Option<u32>,
-    /// None when it does not pass.
+    /// `None` if the view does not match the filter.
     groups: Option<GroupList>,
 }
 
-/// An event that says how its page was read.
-struct Read {
+/// An event that reports engaged time or scroll depth.
+struct EngagementSample {
     page: u32,
     bucket: Option<u32>,
     engaged_ms: u32,
     scroll_plus_one: u8,
-    /// So many views came before it, its own included.
+    /// The number of page views up to and including this event.
     views: usize,
-    /// None when it does not pass.
-    event: Option<SeenEvent>,
+    /// `None` if the event does not match the filter.
+    event: Option<EventRef>,
 }
 
-impl Fold<'_> {
-    /// Engagement belongs to the latest view of its page, else to the next one; without any it counts for the page alone.
+impl ScanFold<'_> {
+    /// Counts a visit's engagement. It belongs to the latest earlier view of its page, or else to the next one. Without
+    /// any view, it counts for the page alone.
     pub(super) fn count_engagement(
         &mut self,
-        visit: &SeenVisit,
-        parts: &[BlockPart<'_>],
+        visit: &VisitRef,
+        segments: &[SegmentRef<'_>],
         shared: Option<&GroupList>,
     ) {
-        let Some(mut reading) = self.reading.take() else {
+        let Some(mut scratch) = self.engagement.take() else {
             return;
         };
-        self.find_reading(visit, parts, shared, &mut reading);
-        let views = &reading.views;
+        self.collect_engagement(visit, segments, shared, &mut scratch);
+        let views = &scratch.views;
         let mut deepest: SmallVec<[(u32, u8); 4]> = SmallVec::new();
-        let mut readers: SmallVec<[(Option<u32>, u32); 4]> = SmallVec::new();
-        for read in &reading.reads {
-            let (before, later) = views.split_at(read.views);
-            let same = |view: &&View| view.page == read.page;
+        let mut engaged_rows: SmallVec<[(Option<u32>, u32); 4]> = SmallVec::new();
+        for sample in &scratch.samples {
+            let (before, later) = views.split_at(sample.views);
+            let same = |view: &&ViewedPage| view.page == sample.page;
             let view = before.iter().rfind(same);
             let view = view.or_else(|| later.iter().find(same));
-            let own = match (view, &read.event) {
+            let own = match (view, &sample.event) {
                 (None, Some(event)) => Some(self.groups(visit, event)),
                 _ => None,
             };
             let groups = view.map_or(&own, |view| &view.groups);
             for group in groups.iter().flatten() {
-                let place = (read.bucket, *group);
-                let is_reader = read.engaged_ms > 0 && !readers.contains(&place);
-                if let Some(row) = self.rows.more(read.bucket, *group) {
-                    row.cell.engaged_ms += u64::from(read.engaged_ms);
-                    row.readers += u64::from(is_reader);
+                let row_key = (sample.bucket, *group);
+                let is_new_engaged_visit = sample.engaged_ms > 0 && !engaged_rows.contains(&row_key);
+                if let Some(row) = self.rows.extra(sample.bucket, *group) {
+                    row.cell.engaged_ms += u64::from(sample.engaged_ms);
+                    row.engaged_time_visits += u64::from(is_new_engaged_visit);
                 }
-                if is_reader {
-                    readers.push(place);
+                if is_new_engaged_visit {
+                    engaged_rows.push(row_key);
                 }
-                if view.is_some() && read.scroll_plus_one > 0 {
+                if view.is_some() && sample.scroll_plus_one > 0 {
                     match deepest.iter_mut().find(|(known, _)| known == group) {
-                        Some((_, depth)) => *depth = read.scroll_plus_one.max(*depth),
-                        None => deepest.push((*group, read.scroll_plus_one)),
+                        Some((_, depth)) => *depth = sample.scroll_plus_one.max(*depth),
+                        None => deepest.push((*group, sample.scroll_plus_one)),
                     }
                 }
             }
         }
         for (group, depth) in deepest {
-            let has_group = |view: &&View| view.groups.iter().flatten().any(|it| *it == group);
+            let has_group = |view: &&ViewedPage| view.groups.iter().flatten().any(|it| *it == group);
             let first = views.iter().find(has_group).and_then(|view| view.bucket);
-            if let Some(row) = self.rows.more(first, group) {
+            if let Some(row) = self.rows.extra(first, group) {
                 row.cell.scroll_sum += u64::from(depth - 1);
                 row.cell.scroll_count += 1;
             }
         }
-        self.reading = Some(reading);
+        self.engagement = Some(scratch);
     }
 
-    /// Looks through all events of a visit, whether they pass or not, on the pages of those that do.
-    fn find_reading(
+    /// Collects the views and engagement of all events, matching or not, on the pages that have a matching event.
+    fn collect_engagement(
         &mut self,
-        visit: &SeenVisit,
-        parts: &[BlockPart<'_>],
+        visit: &VisitRef,
+        segments: &[SegmentRef<'_>],
         shared: Option<&GroupList>,
-        found: &mut Reading,
+        found: &mut EngagementScratch,
     ) {
         found.views.clear();
-        found.reads.clear();
+        found.samples.clear();
         let passing = std::mem::take(&mut self.passing);
-        let pages = self.few_pages(parts, &passing);
-        let all = parts
+        let pages = self.matching_pages(segments, &passing);
+        let all = segments
             .iter()
-            .flat_map(|part| part.events().map(move |events| (part, events)));
-        for ((part, events), (_, passing)) in all.zip(&passing) {
-            let times = Times::of(part, self.is_cut(part));
-            let hour = self.rows.bucket(part.time_ms(0));
+            .flat_map(|segment| segment.events().map(move |events| (segment, events)));
+        for ((segment, events), (_, passing)) in all.zip(&passing) {
+            let times = EventTimes::new(segment, self.is_split(segment));
+            let hour = self.rows.bucket(segment.time_ms(0));
             for position in events.positions() {
-                let page = self.page(part, position, parts);
+                let page = self.page_id(segment, position, segments);
                 if pages.as_ref().is_some_and(|pages| !pages.contains(&page)) {
                     continue;
                 }
@@ -126,24 +127,24 @@ impl Fold<'_> {
                     Some(time_ms) => self.rows.bucket(time_ms),
                     None => hour,
                 };
-                let event = SeenEvent::at(events.block, position);
-                let event = passing.has(position).then_some(event);
-                if part.block.kind(position) == PAGEVIEW {
+                let event = EventRef::at(events.block, position);
+                let event = passing.contains(position).then_some(event);
+                if segment.block.kind(position) == PAGEVIEW {
                     let groups = event.map(|event| match shared {
                         Some(groups) => groups.clone(),
                         None => self.groups(visit, &event),
                     });
-                    found.views.push(View {
+                    found.views.push(ViewedPage {
                         page,
                         bucket,
                         groups,
                     });
                 }
-                let number = |column: EventColumn| part.block.number(column, position);
+                let number = |column: EventColumn| segment.block.number(column, position);
                 let engaged_ms = number(EventColumn::Engaged).unwrap_or_default();
                 let scroll_plus_one = number(EventColumn::Scroll).unwrap_or_default() as u8;
                 if engaged_ms > 0 || scroll_plus_one > 0 {
-                    found.reads.push(Read {
+                    found.samples.push(EngagementSample {
                         page,
                         bucket,
                         engaged_ms,
@@ -157,17 +158,17 @@ impl Fold<'_> {
         self.passing = passing;
     }
 
-    /// The pages of the events that pass; none when they are many.
-    fn few_pages(
+    /// Returns the pages of the matching events, or `None` if there are more than [`PAGES_MAX`].
+    fn matching_pages(
         &mut self,
-        parts: &[BlockPart<'_>],
+        segments: &[SegmentRef<'_>],
         passing: &[(usize, EventSet)],
     ) -> Option<SmallVec<[u32; PAGES_MAX]>> {
         let mut pages = SmallVec::new();
         for (number, events) in passing {
-            let part = parts.get(*number)?;
+            let segment = segments.get(*number)?;
             for position in events.positions() {
-                let page = self.page(part, position, parts);
+                let page = self.page_id(segment, position, segments);
                 if pages.contains(&page) {
                     continue;
                 }
@@ -180,12 +181,13 @@ impl Fold<'_> {
         Some(pages)
     }
 
-    /// Tells the pages of a visit apart. Within an hour their positions do, which saves a look at their texts.
-    fn page(&mut self, part: &BlockPart<'_>, position: usize, parts: &[BlockPart<'_>]) -> u32 {
-        let page = part.block.value(EventColumn::Page, position);
-        match parts {
+    /// Returns an id that distinguishes the pages of a visit. Within one hour the value id suffices, which avoids a
+    /// string lookup.
+    fn page_id(&mut self, segment: &SegmentRef<'_>, position: usize, segments: &[SegmentRef<'_>]) -> u32 {
+        let page = segment.block.value(EventColumn::Page, position);
+        match segments {
             [_] => page,
-            _ => self.pages.number(part.value_at(page), self.blocks),
+            _ => self.pages.number(segment.value_at(page), self.blocks),
         }
     }
 }

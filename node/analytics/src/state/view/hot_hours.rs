@@ -1,4 +1,4 @@
-//! From the chains of a view to the rows and cells of an hour.
+//! Conversion of a view's event runs into the rows and cells of an hour.
 
 use std::hint::black_box;
 
@@ -7,46 +7,46 @@ use ringtail_proto::HourStart;
 use super::SiteView;
 use crate::{
     CellTable, Dimension,
-    cell::Fold,
-    rows::{HourRows, Touches},
-    visit::{chain::Chain, derive::visit_of_hour, part::Part},
+    cell::DimensionFold,
+    rows::{HourRows, HitSelection},
+    visit::{event_run::EventRun, derive::visit_of_hour, segment::VisitSegment},
 };
 
-/// The parts and events of so many chains fit into the fastest cache.
-const BATCH_CHAINS: usize = 64;
+/// The segments and events of this many runs fit into the L1 cache.
+const BATCH_RUNS: usize = 64;
 
 impl SiteView {
     pub(super) fn hot_rows(
         &self,
         hour: HourStart,
-        wanted: Touches,
-        is_wanted: impl Fn(&Part) -> bool,
+        selection: HitSelection,
+        is_included: impl Fn(&VisitSegment) -> bool,
     ) -> HourRows {
-        let Some((_, folded)) = self.hours.get(&hour) else {
+        let Some((_, remainder_counts)) = self.hours.get(&hour) else {
             return HourRows::default();
         };
-        let mut rows = HourRows::new(self.values.clone(), folded.clone());
-        self.in_batches(|chains| self.push_rows(chains, hour, wanted, &is_wanted, &mut rows));
+        let mut rows = HourRows::new(self.values.clone(), remainder_counts.clone());
+        self.for_each_run_batch(|runs| self.push_rows(runs, hour, selection, &is_included, &mut rows));
         rows
     }
 
-    /// The cells of an hour in memory; none for other hours.
+    /// Returns the cells of an in-memory hour, or an empty table for any other hour.
     #[must_use]
     pub fn fold_hour(&self, hour: HourStart, dimension: Dimension) -> CellTable {
-        let Some((_, folded)) = self.hours.get(&hour) else {
+        let Some((_, remainder_counts)) = self.hours.get(&hour) else {
             return CellTable::new(dimension);
         };
-        let mut rows = HourRows::new(self.values.clone(), folded.clone());
-        let mut fold = Fold::new(dimension);
-        self.in_batches(|chains| {
+        let mut rows = HourRows::new(self.values.clone(), remainder_counts.clone());
+        let mut fold = DimensionFold::new(dimension);
+        self.for_each_run_batch(|runs| {
             rows.clear();
-            self.push_rows(chains, hour, Touches::Of(dimension), |_| true, &mut rows);
+            self.push_rows(runs, hour, HitSelection::Of(dimension), |_| true, &mut rows);
             fold.add_rows(rows.iter(), &rows, self.settings.sketch_key);
         });
         fold.finish(&rows)
     }
 
-    /// About how many visits an hour in memory has at most; 0 for other hours.
+    /// Returns an approximate upper bound on the visits of an in-memory hour, or 0 for any other hour.
     pub(crate) fn visits_at_most(&self, hour: HourStart) -> usize {
         let minutes = self
             .hours
@@ -60,47 +60,47 @@ impl SiteView {
 
     fn push_rows(
         &self,
-        chains: &[&Chain],
+        runs: &[&EventRun],
         hour: HourStart,
-        wanted: Touches,
-        is_wanted: impl Fn(&Part) -> bool,
+        selection: HitSelection,
+        is_included: impl Fn(&VisitSegment) -> bool,
         rows: &mut HourRows,
     ) {
-        for chain in chains {
-            let Some(visit) = visit_of_hour(chain, hour) else {
+        for run in runs {
+            let Some(visit) = visit_of_hour(run, hour) else {
                 continue;
             };
-            let position = visit.parts.iter().position(|part| part.hour == hour);
-            if let (Some(part), Some(position)) = (chain.part(hour), position)
-                && is_wanted(part)
+            let position = visit.segments.iter().position(|segment| segment.hour == hour);
+            if let (Some(segment), Some(position)) = (run.segment(hour), position)
+                && is_included(segment)
             {
-                let visit = visit.summed(&self.values, wanted);
+                let visit = visit.with_sums(&self.values, selection);
                 if let (Some(sums), Some(facts)) = (visit.sums(position), visit.facts(position)) {
-                    rows.push(sums, &facts, wanted);
+                    rows.push(sums, &facts, selection);
                 }
             }
         }
     }
 
-    /// All chains, some at a time. Their parts and events lie all over memory: a short loop fetches those of a batch side by
-    /// side, where the work on each would wait for one after the other.
-    pub(crate) fn in_batches<'a>(&'a self, mut each: impl FnMut(&[&'a Chain])) {
-        let mut chains = self.chains().peekable();
-        let mut batch = Vec::with_capacity(BATCH_CHAINS);
-        while chains.peek().is_some() {
+    /// Calls `each` for all runs, in batches. Their segments and events are scattered in memory, so a short loop first
+    /// prefetches a batch with overlapping loads instead of waiting for each in turn.
+    pub(crate) fn for_each_run_batch<'a>(&'a self, mut each: impl FnMut(&[&'a EventRun])) {
+        let mut runs = self.runs().peekable();
+        let mut batch = Vec::with_capacity(BATCH_RUNS);
+        while runs.peek().is_some() {
             batch.clear();
-            batch.extend(chains.by_ref().take(BATCH_CHAINS));
-            let parts = || batch.iter().filter_map(|chain| chain.parts.last());
-            for part in parts() {
+            batch.extend(runs.by_ref().take(BATCH_RUNS));
+            let segments = || batch.iter().filter_map(|run| run.segments.last());
+            for segment in segments() {
                 black_box((
-                    part.hour,
-                    part.last_ms,
-                    part.origin.is_some(),
-                    part.list.len(),
+                    segment.hour,
+                    segment.last_ms,
+                    segment.origin.is_some(),
+                    segment.list.len(),
                 ));
             }
-            for part in parts() {
-                black_box(part.list.events().first().map(|event| event.offset_ms));
+            for segment in segments() {
+                black_box(segment.list.events().first().map(|event| event.offset_ms));
             }
             each(&batch);
         }

@@ -1,9 +1,9 @@
-//! From rows to cells.
+//! Tests for folding rows into cells.
 
 use proptest::prelude::*;
 use ringtail_analytics::{
-    Cell, CellTable, Dimension, HourPage, NO_VALUE, Precision, REMAINDER, VisitTotals,
-    fold_dimension, fold_hour, page_dimensions,
+    Cell, CellTable, Dimension, HourRollup, NO_VALUE, Precision, REMAINDER, VisitTotals,
+    fold_dimension, fold_hour, rollup_dimensions,
 };
 
 use super::sample::{KEY, OwnedRow, SmallDictionary, any_rows, money};
@@ -13,11 +13,11 @@ pub(crate) fn fold(rows: &[OwnedRow], dimension: Dimension) -> CellTable {
     fold_dimension(rows, &SmallDictionary::new(), dimension, KEY)
 }
 
-pub(crate) fn fold_all(rows: &[OwnedRow]) -> HourPage {
+pub(crate) fn fold_all(rows: &[OwnedRow]) -> HourRollup {
     fold_hour(rows.iter().map(OwnedRow::row), &SmallDictionary::new(), KEY)
 }
 
-/// `value events visits entrances bounces visitors`, one line each.
+/// Formats a table as one `value events visits entrances bounces visitors` line per cell.
 fn table(table: &CellTable) -> String {
     let line = |value: &str, cell: &Cell| {
         format!(
@@ -42,11 +42,11 @@ fn table(table: &CellTable) -> String {
 }
 
 #[test]
-fn bounces_of_a_page_are_those_of_visits_that_enter_by_it() {
+fn page_bounces_count_visits_that_enter_on_the_page() {
     let mut reader = OwnedRow::bounce(1, 0);
     reader
-        .touches
-        .push(OwnedRow::bounce(1, 1).touches.remove(0));
+        .hits
+        .push(OwnedRow::bounce(1, 1).hits.remove(0));
     reader.start = Some(VisitTotals {
         pageviews: 2,
         is_bounce: false,
@@ -67,7 +67,7 @@ fn bounces_of_a_page_are_those_of_visits_that_enter_by_it() {
 }
 
 #[test]
-fn clients_of_one_browser_share_its_cell_and_versions_keep_their_family() {
+fn clients_with_the_same_browser_share_a_cell_and_versions_include_the_family() {
     let rows: Vec<OwnedRow> = [0, 3, 1, 2, NO_VALUE]
         .into_iter()
         .zip(1..)
@@ -95,7 +95,7 @@ fn clients_of_one_browser_share_its_cell_and_versions_keep_their_family() {
 }
 
 #[test]
-fn what_the_hot_hour_folded_together_stays_a_visible_remainder() {
+fn remainder_of_a_hot_hour_stays_visible() {
     let rows = [
         OwnedRow::bounce(1, 0),
         OwnedRow {
@@ -125,12 +125,12 @@ fn currencies_are_kept_apart_and_sums_do_not_overflow() {
 }
 
 #[test]
-fn engagement_alone_makes_no_visitor_and_no_visit() {
+fn engagement_alone_counts_no_visitor_or_visit() {
     let row = OwnedRow {
         events: 0,
         pageviews: 0,
         start: None,
-        touches: Vec::new(),
+        hits: Vec::new(),
         ..OwnedRow::bounce(1, 0)
     };
     let total = fold(&[row], Dimension::Total);
@@ -141,9 +141,9 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(32))]
 
     #[test]
-    fn folding_parts_and_merging_gives_the_fold_of_the_whole(rows in any_rows(), cut in 0_usize..400) {
+    fn merging_folded_halves_equals_folding_all_rows(rows in any_rows(), cut in 0_usize..400) {
         let (left, right) = rows.split_at(cut.min(rows.len()));
-        for dimension in page_dimensions() {
+        for dimension in rollup_dimensions() {
             let mut parts = fold(left, dimension);
             parts.merge(&fold(right, dimension));
             prop_assert_eq!(parts, fold(&rows, dimension));
@@ -159,10 +159,10 @@ proptest! {
 
     #[test]
     fn folding_all_dimensions_at_once_equals_folding_each(rows in any_rows()) {
-        let page = fold_all(&rows);
-        for dimension in page_dimensions() {
+        let rollup = fold_all(&rows);
+        for dimension in rollup_dimensions() {
             let alone = fold(&rows, dimension);
-            match page.table(dimension) {
+            match rollup.table(dimension) {
                 Some(table) => prop_assert_eq!(table, &alone),
                 None => prop_assert!(alone.is_empty()),
             }
@@ -171,7 +171,7 @@ proptest! {
 
     #[test]
     fn merging_tables_is_associative_and_commutative(a in any_rows(), b in any_rows(), c in any_rows()) {
-        let [a, b, c] = [a, b, c].map(|rows| fold(&rows, Dimension::Page).cut(10));
+        let [a, b, c] = [a, b, c].map(|rows| fold(&rows, Dimension::Page).truncate(10));
         let merged = |left: &CellTable, right: &CellTable| {
             let mut merged = left.clone();
             merged.merge(right);
@@ -182,13 +182,13 @@ proptest! {
     }
 
     #[test]
-    fn cutting_keeps_the_heaviest_and_conserves_every_sum(rows in any_rows(), values_max in 0_usize..40) {
+    fn truncation_keeps_the_largest_values_and_preserves_all_sums(rows in any_rows(), values_max in 0_usize..40) {
         let whole = fold(&rows, Dimension::Page);
-        let cut = whole.clone().cut(values_max);
+        let cut = whole.clone().truncate(values_max);
         prop_assert_eq!(cut.sum(), whole.sum());
         prop_assert_eq!(cut.cells().len(), whole.cells().len().min(values_max));
-        let folded = cut.remainder().map_or(0, |rest| rest.values);
-        prop_assert_eq!(cut.cells().len() as u64 + folded, whole.cells().len() as u64);
+        let remainder_values = cut.remainder().map_or(0, |rest| rest.values);
+        prop_assert_eq!(cut.cells().len() as u64 + remainder_values, whole.cells().len() as u64);
         let lightest = cut.cells().iter().map(|(_, cell)| cell.events).min().unwrap_or(u64::MAX);
         for (value, cell) in whole.cells() {
             prop_assert!(cut.get(value).is_some() || cell.events <= lightest);

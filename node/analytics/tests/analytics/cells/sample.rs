@@ -1,17 +1,17 @@
-//! Rows and a dictionary small enough to read, and arbitrary ones.
+//! Test data: small readable rows with their dictionary, and strategies for arbitrary rows.
 
 use proptest::prelude::*;
 use ringtail_analytics::{
-    Dictionary, Dimension, Money, NO_VALUE, Touch, ValueId, VisitHour, VisitTotals,
+    Dictionary, Dimension, Money, NO_VALUE, DimensionHit, ValueId, VisitHour, VisitTotals,
 };
 use ringtail_proto::{Acquisition, ClientInfo, CurrencyCode, Geo, Text, VisitorId};
 
 pub(crate) const KEY: u64 = 0x5EED;
 
-/// Everything that rows of a test point at: value `n` is `/n`, client `n` has browser `n % 3`, and so on.
+/// The dictionary of test rows: value `n` is `/n`, client `n` has browser `n % 3`, and so on.
 pub(crate) struct SmallDictionary {
     clients: Vec<ClientInfo>,
-    places: Vec<Geo>,
+    geos: Vec<Geo>,
     acquisitions: Vec<Acquisition>,
 }
 
@@ -24,7 +24,7 @@ impl SmallDictionary {
             device: Text::from(["Desktop", "Mobile", ""][n / 3]),
             ..ClientInfo::default()
         });
-        let places = (0..4).map(|n| Geo {
+        let geos = (0..4).map(|n| Geo {
             country: Text::from(["DE", "IN", "AU", ""][n]),
             ..Geo::default()
         });
@@ -35,7 +35,7 @@ impl SmallDictionary {
         });
         Self {
             clients: clients.collect(),
-            places: places.collect(),
+            geos: geos.collect(),
             acquisitions: acquisitions.collect(),
         }
     }
@@ -54,8 +54,8 @@ impl Dictionary for SmallDictionary {
         self.clients.get(id as usize)
     }
 
-    fn place(&self, id: ValueId) -> Option<&Geo> {
-        self.places.get(id as usize)
+    fn geo(&self, id: ValueId) -> Option<&Geo> {
+        self.geos.get(id as usize)
     }
 
     fn acquisition(&self, id: ValueId) -> Option<&Acquisition> {
@@ -63,7 +63,7 @@ impl Dictionary for SmallDictionary {
     }
 }
 
-/// A row that owns what it points at.
+/// An owned version of [`VisitHour`].
 #[derive(Clone, Debug)]
 pub(crate) struct OwnedRow {
     pub(crate) visitor: u64,
@@ -71,16 +71,16 @@ pub(crate) struct OwnedRow {
     pub(crate) pageviews: u32,
     pub(crate) start: Option<VisitTotals>,
     pub(crate) client: ValueId,
-    pub(crate) place: ValueId,
+    pub(crate) geo: ValueId,
     pub(crate) acquisition: ValueId,
     pub(crate) entry_page: ValueId,
     pub(crate) exit_page: ValueId,
     pub(crate) revenue: Vec<Money>,
-    pub(crate) touches: Vec<Touch>,
+    pub(crate) hits: Vec<DimensionHit>,
 }
 
 impl OwnedRow {
-    /// A visit of one page view of page `/page`.
+    /// Creates a visit with a single view of `/{page}`.
     pub(crate) fn bounce(visitor: u64, page: ValueId) -> Self {
         Self {
             visitor,
@@ -94,12 +94,12 @@ impl OwnedRow {
                 is_engaged: false,
             }),
             client: 0,
-            place: 0,
+            geo: 0,
             acquisition: 0,
             entry_page: page,
             exit_page: page,
             revenue: Vec::new(),
-            touches: vec![Touch {
+            hits: vec![DimensionHit {
                 dimension: Dimension::Page,
                 value: page,
                 events: 1,
@@ -119,12 +119,12 @@ impl OwnedRow {
             pageviews: self.pageviews,
             start: self.start,
             client: self.client,
-            place: self.place,
+            geo: self.geo,
             acquisition: self.acquisition,
             entry_page: self.entry_page,
             exit_page: self.exit_page,
             revenue: &self.revenue,
-            touches: &self.touches,
+            hits: &self.hits,
         }
     }
 }
@@ -137,7 +137,7 @@ pub(crate) fn money(currency: &str, amount_micros: i64) -> Money {
     }
 }
 
-/// Some of it from before events were counted.
+/// Generates revenue, including legacy amounts without an event count.
 fn any_money() -> impl Strategy<Value = Vec<Money>> {
     let currency = prop::sample::select(vec!["EUR", "USD"]);
     let one = (currency, any::<i32>(), 0_u32..3).prop_map(|(currency, amount, events)| Money {
@@ -147,7 +147,7 @@ fn any_money() -> impl Strategy<Value = Vec<Money>> {
     prop::option::of(one).prop_map(|money| money.into_iter().collect())
 }
 
-fn any_touch() -> impl Strategy<Value = Touch> {
+fn any_hit() -> impl Strategy<Value = DimensionHit> {
     let dimensions = vec![
         Dimension::Page,
         Dimension::EventName,
@@ -164,7 +164,7 @@ fn any_touch() -> impl Strategy<Value = Touch> {
         any_money(),
     )
         .prop_map(
-            |(dimension, value, events, is_first, scroll_depth, engaged_ms, revenue)| Touch {
+            |(dimension, value, events, is_first, scroll_depth, engaged_ms, revenue)| DimensionHit {
                 dimension,
                 value,
                 events,
@@ -198,20 +198,20 @@ pub(crate) fn any_row() -> impl Strategy<Value = OwnedRow> {
         prop::option::of(any_totals()),
         ids,
         any_money(),
-        prop::collection::vec(any_touch(), 0..4),
+        prop::collection::vec(any_hit(), 0..4),
     )
-        .prop_map(|(visitor, events, start, ids, revenue, touches)| OwnedRow {
+        .prop_map(|(visitor, events, start, ids, revenue, hits)| OwnedRow {
             visitor,
             events,
             pageviews: events,
             start,
             client: ids.0,
-            place: ids.1,
+            geo: ids.1,
             acquisition: ids.2,
             entry_page: ids.3,
             exit_page: ids.4,
             revenue,
-            touches,
+            hits,
         })
 }
 

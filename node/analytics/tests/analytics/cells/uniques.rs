@@ -1,4 +1,4 @@
-//! Distinct visitors: exact while few, within the stated error when many, whatever the order.
+//! Tests that visitor sets are exact when small, within the stated error when large, and independent of order.
 
 use proptest::prelude::*;
 use ringtail_analytics::{Precision, Uniques};
@@ -70,7 +70,7 @@ fn sets_of_both_precisions_merge_to_the_lower_one() {
     assert_eq!(union(&coarse, &fine), expect);
 }
 
-/// Ranges around the limit, so that exact and estimated sets meet in every way.
+/// Generates sets with sizes around the limit, to cover all combinations of exact and estimated sets.
 fn any_set() -> impl Strategy<Value = Uniques> {
     let precision = prop::sample::select(vec![Precision::Total, Precision::Value]);
     (precision, 0_u64..500, 0_u64..400)
@@ -89,10 +89,10 @@ proptest! {
     }
 
     #[test]
-    fn merging_parts_gives_the_whole(visitors in prop::collection::vec(0_u64..2_000, 0..1_500), cut in 0_usize..1_500) {
-        let cut = cut.min(visitors.len());
-        let (left, right) = visitors.split_at(cut);
-        let parts = union(&set(Precision::Value, left.to_vec()), &set(Precision::Value, right.to_vec()));
-        prop_assert_eq!(parts, set(Precision::Value, visitors));
+    fn merging_two_halves_gives_the_whole_set(visitors in prop::collection::vec(0_u64..2_000, 0..1_500), split in 0_usize..1_500) {
+        let split = split.min(visitors.len());
+        let (left, right) = visitors.split_at(split);
+        let merged = union(&set(Precision::Value, left.to_vec()), &set(Precision::Value, right.to_vec()));
+        prop_assert_eq!(merged, set(Precision::Value, visitors));
     }
 }

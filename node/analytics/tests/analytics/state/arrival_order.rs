@@ -1,5 +1,6 @@
-//! Derived state is a function of the set of accepted events: any order of arrival, with checkpoints, restarts, hour
-//! roll-over and late events, gives the state hash and the cells of a plain sort-and-sessionise reference.
+//! Tests that derived state is a function of the set of accepted events. Any arrival order, with checkpoints, restarts,
+//! hour changes and late events, must give the same state hash and the cells of a simple reference that sorts and
+//! sessionizes.
 
 use proptest::prelude::*;
 use ringtail_analytics::Dimension;
@@ -24,12 +25,12 @@ const TABLES: [(&str, Dimension); 11] = [
     ("exit_page", Dimension::ExitPage),
 ];
 
-/// How an event reaches the site.
+/// Describes how an event reaches the site.
 #[derive(Clone, Copy, Debug)]
 pub struct Arrival {
     pub delay_ms: i64,
-    /// What happens after it: 0 checkpoint, 1 checkpoint and restart, else nothing.
-    pub then: u8,
+    /// The action after the event: 0 is a checkpoint, 1 is a checkpoint and a restart, and other values do nothing.
+    pub follow_up: u8,
 }
 
 pub fn hit() -> impl Strategy<Value = Hit> {
@@ -38,32 +39,32 @@ pub fn hit() -> impl Strategy<Value = Hit> {
         2 => (20..30_i64).prop_map(|hour| hour * HOUR),
         1 => Just(23 * HOUR),
     ];
-    let what = (0..8_u8, 0..4_usize, 0..3_usize, 1..200_u8);
-    (1..5_u64, when, 0..HOUR, any::<bool>(), what).prop_map(
-        |(who, hour, within, is_cookieless, (kind, page, source, size))| {
+    let content = (0..8_u8, 0..4_usize, 0..3_usize, 1..200_u8);
+    (1..5_u64, when, 0..HOUR, any::<bool>(), content).prop_map(
+        |(person, hour, within, is_cookieless, (kind, page, source, size))| {
             let time = MONDAY + hour + within;
             let page = ["/", "/docs/a", "/docs/b", "/pricing"][page];
             let day = (time - MONDAY).div_euclid(24 * HOUR) as u64;
-            let (visitor, previous) = match is_cookieless && who < 3 {
-                true => (who * 100 + day + 1, who * 100 + day),
-                false => (who, 0),
+            let (visitor, previous) = match is_cookieless && person < 3 {
+                true => (person * 100 + day + 1, person * 100 + day),
+                false => (person, 0),
             };
             let hit = match kind {
                 0..=3 => view(visitor, time, page),
-                4 => custom(visitor, time, "signup").with("plan", ["free", "pro"][source % 2]),
+                4 => custom(visitor, time, "signup").with_property("plan", ["free", "pro"][source % 2]),
                 5 => {
                     let mut hit = custom(visitor, time, "scrolled far");
                     hit.is_interactive = false;
                     hit
                 }
-                6 => custom(visitor, time, "bought").paid(i64::from(size) * 10_000, "EUR"),
-                // From a moment to some hours on one page.
+                6 => custom(visitor, time, "bought").with_revenue(i64::from(size) * 10_000, "EUR"),
+                // Engaged times range from a moment to several hours.
                 _ => {
                     let engaged_ms = u32::from(size) * [100, 100, 60_000][source];
                     engagement(visitor, time, page, engaged_ms, size.min(100))
                 }
             };
-            hit.previously(previous)
+            hit.with_previous_visitor(previous)
                 .via(["", "Google", "Mastodon"][source])
         },
     )
@@ -75,10 +76,10 @@ pub fn arrival() -> impl Strategy<Value = Arrival> {
         2 => 0..90 * MINUTE,
         2 => 0..36 * HOUR,
     ];
-    (delay, 0..12_u8).prop_map(|(delay_ms, then)| Arrival { delay_ms, then })
+    (delay, 0..12_u8).prop_map(|(delay_ms, follow_up)| Arrival { delay_ms, follow_up })
 }
 
-pub fn distinct(mut hits: Vec<Hit>) -> Vec<Hit> {
+pub fn with_unique_ids(mut hits: Vec<Hit>) -> Vec<Hit> {
     for (position, hit) in hits.iter_mut().enumerate() {
         hit.id = (position as u128 + 1).wrapping_mul(0x9E37_79B9_7F4A_7C15_F39C_C060_5CED_C835);
     }
@@ -93,7 +94,7 @@ fn any_settings() -> impl Strategy<Value = SiteSettings> {
     })
 }
 
-/// Lets the hits arrive as planned.
+/// Creates a site and applies the hits according to the plan.
 fn arrive(hits: &[Hit], plan: &[Arrival], settings: SiteSettings) -> TestSite {
     let mut site = TestSite::with_settings(settings);
     for verdict in arrive_at(&mut site, hits, plan) {
@@ -105,21 +106,21 @@ fn arrive(hits: &[Hit], plan: &[Arrival], settings: SiteSettings) -> TestSite {
     site
 }
 
-/// Lets the hits arrive at a site as planned; the verdicts are in the order of arrival.
+/// Applies the hits to a site according to the plan, and returns the verdicts in arrival order.
 pub fn arrive_at(site: &mut TestSite, hits: &[Hit], plan: &[Arrival]) -> Vec<Verdict> {
     let mut arriving: Vec<(i64, &Hit, Arrival)> = hits
         .iter()
         .zip(plan)
         .map(|(hit, arrival)| (hit.time + arrival.delay_ms, hit, *arrival))
         .collect();
-    arriving.sort_by_key(|(stamp, hit, _)| (*stamp, hit.id));
+    arriving.sort_by_key(|(leader_time, hit, _)| (*leader_time, hit.id));
     let mut verdicts = Vec::new();
-    for (stamp, hit, arrival) in arriving {
-        verdicts.extend(site.apply_at(stamp, std::slice::from_ref(hit)));
-        if arrival.then <= 1 {
+    for (leader_time, hit, arrival) in arriving {
+        verdicts.extend(site.apply_at(leader_time, std::slice::from_ref(hit)));
+        if arrival.follow_up <= 1 {
             site.checkpoint();
         }
-        if arrival.then == 1 {
+        if arrival.follow_up == 1 {
             site.restart();
         }
     }
@@ -149,7 +150,7 @@ proptest! {
         plan in prop::collection::vec(arrival(), 40),
         settings in any_settings(),
     ) {
-        let hits = distinct(hits);
+        let hits = with_unique_ids(hits);
         let mut site = arrive(&hits, &plan, settings.clone());
         site.checkpoint();
         check_against_reference(&site, &hits, &settings);
@@ -164,7 +165,7 @@ proptest! {
         other_plan in prop::collection::vec(arrival(), 40),
         settings in any_settings(),
     ) {
-        let hits = distinct(hits);
+        let hits = with_unique_ids(hits);
         let site = arrive(&hits, &plan, settings.clone());
         let mut other = arrive(&hits, &other_plan, settings);
         prop_assert_eq!(site.hash(), other.hash());
@@ -180,22 +181,22 @@ proptest! {
         plan in prop::collection::vec(arrival(), 40),
         crash_after in 0..40_usize,
     ) {
-        let hits = distinct(hits);
+        let hits = with_unique_ids(hits);
         let mut order: Vec<(i64, &Hit, Arrival)> = hits
             .iter()
             .zip(&plan)
             .map(|(hit, arrival)| (hit.time + arrival.delay_ms, hit, *arrival))
             .collect();
-        order.sort_by_key(|(stamp, hit, _)| (*stamp, hit.id));
+        order.sort_by_key(|(leader_time, hit, _)| (*leader_time, hit.id));
         let mut never_crashed = TestSite::with_settings(keeping_sources(30));
         never_crashed.checkpoint();
         let mut crashed = never_crashed.clone();
         let mut applied_by_store = 0;
-        for (position, (stamp, hit, arrival)) in order.iter().enumerate() {
-            never_crashed.apply_at(*stamp, std::slice::from_ref(*hit));
+        for (position, (leader_time, hit, arrival)) in order.iter().enumerate() {
+            never_crashed.apply_at(*leader_time, std::slice::from_ref(*hit));
             if position < crash_after {
-                crashed.apply_at(*stamp, std::slice::from_ref(*hit));
-                if arrival.then <= 1 {
+                crashed.apply_at(*leader_time, std::slice::from_ref(*hit));
+                if arrival.follow_up <= 1 {
                     crashed.checkpoint();
                     applied_by_store = position + 1;
                 }
@@ -203,9 +204,9 @@ proptest! {
         }
         crashed.restart();
         crashed.index = crashed.state().index().0;
-        crashed.stamp = MONDAY;
-        for (stamp, hit, _) in order.iter().skip(applied_by_store) {
-            crashed.apply_at(*stamp, std::slice::from_ref(*hit));
+        crashed.leader_time = MONDAY;
+        for (leader_time, hit, _) in order.iter().skip(applied_by_store) {
+            crashed.apply_at(*leader_time, std::slice::from_ref(*hit));
         }
         prop_assert_eq!(crashed.hash(), never_crashed.hash());
         prop_assert_eq!(crashed.index, never_crashed.index);

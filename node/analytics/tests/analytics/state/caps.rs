@@ -1,4 +1,5 @@
-//! Ten thousand values of one client neither blow memory nor hide: the remainder is visible, totals stay exact.
+//! Tests that many distinct values neither exhaust memory nor disappear: the remainder is visible and totals stay
+//! exact.
 
 use ringtail_analytics::Dimension;
 
@@ -11,7 +12,7 @@ fn sums(site: &TestSite, hour: i64, dimension: Dimension) -> (usize, u64, u64) {
 }
 
 #[test]
-fn one_visitor_with_10_000_pages_keeps_some_and_counts_all() {
+fn visitor_with_10_000_pages_is_capped_but_fully_counted() {
     let mut site = TestSite::with_settings(settings(30));
     let hits: Vec<Hit> = (0..10_000)
         .map(|page| view(1, MONDAY + page, &format!("/{page}")))
@@ -19,23 +20,23 @@ fn one_visitor_with_10_000_pages_keeps_some_and_counts_all() {
     for hits in hits.chunks(1_000) {
         site.apply(hits);
     }
-    let (kept, folded, pageviews) = sums(&site, MONDAY, Dimension::Page);
+    let (kept, remainder_values, pageviews) = sums(&site, MONDAY, Dimension::Page);
     assert!(kept <= 500, "{kept}");
-    assert!(folded > 0, "the remainder is visible");
+    assert!(remainder_values > 0, "the remainder is visible");
     assert_eq!(pageviews, 10_000);
     assert_eq!(site.total(|cell| cell.pageviews), 10_000);
     site.apply(&[view(2, MONDAY + 4 * HOUR, "/")]);
     site.checkpoint();
     site.restart();
-    let (_, folded, pageviews) = sums(&site, MONDAY, Dimension::Page);
-    assert!(folded > 0);
+    let (_, remainder_values, pageviews) = sums(&site, MONDAY, Dimension::Page);
+    assert!(remainder_values > 0);
     assert_eq!(pageviews, 10_000);
 }
 
 #[test]
-fn an_hour_over_the_cap_folds_its_lightest_half_and_keeps_exact_totals() {
+fn hour_over_the_cap_folds_its_rarest_values_and_keeps_exact_totals() {
     let mut site = TestSite::with_settings(settings(30));
-    // Heavy pages first, then a flood of single ones.
+    // Frequent pages first, then a flood of pages with one view each.
     let mut hits: Vec<Hit> = (0..50_u64)
         .flat_map(|visitor| {
             (0..10).map(move |page| view(visitor, MONDAY + page as i64, &format!("/heavy/{page}")))
@@ -49,26 +50,26 @@ fn an_hour_over_the_cap_folds_its_lightest_half_and_keeps_exact_totals() {
         site.apply(hits);
     }
     let all = hits.len() as u64;
-    let (kept, folded, pageviews) = sums(&site, MONDAY, Dimension::Page);
+    let (kept, remainder_values, pageviews) = sums(&site, MONDAY, Dimension::Page);
     assert!(kept <= 10_000, "{kept}");
-    assert!(folded >= 2_000, "{folded}");
+    assert!(remainder_values >= 2_000, "{remainder_values}");
     assert_eq!(pageviews, all);
     let table = site.hour(MONDAY.into(), Dimension::Page).unwrap();
     for page in 0..10 {
         let cell = table.get(&format!("/heavy/{page}")).unwrap();
-        assert_eq!(cell.pageviews, 50, "the heavy ones stay");
+        assert_eq!(cell.pageviews, 50, "frequent pages are kept");
     }
     assert_eq!(site.total(|cell| cell.pageviews), all);
     site.apply(&[view(2, MONDAY + 4 * HOUR, "/")]);
     site.checkpoint();
     site.restart();
-    let (_, folded, pageviews) = sums(&site, MONDAY, Dimension::Page);
-    assert!(folded >= 2_000, "{folded}");
+    let (_, remainder_values, pageviews) = sums(&site, MONDAY, Dimension::Page);
+    assert!(remainder_values >= 2_000, "{remainder_values}");
     assert_eq!(pageviews, all);
 }
 
 #[test]
-fn late_events_cannot_fill_an_hour_of_the_store_beyond_the_cap() {
+fn late_events_cannot_push_a_stored_hour_over_the_cap() {
     let mut site = TestSite::with_settings(settings(30));
     site.apply(&[view(1, MONDAY + 6 * HOUR, "/")]);
     let hits: Vec<Hit> = (0..11_000_u64)
@@ -76,14 +77,14 @@ fn late_events_cannot_fill_an_hour_of_the_store_beyond_the_cap() {
         .collect();
     site.apply_at(MONDAY + 6 * HOUR, &hits);
     site.checkpoint();
-    let (_, folded, pageviews) = sums(&site, MONDAY, Dimension::Page);
-    assert!(folded >= 5_000, "{folded}");
+    let (_, remainder_values, pageviews) = sums(&site, MONDAY, Dimension::Page);
+    assert!(remainder_values >= 5_000, "{remainder_values}");
     assert_eq!(pageviews, 11_000);
     assert_eq!(site.total(|cell| cell.events), 11_001);
 }
 
 #[test]
-fn the_dictionary_forgets_values_that_nothing_uses() {
+fn dictionary_drops_unused_values() {
     let mut site = TestSite::with_settings(settings(30));
     for hour in 0..12 {
         let hits: Vec<Hit> = (0..2_000_u64)
@@ -131,7 +132,7 @@ fn a_big_site_writes_only_the_visits_that_changed() {
     assert_eq!(
         sizes.len(),
         2,
-        "rows of which nothing counts any more are gone"
+        "superseded hot rows are removed"
     );
     assert!(sizes[1] * 20 < sizes[0], "{sizes:?}");
     assert_eq!(site.total(|cell| cell.pageviews), 3_005);
@@ -139,17 +140,17 @@ fn a_big_site_writes_only_the_visits_that_changed() {
     site.checkpoint();
     assert!(
         hot_rows(&site).is_empty(),
-        "a small site rests in its site row"
+        "a small site is stored in its site row"
     );
     site.restart();
     assert_eq!(site.total(|cell| cell.pageviews), 3_006);
 }
 
 #[test]
-fn what_is_written_stays_below_twice_what_is_logged() {
+fn checkpoint_bytes_stay_below_twice_the_logged_bytes() {
     let mut site = TestSite::with_settings(settings(30));
     let mut logged_bytes = 0;
-    // Twelve hours of 900 visits each, three page views a visit, a checkpoint every ten minutes.
+    // Twelve hours with 900 visits each, three page views per visit and a checkpoint every ten minutes.
     for slot in 0..72_i64 {
         let start = MONDAY + slot * 10 * MINUTE;
         let mut hits: Vec<Hit> = (0..150_u64)
@@ -162,7 +163,7 @@ fn what_is_written_stays_below_twice_what_is_logged() {
                         time,
                         &format!("/articles/{}", (n + 7 * page as u64) % 60),
                     )
-                    .previously(visitor.rotate_left(17));
+                    .with_previous_visitor(visitor.rotate_left(17));
                     hit.id = hit
                         .id
                         .wrapping_mul(0x9E37_79B9_7F4A_7C15_F39C_C060_5CED_C835);
@@ -172,7 +173,7 @@ fn what_is_written_stays_below_twice_what_is_logged() {
             .collect();
         hits.sort_by_key(|hit| hit.time);
         for hits in hits.chunks(50) {
-            logged_bytes += logged(hits);
+            logged_bytes += logged_size(hits);
             site.apply(hits);
         }
         site.checkpoint();
@@ -185,7 +186,7 @@ fn what_is_written_stays_below_twice_what_is_logged() {
     );
 }
 
-fn logged(hits: &[Hit]) -> usize {
+fn logged_size(hits: &[Hit]) -> usize {
     use ringtail_proto::stored::{BatchWriter, PartitionEntry, partition_entry::Body};
 
     let events: Vec<ringtail_proto::Event> = hits.iter().map(Hit::event).collect();
@@ -210,7 +211,7 @@ fn a_flood_of_late_events_is_merged_before_it_grows_without_bound() {
         site.apply_at(MONDAY + 6 * HOUR, &hits);
     }
     assert_eq!(site.state().pending_late(), 0, "merged inline");
-    assert!(site.state().wants_checkpoint());
+    assert!(site.state().needs_checkpoint());
     site.checkpoint();
     assert_eq!(site.total(|cell| cell.pageviews), limit + 1);
     assert_eq!(site.total(|cell| cell.visits), 501);

@@ -1,4 +1,4 @@
-//! An event id counts once per site for as long as events of its time are accepted.
+//! Tests that an event id counts once per site for as long as events of its time are accepted.
 
 use ringtail_proto::{DropReason, EventId, HourStart, SiteRow, Verdict};
 
@@ -21,7 +21,7 @@ fn the_same_id_counts_once_within_an_entry_and_between_entries() {
 }
 
 #[test]
-fn ids_are_known_after_a_restart() {
+fn ids_are_deduplicated_after_a_restart() {
     let mut site = TestSite::with_settings(settings(30));
     let hit = view(1, MONDAY, "/");
     site.apply(std::slice::from_ref(&hit));
@@ -67,11 +67,11 @@ fn ids_of_closed_hours_are_found_through_filter_and_rows_until_72_hours_have_pas
 }
 
 #[test]
-fn ids_are_forgotten_with_their_rows_once_no_event_of_their_time_could_come() {
+fn ids_and_their_rows_expire_once_their_events_would_be_too_late() {
     let mut site = TestSite::with_settings(settings(30));
     site.apply(&[view(1, MONDAY, "/")]);
     site.checkpoint();
-    // What another replica had written of an hour that is forgotten: a ring that begins with a mirror has it.
+    // A ring bootstrapped from a mirror can have rows that another replica wrote for an expired hour.
     let mut rows = site.rows.iter();
     let ids = rows.find_map(|(row, value)| match row {
         SiteRow::Ids(hour, index) => Some((HourStart(hour.0 - 9 * HOUR), *index, value.clone())),

@@ -1,4 +1,4 @@
-//! Stored formats stay readable: the rows of each version are read, and written again byte for byte.
+//! Tests that stored formats stay stable: the rows of each version are read and rewritten byte for byte.
 
 use bytes::Bytes;
 use ringtail_analytics::Dimension;
@@ -9,28 +9,28 @@ use super::{
     support::{HOUR, Hit, MINUTE, MONDAY, TestSite, custom, engagement, settings, view},
 };
 
-/// A site with every kind of row, as a ring below feature level 5 sends its events, or a later one.
-fn site(is_of_older_ring: bool) -> TestSite {
+/// Builds a site with every kind of row, from the events of a ring below feature level 5 or of a newer one.
+fn site(is_before_level_5: bool) -> TestSite {
     let mut site = TestSite::with_settings(settings(30));
     let hits = |hits: &[Hit]| -> Vec<Hit> {
         let hits = hits.iter().cloned();
         hits.map(|hit| Hit {
-            is_of_older_ring,
+            is_before_level_5,
             ..hit
         })
         .collect()
     };
     site.apply(&hits(&[
-        view(1, MONDAY, "/").via("Google").previously(9),
-        view(2, MONDAY + MINUTE, "/docs/a").paid(2_500_000, "EUR"),
+        view(1, MONDAY, "/").via("Google").with_previous_visitor(9),
+        view(2, MONDAY + MINUTE, "/docs/a").with_revenue(2_500_000, "EUR"),
         engagement(1, MONDAY + 2 * MINUTE, "/", 12_000, 75),
-        custom(2, MONDAY + HOUR, "signup").with("plan", "pro"),
+        custom(2, MONDAY + HOUR, "signup").with_property("plan", "pro"),
     ]));
     site.checkpoint();
     let late_riser = view(3, MONDAY + 4 * HOUR, "/late-riser");
-    site.apply(&hits(&[match is_of_older_ring {
+    site.apply(&hits(&[match is_before_level_5 {
         true => late_riser,
-        false => late_riser.paid(1, "USD"),
+        false => late_riser.with_revenue(1, "USD"),
     }]));
     site.command(Change::ImportFinished(Bytes::from_static(b"none")));
     site.checkpoint();
@@ -51,8 +51,8 @@ pub fn check(name: &str, found: &[u8]) {
 }
 
 #[test]
-fn rows_are_written_as_ever() {
-    // The newer versions say how many events money is the sum of.
+fn rows_match_the_golden_files() {
+    // The newer versions store the event count of each revenue sum.
     for (site, names) in [
         (site(true), ["site_row_v2.bin", "hour_rows_v1.bin"]),
         (site(false), ["site_row_v3.bin", "hour_rows_v2.bin"]),
@@ -75,7 +75,7 @@ fn rows_are_written_as_ever() {
 }
 
 #[test]
-fn the_minutes_of_a_busy_hour_are_packed() {
+fn minutes_of_a_busy_hour_are_compressed() {
     let mut site = TestSite::with_settings(settings(30));
     let hits =
         (0..300).map(|number| view(1 + number % 5, MONDAY + number as i64 * MINUTE / 5, "/"));
@@ -118,9 +118,9 @@ fn the_columns_of_a_busy_hour_are_dense() {
 
 #[test]
 fn the_golden_site_rows_load() {
-    for (is_of_older_ring, name) in [(true, "site_row_v2.bin"), (false, "site_row_v3.bin")] {
+    for (is_before_level_5, name) in [(true, "site_row_v2.bin"), (false, "site_row_v3.bin")] {
         let path = format!("{}/tests/golden/{name}", env!("CARGO_MANIFEST_DIR"));
-        let expect = site(is_of_older_ring);
+        let expect = site(is_before_level_5);
         let mut loaded = expect.clone();
         let row = std::fs::read(path).unwrap();
         loaded.rows.insert(SiteRow::Site, row.into());

@@ -1,4 +1,4 @@
-//! Imports are idempotent by their own position.
+//! Tests that imports are idempotent based on their line position.
 
 use bytes::Bytes;
 use ringtail_proto::{
@@ -12,7 +12,7 @@ use super::support::{HOUR, Hit, MONDAY, TestSite, settings, view};
 
 const YEAR_BEFORE: i64 = MONDAY - 365 * 24 * HOUR;
 
-/// Lines from..=to of a log, one hit each; every line is the same request.
+/// Returns the lines `from..=to` of a log as one hit each. Every line is the same request.
 fn lines(from: u64, to: u64) -> (Vec<Hit>, ImportMark) {
     let hits = (from..=to)
         .map(|line| {
@@ -34,7 +34,7 @@ fn lines(from: u64, to: u64) -> (Vec<Hit>, ImportMark) {
 
 fn import(site: &mut TestSite, from: u64, to: u64) -> Vec<Verdict> {
     let (hits, mark) = lines(from, to);
-    site.apply_marked(site.stamp, &hits, Some(mark))
+    site.apply_marked(site.leader_time, &hits, Some(mark))
 }
 
 fn events(site: &mut TestSite) -> u64 {
@@ -44,7 +44,7 @@ fn events(site: &mut TestSite) -> u64 {
 }
 
 #[test]
-fn the_same_lines_add_nothing_and_resumed_lines_continue() {
+fn repeated_lines_add_nothing_and_a_resumed_import_continues() {
     let mut site = TestSite::with_settings(settings(30));
     assert_eq!(import(&mut site, 1, 10), [Verdict::Late; 10]);
     assert_eq!(events(&mut site), 10);
@@ -61,7 +61,7 @@ fn the_same_lines_add_nothing_and_resumed_lines_continue() {
 }
 
 #[test]
-fn exact_repeats_of_a_line_count_both() {
+fn identical_lines_at_different_positions_both_count() {
     let mut site = TestSite::with_settings(settings(30));
     let (mut hits, mark) = lines(1, 2);
     hits[1].id = hits[0].id;
@@ -71,19 +71,19 @@ fn exact_repeats_of_a_line_count_both() {
 }
 
 #[test]
-fn a_gap_is_refused_and_changes_nothing() {
+fn gap_is_rejected_and_changes_nothing() {
     let mut site = TestSite::with_settings(settings(30));
-    let refused = Verdict::Dropped(DropReason::Malformed);
-    assert_eq!(import(&mut site, 2, 3), [refused; 2]);
+    let rejected = Verdict::Dropped(DropReason::Malformed);
+    assert_eq!(import(&mut site, 2, 3), [rejected; 2]);
     import(&mut site, 1, 3);
-    assert_eq!(import(&mut site, 5, 6), [refused; 2]);
+    assert_eq!(import(&mut site, 5, 6), [rejected; 2]);
     assert_eq!(events(&mut site), 3);
 }
 
 #[test]
-fn a_mark_that_contradicts_itself_is_refused() {
+fn inconsistent_mark_is_rejected() {
     let mut site = TestSite::with_settings(settings(30));
-    let refused = Verdict::Dropped(DropReason::Malformed);
+    let rejected = Verdict::Dropped(DropReason::Malformed);
     let broken: [fn(&mut ImportMark); 5] = [
         |mark| mark.lines.truncate(1),
         |mark| mark.first_line = 0,
@@ -91,23 +91,23 @@ fn a_mark_that_contradicts_itself_is_refused() {
         |mark| mark.lines[2] = 7,
         |mark| mark.source = Bytes::from(vec![b'x'; 1_000]),
     ];
-    for spoil in broken {
+    for corrupt in broken {
         let (hits, mut mark) = lines(1, 3);
-        spoil(&mut mark);
-        assert_eq!(site.apply_marked(MONDAY, &hits, Some(mark)), [refused; 3]);
+        corrupt(&mut mark);
+        assert_eq!(site.apply_marked(MONDAY, &hits, Some(mark)), [rejected; 3]);
     }
     assert_eq!(events(&mut site), 0);
 }
 
 #[test]
-fn a_finished_import_asks_for_a_checkpoint_that_merges_it() {
+fn finished_import_requests_a_checkpoint_that_merges_it() {
     let mut site = TestSite::with_settings(settings(30));
     import(&mut site, 1, 3);
-    assert!(!site.state().wants_checkpoint());
+    assert!(!site.state().needs_checkpoint());
     site.command(Change::ImportFinished(Bytes::from_static(b"access.log")));
-    assert!(site.state().wants_checkpoint());
+    assert!(site.state().needs_checkpoint());
     assert_eq!(events(&mut site), 3);
-    assert!(!site.state().wants_checkpoint());
+    assert!(!site.state().needs_checkpoint());
     assert!(
         site.state()
             .view()
@@ -127,8 +127,8 @@ fn an_import_before_the_first_live_event_is_counted_with_it() {
     assert_eq!(first_hour.0, YEAR_BEFORE.div_euclid(HOUR) * HOUR);
 }
 
-/// Lines of a log as another file has them: their ids name them.
-fn import_lines(site: &mut TestSite, source: &str, ids: &[u128], stamp: i64) -> Vec<Verdict> {
+/// Imports lines from the given source. The ids identify the lines across files.
+fn import_lines(site: &mut TestSite, source: &str, ids: &[u128], leader_time: i64) -> Vec<Verdict> {
     let hits: Vec<Hit> = ids
         .iter()
         .map(|id| {
@@ -147,11 +147,11 @@ fn import_lines(site: &mut TestSite, source: &str, ids: &[u128], stamp: i64) -> 
         lines: (0..lines).collect(),
         names_lines: true,
     };
-    site.apply_marked(stamp, &hits, Some(mark))
+    site.apply_marked(leader_time, &hits, Some(mark))
 }
 
 #[test]
-fn a_line_counts_once_in_whichever_file_it_comes() {
+fn line_counts_once_across_files() {
     use Verdict::{Duplicate, Late};
     let mut site = TestSite::with_settings(settings(30));
     assert_eq!(
@@ -179,7 +179,7 @@ fn a_line_counts_once_in_whichever_file_it_comes() {
 }
 
 #[test]
-fn lines_are_forgotten_with_the_keys_that_name_them() {
+fn lines_expire_with_their_import_keys() {
     let mut site = TestSite::with_settings(settings(30));
     let period = ImportPeriod::containing(ringtail_proto::UnixMillis(MONDAY));
     let start = |later: i64| ImportPeriod(period.0 + later).start().0;
@@ -201,7 +201,7 @@ fn lines_are_forgotten_with_the_keys_that_name_them() {
 }
 
 #[test]
-fn the_shortest_finished_log_gives_way_to_the_next_one() {
+fn shortest_finished_source_is_evicted_for_a_new_one() {
     let mut site = TestSite::with_settings(settings(30));
     for source in 0..IMPORT_SOURCES_MAX as u128 {
         let name = format!("log {source:04}");
@@ -217,15 +217,15 @@ fn the_shortest_finished_log_gives_way_to_the_next_one() {
         import_lines(&mut site, "next", &[9_999], MONDAY),
         [Verdict::Late]
     );
-    let knows = |site: &TestSite, name: &str| site.state().view().import(name.as_bytes()).is_some();
-    assert!(knows(&site, "next") && knows(&site, "log 0000") && !knows(&site, "log 0007"));
-    // Its lines are known all the same.
+    let has_source = |site: &TestSite, name: &str| site.state().view().import(name.as_bytes()).is_some();
+    assert!(has_source(&site, "next") && has_source(&site, "log 0000") && !has_source(&site, "log 0007"));
+    // The lines of the evicted source are still deduplicated.
     assert_eq!(
         import_lines(&mut site, "log 0007", &[7], MONDAY),
         [Verdict::Duplicate]
     );
-    // A log may begin with lines that are no pages.
+    // A log can begin with lines that are not page views.
     site.command(Change::ImportFinished(Bytes::from_static(b"next")));
     import_lines(&mut site, "pictures", &[], MONDAY);
-    assert!(knows(&site, "pictures"));
+    assert!(has_source(&site, "pictures"));
 }

@@ -1,4 +1,4 @@
-//! Times and positions that cannot be, and events that the pipeline dropped.
+//! Tests for invalid times and positions, and for events that the pipeline dropped.
 
 use bytes::Bytes;
 use ringtail_proto::{
@@ -11,7 +11,7 @@ use super::support::{HOUR, Hit, MINUTE, MONDAY, SITE, TestSite, settings, view};
 const NOW: i64 = MONDAY + 100 * HOUR;
 
 #[test]
-fn times_are_the_clients_within_a_minute_ahead_and_72_hours_behind() {
+fn client_times_are_used_up_to_a_minute_ahead_and_72_hours_behind() {
     let check = |time: i64, verdict: Verdict, counts_at: Option<i64>| {
         let mut site = TestSite::with_settings(settings(30));
         let verdicts = site.apply_at(NOW, &[view(1, time, "/")]);
@@ -38,8 +38,8 @@ fn times_are_the_clients_within_a_minute_ahead_and_72_hours_behind() {
 }
 
 #[test]
-fn positions_that_point_nowhere_are_malformed_and_nothing_panics() {
-    let spoil: [fn(&mut StoredEvent); 10] = [
+fn out_of_range_positions_are_malformed_and_do_not_panic() {
+    let corrupt: [fn(&mut StoredEvent); 10] = [
         |event| event.name = 999,
         |event| event.page = u32::MAX,
         |event| event.hostname = 999,
@@ -65,10 +65,10 @@ fn positions_that_point_nowhere_are_malformed_and_nothing_panics() {
             });
         },
     ];
-    for (position, spoil) in spoil.into_iter().enumerate() {
+    for (position, corrupt) in corrupt.into_iter().enumerate() {
         let mut site = TestSite::with_settings(settings(30));
         let mut batch = batch_of(&[view(1, NOW, "/"), view(2, NOW, "/")]);
-        spoil(&mut batch.sites[0].events[0]);
+        corrupt(&mut batch.sites[0].events[0]);
         let verdicts = apply(&mut site, &batch);
         let malformed = Verdict::Dropped(DropReason::Malformed);
         assert_eq!(verdicts, [malformed, Verdict::Accepted], "{position}");
@@ -85,7 +85,7 @@ fn events_that_the_pipeline_dropped_are_counted_by_reason_only() {
     batch.sites[0].events[0].dropped = u32::from(DropReason::Bot.code());
     let bot = Verdict::Dropped(DropReason::Bot);
     assert_eq!(apply(&mut site, &batch), [bot]);
-    assert_eq!(apply(&mut site, &batch), [bot], "its id is not remembered");
+    assert_eq!(apply(&mut site, &batch), [bot], "the id of a dropped event is not recorded");
     batch.sites[0].events[0].dropped = 0;
     assert_eq!(apply(&mut site, &batch), [Verdict::Accepted]);
     let view = site.state().view();
@@ -93,7 +93,7 @@ fn events_that_the_pipeline_dropped_are_counted_by_reason_only() {
 }
 
 #[test]
-fn broken_utf_8_is_replaced_and_counted() {
+fn invalid_utf_8_is_replaced_and_counted() {
     let mut site = TestSite::with_settings(settings(30));
     let mut batch = batch_of(&[view(1, NOW, "/page")]);
     let page = batch.sites[0].events[0].page as usize;
@@ -106,9 +106,9 @@ fn broken_utf_8_is_replaced_and_counted() {
 }
 
 #[test]
-fn a_poisoned_entry_moves_the_index_and_is_counted() {
+fn poisoned_entry_advances_the_index_and_is_counted() {
     let mut site = TestSite::with_settings(settings(30));
-    site.ruled.skip_poisoned(LogIndex(5), UnixMillis(NOW));
+    site.generation.skip_poisoned(LogIndex(5), UnixMillis(NOW));
     assert_eq!(site.state().index(), LogIndex(5));
     assert_eq!(site.state().dirty_since(), Some(LogIndex(1)));
     let view = site.state().view();
@@ -119,7 +119,7 @@ fn a_poisoned_entry_moves_the_index_and_is_counted() {
 }
 
 #[test]
-fn damaged_and_newer_rows_are_refused_with_a_reason() {
+fn corrupt_and_newer_rows_are_rejected_with_a_reason() {
     use ringtail_analytics::{RowError, SiteState, StateError};
     use ringtail_proto::SiteRow;
 
@@ -162,7 +162,7 @@ fn batch_of(hits: &[Hit]) -> EventBatch {
 
 fn apply(site: &mut TestSite, batch: &EventBatch) -> Vec<Verdict> {
     site.index += 1;
-    site.ruled
+    site.generation
         .apply_events(
             LogIndex(site.index),
             UnixMillis(NOW),

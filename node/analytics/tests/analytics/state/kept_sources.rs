@@ -1,4 +1,4 @@
-//! A sale that is confirmed late has the source of the buyer's last visit.
+//! Tests that a sale that is confirmed late keeps the source of the buyer's previous visit.
 
 use ringtail_analytics::Dimension;
 
@@ -9,10 +9,10 @@ use super::support::{
 const DAY: i64 = 24 * HOUR;
 
 fn sale(visitor: u64, time: i64) -> Hit {
-    custom(visitor, time, "bought").paid(10_000_000, "EUR")
+    custom(visitor, time, "bought").with_revenue(10_000_000, "EUR")
 }
 
-/// Visits by source, in order.
+/// Returns the source of each visit, in order.
 fn sources(site: &TestSite) -> String {
     let mut visits: Vec<String> = Vec::new();
     for hour in site.hours() {
@@ -24,19 +24,20 @@ fn sources(site: &TestSite) -> String {
     visits.join(",")
 }
 
-/// These hits make visits of these sources, whether a checkpoint follows each of them or the last alone.
+/// Asserts that the hits produce visits with these sources, both with a checkpoint after each hit and with only a final
+/// one.
 fn check(hits: &[Hit], expect: &str) {
-    for is_often_written in [false, true] {
+    for checkpoints_each_hit in [false, true] {
         let mut site = TestSite::with_settings(keeping_sources(30));
         for hit in hits {
             site.apply(std::slice::from_ref(hit));
-            if is_often_written {
+            if checkpoints_each_hit {
                 site.checkpoint();
                 site.restart();
             }
         }
         site.checkpoint();
-        assert_eq!(sources(&site), expect, "{is_often_written}: {hits:#?}");
+        assert_eq!(sources(&site), expect, "{checkpoints_each_hit}: {hits:#?}");
         site.restart();
         assert_eq!(sources(&site), expect, "after a restart: {hits:#?}");
     }
@@ -61,14 +62,14 @@ fn a_late_sale_or_goal_has_the_source_of_the_last_visit() {
 }
 
 #[test]
-fn what_is_no_sale_or_has_a_source_keeps_nothing() {
+fn only_sales_and_goals_without_a_source_keep_the_previous_one() {
     let visit = view(1, MONDAY, "/").via("Google");
     for (other, expect) in [
         (view(1, MONDAY + DAY, "/"), "Google,"),
         (custom(1, MONDAY + DAY, "called"), "Google,"),
         (sale(2, MONDAY + DAY), "Google,"),
         (sale(1, MONDAY + DAY).via("Letter"), "Google,Letter"),
-        // Within the visit nothing begins.
+        // A sale within the visit does not open a new one.
         (sale(1, MONDAY + MINUTE), "Google"),
     ] {
         check(&[visit.clone(), other], expect);
@@ -77,7 +78,7 @@ fn what_is_no_sale_or_has_a_source_keeps_nothing() {
     site.apply(&[visit]);
     site.apply(&[sale(1, MONDAY + DAY)]);
     site.checkpoint();
-    assert_eq!(sources(&site), "Google,", "it is a setting");
+    assert_eq!(sources(&site), "Google,", "keeping sources is off by default");
 }
 
 #[test]
@@ -90,18 +91,18 @@ fn a_source_is_kept_for_seven_days_after_a_visit_and_from_sale_to_sale() {
 }
 
 #[test]
-fn a_visitor_without_an_id_is_known_by_the_hash_of_the_day_before() {
-    let visit = view(10, MONDAY, "/").previously(9).via("Google");
+fn visitor_without_an_id_is_matched_by_the_previous_days_hash() {
+    let visit = view(10, MONDAY, "/").with_previous_visitor(9).via("Google");
     let (next_day, later) = (
-        sale(11, MONDAY + DAY).previously(10),
-        sale(12, MONDAY + 2 * DAY).previously(11),
+        sale(11, MONDAY + DAY).with_previous_visitor(10),
+        sale(12, MONDAY + 2 * DAY).with_previous_visitor(11),
     );
     check(&[visit.clone(), next_day], "Google,Google");
     check(&[visit, later], "Google,");
 }
 
 #[test]
-fn late_events_change_what_sales_at_rest_keep() {
+fn late_events_change_the_source_of_stored_sales() {
     let mut site = TestSite::with_settings(keeping_sources(30));
     site.apply(&[view(1, MONDAY, "/").via("Google")]);
     site.apply(&[sale(1, MONDAY + 10 * HOUR)]);
@@ -117,14 +118,14 @@ fn late_events_change_what_sales_at_rest_keep() {
         sources(&site),
         "Google,Mastodon,Mastodon,Mastodon,Elsewhere"
     );
-    // Its visit has a source of its own by now.
+    // The sale's visit now has its own source.
     site.apply(&[view(1, MONDAY + 10 * HOUR - MINUTE, "/").via("Letter")]);
     site.checkpoint();
     assert_eq!(sources(&site), "Google,Mastodon,Letter,Letter,Elsewhere");
 }
 
 #[test]
-fn what_came_while_the_setting_was_on_stays_as_it_counts() {
+fn sales_accepted_while_the_setting_was_on_still_keep_their_source() {
     let mut site = TestSite::with_settings(keeping_sources(30));
     site.apply(&[view(1, MONDAY, "/").via("Google")]);
     site.apply(&[sale(1, MONDAY + 5 * HOUR)]);
@@ -141,7 +142,7 @@ fn what_came_while_the_setting_was_on_stays_as_it_counts() {
 }
 
 #[test]
-fn a_source_that_is_not_looked_up_yet_is_known_to_be_missing() {
+fn view_is_incomplete_until_the_source_is_looked_up() {
     let mut site = TestSite::with_settings(keeping_sources(30));
     site.apply(&[view(1, MONDAY, "/").via("Google")]);
     site.checkpoint();

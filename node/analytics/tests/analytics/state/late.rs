@@ -1,12 +1,12 @@
-//! Events that come after their hour went to the store.
+//! Tests for events that arrive after their hour was stored.
 
 use ringtail_analytics::Dimension;
 use ringtail_proto::Verdict;
 
 use super::support::{HOUR, MINUTE, MONDAY, TestSite, settings, view};
 
-/// A site whose first hours rest in the store: visits of visitor 1 at 0:00 and at 0:50.
-fn two_visits_at_rest() -> TestSite {
+/// Builds a site whose first hours are stored, with visits of visitor 1 at 0:00 and at 0:50.
+fn two_stored_visits() -> TestSite {
     let mut site = TestSite::with_settings(settings(30));
     site.apply(&[view(1, MONDAY, "/a"), view(2, MONDAY, "/a")]);
     site.apply(&[view(1, MONDAY + 50 * MINUTE, "/b")]);
@@ -19,14 +19,14 @@ fn two_visits_at_rest() -> TestSite {
 
 #[test]
 fn late_event_bridges_two_visits() {
-    let mut site = two_visits_at_rest();
+    let mut site = two_stored_visits();
     let verdicts = site.apply_at(MONDAY + 5 * HOUR, &[view(1, MONDAY + 25 * MINUTE, "/m")]);
     assert_eq!(verdicts, [Verdict::Late]);
     assert_eq!(site.state().pending_late(), 1);
     assert_eq!(
         site.total(|cell| cell.visits),
         4,
-        "waits for the checkpoint"
+        "the late event waits for the checkpoint"
     );
     site.checkpoint();
     assert_eq!(site.state().pending_late(), 0);
@@ -38,8 +38,8 @@ fn late_event_bridges_two_visits() {
 }
 
 #[test]
-fn what_reports_cannot_show_yet_is_known_until_the_checkpoint() {
-    let mut site = two_visits_at_rest();
+fn view_is_incomplete_until_late_events_are_checkpointed() {
+    let mut site = two_stored_visits();
     assert_eq!(site.state().view().incomplete_since(), None);
     site.apply_at(MONDAY + 5 * HOUR, &[view(1, MONDAY + 25 * MINUTE, "/m")]);
     let first = site.state().index();
@@ -50,14 +50,14 @@ fn what_reports_cannot_show_yet_is_known_until_the_checkpoint() {
 }
 
 #[test]
-fn a_long_visit_that_changes_hours_at_rest_is_not_complete_either() {
+fn view_is_incomplete_when_a_long_visit_changes_stored_hours() {
     let mut site = TestSite::with_settings(settings(30));
     for step in 0..12 {
         site.apply(&[view(1, MONDAY + step * 25 * MINUTE, "/a")]);
     }
     site.checkpoint();
     assert_eq!(site.state().view().incomplete_since(), None);
-    // The visit began in an hour whose rows are in the store by now.
+    // The visit began in an hour that is now stored.
     site.apply(&[view(1, MONDAY + 12 * 25 * MINUTE, "/b")]);
     assert_eq!(site.state().pending_late(), 0);
     let index = site.state().index();
@@ -68,7 +68,7 @@ fn a_long_visit_that_changes_hours_at_rest_is_not_complete_either() {
 
 #[test]
 fn late_event_joins_and_extends_a_visit() {
-    let mut site = two_visits_at_rest();
+    let mut site = two_stored_visits();
     site.apply_at(
         MONDAY + 5 * HOUR,
         &[
@@ -86,7 +86,7 @@ fn late_event_joins_and_extends_a_visit() {
 
 #[test]
 fn a_late_event_of_a_new_visitor_makes_a_visit_in_an_hour_without_rows() {
-    let mut site = two_visits_at_rest();
+    let mut site = two_stored_visits();
     site.apply_at(MONDAY + 5 * HOUR, &[view(9, MONDAY + 2 * HOUR, "/n")]);
     site.checkpoint();
     assert!(
@@ -119,11 +119,11 @@ fn a_hot_event_corrects_the_hour_in_the_store_where_its_visit_began() {
 }
 
 #[test]
-fn day_and_month_pages_over_a_changed_hour_are_removed_in_the_same_batch() {
+fn day_and_month_rollups_of_a_changed_hour_are_removed_in_the_same_batch() {
     use bytes::Bytes;
     use ringtail_proto::{HourStart, SiteRow};
 
-    let mut site = two_visits_at_rest();
+    let mut site = two_stored_visits();
     let day = SiteRow::DayRollup(HourStart(MONDAY), 3);
     let month = SiteRow::MonthRollup(HourStart(MONDAY - 24 * HOUR), 3);
     let other = SiteRow::DayRollup(HourStart(MONDAY - 24 * HOUR), 3);
@@ -138,7 +138,7 @@ fn day_and_month_pages_over_a_changed_hour_are_removed_in_the_same_batch() {
 }
 
 #[test]
-fn a_longer_timeout_recalls_visits_from_the_store_and_keeps_what_was_apart() {
+fn longer_timeout_loads_stored_visits_but_joins_them_only_on_a_new_event() {
     let mut site = TestSite::with_settings(settings(1));
     site.apply(&[view(1, MONDAY, "/a")]);
     site.apply(&[view(1, MONDAY + 50 * MINUTE, "/b")]);
@@ -153,7 +153,7 @@ fn a_longer_timeout_recalls_visits_from_the_store_and_keeps_what_was_apart() {
     assert_eq!(
         site.total(|cell| cell.visits),
         2,
-        "one event joins all of its visitor's"
+        "a new event joins all of its visitor's visits"
     );
     longer.visit_timeout_minutes = 1;
     longer.revision = 1;

@@ -1,9 +1,9 @@
-//! Rule sets as data: their bytes, their limits, and what hostile ones run into.
+//! Tests of rule sets as data: their encoding, their limits and the handling of hostile input.
 
 use proptest::prelude::*;
 use ringtail_analytics::{
-    BotRules, ChannelRule, Condition, GoalRule, LeftOut, PageRewrite, Pattern, RuleSet,
-    RuleSetError, Rules, SettingsRules, Subject, Unlisted, Without, ZoneRule,
+    BotRules, ChannelRule, GoalTrigger, GoalRule, ExclusionFilter, PageRewrite, Pattern, RuleSet,
+    RuleSetError, CompiledRules, SettingsRules, ExclusionSubject, DefaultAction, Exclusion, ZoneRule,
 };
 use ringtail_proto::{UnixMillis, VisitorId};
 
@@ -12,14 +12,14 @@ use super::{
     support::{MONDAY, TestSite, view},
 };
 
-/// One of everything.
+/// Returns a rule set with every kind of rule.
 fn full() -> RuleSet {
     RuleSet {
         from: Some(UnixMillis(MONDAY)),
         bots: Some(BotRules {
-            are: vec![Pattern::part_or_regex("/^curl/")],
-            are_not: vec![Pattern::part_or_regex("kiosk")],
-            unlisted: Unlisted::Count,
+            are: vec![Pattern::substring_or_regex("/^curl/")],
+            are_not: vec![Pattern::substring_or_regex("kiosk")],
+            unlisted: DefaultAction::Count,
         }),
         channels: vec![ChannelRule {
             channel: "Letters".to_owned(),
@@ -46,12 +46,12 @@ fn full() -> RuleSet {
                 GoalRule {
                     id: 1,
                     name: "Sign up".to_owned(),
-                    condition: Condition::EventName("signup".to_owned()),
+                    condition: GoalTrigger::EventName("signup".to_owned()),
                 },
                 GoalRule {
                     id: 2,
                     name: "Docs".to_owned(),
-                    condition: Condition::PagePattern("/docs/**".to_owned()),
+                    condition: GoalTrigger::PagePattern("/docs/**".to_owned()),
                 },
             ]),
             zone: Some(ZoneRule {
@@ -61,13 +61,13 @@ fn full() -> RuleSet {
             keeps_source: None,
         },
         is_of_level_5: false,
-        without: vec![
-            Without {
-                subject: Subject::visitor(VisitorId(17)),
+        exclusions: vec![
+            Exclusion {
+                subject: ExclusionSubject::visitor(VisitorId(17)),
                 until: Some(UnixMillis(MONDAY)),
             },
-            Without {
-                subject: Subject::user("jane", [VisitorId(18), VisitorId(18)]),
+            Exclusion {
+                subject: ExclusionSubject::user("jane", [VisitorId(18), VisitorId(18)]),
                 until: None,
             },
         ],
@@ -75,7 +75,7 @@ fn full() -> RuleSet {
 }
 
 #[test]
-fn a_rule_set_survives_its_bytes_and_they_stay_as_ever() {
+fn rule_set_round_trips_and_matches_the_golden_file() {
     let bytes = full().encode().unwrap();
     assert_eq!(RuleSet::decode(&bytes).unwrap(), full());
     golden::check("rule_set_v1.bin", &bytes);
@@ -89,7 +89,7 @@ fn a_rule_set_survives_its_bytes_and_they_stay_as_ever() {
 }
 
 #[test]
-fn what_is_no_rule_set_is_refused() {
+fn invalid_bytes_are_rejected() {
     let bytes = full().encode().unwrap();
     for end in 0..bytes.len() {
         assert!(RuleSet::decode(&bytes[..end]).is_err(), "{end}");
@@ -102,14 +102,14 @@ fn what_is_no_rule_set_is_refused() {
     let newer = RuleSet::decode(&[&[3], &bytes[1..]].concat()).unwrap_err();
     assert_eq!(
         newer.to_string(),
-        "the rule set has version 3, this binary knows up to 2"
+        "the rule set has version 3, but this binary supports versions up to 2"
     );
-    assert!(Rules::decode(&bytes).unwrap().is_some());
+    assert!(CompiledRules::decode(&bytes).unwrap().is_some());
     assert!(
-        Rules::decode(&[]).unwrap().is_none(),
-        "no bytes are no rules"
+        CompiledRules::decode(&[]).unwrap().is_none(),
+        "empty input means no rules"
     );
-    assert!(Rules::decode(&bytes[..9]).is_err());
+    assert!(CompiledRules::decode(&bytes[..9]).is_err());
     let large = vec![1; RuleSet::ENCODED_BYTES_MAX + 1];
     assert!(matches!(
         RuleSet::decode(&large),
@@ -118,14 +118,14 @@ fn what_is_no_rule_set_is_refused() {
 }
 
 #[test]
-fn the_subject_of_an_erasure_is_not_in_its_rule() {
+fn encoded_exclusion_does_not_contain_its_subject() {
     let visitor = VisitorId(0x0123_4567_89AB_CDEF);
     let rules = RuleSet {
-        without: [
-            Subject::visitor(visitor),
-            Subject::user("jane@shop.example", [visitor]),
+        exclusions: [
+            ExclusionSubject::visitor(visitor),
+            ExclusionSubject::user("jane@shop.example", [visitor]),
         ]
-        .map(|subject| Without {
+        .map(|subject| Exclusion {
             subject,
             until: None,
         })
@@ -133,40 +133,40 @@ fn the_subject_of_an_erasure_is_not_in_its_rule() {
         ..RuleSet::default()
     };
     let bytes = rules.encode().unwrap();
-    let contains = |part: &[u8]| bytes.windows(part.len()).any(|window| window == part);
+    let contains = |substring: &[u8]| bytes.windows(substring.len()).any(|window| window == substring);
     let varint = postcard::to_allocvec(&visitor.0).unwrap();
     assert!(!contains(b"jane"));
     assert!(!contains(&visitor.0.to_le_bytes()) && !contains(&visitor.0.to_be_bytes()));
     assert!(!contains(&varint));
-    let Subject::Visitor(hash) = Subject::visitor(visitor) else {
-        panic!("a visitor is a visitor");
+    let ExclusionSubject::Visitor(hash) = ExclusionSubject::visitor(visitor) else {
+        panic!("expected a visitor subject");
     };
     assert!(contains(&postcard::to_allocvec(&hash).unwrap()));
 }
 
 #[test]
-fn who_is_left_out_again_stays_so_with_all_visitors_that_were_ever_known() {
-    let user = |visitors: &[u64], until: Option<i64>| Without {
-        subject: Subject::user("jane", visitors.iter().copied().map(VisitorId)),
+fn repeated_exclusion_keeps_the_latest_end_and_all_linked_visitors() {
+    let user = |visitors: &[u64], until: Option<i64>| Exclusion {
+        subject: ExclusionSubject::user("jane", visitors.iter().copied().map(VisitorId)),
         until: until.map(UnixMillis),
     };
-    let visitor = |visitor: u64, until: i64| Without {
-        subject: Subject::visitor(VisitorId(visitor)),
+    let visitor = |visitor: u64, until: i64| Exclusion {
+        subject: ExclusionSubject::visitor(VisitorId(visitor)),
         until: Some(UnixMillis(until)),
     };
     let mut rules = RuleSet::default();
-    for without in [
+    for exclusion in [
         user(&[1, 2], Some(10)),
         visitor(3, 10),
         visitor(3, 5),
-        // By now nothing tells that she was ever the first two.
+        // By now, no event links the user to the first two visitors.
         user(&[], Some(20)),
         user(&[4], Some(15)),
     ] {
-        rules.leave_out(without);
+        rules.exclude(exclusion);
     }
-    assert_eq!(rules.without, [user(&[1, 2, 4], Some(20)), visitor(3, 10)]);
-    let left_out = LeftOut::new(&rules.without).unwrap();
+    assert_eq!(rules.exclusions, [user(&[1, 2, 4], Some(20)), visitor(3, 10)]);
+    let filter = ExclusionFilter::new(&rules.exclusions).unwrap();
     for (visitor, previous, user, time, expect) in [
         (1, None, None, 20, true),
         (1, None, None, 21, false),
@@ -176,17 +176,17 @@ fn who_is_left_out_again_stays_so_with_all_visitors_that_were_ever_known() {
         (3, None, Some("john"), 10, true),
         (3, None, None, 11, false),
     ] {
-        let (is_visitor, was) = (VisitorId(visitor), previous.map(VisitorId));
-        let found = left_out.contains(is_visitor, was, user, UnixMillis(time));
+        let (visitor_id, previous_id) = (VisitorId(visitor), previous.map(VisitorId));
+        let found = filter.contains(visitor_id, previous_id, user, UnixMillis(time));
         assert_eq!(found, expect, "{visitor} {previous:?} {user:?} at {time}");
     }
-    rules.leave_out(user(&[], None));
-    rules.leave_out(user(&[], Some(30)));
-    assert_eq!(rules.without[0], user(&[1, 2, 4], None), "for ever");
+    rules.exclude(user(&[], None));
+    rules.exclude(user(&[], Some(30)));
+    assert_eq!(rules.exclusions[0], user(&[1, 2, 4], None), "a permanent exclusion stays permanent");
 }
 
 #[test]
-fn every_limit_names_what_is_over_it() {
+fn every_limit_error_names_the_offending_rule() {
     let check = |change: &dyn Fn(&mut RuleSet), expect: &str| {
         let mut rules = full();
         change(&mut rules);
@@ -202,18 +202,18 @@ fn every_limit_names_what_is_over_it() {
             });
         }
     };
-    let part = |text: &str| Pattern::Contains(text.to_owned());
+    let substring = |text: &str| Pattern::Contains(text.to_owned());
     check(
-        &bots(vec![part("x"); 2_001]),
+        &bots(vec![substring("x"); 2_001]),
         "bots.are has 2001 entries, at most 2000 are allowed",
     );
-    check(&bots(vec![part("x"), part("")]), "bots.are[1] is empty");
+    check(&bots(vec![substring("x"), substring("")]), "bots.are[1] is empty");
     check(
-        &bots(vec![part(&"x".repeat(1_001))]),
+        &bots(vec![substring(&"x".repeat(1_001))]),
         "bots.are[0] has 1001 bytes, at most 1000 are allowed",
     );
     check(
-        &bots(vec![part("x"), Pattern::Regex("a(b".to_owned())]),
+        &bots(vec![substring("x"), Pattern::Regex("a(b".to_owned())]),
         "bots.are[1]: unclosed group",
     );
     check(
@@ -221,7 +221,7 @@ fn every_limit_names_what_is_over_it() {
         "channels[0].channel is empty",
     );
     check(
-        &|rules| rules.channels[0].medium = vec![part("x"); 101],
+        &|rules| rules.channels[0].medium = vec![substring("x"); 101],
         "channels[0].medium has 101 entries, at most 100 are allowed",
     );
     check(
@@ -255,25 +255,25 @@ fn every_limit_names_what_is_over_it() {
     );
     check(
         &|rules| rules.settings.visit_timeout_minutes = Some(0),
-        "settings.visit_timeout_minutes is 0, allowed is 1 to 240",
+        "settings.visit_timeout_minutes is 0, expected 1 to 240",
     );
     check(
         &|rules| rules.settings.visit_timeout_minutes = Some(241),
-        "settings.visit_timeout_minutes is 241, allowed is 1 to 240",
+        "settings.visit_timeout_minutes is 241, expected 1 to 240",
     );
     let goals = |change: fn(&mut Vec<GoalRule>)| {
         move |rules: &mut RuleSet| change(rules.settings.goals.as_mut().unwrap())
     };
     check(
         &goals(|goals| goals[1].id = 1),
-        "settings.goals[1].id is 1, allowed is an id that no goal before it has",
+        "settings.goals[1].id is 1, expected an id that no earlier goal uses",
     );
     check(
-        &goals(|goals| goals[0].condition = Condition::PagePattern("thanks".to_owned())),
+        &goals(|goals| goals[0].condition = GoalTrigger::PagePattern("thanks".to_owned())),
         "settings.goals[0].page: \"thanks\" does not begin with / or *",
     );
     check(
-        &goals(|goals| goals[0].condition = Condition::EventName(String::new())),
+        &goals(|goals| goals[0].condition = GoalTrigger::EventName(String::new())),
         "settings.goals[0].event is empty",
     );
     let zone = |transitions: Vec<(i64, i32)>| {
@@ -284,23 +284,23 @@ fn every_limit_names_what_is_over_it() {
     check(&zone(Vec::new()), "settings.zone.transitions is empty");
     check(
         &zone(vec![(1, 0), (1, 3_600)]),
-        "settings.zone.transitions is out of order, allowed is each instant after the one before",
+        "settings.zone.transitions is out of order, expected strictly ascending times",
     );
     check(
         &zone(vec![(0, 64_801)]),
-        "settings.zone.transitions is 64801 s, allowed is at most 18 hours from UTC",
+        "settings.zone.transitions is 64801 s, expected at most 18 hours from UTC",
     );
     check(
-        &|rules| rules.without = vec![rules.without[0].clone(); 10_001],
+        &|rules| rules.exclusions = vec![rules.exclusions[0].clone(); 10_001],
         "without has 10001 entries, at most 10000 are allowed",
     );
 }
 
 #[test]
-fn a_rule_set_over_its_size_is_refused() {
+fn oversized_rule_set_is_rejected() {
     let rules = RuleSet {
-        without: vec![Without {
-            subject: Subject::user("jane", (0..40_000).map(VisitorId)),
+        exclusions: vec![Exclusion {
+            subject: ExclusionSubject::user("jane", (0..40_000).map(VisitorId)),
             until: None,
         }],
         ..RuleSet::default()
@@ -310,7 +310,7 @@ fn a_rule_set_over_its_size_is_refused() {
 }
 
 #[test]
-fn nothing_grows_out_of_hand_under_hostile_rewrites() {
+fn hostile_rewrites_keep_memory_bounded() {
     let doubling = PageRewrite::Replace {
         pattern: "(.*)".to_owned(),
         with: "$1".repeat(250),
@@ -331,7 +331,7 @@ fn nothing_grows_out_of_hand_under_hostile_rewrites() {
             .collect(),
         ..RuleSet::default()
     };
-    let mut site = TestSite::under(&rules);
+    let mut site = TestSite::with_rule_set(&rules);
     let page = format!("/{}", "a".repeat(7_999));
     site.apply(&[view(1, MONDAY, &page)]);
     let bytes = site.state().dictionary_bytes();
@@ -340,7 +340,7 @@ fn nothing_grows_out_of_hand_under_hostile_rewrites() {
 }
 
 #[test]
-fn as_many_patterns_as_are_allowed_compile() {
+fn maximum_number_of_patterns_compiles() {
     let number = |prefix: &str, number: usize| format!("{prefix} agent number {number}");
     let rules = RuleSet {
         bots: Some(BotRules {
@@ -359,10 +359,10 @@ fn as_many_patterns_as_are_allowed_compile() {
         ..RuleSet::default()
     };
     rules.encode().unwrap();
-    let mut site = TestSite::under(&rules);
+    let mut site = TestSite::with_rule_set(&rules);
     let verdicts = site.apply(&[
-        view(1, MONDAY, "/").by("A ROBOT AGENT NUMBER 1999 here"),
-        view(2, MONDAY, "/").by("a robot agent number"),
+        view(1, MONDAY, "/").with_user_agent("A ROBOT AGENT NUMBER 1999 here"),
+        view(2, MONDAY, "/").with_user_agent("a robot agent number"),
     ]);
     let codes: Vec<u8> = verdicts.iter().map(|verdict| verdict.code()).collect();
     assert_eq!(codes, [16 + 6, 0]);
@@ -372,7 +372,7 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: 64, failure_persistence: None, ..ProptestConfig::default() })]
 
     #[test]
-    fn altered_bytes_are_refused_or_a_rule_set_and_never_a_panic(
+    fn decoding_altered_bytes_never_panics(
         position in 0..1_000_usize,
         byte in any::<u8>(),
     ) {
@@ -381,20 +381,20 @@ proptest! {
         bytes[position] = byte;
         if let Ok(rules) = RuleSet::decode(&bytes) {
             let is_accepted = rules.check().is_ok();
-            prop_assert!(!is_accepted || Rules::of(&rules).is_ok());
+            prop_assert!(!is_accepted || CompiledRules::new(&rules).is_ok());
         }
     }
 
     #[test]
-    fn no_expression_takes_a_check_down(pattern in "[a-c(){}|*+?\\[\\]\\\\^$0-9.:<>u-]{1,40}") {
+    fn arbitrary_expressions_never_panic(pattern in "[a-c(){}|*+?\\[\\]\\\\^$0-9.:<>u-]{1,40}") {
         let rules = RuleSet {
             pages: vec![PageRewrite::Replace { pattern: pattern.clone(), with: "$0".to_owned() }],
             ..RuleSet::default()
         };
         if rules.check().is_ok() {
-            let mut site = TestSite::under(&rules);
+            let mut site = TestSite::with_rule_set(&rules);
             site.apply(&[view(1, MONDAY, "/abc/cab?a=(b)")]);
-            // Every match gives way to itself.
+            // Every match is replaced by itself.
             prop_assert!(site.table(ringtail_analytics::Dimension::Page).contains("\"/abc/cab?a=(b)\""), "{}", pattern);
         }
     }

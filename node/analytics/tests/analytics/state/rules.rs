@@ -1,9 +1,9 @@
-//! Each kind of rule by example: what reports show under it.
+//! Tests the effect of each kind of rule on reports.
 
 use bytes::Bytes;
 use ringtail_analytics::{
-    BotRules, ChannelRule, Condition, Dimension, GoalRule, PageRewrite, Pattern, RuleSet,
-    SettingsRules, Subject, Unlisted, Without, ZoneRule,
+    BotRules, ChannelRule, GoalTrigger, Dimension, GoalRule, PageRewrite, Pattern, RuleSet,
+    SettingsRules, ExclusionSubject, DefaultAction, Exclusion, ZoneRule,
 };
 use ringtail_proto::{DropReason, UnixMillis, Verdict, VisitorId, stored::ImportMark};
 
@@ -11,26 +11,26 @@ use super::support::{HOUR, Hit, MINUTE, MONDAY, TestSite, custom, settings, view
 
 const KIOSK: &str = "Mozilla/5.0 Kiosk-Browser/2.1 (robot arm)";
 const SCRAPER: &str = "Quiet-Scraper/1.0";
-const ROBOT: Verdict = Verdict::Dropped(DropReason::Bot);
+const BOT: Verdict = Verdict::Dropped(DropReason::Bot);
 
-fn bots(are: &[&str], are_not: &[&str], unlisted: Unlisted) -> RuleSet {
+fn bots(are: &[&str], are_not: &[&str], default_action: DefaultAction) -> RuleSet {
     let patterns = |texts: &[&str]| {
         texts
             .iter()
-            .map(|text| Pattern::part_or_regex(text))
+            .map(|text| Pattern::substring_or_regex(text))
             .collect()
     };
     RuleSet {
         bots: Some(BotRules {
             are: patterns(are),
             are_not: patterns(are_not),
-            unlisted,
+            unlisted: default_action,
         }),
         ..RuleSet::default()
     }
 }
 
-/// The values that an event dimension has, in order of their text.
+/// Returns the sorted values of an event dimension.
 fn values(site: &TestSite, dimension: Dimension) -> Vec<String> {
     let mut values: Vec<String> = site
         .hours()
@@ -48,17 +48,18 @@ fn values(site: &TestSite, dimension: Dimension) -> Vec<String> {
     values
 }
 
-/// Visits at kiosks and by scrapers, as live collection would have stored them if `wrongly` it took kiosks for robots.
-fn history(wrongly: bool) -> Vec<Hit> {
+/// Returns visits from kiosks and scrapers as live collection would have stored them. With `misclassifies_kiosks`,
+/// kiosks are dropped as bots.
+fn history(misclassifies_kiosks: bool) -> Vec<Hit> {
     let mut hits = Vec::new();
     for visitor in 1..=6 {
         for step in 0..3 {
             let time = MONDAY + visitor as i64 * 5 * MINUTE + step * MINUTE;
             let hit = view(visitor, time, ["/", "/docs/a", "/thanks"][step as usize]);
-            hits.push(match (visitor % 3, wrongly) {
-                (0, true) => hit.by(KIOSK).dropped(DropReason::Bot),
-                (0, false) => hit.by(KIOSK),
-                (1, _) => hit.by(SCRAPER).dropped(DropReason::Bot),
+            hits.push(match (visitor % 3, misclassifies_kiosks) {
+                (0, true) => hit.with_user_agent(KIOSK).dropped(DropReason::Bot),
+                (0, false) => hit.with_user_agent(KIOSK),
+                (1, _) => hit.with_user_agent(SCRAPER).dropped(DropReason::Bot),
                 _ => hit,
             });
         }
@@ -68,10 +69,10 @@ fn history(wrongly: bool) -> Vec<Hit> {
 
 #[test]
 fn a_bot_rule_that_dropped_real_visitors_is_repaired() {
-    let rules = bots(&[], &["kiosk-browser"], Unlisted::Keep);
+    let rules = bots(&[], &["kiosk-browser"], DefaultAction::Keep);
     let mut wrong = TestSite::with_settings(settings(30));
     wrong.apply(&history(true));
-    let mut repaired = TestSite::under(&rules);
+    let mut repaired = TestSite::with_rule_set(&rules);
     let mut right = TestSite::new();
     for site in [&mut repaired, &mut right] {
         site.settings(settings(30));
@@ -87,33 +88,33 @@ fn a_bot_rule_that_dropped_real_visitors_is_repaired() {
     }
     assert_eq!(repaired.hash(), right.hash());
     assert_ne!(repaired.hash(), wrong.hash());
-    assert_eq!(repaired.rows, right.rows, "to the byte");
+    assert_eq!(repaired.rows, right.rows, "the rows are byte-identical");
 }
 
 #[test]
-fn a_history_from_before_events_were_listed_is_as_if_they_always_had_been() {
+fn level_5_rule_gives_old_events_the_same_state_as_listed_ones() {
     let hits = [
-        view(1, MONDAY, "/").paid(2_500_000, "EUR"),
-        view(1, MONDAY + MINUTE, "/docs/a").with("plan", "pro"),
+        view(1, MONDAY, "/").with_revenue(2_500_000, "EUR"),
+        view(1, MONDAY + MINUTE, "/docs/a").with_property("plan", "pro"),
         custom(2, MONDAY + HOUR, "signup"),
         view(9, MONDAY + 30 * HOUR, "/"),
     ];
-    let old = hits.clone().map(Hit::of_older_ring);
+    let old = hits.clone().map(Hit::before_level_5);
     let rules = RuleSet {
         is_of_level_5: true,
         ..RuleSet::default()
     };
-    let mut renewed = TestSite::under(&rules);
+    let mut backfilled = TestSite::with_rule_set(&rules);
     let mut right = TestSite::new();
-    renewed.apply(&old[..2]);
-    renewed.checkpoint();
-    renewed.restart();
-    renewed.apply(&old[2..]);
+    backfilled.apply(&old[..2]);
+    backfilled.checkpoint();
+    backfilled.restart();
+    backfilled.apply(&old[2..]);
     right.apply(&hits);
-    for site in [&mut renewed, &mut right] {
+    for site in [&mut backfilled, &mut right] {
         site.checkpoint();
     }
-    assert_eq!(renewed.hash(), right.hash());
+    assert_eq!(backfilled.hash(), right.hash());
     let mut before = TestSite::new();
     before.apply(&old);
     before.checkpoint();
@@ -121,39 +122,39 @@ fn a_history_from_before_events_were_listed_is_as_if_they_always_had_been() {
 }
 
 #[test]
-fn a_robot_that_was_counted_is_dropped_and_other_reasons_stay() {
+fn counted_bot_is_dropped_and_other_drop_reasons_stay() {
     let hits = [
-        view(1, MONDAY, "/").by(SCRAPER),
-        view(2, MONDAY, "/").by(SCRAPER).dropped(DropReason::Origin),
-        view(3, MONDAY, "/").by(""),
-        view(4, MONDAY, "/").by("curl/8.0").dropped(DropReason::Bot),
-        view(5, MONDAY, "/").by(KIOSK).dropped(DropReason::Bot),
+        view(1, MONDAY, "/").with_user_agent(SCRAPER),
+        view(2, MONDAY, "/").with_user_agent(SCRAPER).dropped(DropReason::Origin),
+        view(3, MONDAY, "/").with_user_agent(""),
+        view(4, MONDAY, "/").with_user_agent("curl/8.0").dropped(DropReason::Bot),
+        view(5, MONDAY, "/").with_user_agent(KIOSK).dropped(DropReason::Bot),
     ];
     let origin = Verdict::Dropped(DropReason::Origin);
     let check = |rules: RuleSet, expect: [Verdict; 5]| {
-        assert_eq!(TestSite::under(&rules).apply(&hits), expect, "{rules:?}");
+        assert_eq!(TestSite::with_rule_set(&rules).apply(&hits), expect, "{rules:?}");
     };
     let counted = Verdict::Accepted;
     check(
-        bots(&["scraper"], &["kiosk"], Unlisted::Keep),
-        [ROBOT, origin, counted, ROBOT, counted],
+        bots(&["scraper"], &["kiosk"], DefaultAction::Keep),
+        [BOT, origin, counted, BOT, counted],
     );
     check(
-        bots(&["/^$/", "/^curl\\b/"], &[], Unlisted::Count),
-        [counted, origin, ROBOT, ROBOT, counted],
+        bots(&["/^$/", "/^curl\\b/"], &[], DefaultAction::Count),
+        [counted, origin, BOT, BOT, counted],
     );
     check(
-        bots(&["robot arm"], &["kiosk"], Unlisted::Keep),
-        [counted, origin, counted, ROBOT, counted],
+        bots(&["robot arm"], &["kiosk"], DefaultAction::Keep),
+        [counted, origin, counted, BOT, counted],
     );
     check(
-        bots(&["r"], &["er/"], Unlisted::Keep),
-        [counted, origin, counted, ROBOT, counted],
+        bots(&["r"], &["er/"], DefaultAction::Keep),
+        [counted, origin, counted, BOT, counted],
     );
 }
 
 #[test]
-fn the_first_channel_rule_that_holds_names_the_channel() {
+fn first_matching_channel_rule_sets_the_channel() {
     let whole = |texts: &[&str]| {
         texts
             .iter()
@@ -199,7 +200,7 @@ fn the_first_channel_rule_that_holds_names_the_channel() {
         (hit("", "", "", "Organic Search"), "Search"),
         (hit("", "", "", "Direct"), "Direct"),
     ] {
-        let mut site = TestSite::under(&rules);
+        let mut site = TestSite::with_rule_set(&rules);
         site.apply(std::slice::from_ref(&hit));
         assert_eq!(values(&site, Dimension::Channel), [expect], "{hit:?}");
     }
@@ -216,7 +217,7 @@ fn pages_are_rewritten_in_order() {
             pages: pages.to_vec(),
             ..RuleSet::default()
         };
-        let mut site = TestSite::under(&rules);
+        let mut site = TestSite::with_rule_set(&rules);
         site.apply(&[view(1, MONDAY, page)]);
         let found = values(&site, Dimension::Page);
         assert_eq!(found, [expect], "{page} under {pages:?}");
@@ -259,19 +260,19 @@ fn pages_are_rewritten_in_order() {
         "/APP/7/",
         "/:id/",
     );
-    // Half a letter is never left behind; a rewrite that would do so is none.
+    // A rewrite that would split a multi-byte character is skipped.
     check(&[replace("(?s-u:\\xC3)", "")], "/ü", "/ü");
     check(&[replace("ü", "ue")], "/grün", "/gruen");
     let long = format!("/{}", "ü".repeat(1_000));
     let grown = format!("/{}", "ü-ü".repeat(1_000));
-    let mut cut = grown.clone();
-    cut.truncate(cut.floor_char_boundary(RuleSet::PAGE_BYTES_MAX));
-    check(&[replace("(ü)", "$1-$1")], &long, &cut);
+    let mut truncated = grown.clone();
+    truncated.truncate(truncated.floor_char_boundary(RuleSet::PAGE_BYTES_MAX));
+    check(&[replace("(ü)", "$1-$1")], &long, &truncated);
 }
 
 #[test]
-fn goals_meet_rewritten_pages_and_count_since_ever() {
-    let goal = |id: u64, condition: Condition| GoalRule {
+fn goals_match_rewritten_pages_and_apply_to_all_history() {
+    let goal = |id: u64, condition: GoalTrigger| GoalRule {
         id,
         name: format!("goal {id}"),
         condition,
@@ -280,15 +281,15 @@ fn goals_meet_rewritten_pages_and_count_since_ever() {
         pages: vec![PageRewrite::LowerCase],
         settings: SettingsRules {
             goals: Some(vec![
-                goal(5, Condition::PagePattern("/thanks/*".to_owned())),
-                goal(6, Condition::EventName("bought".to_owned())),
+                goal(5, GoalTrigger::PagePattern("/thanks/*".to_owned())),
+                goal(6, GoalTrigger::EventName("bought".to_owned())),
             ]),
             ..SettingsRules::default()
         },
         ..RuleSet::default()
     };
-    let mut site = TestSite::under(&rules);
-    // Before the first settings command, too.
+    let mut site = TestSite::with_rule_set(&rules);
+    // The goals also apply before the first settings command.
     site.apply(&[
         view(1, MONDAY, "/Thanks/A"),
         custom(1, MONDAY + 1, "bought"),
@@ -315,7 +316,7 @@ fn settings_are_replaced_up_to_a_revision() {
         },
         ..RuleSet::default()
     };
-    let mut site = TestSite::under(&rules);
+    let mut site = TestSite::with_rule_set(&rules);
     let timeout = |site: &TestSite| site.state().view().settings().visit_timeout_ms / MINUTE;
     assert_eq!(timeout(&site), 5);
     site.settings(settings(30));
@@ -340,7 +341,7 @@ fn the_zone_can_change_although_the_site_has_events() {
         },
         ..RuleSet::default()
     };
-    let mut site = TestSite::under(&rules);
+    let mut site = TestSite::with_rule_set(&rules);
     site.apply(&[view(1, MONDAY + 45 * MINUTE, "/")]);
     site.settings(settings(30));
     site.apply(&[view(1, MONDAY + 50 * MINUTE, "/")]);
@@ -353,46 +354,46 @@ fn the_zone_can_change_although_the_site_has_events() {
     restarted.restart();
     assert_eq!(restarted.hash(), site.hash());
     assert_eq!(
-        TestSite::under(&rules).state().view().zone().name(),
+        TestSite::with_rule_set(&rules).state().view().zone().name(),
         "Asia/Kolkata"
     );
 }
 
 #[test]
-fn a_subject_is_left_out_as_if_it_had_never_come() {
-    let without = |subject: Subject, until: Option<i64>| Without {
+fn excluded_subject_leaves_no_trace() {
+    let exclusion = |subject: ExclusionSubject, until: Option<i64>| Exclusion {
         subject,
         until: until.map(UnixMillis),
     };
     let rules = RuleSet {
-        without: vec![
-            without(Subject::visitor(VisitorId(1)), None),
-            without(Subject::visitor(VisitorId(2)), Some(MONDAY + HOUR)),
-            without(Subject::user("jane", [VisitorId(3)]), None),
+        exclusions: vec![
+            exclusion(ExclusionSubject::visitor(VisitorId(1)), None),
+            exclusion(ExclusionSubject::visitor(VisitorId(2)), Some(MONDAY + HOUR)),
+            exclusion(ExclusionSubject::user("jane", [VisitorId(3)]), None),
         ],
         ..RuleSet::default()
     };
-    let gone = [
+    let excluded = [
         view(1, MONDAY, "/1"),
-        view(10, MONDAY, "/1 the day after").previously(1),
+        view(10, MONDAY, "/1 the day after").with_previous_visitor(1),
         view(1, MONDAY + 1, "/1").dropped(DropReason::Bot),
         view(2, MONDAY + HOUR, "/2"),
         view(3, MONDAY, "/3"),
-        view(4, MONDAY, "/4").of_user("jane"),
+        view(4, MONDAY, "/4").with_user_id("jane"),
     ];
     let kept = [
         view(2, MONDAY + HOUR + 1, "/2"),
-        view(3, MONDAY, "/3 on a shared device").of_user("john"),
+        view(3, MONDAY, "/3 on a shared device").with_user_id("john"),
         view(4, MONDAY + 1, "/4"),
-        view(5, MONDAY, "/5").of_user("Jane"),
+        view(5, MONDAY, "/5").with_user_id("Jane"),
         view(6, MONDAY, "/6").dropped(DropReason::Bot),
     ];
     let mut all: Vec<Hit> = Vec::new();
-    for (position, hit) in gone.iter().enumerate() {
+    for (position, hit) in excluded.iter().enumerate() {
         all.push(hit.clone());
         all.extend(kept.get(position).cloned());
     }
-    let mut site = TestSite::under(&rules);
+    let mut site = TestSite::with_rule_set(&rules);
     let mut never = TestSite::new();
     for site in [&mut site, &mut never] {
         site.settings(settings(30));
@@ -403,7 +404,7 @@ fn a_subject_is_left_out_as_if_it_had_never_come() {
     assert_eq!(
         site.apply_at(MONDAY + HOUR, &all),
         [
-            erased, counted, erased, counted, erased, counted, erased, counted, erased, ROBOT,
+            erased, counted, erased, counted, erased, counted, erased, counted, erased, BOT,
             erased
         ]
     );
@@ -411,14 +412,14 @@ fn a_subject_is_left_out_as_if_it_had_never_come() {
     site.checkpoint();
     never.checkpoint();
     assert_eq!(site.hash(), never.hash());
-    assert_eq!(site.rows, never.rows, "to the byte");
+    assert_eq!(site.rows, never.rows, "the rows are byte-identical");
 }
 
 #[test]
-fn an_import_covers_the_lines_of_subjects_that_are_left_out() {
+fn import_progress_includes_the_lines_of_excluded_subjects() {
     let rules = RuleSet {
-        without: vec![Without {
-            subject: Subject::visitor(VisitorId(2)),
+        exclusions: vec![Exclusion {
+            subject: ExclusionSubject::visitor(VisitorId(2)),
             until: None,
         }],
         ..RuleSet::default()
@@ -438,7 +439,7 @@ fn an_import_covers_the_lines_of_subjects_that_are_left_out() {
         };
         site.apply_marked(MONDAY, &hits, Some(mark))
     };
-    let mut site = TestSite::under(&rules);
+    let mut site = TestSite::with_rule_set(&rules);
     let verdicts = import(&mut site, 1, 4, vec![0, 1, 2, 3]);
     assert_eq!(verdicts, [erased, Verdict::Late, erased, Verdict::Late]);
     let progress = site.state().view().import(b"access.log").cloned().unwrap();
@@ -450,33 +451,33 @@ fn an_import_covers_the_lines_of_subjects_that_are_left_out() {
     );
     site.checkpoint();
     assert_eq!(site.total(|cell| cell.pageviews), 3);
-    // The only line that is out of place is one of the subject's: the mark stays refused, nobody's events count.
-    let refused = Verdict::Dropped(DropReason::Malformed);
-    assert_eq!(import(&mut site, 7, 8, vec![9, 1]), [refused; 2]);
+    // The only invalid line belongs to the excluded subject. The mark is still rejected, so no events count.
+    let rejected = Verdict::Dropped(DropReason::Malformed);
+    assert_eq!(import(&mut site, 7, 8, vec![9, 1]), [rejected; 2]);
     assert_eq!(import(&mut site, 7, 8, vec![0, 1]), [erased, Verdict::Late]);
 }
 
 #[test]
-fn event_rules_hold_from_their_time_on() {
+fn event_rules_apply_from_their_start_time() {
     let rules = RuleSet {
         from: Some(UnixMillis(MONDAY + HOUR)),
         pages: vec![PageRewrite::LowerCase],
-        ..bots(&[SCRAPER], &[], Unlisted::Keep)
+        ..bots(&[SCRAPER], &[], DefaultAction::Keep)
     };
-    let mut site = TestSite::under(&rules);
+    let mut site = TestSite::with_rule_set(&rules);
     let verdicts = site.apply_at(
         MONDAY + HOUR,
         &[
             view(1, MONDAY + HOUR - 1, "/Before"),
             view(1, MONDAY + HOUR, "/After"),
-            view(2, MONDAY + HOUR - 1, "/Robot").by(SCRAPER),
-            view(2, MONDAY + HOUR, "/Robot").by(SCRAPER),
-            // Without a time of its own it happened at the stamp.
+            view(2, MONDAY + HOUR - 1, "/Robot").with_user_agent(SCRAPER),
+            view(2, MONDAY + HOUR, "/Robot").with_user_agent(SCRAPER),
+            // An event without its own time gets the leader timestamp.
             view(3, 0, "/Now"),
         ],
     );
     let counted = Verdict::Accepted;
-    assert_eq!(verdicts, [counted, counted, counted, ROBOT, counted]);
+    assert_eq!(verdicts, [counted, counted, counted, BOT, counted]);
     let pages = values(&site, Dimension::Page);
     assert_eq!(pages, ["/Before", "/Robot", "/after", "/now"]);
 }

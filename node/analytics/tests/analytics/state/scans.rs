@@ -1,4 +1,5 @@
-//! One question has one answer: by sums of hours or event by event, on one thread or on several, from memory or from the store.
+//! Tests that a query gives the same result from hourly sums or individual events, on one or several threads, and from
+//! memory or the store.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -9,13 +10,13 @@ use std::{
 use bytes::Bytes;
 use proptest::prelude::*;
 use ringtail_analytics::{
-    Dimension, Field, Filter, Matcher, Measure, Question, ReadHours, Scan, ScanError, ScanLimits,
-    Scanned, Shard, SiteVisits, StateError, StoredHours, VisitBlock,
+    Dimension, Field, Filter, Matcher, Measure, ScanQuery, ReadHours, Scan, ScanError, ScanLimits,
+    ScanResult, Shard, SiteVisits, StateError, StoredHoursKey, VisitBlock,
 };
 use ringtail_proto::{HourStart, SiteRow, Text, UnixMillis};
 
 use super::{
-    arrival_order::{arrival, arrive_at, distinct, hit},
+    arrival_order::{arrival, arrive_at, with_unique_ids, hit},
     support::{HOUR, Hit, MINUTE, MONDAY, TestSite, custom, engagement, settings, view},
 };
 
@@ -33,62 +34,62 @@ fn plan() -> Field {
     Field::Property(Text::from_static("plan"))
 }
 
-/// Reads rows, and joins their hours.
-struct Joined;
+/// Decodes rows and joins their hours.
+struct JoiningReader;
 
-impl ReadHours for Joined {
+impl ReadHours for JoiningReader {
     fn row(&self, _: SiteRow, bytes: &Bytes) -> Result<Arc<VisitBlock>, StateError> {
         Ok(Arc::new(VisitBlock::decode(bytes).unwrap()))
     }
 
     fn joined(
         &self,
-        _: StoredHours,
+        _: StoredHoursKey,
         join: &mut dyn FnMut() -> Result<Option<Arc<VisitBlock>>, StateError>,
     ) -> Result<Option<Arc<VisitBlock>>, StateError> {
         join()
     }
 }
 
-/// Looks at hours that are joined and at each apart.
-fn ask(site: &TestSite, question: &Question, threads: usize) -> Scanned {
-    let joined = ask_of(site, question, threads, &Joined);
-    let apart = |row: SiteRow, bytes: &Bytes| Joined.row(row, bytes);
-    let apart = ask_of(site, question, threads, &apart);
-    assert_eq!(text(&joined), text(&apart));
+/// Runs a query on joined and on separate hours, and asserts that the results are equal.
+fn run_query(site: &TestSite, query: &ScanQuery, threads: usize) -> ScanResult {
+    let joined = run_query_with(site, query, threads, &JoiningReader);
+    let separate = |row: SiteRow, bytes: &Bytes| JoiningReader.row(row, bytes);
+    let separate = run_query_with(site, query, threads, &separate);
+    assert_eq!(text(&joined), text(&separate));
     joined
 }
 
-fn text(scanned: &Scanned) -> String {
-    let mut rows: Vec<String> = scanned.rows.iter().map(|row| format!("{row:?}")).collect();
+fn text(result: &ScanResult) -> String {
+    let mut rows: Vec<String> = result.rows.iter().map(|row| format!("{row:?}")).collect();
     rows.sort();
-    let unlisted = (scanned.unlisted_events, scanned.last_unlisted_hour);
+    let unlisted = (result.unlisted_events, result.last_unlisted_hour);
     format!("{unlisted:?} {rows:#?}")
 }
 
-fn ask_of(site: &TestSite, question: &Question, threads: usize, read: &dyn ReadHours) -> Scanned {
+fn run_query_with(site: &TestSite, query: &ScanQuery, threads: usize, read: &dyn ReadHours) -> ScanResult {
     let view = site.state().view();
     let range = (
-        question.buckets[0].start,
-        question.buckets.last().unwrap().end,
+        query.buckets[0].start,
+        query.buckets.last().unwrap().end,
     );
     let visits = SiteVisits::load(&view, range, &site.rows, read, usize::MAX);
     let visits = visits.unwrap().unwrap();
     let limits = ScanLimits {
         rows_max: usize::MAX,
-        is_over: &|| false,
+        is_cancelled: &|| false,
     };
-    let scan = Scan::new(&visits, question);
+    let scan = Scan::new(&visits, query);
     let shards = Shard::all(threads).map(|shard| scan.count(shard, &limits).unwrap());
-    Scanned::merge(shards.collect(), &limits).unwrap()
+    ScanResult::merge(shards.collect(), &limits).unwrap()
 }
 
-/// Bucket and values; events, page views, visits and visitors.
+/// Maps bucket and values to events, page views, visits and visitors.
 type Counts = BTreeMap<(usize, Vec<String>), [u64; 4]>;
 
-fn counts(site: &TestSite, question: &Question, threads: usize) -> Counts {
-    let scanned = ask(site, question, threads);
-    let rows = scanned.rows.iter().filter(|row| row.cell.events > 0);
+fn counts(site: &TestSite, query: &ScanQuery, threads: usize) -> Counts {
+    let result = run_query(site, query, threads);
+    let rows = result.rows.iter().filter(|row| row.cell.events > 0);
     let rows = rows.map(|row| {
         let values = row.values.iter().flatten().map(ToString::to_string);
         let cell = &row.cell;
@@ -104,7 +105,7 @@ fn buckets(step_ms: i64) -> Vec<Range<UnixMillis>> {
     buckets.collect()
 }
 
-/// Events, page views and visitors by page, as the hits say them.
+/// Computes events, page views and visitors by page directly from the hits.
 fn by_page(hits: &[Hit], passes: impl Fn(&Hit) -> bool) -> BTreeMap<String, (u64, u64, usize)> {
     let mut pages: BTreeMap<String, (u64, u64, BTreeSet<u64>)> = BTreeMap::new();
     for hit in hits
@@ -121,7 +122,7 @@ fn by_page(hits: &[Hit], passes: impl Fn(&Hit) -> bool) -> BTreeMap<String, (u64
     pages.collect()
 }
 
-/// Any tree of conditions on visits and events.
+/// Generates an arbitrary tree of visit and event conditions.
 fn filter() -> impl Strategy<Value = Filter> {
     let entry = is(Field::Dimension(Dimension::EntryPage), "/");
     let leaves = vec![
@@ -131,21 +132,21 @@ fn filter() -> impl Strategy<Value = Filter> {
         is(plan(), "pro"),
         entry,
     ];
-    prop::sample::select(leaves).prop_recursive(3, 8, 2, |part| {
+    prop::sample::select(leaves).prop_recursive(3, 8, 2, |child| {
         prop_oneof![
-            prop::collection::vec(part.clone(), 0..3).prop_map(Filter::All),
-            prop::collection::vec(part.clone(), 0..3).prop_map(Filter::Any),
-            part.clone().prop_map(|part| Filter::Not(Box::new(part))),
-            part.prop_map(|part| Filter::HasDone(Box::new(part))),
+            prop::collection::vec(child.clone(), 0..3).prop_map(Filter::All),
+            prop::collection::vec(child.clone(), 0..3).prop_map(Filter::Any),
+            child.clone().prop_map(|child| Filter::Not(Box::new(child))),
+            child.prop_map(|child| Filter::HasDone(Box::new(child))),
         ]
     })
 }
 
-/// By page, over both days.
-fn pages(filter: Filter) -> Question {
-    Question {
+/// Returns a query by page over both days.
+fn query_by_page(filter: Filter) -> ScanQuery {
+    ScanQuery {
         filter,
-        by: vec![PAGE],
+        group_by: vec![PAGE],
         buckets: buckets(48 * HOUR),
         goals: Vec::new(),
         measures: Vec::new(),
@@ -156,11 +157,11 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: 32, failure_persistence: None, ..ProptestConfig::default() })]
 
     #[test]
-    fn sums_and_events_give_the_same_answer(
+    fn sums_and_events_give_the_same_result(
         hits in prop::collection::vec(hit(), 1..60),
         plans in prop::collection::vec(arrival(), 60),
     ) {
-        let hits = distinct(hits);
+        let hits = with_unique_ids(hits);
         let mut site = TestSite::with_settings(settings(30));
         arrive_at(&mut site, &hits, &plans);
         site.checkpoint();
@@ -178,53 +179,53 @@ proptest! {
         for filter in &filters {
             for by in &fields {
                 for step_ms in [48 * HOUR, 24 * HOUR, 90 * MINUTE] {
-                    let mut question = Question {
+                    let mut query = ScanQuery {
                         filter: filter.clone(),
-                        by: by.clone(),
+                        group_by: by.clone(),
                         buckets: buckets(step_ms),
                         goals: Vec::new(),
                         measures: Vec::new(),
                     };
-                    let expect = counts(&site, &question, 1);
-                    prop_assert_eq!(&counts(&site, &question, 3), &expect);
-                    question.measures = vec![Measure::Reading];
-                    prop_assert_eq!(&counts(&site, &question, 1), &expect);
-                    question.measures.push(Measure::WholeVisits);
-                    prop_assert_eq!(&counts(&site, &question, 2), &expect);
+                    let expect = counts(&site, &query, 1);
+                    prop_assert_eq!(&counts(&site, &query, 3), &expect);
+                    query.measures = vec![Measure::Engagement];
+                    prop_assert_eq!(&counts(&site, &query, 1), &expect);
+                    query.measures.push(Measure::WholeVisits);
+                    prop_assert_eq!(&counts(&site, &query, 2), &expect);
                 }
             }
         }
     }
 
     #[test]
-    fn the_sieve_changes_no_answer(
+    fn prefilter_does_not_change_results(
         hits in prop::collection::vec(hit(), 1..60),
         plans in prop::collection::vec(arrival(), 60),
         filters in prop::collection::vec(filter(), 15),
     ) {
         let mut site = TestSite::with_settings(settings(30));
-        arrive_at(&mut site, &distinct(hits), &plans);
+        arrive_at(&mut site, &with_unique_ids(hits), &plans);
         site.checkpoint();
         for filter in filters {
-            // No part alone tells a visit's exit, so with these the sieve decides nothing.
+            // A single segment does not determine a visit's exit page, so these conditions disable the prefilter.
             let never = || is(Field::Dimension(Dimension::ExitPage), "/nowhere");
-            let unsieved = Filter::All(vec![Filter::Any(vec![filter.clone(), never()]), Filter::Not(Box::new(never()))]);
+            let without_prefilter = Filter::All(vec![Filter::Any(vec![filter.clone(), never()]), Filter::Not(Box::new(never()))]);
             for by in [PAGE, SOURCE] {
-                let answer = |filter: &Filter, threads| {
+                let run = |filter: &Filter, threads| {
                     let (by, measures) = (vec![by.clone()], vec![Measure::WholeVisits]);
-                    text(&ask(&site, &Question { by, measures, ..pages(filter.clone()) }, threads))
+                    text(&run_query(&site, &ScanQuery { group_by: by, measures, ..query_by_page(filter.clone()) }, threads))
                 };
-                prop_assert_eq!(answer(&filter, 2), answer(&unsieved, 1));
+                prop_assert_eq!(run(&filter, 2), run(&without_prefilter, 1));
             }
         }
     }
 
     #[test]
-    fn filters_on_events_count_those_that_pass(
+    fn event_filters_count_only_matching_events(
         hits in prop::collection::vec(hit(), 1..60),
         plans in prop::collection::vec(arrival(), 60),
     ) {
-        let mut hits = distinct(hits);
+        let mut hits = with_unique_ids(hits);
         for hit in &mut hits {
             // One id for each visitor.
             hit.previous = 0;
@@ -242,7 +243,7 @@ proptest! {
             (Filter::Any(vec![docs(), is(plan(), "pro")]), by_page(&hits, |hit| is_docs(hit) || is_pro(hit))),
             (Filter::Not(Box::new(docs())), by_page(&hits, |hit| !is_docs(hit))),
         ] {
-            let found = counts(&site, &pages(filter), 2).into_iter().map(|((_, mut values), numbers)| {
+            let found = counts(&site, &query_by_page(filter), 2).into_iter().map(|((_, mut values), numbers)| {
                 let [events, pageviews, _, visitors] = numbers;
                 (values.remove(0), (events, pageviews, visitors as usize))
             });
@@ -252,7 +253,7 @@ proptest! {
 }
 
 #[test]
-fn an_hour_with_a_robot_answers_alike_from_memory_and_from_the_store() {
+fn hour_with_a_bot_gives_the_same_result_from_memory_and_the_store() {
     let mut site = TestSite::with_settings(settings(30));
     let mut hits = Vec::new();
     for step in 0..1_500 {
@@ -261,28 +262,28 @@ fn an_hour_with_a_robot_answers_alike_from_memory_and_from_the_store() {
             0 => view(1, time, "/docs/a").via("Google"),
             1 => custom(1, time, "signup")
                 .via("Google")
-                .paid(1_500_000, "EUR"),
+                .with_revenue(1_500_000, "EUR"),
             _ => engagement(1, time, "/docs/a", 300, 50),
         });
     }
     for visitor in 2..9 {
         let time = MONDAY + MINUTE * visitor;
         hits.push(view(visitor as u64, time, "/").via("Google"));
-        hits.push(custom(visitor as u64, time + 5_000, "signup").with("plan", "pro"));
+        hits.push(custom(visitor as u64, time + 5_000, "signup").with_property("plan", "pro"));
     }
-    site.apply(&distinct(hits));
-    let answers = |site: &TestSite| {
+    site.apply(&with_unique_ids(hits));
+    let results = |site: &TestSite| {
         let entry = Field::Dimension(Dimension::EntryPage);
-        let questions = [
+        let queries = [
             (is(SOURCE, "Google"), vec![]),
             (is(SOURCE, "Google"), vec![entry]),
             (is(PAGE, "/"), vec![SOURCE]),
             (is(plan(), "pro"), vec![]),
         ];
-        let answers = questions.map(|(filter, by)| {
-            let question = Question {
+        let results = queries.map(|(filter, by)| {
+            let query = ScanQuery {
                 filter,
-                by,
+                group_by: by,
                 buckets: vec![UnixMillis(MONDAY)..UnixMillis(MONDAY + HOUR)],
                 goals: Vec::new(),
                 measures: vec![
@@ -291,14 +292,14 @@ fn an_hour_with_a_robot_answers_alike_from_memory_and_from_the_store() {
                     Measure::EngagedVisits,
                 ],
             };
-            let scanned = ask(site, &question, 2);
-            let mut rows: Vec<String> = scanned.rows.iter().map(|row| format!("{row:?}")).collect();
+            let result = run_query(site, &query, 2);
+            let mut rows: Vec<String> = result.rows.iter().map(|row| format!("{row:?}")).collect();
             rows.sort();
-            (rows, scanned.unlisted_events)
+            (rows, result.unlisted_events)
         });
-        answers.to_vec()
+        results.to_vec()
     };
-    let in_memory = answers(&site);
+    let in_memory = results(&site);
     // A thousand are listed, a third of which are engagement.
     assert_eq!(in_memory[3].1, 333);
     assert!(
@@ -310,37 +311,37 @@ fn an_hour_with_a_robot_answers_alike_from_memory_and_from_the_store() {
     site.checkpoint();
     site.restart();
     assert!(site.rows.contains_key(&SiteRow::Rows(HourStart(MONDAY))));
-    assert_eq!(answers(&site), in_memory);
+    assert_eq!(results(&site), in_memory);
 }
 
-/// Enough events for dense columns, and enough pages for a short dictionary.
+/// Returns hits with enough events for dense columns and enough pages for a short dictionary.
 pub fn busy_hour() -> Vec<Hit> {
     let hits = (0..2_400_u64).map(|number| {
         let (visitor, time) = (1 + number / 6, MONDAY + 1_000 * number as i64);
         let page = format!("/catalogue/article-{}/description", number / 2 % 700);
         let hit = match number % 6 {
             1 | 3 => engagement(visitor, time, &page, 300, 50),
-            // A value that is the text of a page, too.
+            // A property value that is also a page path.
             5 if visitor.is_multiple_of(3) => {
-                custom(visitor, time, "signup").with("plan", "/catalogue/article-2/description")
+                custom(visitor, time, "signup").with_property("plan", "/catalogue/article-2/description")
             }
             5 => custom(visitor, time, "signup")
-                .with("plan", "pro")
-                .paid(1_500_000, "EUR"),
+                .with_property("plan", "pro")
+                .with_revenue(1_500_000, "EUR"),
             _ => view(visitor, time, &page),
         };
         hit.via(["Google", "Bing", ""][visitor as usize / 2 % 3])
     });
-    distinct(hits.collect())
+    with_unique_ids(hits.collect())
 }
 
 #[test]
-fn a_busy_hour_answers_alike_from_memory_and_from_the_store() {
+fn busy_hour_gives_the_same_result_from_memory_and_the_store() {
     let mut site = TestSite::with_settings(settings(30));
     site.apply(&busy_hour());
     let page = "/catalogue/article-2/description";
-    // The first ones look at no text of an event.
-    let questions = [
+    // The first queries need no event strings.
+    let queries = [
         (is(plan(), "pro"), vec![SOURCE]),
         (is(SOURCE, "Google"), vec![plan()]),
         (is(plan(), page), vec![]),
@@ -352,47 +353,47 @@ fn a_busy_hour_answers_alike_from_memory_and_from_the_store() {
         ),
         (is(SOURCE, "Bing"), vec![plan()]),
     ];
-    let questions = questions.map(|(filter, by)| Question {
-        by,
+    let queries = queries.map(|(filter, by)| ScanQuery {
+        group_by: by,
         measures: vec![Measure::WholeVisits, Measure::Revenue],
-        ..pages(filter)
+        ..query_by_page(filter)
     });
-    let in_memory = questions.each_ref().map(|question| ask(&site, question, 2));
-    assert!(in_memory.iter().all(|scanned| !scanned.rows.is_empty()));
+    let in_memory = queries.each_ref().map(|query| run_query(&site, query, 2));
+    assert!(in_memory.iter().all(|result| !result.rows.is_empty()));
 
     site.apply(&[view(999, MONDAY + 60 * HOUR, "/")]);
     site.checkpoint();
     site.restart();
     let row = &site.rows[&SiteRow::Rows(HourStart(MONDAY))];
-    // One block for all questions, as a cache keeps it.
+    // Share one block among all queries, as a cache would.
     let block = Arc::new(VisitBlock::decode(row).unwrap());
-    let kept = |_: SiteRow, _: &Bytes| Ok(Arc::clone(&block));
-    for (question, expect) in questions.iter().zip(&in_memory) {
-        assert_eq!(text(&ask(&site, question, 2)), text(expect));
-        assert_eq!(text(&ask_of(&site, question, 1, &kept)), text(expect));
+    let cached = |_: SiteRow, _: &Bytes| Ok(Arc::clone(&block));
+    for (query, expect) in queries.iter().zip(&in_memory) {
+        assert_eq!(text(&run_query(&site, query, 2)), text(expect));
+        assert_eq!(text(&run_query_with(&site, query, 1, &cached)), text(expect));
     }
 }
 
 #[test]
-fn a_scan_ends_at_each_of_its_limits() {
+fn scan_stops_at_each_of_its_limits() {
     let mut site = TestSite::with_settings(settings(30));
-    site.apply(&distinct(vec![
+    site.apply(&with_unique_ids(vec![
         view(1, MONDAY, "/"),
         view(2, MONDAY, "/docs/a"),
     ]));
-    let (state, question) = (site.state().view(), pages(Filter::everything()));
+    let (state, query) = (site.state().view(), query_by_page(Filter::everything()));
     let range = (UnixMillis(DAYS.start), UnixMillis(DAYS.end));
-    let load = |bytes_max| SiteVisits::load(&state, range, &site.rows, &Joined, bytes_max).unwrap();
+    let load = |bytes_max| SiteVisits::load(&state, range, &site.rows, &JoiningReader, bytes_max).unwrap();
     assert!(load(1).is_none());
     let visits = load(1 << 20).unwrap();
-    let count = |rows_max, is_over: bool| {
+    let count = |rows_max, is_cancelled: bool| {
         let limits = ScanLimits {
             rows_max,
-            is_over: &|| is_over,
+            is_cancelled: &|| is_cancelled,
         };
-        Scan::new(&visits, &question).count(Shard::WHOLE, &limits)
+        Scan::new(&visits, &query).count(Shard::WHOLE, &limits)
     };
     assert_eq!(count(2, false).unwrap().rows.len(), 2);
     assert!(matches!(count(1, false), Err(ScanError::TooManyRows)));
-    assert!(matches!(count(2, true), Err(ScanError::Ended)));
+    assert!(matches!(count(2, true), Err(ScanError::Cancelled)));
 }

@@ -1,11 +1,11 @@
-//! What a visit is.
+//! Tests of the definition of a visit.
 
-use ringtail_analytics::{Dimension, lacks_events};
+use ringtail_analytics::{Dimension, has_unlisted_events};
 use ringtail_proto::{HourStart, SiteRow};
 
 use super::support::{HOUR, Hit, MINUTE, MONDAY, TestSite, custom, engagement, settings, view};
 
-/// These hits, in this order of arrival, print this table of the whole site: hour, then numbers.
+/// Asserts that applying the hits in this order gives the expected table of site totals.
 fn check(hits: &[Hit], expect: &str) {
     let mut site = TestSite::with_settings(settings(30));
     for hit in hits {
@@ -27,7 +27,7 @@ fn one_page_view_is_a_bounce() {
 }
 
 #[test]
-fn an_interactive_event_ends_a_bounce_and_a_silent_one_does_not() {
+fn only_an_interactive_event_ends_a_bounce() {
     check(
         &[view(1, MONDAY, "/"), custom(1, MONDAY + 1_000, "click")],
         r#"00000.00 "" | ev 2 pv 1 vrs 1 vis 1 | ent 1 bnc 0 dur 1000 vpv 1 eng 0 | scr 0/0 ms 0 | {}"#,
@@ -41,7 +41,7 @@ fn an_interactive_event_ends_a_bounce_and_a_silent_one_does_not() {
 }
 
 #[test]
-fn a_gap_of_the_timeout_joins_and_a_longer_one_does_not() {
+fn gap_equal_to_the_timeout_joins_and_a_longer_one_splits() {
     check(
         &[view(1, MONDAY, "/"), view(1, MONDAY + 30 * MINUTE, "/b")],
         r#"00000.00 "" | ev 2 pv 2 vrs 1 vis 1 | ent 1 bnc 0 dur 1800000 vpv 2 eng 1 | scr 0/0 ms 0 | {}"#,
@@ -56,7 +56,7 @@ fn a_gap_of_the_timeout_joins_and_a_longer_one_does_not() {
 }
 
 #[test]
-fn ten_seconds_engaged_make_a_visit_engaged_and_engagement_speaks_before_duration() {
+fn ten_seconds_make_a_visit_engaged_and_engaged_time_overrides_duration() {
     check(
         &[
             view(1, MONDAY, "/"),
@@ -81,7 +81,7 @@ fn ten_seconds_engaged_make_a_visit_engaged_and_engagement_speaks_before_duratio
 fn a_goal_makes_a_visit_engaged_and_counts_by_its_id() {
     let mut site = TestSite::with_settings(settings(30));
     site.apply(&[
-        view(1, MONDAY, "/docs/a/b").paid(1_500_000, "EUR"),
+        view(1, MONDAY, "/docs/a/b").with_revenue(1_500_000, "EUR"),
         view(2, MONDAY, "/docs"),
         custom(3, MONDAY, "signup"),
     ]);
@@ -151,8 +151,8 @@ fn a_visit_over_midnight_with_the_previous_salt_stays_one() {
     let midnight = MONDAY + 24 * HOUR;
     check(
         &[
-            view(101, midnight - 10 * MINUTE, "/").previously(100),
-            view(102, midnight + 10 * MINUTE, "/b").previously(101),
+            view(101, midnight - 10 * MINUTE, "/").with_previous_visitor(100),
+            view(102, midnight + 10 * MINUTE, "/b").with_previous_visitor(101),
         ],
         r#"00023.00 "" | ev 1 pv 1 vrs 1 vis 1 | ent 1 bnc 0 dur 1200000 vpv 2 eng 1 | scr 0/0 ms 0 | {}
             00024.00 "" | ev 1 pv 1 vrs 1 vis 0 | ent 0 bnc 0 dur 0 vpv 0 eng 0 | scr 0/0 ms 0 | {}"#,
@@ -244,12 +244,12 @@ fn minutes_and_recent_values_follow_the_events() {
     let (pages, _) = view_of_site.recent(RecentTable::Pages, UnixMillis(0), later);
     assert_eq!(pages.len(), 1, "the first minute is no longer recent");
     for _ in 0..6 {
-        site.stamp += HOUR;
-        site.apply(&[view(9, site.stamp, "/later")]);
+        site.leader_time += HOUR;
+        site.apply(&[view(9, site.leader_time, "/later")]);
         site.checkpoint();
     }
     let stored = site.state().view().minutes(from, to, &site.rows).unwrap();
-    assert_eq!(stored.len(), 2, "minutes rest in the rows of their hour");
+    assert_eq!(stored.len(), 2, "minutes are stored in the rows of their hour");
 }
 
 #[test]
@@ -262,13 +262,14 @@ fn a_view_does_not_change_when_the_state_does() {
         view(2, MONDAY + MINUTE, "/b"),
     ]);
     let hour = before.hot_hours().next().unwrap();
-    let rows = before.hour_rows(hour, ringtail_analytics::Touches::All);
+    let rows = before.hour_rows(hour, ringtail_analytics::HitSelection::All);
     assert_eq!(rows.iter().map(|row| row.events).sum::<u32>(), 1);
     assert_eq!(site.state().view().index().0, before.index().0 + 1);
 }
 
-/// One page view, then the engagement told when the page is left: visits, their seconds, and seconds on the page.
-fn check_reading(left_after_ms: i64, engaged_ms: u32, expect: (u64, u64, u64)) {
+/// Applies a page view and the engagement event sent on leaving the page. Asserts the number of visits, their duration
+/// in seconds and the seconds on the page.
+fn check_engagement(left_after_ms: i64, engaged_ms: u32, expect: (u64, u64, u64)) {
     let checkpoints: [&[bool]; 4] = [
         &[false, false],
         &[true, false],
@@ -304,27 +305,27 @@ fn check_reading(left_after_ms: i64, engaged_ms: u32, expect: (u64, u64, u64)) {
 }
 
 #[test]
-fn a_long_read_joins_its_visit_when_it_is_told() {
-    check_reading(45 * MINUTE, 2_700_000, (1, 2_700, 2_700));
-    // Nearly all the time in front.
-    check_reading(50 * MINUTE, 2_400_000, (1, 3_000, 2_400));
-    // A film, whose page view rests in the store by then.
-    check_reading(4 * HOUR, 14_400_000, (1, 14_400, 14_400));
-    check_reading(23 * HOUR, 82_800_000, (1, 82_800, 82_800));
-    // A tab that was forgotten and looked at for a moment.
-    check_reading(4 * HOUR, 5_000, (1, 0, 0));
+fn long_engagement_joins_its_visit_when_it_is_reported() {
+    check_engagement(45 * MINUTE, 2_700_000, (1, 2_700, 2_700));
+    // The page is in the foreground nearly all the time.
+    check_engagement(50 * MINUTE, 2_400_000, (1, 3_000, 2_400));
+    // A film, whose page view is already stored when it ends.
+    check_engagement(4 * HOUR, 14_400_000, (1, 14_400, 14_400));
+    check_engagement(23 * HOUR, 82_800_000, (1, 82_800, 82_800));
+    // A forgotten tab that is viewed for a moment.
+    check_engagement(4 * HOUR, 5_000, (1, 0, 0));
 }
 
 #[test]
-fn an_older_ring_counts_engagement_when_it_is_told() {
+fn ring_below_level_5_counts_engagement_at_the_time_it_is_reported() {
     let mut site = TestSite::with_settings(settings(30));
-    let left = engagement(1, MONDAY + 45 * MINUTE, "/film", 2_700_000, 90).of_older_ring();
-    site.apply(&[view(1, MONDAY, "/film").of_older_ring(), left]);
+    let left = engagement(1, MONDAY + 45 * MINUTE, "/film", 2_700_000, 90).before_level_5();
+    site.apply(&[view(1, MONDAY, "/film").before_level_5(), left]);
     assert_eq!(site.total(|cell| cell.duration_ms), 0);
 }
 
 #[test]
-fn a_row_tells_whether_filters_see_all_of_its_events() {
+fn row_reports_whether_it_has_unlisted_events() {
     for (is_old, expect) in [
         ([true; 2], true),
         ([false; 2], false),
@@ -334,14 +335,14 @@ fn a_row_tells_whether_filters_see_all_of_its_events() {
         for (visitor, is_old) in (1..).zip(is_old) {
             let seen = view(visitor, MONDAY, "/film");
             site.apply(&[match is_old {
-                true => seen.of_older_ring(),
+                true => seen.before_level_5(),
                 false => seen,
             }]);
         }
-        // Rows have what is no longer hot.
+        // Only hours that are no longer hot are stored in rows.
         site.apply(&[view(3, MONDAY + 5 * HOUR, "/")]);
         site.checkpoint();
         let row = &site.rows[&SiteRow::Rows(HourStart(MONDAY))];
-        assert_eq!(lacks_events(row), Ok(expect), "{is_old:?}");
+        assert_eq!(has_unlisted_events(row), Ok(expect), "{is_old:?}");
     }
 }

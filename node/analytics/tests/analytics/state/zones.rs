@@ -1,4 +1,4 @@
-//! Local hours, days and months where clocks change and where they stand half an hour apart.
+//! Tests of local hours, days and months across clock changes and in zones with half-hour offsets.
 
 use bytes::Bytes;
 use ringtail_analytics::{Dimension, Zone};
@@ -63,7 +63,7 @@ fn hours_of_a_half_hour_zone_start_at_half_past() {
 }
 
 #[test]
-fn a_change_by_half_an_hour_leaves_hours_that_part_time() {
+fn hours_partition_time_across_a_half_hour_change() {
     // Lord Howe: +11 in summer, +10:30 in winter.
     let change = MONDAY + 33 * DAY + 15 * HOUR;
     let lord_howe = zone(&[(i64::MIN, 660), (change, 630)]);
@@ -129,7 +129,7 @@ fn events_fall_into_the_hours_of_the_sites_zone() {
 }
 
 #[test]
-fn both_hours_with_the_same_local_name_are_apart_in_autumn() {
+fn repeated_local_hour_in_autumn_stays_separate() {
     let mut settings = settings(30);
     settings.timezone = Bytes::from_static(b"Europe/Berlin");
     settings.transitions =
@@ -163,6 +163,6 @@ fn the_zone_cannot_change_once_there_are_events() {
     assert_eq!(
         view.settings().visit_timeout_ms,
         HOUR,
-        "the rest of the settings holds"
+        "the other settings still apply"
     );
 }

@@ -193,9 +193,9 @@ pub(crate) fn cleansed(
     is_of_level_5: bool,
 ) -> Result<RedactedRules, RuleSetError> {
     let without = |rules: &[u8]| {
-        let mut rules = RuleSet::of_generation(rules)?;
+        let mut rules = RuleSet::decode_or_default(rules)?;
         for without in erasures.iter().flat_map(|erasure| withouts(erasure)) {
-            rules.leave_out(without);
+            rules.exclude(without);
         }
         rules.is_of_level_5 |= is_of_level_5;
         rules.encode()

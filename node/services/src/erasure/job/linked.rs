@@ -6,7 +6,7 @@ use std::{
     time::Duration,
 };
 
-use ringtail_analytics::{RuleSet, Subject};
+use ringtail_analytics::{RuleSet, ExclusionSubject};
 use ringtail_history::{EventStream, EventPosition, StreamItem, StreamSlice, StreamSource};
 use ringtail_metadata::{ERASED_VISITORS_MAX, Erasure, ErasureSubject};
 use ringtail_proto::{SiteId, UnixMillis};
@@ -84,9 +84,9 @@ impl Eraser {
         let Some(rules) = rules.filter(|rules| !rules.is_empty()) else {
             return Ok(BTreeSet::new());
         };
-        let mut without = RuleSet::decode(&rules)?.without.into_iter();
+        let mut without = RuleSet::decode(&rules)?.exclusions.into_iter();
         let visitors = without.find_map(|without| match without.subject {
-            Subject::User { id, visitors } if id == user => Some(visitors),
+            ExclusionSubject::User { id, visitors } if id == user => Some(visitors),
             _ => None,
         });
         Ok(visitors.into_iter().flatten().collect())
@@ -103,13 +103,13 @@ fn collect(user: [u8; 16], slice: &StreamSlice, visitors: &mut BTreeSet<u64>) {
         };
         let is_user = is_user.entry(position).or_insert_with(|| {
             let text = slice.batch.texts.get(position as usize);
-            text.is_some_and(|text| Subject::user_hash(text) == user)
+            text.is_some_and(|text| ExclusionSubject::user_hash(text) == user)
         });
         if *is_user {
             let previous = event.visitor_previous;
             let previous = (previous != 0).then_some(previous);
             let both = std::iter::once(event.visitor).chain(previous);
-            visitors.extend(both.map(Subject::visitor_hash));
+            visitors.extend(both.map(ExclusionSubject::visitor_hash));
         }
     }
 }

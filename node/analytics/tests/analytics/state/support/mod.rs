@@ -1,4 +1,4 @@
-//! Speaks the domain for the tests: hits go into a site, reports come out as printed tables.
+//! Test helpers for applying hits to a site and printing its reports as tables.
 
 pub mod reference;
 
@@ -6,7 +6,7 @@ use std::{collections::BTreeMap, sync::Arc};
 
 use bytes::Bytes;
 use ringtail_analytics::{
-    CellTable, Dimension, HourPage, RuleSet, RuledState, Rules, SiteState, Touches, fold_dimension,
+    CellTable, Dimension, HourRollup, RuleSet, GenerationState, CompiledRules, SiteState, HitSelection, fold_dimension,
     fold_row,
 };
 use ringtail_proto::{
@@ -20,7 +20,7 @@ pub const HOUR: i64 = 60 * MINUTE;
 /// 2026-03-02 00:00 UTC, a Monday.
 pub const MONDAY: i64 = 1_772_409_600_000;
 
-/// One event, as a test says it.
+/// A test event.
 #[derive(Clone, Debug)]
 pub struct Hit {
     pub id: u128,
@@ -44,19 +44,19 @@ pub struct Hit {
     pub channel: String,
     pub referrer: String,
     pub dropped: Option<DropReason>,
-    /// As rings below feature level 5 send it.
-    pub is_of_older_ring: bool,
+    /// Whether the event is sent as by a ring below feature level 5.
+    pub is_before_level_5: bool,
 }
 
-/// A page view; its id follows from what it says, so that equal hits are equal events.
-pub fn view(visitor: u64, time: i64, page: &str) -> Hit {
+/// Creates a page view. Its id derives from its content, so equal hits are the same event.
+pub fn view(visitor: u64, time: i64, rollup: &str) -> Hit {
     let mut hit = Hit {
         id: 0,
         visitor,
         previous: 0,
         time,
         name: "pageview".to_owned(),
-        page: page.to_owned(),
+        page: rollup.to_owned(),
         source: String::new(),
         country: "DE".to_owned(),
         browser: "Firefox".to_owned(),
@@ -72,9 +72,9 @@ pub fn view(visitor: u64, time: i64, page: &str) -> Hit {
         channel: String::new(),
         referrer: String::new(),
         dropped: None,
-        is_of_older_ring: false,
+        is_before_level_5: false,
     };
-    hit.id = (u128::from(visitor) << 64) ^ (time as u128) ^ ((page.len() as u128) << 56);
+    hit.id = (u128::from(visitor) << 64) ^ (time as u128) ^ ((rollup.len() as u128) << 56);
     hit
 }
 
@@ -85,8 +85,8 @@ pub fn custom(visitor: u64, time: i64, name: &str) -> Hit {
     hit
 }
 
-pub fn engagement(visitor: u64, time: i64, page: &str, engaged_ms: u32, scroll: u8) -> Hit {
-    let mut hit = view(visitor, time, page);
+pub fn engagement(visitor: u64, time: i64, rollup: &str, engaged_ms: u32, scroll: u8) -> Hit {
+    let mut hit = view(visitor, time, rollup);
     hit.name = "engagement".to_owned();
     hit.engaged_ms = engaged_ms;
     hit.scroll = Some(scroll);
@@ -100,25 +100,25 @@ impl Hit {
         self
     }
 
-    pub fn by(mut self, user_agent: &str) -> Self {
+    pub fn with_user_agent(mut self, user_agent: &str) -> Self {
         self.user_agent = user_agent.to_owned();
         self
     }
 
-    pub fn of_older_ring(mut self) -> Self {
-        self.is_of_older_ring = true;
+    pub fn before_level_5(mut self) -> Self {
+        self.is_before_level_5 = true;
         self
     }
 
-    /// Engagement begins as long before as it lasted.
-    pub fn begins(&self) -> i64 {
-        match self.name == "engagement" && !self.is_of_older_ring {
+    /// Returns the start time. An engagement event starts its engaged time before it is reported.
+    pub fn begins_ms(&self) -> i64 {
+        match self.name == "engagement" && !self.is_before_level_5 {
             true => self.time - i64::from(self.engaged_ms),
             false => self.time,
         }
     }
 
-    pub fn of_user(mut self, user_id: &str) -> Self {
+    pub fn with_user_id(mut self, user_id: &str) -> Self {
         self.user_id = Some(user_id.to_owned());
         self
     }
@@ -128,17 +128,17 @@ impl Hit {
         self
     }
 
-    pub fn previously(mut self, previous: u64) -> Self {
+    pub fn with_previous_visitor(mut self, previous: u64) -> Self {
         self.previous = previous;
         self
     }
 
-    pub fn paid(mut self, amount_micros: i64, currency: &'static str) -> Self {
+    pub fn with_revenue(mut self, amount_micros: i64, currency: &'static str) -> Self {
         self.revenue = Some((amount_micros, currency));
         self
     }
 
-    pub fn with(mut self, key: &str, value: &str) -> Self {
+    pub fn with_property(mut self, key: &str, value: &str) -> Self {
         self.properties.push((key.to_owned(), value.to_owned()));
         self
     }
@@ -187,22 +187,22 @@ impl Hit {
             flags: EventFlags(
                 u32::from(!self.is_interactive)
                     | (u32::from(self.names_line) * EventFlags::NAMES_LINE)
-                    | (u32::from(!self.is_of_older_ring) * EventFlags::LEVEL_5),
+                    | (u32::from(!self.is_before_level_5) * EventFlags::LEVEL_5),
             ),
             dropped: self.dropped,
         }
     }
 }
 
-/// A site with its store, as one replica has it.
+/// A site and its store on one replica.
 #[derive(Clone)]
 pub struct TestSite {
-    pub ruled: RuledState,
-    pub rules: Option<Arc<Rules>>,
+    pub generation: GenerationState,
+    pub rules: Option<Arc<CompiledRules>>,
     pub rows: BTreeMap<SiteRow, Bytes>,
     pub written_bytes: usize,
     pub index: u64,
-    pub stamp: i64,
+    pub leader_time: i64,
 }
 
 pub const SITE: SiteId = SiteId(7);
@@ -218,23 +218,23 @@ impl TestSite {
         Self::with_rules(None)
     }
 
-    pub fn under(rules: &RuleSet) -> Self {
+    pub fn with_rule_set(rules: &RuleSet) -> Self {
         rules.check().unwrap();
-        Self::with_rules(Some(Arc::new(Rules::of(rules).unwrap())))
+        Self::with_rules(Some(Arc::new(CompiledRules::new(rules).unwrap())))
     }
 
     pub fn state(&self) -> &SiteState {
-        self.ruled.state()
+        self.generation.state()
     }
 
-    fn with_rules(rules: Option<Arc<Rules>>) -> Self {
+    fn with_rules(rules: Option<Arc<CompiledRules>>) -> Self {
         Self {
-            ruled: RuledState::new(SITE, rules.clone()),
+            generation: GenerationState::new(SITE, rules.clone()),
             rules,
             rows: BTreeMap::new(),
             written_bytes: 0,
             index: 0,
-            stamp: MONDAY,
+            leader_time: MONDAY,
         }
     }
 
@@ -254,30 +254,30 @@ impl TestSite {
             site: SITE.0,
             change: Some(change),
         };
-        self.ruled
+        self.generation
             .apply_command(
                 LogIndex(self.index),
-                UnixMillis(self.stamp),
+                UnixMillis(self.leader_time),
                 &command,
                 &self.rows,
             )
             .unwrap();
     }
 
-    /// One entry at a stamp.
-    pub fn apply_at(&mut self, stamp: i64, hits: &[Hit]) -> Vec<Verdict> {
-        self.apply_marked(stamp, hits, None)
+    /// Applies one entry with the given leader timestamp.
+    pub fn apply_at(&mut self, leader_time: i64, hits: &[Hit]) -> Vec<Verdict> {
+        self.apply_marked(leader_time, hits, None)
     }
 
-    /// One entry, stamped when its latest hit happened.
+    /// Applies one entry whose leader timestamp is the time of its latest hit.
     pub fn apply(&mut self, hits: &[Hit]) -> Vec<Verdict> {
-        let latest = hits.iter().map(|hit| hit.time).max().unwrap_or(self.stamp);
-        self.apply_at(latest.max(self.stamp), hits)
+        let latest = hits.iter().map(|hit| hit.time).max().unwrap_or(self.leader_time);
+        self.apply_at(latest.max(self.leader_time), hits)
     }
 
     pub fn apply_marked(
         &mut self,
-        stamp: i64,
+        leader_time: i64,
         hits: &[Hit],
         mark: Option<ImportMark>,
     ) -> Vec<Verdict> {
@@ -286,11 +286,11 @@ impl TestSite {
         writer.add(SITE, &events, mark);
         let batch = writer.finish();
         self.index += 1;
-        self.stamp = self.stamp.max(stamp);
-        self.ruled
+        self.leader_time = self.leader_time.max(leader_time);
+        self.generation
             .apply_events(
                 LogIndex(self.index),
-                UnixMillis(self.stamp),
+                UnixMillis(self.leader_time),
                 &batch,
                 &batch.sites[0],
                 &self.rows,
@@ -299,7 +299,7 @@ impl TestSite {
     }
 
     pub fn checkpoint(&mut self) {
-        for write in self.ruled.checkpoint(&self.rows).unwrap() {
+        for write in self.generation.checkpoint(&self.rows).unwrap() {
             self.written_bytes += write.value.as_ref().map_or(0, Bytes::len);
             match write.value {
                 Some(value) => self.rows.insert(write.row, value),
@@ -308,9 +308,9 @@ impl TestSite {
         }
     }
 
-    /// Loses memory and comes back from the store, as of its last checkpoint.
+    /// Discards the in-memory state and reloads the last checkpoint from the store.
     pub fn restart(&mut self) {
-        self.ruled = RuledState::load(SITE, self.rules.clone(), &self.rows).unwrap();
+        self.generation = GenerationState::load(SITE, self.rules.clone(), &self.rows).unwrap();
     }
 
     pub fn hash(&self) -> String {
@@ -318,23 +318,23 @@ impl TestSite {
         hash.iter().map(|byte| format!("{byte:02x}")).collect()
     }
 
-    /// The cells of an hour, wherever it is.
+    /// Returns the cells of an hour from memory or the store.
     pub fn hour(&self, hour: HourStart, dimension: Dimension) -> Option<CellTable> {
         let view = self.state().view();
         if hour >= view.hot_from() {
-            let rows = view.hour_rows(hour, Touches::Of(dimension));
+            let rows = view.hour_rows(hour, HitSelection::Of(dimension));
             let key = view.settings().sketch_key;
             return Some(fold_dimension(rows.iter(), &rows, dimension, key));
         }
-        let page = self.rows.get(&SiteRow::HourRollup(hour))?;
-        if HourPage::knows(page, dimension) {
-            return HourPage::decode_dimension(page, dimension).unwrap();
+        let rollup = self.rows.get(&SiteRow::HourRollup(hour))?;
+        if HourRollup::covers(rollup, dimension) {
+            return HourRollup::decode_dimension(rollup, dimension).unwrap();
         }
         let rows = self.rows.get(&SiteRow::Rows(hour))?;
         Some(fold_row(rows, dimension, view.settings().sketch_key).unwrap())
     }
 
-    /// Every hour with data, in order.
+    /// Returns every hour with data, in order.
     pub fn hours(&self) -> Vec<HourStart> {
         let view = self.state().view();
         let stored = self.rows.keys().filter_map(|row| match row {
@@ -347,7 +347,7 @@ impl TestSite {
         hours
     }
 
-    /// All cells of a dimension as lines: `hour value | numbers`, hours counted from Monday.
+    /// Formats all cells of a dimension as `hour value | numbers` lines, with hours counted from Monday.
     pub fn table(&self, dimension: Dimension) -> String {
         let mut lines = Vec::new();
         for hour in self.hours() {
@@ -381,7 +381,7 @@ impl TestSite {
         lines.join("\n")
     }
 
-    /// Sum of one number over all hours of the whole site.
+    /// Sums one number over all hours of the site.
     pub fn total(&self, number: impl Fn(&ringtail_analytics::Cell) -> u64) -> u64 {
         self.hours()
             .into_iter()
@@ -391,7 +391,7 @@ impl TestSite {
     }
 }
 
-/// The numbers of a cell, to be printed alike by the product and by the reference.
+/// The numbers of a cell, formatted identically for the implementation and the reference.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct CellLine {
     pub events: u64,
@@ -410,7 +410,7 @@ pub struct CellLine {
 }
 
 impl CellLine {
-    /// None when there is nothing to count.
+    /// Formats the cell, or returns `None` if it is empty.
     pub fn print(&self, hour: i64, value: &str) -> Option<String> {
         if *self == Self::default() {
             return None;
@@ -439,7 +439,7 @@ impl CellLine {
     }
 }
 
-/// The same of a site whose sales keep the source of the visit before.
+/// Like [`settings`], but sales keep the source of the previous visit.
 pub fn keeping_sources(timeout_minutes: u32) -> SiteSettings {
     SiteSettings {
         keeps_source: true,
@@ -447,7 +447,7 @@ pub fn keeping_sources(timeout_minutes: u32) -> SiteSettings {
     }
 }
 
-/// Settings of UTC with goals and a property, revision 1.
+/// Returns settings at revision 1 with UTC, two goals and a property.
 pub fn settings(timeout_minutes: u32) -> SiteSettings {
     use ringtail_proto::stored::{Goal, goal::Condition};
     SiteSettings {

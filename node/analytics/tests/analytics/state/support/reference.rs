@@ -1,17 +1,17 @@
-//! The plain way to count: all events at hand, sorted, walked. Shares no code with the product.
+//! A simple reference implementation that sorts and walks all events. It shares no code with the real one.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::{CellLine, HOUR, Hit};
 
-/// Tables by dimension name, as lines like those of `TestSite::table`.
+/// Returns the tables by dimension name, formatted like `TestSite::table`.
 pub fn tables(
     hits: &[Hit],
     timeout_ms: i64,
     keeps_source: bool,
     hour_of: &dyn Fn(i64) -> i64,
 ) -> BTreeMap<&'static str, String> {
-    let hits = &by_hour(hits, hour_of);
+    let hits = &split_by_hour(hits, hour_of);
     let mut cells: BTreeMap<(&'static str, i64, String), CellLine> = BTreeMap::new();
     let mut visitors: BTreeMap<(&'static str, i64, String), BTreeSet<u64>> = BTreeMap::new();
     let mut visits = visits(hits, timeout_ms, hour_of);
@@ -21,8 +21,8 @@ pub fn tables(
     for visit in visits {
         count(&visit, hour_of, &mut cells, &mut visitors);
     }
-    for (key, who) in visitors {
-        cells.entry(key).or_default().visitors = who.len() as u64;
+    for (key, ids) in visitors {
+        cells.entry(key).or_default().visitors = ids.len() as u64;
     }
     let mut lines: BTreeMap<&'static str, Vec<String>> = BTreeMap::new();
     for ((dimension, hour, value), cell) in cells {
@@ -40,14 +40,14 @@ pub fn tables(
         .collect()
 }
 
-/// Engagement as a hit of each hour that it lasted in.
-fn by_hour(hits: &[Hit], hour_of: &dyn Fn(i64) -> i64) -> Vec<Hit> {
-    let mut pieces = Vec::new();
+/// Splits each engagement event into one hit per hour that it spans.
+fn split_by_hour(hits: &[Hit], hour_of: &dyn Fn(i64) -> i64) -> Vec<Hit> {
+    let mut split = Vec::new();
     for hit in hits {
-        let mut begins = hit.begins();
+        let mut begins = hit.begins_ms();
         while hour_of(begins) < hour_of(hit.time) {
             let end = hour_of(begins) + HOUR;
-            pieces.push(Hit {
+            split.push(Hit {
                 time: end - 1,
                 engaged_ms: (end - begins) as u32,
                 scroll: None,
@@ -55,8 +55,8 @@ fn by_hour(hits: &[Hit], hour_of: &dyn Fn(i64) -> i64) -> Vec<Hit> {
             });
             begins = end;
         }
-        let is_whole = begins == hit.begins();
-        pieces.push(Hit {
+        let is_whole = begins == hit.begins_ms();
+        split.push(Hit {
             engaged_ms: match is_whole {
                 true => hit.engaged_ms,
                 false => (hit.time - begins) as u32,
@@ -64,12 +64,12 @@ fn by_hour(hits: &[Hit], hour_of: &dyn Fn(i64) -> i64) -> Vec<Hit> {
             ..hit.clone()
         });
     }
-    pieces
+    split
 }
 
 struct Visit<'a> {
     visitor: u64,
-    /// Of the whole chain.
+    /// The visitor ids of the whole event run.
     ids: BTreeSet<u64>,
     events: Vec<&'a Hit>,
     source: String,
@@ -86,7 +86,7 @@ impl<'a> Visit<'a> {
     }
 }
 
-/// A sale or a goal without a source has that of the visit before.
+/// Gives a visit opened by a sale or goal without a source the source of the previous visit.
 fn keep_sources(visits: &mut [Visit<'_>]) {
     visits.sort_by_key(|visit| visit.opening().unwrap().time);
     for position in 0..visits.len() {
@@ -106,27 +106,27 @@ fn keep_sources(visits: &mut [Visit<'_>]) {
 
 fn visits<'a>(hits: &'a [Hit], timeout_ms: i64, hour_of: &dyn Fn(i64) -> i64) -> Vec<Visit<'a>> {
     let mut groups: Vec<Vec<&Hit>> = hits.iter().map(|hit| vec![hit]).collect();
-    while let Some((one, other)) = pair_that_belongs_together(&groups, timeout_ms) {
+    while let Some((one, other)) = find_connected_pair(&groups, timeout_ms) {
         let moved = groups.swap_remove(other);
         groups[one].extend(moved);
     }
     let mut visits = Vec::new();
-    for mut chain in groups {
-        chain.sort_by_key(|hit| (hit.time, ringtail_proto::EventId(hit.id).hash()));
-        let first = chain
+    for mut run in groups {
+        run.sort_by_key(|hit| (hit.time, ringtail_proto::EventId(hit.id).hash()));
+        let first = run
             .iter()
-            .min_by_key(|hit| (hit.begins(), ringtail_proto::EventId(hit.id).hash()));
+            .min_by_key(|hit| (hit.begins_ms(), ringtail_proto::EventId(hit.id).hash()));
         let visitor = first.unwrap().visitor;
-        let ids = ids(&chain);
+        let ids = ids(&run);
         let visit = |events| Visit {
             visitor,
             ids: ids.clone(),
             events,
             source: String::new(),
         };
-        let mut start = hour_of(chain[0].time);
+        let mut start = hour_of(run[0].time);
         let mut events: Vec<&Hit> = Vec::new();
-        for hit in chain {
+        for hit in run {
             if hour_of(hit.time) >= start + 24 * HOUR {
                 visits.push(visit(std::mem::take(&mut events)));
                 start = hour_of(hit.time);
@@ -147,9 +147,9 @@ fn ids(hits: &[&Hit]) -> BTreeSet<u64> {
     ids.filter(|id| *id != 0).collect()
 }
 
-fn pair_that_belongs_together(groups: &[Vec<&Hit>], timeout_ms: i64) -> Option<(usize, usize)> {
+fn find_connected_pair(groups: &[Vec<&Hit>], timeout_ms: i64) -> Option<(usize, usize)> {
     let span = |group: &[&Hit]| {
-        let begins = group.iter().map(|hit| hit.begins());
+        let begins = group.iter().map(|hit| hit.begins_ms());
         let ends = group.iter().map(|hit| hit.time);
         (begins.min().unwrap(), ends.max().unwrap())
     };
@@ -183,10 +183,10 @@ fn count(
     let first = counted[0];
     let last = visit.events.last().unwrap();
     let start = hour_of(first.time);
-    // At the same instant the name of the page decides.
-    let place = |hit: &Hit| (hit.time, xxhash_rust::xxh3::xxh3_64(hit.page.as_bytes()));
-    let entry = views.iter().min_by_key(|hit| place(hit));
-    let exit = views.iter().max_by_key(|hit| place(hit));
+    // The hash of the page breaks ties between equal times.
+    let sort_key = |hit: &Hit| (hit.time, xxhash_rust::xxh3::xxh3_64(hit.page.as_bytes()));
+    let entry = views.iter().min_by_key(|hit| sort_key(hit));
+    let exit = views.iter().max_by_key(|hit| sort_key(hit));
     let entry = entry.map(|hit| hit.page.clone());
     let exit = exit.map(|hit| hit.page.clone());
     let duration = (last.time - first.time) as u64;
@@ -203,7 +203,7 @@ fn count(
     let is_bounce = views.len() == 1 && interactions == 0;
     let lasting = if engaged == 0 { duration } else { engaged };
     let is_engaged = lasting >= 10_000 || goals > 0 || views.len() >= 2;
-    let of_visit: [(&'static str, String); 6] = [
+    let visit_values: [(&'static str, String); 6] = [
         ("total", String::new()),
         ("source", visit.source.clone()),
         ("country", first.country.clone()),
@@ -218,7 +218,7 @@ fn count(
         cell.visit_pageviews += views.len() as u64;
         cell.engaged_visits += u64::from(is_engaged);
     };
-    for (dimension, value) in &of_visit {
+    for (dimension, value) in &visit_values {
         let cell = cells.entry((*dimension, start, value.clone())).or_default();
         cell.visits += 1;
         enter(cell);
@@ -233,7 +233,7 @@ fn count(
     }
     let mut seen: BTreeSet<(&'static str, String)> = BTreeSet::new();
     for hit in &counted {
-        for (dimension, value) in of_event(hit) {
+        for (dimension, value) in event_values(hit) {
             let key = (dimension, hour_of(hit.time), value.clone());
             let cell = cells.entry(key.clone()).or_default();
             add(cell, hit);
@@ -283,7 +283,7 @@ fn goals(hit: &Hit) -> Vec<String> {
     met
 }
 
-fn of_event(hit: &Hit) -> Vec<(&'static str, String)> {
+fn event_values(hit: &Hit) -> Vec<(&'static str, String)> {
     let mut values = vec![
         ("page", hit.page.clone()),
         ("hostname", "example.org".to_owned()),

@@ -1,4 +1,4 @@
-//! Hours read back from the store while late events are merged.
+//! A cache of the hours that are read back from the store while late events are merged.
 
 use std::{collections::BTreeMap, rc::Rc};
 
@@ -11,31 +11,31 @@ use crate::{
     interner::Interner,
     rows::{
         stored_hour::{StoredHour, StoredRow},
-        stored_values::Transfer,
+        stored_values::ValueTransfer,
     },
-    visit::chain::Chain,
+    visit::event_run::EventRun,
 };
 
-/// So many rows of hours are kept at hand; late events come in the order of time, so the earliest hours go first.
-const ROWS_KEPT_MAX: usize = 500_000;
-const HOURS_KEPT_MAX: usize = 256;
+/// The maximum number of cached rows. Late events are merged in time order, so the earliest hours are evicted first.
+const CACHED_ROWS_MAX: usize = 500_000;
+const CACHED_HOURS_MAX: usize = 256;
 
 /// A small cache of decoded hours.
-pub(super) struct StoreHours<'a> {
+pub(super) struct HourCache<'a> {
     rows: &'a dyn RowReader,
-    hours: BTreeMap<HourStart, Rc<StoreHour>>,
-    rows_kept: usize,
+    hours: BTreeMap<HourStart, Rc<IndexedHour>>,
+    cached_rows: usize,
 }
 
-/// An hour with its rows by visitor id.
+/// A stored hour with its rows indexed by visitor id.
 #[derive(Default)]
-pub(super) struct StoreHour {
+pub(super) struct IndexedHour {
     pub(super) hour: StoredHour,
     by_id: IdMap<u64, Vec<usize>>,
 }
 
-impl StoreHour {
-    /// The rows that carry a visitor id.
+impl IndexedHour {
+    /// Returns the rows that have a visitor id.
     pub(super) fn rows_of(&self, id: u64) -> impl Iterator<Item = &StoredRow> {
         let positions = self.by_id.get(&id).map_or(&[][..], Vec::as_slice);
         positions
@@ -44,58 +44,58 @@ impl StoreHour {
     }
 }
 
-impl<'a> StoreHours<'a> {
+impl<'a> HourCache<'a> {
     pub(super) fn new(rows: &'a dyn RowReader) -> Self {
         Self {
             rows,
             hours: BTreeMap::new(),
-            rows_kept: 0,
+            cached_rows: 0,
         }
     }
 
-    /// The rows of an hour; none when it has no rows.
-    pub(super) fn get(&mut self, hour: HourStart) -> Result<Rc<StoreHour>, StateError> {
+    /// Returns an hour, which is empty if it has no stored rows.
+    pub(super) fn get(&mut self, hour: HourStart) -> Result<Rc<IndexedHour>, StateError> {
         if let Some(known) = self.hours.get(&hour) {
             return Ok(known.clone());
         }
-        let hour_of_store = Rc::new(index(read_hour(self.rows, hour)?.unwrap_or_default()));
-        self.rows_kept += hour_of_store.hour.rows.len();
-        self.hours.insert(hour, hour_of_store.clone());
-        while self.rows_kept > ROWS_KEPT_MAX || self.hours.len() > HOURS_KEPT_MAX {
-            let Some((_, gone)) = self.hours.pop_first() else {
+        let indexed = Rc::new(index_by_visitor(read_hour(self.rows, hour)?.unwrap_or_default()));
+        self.cached_rows += indexed.hour.rows.len();
+        self.hours.insert(hour, indexed.clone());
+        while self.cached_rows > CACHED_ROWS_MAX || self.hours.len() > CACHED_HOURS_MAX {
+            let Some((_, evicted)) = self.hours.pop_first() else {
                 break;
             };
-            self.rows_kept -= gone.hour.rows.len();
+            self.cached_rows -= evicted.hour.rows.len();
         }
-        Ok(hour_of_store)
+        Ok(indexed)
     }
 
-    /// The whole chain to which a row belongs, with values of the interner.
-    pub(super) fn chain(
+    /// Loads the whole run to which a row belongs and interns its values.
+    pub(super) fn load_run(
         &mut self,
         row: &StoredRow,
         zone: &Zone,
         interner: &mut Interner,
-    ) -> Result<Chain, StateError> {
-        let mut parts = Vec::new();
+    ) -> Result<EventRun, StateError> {
+        let mut segments = Vec::new();
         let hours: Vec<HourStart> = zone
-            .hours(row.chain_first_ms.into(), row.chain_last_ms.into())
+            .hours(row.run_first_ms.into(), row.run_last_ms.into())
             .collect();
         for hour in hours {
             let hour = self.get(hour)?;
             let id = row.ids.first().copied().unwrap_or(0);
             let same = hour.rows_of(id).filter(|other| {
-                other.chain_first_ms == row.chain_first_ms
-                    && other.chain_last_ms == row.chain_last_ms
+                other.run_first_ms == row.run_first_ms
+                    && other.run_last_ms == row.run_last_ms
                     && other.ids == row.ids
             });
             for other in same {
-                let mut part = other.part.clone();
-                part.remap(&mut Transfer::new(hour.hour.interner.values(), interner));
-                parts.push(part);
+                let mut segment = other.segment.clone();
+                segment.remap(&mut ValueTransfer::new(hour.hour.interner.values(), interner));
+                segments.push(segment);
             }
         }
-        Ok(Chain::from_parts(&row.ids, parts))
+        Ok(EventRun::from_segments(&row.ids, segments))
     }
 }
 
@@ -112,12 +112,12 @@ pub(super) fn read_hour(
     Ok(Some(hour))
 }
 
-fn index(hour: StoredHour) -> StoreHour {
+fn index_by_visitor(hour: StoredHour) -> IndexedHour {
     let mut by_id: IdMap<u64, Vec<usize>> = HashMap::default();
     for (position, row) in hour.rows.iter().enumerate() {
         for id in &row.ids {
             by_id.entry(*id).or_default().push(position);
         }
     }
-    StoreHour { hour, by_id }
+    IndexedHour { hour, by_id }
 }

@@ -1,9 +1,9 @@
-//! Day and month pages: made when their time has come to rest, removed when an hour changes.
+//! Tests that day and month rollups are built once their period is no longer hot, and removed when an hour changes.
 
 use std::{collections::BTreeMap, ops::ControlFlow};
 
 use bytes::Bytes;
-use ringtail_analytics::{Dimension, DimensionPage, HOUR_MS, Zone, remove_pages_over, roll_up};
+use ringtail_analytics::{Dimension, DimensionRollup, HOUR_MS, Zone, remove_rollups_covering, roll_up};
 use ringtail_proto::{
     HourStart, RowReadError, RowReader, RowWrite, SiteRow, stored::ZoneTransition,
 };
@@ -13,10 +13,10 @@ use super::{
     sample::{KEY, OwnedRow},
 };
 
-/// Events of pages by their start, in hours.
+/// Pairs of a rollup's start, in hours, and its number of events.
 type EventsByStart = Vec<(i64, u64)>;
 
-/// Rows in memory.
+/// An in-memory store.
 #[derive(Default)]
 struct Rows(BTreeMap<SiteRow, Bytes>);
 
@@ -30,7 +30,7 @@ impl Rows {
         }
     }
 
-    /// An hour with one visit for each of its pages.
+    /// Adds an hour with one visit for each of the pages.
     fn add_hour(&mut self, hour: i64, pages: std::ops::Range<u32>) {
         let rows: Vec<OwnedRow> = pages
             .map(|page| OwnedRow::bounce(hour as u64, page))
@@ -39,7 +39,7 @@ impl Rows {
         self.0.insert(row, fold_all(&rows).encode());
     }
 
-    /// Starts of day pages and month pages of totals, in hours, with their events.
+    /// Returns the start and the number of events of each day rollup and month rollup of totals.
     fn totals(&self) -> (EventsByStart, EventsByStart) {
         let (mut days, mut months) = (Vec::new(), Vec::new());
         for (row, value) in &self.0 {
@@ -48,7 +48,7 @@ impl Rows {
                 SiteRow::MonthRollup(start, 0) => (&mut months, start),
                 _ => continue,
             };
-            let page = DimensionPage::decode(value, Dimension::Total).unwrap();
+            let page = DimensionRollup::decode(value, Dimension::Total).unwrap();
             list.push((start.0 / HOUR_MS, page.table.sum().events));
         }
         (days, months)
@@ -64,7 +64,7 @@ impl Rows {
 }
 
 #[test]
-fn days_and_months_that_have_ended_get_their_pages_once() {
+fn ended_days_and_months_are_rolled_up_once() {
     let mut rows = Rows::default();
     rows.add_hour(0, 0..1);
     rows.add_hour(23, 0..2);
@@ -78,7 +78,7 @@ fn days_and_months_that_have_ended_get_their_pages_once() {
 }
 
 #[test]
-fn a_bounded_roll_up_goes_on_where_it_stopped() {
+fn bounded_roll_up_resumes_where_it_stopped() {
     let mut bounded = Rows::default();
     for hour in (0..40 * 24).step_by(7) {
         bounded.add_hour(hour, 0..3);
@@ -88,21 +88,21 @@ fn a_bounded_roll_up_goes_on_where_it_stopped() {
     let mut rounds = 0;
     while bounded.roll_up(&Zone::utc(), 41 * 24, 3) > 0 {
         rounds += 1;
-        assert!(rounds < 100, "roll up does not end");
+        assert!(rounds < 100, "the roll-up does not terminate");
     }
     assert!(rounds > 10);
     assert_eq!(bounded.0, at_once.0);
 }
 
 #[test]
-fn a_changed_hour_takes_its_day_and_month_along_and_they_come_back() {
+fn changed_hour_removes_its_day_and_month_rollups_until_they_are_rebuilt() {
     let mut rows = Rows::default();
     for hour in 0..32 * 24 {
         rows.add_hour(hour, 0..1);
     }
     rows.roll_up(&Zone::utc(), 33 * 24, usize::MAX);
     let hour = HourStart(25 * HOUR_MS);
-    let removals = remove_pages_over(&rows.0, &Zone::utc(), hour).unwrap();
+    let removals = remove_rollups_covering(&rows.0, &Zone::utc(), hour).unwrap();
     assert!(removals.iter().all(|write| write.value.is_none()));
     rows.write(removals);
     rows.add_hour(25, 0..5);
@@ -115,8 +115,8 @@ fn a_changed_hour_takes_its_day_and_month_along_and_they_come_back() {
 }
 
 #[test]
-fn days_have_the_hours_of_their_zone() {
-    // Half an hour and five hours east; an hour is put forward at 2:00 local time of the second day.
+fn days_follow_the_time_zone() {
+    // UTC+5:30, with clocks moving forward by one hour at 2:00 local time on the second day.
     let zone = Zone::from_settings(
         "Test/Half",
         &[
@@ -147,10 +147,10 @@ fn days_have_the_hours_of_their_zone() {
     assert_eq!(events, [24, 23, 24]);
 }
 
-/// Rows whose hour pages before an hour are known and cannot be read.
-struct Away<'a>(&'a dyn RowReader, HourStart);
+/// A store in which the hour rollups before a given hour are listed but cannot be read.
+struct UnreadableBefore<'a>(&'a dyn RowReader, HourStart);
 
-impl RowReader for Away<'_> {
+impl RowReader for UnreadableBefore<'_> {
     fn get(&self, row: SiteRow) -> Result<Option<Bytes>, RowReadError> {
         self.0.get(row)
     }
@@ -175,18 +175,18 @@ impl RowReader for Away<'_> {
 }
 
 #[test]
-fn hours_that_cannot_be_read_delay_their_own_day_and_month_alone() {
+fn unreadable_hours_delay_only_their_own_day_and_month() {
     let mut rows = Rows::default();
     for hour in 0..40 * 24 {
         rows.add_hour(hour, 0..1);
     }
     let (whole, hot_from) = (Rows(rows.0.clone()), HourStart(40 * 24 * HOUR_MS));
     let read = |rows: &Rows, days_max| {
-        let away = Away(&rows.0, HourStart(3 * 24 * HOUR_MS));
-        roll_up(&away, &Zone::utc(), hot_from, KEY, days_max)
+        let unreadable = UnreadableBefore(&rows.0, HourStart(3 * 24 * HOUR_MS));
+        roll_up(&unreadable, &Zone::utc(), hot_from, KEY, days_max)
     };
     while let Ok(writes) = read(&rows, 2) {
-        assert!(!writes.is_empty(), "days that are due were forgotten");
+        assert!(!writes.is_empty(), "due days were skipped");
         rows.write(writes);
     }
     let (days, months) = rows.totals();
@@ -195,7 +195,7 @@ fn hours_that_cannot_be_read_delay_their_own_day_and_month_alone() {
         days.iter()
             .all(|(start, events)| *start >= 3 * 24 && *events == 24)
     );
-    // What has its pages needs its hours no more.
+    // Days that already have rollups no longer need their hours.
     let mut rolled_up = whole;
     rolled_up.roll_up(&Zone::utc(), 40 * 24, usize::MAX);
     assert_eq!(read(&rolled_up, 2).unwrap(), []);

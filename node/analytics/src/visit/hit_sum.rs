@@ -1,19 +1,19 @@
-//! What one visit's events of one hour did to one value of an event dimension, as a sum.
+//! Dimension hits: the sums of one visit's events in one hour for one value of an event dimension.
 
 use serde::{Deserialize, Serialize};
 
 use crate::{Dimension, Money, ValueId, money};
 
-/// A dimension of events in one byte; the order is the order of touches in a part.
+/// An event dimension, encoded in one byte. Hits in a segment are sorted by it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
-pub(crate) struct TouchKind(pub(crate) u8);
+pub(crate) struct HitKind(pub(crate) u8);
 
-impl TouchKind {
+impl HitKind {
     pub(crate) const PAGE: Self = Self(0);
     pub(crate) const HOSTNAME: Self = Self(1);
     pub(crate) const EVENT_NAME: Self = Self(2);
     pub(crate) const GOAL: Self = Self(3);
-    /// A property without a slot: it has no cells.
+    /// A property without a slot, which has no cells.
     pub(crate) const UNCOUNTED: Self = Self::property(Dimension::PROPERTY_SLOTS);
 
     pub(crate) const fn property(slot: u8) -> Self {
@@ -31,29 +31,29 @@ impl TouchKind {
     }
 }
 
-/// Sums that only grow, so that they may be added in any order.
+/// The sums for one dimension value. They only grow, so they can be added in any order.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct TouchSum {
-    pub(crate) kind: TouchKind,
+pub(crate) struct HitSum {
+    pub(crate) kind: HitKind,
     pub(crate) value: ValueId,
-    /// Events with this value, engagement left out.
+    /// The number of events with this value, excluding engagement events.
     pub(crate) events: u32,
     pub(crate) pageviews: u32,
-    /// Deepest scroll in percent plus one; 0 when there is none.
+    /// The deepest scroll in percent plus one, or 0 if there is none.
     pub(crate) scroll_plus_one: u8,
     pub(crate) engaged_ms: u64,
-    /// Thin: nearly all touches have none.
-    pub(crate) revenue: Option<Box<Revenue>>,
+    /// Boxed to save space, because nearly all hits have no revenue.
+    pub(crate) revenue: Option<Box<RevenueSums>>,
 }
 
-/// Money as [`money::add`] orders it.
+/// Revenue sums in the order that [`money::add`] maintains.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Revenue {
+pub(crate) struct RevenueSums {
     sums: Vec<Money>,
 }
 
-impl TouchSum {
-    pub(crate) const fn new(kind: TouchKind, value: ValueId) -> Self {
+impl HitSum {
+    pub(crate) const fn new(kind: HitKind, value: ValueId) -> Self {
         Self {
             kind,
             value,
@@ -65,7 +65,7 @@ impl TouchSum {
         }
     }
 
-    pub(crate) const fn key(&self) -> (TouchKind, ValueId) {
+    pub(crate) const fn key(&self) -> (HitKind, ValueId) {
         (self.kind, self.value)
     }
 

@@ -1,4 +1,5 @@
-//! Day and month pages: computed in the background from pages that have come to rest, removed when one of them changes.
+//! Maintenance of day and month rollups. They are computed in the background from hours that are no longer hot, and
+//! removed when one of those hours changes.
 
 use std::ops::ControlFlow;
 
@@ -6,45 +7,46 @@ use bytes::Bytes;
 use ringtail_proto::{HourStart, RowReadError, RowReader, RowWrite, SiteRow, UnixMillis};
 
 use super::{
-    codec::PageError,
+    codec::RollupDecodeError,
     fold::fold_hour,
-    page::{DimensionPage, HourPage, page_dimensions},
+    rollup::{DimensionRollup, HourRollup, rollup_dimensions},
     table::CellTable,
 };
 use crate::{Dimension, HourRows, RowError, Zone, zone::DAY_MS};
 
-/// Why pages could not be rolled up.
+/// An error from computing day or month rollups.
 #[derive(Clone, Debug, thiserror::Error)]
 pub enum RollUpError {
-    /// The store did not answer.
+    /// Reading from the store failed.
     #[error(transparent)]
     Read(#[from] RowReadError),
-    /// A page is damaged.
-    #[error("page of {row:?}: {source}")]
-    Page {
-        /// The row that holds it.
+    /// A rollup is corrupt.
+    #[error("cannot decode the rollup in {row:?}: {source}")]
+    Decode {
+        /// The row that holds the rollup.
         row: SiteRow,
-        /// What is wrong with it.
-        source: PageError,
+        /// The decoding error.
+        source: RollupDecodeError,
     },
-    /// The rows of an hour are damaged.
-    #[error("rows of {hour:?}: {source}")]
+    /// The rows of an hour are corrupt.
+    #[error("cannot decode the rows of {hour:?}: {source}")]
     Rows {
-        /// The hour.
+        /// The hour of the corrupt rows.
         hour: HourStart,
-        /// What is wrong with them.
+        /// The decoding error.
         source: RowError,
     },
 }
 
-/// The pages that are due: days and months that ended before `hot_from`, hold hour pages, and have no page yet. The key is that
-/// of the site's unique-visitor hashes.
+/// Computes the rollups that are due: those of days and months that ended before `hot_from`, contain hour rollups and
+/// have no rollup yet. `sketch_key` is the key of the site's visitor hashes.
 ///
-/// Looks at no more than `days_max` due days at a time; call it again until nothing is due. A day whose hours cannot be
-/// read holds no other up: it is due again at the next call.
+/// Processes at most `days_max` days per call, so call it until it returns no writes. A day whose hours cannot be read
+/// does not block other days and is retried in the next call.
 ///
 /// # Errors
-/// When a row cannot be read, and nothing else is due.
+///
+/// Fails if a row cannot be read and nothing else is due.
 pub fn roll_up(
     rows: &dyn RowReader,
     zone: &Zone,
@@ -52,45 +54,45 @@ pub fn roll_up(
     sketch_key: u64,
     days_max: usize,
 ) -> Result<Vec<RowWrite>, RollUpError> {
-    let mut due = Due {
+    let mut pass = RollUpPass {
         rows,
         sketch_key,
         days_left: days_max,
         writes: Vec::new(),
-        unread: None,
+        read_error: None,
     };
     let mut from = HourStart(i64::MIN);
     while let Some(hour) = first_hour(rows, from, hot_from)? {
         let month = month_of(zone, hour);
-        let has_all_days = due.roll_up_days(zone, hour, month.end.min(hot_from))?;
-        if !has_all_days && due.days_left == 0 {
+        let has_all_days = pass.roll_up_days(zone, hour, month.end.min(hot_from))?;
+        if !has_all_days && pass.days_left == 0 {
             break;
         }
         let is_over = month.end <= hot_from;
         if has_all_days && is_over && rows.get(month_row(month, Dimension::Total))?.is_none() {
-            roll_up_month(rows, month, &mut due.writes)?;
+            roll_up_month(rows, month, &mut pass.writes)?;
         }
         from = month.end;
     }
-    match due.unread {
-        Some(error) if due.writes.is_empty() => Err(error.into()),
-        _ => Ok(due.writes),
+    match pass.read_error {
+        Some(error) if pass.writes.is_empty() => Err(error.into()),
+        _ => Ok(pass.writes),
     }
 }
 
-/// What one call finds to do.
-struct Due<'a> {
+/// The state of one call to [`roll_up`].
+struct RollUpPass<'a> {
     rows: &'a dyn RowReader,
     sketch_key: u64,
-    /// Days that this call still takes on.
+    /// The number of days that this call can still process.
     days_left: usize,
     writes: Vec<RowWrite>,
-    /// Why a day's hours could not be read.
-    unread: Option<RowReadError>,
+    /// The last error from reading a day's hours.
+    read_error: Option<RowReadError>,
 }
 
-impl Due<'_> {
-    /// Rolls up the due days from that of `hour` on that end by `end`; false when not all days up to there have pages now.
+impl RollUpPass<'_> {
+    /// Rolls up the due days from the day of `hour` until `end`. Returns whether all of those days now have rollups.
     fn roll_up_days(
         &mut self,
         zone: &Zone,
@@ -117,22 +119,22 @@ impl Due<'_> {
         Ok(has_all)
     }
 
-    /// False when the day's hours cannot be read.
+    /// Rolls up one day. Returns `false` if its hours cannot be read.
     fn roll_up_day(&mut self, day: Span) -> Result<bool, RollUpError> {
-        let pages = match hour_pages(self.rows, day) {
-            Ok(pages) => pages,
+        let rollups = match hour_rollups(self.rows, day) {
+            Ok(rollups) => rollups,
             Err(error) => {
-                self.unread = Some(error);
+                self.read_error = Some(error);
                 return Ok(false);
             }
         };
-        let mut sums: Vec<(Dimension, Option<CellTable>)> = page_dimensions()
+        let mut sums: Vec<(Dimension, Option<CellTable>)> = rollup_dimensions()
             .map(|dimension| (dimension, None))
             .collect();
-        for (row, bytes) in &pages {
-            let page = self.whole_page(*row, bytes)?;
+        for (row, bytes) in &rollups {
+            let rollup = self.full_hour_rollup(*row, bytes)?;
             for (dimension, sum) in &mut sums {
-                if let Some(table) = page.table(*dimension) {
+                if let Some(table) = rollup.table(*dimension) {
                     let precision = CellTable::precision_of(*dimension);
                     let both = sum.iter().chain([table]);
                     *sum = Some(CellTable::merge_all(precision, both));
@@ -140,7 +142,7 @@ impl Due<'_> {
             }
         }
         for (dimension, sum) in sums {
-            write_page(
+            write_rollup(
                 day_row(day, dimension),
                 dimension,
                 sum.as_slice(),
@@ -150,32 +152,34 @@ impl Due<'_> {
         Ok(true)
     }
 
-    /// All dimensions of an hour, from its page or from its rows.
-    fn whole_page(&self, row: SiteRow, page: &[u8]) -> Result<HourPage, RollUpError> {
+    /// Returns all dimensions of an hour, from its rollup or from its rows.
+    fn full_hour_rollup(&self, row: SiteRow, rollup: &[u8]) -> Result<HourRollup, RollUpError> {
         let SiteRow::HourRollup(hour) = row else {
-            return Ok(HourPage::new(Vec::new()));
+            return Ok(HourRollup::new(Vec::new()));
         };
-        if HourPage::knows(page, Dimension::Page) {
-            return HourPage::decode(page).map_err(|source| RollUpError::Page { row, source });
+        if HourRollup::covers(rollup, Dimension::Page) {
+            return HourRollup::decode(rollup).map_err(|source| RollUpError::Decode { row, source });
         }
         let rows = self.rows.get(SiteRow::Rows(hour))?.unwrap_or_default();
         let rows = HourRows::decode(&rows).map_err(|source| RollUpError::Rows { hour, source })?;
-        let page = fold_hour(rows.iter(), &rows, self.sketch_key);
-        Ok(page.cut())
+        let rollup = fold_hour(rows.iter(), &rows, self.sketch_key);
+        Ok(rollup.truncate())
     }
 }
 
-/// Removes the day and month pages that cover an hour whose page is about to change; goes into the same batch.
+/// Returns the writes that remove the day and month rollups covering an hour. They must be in the same batch as the
+/// change to that hour's rollup.
 ///
 /// # Errors
-/// When a row cannot be read.
-pub fn remove_pages_over(
+///
+/// Fails if a row cannot be read.
+pub fn remove_rollups_covering(
     rows: &dyn RowReader,
     zone: &Zone,
     hour: HourStart,
 ) -> Result<Vec<RowWrite>, RowReadError> {
-    let day = zone.day_of(at(hour));
-    let month = zone.month_of(at(hour));
+    let day = zone.day_of(start_time(hour));
+    let month = zone.month_of(start_time(hour));
     let mut writes = Vec::new();
     let spans = [
         (SiteRow::DayRollup(day, 0), SiteRow::DayRollup(day, u32::MAX)),
@@ -197,29 +201,29 @@ pub fn remove_pages_over(
 #[derive(Clone, Copy)]
 struct Span {
     start: HourStart,
-    /// The first hour after it.
+    /// The first hour after the span.
     end: HourStart,
 }
 
-const fn at(hour: HourStart) -> UnixMillis {
+const fn start_time(hour: HourStart) -> UnixMillis {
     UnixMillis(hour.0)
 }
 
 fn day_of(zone: &Zone, hour: HourStart) -> Span {
-    let start = zone.day_of(at(hour));
-    // A day and a half lies in the next day, whether this one has 23 or 25 hours.
+    let start = zone.day_of(start_time(hour));
+    // A day and a half after the start is in the next day, whether this day has 23 or 25 hours.
     let end = zone.day_of(UnixMillis(start.0.saturating_add(DAY_MS + DAY_MS / 2)));
     Span { start, end }
 }
 
 fn month_of(zone: &Zone, hour: HourStart) -> Span {
-    let start = zone.month_of(at(hour));
-    // 33 days after its start lie in the next month, whatever the lengths of both.
+    let start = zone.month_of(start_time(hour));
+    // 33 days after the start is in the next month, regardless of the lengths of both months.
     let end = zone.month_of(UnixMillis(start.0.saturating_add(33 * DAY_MS)));
     Span { start, end }
 }
 
-/// The earliest hour with a page in `from..to`.
+/// Returns the earliest hour in `from..to` that has a rollup.
 fn first_hour(
     rows: &dyn RowReader,
     from: HourStart,
@@ -236,7 +240,7 @@ fn first_hour(
     }))
 }
 
-/// A month is the merge of its days as pages hold them, whether these rest in the store or were made just now.
+/// Builds a month's rollups by merging its day rollups, both the stored ones and those in `writes`.
 fn roll_up_month(
     rows: &dyn RowReader,
     month: Span,
@@ -259,22 +263,22 @@ fn roll_up_month(
             days.push((write.row, value.clone()));
         }
     }
-    for dimension in page_dimensions() {
+    for dimension in rollup_dimensions() {
         let mut tables = Vec::new();
         for (row, bytes) in &days {
             if matches!(row, SiteRow::DayRollup(_, code) if *code == dimension.code()) {
-                let page = DimensionPage::decode(bytes, dimension)
-                    .map_err(|source| RollUpError::Page { row: *row, source })?;
-                tables.push(page.table);
+                let rollup = DimensionRollup::decode(bytes, dimension)
+                    .map_err(|source| RollUpError::Decode { row: *row, source })?;
+                tables.push(rollup.table);
             }
         }
-        write_page(month_row(month, dimension), dimension, &tables, writes);
+        write_rollup(month_row(month, dimension), dimension, &tables, writes);
     }
     Ok(())
 }
 
-/// Writes the merge of the tables; nothing when no value is in them.
-fn write_page(
+/// Adds a write for the merged tables, unless there are no tables.
+fn write_rollup(
     row: SiteRow,
     dimension: Dimension,
     tables: &[CellTable],
@@ -283,24 +287,24 @@ fn write_page(
     if tables.is_empty() {
         return;
     }
-    let page = DimensionPage::merge(dimension, tables);
+    let rollup = DimensionRollup::merge(dimension, tables);
     writes.push(RowWrite {
         row,
-        value: Some(page.encode()),
+        value: Some(rollup.encode()),
     });
 }
 
-fn hour_pages(rows: &dyn RowReader, span: Span) -> Result<Vec<(SiteRow, Bytes)>, RowReadError> {
-    let mut pages = Vec::new();
+fn hour_rollups(rows: &dyn RowReader, span: Span) -> Result<Vec<(SiteRow, Bytes)>, RowReadError> {
+    let mut rollups = Vec::new();
     rows.range(
         SiteRow::HourRollup(span.start),
         SiteRow::HourRollup(HourStart(span.end.0 - 1)),
         &mut |row, value| {
-            pages.push((row, value));
+            rollups.push((row, value));
             ControlFlow::Continue(())
         },
     )?;
-    Ok(pages)
+    Ok(rollups)
 }
 
 const fn day_row(day: Span, dimension: Dimension) -> SiteRow {

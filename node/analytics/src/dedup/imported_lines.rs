@@ -1,4 +1,4 @@
-//! Lines of imported logs that were counted: each counts once, in whichever file it comes.
+//! Deduplication of imported log lines. Each line counts once, regardless of the file that contains it.
 
 use std::{collections::BTreeMap, ops::ControlFlow};
 
@@ -6,36 +6,37 @@ use bytes::{BufMut, Bytes, BytesMut};
 use ringtail_proto::{HourStart, ImportPeriod, RowReader, RowWrite, SiteRow, UnixMillis};
 
 use crate::{
-    rows::stored_hour::{RowError, damaged, versioned},
+    rows::stored_hour::{RowError, damaged, strip_version},
     state::{error::StateError, id_hash::IdSet},
     zone::HOUR_MS,
 };
 
 const LINES_VERSION: u8 = 1;
-/// So many lines of rows stay in memory; logs go from hour to hour.
-const READ_LINES_MAX: usize = 1 << 20;
+/// The maximum number of stored lines cached in memory. A small cache suffices because logs advance hour by hour.
+const CACHED_LINES_MAX: usize = 1 << 20;
 
-/// The lines of remembered periods, by the hour of the log. What is known at a stamp follows from the stamp alone.
+/// The lines counted in the retained periods, by the hour of the log line. Whether a line has expired depends only on
+/// the leader timestamp.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct KnownLines {
-    /// Lines that no row holds yet, by the period in which they were counted and their hour.
+pub(crate) struct ImportedLines {
+    /// Lines not yet written to a row, keyed by the period in which they were counted and by their hour.
     unsaved: BTreeMap<(ImportPeriod, HourStart), IdSet<u64>>,
-    /// Hours of rows, as read in this period.
-    read: BTreeMap<HourStart, IdSet<u64>>,
-    read_in: Option<ImportPeriod>,
-    read_lines: usize,
+    /// Stored lines by hour, as read during `cache_period`.
+    cache: BTreeMap<HourStart, IdSet<u64>>,
+    cache_period: Option<ImportPeriod>,
+    cached_lines: usize,
 }
 
-impl KnownLines {
-    /// True when a line of this time was counted in this period or the one before.
+impl ImportedLines {
+    /// Returns whether the line was counted in the current or the previous period.
     pub(crate) fn contains(
         &mut self,
         line: u64,
         time_ms: i64,
-        stamp: UnixMillis,
+        leader_time: UnixMillis,
         rows: &dyn RowReader,
     ) -> Result<bool, StateError> {
-        let (now, hour) = (ImportPeriod::containing(stamp), hour_of(time_ms));
+        let (now, hour) = (ImportPeriod::containing(leader_time), hour_of(time_ms));
         let periods = [now, now.previous()];
         let is_unsaved = |period: &ImportPeriod| {
             let lines = self.unsaved.get(&(*period, hour));
@@ -44,11 +45,11 @@ impl KnownLines {
         if periods.iter().any(is_unsaved) {
             return Ok(true);
         }
-        if self.read_in != Some(now) || self.read_lines > READ_LINES_MAX {
-            self.forget_read();
-            self.read_in = Some(now);
+        if self.cache_period != Some(now) || self.cached_lines > CACHED_LINES_MAX {
+            self.clear_cache();
+            self.cache_period = Some(now);
         }
-        if let Some(lines) = self.read.get(&hour) {
+        if let Some(lines) = self.cache.get(&hour) {
             return Ok(lines.contains(&line));
         }
         let mut lines = IdSet::default();
@@ -56,39 +57,39 @@ impl KnownLines {
             lines.extend(read(period, hour, rows)?);
         }
         let is_known = lines.contains(&line);
-        // An hour without lines counts, too: an old log has many.
-        self.read_lines += lines.len() + 1;
-        self.read.insert(hour, lines);
+        // Empty hours also count towards the cache limit, because an old log has many.
+        self.cached_lines += lines.len() + 1;
+        self.cache.insert(hour, lines);
         Ok(is_known)
     }
 
-    /// Remembers a line that was counted.
-    pub(crate) fn insert(&mut self, line: u64, time_ms: i64, stamp: UnixMillis) {
-        let key = (ImportPeriod::containing(stamp), hour_of(time_ms));
+    /// Records a counted line.
+    pub(crate) fn insert(&mut self, line: u64, time_ms: i64, leader_time: UnixMillis) {
+        let key = (ImportPeriod::containing(leader_time), hour_of(time_ms));
         self.unsaved.entry(key).or_default().insert(line);
     }
 
-    fn forget_read(&mut self) {
-        self.read.clear();
-        self.read_lines = 0;
+    fn clear_cache(&mut self) {
+        self.cache.clear();
+        self.cached_lines = 0;
     }
 
-    /// About how many bytes the lines take in memory.
+    /// Returns the approximate memory usage in bytes.
     pub(crate) fn bytes(&self) -> usize {
-        let lines = self.unsaved.values().chain(self.read.values());
+        let lines = self.unsaved.values().chain(self.cache.values());
         lines.map(|lines| lines.capacity() * 9).sum()
     }
 
-    /// Writes the new lines, forgets those of periods that are over.
+    /// Writes the new lines and removes those of expired periods.
     pub(crate) fn checkpoint(
         &mut self,
-        stamp: UnixMillis,
+        leader_time: UnixMillis,
         rows: &dyn RowReader,
         writes: &mut Vec<RowWrite>,
     ) -> Result<(), StateError> {
-        self.forget_read();
+        self.clear_cache();
         for ((period, hour), mut lines) in std::mem::take(&mut self.unsaved) {
-            if period.is_retained(stamp) {
+            if period.is_retained(leader_time) {
                 lines.extend(read(period, hour, rows)?);
                 writes.push(RowWrite {
                     row: row(period, hour),
@@ -96,7 +97,7 @@ impl KnownLines {
                 });
             }
         }
-        let last = ImportPeriod::containing(stamp).previous().previous();
+        let last = ImportPeriod::containing(leader_time).previous().previous();
         rows.range(
             SiteRow::Lines(HourStart(i64::MIN), HourStart(i64::MIN)),
             row(last, HourStart(i64::MAX)),
@@ -129,7 +130,7 @@ fn read(
     decode(&bytes).map_err(|source| StateError::Row { row, source })
 }
 
-/// Version byte, then the sorted hashes, little-endian.
+/// Encodes the version byte and then the sorted hashes in little-endian order.
 fn encode(lines: IdSet<u64>) -> Bytes {
     let mut lines: Vec<u64> = lines.into_iter().collect();
     lines.sort_unstable();
@@ -142,7 +143,7 @@ fn encode(lines: IdSet<u64>) -> Bytes {
 }
 
 fn decode(row: &[u8]) -> Result<Vec<u64>, RowError> {
-    let (lines, rest) = versioned(row, LINES_VERSION..=LINES_VERSION)?.as_chunks();
+    let (lines, rest) = strip_version(row, LINES_VERSION..=LINES_VERSION)?.as_chunks();
     match rest {
         [] => Ok(lines.iter().map(|line| u64::from_le_bytes(*line)).collect()),
         _ => Err(damaged("lines")),

@@ -1,4 +1,4 @@
-//! The hours whose ids are remembered.
+//! The per-hour index of event ids used for deduplication.
 
 use std::{collections::BTreeMap, ops::ControlFlow};
 
@@ -12,33 +12,36 @@ use super::{
 };
 use crate::{
     state::{error::StateError, id_hash::IdMap},
-    values::Chunked,
+    values::ChunkedVec,
     zone::HOUR_MS,
 };
 
-/// Ids of an hour of stamps are remembered for so many hours from its start: events are accepted for 72 hours of their
-/// time, which may be a minute ahead of the stamp; an hour for the length of the hour itself, and one for that minute.
-const REMEMBERED_HOURS: i64 = 72 + 2;
+/// How many hours the ids of an hour of leader time are retained, counted from its start. Events are accepted for 72
+/// hours after their time, which can be a minute ahead of the leader timestamp. One more hour covers the hour itself,
+/// and another covers that minute.
+const RETENTION_HOURS: i64 = 72 + 2;
 
-/// All remembered hours. What is remembered at a stamp follows from the stamp alone, not from when it is tidied.
+/// The ids of all retained hours. Whether an id has expired depends only on the leader timestamp, not on when cleanup
+/// runs.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Dedup {
-    /// By UTC start of the hour.
+    /// Keyed by the start of the UTC hour.
     hours: BTreeMap<HourStart, IdHour>,
 }
 
 #[derive(Clone, Debug)]
 enum IdHour {
-    /// All ids in memory, with the index of first acceptance; and those that no row holds yet.
+    /// All ids are in memory with the log index of their first acceptance. `unsaved` lists those not yet written to a
+    /// row.
     Open {
         known: IdMap<u64, u64>,
-        unsaved: Chunked<(u64, u64)>,
+        unsaved: ChunkedVec<(u64, u64)>,
     },
-    /// All ids in rows.
+    /// All ids are in rows, and only a filter is in memory.
     Closed(IdFilter),
 }
 
-/// What the site row says about the hours; true for closed ones.
+/// The retained hours as stored in the site row, each with a flag that is `true` if it is closed.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct StoredDedup {
     hours: Vec<(HourStart, bool)>,
@@ -56,13 +59,13 @@ impl Dedup {
                 IdHour::Closed(filter.map_err(|source| StateError::Row { row, source })?)
             } else {
                 let mut known = IdMap::default();
-                for_each_part(*hour, rows, |ids| {
+                for_each_id_row(*hour, rows, |ids| {
                     known.extend(ids.iter());
                     ControlFlow::Continue(())
                 })?;
                 IdHour::Open {
                     known,
-                    unsaved: Chunked::default(),
+                    unsaved: ChunkedVec::default(),
                 }
             };
             hours.insert(*hour, ids);
@@ -80,15 +83,15 @@ impl Dedup {
         }
     }
 
-    /// The index under which an id was first accepted, if that is still remembered at this stamp.
+    /// Returns the log index at which an id was first accepted, unless the id has expired at `leader_time`.
     pub(crate) fn find(
         &self,
         hash: u64,
-        stamp: UnixMillis,
+        leader_time: UnixMillis,
         rows: &dyn RowReader,
     ) -> Result<Option<LogIndex>, StateError> {
         for (hour, ids) in self.hours.iter().rev() {
-            if is_forgotten(*hour, stamp) {
+            if is_expired(*hour, leader_time) {
                 break;
             }
             match ids {
@@ -108,12 +111,12 @@ impl Dedup {
         Ok(None)
     }
 
-    /// Remembers an id that was not found.
-    pub(crate) fn insert(&mut self, hash: u64, stamp: UnixMillis, index: LogIndex) {
-        let hour = utc_hour(stamp);
+    /// Records a new id.
+    pub(crate) fn insert(&mut self, hash: u64, leader_time: UnixMillis, index: LogIndex) {
+        let hour = utc_hour(leader_time);
         let ids = self.hours.entry(hour).or_insert_with(|| IdHour::Open {
             known: IdMap::default(),
-            unsaved: Chunked::default(),
+            unsaved: ChunkedVec::default(),
         });
         if let IdHour::Open { known, unsaved } = ids {
             known.insert(hash, index.0);
@@ -121,16 +124,16 @@ impl Dedup {
         }
     }
 
-    /// Writes the new ids, closes hours before the one before the stamp's, forgets what is too old.
+    /// Writes the new ids, closes all hours before the previous hour of `leader_time`, and removes expired hours.
     pub(crate) fn checkpoint(
         &mut self,
-        stamp: UnixMillis,
+        leader_time: UnixMillis,
         index: LogIndex,
         rows: &dyn RowReader,
         writes: &mut Vec<RowWrite>,
     ) -> Result<(), StateError> {
-        self.forget(stamp, rows, writes)?;
-        let open_from = HourStart(utc_hour(stamp).0 - HOUR_MS);
+        self.remove_expired(leader_time, rows, writes)?;
+        let open_from = HourStart(utc_hour(leader_time).0 - HOUR_MS);
         for (hour, ids) in &mut self.hours {
             let IdHour::Open { known, unsaved } = ids else {
                 continue;
@@ -145,7 +148,7 @@ impl Dedup {
             if *hour < open_from {
                 let mut hashes: Vec<u64> = known.keys().copied().collect();
                 hashes.sort_unstable();
-                let filter = IdFilter::of(&hashes);
+                let filter = IdFilter::from_hashes(&hashes);
                 writes.push(RowWrite {
                     row: SiteRow::IdFilter(*hour),
                     value: Some(filter.to_row()),
@@ -156,11 +159,11 @@ impl Dedup {
         Ok(())
     }
 
-    /// What a view needs to find ids: hours with rows, and the ids that no row holds yet.
+    /// Returns a view with the retained hours and the ids not yet written to a row.
     pub(crate) fn view(&self) -> DedupView {
         let unsaved = |ids: &IdHour| match ids {
             IdHour::Open { unsaved, .. } => unsaved.clone(),
-            IdHour::Closed(_) => Chunked::default(),
+            IdHour::Closed(_) => ChunkedVec::default(),
         };
         DedupView {
             hours: self
@@ -171,7 +174,7 @@ impl Dedup {
         }
     }
 
-    /// About how many bytes the ids take in memory.
+    /// Returns the approximate memory usage in bytes.
     pub(crate) fn bytes(&self) -> usize {
         let bytes = |ids: &IdHour| match ids {
             IdHour::Open { known, unsaved } => known.capacity() * 17 + unsaved.len() * 16,
@@ -180,50 +183,51 @@ impl Dedup {
         self.hours.values().map(bytes).sum()
     }
 
-    fn forget(
+    fn remove_expired(
         &mut self,
-        stamp: UnixMillis,
+        leader_time: UnixMillis,
         rows: &dyn RowReader,
         writes: &mut Vec<RowWrite>,
     ) -> Result<(), StateError> {
         while let Some(oldest) = self.hours.first_entry() {
             let hour = *oldest.key();
-            if !is_forgotten(hour, stamp) {
+            if !is_expired(hour, leader_time) {
                 break;
             }
             oldest.remove();
-            let mut gone = vec![SiteRow::IdFilter(hour)];
-            // With older ones: a ring that began with a mirror got what several replicas had written there.
+            let mut expired = vec![SiteRow::IdFilter(hour)];
+            // Also remove the rows of older hours: a ring bootstrapped from a mirror received the rows that several
+            // replicas had written there.
             rows.range(
                 SiteRow::Ids(HourStart(i64::MIN), LogIndex(0)),
                 SiteRow::Ids(hour, LogIndex(u64::MAX)),
                 &mut |row, _| {
-                    gone.push(row);
+                    expired.push(row);
                     ControlFlow::Continue(())
                 },
             )?;
-            writes.extend(gone.into_iter().map(|row| RowWrite { row, value: None }));
+            writes.extend(expired.into_iter().map(|row| RowWrite { row, value: None }));
         }
         Ok(())
     }
 }
 
-/// The ids as of the moment of a view.
+/// The ids at the time a view was taken.
 #[derive(Clone, Debug)]
 pub(crate) struct DedupView {
-    hours: Vec<(HourStart, Chunked<(u64, u64)>)>,
+    hours: Vec<(HourStart, ChunkedVec<(u64, u64)>)>,
 }
 
 impl DedupView {
-    /// The index of first acceptance. Searches rows, so it may take milliseconds.
+    /// Returns the log index of an id's first acceptance. This searches rows, so it can take milliseconds.
     pub(crate) fn find(
         &self,
         hash: u64,
-        stamp: UnixMillis,
+        leader_time: UnixMillis,
         rows: &dyn RowReader,
     ) -> Result<Option<LogIndex>, StateError> {
         for (hour, unsaved) in self.hours.iter().rev() {
-            if is_forgotten(*hour, stamp) {
+            if is_expired(*hour, leader_time) {
                 break;
             }
             if let Some((_, index)) = unsaved.iter().find(|(known, _)| *known == hash) {
@@ -237,12 +241,12 @@ impl DedupView {
     }
 }
 
-fn is_forgotten(hour: HourStart, stamp: UnixMillis) -> bool {
-    hour.0.saturating_add(REMEMBERED_HOURS * HOUR_MS) <= stamp.0
+fn is_expired(hour: HourStart, leader_time: UnixMillis) -> bool {
+    hour.0.saturating_add(RETENTION_HOURS * HOUR_MS) <= leader_time.0
 }
 
-fn utc_hour(stamp: UnixMillis) -> HourStart {
-    HourStart(stamp.0.div_euclid(HOUR_MS) * HOUR_MS)
+fn utc_hour(leader_time: UnixMillis) -> HourStart {
+    HourStart(leader_time.0.div_euclid(HOUR_MS) * HOUR_MS)
 }
 
 fn find_in_rows(
@@ -251,7 +255,7 @@ fn find_in_rows(
     rows: &dyn RowReader,
 ) -> Result<Option<u64>, StateError> {
     let mut found = None;
-    for_each_part(hour, rows, |ids| {
+    for_each_id_row(hour, rows, |ids| {
         found = ids.find(hash);
         match found {
             Some(_) => ControlFlow::Break(()),
@@ -261,16 +265,16 @@ fn find_in_rows(
     Ok(found)
 }
 
-fn for_each_part(
+fn for_each_id_row(
     hour: HourStart,
     rows: &dyn RowReader,
     mut visit: impl FnMut(IdRows<'_>) -> ControlFlow<()>,
 ) -> Result<(), StateError> {
-    let mut failed = None;
+    let mut error = None;
     let mut each = |row: SiteRow, value: Bytes| match IdRows::read(&value) {
         Ok(ids) => visit(ids),
         Err(source) => {
-            failed = Some(StateError::Row { row, source });
+            error = Some(StateError::Row { row, source });
             ControlFlow::Break(())
         }
     };
@@ -279,5 +283,5 @@ fn for_each_part(
         SiteRow::Ids(hour, LogIndex(u64::MAX)),
         &mut each,
     )?;
-    failed.map_or(Ok(()), Err)
+    error.map_or(Ok(()), Err)
 }

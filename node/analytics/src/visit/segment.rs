@@ -1,4 +1,4 @@
-//! A chain's events of one local hour.
+//! Visit segments: the events of one event run in one local hour.
 
 use std::borrow::Cow;
 
@@ -9,29 +9,29 @@ use super::{
     applied_event::{AppliedEvent, EventKind},
     event_list::{EventList, LISTED_EVENTS_MAX},
     origin::Origin,
-    sums::{PartSums, Sums},
-    touch_sum::TouchKind,
-    views::{self, Views},
+    sums::{SegmentSums, EventSums},
+    hit_sum::HitKind,
+    views::{self, EntryExitViews},
 };
-use crate::{ValueId, Values, rows::Touches};
+use crate::{ValueId, Values, rows::HitSelection};
 
-/// The events of a visitor's chain in one local hour: a commutative monoid, so that neither order nor grouping of
-/// arrival shows.
+/// The events of a run in one local hour. It is a commutative monoid, so the result does not depend on the order or
+/// grouping of arrival.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Part {
+pub(crate) struct VisitSegment {
     pub(crate) hour: HourStart,
     /// The earliest event of any kind.
     pub(crate) first: FirstEvent,
-    /// Time of the latest event of any kind.
+    /// The time of the latest event of any kind.
     pub(crate) last_ms: i64,
-    /// The earliest event that is not engagement, with the visit's attributes.
+    /// The earliest non-engagement event, which supplies the visit's attributes.
     pub(crate) origin: Option<Origin>,
     pub(crate) list: EventList,
-    /// Over all events; none where the list has them all.
-    pub(crate) sums: Option<Box<PartSums>>,
+    /// The sums over all events, or `None` if the list is complete.
+    pub(crate) sums: Option<Box<SegmentSums>>,
 }
 
-/// The earliest event, and whose it is.
+/// The earliest event and its visitor.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub(crate) struct FirstEvent {
     pub(crate) time_ms: i64,
@@ -40,7 +40,7 @@ pub(crate) struct FirstEvent {
 }
 
 impl FirstEvent {
-    const fn of(event: &AppliedEvent) -> Self {
+    const fn from_event(event: &AppliedEvent) -> Self {
         Self {
             time_ms: event.begins_ms,
             id: event.id,
@@ -49,100 +49,100 @@ impl FirstEvent {
     }
 }
 
-impl Part {
-    /// The part of a single event.
-    pub(crate) fn of(hour: HourStart, event: &AppliedEvent, values: &Values) -> Self {
-        let mut part = Self {
+impl VisitSegment {
+    /// Creates a segment from a single event.
+    pub(crate) fn from_event(hour: HourStart, event: &AppliedEvent, values: &Values) -> Self {
+        let mut segment = Self {
             hour,
-            first: FirstEvent::of(event),
+            first: FirstEvent::from_event(event),
             last_ms: event.time_ms,
             origin: None,
             list: EventList::default(),
             sums: None,
         };
-        part.add(event, values);
-        part
+        segment.add(event, values);
+        segment
     }
 
     /// Adds an event of this hour.
     pub(crate) fn add(&mut self, event: &AppliedEvent, values: &Values) {
-        self.first = self.first.min(FirstEvent::of(event));
+        self.first = self.first.min(FirstEvent::from_event(event));
         self.last_ms = self.last_ms.max(event.time_ms);
         if event.kind != EventKind::Engagement {
-            self.origin = earlier(self.origin, Some(Origin::of(event)));
+            self.origin = earlier(self.origin, Some(Origin::from_event(event)));
         }
-        let listed = event.listed(self.hour);
-        let stays_whole = event.is_listed && self.list.len() < LISTED_EVENTS_MAX;
-        if !stays_whole {
-            self.sum_up(values);
+        let listed = event.to_listed(self.hour);
+        let stays_complete = event.is_listed && self.list.len() < LISTED_EVENTS_MAX;
+        if !stays_complete {
+            self.ensure_sums(values);
         }
         if let Some(sums) = &mut self.sums {
-            sums.sums.add(&listed, values, Touches::All);
-            // As older nodes of the ring do for events that they know.
+            sums.sums.add(&listed, values, HitSelection::All);
+            // Unlisted events break ties by event id, as older nodes in the ring do.
             let hash = match event.is_listed {
-                true => views::hash_of(values.text(listed.page).map_or("", |page| page)),
+                true => views::page_hash(values.text(listed.page).map_or("", |page| page)),
                 false => event.id,
             };
             sums.views.add(&listed, self.hour, hash);
         }
         match event.is_listed {
             true => self.list.add(listed),
-            false => self.list.cut(0),
+            false => self.list.truncate_at(0),
         }
     }
 
-    /// Adds all events of another part of the same hour.
+    /// Adds all events of another segment of the same hour.
     pub(crate) fn merge(&mut self, other: &Self, values: &Values) {
         self.first = self.first.min(other.first);
         self.last_ms = self.last_ms.max(other.last_ms);
         self.origin = earlier(self.origin, other.origin);
         let listed = self.list.len() + other.list.len();
         if other.sums.is_some() || listed > LISTED_EVENTS_MAX {
-            self.sum_up(values);
+            self.ensure_sums(values);
         }
         if let Some(sums) = &mut self.sums {
-            sums.sums.merge(&other.sums(values, Touches::All));
+            sums.sums.merge(&other.sums(values, HitSelection::All));
             sums.views.merge(match &other.sums {
                 Some(sums) => sums.views,
-                None => Views::hashed(other.list.events(), other.hour, values),
+                None => EntryExitViews::from_events_hashed(other.list.events(), other.hour, values),
             });
         }
         self.list.merge(&other.list);
     }
 
-    /// Sums over all events, with the touches that are wanted at least.
-    pub(crate) fn sums(&self, values: &Values, wanted: Touches) -> Cow<'_, Sums> {
+    /// Returns the sums over all events, with at least the selected hits.
+    pub(crate) fn sums(&self, values: &Values, selection: HitSelection) -> Cow<'_, EventSums> {
         match &self.sums {
             Some(sums) => Cow::Borrowed(&sums.sums),
-            None => Cow::Owned(Sums::of(self.list.events(), values, wanted)),
+            None => Cow::Owned(EventSums::from_events(self.list.events(), values, selection)),
         }
     }
 
-    /// Its first and its latest page view.
-    pub(crate) fn views(&self, values: &Values) -> Views {
+    /// Returns the segment's first and last page view.
+    pub(crate) fn views(&self, values: &Values) -> EntryExitViews {
         match &self.sums {
             Some(sums) => sums.views,
-            None => Views::of(self.list.events(), self.hour, values),
+            None => EntryExitViews::from_events(self.list.events(), self.hour, values),
         }
     }
 
-    /// Before the list lets go of an event.
-    fn sum_up(&mut self, values: &Values) {
+    /// Computes the sums if they do not exist yet. This must happen before the list drops an event.
+    fn ensure_sums(&mut self, values: &Values) {
         if self.sums.is_none() {
             let events = self.list.events();
-            self.sums = Some(Box::new(PartSums {
-                sums: Sums::of(events, values, Touches::All),
-                views: Views::hashed(events, self.hour, values),
+            self.sums = Some(Box::new(SegmentSums {
+                sums: EventSums::from_events(events, values, HitSelection::All),
+                views: EntryExitViews::from_events_hashed(events, self.hour, values),
             }));
         }
     }
 
-    /// True when the event that may open a visit keeps the source of the one before.
+    /// Returns whether the event that can open a visit keeps the source of the previous visit.
     pub(crate) fn keeps_source(&self) -> bool {
-        self.origin.is_some_and(|origin| origin.kept.is_some())
+        self.origin.is_some_and(|origin| origin.inherited.is_some())
     }
 
-    /// Replaces every position, for another dictionary or for a remainder.
+    /// Translates every value id to another dictionary or to the remainder.
     pub(crate) fn remap(&mut self, remap: &mut dyn Remap) {
         if let Some(origin) = &mut self.origin {
             origin.remap(remap);
@@ -153,7 +153,7 @@ impl Part {
         }
     }
 
-    /// Notes every value that it uses.
+    /// Passes every value that the segment uses to `values`.
     pub(crate) fn collect(&self, values: &mut dyn Remap) {
         if let Some(mut origin) = self.origin {
             origin.remap(values);
@@ -165,11 +165,11 @@ impl Part {
     }
 }
 
-/// Another position for each value.
+/// Maps each value id to another one.
 pub(crate) trait Remap {
-    fn text(&mut self, kind: TouchKind, value: ValueId) -> ValueId;
+    fn text(&mut self, kind: HitKind, value: ValueId) -> ValueId;
     fn client(&mut self, value: ValueId) -> ValueId;
-    fn place(&mut self, value: ValueId) -> ValueId;
+    fn geo(&mut self, value: ValueId) -> ValueId;
     fn acquisition(&mut self, value: ValueId) -> ValueId;
     fn details(&mut self, value: ValueId) -> ValueId;
 }

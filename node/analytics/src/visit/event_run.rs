@@ -1,76 +1,75 @@
-//! A visitor's run of events without a gap longer than the visit timeout.
+//! Event runs: a visitor's events without a gap longer than the visit timeout.
 
 use ringtail_proto::HourStart;
 use smallvec::SmallVec;
 
-use super::{applied_event::AppliedEvent, part::Part};
+use super::{applied_event::AppliedEvent, segment::VisitSegment};
 use crate::Values;
 
-/// A maximal run of events, engagement included, in event time.
+/// A maximal sequence of events in event time, including engagement events.
 ///
-/// Two chains belong together when they share a visitor id and the gap between their spans is at most the timeout.
-/// That relation only grows as chains grow, so that merging until nothing belongs together gives the same chains
-/// whatever order the events come in.
+/// Two runs are connected if they share a visitor id and the gap between their spans is at most the timeout. Growing a
+/// run never disconnects it, so merging connected runs gives the same result for any order of events.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Chain {
-    /// Every visitor id that its events carry, in order.
+pub(crate) struct EventRun {
+    /// All visitor ids of the run's events, sorted.
     pub(crate) ids: SmallVec<[u64; 2]>,
-    /// In the order of their hours; never empty.
-    pub(crate) parts: SmallVec<[Box<Part>; 1]>,
-    /// The hot row that holds the chain as it is; none when it changed since.
+    /// Sorted by hour and never empty.
+    pub(crate) segments: SmallVec<[Box<VisitSegment>; 1]>,
+    /// The hot row that holds the current version of the run, or `None` if it has changed since it was written.
     pub(crate) written_in: Option<u8>,
 }
 
-impl Chain {
-    /// The chain of a single event.
-    pub(crate) fn of(hour: HourStart, event: &AppliedEvent, values: &Values) -> Self {
-        let mut chain = Self {
+impl EventRun {
+    /// Creates a run from a single event.
+    pub(crate) fn from_event(hour: HourStart, event: &AppliedEvent, values: &Values) -> Self {
+        let mut run = Self {
             ids: SmallVec::new(),
-            parts: SmallVec::new(),
+            segments: SmallVec::new(),
             written_in: None,
         };
-        chain.add(hour, event, values);
-        chain
+        run.add(hour, event, values);
+        run
     }
 
-    /// A chain of what was stored of it.
-    pub(crate) fn from_parts(ids: &[u64], mut parts: Vec<Part>) -> Self {
-        parts.sort_by_key(|part| part.hour);
-        let mut chain = Self {
+    /// Rebuilds a run from its stored segments.
+    pub(crate) fn from_segments(ids: &[u64], mut segments: Vec<VisitSegment>) -> Self {
+        segments.sort_by_key(|segment| segment.hour);
+        let mut run = Self {
             ids: SmallVec::new(),
-            parts: parts.into_iter().map(Box::new).collect(),
+            segments: segments.into_iter().map(Box::new).collect(),
             written_in: None,
         };
         for id in ids {
-            chain.add_id(*id);
+            run.add_id(*id);
         }
-        chain
+        run
     }
 
-    /// Time of the first event.
+    /// Returns the time of the first event.
     pub(crate) fn first_ms(&self) -> i64 {
-        self.parts
+        self.segments
             .first()
-            .map_or(i64::MAX, |part| part.first.time_ms)
+            .map_or(i64::MAX, |segment| segment.first.time_ms)
     }
 
-    /// Time of the last event.
+    /// Returns the time of the last event.
     pub(crate) fn last_ms(&self) -> i64 {
-        self.parts.last().map_or(i64::MIN, |part| part.last_ms)
+        self.segments.last().map_or(i64::MIN, |segment| segment.last_ms)
     }
 
-    /// The visitor id of the earliest event: whom the chain's visits count for.
+    /// Returns the visitor id of the earliest event, to which the run's visits are attributed.
     pub(crate) fn visitor(&self) -> u64 {
-        self.parts.first().map_or(0, |part| part.first.visitor)
+        self.segments.first().map_or(0, |segment| segment.first.visitor)
     }
 
-    /// True when the span `first..=last` is within the timeout of this chain's.
+    /// Returns whether the span `first_ms..=last_ms` is within the timeout of this run's span.
     pub(crate) fn is_near(&self, first_ms: i64, last_ms: i64, timeout_ms: i64) -> bool {
         first_ms <= self.last_ms().saturating_add(timeout_ms)
             && last_ms >= self.first_ms().saturating_sub(timeout_ms)
     }
 
-    /// True when this chain holds all that the other could: it shares an id and reaches over the other's span.
+    /// Returns whether this run supersedes another one: it shares a visitor id and contains the other's span.
     pub(crate) fn covers(&self, ids: &[u64], first_ms: i64, last_ms: i64) -> bool {
         self.first_ms() <= first_ms
             && last_ms <= self.last_ms()
@@ -85,54 +84,54 @@ impl Chain {
         }
         match self.find(hour) {
             Ok(position) => {
-                if let Some(part) = self.parts.get_mut(position) {
-                    part.add(event, values);
+                if let Some(segment) = self.segments.get_mut(position) {
+                    segment.add(event, values);
                 }
             }
             Err(position) => {
-                let part = Part::of(hour, event, values);
-                self.parts.insert(position, Box::new(part));
+                let segment = VisitSegment::from_event(hour, event, values);
+                self.segments.insert(position, Box::new(segment));
             }
         }
     }
 
-    /// Takes over all events of another chain.
+    /// Absorbs all events of another run.
     pub(crate) fn merge(&mut self, other: Self, values: &Values) {
         self.written_in = None;
         for id in &other.ids {
             self.add_id(*id);
         }
-        for part in other.parts {
-            match self.find(part.hour) {
+        for segment in other.segments {
+            match self.find(segment.hour) {
                 Ok(position) => {
-                    if let Some(known) = self.parts.get_mut(position) {
-                        known.merge(&part, values);
+                    if let Some(known) = self.segments.get_mut(position) {
+                        known.merge(&segment, values);
                     }
                 }
-                Err(position) => self.parts.insert(position, part),
+                Err(position) => self.segments.insert(position, segment),
             }
         }
     }
 
-    /// The part of an hour.
-    pub(crate) fn part(&self, hour: HourStart) -> Option<&Part> {
+    /// Returns the segment of an hour.
+    pub(crate) fn segment(&self, hour: HourStart) -> Option<&VisitSegment> {
         let position = self.find(hour).ok()?;
-        self.parts.get(position).map(|part| &**part)
+        self.segments.get(position).map(|segment| &**segment)
     }
 
-    /// The part of an hour, to be changed.
-    pub(crate) fn part_mut(&mut self, hour: HourStart) -> Option<&mut Part> {
+    /// Returns the segment of an hour for modification, and marks the run as unwritten.
+    pub(crate) fn segment_mut(&mut self, hour: HourStart) -> Option<&mut VisitSegment> {
         self.written_in = None;
         let position = self.find(hour).ok()?;
-        self.parts.get_mut(position).map(|part| &mut **part)
+        self.segments.get_mut(position).map(|segment| &mut **segment)
     }
 
     fn find(&self, hour: HourStart) -> Result<usize, usize> {
-        // Nearly every chain has one part, and the next event goes into the latest.
-        match self.parts.last() {
-            Some(part) if part.hour == hour => Ok(self.parts.len() - 1),
-            Some(part) if part.hour < hour => Err(self.parts.len()),
-            _ => self.parts.binary_search_by_key(&hour, |part| part.hour),
+        // Nearly every run has one segment, and the next event usually goes into the latest.
+        match self.segments.last() {
+            Some(segment) if segment.hour == hour => Ok(self.segments.len() - 1),
+            Some(segment) if segment.hour < hour => Err(self.segments.len()),
+            _ => self.segments.binary_search_by_key(&hour, |segment| segment.hour),
         }
     }
 
@@ -154,12 +153,12 @@ mod tests {
         visit::{
             applied_event::EventKind,
             details::{Detail, Details},
-            touch_sum::TouchKind,
+            hit_sum::HitKind,
         },
         zone::HOUR_MS,
     };
 
-    /// An event, whose details are still to be interned.
+    /// Generates an event and its details, which are not interned yet.
     fn event() -> impl Strategy<Value = (AppliedEvent, Details)> {
         let kind = prop_oneof![
             Just(EventKind::Pageview),
@@ -185,7 +184,7 @@ mod tests {
                     page: value + 10,
                     hostname: 20,
                     client: value,
-                    place: value,
+                    geo: value,
                     acquisition: value,
                     keeps_source: value == 0,
                     scroll_plus_one: scroll,
@@ -194,7 +193,7 @@ mod tests {
                     is_listed: listed > 0,
                 };
                 let goals = (0..goals).map(|goal| Detail {
-                    kind: TouchKind::GOAL,
+                    kind: HitKind::GOAL,
                     key: NO_VALUE,
                     value: goal,
                 });
@@ -202,7 +201,7 @@ mod tests {
                     values: goals.collect(),
                     revenue: (amount != 0).then(|| Money {
                         currency: ringtail_proto::CurrencyCode::parse(b"EUR")
-                            .expect("three letters"),
+                            .expect("the currency code is valid"),
                         amount_micros: amount * (i64::MAX / 5),
                         events: value % 2,
                     }),
@@ -212,13 +211,13 @@ mod tests {
         )
     }
 
-    fn chain(events: &[AppliedEvent], values: &Values) -> Chain {
+    fn run_from_events(events: &[AppliedEvent], values: &Values) -> EventRun {
         let hour = |event: &AppliedEvent| HourStart(event.time_ms / HOUR_MS * HOUR_MS);
-        let mut chain = Chain::of(hour(&events[0]), &events[0], values);
+        let mut run = EventRun::from_event(hour(&events[0]), &events[0], values);
         for event in &events[1..] {
-            chain.add(hour(event), event, values);
+            run.add(hour(event), event, values);
         }
-        chain
+        run
     }
 
     proptest! {
@@ -236,7 +235,7 @@ mod tests {
                 })
                 .collect();
             let values = interner.values();
-            let merged = |mut one: Chain, other: Chain| {
+            let merged = |mut one: EventRun, other: EventRun| {
                 one.merge(other, values);
                 one
             };
@@ -245,15 +244,15 @@ mod tests {
             let first = 1 + (cuts.1 * (second - 1) as f64) as usize;
             let first = first.min(second - 1).max(1);
             let (a, b, c) = (
-                chain(&events[..first], values),
-                chain(&events[first..second], values),
-                chain(&events[second..], values),
+                run_from_events(&events[..first], values),
+                run_from_events(&events[first..second], values),
+                run_from_events(&events[second..], values),
             );
             let left = merged(merged(a.clone(), b.clone()), c.clone());
             prop_assert_eq!(&left, &merged(a.clone(), merged(b.clone(), c.clone())));
             prop_assert_eq!(&merged(a.clone(), b.clone()), &merged(b.clone(), a.clone()));
             prop_assert_eq!(&left, &merged(c, merged(b, a)));
-            prop_assert_eq!(&left, &chain(&events, values));
+            prop_assert_eq!(&left, &run_from_events(&events, values));
         }
     }
 }

@@ -1,18 +1,18 @@
-//! A state under rules is the state of the events that the rules make: the state machine fed with a history under rules
-//! equals the plain one fed with a history that a simple model rewrote, whatever the order of arrival, checkpoints, restarts.
+//! Tests rules against a simple model. Applying a history under rules must give the same state as applying the model's
+//! rewritten history without rules, for any arrival order, checkpoints and restarts.
 
 use proptest::prelude::*;
 use ringtail_analytics::{
-    BotRules, ChannelRule, PageRewrite, Pattern, RuleSet, SettingsRules, Subject, Unlisted, Without,
+    BotRules, ChannelRule, PageRewrite, Pattern, RuleSet, SettingsRules, ExclusionSubject, DefaultAction, Exclusion,
 };
 use ringtail_proto::{DropReason, UnixMillis, VisitorId, stored::SiteSettings};
 
 use super::{
-    arrival_order::{arrival, arrive_at, distinct, hit},
+    arrival_order::{arrival, arrive_at, with_unique_ids, hit},
     support::{HOUR, Hit, MONDAY, TestSite, settings},
 };
 
-/// A hit with all that rules look at.
+/// Generates a hit with every field that rules use.
 fn rich_hit() -> impl Strategy<Value = Hit> {
     let agent = prop::sample::select(vec!["Firefox", "kiosk/1", "Scraper/2", ""]);
     let dropped = prop_oneof![
@@ -32,7 +32,7 @@ fn rich_hit() -> impl Strategy<Value = Hit> {
     })
 }
 
-/// Which rules there are.
+/// Selects which rules are enabled.
 #[derive(Clone, Copy, Debug)]
 struct Plan {
     has_bots: bool,
@@ -74,9 +74,9 @@ impl Plan {
         };
         if self.has_bots {
             rules.bots = Some(BotRules {
-                are: vec![Pattern::part_or_regex("scraper")],
-                are_not: vec![Pattern::part_or_regex("/^kiosk/")],
-                unlisted: [Unlisted::Keep, Unlisted::Count][usize::from(self.counts_unlisted)],
+                are: vec![Pattern::substring_or_regex("scraper")],
+                are_not: vec![Pattern::substring_or_regex("/^kiosk/")],
+                unlisted: [DefaultAction::Keep, DefaultAction::Count][usize::from(self.counts_unlisted)],
             });
         }
         if self.has_channels {
@@ -103,11 +103,11 @@ impl Plan {
         }
         if self.has_subjects {
             let subjects = [
-                Subject::visitor(VisitorId(3)),
-                Subject::user("jane", [VisitorId(4), VisitorId(101)]),
+                ExclusionSubject::visitor(VisitorId(3)),
+                ExclusionSubject::user("jane", [VisitorId(4), VisitorId(101)]),
             ];
-            rules.without = subjects
-                .map(|subject| Without {
+            rules.exclusions = subjects
+                .map(|subject| Exclusion {
                     subject,
                     until: None,
                 })
@@ -116,10 +116,10 @@ impl Plan {
         rules
     }
 
-    /// What the rules make of a hit, said plainly.
+    /// Applies the rules to a hit in the simplest possible way.
     fn model(self, hit: &Hit) -> Option<Hit> {
         let mut hit = hit.clone();
-        if self.has_subjects && self.is_left_out(&hit) {
+        if self.has_subjects && self.is_excluded(&hit) {
             return None;
         }
         if self.from.is_some_and(|from| hit.time < from) {
@@ -150,7 +150,7 @@ impl Plan {
         Some(hit)
     }
 
-    fn is_left_out(self, hit: &Hit) -> bool {
+    fn is_excluded(self, hit: &Hit) -> bool {
         let is = |visitor: u64| hit.visitor == visitor || hit.previous == visitor;
         match hit.user_id.as_deref() {
             Some("jane") => true,
@@ -164,21 +164,21 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: 96, failure_persistence: None, ..ProptestConfig::default() })]
 
     #[test]
-    fn a_history_under_rules_is_the_history_that_the_model_makes_of_it(
+    fn state_under_rules_matches_the_model(
         hits in prop::collection::vec(rich_hit(), 1..40),
         arrivals in prop::collection::vec(arrival(), 40),
         other_arrivals in prop::collection::vec(arrival(), 40),
         plan in plan(),
     ) {
-        let hits = distinct(hits);
-        let rewritten: Vec<Hit> = hits.iter().filter_map(|hit| plan.model(hit)).collect();
+        let hits = with_unique_ids(hits);
+        let modelled: Vec<Hit> = hits.iter().filter_map(|hit| plan.model(hit)).collect();
         let mut expect = TestSite::with_settings(SiteSettings {
             keeps_source: plan.keeps_source,
             ..settings(plan.timeout_minutes.unwrap_or(30))
         });
-        arrive_at(&mut expect, &rewritten, &other_arrivals);
+        arrive_at(&mut expect, &modelled, &other_arrivals);
         for arrivals in [&arrivals, &other_arrivals] {
-            let mut site = TestSite::under(&plan.rules());
+            let mut site = TestSite::with_rule_set(&plan.rules());
             site.settings(settings(30));
             arrive_at(&mut site, &hits, arrivals);
             prop_assert_eq!(site.hash(), expect.hash());
@@ -189,27 +189,27 @@ proptest! {
     }
 
     #[test]
-    fn rules_without_effect_give_the_rows_of_no_rules_to_the_byte(
+    fn rules_without_effect_give_byte_identical_rows(
         hits in prop::collection::vec(rich_hit(), 1..40),
         arrivals in prop::collection::vec(arrival(), 40),
     ) {
-        let hits = distinct(hits);
+        let hits = with_unique_ids(hits);
         let idle = RuleSet {
             bots: Some(BotRules::default()),
             pages: vec![PageRewrite::DropPrefix("/nowhere".to_owned())],
             channels: vec![ChannelRule {
                 channel: "Nobody".to_owned(),
-                source: vec![Pattern::part_or_regex("nobody")],
+                source: vec![Pattern::substring_or_regex("nobody")],
                 ..ChannelRule::default()
             }],
-            without: vec![Without { subject: Subject::visitor(VisitorId(9_999)), until: None }],
+            exclusions: vec![Exclusion { subject: ExclusionSubject::visitor(VisitorId(9_999)), until: None }],
             ..RuleSet::default()
         };
         let mut plain = TestSite::with_settings(settings(30));
         let verdicts = arrive_at(&mut plain, &hits, &arrivals);
         plain.checkpoint();
         for rules in [RuleSet::default(), idle] {
-            let mut site = TestSite::under(&rules);
+            let mut site = TestSite::with_rule_set(&rules);
             site.settings(settings(30));
             prop_assert_eq!(&arrive_at(&mut site, &hits, &arrivals), &verdicts);
             site.checkpoint();

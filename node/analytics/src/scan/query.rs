@@ -1,4 +1,4 @@
-//! What can be asked of visits, and what comes back.
+//! Scan queries and their results.
 
 use std::ops::Range;
 
@@ -9,47 +9,47 @@ use crate::{Cell, Dimension, Goal, StateError, rows::event_columns::EventColumn,
 
 use super::{block::ColumnSet, field::Field, filter::Filter};
 
-/// What is to be counted.
+/// A query over a site's visits.
 #[derive(Clone, Debug)]
-pub struct Question {
-    /// Which events count.
+pub struct ScanQuery {
+    /// The filter that selects the events to count.
     pub filter: Filter,
-    /// What their numbers are broken down by.
-    pub by: Vec<Field>,
-    /// Spans of time in order, without gaps.
+    /// The fields to group by.
+    pub group_by: Vec<Field>,
+    /// The time buckets, in order and without gaps.
     pub buckets: Vec<Range<UnixMillis>>,
     /// The site's goals.
     pub goals: Vec<Goal>,
-    /// What is wanted beside events, page views, visits and visitors.
+    /// The measures to compute in addition to events, page views, visits and visitors.
     pub measures: Vec<Measure>,
 }
 
-/// Numbers that cost a look at more of each event.
+/// An optional group of metrics that needs more columns of each event.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Measure {
-    /// Money.
+    /// Revenue sums.
     Revenue,
     /// Bounces, durations and page views of whole visits.
     WholeVisits,
-    /// Engaged visits among them.
+    /// The number of engaged visits.
     EngagedVisits,
     /// Scroll depth and engaged time.
-    Reading,
+    Engagement,
 }
 
-/// What a scan may take.
+/// The resource limits of a scan.
 pub struct ScanLimits<'a> {
-    /// Most rows.
+    /// The maximum number of result rows.
     pub rows_max: usize,
-    /// Asked now and then, and may block: true ends the scan.
-    pub is_over: &'a (dyn Fn() -> bool + Sync),
+    /// Polled periodically and allowed to block. Returning `true` cancels the scan.
+    pub is_cancelled: &'a (dyn Fn() -> bool + Sync),
 }
 
 impl ScanLimits<'_> {
-    /// Fails when the scan is to end, or has too many rows.
+    /// Fails if the scan is cancelled or has too many rows.
     pub(super) fn check(&self, rows: usize) -> Result<(), ScanError> {
-        if (self.is_over)() {
-            return Err(ScanError::Ended);
+        if (self.is_cancelled)() {
+            return Err(ScanError::Cancelled);
         }
         match rows > self.rows_max {
             true => Err(ScanError::TooManyRows),
@@ -58,67 +58,68 @@ impl ScanLimits<'_> {
     }
 }
 
-/// Why there is no answer.
+/// The reason why a scan failed.
 #[derive(Clone, Debug, thiserror::Error)]
 pub enum ScanError {
-    /// More rows than wanted.
-    #[error("the answer has too many rows")]
+    /// The result exceeds the row limit.
+    #[error("the result has too many rows")]
     TooManyRows,
-    /// Nobody waits for the answer, or it took too long.
-    #[error("the scan was ended")]
-    Ended,
-    /// A row is damaged.
+    /// The caller went away or the scan timed out.
+    #[error("the scan was cancelled")]
+    Cancelled,
+    /// A stored row is corrupt.
     #[error(transparent)]
     Rows(#[from] StateError),
 }
 
-/// The numbers of one bucket and one combination of values.
+/// The metrics of one bucket and one combination of values.
 #[derive(Clone, Debug)]
-pub struct Tally {
-    /// Position of the bucket.
+pub struct ScanRow {
+    /// The index of the bucket.
     pub bucket: usize,
-    /// One for each field; none for values that a cap has put together.
+    /// One value per field, or `None` for values folded into the remainder.
     pub values: Vec<Option<Text>>,
-    /// The sums; its visitors are left empty.
+    /// The sums. The cell's visitor set is empty.
     pub cell: Cell,
-    /// Exactly so many distinct visitors had an event.
+    /// The exact number of distinct visitors with an event.
     pub visitors: u64,
-    /// Visits behind the bounces: under a filter on pages those that enter by one of them.
-    pub entered: u64,
-    /// Visits behind the engaged time.
-    pub readers: u64,
+    /// The denominator of the bounce rate. Under a page filter, only visits that enter on a matching page count.
+    pub bounce_base_visits: u64,
+    /// The number of visits that contribute to the engaged time.
+    pub engaged_time_visits: u64,
 }
 
-/// Bucket and values of a row.
-type Place = (usize, Vec<Option<Text>>);
+/// The bucket and values of a row.
+type RowKey = (usize, Vec<Option<Text>>);
 
-/// The answer to a question.
+/// The result of a scan.
 #[derive(Clone, Debug, Default)]
-pub struct Scanned {
-    /// Rows in which something happened.
-    pub rows: Vec<Tally>,
-    /// Events in the range that the question could not look at, beyond the first thousand of a visit's hour.
+pub struct ScanResult {
+    /// The non-empty rows.
+    pub rows: Vec<ScanRow>,
+    /// The number of events in the range that the query could not inspect, because only the first thousand of a visit's
+    /// hour are listed.
     pub unlisted_events: u64,
-    /// The last hour in the range with events from before they were listed, if the question has to look at them.
+    /// The last hour in the range with events that predate event lists, if the query needs individual events.
     pub last_unlisted_hour: Option<HourStart>,
 }
 
-impl Question {
-    /// True when a measure is wanted.
-    pub(super) fn wants(&self, measure: Measure) -> bool {
+impl ScanQuery {
+    /// Returns whether the query requests a measure.
+    pub(super) fn has_measure(&self, measure: Measure) -> bool {
         self.measures.contains(&measure)
     }
 
-    /// True when it looks at the pages by which visits enter or end.
-    pub(super) fn looks_at_entries(&self) -> bool {
-        let looks = |field: &Field| {
-            field.is_of_entries() || self.wants(Measure::WholeVisits) && field.is_of_pages()
+    /// Returns whether the query needs the entry or exit pages of visits.
+    pub(super) fn needs_entry_or_exit_pages(&self) -> bool {
+        let is_needed = |field: &Field| {
+            field.is_entry_or_exit_field() || self.has_measure(Measure::WholeVisits) && field.is_page_field()
         };
-        self.by.iter().any(looks) || self.filter.looks_at(looks)
+        self.group_by.iter().any(is_needed) || self.filter.uses_field(is_needed)
     }
 
-    /// True when one of the hours from one instant to another lies in several buckets, or only in part in one.
-    pub(super) fn cuts(&self, hours: &Range<i64>) -> bool {
+    /// Returns whether a bucket boundary falls inside one of these hours.
+    pub(super) fn splits_an_hour(&self, hours: &Range<i64>) -> bool {
         let ends_before = |bucket: &Range<UnixMillis>| bucket.end.0 <= hours.start;
         let next = self.buckets.partition_point(ends_before);
         let buckets = self.buckets.iter().skip(next);
@@ -130,10 +131,10 @@ impl Question {
         buckets.any(|bucket| is_within(bucket.start) || is_within(bucket.end))
     }
 
-    /// What it looks at in a block of these hours.
+    /// Returns the columns that the query needs from a block of these hours.
     pub(super) fn columns(&self, hours: &Range<i64>) -> ColumnSet {
         let mut columns = ColumnSet::default();
-        if self.cuts(hours) || self.looks_at_entries() {
+        if self.splits_an_hour(hours) || self.needs_entry_or_exit_pages() {
             columns.add_times();
         }
         let mut add_field = |field: &Field| {
@@ -155,8 +156,8 @@ impl Question {
                 },
             });
         };
-        self.by.iter().for_each(&mut add_field);
-        self.filter.each_field(&mut add_field);
+        self.group_by.iter().for_each(&mut add_field);
+        self.filter.for_each_field(&mut add_field);
         for measure in &self.measures {
             match measure {
                 Measure::WholeVisits => {}
@@ -167,7 +168,7 @@ impl Question {
                     EventColumn::Details,
                     EventColumn::Engaged,
                 ]),
-                Measure::Reading => {
+                Measure::Engagement => {
                     columns.add(&[EventColumn::Page, EventColumn::Engaged, EventColumn::Scroll])
                 }
             }
@@ -176,42 +177,43 @@ impl Question {
     }
 }
 
-impl Scanned {
-    /// The answer of all shards: each visitor is in one of them.
+impl ScanResult {
+    /// Merges the results of all shards. Each visitor belongs to exactly one shard.
     ///
     /// # Errors
-    /// When a limit is reached.
+    ///
+    /// Fails if a limit is reached.
     pub fn merge(mut shards: Vec<Self>, limits: &ScanLimits<'_>) -> Result<Self, ScanError> {
         if shards.len() <= 1 {
             return Ok(shards.pop().unwrap_or_default());
         }
-        let mut whole = Self::default();
-        let most = shards.iter().map(|shard| shard.rows.len()).max();
-        let mut places: HashMap<Place, usize> = HashMap::with_capacity(most.unwrap_or(0));
+        let mut merged = Self::default();
+        let rows_max = shards.iter().map(|shard| shard.rows.len()).max();
+        let mut index_by_key: HashMap<RowKey, usize> = HashMap::with_capacity(rows_max.unwrap_or(0));
         for shard in shards {
-            whole.unlisted_events += shard.unlisted_events;
-            whole.last_unlisted_hour = whole.last_unlisted_hour.max(shard.last_unlisted_hour);
+            merged.unlisted_events += shard.unlisted_events;
+            merged.last_unlisted_hour = merged.last_unlisted_hour.max(shard.last_unlisted_hour);
             for row in shard.rows {
-                let next = whole.rows.len();
-                let place = *places
+                let next = merged.rows.len();
+                let index = *index_by_key
                     .entry((row.bucket, row.values.clone()))
                     .or_insert(next);
-                match whole.rows.get_mut(place) {
+                match merged.rows.get_mut(index) {
                     Some(known) => known.merge(&row),
-                    None => whole.rows.push(row),
+                    None => merged.rows.push(row),
                 }
-                limits.check(whole.rows.len())?;
+                limits.check(merged.rows.len())?;
             }
         }
-        Ok(whole)
+        Ok(merged)
     }
 }
 
-impl Tally {
+impl ScanRow {
     fn merge(&mut self, other: &Self) {
         self.cell.merge(&other.cell);
         self.visitors += other.visitors;
-        self.entered += other.entered;
-        self.readers += other.readers;
+        self.bounce_base_visits += other.bounce_base_visits;
+        self.engaged_time_visits += other.engaged_time_visits;
     }
 }

@@ -1,14 +1,15 @@
-//! A visit and its events, as filters and breakdowns look at them: each value with the block whose dictionary has it.
+//! References to a visit and its events for filters and grouping. Each value is paired with the block whose dictionary
+//! holds it.
 
 use std::{borrow::Cow, sync::Arc};
 
 use crate::{
     Dimension, Money, NO_VALUE, REMAINDER, ValueId,
-    rows::event_columns::{EventColumn, number_of},
+    rows::event_columns::{EventColumn, kind_code},
     visit::{
         applied_event::EventKind,
         details::{Detail, Details},
-        views::hash_of,
+        views::page_hash,
     },
 };
 
@@ -16,127 +17,128 @@ use super::{
     block::{BlockValues, VisitBlock},
     event_set::EventSet,
     field::{Attribute, Field},
-    whole_visits::BlockPart,
+    whole_visits::SegmentRef,
 };
 
-/// A position in the dictionary of a block.
+/// A reference to a value in a block's dictionary.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct At {
+pub(super) struct ValueRef {
     pub(super) block: u32,
     pub(super) id: ValueId,
 }
 
-/// What fields of a visit read.
+/// The attributes of a visit that fields can read.
 #[derive(Clone, Copy)]
-pub(super) struct SeenVisit {
-    /// Time of the first event that is not engagement.
+pub(super) struct VisitRef {
+    /// The time of the first event that is not an engagement event.
     pub(super) first_ms: i64,
-    client: At,
-    place: At,
-    acquisition: At,
-    /// Known once they are [found](Self::find_pages).
-    pub(super) entry: SeenPage,
-    exit: SeenPage,
+    client: ValueRef,
+    geo: ValueRef,
+    acquisition: ValueRef,
+    /// Set by [`Self::find_pages`].
+    pub(super) entry: PageRef,
+    exit: PageRef,
 }
 
 #[derive(Clone, Copy)]
-pub(super) struct SeenPage {
-    pub(super) page: At,
-    pub(super) hostname: At,
+pub(super) struct PageRef {
+    pub(super) page: ValueRef,
+    pub(super) hostname: ValueRef,
 }
 
-/// An event of a visit: what fields read of it is looked up when they do.
+/// A reference to an event. Its fields are looked up on demand.
 #[derive(Clone, Copy)]
-pub(super) struct SeenEvent {
+pub(super) struct EventRef {
     block: u32,
-    /// Among the events of the block; none when nothing is known of it.
+    /// The position in the block, or `None` for a placeholder event.
     position: Option<usize>,
-    /// Stands for its own page.
-    page: Option<SeenPage>,
+    /// Overrides the event's own page.
+    page: Option<PageRef>,
 }
 
-impl At {
-    const NOWHERE: Self = Self {
+impl ValueRef {
+    const NONE: Self = Self {
         block: 0,
         id: NO_VALUE,
     };
 
-    /// The dictionary that it is a position of.
+    /// Returns the dictionary that holds the value.
     pub(super) fn values<'a>(&self, blocks: &'a [Arc<VisitBlock>]) -> Option<&'a BlockValues> {
         blocks.get(self.block as usize)?.values()
     }
 }
 
-impl SeenVisit {
-    /// None for a visit of engagement alone, which does not count.
-    pub(super) fn of(parts: &[BlockPart<'_>]) -> Option<Self> {
-        let found = parts
+impl VisitRef {
+    /// Returns `None` for a visit with only engagement events, which does not count.
+    pub(super) fn from_segments(segments: &[SegmentRef<'_>]) -> Option<Self> {
+        let found = segments
             .iter()
-            .find_map(|part| Some((part, part.part.origin()?)));
-        let (part, first) = found?;
+            .find_map(|segment| Some((segment, segment.segment.origin()?)));
+        let (segment, first) = found?;
         Some(Self {
-            first_ms: part.time_ms(first),
-            client: part.value_at(part.part.client),
-            place: part.value_at(part.part.place),
-            acquisition: part.value_at(part.part.acquisition),
-            entry: SeenPage::NONE,
-            exit: SeenPage::NONE,
+            first_ms: segment.time_ms(first),
+            client: segment.value_at(segment.segment.client),
+            geo: segment.value_at(segment.segment.geo),
+            acquisition: segment.value_at(segment.segment.acquisition),
+            entry: PageRef::NONE,
+            exit: PageRef::NONE,
         })
     }
 
-    pub(super) const fn attribute(&self, attribute: Attribute) -> At {
+    pub(super) const fn attribute(&self, attribute: Attribute) -> ValueRef {
         match attribute {
             Attribute::Client => self.client,
-            Attribute::Place => self.place,
+            Attribute::Geo => self.geo,
             Attribute::Acquisition => self.acquisition,
         }
     }
 
-    /// Looks for the pages by which the visit enters and ends.
-    pub(super) fn find_pages(&mut self, parts: &[BlockPart<'_>], with_exit: bool) {
-        let entry = parts.iter().find_map(|part| view(part, false));
-        self.entry = entry.unwrap_or(SeenPage::NONE);
+    /// Finds the visit's entry page and, if requested, its exit page.
+    pub(super) fn find_pages(&mut self, segments: &[SegmentRef<'_>], with_exit: bool) {
+        let entry = segments.iter().find_map(|segment| first_or_last_view(segment, false));
+        self.entry = entry.unwrap_or(PageRef::NONE);
         if with_exit {
-            let exit = parts.iter().rev().find_map(|part| view(part, true));
-            self.exit = exit.unwrap_or(SeenPage::NONE);
+            let exit = segments.iter().rev().find_map(|segment| first_or_last_view(segment, true));
+            self.exit = exit.unwrap_or(PageRef::NONE);
         }
     }
 }
 
-impl SeenPage {
+impl PageRef {
     const NONE: Self = Self {
-        page: At::NOWHERE,
-        hostname: At::NOWHERE,
+        page: ValueRef::NONE,
+        hostname: ValueRef::NONE,
     };
 }
 
-/// The first or the latest page view of a part, as [`Views`](crate::visit::views::Views) finds it.
-fn view(part: &BlockPart<'_>, is_last: bool) -> Option<SeenPage> {
-    let block = part.block;
-    let kinds = block.kinds(part.part);
-    let first = part.part.positions().start;
-    let is_view = |kind: &u8| *kind == number_of(EventKind::Pageview);
+/// Returns the first or last page view of a segment, by the same rules as
+/// [`EntryExitViews`](crate::visit::views::EntryExitViews).
+fn first_or_last_view(segment: &SegmentRef<'_>, is_last: bool) -> Option<PageRef> {
+    let block = segment.block;
+    let kinds = block.kinds(segment.segment);
+    let first = segment.segment.positions().start;
+    let is_view = |kind: &u8| *kind == kind_code(EventKind::Pageview);
     let page = |position: usize| block.value(EventColumn::Page, first + position);
     let hostname = |position: usize| block.value(EventColumn::Hostname, first + position);
-    let seen = |page: ValueId, hostname: ValueId| SeenPage {
-        page: part.value_at(page),
-        hostname: part.value_at(hostname),
+    let page_ref = |page: ValueId, hostname: ValueId| PageRef {
+        page: segment.value_at(page),
+        hostname: segment.value_at(hostname),
     };
-    if let Some(unlisted) = part.unlisted() {
+    if let Some(unlisted) = segment.unlisted() {
         let views = unlisted.views;
         let view = if is_last { views.exit } else { views.entry }?;
-        let mut listed = block.times(part.part).zip(kinds).enumerate();
+        let mut listed = block.times(segment.segment).zip(kinds).enumerate();
         let same = listed.find(|(position, (time, kind))| {
-            part.time_ms(*time) == view.time_ms && page(*position) == view.page && is_view(kind)
+            segment.time_ms(*time) == view.time_ms && page(*position) == view.page && is_view(kind)
         });
         let hostname = same.map_or(NO_VALUE, |(position, _)| hostname(position));
-        return Some(seen(view.page, hostname));
+        return Some(page_ref(view.page, hostname));
     }
     let found = match is_last {
         true => kinds.iter().rposition(is_view)?,
         false => kinds.iter().position(is_view)?,
     };
-    // Views of one instant stand side by side: no time is between them.
+    // Page views with the same time are adjacent, with a time difference of zero.
     let (neighbour, later) = match is_last {
         true => (found.checked_sub(1), found),
         false => (Some(found + 1), found + 1),
@@ -147,11 +149,11 @@ fn view(part: &BlockPart<'_>, is_last: bool) -> Option<SeenPage> {
     let found = match is_tied {
         false => found,
         true => {
-            let times: Vec<u32> = block.times(part.part).collect();
+            let times: Vec<u32> = block.times(segment.segment).collect();
             let order = |position: &usize| {
                 let page = page(*position);
                 let text = block.values().map_or("", |values| values.text(page));
-                (hash_of(text), page)
+                (page_hash(text), page)
             };
             let tied = (0..kinds.len()).filter(|position| {
                 times.get(*position) == times.get(found)
@@ -163,11 +165,11 @@ fn view(part: &BlockPart<'_>, is_last: bool) -> Option<SeenPage> {
             }
         }
     };
-    Some(seen(page(found), hostname(found)))
+    Some(page_ref(page(found), hostname(found)))
 }
 
-impl SeenEvent {
-    /// The event at a position of a block.
+impl EventRef {
+    /// Returns the event at a position in a block.
     pub(super) const fn at(block: u32, position: usize) -> Self {
         Self {
             block,
@@ -176,8 +178,8 @@ impl SeenEvent {
         }
     }
 
-    /// An event of which nothing is known, but its page if there is one.
-    pub(super) const fn on(page: Option<SeenPage>) -> Self {
+    /// Returns a placeholder event that has at most a page.
+    pub(super) const fn placeholder(page: Option<PageRef>) -> Self {
         Self {
             block: 0,
             position: None,
@@ -185,36 +187,37 @@ impl SeenEvent {
         }
     }
 
-    /// The set that has it alone; none when nothing is known of it.
-    pub(super) fn set(&self) -> Option<EventSet> {
-        Some(EventSet::only(self.block, self.position?))
+    /// Returns the set of only this event, or `None` for a placeholder.
+    pub(super) fn to_set(&self) -> Option<EventSet> {
+        Some(EventSet::single(self.block, self.position?))
     }
 
-    /// Its own value in a column, whatever page stands for it.
-    pub(super) fn value(&self, column: EventColumn, blocks: &[Arc<VisitBlock>]) -> At {
+    /// Returns the event's own value in a column, ignoring any page override.
+    pub(super) fn value(&self, column: EventColumn, blocks: &[Arc<VisitBlock>]) -> ValueRef {
         let block = blocks.get(self.block as usize);
-        let place = block.zip(self.position);
-        At {
+        let location = block.zip(self.position);
+        ValueRef {
             block: self.block,
-            id: place.map_or(NO_VALUE, |(block, position)| block.value(column, position)),
+            id: location.map_or(NO_VALUE, |(block, position)| block.value(column, position)),
         }
     }
 
-    /// Its properties, goals and money.
+    /// Returns the event's properties, goals and revenue.
     pub(super) fn details<'a>(&self, blocks: &'a [Arc<VisitBlock>]) -> Option<&'a Details> {
-        let at = self.value(EventColumn::Details, blocks);
-        at.values(blocks)?.details(at.id)
+        let value_ref = self.value(EventColumn::Details, blocks);
+        value_ref.values(blocks)?.details(value_ref.id)
     }
 }
 
 impl Field {
-    /// Where the value stands; of a property, where the event's details do. Goals have no place.
-    pub(super) fn at(
+    /// Returns a reference to the field's value. For a property, it refers to the event's details. It is not meaningful
+    /// for goals.
+    pub(super) fn value_ref(
         &self,
-        visit: &SeenVisit,
-        event: &SeenEvent,
+        visit: &VisitRef,
+        event: &EventRef,
         blocks: &[Arc<VisitBlock>],
-    ) -> At {
+    ) -> ValueRef {
         let own = |column: EventColumn| event.value(column, blocks);
         match self {
             Self::EntryHostname => visit.entry.hostname,
@@ -242,15 +245,15 @@ impl Field {
         }
     }
 
-    /// What stands at a place.
-    pub(super) fn value<'a>(&self, values: &'a BlockValues, id: ValueId) -> Value<'a> {
+    /// Resolves a value id to the field's value.
+    pub(super) fn value<'a>(&self, values: &'a BlockValues, id: ValueId) -> FieldValue<'a> {
         let text = |dimension: Dimension, id: ValueId| match id {
-            REMAINDER => Value::Folded,
-            id => Value::Text(values.value(dimension, id)),
+            REMAINDER => FieldValue::Remainder,
+            id => FieldValue::Text(values.value(dimension, id)),
         };
         let of_money = |text: fn(Money) -> String| {
             let money = values.details(id).and_then(|details| details.revenue);
-            money.map_or(Value::Missing, |money| Value::Text(text(money).into()))
+            money.map_or(FieldValue::Missing, |money| FieldValue::Text(text(money).into()))
         };
         match self {
             Self::Property(key) => {
@@ -259,7 +262,7 @@ impl Field {
                 let mut details = details.unwrap_or_default().iter();
                 let is_named = |detail: &&Detail| detail.key != NO_VALUE && is_key(detail.key);
                 match details.find(is_named) {
-                    None => Value::Missing,
+                    None => FieldValue::Missing,
                     Some(found) => text(Dimension::Property(0), found.value),
                 }
             }
@@ -267,17 +270,17 @@ impl Field {
             Self::Currency => of_money(|money| money.currency.as_str().to_owned()),
             Self::EntryHostname | Self::ExitHostname => text(Dimension::Hostname, id),
             Self::Dimension(dimension) => text(*dimension, id),
-            Self::Goal | Self::PropertyName => Value::Missing,
+            Self::Goal | Self::PropertyName => FieldValue::Missing,
         }
     }
 }
 
-/// What an event or its visit has of a field.
-pub(super) enum Value<'a> {
-    /// The event lacks the property, or money.
+/// The value of a field for an event or its visit.
+pub(super) enum FieldValue<'a> {
+    /// The event has no such property, or no revenue.
     Missing,
-    /// One of many that a cap has put together.
-    Folded,
-    /// Empty for "none".
+    /// The value was folded into the remainder.
+    Remainder,
+    /// The text, which is empty for "none".
     Text(Cow<'a, str>),
 }
