@@ -1,8 +1,9 @@
-//! The only bridge between the cluster and the product: a site's state as the partitions' site machine.
+//! The only bridge between the cluster and the analytics core. It implements the partitions' site machine on top of a
+//! site's state.
 //!
-//! Place in the flow: *aggregate* and *checkpoint*. It hands log entries to [`ringtail_analytics::SiteState`] and rows
-//! back. It deliberately decides nothing itself: rules are in `ringtail-analytics`, actors, stores and the log in
-//! `ringtail-partition`.
+//! This crate connects the *aggregate* and *checkpoint* stages: it passes log entries to
+//! [`ringtail_analytics::SiteState`] and returns its rows. It deliberately has no logic of its own. Rules are in
+//! `ringtail-analytics`, and actors, stores and the log are in `ringtail-partition`.
 
 mod machine;
 mod shared_rules;

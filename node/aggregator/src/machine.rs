@@ -1,4 +1,4 @@
-//! `RuledState` behind the seam of the partitions.
+//! The partitions' site machine traits, implemented for `GenerationState`.
 
 use std::any::Any;
 
@@ -13,10 +13,10 @@ use ringtail_proto::{LogIndex, RowReader, RowWrite, SiteGeneration, SiteId, Verd
 
 use crate::shared_rules::shared_rules;
 
-/// Days that one piece of background work rolls up at most, so that it never holds a thread for long.
+/// The maximum number of days that one background job rolls up, so that it never occupies a thread for long.
 const ROLL_UP_DAYS_MAX: usize = 2;
 
-/// Makes site states out of log entries.
+/// The site machine that builds site states from log entries.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Aggregator;
 
@@ -29,7 +29,7 @@ impl SiteMachine for Aggregator {
     ) -> Result<Box<dyn SiteMachineState>, SiteMachineError> {
         let rules = shared_rules(rules).map_err(rules_error)?;
         let state = GenerationState::load(site.site, rules, rows).map_err(state_error)?;
-        Ok(Box::new(Aggregate(state)))
+        Ok(Box::new(AggregatedSite(state)))
     }
 
     fn roll_up(
@@ -37,17 +37,17 @@ impl SiteMachine for Aggregator {
         _site: SiteId,
         rows: &dyn RowReader,
     ) -> Result<Vec<RowWrite>, SiteMachineError> {
-        let Some(outline) = SiteHeader::load(rows).map_err(state_error)? else {
+        let Some(header) = SiteHeader::load(rows).map_err(state_error)? else {
             return Ok(Vec::new());
         };
-        let Some(hot_from) = outline.hot_from else {
+        let Some(hot_from) = header.hot_from else {
             return Ok(Vec::new());
         };
-        let (zone, key) = (&outline.zone, outline.sketch_key);
+        let (zone, key) = (&header.zone, header.sketch_key);
         roll_up(rows, zone, hot_from, key, ROLL_UP_DAYS_MAX).map_err(|error| match error {
             RollUpError::Read(error) => SiteMachineError::Read(error),
-            damage => SiteMachineError::Damaged {
-                message: damage.to_string(),
+            corruption => SiteMachineError::Damaged {
+                message: corruption.to_string(),
             },
         })
     }
@@ -58,9 +58,9 @@ impl SiteMachine for Aggregator {
 }
 
 /// The state of one site. Its views are [`ringtail_analytics::SiteView`].
-struct Aggregate(GenerationState);
+struct AggregatedSite(GenerationState);
 
-impl SiteMachineState for Aggregate {
+impl SiteMachineState for AggregatedSite {
     fn applied(&self) -> LogIndex {
         self.0.state().index()
     }

@@ -1,4 +1,4 @@
-//! Compiled rules, shared by all sites of the process that have the same.
+//! A process-wide cache of compiled rules, shared by all sites with the same rules.
 
 use std::{
     collections::HashMap,
@@ -7,37 +7,38 @@ use std::{
 
 use ringtail_analytics::{RuleSetError, CompiledRules};
 
-/// By the encoded rules. Compiling takes long and the result megabytes, while one rule file is often for many sites.
-static KNOWN: Mutex<Option<HashMap<Vec<u8>, Weak<CompiledRules>>>> = Mutex::new(None);
+/// Keyed by the encoded rules. Compiling is slow and the result can take megabytes, and one rule file often applies to
+/// many sites.
+static CACHE: Mutex<Option<HashMap<Vec<u8>, Weak<CompiledRules>>>> = Mutex::new(None);
 
-/// The compiled rules of encoded ones, for as long as anybody holds them; none for no bytes.
+/// Returns the compiled form of encoded rules, which stays cached while it is in use. Returns `None` for empty input.
 pub(crate) fn shared_rules(encoded: &[u8]) -> Result<Option<Arc<CompiledRules>>, RuleSetError> {
     if encoded.is_empty() {
         return Ok(None);
     }
-    let known = with_known(|known| known.get(encoded).and_then(Weak::upgrade));
-    if known.is_some() {
-        return Ok(known);
+    let cached = with_cache(|cached| cached.get(encoded).and_then(Weak::upgrade));
+    if cached.is_some() {
+        return Ok(cached);
     }
-    // Outside the lock: two sites may compile the same, and one of the results is used.
+    // Compile outside the lock. If two sites compile the same rules, only one result is kept.
     let Some(rules) = CompiledRules::decode(encoded)?.map(Arc::new) else {
         return Ok(None);
     };
-    Ok(Some(with_known(|known| {
-        known.retain(|_, rules| rules.strong_count() > 0);
-        match known.get(encoded).and_then(Weak::upgrade) {
+    Ok(Some(with_cache(|cached| {
+        cached.retain(|_, rules| rules.strong_count() > 0);
+        match cached.get(encoded).and_then(Weak::upgrade) {
             Some(earlier) => earlier,
             None => {
-                known.insert(encoded.to_vec(), Arc::downgrade(&rules));
+                cached.insert(encoded.to_vec(), Arc::downgrade(&rules));
                 rules
             }
         }
     })))
 }
 
-fn with_known<T>(run: impl FnOnce(&mut HashMap<Vec<u8>, Weak<CompiledRules>>) -> T) -> T {
-    let mut known = KNOWN.lock().unwrap_or_else(PoisonError::into_inner);
-    run(known.get_or_insert_default())
+fn with_cache<T>(run: impl FnOnce(&mut HashMap<Vec<u8>, Weak<CompiledRules>>) -> T) -> T {
+    let mut cached = CACHE.lock().unwrap_or_else(PoisonError::into_inner);
+    run(cached.get_or_insert_default())
 }
 
 #[cfg(test)]
@@ -56,20 +57,20 @@ mod tests {
     }
 
     #[test]
-    fn equal_rules_are_compiled_once_and_go_with_their_last_holder() {
+    fn equal_rules_are_compiled_once_and_dropped_with_their_last_user() {
         let first = shared_rules(&encoded("/one")).unwrap().unwrap();
         let again = shared_rules(&encoded("/one")).unwrap().unwrap();
         let other = shared_rules(&encoded("/other")).unwrap().unwrap();
         assert!(Arc::ptr_eq(&first, &again));
         assert!(!Arc::ptr_eq(&first, &other));
-        let gone = Arc::downgrade(&first);
+        let weak = Arc::downgrade(&first);
         drop((first, again));
-        assert!(gone.upgrade().is_none());
+        assert!(weak.upgrade().is_none());
         shared_rules(&encoded("/one")).unwrap().unwrap();
     }
 
     #[test]
-    fn no_bytes_are_no_rules_and_broken_ones_an_error() {
+    fn empty_input_means_no_rules_and_invalid_input_is_an_error() {
         assert!(shared_rules(&[]).unwrap().is_none());
         assert!(shared_rules(&[1, 2, 3]).is_err());
         assert!(matches!(

@@ -1,4 +1,4 @@
-//! The aggregator keeps the promises of the partitions' seam, over a real store in memory.
+//! Tests that the aggregator meets the contract of the partitions' site machine, using a real in-memory store.
 
 #![allow(clippy::unwrap_used, clippy::indexing_slicing)]
 
@@ -75,10 +75,10 @@ fn batch(visitor: u64, time: i64) -> EventBatch {
     writer.finish()
 }
 
-fn at(index: u64, stamp: i64) -> ApplyAt {
+fn at(index: u64, leader_time: i64) -> ApplyAt {
     ApplyAt {
         index: LogIndex(index),
-        leader_time: UnixMillis(stamp),
+        leader_time: UnixMillis(leader_time),
     }
 }
 
@@ -91,19 +91,19 @@ fn apply(
     state: &mut Box<dyn SiteMachineState>,
     index: u64,
     batch: &EventBatch,
-    stamp: i64,
+    leader_time: i64,
 ) -> Vec<Verdict> {
     let change = SiteChange::Events {
         batch,
         events: &batch.sites[0],
     };
     state
-        .apply(at(index, stamp), change, &store.reader())
+        .apply(at(index, leader_time), change, &store.reader())
         .unwrap()
 }
 
 #[test]
-fn a_checkpointed_state_loads_as_it_was() {
+fn checkpointed_state_loads_unchanged() {
     let store = Store::new();
     let mut state = Aggregator
         .load(SiteGeneration::first(SITE), b"", &store.reader())
@@ -137,7 +137,7 @@ fn a_checkpointed_state_loads_as_it_was() {
 }
 
 #[test]
-fn a_command_answers_no_verdicts_and_moves_the_index() {
+fn command_returns_no_verdicts_and_advances_the_index() {
     let store = Store::new();
     let mut state = Aggregator
         .load(SiteGeneration::first(SITE), b"", &store.reader())
@@ -158,7 +158,7 @@ fn a_command_answers_no_verdicts_and_moves_the_index() {
 }
 
 #[test]
-fn a_poisoned_entry_is_passed_and_counted() {
+fn poisoned_entry_is_skipped_and_counted() {
     let store = Store::new();
     let mut state = Aggregator
         .load(SiteGeneration::first(SITE), b"", &store.reader())
@@ -203,7 +203,7 @@ fn days_that_left_the_hot_window_are_rolled_up_until_nothing_is_due() {
 }
 
 #[test]
-fn a_damaged_site_row_is_an_error_and_no_panic() {
+fn corrupt_site_row_is_an_error_not_a_panic() {
     let store = Store::new();
     store.write(vec![RowWrite {
         row: SiteRow::Site,
@@ -229,7 +229,7 @@ fn a_damaged_site_row_is_an_error_and_no_panic() {
 }
 
 #[test]
-fn a_generation_applies_under_its_encoded_rules() {
+fn generation_applies_its_encoded_rules() {
     let rules = RuleSet {
         exclusions: vec![Exclusion {
             subject: ExclusionSubject::visitor(VisitorId(1)),
@@ -254,19 +254,19 @@ fn a_generation_applies_under_its_encoded_rules() {
             let at = at(position as u64 + 1, START);
             let verdicts = state.apply(at, change, &store.reader());
             assert_eq!(verdicts.unwrap(), [*expect]);
-            // Rules hold after a return from the store as before.
+            // The rules still apply after reloading from the store.
             store.write(state.checkpoint(&store.reader()).unwrap());
             state = load();
         }
         state.state_hash(&store.reader()).unwrap()
     };
     let erased = Verdict::Dropped(DropReason::Erased);
-    let under = hash_of(&encoded, &[1, 2, 1], &[erased, Verdict::Accepted, erased]);
-    assert_eq!(under, hash_of(&[], &[2], &[Verdict::Accepted]));
+    let with_rules = hash_of(&encoded, &[1, 2, 1], &[erased, Verdict::Accepted, erased]);
+    assert_eq!(with_rules, hash_of(&[], &[2], &[Verdict::Accepted]));
 }
 
 #[test]
-fn rules_that_cannot_be_used_are_refused() {
+fn invalid_rules_are_rejected() {
     let load = |rules: &[u8]| {
         let store = Store::new();
         let site = SiteGeneration::first(SITE);
