@@ -1,27 +1,27 @@
-//! Addresses as logs write them, and the client among those of a request's way.
+//! Parsing of the addresses in logs, and selection of the client among a request's hops.
 
 use std::net::IpAddr;
 
-/// Longest way that is looked at; a longer one is a forgery.
+/// The maximum number of hops that are examined. A longer chain is forged.
 const HOPS_MAX: usize = 32;
 
-/// `192.0.2.1`, `192.0.2.1:443`, `2001:db8::1`, `[2001:db8::1]:443`, in quotes or with a comma behind them.
+/// Parses `192.0.2.1`, `192.0.2.1:443`, `2001:db8::1` or `[2001:db8::1]:443`, optionally quoted or followed by a comma.
 pub(crate) fn parse_hop(hop: &[u8]) -> Option<IpAddr> {
-    // Addresses begin with a digit, a colon or a bracket; most other words end here.
+    // Addresses begin with a hex digit, a colon or a bracket, so this rejects most other words early.
     let first = *hop.first()?;
     if !first.is_ascii_hexdigit() && !matches!(first, b':' | b'[' | b'"') {
         return None;
     }
     let hop = std::str::from_utf8(hop).ok()?;
-    let hop = hop.trim_matches(|sign: char| matches!(sign, '"' | ',') || sign.is_whitespace());
-    // The zone of a link-local address says nothing about the visitor.
+    let hop = hop.trim_matches(|character: char| matches!(character, '"' | ',') || character.is_whitespace());
+    // The zone of a link-local address does not identify the visitor.
     let bare = without_port(hop)?.split('%').next()?;
     bare.parse()
         .ok()
         .map(|address: IpAddr| address.to_canonical())
 }
 
-/// An address without the port and the brackets that may stand around it.
+/// Returns an address without its port and surrounding brackets.
 #[must_use]
 pub fn without_port(hop: &str) -> Option<&str> {
     match hop.strip_prefix('[') {
@@ -31,7 +31,7 @@ pub fn without_port(hop: &str) -> Option<&str> {
     }
 }
 
-/// True for a list in which each part is an address, `-` or `unknown`, and at least one is an address.
+/// Returns true if each item of the list is an address, `-` or `unknown`, and at least one is an address.
 pub(crate) fn is_list(list: &[u8]) -> bool {
     let mut hops = list.split(|byte| *byte == b',').map(<[u8]>::trim_ascii);
     let is_blank = |hop: &[u8]| matches!(hop, b"-" | b"unknown" | b"");
@@ -40,10 +40,11 @@ pub(crate) fn is_list(list: &[u8]) -> bool {
         && hops.any(|hop| parse_hop(hop).is_some())
 }
 
-/// The client of a request that came this way: the first public address, else the first at all.
+/// Returns the client among a request's hops: the first public address, or else the first address.
 ///
-/// Proxies append whom they heard, so the client stands first; before it may stand what its own network calls it.
-pub(crate) fn client_of<'a>(hops: impl Iterator<Item = &'a [u8]>) -> Option<IpAddr> {
+/// Each proxy appends its peer, so the client comes first. Only its address within its own private network may precede
+/// it.
+pub(crate) fn find_client<'a>(hops: impl Iterator<Item = &'a [u8]>) -> Option<IpAddr> {
     let mut first = None;
     let parts = hops.flat_map(|list| list.split(|byte| *byte == b','));
     for address in parts
@@ -58,25 +59,25 @@ pub(crate) fn client_of<'a>(hops: impl Iterator<Item = &'a [u8]>) -> Option<IpAd
     first
 }
 
-/// The first of two addresses of a way, unless only the second is public.
-pub(crate) fn nearest(first: Option<IpAddr>, second: Option<IpAddr>) -> Option<IpAddr> {
+/// Returns the first of two hops, unless only the second is public.
+pub(crate) fn prefer_public(first: Option<IpAddr>, second: Option<IpAddr>) -> Option<IpAddr> {
     match (first, second) {
         (Some(near), Some(far)) if !is_public(near) && is_public(far) => second,
         _ => first.or(second),
     }
 }
 
-/// False for addresses that mean something in their own network only.
+/// Returns false for addresses that are meaningful only within their own network.
 #[must_use]
 pub fn is_public(address: IpAddr) -> bool {
     match address {
         IpAddr::V4(address) => {
-            let is_of_carrier = matches!(address.octets(), [100, 64..128, ..]);
+            let is_carrier_nat = matches!(address.octets(), [100, 64..128, ..]);
             !(address.is_private()
                 || address.is_loopback()
                 || address.is_link_local()
                 || address.is_unspecified()
-                || is_of_carrier)
+                || is_carrier_nat)
         }
         IpAddr::V6(address) => {
             !(address.is_loopback()
@@ -92,10 +93,10 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_address_is_read_in_all_its_forms() {
-        let check = |text: &str, expect: Option<&str>| {
+    fn address_is_parsed_in_all_notations() {
+        let check = |text: &str, expected: Option<&str>| {
             let found = parse_hop(text.as_bytes()).map(|address| address.to_string());
-            assert_eq!(found.as_deref(), expect, "{text}");
+            assert_eq!(found.as_deref(), expected, "{text}");
         };
         check("192.0.2.1", Some("192.0.2.1"));
         check("192.0.2.1:50000", Some("192.0.2.1"));
@@ -113,12 +114,12 @@ mod tests {
     }
 
     #[test]
-    fn the_client_is_the_first_public_address_of_the_way() {
-        let check = |hops: &[&str], expect: Option<&str>| {
-            let found = client_of(hops.iter().map(|hop| hop.as_bytes()));
+    fn client_is_the_first_public_hop() {
+        let check = |hops: &[&str], expected: Option<&str>| {
+            let found = find_client(hops.iter().map(|hop| hop.as_bytes()));
             assert_eq!(
                 found.map(|found| found.to_string()).as_deref(),
-                expect,
+                expected,
                 "{hops:?}"
             );
         };
@@ -132,7 +133,7 @@ mod tests {
     }
 
     #[test]
-    fn a_list_of_addresses_holds_nothing_else() {
+    fn address_list_contains_only_addresses() {
         for list in [
             "8.8.8.8",
             "8.8.8.8, 10.0.0.2",

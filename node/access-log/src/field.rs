@@ -1,55 +1,55 @@
-//! What a column, a key or a variable of a log holds, by its name.
+//! Maps the names of a log's columns, keys and variables to fields.
 
-/// A fact about a request.
+/// A field of a logged request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Field {
-    /// A whole moment, or the time of day beside a [`Field::Date`].
+    /// A complete timestamp, or the time of day if there is also a [`Field::Date`].
     Time,
     Date,
-    /// Whom the server heard, or whom it believes to be the client.
+    /// The server's peer, or the address that the server considers to be the client.
     Address,
-    /// Whom the server heard, where [`Field::Address`] may stand beside it.
+    /// The server's direct peer, in logs that may also have a [`Field::Address`].
     Peer,
-    /// The client and its proxies as a header names them.
+    /// The client and its proxies, as listed in a header.
     Forwarded,
     Host,
-    /// The host that the client asked for where [`Field::Host`] is a name of the service.
-    AskedHost,
+    /// The host that the client requested, in logs where [`Field::Host`] is the name of the service.
+    RequestedHost,
     /// `GET /path HTTP/1.1`
     Request,
     Method,
-    /// Path, path and query, or a whole URL.
+    /// A path, a path with a query, or an absolute URL.
     Target,
-    /// What the client asked for where [`Field::Target`] is what the server made of it.
-    AskedTarget,
+    /// The target that the client requested, in logs where [`Field::Target`] is the rewritten one.
+    RequestedTarget,
     Query,
     Status,
     Referrer,
     UserAgent,
-    /// A whole line of a log, as containers' logs wrap it.
+    /// A complete log line, wrapped in a container log.
     Wrapped,
 }
 
 const LENGTH_MAX: usize = 32;
-/// Names of fields that a refusal tells.
+/// The maximum number of field names listed in an error.
 const NAMES_SHOWN_MAX: usize = 30;
 
 impl Field {
-    /// The field of a name, whatever its case and signs: `cs(User-Agent)`, `http_user_agent`, `User-Agent`.
-    pub(crate) fn named(name: &str) -> Option<Self> {
+    /// Returns the field for a name, ignoring case and punctuation: `cs(User-Agent)`, `http_user_agent`, `User-Agent`.
+    pub(crate) fn from_name(name: &str) -> Option<Self> {
         let mut letters = [0; LENGTH_MAX];
         let mut length = 0;
         for letter in name.bytes().filter(u8::is_ascii_alphanumeric) {
             *letters.get_mut(length)? = letter.to_ascii_lowercase();
             length += 1;
         }
-        Self::of_letters(letters.get(..length)?)
+        Self::from_normalized(letters.get(..length)?)
     }
 
-    /// Letters and digits of the names that W3C, nginx, Caddy, Traefik, Envoy, Cloudflare, Azure, buckets, balancers and
-    /// people use.
+    /// Matches the letters and digits of the names used by W3C, nginx, Caddy, Traefik, Envoy, Cloudflare, Azure,
+    /// storage buckets, load balancers and custom formats.
     #[rustfmt::skip]
-    fn of_letters(letters: &[u8]) -> Option<Self> {
+    fn from_normalized(letters: &[u8]) -> Option<Self> {
         Some(match letters {
             b"time" | b"timelocal" | b"timeiso8601" | b"msec" | b"ts" | b"timestamp" | b"datetime" | b"startutc"
             | b"startlocal" | b"starttime" | b"timemicros" | b"edgestarttimestamp" => Self::Time,
@@ -64,12 +64,12 @@ impl Field {
             | b"proxyprotocoladdr" => Self::Forwarded,
             b"host" | b"httphost" | b"servername" | b"vhost" | b"virtualhost" | b"requesthost" | b"cshost" | b"domain"
             | b"urldomain" | b"clientrequesthost" | b"authority" => Self::Host,
-            b"xhostheader" => Self::AskedHost,
+            b"xhostheader" => Self::RequestedHost,
             b"request" | b"requestline" => Self::Request,
             b"method" | b"requestmethod" | b"csmethod" | b"httpmethod" | b"verb" | b"httprequestmethod"
             | b"clientrequestmethod" => Self::Method,
             b"uri" | b"requestpath" | b"csuri" | b"csuristem" | b"url" | b"requesturl" | b"path" | b"urlpath" => Self::Target,
-            b"requesturi" | b"urloriginal" | b"clientrequesturi" => Self::AskedTarget,
+            b"requesturi" | b"urloriginal" | b"clientrequesturi" => Self::RequestedTarget,
             b"args" | b"querystring" | b"csuriquery" | b"query" | b"urlquery" => Self::Query,
             b"status" | b"scstatus" | b"statuscode" | b"downstreamstatus" | b"httpresponsestatuscode"
             | b"edgeresponsestatus" | b"httpstatuscode" | b"httpstatus" | b"responsecode" | b"responsestatus"
@@ -84,13 +84,13 @@ impl Field {
     }
 }
 
-/// What a log lacks whose fields have these names: each line has to tell four things.
-pub(crate) fn lack_among<'n>(names: impl Iterator<Item = &'n str> + Clone) -> Option<String> {
-    const NEEDS: [(&str, &[Field]); 4] = [
+/// Describes which of the four required fields are missing among these names, if any.
+pub(crate) fn describe_missing<'n>(names: impl Iterator<Item = &'n str> + Clone) -> Option<String> {
+    const REQUIRED: [(&str, &[Field]); 4] = [
         ("time", &[Field::Time, Field::Date]),
         (
             "request",
-            &[Field::Request, Field::Target, Field::AskedTarget],
+            &[Field::Request, Field::Target, Field::RequestedTarget],
         ),
         ("status", &[Field::Status]),
         (
@@ -98,12 +98,12 @@ pub(crate) fn lack_among<'n>(names: impl Iterator<Item = &'n str> + Clone) -> Op
             &[Field::Address, Field::Peer, Field::Forwarded],
         ),
     ];
-    let is_there = |wanted: &[Field]| {
-        let mut fields = names.clone().filter_map(Field::named);
-        fields.any(|field| wanted.contains(&field))
+    let is_present = |alternatives: &[Field]| {
+        let mut fields = names.clone().filter_map(Field::from_name);
+        fields.any(|field| alternatives.contains(&field))
     };
-    let missing = NEEDS.iter().filter(|(_, wanted)| !is_there(wanted));
-    let missing: Vec<&str> = missing.map(|(need, _)| *need).collect();
+    let missing = REQUIRED.iter().filter(|(_, alternatives)| !is_present(alternatives));
+    let missing: Vec<&str> = missing.map(|(label, _)| *label).collect();
     (!missing.is_empty()).then(|| {
         let names: Vec<&str> = names.take(NAMES_SHOWN_MAX).collect();
         format!("no {} in {}", missing.join(", no "), names.join(", "))
@@ -115,9 +115,9 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_name_is_known_in_the_spelling_of_each_server() {
+    fn field_names_of_each_server_are_recognized() {
         let check =
-            |name: &str, expect: Option<Field>| assert_eq!(Field::named(name), expect, "{name}");
+            |name: &str, expected: Option<Field>| assert_eq!(Field::from_name(name), expected, "{name}");
         check("cs(User-Agent)", Some(Field::UserAgent));
         check("http_user_agent", Some(Field::UserAgent));
         check("request_User-Agent", Some(Field::UserAgent));
@@ -131,10 +131,10 @@ mod tests {
     }
 
     #[test]
-    fn a_lack_is_told_with_what_is_there() {
-        let check = |names: &[&str], expect: Option<&str>| {
-            let found = lack_among(names.iter().copied());
-            assert_eq!(found.as_deref(), expect);
+    fn missing_fields_are_reported_with_the_present_ones() {
+        let check = |names: &[&str], expected: Option<&str>| {
+            let found = describe_missing(names.iter().copied());
+            assert_eq!(found.as_deref(), expected);
         };
         check(&["ts", "uri", "status", "real_ip"], None);
         check(

@@ -1,19 +1,19 @@
-//! Where an import stands in its file: a count of lines and a hash over all of them, line by line.
+//! The position of an import in its file: a line count and a running hash of the lines.
 
-/// A position after some line of an imported file.
+/// A position after a line of an imported file.
 ///
-/// The hash of a position is `blake3(hash before ‖ line)`, so that either side can go on from a position without
-/// the lines before it, and two files agree on it only when all lines up to it are equal.
+/// The hash of a position is `blake3(previous hash ‖ line)`. Client and server can therefore resume from a position
+/// without the earlier lines, and two files have the same hash only if all lines up to the position are equal.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct ImportPosition {
-    /// Lines so far.
+    /// The number of lines so far.
     pub lines: u64,
-    /// Hash over them; zero before the first.
+    /// The hash of those lines, or zeros before the first line.
     pub hash: [u8; 32],
 }
 
 impl ImportPosition {
-    /// Steps over one line, given without its line end.
+    /// Advances past one line, given without its line ending.
     pub fn advance(&mut self, line: &[u8]) {
         let mut hasher = blake3::Hasher::new();
         hasher.update(&self.hash);
@@ -22,21 +22,21 @@ impl ImportPosition {
         self.lines += 1;
     }
 
-    /// The hash as text.
+    /// Returns the hash in hexadecimal.
     #[must_use]
     pub fn hash_text(&self) -> String {
         hex::encode(self.hash)
     }
 }
 
-/// The default name of an import: a hash of its first line.
+/// Returns the default name of an import, which is a hash of its first line.
 #[must_use]
 pub fn default_source(first_line: &[u8]) -> String {
     let hash = blake3::hash(first_line).to_hex();
     hash.as_str().chars().take(16).collect()
 }
 
-/// The line without its line end, `\n` or `\r\n`.
+/// Returns the line without its LF or CRLF ending.
 #[must_use]
 pub fn without_line_end(line: &[u8]) -> &[u8] {
     let line = line.strip_suffix(b"\n").unwrap_or(line);
@@ -48,17 +48,17 @@ mod tests {
     use super::*;
 
     #[test]
-    fn positions_agree_only_over_equal_lines() {
-        let over = |lines: &[&str]| {
+    fn positions_are_equal_only_for_equal_lines() {
+        let position_after = |lines: &[&str]| {
             let mut position = ImportPosition::default();
             for line in lines {
                 position.advance(without_line_end(line.as_bytes()));
             }
             position
         };
-        assert_eq!(over(&["a\n", "b\n"]), over(&["a\r\n", "b"]));
-        assert_ne!(over(&["a", "b"]).hash, over(&["ab"]).hash);
-        assert_ne!(over(&["a", "b"]).hash, over(&["b", "a"]).hash);
-        assert_eq!(over(&["a", "b"]).lines, 2);
+        assert_eq!(position_after(&["a\n", "b\n"]), position_after(&["a\r\n", "b"]));
+        assert_ne!(position_after(&["a", "b"]).hash, position_after(&["ab"]).hash);
+        assert_ne!(position_after(&["a", "b"]).hash, position_after(&["b", "a"]).hash);
+        assert_eq!(position_after(&["a", "b"]).lines, 2);
     }
 }

@@ -1,15 +1,16 @@
-//! Reads lines of access logs, whatever server, proxy or bucket wrote them.
+//! Parses the access logs of web servers, proxies and storage buckets.
 //!
-//! Part of *collect*: the gateway's importer makes events of what [`LogReader`] understands. The form is recognised by
-//! the lines themselves, one file of `forms` each; [`Pattern`] reads the forms of one's own.
+//! This crate is part of the *collect* stage: the gateway's importer turns the lines that [`LogReader`] parses into
+//! events. The format is detected from the lines themselves. Each format has one file in `formats`, and [`LogPattern`]
+//! parses custom formats.
 //!
-//! What this crate deliberately does not know: files and their packing, sites, robots, and what is counted.
+//! The crate does not deal with files and their compression, sites, bots, or which requests are counted.
 
 mod addresses;
-mod draft;
+mod line_builder;
 mod field;
-mod forms;
-mod heads;
+mod formats;
+mod prefixes;
 mod import_position;
 mod line;
 mod reader;
@@ -18,7 +19,7 @@ mod text;
 mod time;
 
 pub use addresses::{is_public, without_port};
-pub use forms::pattern::{Pattern, PatternError};
+pub use formats::pattern::{LogPattern, LogPatternError};
 pub use import_position::{ImportPosition, default_source, without_line_end};
 pub use line::Line;
-pub use reader::{LINE_BYTES_MAX, LogReader, Unread};
+pub use reader::{LINE_BYTES_MAX, LogReader, ParseError};

@@ -1,4 +1,4 @@
-//! What a line says.
+//! A parsed log line.
 
 use std::{borrow::Cow, net::IpAddr};
 
@@ -9,28 +9,28 @@ use crate::static_files::is_static_file;
 /// One request as a server logged it.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Line<'a> {
-    /// When it came.
+    /// The time of the request.
     pub time: UnixMillis,
-    /// The client's address; none where the server wrote a name.
+    /// The client's address, or `None` if the server logged a name.
     pub address: Option<IpAddr>,
-    /// What stands in the place of the address; empty where there is one.
+    /// The text logged instead of an address. Empty if there is an address.
     pub name: Cow<'a, str>,
-    /// The host that was asked, without its port; empty when the log does not tell.
+    /// The requested host without its port. Empty if the log does not record it.
     pub host: Cow<'a, str>,
-    /// `GET`; empty when the request was none.
+    /// The method, such as `GET`. Empty if the request line was invalid.
     pub method: Cow<'a, str>,
-    /// Path and query as they were asked for.
+    /// The requested path and query.
     pub target: Cow<'a, str>,
-    /// The answer's status.
+    /// The status of the response.
     pub status: u16,
-    /// Empty when the client sent none; none when the log does not tell.
+    /// The referrer. Empty if the client sent none, and `None` if the log does not record it.
     pub referrer: Option<Cow<'a, str>>,
-    /// Empty when the client sent none; none when the log does not tell.
+    /// The user agent. Empty if the client sent none, and `None` if the log does not record it.
     pub user_agent: Option<Cow<'a, str>>,
 }
 
 impl Line<'_> {
-    /// True for a page that was delivered: a GET with status 2xx or 304 of what is no static file.
+    /// Returns true for a delivered page: a GET with status 2xx or 304 whose target is not a static file.
     #[must_use]
     pub fn is_page_view(&self) -> bool {
         let is_delivered = matches!(self.status, 200..=299 | 304);
@@ -40,7 +40,7 @@ impl Line<'_> {
             && !is_static_file(&self.target)
     }
 
-    /// The same without the bytes that it was read from.
+    /// Converts the line into one that does not borrow from the input.
     #[must_use]
     pub fn into_owned(self) -> Line<'static> {
         let owned = |text: Cow<'_, str>| Cow::Owned(text.into_owned());
@@ -64,7 +64,7 @@ mod tests {
 
     #[test]
     fn a_page_view_is_a_page_that_was_delivered() {
-        let check = |method: &str, target: &str, status: u16, expect: bool| {
+        let check = |method: &str, target: &str, status: u16, expected: bool| {
             let line = Line {
                 time: UnixMillis(0),
                 address: None,
@@ -76,7 +76,7 @@ mod tests {
                 referrer: None,
                 user_agent: None,
             };
-            assert_eq!(line.is_page_view(), expect, "{method} {target} {status}");
+            assert_eq!(line.is_page_view(), expected, "{method} {target} {status}");
         };
         check("GET", "/", 200, true);
         check("GET", "/", 206, true);

@@ -1,43 +1,43 @@
-//! Finds the form of a log by its lines.
+//! The log reader, which detects the format from the lines.
 
 use std::borrow::Cow;
 
 use memchr::{memchr, memmem};
 
 use crate::{
-    Line, Pattern,
-    forms::{
+    Line, LogPattern,
+    formats::{
         classic,
         columns::Columns,
-        json::{self, Found},
+        json::{self, JsonLine},
         servers::{read_balancer, read_bucket, read_haproxy, read_proxy_manager},
     },
-    heads::{behind_container, behind_head, time_in},
-    text::with_single_blanks,
+    prefixes::{strip_container_prefix, strip_log_prefix, parse_prefix_time},
+    text::collapse_spaces,
 };
 
-/// A longer line is no line of a log.
+/// The maximum length of a log line.
 pub const LINE_BYTES_MAX: usize = 32 << 10;
 const BYTE_ORDER_MARK: &[u8] = "\u{feff}".as_bytes();
 const ESCAPE: u8 = 0x1b;
 
-/// Why a line is not read.
+/// The reason why a line yields no request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Unread {
-    /// Nothing stands in it.
+pub enum ParseError {
+    /// The line is empty.
     Blank,
-    /// It tells about the log and not of a request.
+    /// The line is a comment, a directive or a header.
     Comment,
-    /// It has no known form.
+    /// The line matches no known format.
     Malformed,
-    /// It is longer than [`LINE_BYTES_MAX`].
+    /// The line is longer than [`LINE_BYTES_MAX`].
     TooLong,
 }
 
-/// A family of forms.
+/// A family of log formats.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Form {
-    Own,
+enum Format {
+    Custom,
     Columns,
     Json,
     Balancer,
@@ -47,69 +47,71 @@ enum Form {
     Classic,
 }
 
-/// In the order in which they are tried: a classic line is the one that asks least.
-const FORMS: [Form; 7] = [
-    Form::Json,
-    Form::Columns,
-    Form::Balancer,
-    Form::Bucket,
-    Form::Haproxy,
-    Form::ProxyManager,
-    Form::Classic,
+/// The formats in the order in which they are tried. The classic format is last because it is the most permissive.
+const FORMATS: [Format; 7] = [
+    Format::Json,
+    Format::Columns,
+    Format::Balancer,
+    Format::Bucket,
+    Format::Haproxy,
+    Format::ProxyManager,
+    Format::Classic,
 ];
 
-/// Reads the lines of one log, in order. What it learns from one line, a header or a form, holds for those after it.
+/// Parses the lines of one log in order. A header or a detected format applies to the following lines.
 #[derive(Default)]
 pub struct LogReader {
-    own: Option<Pattern>,
+    custom: Option<LogPattern>,
     columns: Option<Columns>,
-    /// The day of the lines, where a directive says it.
+    /// The date of the lines, if a directive provides it.
     date: Option<String>,
-    form: Option<Form>,
-    /// A line named a user agent: one that could and does not has none.
+    format: Option<Format>,
+    /// True once a line had a user agent. From then on, a missing one means that the client sent none.
     has_agents: bool,
-    /// The name of the form of the first line that was understood.
+    /// The name of the format of the first line that was parsed.
     name: Option<&'static str>,
 }
 
 impl LogReader {
-    /// Reads the lines by a pattern, if there is one, and else by the forms it knows.
+    /// Creates a reader that uses the given pattern, or else detects a built-in format.
     #[must_use]
-    pub fn new(own: Option<Pattern>) -> Self {
+    pub fn new(custom: Option<LogPattern>) -> Self {
         Self {
-            own,
+            custom,
             ..Self::default()
         }
     }
 
-    /// The form of the lines so far; none when none was understood.
+    /// Returns the name of the detected format, or `None` if no line has been parsed.
     #[must_use]
-    pub const fn form(&self) -> Option<&'static str> {
+    pub const fn format(&self) -> Option<&'static str> {
         self.name
     }
 
-    /// What a line that was not read lacks, where its values have names: `no status in time, remote_addr, path`.
+    /// Describes the fields that an unparsed line is missing, if its values have names: `no status in time,
+    /// remote_addr, path`.
     #[must_use]
-    pub fn lack(&self, line: &[u8]) -> Option<String> {
-        match (&self.own, object_in(line)) {
+    pub fn missing_fields(&self, line: &[u8]) -> Option<String> {
+        match (&self.custom, split_json_object(line)) {
             (Some(_), _) => None,
-            (None, Some((_, object))) => json::lack(object),
-            (None, None) => Some(self.columns.as_ref()?.lack()?.to_owned()),
+            (None, Some((_, object))) => json::missing_fields(object),
+            (None, None) => Some(self.columns.as_ref()?.missing_fields()?.to_owned()),
         }
     }
 
-    /// Reads a line without its end.
+    /// Parses a line without its line ending.
     ///
     /// # Errors
-    /// [`Unread`]
-    pub fn read<'a>(&mut self, line: &'a [u8]) -> Result<Line<'a>, Unread> {
+    ///
+    /// Returns a [`ParseError`] if the line is not a request.
+    pub fn read<'a>(&mut self, line: &'a [u8]) -> Result<Line<'a>, ParseError> {
         if line.len() > LINE_BYTES_MAX {
-            return Err(Unread::TooLong);
+            return Err(ParseError::TooLong);
         }
         let has_escape = memchr(ESCAPE, line).is_some();
         if !line.is_ascii() || has_escape {
-            // A quote of a text within JSON is no mistake.
-            if object_in(line).is_some()
+            // Typographic quotes are valid inside a JSON string, so try the line unchanged first.
+            if split_json_object(line).is_some()
                 && !has_escape
                 && let Ok(read) = self.read_clean(line)
             {
@@ -124,72 +126,72 @@ impl LogReader {
         self.read_clean(line)
     }
 
-    fn read_clean<'a>(&mut self, line: &'a [u8]) -> Result<Line<'a>, Unread> {
-        let line = match self.own {
+    fn read_clean<'a>(&mut self, line: &'a [u8]) -> Result<Line<'a>, ParseError> {
+        let line = match self.custom {
             Some(_) => line.trim_ascii(),
-            None => behind_container(line.trim_ascii()),
+            None => strip_container_prefix(line.trim_ascii()),
         };
-        // Zeros of a machine that fell over, and the brackets around a list of objects.
+        // Skip the NUL bytes that a crash leaves behind, and the brackets around a JSON array.
         if line
             .iter()
             .all(|byte| matches!(byte, 0 | b'[' | b']' | b','))
         {
-            return Err(Unread::Blank);
+            return Err(ParseError::Blank);
         }
         if line.starts_with(b"#") {
-            self.date = Columns::date_of_directive(line).or(self.date.take());
-            let columns = Columns::of_directive(line).or(self.columns.take());
-            self.columns = columns.map(|columns| columns.of_day(self.date.clone()));
-            return Err(Unread::Comment);
+            self.date = Columns::parse_date_directive(line).or(self.date.take());
+            let columns = Columns::from_directive(line).or(self.columns.take());
+            self.columns = columns.map(|columns| columns.with_date(self.date.clone()));
+            return Err(ParseError::Comment);
         }
-        if self.own.is_some() {
-            return self.read_as(Form::Own, line).ok_or(Unread::Malformed);
+        if self.custom.is_some() {
+            return self.read_as(Format::Custom, line).ok_or(ParseError::Malformed);
         }
-        let known = self.form;
-        if let Some(read) = known.and_then(|form| self.read_as(form, line)) {
+        let known = self.format;
+        if let Some(read) = known.and_then(|format| self.read_as(format, line)) {
             return Ok(read);
         }
-        // Spreadsheets save no quotes that they need not.
+        // Spreadsheets omit unnecessary quotes.
         if (line.starts_with(b"\"") || memchr(b' ', line).is_none())
-            && let Some(columns) = Columns::of_csv_header(line)
+            && let Some(columns) = Columns::from_csv_header(line)
         {
             self.columns = Some(columns);
-            return Err(Unread::Comment);
+            return Err(ParseError::Comment);
         }
-        let others = FORMS.into_iter().filter(|form| Some(*form) != known);
-        for form in others {
-            if let Some(read) = self.read_as(form, line) {
-                self.form = Some(form);
+        let other_formats = FORMATS.into_iter().filter(|format| Some(*format) != known);
+        for format in other_formats {
+            if let Some(read) = self.read_as(format, line) {
+                self.format = Some(format);
                 return Ok(read);
             }
         }
-        Err(Unread::Malformed)
+        Err(ParseError::Malformed)
     }
 
-    fn read_as<'a>(&mut self, form: Form, line: &'a [u8]) -> Option<Line<'a>> {
-        let (read, name) = match form {
-            Form::Own => (read_own(self.own.as_ref()?, line)?, "own format"),
-            Form::Json => (read_json(line)?, "JSON"),
-            Form::Columns => match &self.columns {
+    fn read_as<'a>(&mut self, format: Format, line: &'a [u8]) -> Option<Line<'a>> {
+        let (read, name) = match format {
+            Format::Custom => (read_custom(self.custom.as_ref()?, line)?, "own format"),
+            Format::Json => (read_json(line)?, "JSON"),
+            Format::Columns => match &self.columns {
                 Some(columns) if columns.is_csv() => (columns.read(line)?, "CSV"),
                 Some(columns) => (columns.read(line)?, "W3C extended"),
-                None => (Columns::usual(line)?.read(line)?, "W3C extended"),
+                None => (Columns::iis_default(line)?.read(line)?, "W3C extended"),
             },
-            Form::Balancer => (read_resaved(line, read_balancer)?, "load balancer"),
-            Form::Bucket => (read_resaved(line, read_bucket)?, "bucket"),
-            Form::Haproxy => {
-                let mut read = read_resaved(line, read_haproxy)?;
-                self.settle_agent(&mut read, true);
+            Format::Balancer => (read_with_any_spacing(line, read_balancer)?, "load balancer"),
+            Format::Bucket => (read_with_any_spacing(line, read_bucket)?, "bucket"),
+            Format::Haproxy => {
+                let mut read = read_with_any_spacing(line, read_haproxy)?;
+                self.resolve_missing_agent(&mut read, true);
                 (read, "HAProxy")
             }
-            Form::ProxyManager => (
-                read_resaved(line, read_proxy_manager)?,
+            Format::ProxyManager => (
+                read_with_any_spacing(line, read_proxy_manager)?,
                 "nginx Proxy Manager",
             ),
-            Form::Classic => {
-                let mut read = read_resaved(line, classic::read)?;
-                let could_tell = read.referrer.is_some();
-                self.settle_agent(&mut read, could_tell);
+            Format::Classic => {
+                let mut read = read_with_any_spacing(line, classic::read)?;
+                let could_have_agent = read.referrer.is_some();
+                self.resolve_missing_agent(&mut read, could_have_agent);
                 let name = match (read.referrer.is_some(), read.host.is_empty()) {
                     (true, true) => "combined",
                     (true, false) => "combined with host",
@@ -203,55 +205,55 @@ impl LogReader {
         Some(read)
     }
 
-    /// In a log that names user agents, a line that could name one and does not has none.
-    fn settle_agent(&mut self, read: &mut Line<'_>, could_tell: bool) {
+    /// Sets a missing user agent to empty if the log records user agents and this line could have had one.
+    fn resolve_missing_agent(&mut self, read: &mut Line<'_>, could_have_agent: bool) {
         match &read.user_agent {
             Some(agent) => self.has_agents |= !agent.is_empty(),
-            None if self.has_agents && could_tell => read.user_agent = Some(Cow::Borrowed("")),
+            None if self.has_agents && could_have_agent => read.user_agent = Some(Cow::Borrowed("")),
             None => {}
         }
     }
 }
 
-/// Reads a line by a pattern, which may stand behind what a container's or a system's log puts first: then the whole line
-/// fits badly and has no address in its place.
-fn read_own<'a>(pattern: &Pattern, line: &'a [u8]) -> Option<Line<'a>> {
+/// Parses a line with a custom pattern. If that yields no address, the line may have a container or system log prefix,
+/// so it is tried again without the prefix.
+fn read_custom<'a>(pattern: &LogPattern, line: &'a [u8]) -> Option<Line<'a>> {
     let has_address = |read: &Line<'_>| read.address.is_some();
     let whole = pattern.read(line);
     if whole.as_ref().is_some_and(has_address) {
         return whole;
     }
-    let inner = behind_head(line).and_then(|inner| pattern.read(inner));
+    let inner = strip_log_prefix(line).and_then(|inner| pattern.read(inner));
     inner.filter(has_address).or(whole)
 }
 
-/// Reads a line, also where a program put tabs or several blanks in place of one.
-fn read_resaved<'a>(line: &'a [u8], read: fn(&[u8]) -> Option<Line<'_>>) -> Option<Line<'a>> {
+/// Parses a line, even if a program has replaced single spaces with tabs or several spaces.
+fn read_with_any_spacing<'a>(line: &'a [u8], read: fn(&[u8]) -> Option<Line<'_>>) -> Option<Line<'a>> {
     let has_blanks = memchr(b' ', line).is_some();
     let found = has_blanks.then(|| read(line)).flatten();
-    found.or_else(|| read(&with_single_blanks(line)?).map(Line::into_owned))
+    found.or_else(|| read(&collapse_spaces(line)?).map(Line::into_owned))
 }
 
-/// JSON may stand behind what a container's log puts before each line, and another form within JSON.
+/// Parses a JSON line, which may follow a container prefix and may wrap a line in another format.
 fn read_json(line: &[u8]) -> Option<Line<'_>> {
-    let (before, object) = object_in(line)?;
-    match json::read(object, time_in(before))? {
-        Found::Line(read) => Some(read),
-        Found::Wrapped(wrapped) => {
+    let (before, object) = split_json_object(line)?;
+    match json::read(object, parse_prefix_time(before))? {
+        JsonLine::Line(read) => Some(read),
+        JsonLine::Wrapped(wrapped) => {
             let wrapped = wrapped.as_bytes().trim_ascii();
             if let Some(read) = classic::read(wrapped) {
                 return Some(read.into_owned());
             }
             match json::read(wrapped, None)? {
-                Found::Line(read) => Some(read.into_owned()),
-                Found::Wrapped(_) => None,
+                JsonLine::Line(read) => Some(read.into_owned()),
+                JsonLine::Wrapped(_) => None,
             }
         }
     }
 }
 
-/// What stands before an object, and the object; behind it may stand what parts it from the next one in a list.
-fn object_in(line: &[u8]) -> Option<(&[u8], &[u8])> {
+/// Splits a line into its prefix and a JSON object, ignoring an array separator after the object.
+fn split_json_object(line: &[u8]) -> Option<(&[u8], &[u8])> {
     let end = line
         .iter()
         .rposition(|byte| !matches!(byte, b',' | b']' | b' ' | b'\r'))?;
@@ -259,8 +261,8 @@ fn object_in(line: &[u8]) -> Option<(&[u8], &[u8])> {
     line.split_at_checked(memchr(b'{', line)?)
 }
 
-/// The line as the server wrote it: without marks of byte order, colours of terminals, and the blanks and quotes that word
-/// processors put in place of others.
+/// Restores the line as the server wrote it. Removes byte order marks and terminal colours, and reverts the spaces and
+/// quotes that word processors substitute.
 fn cleaned(line: &[u8]) -> Cow<'_, [u8]> {
     let stripped = line.strip_prefix(BYTE_ORDER_MARK).unwrap_or(line);
     let replaced: [(&[u8], &[u8]); 7] = [
@@ -288,7 +290,7 @@ fn cleaned(line: &[u8]) -> Cow<'_, [u8]> {
             clean.extend_from_slice(to);
             rest = rest.get(from.len()..).unwrap_or_default();
         } else if *byte == ESCAPE {
-            // A colour is `ESC [ numbers m`.
+            // A colour sequence is `ESC [ numbers m`.
             let end = memchr(b'm', after).map_or(0, |end| end + 1);
             rest = after.get(end..).unwrap_or_default();
         } else {
@@ -309,7 +311,7 @@ mod tests {
         r#"192.0.2.1 - - [10/Mar/2026:10:00:00 +0000] "GET /a HTTP/1.1" 200 512 "-" "Firefox""#;
 
     #[track_caller]
-    fn check(log: &str, form: &str, expect: &[Result<&str, Unread>]) {
+    fn check(log: &str, format: &str, expected: &[Result<&str, ParseError>]) {
         let mut reader = LogReader::new(None);
         let lines: Vec<_> = log
             .lines()
@@ -320,15 +322,15 @@ mod tests {
             .map(|line| {
                 line.as_ref()
                     .map(|line| &*line.target)
-                    .map_err(|unread| *unread)
+                    .map_err(|error| *error)
             })
             .collect();
-        assert_eq!(targets, expect, "{log}");
-        assert_eq!(reader.form(), Some(form), "{log}");
+        assert_eq!(targets, expected, "{log}");
+        assert_eq!(reader.format(), Some(format), "{log}");
     }
 
     #[test]
-    fn the_form_is_found_by_the_lines_themselves() {
+    fn format_is_detected_from_the_lines() {
         check(COMBINED, "combined", &[Ok("/a")]);
         check(
             &format!("shop.example:443 {COMBINED}"),
@@ -344,27 +346,27 @@ mod tests {
             "#Software: IIS\n#Fields: date time c-ip cs-uri-stem sc-status\n2026-03-10 10:00:00 192.0.2.1 /a 200\n#Fields: date time cs-uri-stem c-ip sc-status\n2026-03-10 10:00:00 /b 192.0.2.1 200",
             "W3C extended",
             &[
-                Err(Unread::Comment),
-                Err(Unread::Comment),
+                Err(ParseError::Comment),
+                Err(ParseError::Comment),
                 Ok("/a"),
-                Err(Unread::Comment),
+                Err(ParseError::Comment),
                 Ok("/b"),
             ],
         );
         check(
             "\"time_micros\",\"c_ip\",\"cs_uri\",\"sc_status\"\n\"1773136800000000\",\"192.0.2.1\",\"/a\",\"200\"",
             "CSV",
-            &[Err(Unread::Comment), Ok("/a")],
+            &[Err(ParseError::Comment), Ok("/a")],
         );
         check(
             "time_micros;c_ip;cs_uri;sc_status\n1773136800000000;192.0.2.1;/a;200",
             "CSV",
-            &[Err(Unread::Comment), Ok("/a")],
+            &[Err(ParseError::Comment), Ok("/a")],
         );
         check(
             "#Date: 2026-03-10 09:00:00\n#Fields: time c-ip cs-uri-stem sc-status\n10:00:00 192.0.2.1 /a 200",
             "W3C extended",
-            &[Err(Unread::Comment), Err(Unread::Comment), Ok("/a")],
+            &[Err(ParseError::Comment), Err(ParseError::Comment), Ok("/a")],
         );
         check(
             r#"h2 2026-03-10T10:00:00.186641Z app/web/50 192.0.2.1:2817 10.0.0.1:80 0.000 0.001 0.000 200 200 34 366 "GET https://shop.example:443/a HTTP/2.0" "Firefox""#,
@@ -399,7 +401,7 @@ mod tests {
     }
 
     #[test]
-    fn json_and_lines_are_found_in_what_containers_write() {
+    fn json_and_classic_lines_are_found_in_container_logs() {
         let caddy = r#"{"ts":1773136800,"request":{"client_ip":"192.0.2.1","method":"GET","uri":"/a"},"status":200}"#;
         let wrapped = |inner: &str| {
             serde_json::json!({"log": format!("{inner}\n"), "stream": "stdout", "time": "2026-03-10T10:00:01Z"}).to_string()
@@ -421,18 +423,18 @@ mod tests {
         check(
             &format!("[\n  {caddy},\n  {caddy}\n]"),
             "JSON",
-            &[Err(Unread::Blank), Ok("/a"), Ok("/a"), Err(Unread::Blank)],
+            &[Err(ParseError::Blank), Ok("/a"), Ok("/a"), Err(ParseError::Blank)],
         );
         let mixed = format!("web-1  | {caddy}\nproxy-1  | {COMBINED}\ndb-1  | ready\n{caddy}");
         check(
             &mixed,
             "JSON",
-            &[Ok("/a"), Ok("/a"), Err(Unread::Malformed), Ok("/a")],
+            &[Ok("/a"), Ok("/a"), Err(ParseError::Malformed), Ok("/a")],
         );
     }
 
     #[test]
-    fn what_programs_change_on_the_way_changes_nothing() {
+    fn changes_by_editors_and_terminals_are_undone() {
         for line in [
             format!("\u{feff}{COMBINED}"),
             format!("{COMBINED}  \r"),
@@ -449,7 +451,7 @@ mod tests {
     }
 
     #[test]
-    fn a_log_without_user_agents_says_nothing_about_robots() {
+    fn missing_user_agent_is_unknown_until_the_log_has_one() {
         let traefik = |agent: &str| {
             format!(
                 r#"192.0.2.1 - - [10/Mar/2026:10:00:00 +0000] "GET /a HTTP/2.0" 200 512 "-" "{agent}" 1 "shop@docker" "http://10.0.0.5:80" 12ms"#
@@ -473,7 +475,7 @@ mod tests {
     }
 
     #[test]
-    fn a_typographers_quote_within_json_stays() {
+    fn typographic_quote_in_json_is_preserved() {
         let line = r#"{"ts":1773136800,"request":{"remote_ip":"203.0.113.7","method":"GET","uri":"/a","headers":{"Referer":["https://a.example/?q=“x”"]}},"status":200}"#;
         let mut reader = LogReader::new(None);
         let read = reader.read(line.as_bytes()).unwrap();
@@ -481,30 +483,30 @@ mod tests {
     }
 
     #[test]
-    fn a_line_without_a_request_says_why() {
-        let check = |line: &[u8], expect: Unread| {
-            assert_eq!(LogReader::new(None).read(line), Err(expect));
+    fn line_without_a_request_reports_the_reason() {
+        let check = |line: &[u8], expected: ParseError| {
+            assert_eq!(LogReader::new(None).read(line), Err(expected));
         };
-        check(b"", Unread::Blank);
-        check(b" \t ", Unread::Blank);
-        check(b"\0\0\0\0", Unread::Blank);
-        check(b"# a remark", Unread::Comment);
-        check(b"hello world", Unread::Malformed);
-        check(b"\xff\xfe\x00", Unread::Malformed);
-        check(&[b'x'; LINE_BYTES_MAX + 1], Unread::TooLong);
+        check(b"", ParseError::Blank);
+        check(b" \t ", ParseError::Blank);
+        check(b"\0\0\0\0", ParseError::Blank);
+        check(b"# a remark", ParseError::Comment);
+        check(b"hello world", ParseError::Malformed);
+        check(b"\xff\xfe\x00", ParseError::Malformed);
+        check(&[b'x'; LINE_BYTES_MAX + 1], ParseError::TooLong);
     }
 
     #[test]
-    fn an_own_format_is_the_only_one_that_is_tried() {
+    fn custom_format_is_the_only_one_tried() {
         let mut reader = LogReader::new(Some("%h|%t|%r".parse().unwrap()));
         let line = "192.0.2.1|[10/Mar/2026:10:00:00 +0000]|GET /a HTTP/1.1";
         assert_eq!(reader.read(line.as_bytes()).unwrap().target, "/a");
-        assert_eq!(reader.read(COMBINED.as_bytes()), Err(Unread::Malformed));
-        assert_eq!(reader.form(), Some("own format"));
+        assert_eq!(reader.read(COMBINED.as_bytes()), Err(ParseError::Malformed));
+        assert_eq!(reader.format(), Some("own format"));
     }
 
     #[test]
-    fn an_own_format_is_found_behind_what_other_logs_put_first() {
+    fn custom_format_is_found_after_a_log_prefix() {
         for format in ["%h %l %u %t \"%r\" %>s", "%v %h %t \"%r\" %>s"] {
             for head in [
                 "",

@@ -1,6 +1,7 @@
-//! Which requested paths are files that belong to pages, or are downloads, and no pages themselves.
+//! Detection of static files: page assets and downloads, which are not page views.
 
-/// Sorted, in lower case. What is not here is a page: names of people, versions and towns have dots, too.
+/// Static file extensions, sorted and in lower case. Any other path is a page, because names of people, versions and
+/// towns also contain dots.
 #[rustfmt::skip]
 const EXTENSIONS: [&str; 245] = [
     "3g2", "3gp", "7z", "aac", "accdb", "aif", "aiff", "amr", "apk", "apng", "appcache", "appimage", "appx", "arj",
@@ -23,11 +24,11 @@ const EXTENSIONS: [&str; 245] = [
 ];
 const LENGTH_MAX: usize = 11;
 
-/// True when the last segment of the path ends as static files do.
+/// Returns true if the last segment of the path has a static file extension.
 pub(crate) fn is_static_file(target: &str) -> bool {
     let path = target.split(['?', '#']).next().unwrap_or_default();
     let segment = path.rsplit('/').next().unwrap_or_default();
-    // Session ids stand behind the name: `/index.jsp;jsessionid=1.node2`.
+    // A session id may follow the name: `/index.jsp;jsessionid=1.node2`.
     let name = segment.split(';').next().unwrap_or_default();
     let Some((_, extension)) = name.rsplit_once('.') else {
         return false;
@@ -48,15 +49,15 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_extensions_can_be_searched() {
+    fn extensions_are_sorted_and_short_enough() {
         assert!(EXTENSIONS.is_sorted());
         assert!(EXTENSIONS.iter().all(|known| known.len() <= LENGTH_MAX));
     }
 
     #[test]
-    fn dots_in_the_names_of_pages_are_no_extensions() {
-        let check = |target: &str, expect: bool| {
-            assert_eq!(is_static_file(target), expect, "{target}");
+    fn dots_in_page_names_are_not_extensions() {
+        let check = |target: &str, expected: bool| {
+            assert_eq!(is_static_file(target), expected, "{target}");
         };
         for page in [
             "/",

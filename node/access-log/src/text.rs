@@ -1,23 +1,23 @@
-//! Words, quotes and escapes.
+//! Parsing of words, quotes and escapes.
 
 use std::borrow::Cow;
 
 use memchr::{memchr, memchr2};
 
-/// Text as it stands; bytes that are no UTF-8 are replaced.
+/// Converts bytes to text, replacing invalid UTF-8.
 pub(crate) fn text(bytes: &[u8]) -> Cow<'_, str> {
     String::from_utf8_lossy(bytes)
 }
 
-/// The next word, and what follows it. Words are parted by blanks and tabs.
+/// Returns the next word and the rest. Words are separated by spaces and tabs.
 pub(crate) fn split_word(bytes: &[u8]) -> Option<(&[u8], &[u8])> {
     let bytes = bytes.trim_ascii_start();
     let end = memchr2(b' ', b'\t', bytes).unwrap_or(bytes.len());
     (end > 0).then(|| bytes.split_at(end))
 }
 
-/// The line with one blank in place of each run of blanks and tabs; none if there is no other.
-pub(crate) fn with_single_blanks(line: &[u8]) -> Option<Vec<u8>> {
+/// Replaces each run of spaces and tabs with one space. Returns `None` if that changes nothing.
+pub(crate) fn collapse_spaces(line: &[u8]) -> Option<Vec<u8>> {
     let is_blank = |byte: u8| matches!(byte, b' ' | b'\t');
     let mut single = Vec::with_capacity(line.len());
     for byte in line {
@@ -30,7 +30,7 @@ pub(crate) fn with_single_blanks(line: &[u8]) -> Option<Vec<u8>> {
     (single != line).then_some(single)
 }
 
-/// What stands between the quote at the beginning and its end, and what follows; a backslash protects a quote.
+/// Returns the content of the leading quoted string and the rest. A backslash escapes a quote.
 pub(crate) fn split_quoted(bytes: &[u8]) -> Option<(&[u8], &[u8])> {
     let inner = bytes.strip_prefix(b"\"")?;
     let mut from = 0;
@@ -49,7 +49,7 @@ pub(crate) fn split_quoted(bytes: &[u8]) -> Option<(&[u8], &[u8])> {
     }
 }
 
-/// Text with what Apache and nginx escape: `\"`, `\\`, `\n`, `\t`, `\xhh`, `\uhhhh`.
+/// Decodes the backslash escapes of Apache and nginx: quote, backslash, newline, tab, `\xhh` and `\uhhhh`.
 pub(crate) fn unescaped(bytes: &[u8]) -> Cow<'_, str> {
     if memchr(b'\\', bytes).is_none() {
         return text(bytes);
@@ -63,12 +63,12 @@ pub(crate) fn unescaped(bytes: &[u8]) -> Cow<'_, str> {
             continue;
         }
         let (letter, length) = match after {
-            [sign @ (b'"' | b'\\' | b'/'), ..] => (char::from(*sign), 1),
+            [escaped_byte @ (b'"' | b'\\' | b'/'), ..] => (char::from(*escaped_byte), 1),
             [b'n', ..] => ('\n', 1),
             [b't', ..] => ('\t', 1),
             [b'r', ..] => ('\r', 1),
             [b'x', ..] => match hex(after.get(1..3)) {
-                // A byte of UTF-8, not a letter.
+                // This is one byte of UTF-8, not a character.
                 Some(byte) => {
                     plain.push(byte as u8);
                     rest = after.get(3..).unwrap_or_default();
@@ -95,8 +95,8 @@ fn hex(digits: Option<&[u8]>) -> Option<u32> {
     })
 }
 
-/// `-` stands for nothing.
-pub(crate) fn none_for_dash(text: Cow<'_, str>) -> Cow<'_, str> {
+/// Replaces the placeholder `-` with an empty string.
+pub(crate) fn dash_to_empty(text: Cow<'_, str>) -> Cow<'_, str> {
     if text == "-" { Cow::Borrowed("") } else { text }
 }
 
@@ -105,9 +105,9 @@ mod tests {
     use super::*;
 
     #[test]
-    fn escapes_are_what_they_stand_for() {
-        let check = |escaped: &str, expect: &str| {
-            assert_eq!(unescaped(escaped.as_bytes()), expect, "{escaped}");
+    fn escapes_are_decoded() {
+        let check = |escaped: &str, expected: &str| {
+            assert_eq!(unescaped(escaped.as_bytes()), expected, "{escaped}");
         };
         check("plain", "plain");
         check(r#"\"a\" \x41 \\"#, r#""a" A \"#);
@@ -118,10 +118,10 @@ mod tests {
     }
 
     #[test]
-    fn a_quote_ends_where_no_backslash_protects_it() {
-        let check = |bytes: &str, expect: Option<(&str, &str)>| {
-            let expect = expect.map(|(inner, rest)| (inner.as_bytes(), rest.as_bytes()));
-            assert_eq!(split_quoted(bytes.as_bytes()), expect, "{bytes}");
+    fn quoted_string_ends_at_the_first_unescaped_quote() {
+        let check = |bytes: &str, expected: Option<(&str, &str)>| {
+            let expected = expected.map(|(inner, rest)| (inner.as_bytes(), rest.as_bytes()));
+            assert_eq!(split_quoted(bytes.as_bytes()), expected, "{bytes}");
         };
         check(r#""a" b"#, Some(("a", " b")));
         check(r#""" b"#, Some(("", " b")));

@@ -1,4 +1,4 @@
-//! The ways in which logs write a moment.
+//! Parsing of the time formats in logs.
 
 use jiff::{civil, fmt::rfc2822, tz::Offset};
 use ringtail_proto::UnixMillis;
@@ -6,48 +6,49 @@ use ringtail_proto::UnixMillis;
 const MONTHS: [&[u8; 3]; 12] = [
     b"jan", b"feb", b"mar", b"apr", b"may", b"jun", b"jul", b"aug", b"sep", b"oct", b"nov", b"dec",
 ];
-/// From so many digits on, a number is a moment and no count.
+/// The minimum number of digits for a number to be read as a Unix time.
 const EPOCH_DIGITS_MIN: usize = 9;
 
-/// Reads `17/May/2015:10:05:03 +0000`, ISO 8601 with `T` or a blank, seconds, milli-, micro- or nanoseconds since 1970,
-/// or the date of a mail, perhaps in brackets. Fractions may follow the seconds. A time without a zone is UTC.
+/// Parses `17/May/2015:10:05:03 +0000`, ISO 8601 with `T` or a space, a Unix time in seconds, milliseconds,
+/// microseconds or nanoseconds, or an RFC 2822 date, optionally in brackets. The seconds may have a fraction. A time
+/// without a zone is UTC.
 pub(crate) fn parse_time(text: &[u8]) -> Option<UnixMillis> {
     let text = match text.trim_ascii() {
         [b'[', inner @ .., b']'] => inner,
         text => text,
     };
     let digits = text.iter().take_while(|byte| byte.is_ascii_digit()).count();
-    let mut rest = Rest(text.get(digits..)?);
+    let mut rest = Cursor(text.get(digits..)?);
     match (digits, rest.0.first()) {
-        (1 | 2, Some(b'/' | b' ' | b'-')) => common(&mut Rest(text)),
-        (4, Some(b'-' | b'/')) => iso(&mut Rest(text)),
+        (1 | 2, Some(b'/' | b' ' | b'-')) => parse_common(&mut Cursor(text)),
+        (4, Some(b'-' | b'/')) => parse_iso(&mut Cursor(text)),
         (EPOCH_DIGITS_MIN.., _) => {
             let number: i64 = std::str::from_utf8(text.get(..digits)?)
                 .ok()?
                 .parse()
                 .ok()?;
             let millis = rest.fraction()?;
-            rest.0.is_empty().then(|| since_1970(number, millis))?
+            rest.0.is_empty().then(|| from_unix_time(number, millis))?
         }
         (0, Some(_)) => {
             let text = std::str::from_utf8(text).ok()?;
-            let moment = rfc2822::parse(text).ok()?.timestamp();
-            Some(UnixMillis(moment.as_millisecond()))
+            let timestamp = rfc2822::parse(text).ok()?.timestamp();
+            Some(UnixMillis(timestamp.as_millisecond()))
         }
         _ => None,
     }
 }
 
-/// `10:05:03` of `2015-05-17`, in UTC, as W3C logs have them in two columns.
+/// Parses the separate date and time columns of W3C logs, such as `2015-05-17` and `10:05:03`, as UTC.
 pub(crate) fn parse_date_and_time(date: &[u8], time: &[u8]) -> Option<UnixMillis> {
-    let mut date = Rest(date.trim_ascii());
+    let mut date = Cursor(date.trim_ascii());
     let day = iso_date(&mut date)?;
-    let moment = time_of_day(&mut Rest(time.trim_ascii()), day)?;
-    date.0.is_empty().then_some(moment)
+    let timestamp = time_of_day(&mut Cursor(time.trim_ascii()), day)?;
+    date.0.is_empty().then_some(timestamp)
 }
 
-/// A number of digits tells its unit: seconds have at most 11 until the year 5000.
-fn since_1970(number: i64, millis: i64) -> Option<UnixMillis> {
+/// Converts a Unix time whose unit is inferred from its magnitude. Seconds have at most 11 digits until the year 5000.
+fn from_unix_time(number: i64, millis: i64) -> Option<UnixMillis> {
     const SECONDS_MAX: i64 = 100_000_000_000;
     let millis = match number / SECONDS_MAX {
         0 => number * 1_000 + millis,
@@ -58,38 +59,38 @@ fn since_1970(number: i64, millis: i64) -> Option<UnixMillis> {
     Some(UnixMillis(millis))
 }
 
-fn common(rest: &mut Rest<'_>) -> Option<UnixMillis> {
+fn parse_common(rest: &mut Cursor<'_>) -> Option<UnixMillis> {
     let day = rest.number(2)?;
     let separator = rest.byte()?;
     let month = rest.month()?;
-    rest.expect(separator)?;
+    rest.expect_byte(separator)?;
     let date = civil::Date::new(rest.number(4)?, month, i8::try_from(day).ok()?).ok()?;
     matches!(rest.byte()?, b':' | b' ').then_some(())?;
     time_of_day(rest, date)
 }
 
-fn iso(rest: &mut Rest<'_>) -> Option<UnixMillis> {
+fn parse_iso(rest: &mut Cursor<'_>) -> Option<UnixMillis> {
     let date = iso_date(rest)?;
     matches!(rest.byte()?, b'T' | b't' | b' ' | b'_').then_some(())?;
     time_of_day(rest, date)
 }
 
-fn iso_date(rest: &mut Rest<'_>) -> Option<civil::Date> {
+fn iso_date(rest: &mut Cursor<'_>) -> Option<civil::Date> {
     let year = rest.number(4)?;
     let separator = rest.byte()?;
     matches!(separator, b'-' | b'/').then_some(())?;
     let month = i8::try_from(rest.number(2)?).ok()?;
-    rest.expect(separator)?;
+    rest.expect_byte(separator)?;
     civil::Date::new(year, month, i8::try_from(rest.number(2)?).ok()?).ok()
 }
 
-/// Hours, minutes, seconds, perhaps a fraction and a zone, and nothing else.
-fn time_of_day(rest: &mut Rest<'_>, date: civil::Date) -> Option<UnixMillis> {
+/// Parses hours, minutes, seconds, an optional fraction and an optional zone, and rejects trailing text.
+fn time_of_day(rest: &mut Cursor<'_>, date: civil::Date) -> Option<UnixMillis> {
     let hour = rest.number(2)?;
-    rest.expect(b':')?;
+    rest.expect_byte(b':')?;
     let minute = rest.number(2)?;
-    rest.expect(b':')?;
-    // A leap second counts as the one before it.
+    rest.expect_byte(b':')?;
+    // A leap second counts as the second before it.
     let second = match rest.number(2)? {
         60 => 59,
         second => second,
@@ -98,25 +99,25 @@ fn time_of_day(rest: &mut Rest<'_>, date: civil::Date) -> Option<UnixMillis> {
     let offset = rest.offset()?;
     let small = |number: i16| i8::try_from(number).ok();
     let time = civil::Time::new(small(hour)?, small(minute)?, small(second)?, 0).ok()?;
-    let moment = offset.to_timestamp(date.to_datetime(time)).ok()?;
-    Some(UnixMillis(moment.as_millisecond() + millis))
+    let timestamp = offset.to_timestamp(date.to_datetime(time)).ok()?;
+    Some(UnixMillis(timestamp.as_millisecond() + millis))
 }
 
-/// What is still unread.
-struct Rest<'a>(&'a [u8]);
+/// A cursor over the unparsed bytes.
+struct Cursor<'a>(&'a [u8]);
 
-impl Rest<'_> {
+impl Cursor<'_> {
     fn byte(&mut self) -> Option<u8> {
         let (first, rest) = self.0.split_first()?;
         self.0 = rest;
         Some(*first)
     }
 
-    fn expect(&mut self, wanted: u8) -> Option<()> {
-        (self.byte()? == wanted).then_some(())
+    fn expect_byte(&mut self, expected: u8) -> Option<()> {
+        (self.byte()? == expected).then_some(())
     }
 
-    /// One digit or more, up to so many.
+    /// Parses a number of one to `digits_max` digits.
     fn number(&mut self, digits_max: usize) -> Option<i16> {
         let mut number = 0;
         let mut digits = 0;
@@ -139,7 +140,7 @@ impl Rest<'_> {
         i8::try_from(month + 1).ok()
     }
 
-    /// Milliseconds behind a dot or a comma; 0 where there is none.
+    /// Parses the fraction after a dot or a comma as milliseconds. Returns 0 if there is none.
     fn fraction(&mut self) -> Option<i64> {
         let [b'.' | b',', rest @ ..] = self.0 else {
             return Some(0);
@@ -152,7 +153,7 @@ impl Rest<'_> {
         (digits > 0).then(|| first_three.fold(0, |millis, digit| millis * 10 + digit))
     }
 
-    /// `+0200`, `+02:00`, `Z`, `UTC`, or nothing, perhaps after a blank.
+    /// Parses `+0200`, `+02:00`, `Z`, `UTC` or nothing, optionally after a space.
     fn offset(&mut self) -> Option<Offset> {
         self.0 = self.0.trim_ascii();
         let sign = match self.0 {
@@ -180,43 +181,43 @@ impl Rest<'_> {
 mod tests {
     use super::*;
 
-    const MOMENT: i64 = 1_773_136_800_000;
+    const TIME_MS: i64 = 1_773_136_800_000;
 
     #[test]
-    fn one_moment_is_read_in_all_its_forms() {
-        let check = |text: &str, expect: i64| {
+    fn time_is_parsed_in_all_formats() {
+        let check = |text: &str, expected: i64| {
             assert_eq!(
                 parse_time(text.as_bytes()),
-                Some(UnixMillis(expect)),
+                Some(UnixMillis(expected)),
                 "{text}"
             );
         };
-        check("10/Mar/2026:10:00:00 +0000", MOMENT);
-        check("10/mar/2026:12:00:00 +0200", MOMENT);
-        check("10/Mar/2026:02:00:00 -0800", MOMENT);
-        check("10/Mar/2026:10:00:00", MOMENT);
-        check("[10/Mar/2026:10:00:00 +0000]", MOMENT);
-        check("10/Mar/2026 10:00:00", MOMENT);
-        check("10/Mar/2026:10:00:00.123 +0000", MOMENT + 123);
-        check("10/Mar/2026:10:00:00,5 +0000", MOMENT + 500);
-        check("10/Mar/2026:10:00:00.123456789 +0000", MOMENT + 123);
-        check("2026-03-10T10:00:00Z", MOMENT);
-        check("2026-03-10T12:00:00+02:00", MOMENT);
-        check("2026-03-10T12:00:00.123+0200", MOMENT + 123);
-        check("2026-03-10 10:00:00", MOMENT);
-        check("2026-03-10 15:30:00 +0530", MOMENT);
-        check("2026/03/10 10:00:00 UTC", MOMENT);
-        check("1773136800", MOMENT);
-        check("1773136800.1276934", MOMENT + 127);
-        check("1773136800123", MOMENT + 123);
-        check("1773136800123456", MOMENT + 123);
-        check("1773136800123456789", MOMENT + 123);
-        check("Tue, 10 Mar 2026 10:00:00 GMT", MOMENT);
+        check("10/Mar/2026:10:00:00 +0000", TIME_MS);
+        check("10/mar/2026:12:00:00 +0200", TIME_MS);
+        check("10/Mar/2026:02:00:00 -0800", TIME_MS);
+        check("10/Mar/2026:10:00:00", TIME_MS);
+        check("[10/Mar/2026:10:00:00 +0000]", TIME_MS);
+        check("10/Mar/2026 10:00:00", TIME_MS);
+        check("10/Mar/2026:10:00:00.123 +0000", TIME_MS + 123);
+        check("10/Mar/2026:10:00:00,5 +0000", TIME_MS + 500);
+        check("10/Mar/2026:10:00:00.123456789 +0000", TIME_MS + 123);
+        check("2026-03-10T10:00:00Z", TIME_MS);
+        check("2026-03-10T12:00:00+02:00", TIME_MS);
+        check("2026-03-10T12:00:00.123+0200", TIME_MS + 123);
+        check("2026-03-10 10:00:00", TIME_MS);
+        check("2026-03-10 15:30:00 +0530", TIME_MS);
+        check("2026/03/10 10:00:00 UTC", TIME_MS);
+        check("1773136800", TIME_MS);
+        check("1773136800.1276934", TIME_MS + 127);
+        check("1773136800123", TIME_MS + 123);
+        check("1773136800123456", TIME_MS + 123);
+        check("1773136800123456789", TIME_MS + 123);
+        check("Tue, 10 Mar 2026 10:00:00 GMT", TIME_MS);
         check("31/Dec/2016:23:59:60 +0000", 1_483_228_799_000);
     }
 
     #[test]
-    fn what_is_no_time_is_none() {
+    fn invalid_times_are_rejected() {
         for text in [
             "",
             "-",

@@ -5,7 +5,7 @@ mod moments;
 
 use std::{borrow::Cow, collections::BTreeMap, net::IpAddr, sync::Arc};
 
-use ringtail_access_log::{Line, LogReader, Pattern, Unread};
+use ringtail_access_log::{Line, LogReader, LogPattern, ParseError};
 use ringtail_proto::{DropReason, Event, EventFlags, UnixMillis};
 use xxhash_rust::xxh3::{xxh3_64, xxh3_128};
 
@@ -44,7 +44,7 @@ pub struct Importer {
 #[derive(Clone, Debug, Default)]
 pub struct ImportOptions {
     /// The form of the lines; without it, it is recognised.
-    pub format: Option<Pattern>,
+    pub format: Option<LogPattern>,
     /// Lines of other hosts count for this site, too.
     pub takes_all_hosts: bool,
     /// Events say that their ids name lines: every node has to know what that means.
@@ -100,13 +100,13 @@ impl LineLeftOut {
     }
 }
 
-impl From<Unread> for LineLeftOut {
-    fn from(unread: Unread) -> Self {
+impl From<ParseError> for LineLeftOut {
+    fn from(unread: ParseError) -> Self {
         match unread {
-            Unread::Blank => Self::Blank,
-            Unread::Comment => Self::Comment,
-            Unread::Malformed => Self::Dropped(DropReason::Malformed),
-            Unread::TooLong => Self::Dropped(DropReason::TooLong),
+            ParseError::Blank => Self::Blank,
+            ParseError::Comment => Self::Comment,
+            ParseError::Malformed => Self::Dropped(DropReason::Malformed),
+            ParseError::TooLong => Self::Dropped(DropReason::TooLong),
         }
     }
 }
@@ -136,13 +136,13 @@ impl Importer {
     /// The form of the lines, once one was understood.
     #[must_use]
     pub const fn form(&self) -> Option<&'static str> {
-        self.reader.form()
+        self.reader.format()
     }
 
     /// What a line that is not understood lacks, where that can be said.
     #[must_use]
     pub fn lack(&self, line: &[u8]) -> Option<String> {
-        self.reader.lack(line)
+        self.reader.missing_fields(line)
     }
 
     /// True when the ids of events name their lines.

@@ -65,7 +65,7 @@ pub use importer::{ImportChunk, ImportOptions, Importer, LineLeftOut};
 pub use left_out::LeftOut;
 pub use rate::Rate;
 /// A form of one's own for [`ImportOptions`].
-pub use ringtail_access_log::Pattern;
+pub use ringtail_access_log::LogPattern;
 pub use salts::{ImportKey, Salts, SaltsError};
 pub use settings::GatewaySettings;
 pub use sink::{EventSink, Receipt, SinkError};

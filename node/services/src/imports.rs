@@ -10,7 +10,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use ringtail_access_log::ImportPosition;
 use ringtail_api_model::ImportChunkReceipt;
-use ringtail_gateway::{Gateway, ImportOptions, Importer, Pattern};
+use ringtail_gateway::{Gateway, ImportOptions, Importer, LogPattern};
 use ringtail_membership::NodeLifecycle;
 use ringtail_metadata::{LEVEL_5, Scope, Site};
 use ringtail_proto::{
@@ -56,7 +56,7 @@ pub struct ImportChunk {
     /// So many of the lines stand before the position, or near it: they say how to read the others.
     pub recalled_lines: usize,
     /// The log format, if the client specified one.
-    pub format: Option<Pattern>,
+    pub format: Option<LogPattern>,
     /// Lines of other hosts count, too.
     pub takes_all_hosts: bool,
     /// Nothing is stored.

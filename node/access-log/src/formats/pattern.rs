@@ -1,4 +1,4 @@
-//! Forms of one's own, told in the words of Apache's `LogFormat` or nginx's `log_format`.
+//! Custom formats in the syntax of Apache's `LogFormat` or nginx's `log_format`.
 
 use std::str::FromStr;
 
@@ -12,149 +12,150 @@ use ringtail_proto::UnixMillis;
 
 use crate::{
     Line,
-    draft::Draft,
+    line_builder::LineBuilder,
     field::Field,
     text::{split_quoted, text, unescaped},
     time::parse_time,
 };
 
-/// Longest pattern that is read.
+/// The maximum length of a pattern.
 const PATTERN_BYTES_MAX: usize = 4 << 10;
 
-/// What stands where in a line.
+/// A custom log format: the sequence of literals and fields in a line.
 #[derive(Clone, Debug, PartialEq)]
-pub struct Pattern {
-    pieces: Vec<Piece>,
+pub struct LogPattern {
+    tokens: Vec<Token>,
     has_status: bool,
-    /// The parts of a time that is written in one's own way.
-    moment: String,
+    /// The `strftime` format of a custom time, with its parts joined by spaces.
+    time_format: String,
 }
 
 #[derive(Clone, Debug, PartialEq)]
-enum Piece {
+enum Token {
     Literal(String),
-    /// A part of the time, in the words of `strftime`.
-    Moment(String),
-    /// None for what is skipped.
+    /// A part of the time, as a `strftime` format.
+    TimePart(String),
+    /// A field, or `None` for a value that is skipped.
     Field(Option<Field>),
 }
 
-/// Why a pattern cannot be used.
+/// The reason why a pattern cannot be used.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum PatternError {
-    /// It is longer than patterns are.
+pub enum LogPatternError {
+    /// The pattern exceeds the maximum length.
     TooLong,
-    /// Nothing says when a request came.
+    /// The pattern has no time.
     NoTime,
-    /// Nothing says what was asked for.
+    /// The pattern has no request or target.
     NoRequest,
-    /// Nothing tells visitors apart.
+    /// The pattern has no client address.
     NoAddress,
-    /// Two fields follow each other without a sign between them.
+    /// Two fields are adjacent without a separator.
     NoSeparator,
-    /// The time has words that say no whole moment.
+    /// The time format is incomplete or has unknown directives.
     UnknownTime,
 }
 
-impl std::fmt::Display for PatternError {
+impl std::fmt::Display for LogPatternError {
     fn fmt(&self, formatter: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         formatter.write_str(match self {
             Self::TooLong => "the format is longer than 4096 bytes",
-            Self::NoTime => "the format has no time: %t, or $time_local, $time_iso8601 or $msec",
-            Self::NoRequest => "the format has no request: %r or %U, or $request or $request_uri",
+            Self::NoTime => "the format has no time; add %t, or $time_local, $time_iso8601 or $msec",
+            Self::NoRequest => "the format has no request; add %r or %U, or $request or $request_uri",
             Self::NoAddress => {
-                "the format has no address: %h or %{X-Forwarded-For}i, or $remote_addr or $http_x_forwarded_for"
+                "the format has no address; add %h or %{X-Forwarded-For}i, or $remote_addr or \
+                 $http_x_forwarded_for"
             }
-            Self::NoSeparator => "two fields of the format have nothing between them",
+            Self::NoSeparator => "the format has two adjacent fields without a separator",
             Self::UnknownTime => {
-                "the time of the format has no whole date and time of day, or words that are not known"
+                "the time in the format needs a full date and time of day, and only known strftime directives"
             }
         })
     }
 }
 
-impl std::error::Error for PatternError {}
+impl std::error::Error for LogPatternError {}
 
-impl FromStr for Pattern {
-    type Err = PatternError;
+impl FromStr for LogPattern {
+    type Err = LogPatternError;
 
-    /// Reads `%h %l %u %t "%r" %>s %b` or `$remote_addr - [$time_local] "$request" $status`, also as a whole directive of a
-    /// configuration.
-    fn from_str(written: &str) -> Result<Self, PatternError> {
+    /// Parses `%h %l %u %t "%r" %>s %b` or `$remote_addr - [$time_local] "$request" $status`, alone or as a complete
+    /// configuration directive.
+    fn from_str(written: &str) -> Result<Self, LogPatternError> {
         if written.len() > PATTERN_BYTES_MAX {
-            return Err(PatternError::TooLong);
+            return Err(LogPatternError::TooLong);
         }
-        let format = format_of(written);
-        let mut pieces = match format.contains('$') && !format.contains("%h") {
-            true => nginx(&format),
-            false => apache(&format),
+        let format = extract_format(written);
+        let mut tokens = match format.contains('$') && !format.contains("%h") {
+            true => parse_nginx(&format),
+            false => parse_apache(&format),
         };
         // `%U%q` and `$uri$is_args$args` are one target.
-        pieces.dedup_by(|next, piece| {
-            is_target(piece) && matches!(next, Piece::Field(None | Some(Field::Query)))
+        tokens.dedup_by(|next, token| {
+            is_target(token) && matches!(next, Token::Field(None | Some(Field::Query)))
         });
-        let has = |wanted: &[Field]| {
-            let is_wanted = |piece: &Piece| matches!(piece, Piece::Field(Some(field)) if wanted.contains(field));
-            pieces.iter().any(is_wanted)
+        let has = |alternatives: &[Field]| {
+            let is_match = |token: &Token| matches!(token, Token::Field(Some(field)) if alternatives.contains(field));
+            tokens.iter().any(is_match)
         };
-        let moment = moment_of(&pieces);
-        if !moment.is_empty() && !is_whole(&moment) {
-            return Err(PatternError::UnknownTime);
+        let time_parts = join_time_parts(&tokens);
+        if !time_parts.is_empty() && !is_complete_time_format(&time_parts) {
+            return Err(LogPatternError::UnknownTime);
         }
-        if moment.is_empty() && !has(&[Field::Time]) {
-            return Err(PatternError::NoTime);
+        if time_parts.is_empty() && !has(&[Field::Time]) {
+            return Err(LogPatternError::NoTime);
         }
-        if !has(&[Field::Request]) && !pieces.iter().any(is_target) {
-            return Err(PatternError::NoRequest);
+        if !has(&[Field::Request]) && !tokens.iter().any(is_target) {
+            return Err(LogPatternError::NoRequest);
         }
         if !has(&[Field::Address, Field::Peer, Field::Forwarded]) {
-            return Err(PatternError::NoAddress);
+            return Err(LogPatternError::NoAddress);
         }
         // A target begins with a slash.
-        let touches = |pair: &[Piece]| match pair {
+        let is_unseparated = |pair: &[Token]| match pair {
             [first, second] => !is_literal(first) && !is_literal(second) && !is_target(second),
             _ => false,
         };
-        if pieces.windows(2).any(touches) {
-            return Err(PatternError::NoSeparator);
+        if tokens.windows(2).any(is_unseparated) {
+            return Err(LogPatternError::NoSeparator);
         }
         Ok(Self {
             has_status: has(&[Field::Status]),
-            pieces,
-            moment,
+            tokens,
+            time_format: time_parts,
         })
     }
 }
 
-fn is_literal(piece: &Piece) -> bool {
-    matches!(piece, Piece::Literal(_))
+fn is_literal(token: &Token) -> bool {
+    matches!(token, Token::Literal(_))
 }
 
-fn is_target(piece: &Piece) -> bool {
+fn is_target(token: &Token) -> bool {
     matches!(
-        piece,
-        Piece::Field(Some(Field::Target | Field::AskedTarget))
+        token,
+        Token::Field(Some(Field::Target | Field::RequestedTarget))
     )
 }
 
-/// The parts of the time, one after the other.
-fn moment_of(pieces: &[Piece]) -> String {
-    let parts = pieces.iter().filter_map(|piece| match piece {
-        Piece::Moment(part) => Some(part.as_str()),
+/// Joins the parts of the time format with spaces.
+fn join_time_parts(tokens: &[Token]) -> String {
+    let parts = tokens.iter().filter_map(|token| match token {
+        Token::TimePart(part) => Some(part.as_str()),
         _ => None,
     });
     parts.collect::<Vec<_>>().join(" ")
 }
 
-/// True when a moment that is written so can be read again.
-fn is_whole(moment: &str) -> bool {
-    let written = strtime::format(moment, &Timestamp::UNIX_EPOCH.to_zoned(TimeZone::UTC));
-    written.is_ok_and(|written| parse_moment(moment, &written).is_some())
+/// Returns true if a time written in this format can be parsed back.
+fn is_complete_time_format(time_parts: &str) -> bool {
+    let written = strtime::format(time_parts, &Timestamp::UNIX_EPOCH.to_zoned(TimeZone::UTC));
+    written.is_ok_and(|written| parse_custom_time(time_parts, &written).is_some())
 }
 
-/// A time without a zone is UTC.
-fn parse_moment(moment: &str, written: &str) -> Option<UnixMillis> {
-    let parsed = strtime::parse(moment, written).ok()?;
+/// Parses a time in a `strftime` format. A time without a zone is UTC.
+fn parse_custom_time(time_parts: &str, written: &str) -> Option<UnixMillis> {
+    let parsed = strtime::parse(time_parts, written).ok()?;
     let timestamp = parsed.to_timestamp().ok().or_else(|| {
         let civil = parsed.to_datetime().ok()?;
         Offset::UTC.to_timestamp(civil).ok()
@@ -162,12 +163,13 @@ fn parse_moment(moment: &str, written: &str) -> Option<UnixMillis> {
     Some(UnixMillis(timestamp.as_millisecond()))
 }
 
-/// The text between the quotes of `LogFormat "…" name` or `log_format name '…' '…';`, else the text as it is.
-fn format_of(written: &str) -> String {
+/// Returns the quoted format of `LogFormat "…" name` or `log_format name '…' '…';`. Other text is taken as the format
+/// itself.
+fn extract_format(written: &str) -> String {
     let written = written.trim();
     let (directive, rest) = written.split_once(char::is_whitespace).unwrap_or_default();
     let format = if directive.eq_ignore_ascii_case("log_format") {
-        let quote = rest.chars().find(|sign| matches!(sign, '\'' | '"'));
+        let quote = rest.chars().find(|character| matches!(character, '\'' | '"'));
         rest.split(quote.unwrap_or('\''))
             .skip(1)
             .step_by(2)
@@ -181,36 +183,36 @@ fn format_of(written: &str) -> String {
     format.replace("\\\"", "\"").replace("\\t", "\t")
 }
 
-fn push_literal(pieces: &mut Vec<Piece>, more: &str) {
-    match pieces.last_mut() {
-        _ if more.is_empty() => {}
-        Some(Piece::Literal(literal)) => literal.push_str(more),
-        _ => pieces.push(Piece::Literal(more.to_owned())),
+fn push_literal(tokens: &mut Vec<Token>, suffix: &str) {
+    match tokens.last_mut() {
+        _ if suffix.is_empty() => {}
+        Some(Token::Literal(literal)) => literal.push_str(suffix),
+        _ => tokens.push(Token::Literal(suffix.to_owned())),
     }
 }
 
-fn nginx(format: &str) -> Vec<Piece> {
+fn parse_nginx(format: &str) -> Vec<Token> {
     let mut parts = format.split('$');
-    let mut pieces = Vec::new();
-    push_literal(&mut pieces, parts.next().unwrap_or_default());
+    let mut tokens = Vec::new();
+    push_literal(&mut tokens, parts.next().unwrap_or_default());
     for part in parts {
-        let is_sign = |letter: char| !letter.is_ascii_alphanumeric() && letter != '_';
+        let ends_name = |letter: char| !letter.is_ascii_alphanumeric() && letter != '_';
         let (name, rest) = match part.strip_prefix('{').and_then(|part| part.split_once('}')) {
             Some(braced) => braced,
-            None => part.split_at(part.find(is_sign).unwrap_or(part.len())),
+            None => part.split_at(part.find(ends_name).unwrap_or(part.len())),
         };
-        pieces.push(Piece::Field(Field::named(name)));
-        push_literal(&mut pieces, rest);
+        tokens.push(Token::Field(Field::from_name(name)));
+        push_literal(&mut tokens, rest);
     }
-    pieces
+    tokens
 }
 
-fn apache(format: &str) -> Vec<Piece> {
-    let mut pieces = Vec::new();
+fn parse_apache(format: &str) -> Vec<Token> {
+    let mut tokens = Vec::new();
     let mut rest = format;
     while let Some((literal, directive)) = rest.split_once('%') {
-        push_literal(&mut pieces, literal);
-        // Which statuses it is logged for, and whether the first or the last request is meant.
+        push_literal(&mut tokens, literal);
+        // Skip the modifiers that select statuses, or the original or final request.
         let is_condition = |letter: char| matches!(letter, '<' | '>' | '!' | ',' | '0'..='9');
         let directive = directive.trim_start_matches(is_condition);
         let (name, directive) = match directive
@@ -225,17 +227,17 @@ fn apache(format: &str) -> Vec<Piece> {
         rest = letters.as_str();
         let field = match letter {
             Some('%') => {
-                push_literal(&mut pieces, "%");
+                push_literal(&mut tokens, "%");
                 continue;
             }
             Some('t') if name.is_empty() => {
-                push_literal(&mut pieces, "[");
-                pieces.push(Piece::Field(Some(Field::Time)));
-                push_literal(&mut pieces, "]");
+                push_literal(&mut tokens, "[");
+                tokens.push(Token::Field(Some(Field::Time)));
+                push_literal(&mut tokens, "]");
                 continue;
             }
             Some('t') => {
-                pieces.push(time_piece(name));
+                tokens.push(time_token(name));
                 continue;
             }
             Some('h' | 'a') => Some(Field::Address),
@@ -245,25 +247,25 @@ fn apache(format: &str) -> Vec<Piece> {
             Some('U') => Some(Field::Target),
             Some('q') => Some(Field::Query),
             Some('s') => Some(Field::Status),
-            Some('i') => Field::named(name),
+            Some('i') => Field::from_name(name),
             _ => None,
         };
-        pieces.push(Piece::Field(field));
+        tokens.push(Token::Field(field));
     }
-    push_literal(&mut pieces, rest);
-    pieces
+    push_literal(&mut tokens, rest);
+    tokens
 }
 
-/// `sec` and its kind are numbers since 1970; anything else is in the words of `strftime`, perhaps in several parts:
-/// `%{%d/%b/%Y:%T}t.%{msec_frac}t %{%z}t`.
-fn time_piece(name: &str) -> Piece {
+/// Converts a `%{…}t` directive. `sec`, `msec` and `usec` are Unix times. Anything else is a `strftime` format,
+/// possibly in several parts: `%{%d/%b/%Y:%T}t.%{msec_frac}t %{%z}t`.
+fn time_token(name: &str) -> Token {
     let name = name.strip_prefix("begin:").unwrap_or(name);
     let name = name.strip_prefix("end:").unwrap_or(name);
     match name {
-        "sec" | "msec" | "usec" => Piece::Field(Some(Field::Time)),
-        "msec_frac" | "usec_frac" => Piece::Moment("%f".to_owned()),
-        // What a locale makes of them; servers run in that of C.
-        _ => Piece::Moment(
+        "sec" | "msec" | "usec" => Token::Field(Some(Field::Time)),
+        "msec_frac" | "usec_frac" => Token::TimePart("%f".to_owned()),
+        // Expand the locale-dependent directives as in the C locale, which servers use.
+        _ => Token::TimePart(
             name.replace("%c", "%a %b %e %T %Y")
                 .replace("%x", "%D")
                 .replace("%X", "%T")
@@ -272,36 +274,36 @@ fn time_piece(name: &str) -> Piece {
     }
 }
 
-impl Pattern {
-    /// Reads a line; what follows the last piece is ignored.
+impl LogPattern {
+    /// Parses a line. Text after the last token is ignored.
     pub(crate) fn read<'a>(&self, line: &'a [u8]) -> Option<Line<'a>> {
-        let mut draft = Draft::default();
+        let mut builder = LineBuilder::default();
         if !self.has_status {
-            draft.set(Field::Status, "200".into());
+            builder.set(Field::Status, "200".into());
         }
         let mut rest = line;
-        let mut moment = String::new();
-        let mut pieces = self.pieces.iter().peekable();
+        let mut time_parts = String::new();
+        let mut tokens = self.tokens.iter().peekable();
         let mut is_quoted = false;
-        while let Some(piece) = pieces.next() {
-            match piece {
-                Piece::Literal(literal) => {
+        while let Some(token) = tokens.next() {
+            match token {
+                Token::Literal(literal) => {
                     rest = rest.strip_prefix(literal.as_bytes())?;
                     is_quoted = literal.ends_with('"');
                 }
-                Piece::Moment(part) => {
-                    let end = match pieces.peek() {
-                        Some(Piece::Literal(next)) => end_of_moment(rest, next, part)?,
+                Token::TimePart(part) => {
+                    let end = match tokens.peek() {
+                        Some(Token::Literal(next)) => time_part_end(rest, next, part)?,
                         _ => rest.len(),
                     };
                     let (value, after) = rest.split_at_checked(end)?;
                     rest = after;
-                    moment.extend((!moment.is_empty()).then_some(' '));
-                    moment.push_str(&text(value));
+                    time_parts.extend((!time_parts.is_empty()).then_some(' '));
+                    time_parts.push_str(&text(value));
                 }
-                Piece::Field(field) => {
-                    let end = match pieces.peek() {
-                        Some(Piece::Literal(next)) => end_of(rest, next, *field, is_quoted)?,
+                Token::Field(field) => {
+                    let end = match tokens.peek() {
+                        Some(Token::Literal(next)) => value_end(rest, next, *field, is_quoted)?,
                         Some(_) => memchr::memchr(b'/', rest)?,
                         None if *field == Some(Field::Status) => {
                             memchr::memchr(b' ', rest).unwrap_or(rest.len())
@@ -311,28 +313,28 @@ impl Pattern {
                     let (value, after) = rest.split_at_checked(end)?;
                     rest = after;
                     if let Some(field) = field {
-                        draft.set(*field, unescaped(value));
+                        builder.set(*field, unescaped(value));
                     }
                 }
             }
         }
-        if !self.moment.is_empty() {
-            draft.time = parse_moment(&self.moment, &moment);
+        if !self.time_format.is_empty() {
+            builder.time = parse_custom_time(&self.time_format, &time_parts);
         }
-        draft.finish()
+        builder.finish()
     }
 }
 
-/// Where a part of the time ends; what follows it in the pattern may stand within it, too.
-fn end_of_moment(rest: &[u8], next: &str, part: &str) -> Option<usize> {
+/// Returns the end of a time part. The following literal may also occur inside the part.
+fn time_part_end(rest: &[u8], next: &str, part: &str) -> Option<usize> {
     memmem::find_iter(rest, next.as_bytes()).find(|end| {
         let value = rest.get(..*end).unwrap_or_default();
         strtime::parse(part, text(value).as_bytes()).is_ok()
     })
 }
 
-/// Where a value ends: before what follows it in the pattern.
-fn end_of(rest: &[u8], next: &str, field: Option<Field>, is_quoted: bool) -> Option<usize> {
+/// Returns the end of a value, which is where the next literal begins.
+fn value_end(rest: &[u8], next: &str, field: Option<Field>, is_quoted: bool) -> Option<usize> {
     if is_quoted && next.starts_with('"') {
         let mut is_escaped = false;
         return rest.iter().position(|byte| {
@@ -347,7 +349,7 @@ fn end_of(rest: &[u8], next: &str, field: Option<Field>, is_quoted: bool) -> Opt
             let value = rest.get(..*end);
             value.and_then(parse_time).is_some()
         }),
-        // A list of addresses has blanks behind its commas.
+        // A list of addresses has spaces after its commas.
         Some(Field::Address | Field::Peer | Field::Forwarded) => {
             ends.find(|end| !rest.get(..*end).is_some_and(|value| value.ends_with(b",")))
         }
@@ -362,17 +364,17 @@ mod tests {
     const TIME: UnixMillis = UnixMillis(1_773_136_800_000);
 
     #[track_caller]
-    fn check(format: &str, line: &str, expect: (&str, &str, &str)) {
-        let pattern: Pattern = format.parse().unwrap();
+    fn check(format: &str, line: &str, expected: (&str, &str, &str)) {
+        let pattern: LogPattern = format.parse().unwrap();
         let line = pattern.read(line.as_bytes()).unwrap();
         assert_eq!(line.time.0 / 1000, TIME.0 / 1000, "{format}");
         let address = line.address.unwrap().to_string();
         let agent = line.user_agent.as_deref().unwrap_or("none");
-        assert_eq!((&*address, &*line.target, agent), expect, "{format}");
+        assert_eq!((&*address, &*line.target, agent), expected, "{format}");
     }
 
     #[test]
-    fn the_words_of_apache_and_nginx_are_understood() {
+    fn apache_and_nginx_syntax_is_supported() {
         check(
             r#"%h %l %u %t "%r" %>s %b "%{Referer}i" "%{User-Agent}i""#,
             r#"192.0.2.1 - two words [10/Mar/2026:10:00:00 +0000] "GET /\"a\" HTTP/1.1" 200 17 "-" "Firefox \"x\"""#,
@@ -427,23 +429,23 @@ mod tests {
     }
 
     #[test]
-    fn a_pattern_that_cannot_count_is_refused() {
-        let check = |format: &str, expect: PatternError| {
-            assert_eq!(format.parse::<Pattern>(), Err(expect), "{format}");
+    fn unusable_pattern_is_rejected() {
+        let check = |format: &str, expected: LogPatternError| {
+            assert_eq!(format.parse::<LogPattern>(), Err(expected), "{format}");
         };
-        check("", PatternError::NoTime);
-        check("%h \"%r\"", PatternError::NoTime);
-        check("%h %t", PatternError::NoRequest);
-        check("%h %{%H:%M}t \"%r\"", PatternError::UnknownTime);
-        check("%h %{%Q!}t \"%r\"", PatternError::UnknownTime);
-        check("%t \"%r\"", PatternError::NoAddress);
-        check("$remote_addr$msec $request", PatternError::NoSeparator);
-        check(&"x".repeat(5_000), PatternError::TooLong);
+        check("", LogPatternError::NoTime);
+        check("%h \"%r\"", LogPatternError::NoTime);
+        check("%h %t", LogPatternError::NoRequest);
+        check("%h %{%H:%M}t \"%r\"", LogPatternError::UnknownTime);
+        check("%h %{%Q!}t \"%r\"", LogPatternError::UnknownTime);
+        check("%t \"%r\"", LogPatternError::NoAddress);
+        check("$remote_addr$msec $request", LogPatternError::NoSeparator);
+        check(&"x".repeat(5_000), LogPatternError::TooLong);
     }
 
     #[test]
-    fn a_line_of_another_form_is_not_read() {
-        let pattern: Pattern = "%h %t \"%r\" %>s".parse().unwrap();
+    fn line_in_another_format_is_rejected() {
+        let pattern: LogPattern = "%h %t \"%r\" %>s".parse().unwrap();
         for line in [
             "",
             "x",

@@ -1,37 +1,37 @@
-//! Forms of balancers, proxies and buckets that a [`Pattern`] describes.
+//! The formats of load balancers, proxies and storage buckets that a [`LogPattern`] can describe.
 
 use std::{borrow::Cow, sync::LazyLock};
 
 use memchr::{memchr, memmem};
 
-use super::{classic::is_host, pattern::Pattern};
+use super::{classic::is_host, pattern::LogPattern};
 use crate::{
     Line,
-    addresses::{client_of, is_list},
+    addresses::{find_client, is_list},
     text::text,
 };
 
-/// Application and classic load balancers of Amazon.
-static BALANCER: LazyLock<[Pattern; 2]> = LazyLock::new(|| {
+/// Amazon's Application and Classic Load Balancers.
+static BALANCER: LazyLock<[LogPattern; 2]> = LazyLock::new(|| {
     let classic = "$time_iso8601 $name $remote_addr $target $a $b $c $status $d $e $f \"$request\" \"$http_user_agent\"";
     [&format!("$kind {classic}"), classic].map(built_in)
 });
 /// Amazon's S3.
-static BUCKET: LazyLock<Pattern> = LazyLock::new(|| {
+static BUCKET: LazyLock<LogPattern> = LazyLock::new(|| {
     built_in(
         "$owner $host [$time_local] $remote_addr $requester $id $operation $key \"$request\" $status $error $bytes $size \
          $total $turn \"$http_referer\" \"$http_user_agent\"",
     )
 });
-/// HAProxy's `option httplog`. Headers that it captures stand behind the queues.
-static HAPROXY: LazyLock<Pattern> = LazyLock::new(|| {
+/// HAProxy's `option httplog`. Captured headers follow the queues.
+static HAPROXY: LazyLock<LogPattern> = LazyLock::new(|| {
     built_in(
         "$remote_addr [$time_local] $frontend $backend $timers $status $bytes $cookie $cookies $flags $connections $queues \
          \"$request\"",
     )
 });
-/// nginx Proxy Manager, for hosts that it passes on and for others.
-static PROXY_MANAGER: LazyLock<[Pattern; 2]> = LazyLock::new(|| {
+/// nginx Proxy Manager, for proxied hosts and for other hosts.
+static PROXY_MANAGER: LazyLock<[LogPattern; 2]> = LazyLock::new(|| {
     let begin = "$status - $request_method $scheme $host \"$request_uri\" [Client $remote_addr] [Length $bytes] [Gzip $ratio]";
     let end = "\"$http_user_agent\" \"$http_referer\"";
     [
@@ -41,9 +41,9 @@ static PROXY_MANAGER: LazyLock<[Pattern; 2]> = LazyLock::new(|| {
     .map(built_in)
 });
 
-fn built_in(format: impl AsRef<str>) -> Pattern {
+fn built_in(format: impl AsRef<str>) -> LogPattern {
     let pattern = format.as_ref().parse();
-    pattern.expect("the patterns of this file have all that they need, as its tests show")
+    pattern.expect("the built-in patterns are valid and tested")
 }
 
 pub(crate) fn read_balancer(line: &[u8]) -> Option<Line<'_>> {
@@ -55,11 +55,11 @@ pub(crate) fn read_proxy_manager(line: &[u8]) -> Option<Line<'_>> {
     PROXY_MANAGER.iter().find_map(|pattern| pattern.read(line))
 }
 
-/// A bucket's path stands in front of the object's where the client asked so.
+/// Parses an S3 line and strips the bucket name from a path-style request.
 pub(crate) fn read_bucket(line: &[u8]) -> Option<Line<'_>> {
     let mut read = BUCKET.read(line)?;
     if memmem::find(line, b".GET.OBJECT ").is_none() {
-        // A question about the bucket, no visit of a page.
+        // This is an operation on the bucket, not a page view.
         read.method = "".into();
     }
     let path = read.target.strip_prefix('/');
@@ -70,18 +70,18 @@ pub(crate) fn read_bucket(line: &[u8]) -> Option<Line<'_>> {
     Some(read)
 }
 
-/// The client stands before the time, behind whatever a system's log puts first.
+/// Parses an HAProxy line. The client comes just before the time, after any system log prefix.
 pub(crate) fn read_haproxy(line: &[u8]) -> Option<Line<'_>> {
     let time = memmem::find(line, b" [")?;
     let head = line.get(..time)?;
     let begin = memchr::memrchr(b' ', head).map_or(0, |blank| blank + 1);
     let mut read = HAPROXY.read(line.get(begin..)?)?;
-    // Its port follows without brackets, also where the address has colons of its own.
+    // The port follows without brackets, even for an IPv6 address.
     let client = head.get(begin..)?;
     let client = client.get(..memchr::memrchr(b':', client)?)?;
     let mut forwarded: &[u8] = b"";
-    for value in captured(line.get(time..)?) {
-        // Captured headers have no names, but each has its own look.
+    for value in captured_headers(line.get(time..)?) {
+        // Captured headers have no names, so they are recognized by their values.
         if is_list(value) {
             forwarded = value;
         } else if memmem::find(value, b"://").is_some_and(|scheme| scheme < 6) {
@@ -93,13 +93,13 @@ pub(crate) fn read_haproxy(line: &[u8]) -> Option<Line<'_>> {
             read.user_agent = Some(text(value));
         }
     }
-    read.address = client_of([forwarded, client].into_iter());
+    read.address = find_client([forwarded, client].into_iter());
     read.name = Cow::Borrowed("");
     read.address.is_some().then_some(read)
 }
 
-/// `… 0/0 {shop.example|Mozilla/5.0} {} "GET / HTTP/1.1"`: the headers of the request.
-fn captured(rest: &[u8]) -> impl Iterator<Item = &[u8]> {
+/// Returns the captured request headers in `… 0/0 {shop.example|Mozilla/5.0} {} "GET / HTTP/1.1"`.
+fn captured_headers(rest: &[u8]) -> impl Iterator<Item = &[u8]> {
     let before = memchr(b'"', rest).and_then(|quote| rest.get(..quote));
     let group = before.and_then(|before| {
         let inner = before.get(memmem::find(before, b" {")? + 2..)?;
@@ -116,13 +116,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn balancers_and_buckets_have_forms_of_their_own() {
-        let check = |line: Option<Line<'_>>, expect: (&str, &str, &str)| {
+    fn load_balancer_and_bucket_formats_are_parsed() {
+        let check = |line: Option<Line<'_>>, expected: (&str, &str, &str)| {
             let line = line.unwrap();
             assert_eq!(line.address, "203.0.113.7".parse().ok());
             assert_eq!(line.status, 200);
             assert_eq!(line.user_agent.as_deref(), Some("Mozilla/5.0 (X11)"));
-            assert_eq!((&*line.method, &*line.host, &*line.target), expect);
+            assert_eq!((&*line.method, &*line.host, &*line.target), expected);
         };
         check(
             read_balancer(br#"h2 2026-03-10T10:00:00.186641Z app/web/50dc6c495c0c9188 203.0.113.7:2817 10.0.0.1:80 0.000 0.001 0.000 200 200 34 366 "GET https://shop.example:443/a?b HTTP/2.0" "Mozilla/5.0 (X11)" ECDHE-RSA TLSv1.2 arn:aws "Root=1-5" "shop.example""#),
@@ -147,16 +147,16 @@ mod tests {
             read_bucket(object.as_bytes()),
             ("GET", "shop.example", "/index.html"),
         );
-        let question = bucket("REST.GET.VERSIONING", "/shop.example?versioning");
+        let bucket_operation = bucket("REST.GET.VERSIONING", "/shop.example?versioning");
         check(
-            read_bucket(question.as_bytes()),
+            read_bucket(bucket_operation.as_bytes()),
             ("", "shop.example", "/shop.example?versioning"),
         );
     }
 
     #[test]
-    fn haproxy_is_read_with_its_head_and_the_headers_that_it_captures() {
-        let check = |line: &str, expect: [&str; 5]| {
+    fn haproxy_is_parsed_with_prefix_and_captured_headers() {
+        let check = |line: &str, expected: [&str; 5]| {
             let line = read_haproxy(line.as_bytes()).unwrap();
             assert_eq!(line.time, UnixMillis(1_773_136_800_655));
             assert_eq!((&*line.method, line.status), ("GET", 200));
@@ -164,7 +164,7 @@ mod tests {
             let referrer = line.referrer.as_deref().unwrap_or("none");
             let agent = line.user_agent.as_deref().unwrap_or("none");
             let found = [&*address, &*line.host, &*line.target, referrer, agent];
-            assert_eq!(found, expect);
+            assert_eq!(found, expected);
         };
         let rest = "[10/Mar/2026:10:00:00.655] http-in static/srv1 10/0/30/69/109 200 2750 - - ---- 1/1/1/1/0 0/0";
         let request = "\"GET /a?b HTTP/1.1\"";
@@ -188,16 +188,16 @@ mod tests {
                 "Mozilla/5.0 (X11; Linux)",
             ],
         );
-        let refused = "8.8.8.8:1 [10/Mar/2026:10:00:00.655] http-in http-in/<NOSRV> -1/-1/-1/-1/0 -1 0 - - PR-- 1/1/0/0/0 0/0 \"<BADREQ>\"";
-        assert!(!read_haproxy(refused.as_bytes()).unwrap().is_page_view());
+        let bad_request = "8.8.8.8:1 [10/Mar/2026:10:00:00.655] http-in http-in/<NOSRV> -1/-1/-1/-1/0 -1 0 - - PR-- 1/1/0/0/0 0/0 \"<BADREQ>\"";
+        assert!(!read_haproxy(bad_request.as_bytes()).unwrap().is_page_view());
     }
 
     #[test]
     fn proxy_manager_is_read_for_both_kinds_of_host() {
         for upstream in ["- 200 ", "HIT - "] {
-            for (before, behind) in [(upstream, " [Sent-to 10.0.0.2]"), ("", "")] {
+            for (before, suffix) in [(upstream, " [Sent-to 10.0.0.2]"), ("", "")] {
                 let line = format!(
-                    "[10/Mar/2026:10:00:00 +0000] {before}200 - GET https shop.example \"/a?b\" [Client 8.8.8.8] [Length 5] [Gzip -]{behind} \"Mozilla/5.0 (X11)\" \"-\""
+                    "[10/Mar/2026:10:00:00 +0000] {before}200 - GET https shop.example \"/a?b\" [Client 8.8.8.8] [Length 5] [Gzip -]{suffix} \"Mozilla/5.0 (X11)\" \"-\""
                 );
                 let read = read_proxy_manager(line.as_bytes()).unwrap();
                 assert_eq!(read.time, UnixMillis(1_773_136_800_000), "{line}");

@@ -1,4 +1,4 @@
-//! One JSON object a line: Caddy, Traefik, nginx with a format of its own, CloudFront, load balancers.
+//! One JSON object per line: Caddy, Traefik, nginx with a custom format, CloudFront and load balancers.
 
 use std::{borrow::Cow, fmt};
 
@@ -7,15 +7,16 @@ use serde::de::{self, DeserializeSeed, Deserializer, MapAccess, SeqAccess, Visit
 
 use crate::{
     Line,
-    draft::Draft,
-    field::{Field, lack_among},
+    line_builder::LineBuilder,
+    field::{Field, describe_missing},
 };
 
-/// Caddy's objects are three deep.
+/// The maximum nesting depth. Caddy's objects are three levels deep.
 const DEPTH_MAX: usize = 5;
 
-/// Objects that tell of the machine, of the log's file or of who answered: they have addresses and paths of their own.
-const OF_THE_MACHINE: [&str; 7] = [
+/// Objects that describe the machine, the log file or the upstream. Their addresses and paths are not those of the
+/// request.
+const IGNORED_OBJECTS: [&str; 7] = [
     "agent",
     "destination",
     "file",
@@ -25,39 +26,39 @@ const OF_THE_MACHINE: [&str; 7] = [
     "upstream",
 ];
 
-/// What a line in JSON is.
-pub(crate) enum Found<'a> {
+/// The content of a JSON line.
+pub(crate) enum JsonLine<'a> {
     Line(Line<'a>),
-    /// A line of another form that a container's log wraps.
+    /// A line in another format, wrapped by a container log.
     Wrapped(Cow<'a, str>),
 }
 
-/// Reads an object; `stamp` is the time that stands before it.
-pub(crate) fn read(line: &[u8], stamp: Option<UnixMillis>) -> Option<Found<'_>> {
-    let mut draft = Draft::default();
-    draft.stamp = stamp;
+/// Parses an object. `prefix_time` is the time in the line's prefix.
+pub(crate) fn read(line: &[u8], prefix_time: Option<UnixMillis>) -> Option<JsonLine<'_>> {
+    let mut builder = LineBuilder::default();
+    builder.prefix_time = prefix_time;
     let mut json = serde_json::Deserializer::from_slice(line);
-    let object = Value {
-        draft: &mut draft,
+    let object = FieldVisitor {
+        builder: &mut builder,
         name: "",
         field: None,
         depth: 0,
     };
     object.deserialize(&mut json).ok()?;
     json.end().ok()?;
-    let wrapped = draft.wrapped.take();
-    match draft.finish() {
-        Some(line) => Some(Found::Line(line)),
-        None => wrapped.map(Found::Wrapped),
+    let wrapped = builder.wrapped.take();
+    match builder.finish() {
+        Some(line) => Some(JsonLine::Line(line)),
+        None => wrapped.map(JsonLine::Wrapped),
     }
 }
 
-/// What an object that is not read lacks to tell of a request.
-pub(crate) fn lack(object: &[u8]) -> Option<String> {
+/// Describes the required fields that an object does not have.
+pub(crate) fn missing_fields(object: &[u8]) -> Option<String> {
     let object: serde_json::Value = serde_json::from_slice(object).ok()?;
     let mut names = Vec::new();
     add_names(&object, &mut names);
-    lack_among(names.iter().copied())
+    describe_missing(names.iter().copied())
 }
 
 fn add_names<'v>(value: &'v serde_json::Value, names: &mut Vec<&'v str>) {
@@ -67,24 +68,24 @@ fn add_names<'v>(value: &'v serde_json::Value, names: &mut Vec<&'v str>) {
     }
 }
 
-/// Reads a value into the draft, if its name is known.
-struct Value<'d, 'n, 'a> {
-    draft: &'d mut Draft<'a>,
+/// A visitor that stores a value in the builder if its name is known.
+struct FieldVisitor<'d, 'n, 'a> {
+    builder: &'d mut LineBuilder<'a>,
     name: &'n str,
     field: Option<Field>,
     depth: usize,
 }
 
-impl<'a> Value<'_, '_, 'a> {
+impl<'a> FieldVisitor<'_, '_, 'a> {
     fn set<E>(self, value: Cow<'a, str>) -> Result<(), E> {
         if let Some(field) = self.field {
-            self.draft.set(field, value);
+            self.builder.set(field, value);
         }
         Ok(())
     }
 }
 
-impl<'a> DeserializeSeed<'a> for Value<'_, '_, 'a> {
+impl<'a> DeserializeSeed<'a> for FieldVisitor<'_, '_, 'a> {
     type Value = ();
 
     fn deserialize<D: Deserializer<'a>>(self, deserializer: D) -> Result<(), D::Error> {
@@ -92,11 +93,11 @@ impl<'a> DeserializeSeed<'a> for Value<'_, '_, 'a> {
     }
 }
 
-impl<'a> Visitor<'a> for Value<'_, '_, 'a> {
+impl<'a> Visitor<'a> for FieldVisitor<'_, '_, 'a> {
     type Value = ();
 
     fn expecting(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        formatter.write_str("an object of a log")
+        formatter.write_str("a log object")
     }
 
     fn visit_borrowed_str<E: de::Error>(self, value: &'a str) -> Result<(), E> {
@@ -127,11 +128,11 @@ impl<'a> Visitor<'a> for Value<'_, '_, 'a> {
         Ok(())
     }
 
-    /// Caddy lists the values of each header; the first counts.
+    /// Caddy logs each header as a list of values; the first is used.
     fn visit_seq<S: SeqAccess<'a>>(self, mut values: S) -> Result<(), S::Error> {
         while values
-            .next_element_seed(Value {
-                draft: &mut *self.draft,
+            .next_element_seed(FieldVisitor {
+                builder: &mut *self.builder,
                 depth: self.depth + 1,
                 ..self
             })?
@@ -142,19 +143,19 @@ impl<'a> Visitor<'a> for Value<'_, '_, 'a> {
 
     fn visit_map<M: MapAccess<'a>>(self, mut map: M) -> Result<(), M::Error> {
         if self.depth > DEPTH_MAX {
-            return Err(de::Error::custom("too deep"));
+            return Err(de::Error::custom("nested too deeply"));
         }
         while let Some(name) = map.next_key::<Cow<'a, str>>()? {
-            // What the server answered has a date and a host, too.
-            let is_answer = name.starts_with("resp") && name.ends_with("headers");
-            if is_answer || OF_THE_MACHINE.contains(&self.name) {
+            // Skip the response headers, which also have a date and a host.
+            let is_response_headers = name.starts_with("resp") && name.ends_with("headers");
+            if is_response_headers || IGNORED_OBJECTS.contains(&self.name) {
                 map.next_value::<de::IgnoredAny>()?;
                 continue;
             }
             let field =
-                Field::named(&name).or_else(|| Field::named(&format!("{}.{name}", self.name)));
-            map.next_value_seed(Value {
-                draft: &mut *self.draft,
+                Field::from_name(&name).or_else(|| Field::from_name(&format!("{}.{name}", self.name)));
+            map.next_value_seed(FieldVisitor {
+                builder: &mut *self.builder,
                 name: &name,
                 field,
                 depth: self.depth + 1,
@@ -169,7 +170,7 @@ mod tests {
     use super::*;
 
     fn check(json: &str, host: &str, agent: &str) {
-        let Some(Found::Line(line)) = read(json.as_bytes(), None) else {
+        let Some(JsonLine::Line(line)) = read(json.as_bytes(), None) else {
             panic!("not understood: {json}");
         };
         assert_eq!(line.time, UnixMillis(1_773_136_800_127), "{json}");
@@ -185,7 +186,7 @@ mod tests {
     }
 
     #[test]
-    fn each_servers_names_are_understood() {
+    fn field_names_of_each_server_are_recognized() {
         check(
             r#"{"level":"info","ts":1773136800.1276934,"logger":"http.log.access","msg":"handled request","request":{"remote_ip":"203.0.113.7","remote_port":"41342","client_ip":"203.0.113.7","proto":"HTTP/2.0","method":"GET","host":"shop.example:8443","uri":"/a?b=c","headers":{"User-Agent":["Mozilla/5.0 \"x\""],"Referer":["https://friend.example/"]},"tls":{"resumed":false,"version":772}},"bytes_read":0,"duration":0.000929675,"size":10900,"status":200,"resp_headers":{"Server":["Caddy"],"Date":["Mon, 01 Jan 2024 00:00:00 GMT"]}}"#,
             "shop.example",
@@ -224,7 +225,7 @@ mod tests {
     }
 
     #[test]
-    fn whom_the_server_believes_to_be_the_client_stands_before_whom_it_heard() {
+    fn client_address_takes_precedence_over_the_peer() {
         for addresses in [
             r#""remote_ip":"198.51.100.9","client_ip":"203.0.113.7""#,
             r#""client_ip":"203.0.113.7","remote_ip":"198.51.100.9""#,
@@ -232,7 +233,7 @@ mod tests {
         ] {
             let json =
                 format!(r#"{{"ts":1773136800,{addresses},"method":"GET","uri":"/","status":200}}"#);
-            let Some(Found::Line(line)) = read(json.as_bytes(), None) else {
+            let Some(JsonLine::Line(line)) = read(json.as_bytes(), None) else {
                 panic!("not understood: {json}");
             };
             assert_eq!(line.address, "203.0.113.7".parse().ok(), "{json}");
@@ -240,17 +241,17 @@ mod tests {
     }
 
     #[test]
-    fn what_was_asked_for_stands_before_what_the_server_made_of_it() {
-        for asked in [
+    fn requested_target_takes_precedence_over_the_rewritten_one() {
+        for target_fields in [
             r#""uri":"/index.php","request_uri":"/blog/1?x""#,
             r#""request_uri":"/blog/1?x","uri":"/index.php""#,
             r#""request":"/blog/1","args":"x""#,
             r#""request":"GET /blog/1?x HTTP/2.0","uri":"/index.php""#,
         ] {
             let json = format!(
-                r#"{{"date":"2026-03-10T10:00:00Z","remote_addr":"203.0.113.7","request_method":"GET",{asked},"status":"200"}}"#
+                r#"{{"date":"2026-03-10T10:00:00Z","remote_addr":"203.0.113.7","request_method":"GET",{target_fields},"status":"200"}}"#
             );
-            let Some(Found::Line(line)) = read(json.as_bytes(), None) else {
+            let Some(JsonLine::Line(line)) = read(json.as_bytes(), None) else {
                 panic!("not understood: {json}");
             };
             assert_eq!(
@@ -262,7 +263,7 @@ mod tests {
     }
 
     #[test]
-    fn names_that_people_choose_are_understood() {
+    fn custom_field_names_are_recognized() {
         for json in [
             r#"{"time":"[10/Mar/2026:10:00:00.127 +0000]","real_ip":"203.0.113.7","method":"GET","uri":"/a?b=c","code":200,"ua":"Mozilla/5.0","referer":"https://friend.example/"}"#,
             r#"{"start_time":"2026-03-10T10:00:00.127Z","downstream_remote_address":"203.0.113.7:4711","upstream":{"address":"10.0.0.9"},"method":"GET","path":"/a?b=c","response_code":200,"user_agent":"Mozilla/5.0","referer":"https://friend.example/"}"#,
@@ -274,26 +275,26 @@ mod tests {
     }
 
     #[test]
-    fn an_object_without_a_visitors_address_is_refused_with_its_reason() {
+    fn object_without_an_address_is_rejected_with_a_reason() {
         let json = br#"{"request":{"method":"GET","uri":"/"},"status":200,"ts":1773136800,"who":"203.0.113.7"}"#;
         assert!(read(json, None).is_none());
         let names = "no visitor's address in request, method, uri, status, ts, who";
-        assert_eq!(lack(json).as_deref(), Some(names));
-        assert_eq!(lack(br#"{"ts":"#), None);
+        assert_eq!(missing_fields(json).as_deref(), Some(names));
+        assert_eq!(missing_fields(br#"{"ts":"#), None);
     }
 
     #[test]
-    fn a_containers_log_wraps_lines() {
+    fn container_log_wraps_a_line() {
         let json =
             r#"{"log":"192.0.2.1 - - [\"x\"\n","stream":"stdout","time":"2026-03-10T10:00:00Z"}"#;
-        let Some(Found::Wrapped(line)) = read(json.as_bytes(), None) else {
-            panic!("no line within");
+        let Some(JsonLine::Wrapped(line)) = read(json.as_bytes(), None) else {
+            panic!("expected a wrapped line");
         };
         assert_eq!(line, "192.0.2.1 - - [\"x\"\n");
     }
 
     #[test]
-    fn other_objects_are_no_lines() {
+    fn other_objects_are_rejected() {
         for json in [
             "{}",
             "[]",

@@ -1,4 +1,4 @@
-//! The forms of access logs, one file each.
+//! The access log formats, one per file.
 
 pub(crate) mod classic;
 pub(crate) mod columns;

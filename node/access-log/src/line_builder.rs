@@ -1,4 +1,4 @@
-//! Gathers the fields of a line, in any order.
+//! A builder that collects the fields of a line in any order.
 
 use std::{borrow::Cow, net::IpAddr};
 
@@ -7,13 +7,13 @@ use ringtail_proto::UnixMillis;
 use crate::{
     Line, addresses,
     field::Field,
-    text::none_for_dash,
+    text::dash_to_empty,
     time::{parse_date_and_time, parse_time},
 };
 
-/// What is known of a line so far. A field that comes twice counts as it came first.
+/// The fields of a line that were parsed so far. If a field occurs twice, the first value wins.
 #[derive(Default)]
-pub(crate) struct Draft<'a> {
+pub(crate) struct LineBuilder<'a> {
     pub(crate) time: Option<UnixMillis>,
     time_of_day: Option<Cow<'a, str>>,
     date: Option<Cow<'a, str>>,
@@ -29,14 +29,14 @@ pub(crate) struct Draft<'a> {
     pub(crate) referrer: Option<Cow<'a, str>>,
     pub(crate) user_agent: Option<Cow<'a, str>>,
     pub(crate) wrapped: Option<Cow<'a, str>>,
-    /// The time that stands before the line, for one that has none itself.
-    pub(crate) stamp: Option<UnixMillis>,
+    /// The time from the line's prefix, used if the line has no time of its own.
+    pub(crate) prefix_time: Option<UnixMillis>,
 }
 
-impl<'a> Draft<'a> {
-    /// Takes a field as the log writes it, without quotes and escapes.
+impl<'a> LineBuilder<'a> {
+    /// Sets a field to its logged value, with quotes and escapes already removed.
     pub(crate) fn set(&mut self, field: Field, value: Cow<'a, str>) {
-        let place = match field {
+        let slot = match field {
             Field::Time => {
                 if self.time.is_none() {
                     self.time = parse_time(value.as_bytes());
@@ -44,9 +44,9 @@ impl<'a> Draft<'a> {
                 &mut self.time_of_day
             }
             Field::Status => {
-                // Requests without an answer have none, and other things than an answer have codes, too.
-                let is_answer = self.status.is_some_and(|status| status >= 100);
-                if !is_answer {
+                // A request without a response has no status, and a log may contain codes other than the HTTP status.
+                let has_http_status = self.status.is_some_and(|status| status >= 100);
+                if !has_http_status {
                     let found = match value.trim() {
                         "-" | "-1" => Some(0),
                         digits => digits.parse().ok(),
@@ -55,12 +55,12 @@ impl<'a> Draft<'a> {
                 }
                 return;
             }
-            Field::AskedHost | Field::AskedTarget if is_none(&value) => return,
-            Field::AskedHost => {
+            Field::RequestedHost | Field::RequestedTarget if is_missing(&value) => return,
+            Field::RequestedHost => {
                 self.host = Some(value);
                 return;
             }
-            Field::AskedTarget => {
+            Field::RequestedTarget => {
                 self.target = Some(value);
                 return;
             }
@@ -80,31 +80,31 @@ impl<'a> Draft<'a> {
             Field::UserAgent => &mut self.user_agent,
             Field::Wrapped => &mut self.wrapped,
         };
-        if place.as_deref().is_none_or(is_none) {
-            *place = Some(value);
+        if slot.as_deref().is_none_or(is_missing) {
+            *slot = Some(value);
         }
     }
 
-    /// The line; none without a time, a request, a status and a place for the visitor's address.
+    /// Builds the line. Returns `None` if the time, the request, the status or an address field is missing.
     pub(crate) fn finish(self) -> Option<Line<'a>> {
-        let [heard, also_heard] = &self.addresses;
-        let hops = [&self.forwarded, heard, also_heard, &self.peer];
+        let [first_address, second_address] = &self.addresses;
+        let hops = [&self.forwarded, first_address, second_address, &self.peer];
         if hops.iter().all(|hop| hop.is_none()) {
             return None;
         }
         let hops = hops.into_iter().flatten().map(|hop| hop.as_bytes());
-        let address = addresses::client_of(hops);
+        let address = addresses::find_client(hops);
         let time = match (self.time, &self.date, &self.time_of_day) {
             (Some(time), ..) => time,
             (None, Some(date), Some(time)) => {
                 parse_date_and_time(date.as_bytes(), time.as_bytes())?
             }
-            (None, Some(date), None) => parse_time(date.as_bytes()).or(self.stamp)?,
-            (None, None, _) => self.stamp?,
+            (None, Some(date), None) => parse_time(date.as_bytes()).or(self.prefix_time)?,
+            (None, None, _) => self.prefix_time?,
         };
         let (method, target) = match (self.request, self.target) {
             (Some(request), _) if !is_path(&request) => split_request(request),
-            // Some logs call the path so.
+            // Some logs use the name `request` for the path.
             (Some(target), _) | (None, Some(target)) => {
                 (self.method.unwrap_or(Cow::Borrowed("GET")), target)
             }
@@ -117,7 +117,7 @@ impl<'a> Draft<'a> {
         };
         let name = match address {
             Some(_) => Cow::Borrowed(""),
-            None => none_for_dash(
+            None => dash_to_empty(
                 self.addresses
                     .into_iter()
                     .chain([self.peer])
@@ -126,20 +126,20 @@ impl<'a> Draft<'a> {
                     .unwrap_or_default(),
             ),
         };
-        Some(line(
+        Some(build_line(
             time,
             (address, name),
             self.host.unwrap_or_default(),
             (method, target),
             self.status?,
-            self.referrer.map(none_for_dash),
-            self.user_agent.map(none_for_dash),
+            self.referrer.map(dash_to_empty),
+            self.user_agent.map(dash_to_empty),
         ))
     }
 }
 
-/// A line of which the target may be a whole URL, as proxies and balancers log it.
-pub(crate) fn line<'a>(
+/// Builds a line whose target may be an absolute URL, as proxies and load balancers log it.
+pub(crate) fn build_line<'a>(
     time: UnixMillis,
     (address, name): (Option<IpAddr>, Cow<'a, str>),
     host: Cow<'a, str>,
@@ -151,7 +151,7 @@ pub(crate) fn line<'a>(
     let (host, target) = match target.starts_with('/') {
         true => (host, target),
         false => match split_url(&target) {
-            Some((asked, path)) => (Cow::Owned(asked.to_owned()), Cow::Owned(path.to_owned())),
+            Some((url_host, path)) => (Cow::Owned(url_host.to_owned()), Cow::Owned(path.to_owned())),
             None => (host, target),
         },
     };
@@ -168,17 +168,17 @@ pub(crate) fn line<'a>(
     }
 }
 
-/// What a log writes where there is nothing.
-fn is_none(value: &str) -> bool {
+/// Returns true for the placeholders that logs write for a missing value.
+fn is_missing(value: &str) -> bool {
     matches!(value, "" | "-")
 }
 
-/// No method begins like this.
+/// Returns true if the request is a bare path or URL rather than a request line.
 fn is_path(request: &str) -> bool {
     request.starts_with('/') || split_url(request).is_some_and(|_| !request.contains(' '))
 }
 
-/// `GET /path HTTP/1.1` → `GET`, `/path`. What is no request has neither.
+/// Splits `GET /path HTTP/1.1` into `GET` and `/path`. Both are empty if the text is not a request line.
 pub(crate) fn split_request(request: Cow<'_, str>) -> (Cow<'_, str>, Cow<'_, str>) {
     match request {
         Cow::Borrowed(request) => {
@@ -193,7 +193,7 @@ pub(crate) fn split_request(request: Cow<'_, str>) -> (Cow<'_, str>, Cow<'_, str
 }
 
 fn request_parts(request: &str) -> (&str, &str) {
-    // Who saves a log may put tabs in place of blanks.
+    // Some tools replace spaces with tabs when they save a log.
     let is_blank = |letter: char| matches!(letter, ' ' | '\t');
     let Some((method, rest)) = request.split_once(is_blank) else {
         return ("", "");
@@ -223,7 +223,7 @@ fn without_port(host: Cow<'_, str>) -> Cow<'_, str> {
         }
         _ => host.len(),
     };
-    let host = none_for_dash(host);
+    let host = dash_to_empty(host);
     match host {
         Cow::Borrowed(host) => Cow::Borrowed(host.get(..end).unwrap_or(host)),
         Cow::Owned(mut host) => {
@@ -238,10 +238,10 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_request_is_split_or_is_none() {
-        let check = |request: &str, expect: (&str, &str)| {
+    fn request_line_is_split_into_method_and_target() {
+        let check = |request: &str, expected: (&str, &str)| {
             let (method, target) = split_request(request.into());
-            assert_eq!((&*method, &*target), expect, "{request}");
+            assert_eq!((&*method, &*target), expected, "{request}");
         };
         check("GET / HTTP/1.1", ("GET", "/"));
         check("GET /a b HTTP/2.0", ("GET", "/a b"));
@@ -253,9 +253,9 @@ mod tests {
     }
 
     #[test]
-    fn a_whole_url_says_its_host() {
-        let check = |host: &str, target: &str, expect: (&str, &str)| {
-            let line = line(
+    fn absolute_url_provides_the_host() {
+        let check = |host: &str, target: &str, expected: (&str, &str)| {
+            let line = build_line(
                 UnixMillis(0),
                 (None, "".into()),
                 host.into(),
@@ -264,7 +264,7 @@ mod tests {
                 None,
                 None,
             );
-            assert_eq!((&*line.host, &*line.target), expect, "{host} {target}");
+            assert_eq!((&*line.host, &*line.target), expected, "{host} {target}");
         };
         check("a.example:443", "/x", ("a.example", "/x"));
         check("-", "/x", ("", "/x"));

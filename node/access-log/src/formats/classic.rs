@@ -1,8 +1,8 @@
-//! The common and the combined format, with whatever servers, containers and daemons put around them.
+//! The common and combined log formats, including the additions of servers, containers and daemons.
 //!
-//! Common: `address identity user [time] "request" status bytes`; combined adds `"referrer" "user agent"`. Before the
-//! address may stand a virtual host, and what a container's or a system's log writes in front of each line. Behind the
-//! user agent may stand the addresses of `X-Forwarded-For` and a host; other fields there are ignored.
+//! The common format is `address identity user [time] "request" status bytes`, and the combined format adds `"referrer"
+//! "user agent"`. The address may be preceded by a virtual host and by the line prefix of a container or system log.
+//! The user agent may be followed by the `X-Forwarded-For` addresses and a host; other trailing fields are ignored.
 
 use std::{borrow::Cow, net::IpAddr};
 
@@ -11,21 +11,21 @@ use ringtail_proto::UnixMillis;
 
 use crate::{
     Line,
-    addresses::{client_of, is_list, is_public, nearest, parse_hop},
-    draft::{line as whole_line, split_request},
+    addresses::{find_client, is_list, is_public, prefer_public, parse_hop},
+    line_builder::{build_line as whole_line, split_request},
     field::Field,
-    text::{none_for_dash, split_quoted, split_word, text, unescaped},
+    text::{dash_to_empty, split_quoted, split_word, text, unescaped},
     time::parse_time,
 };
 
-/// Most words before the time: the longest heads of system logs have a dozen.
+/// The maximum number of words before the time. The longest system log prefixes have about a dozen.
 const WORDS_MAX: usize = 40;
 
 pub(crate) fn read(line: &[u8]) -> Option<Line<'_>> {
     let (head, time, rest) = split_at_time(line)?;
-    let mut head = Head::of(head)?;
+    let mut head = Head::parse(head)?;
     let rest = rest.trim_ascii_start();
-    // Durations and hosts may stand between the time and the request.
+    // Durations and hosts may appear between the time and the request.
     let quote = memchr(b'"', rest)?;
     let (between, rest) = rest.split_at_checked(quote)?;
     if let Some((word, _)) = split_word(between)
@@ -50,27 +50,27 @@ pub(crate) fn read(line: &[u8]) -> Option<Line<'_>> {
         None => (None, None, rest),
         Some(quote) => {
             let (between, rest) = rest.split_at_checked(quote)?;
-            if let Some((word, _)) = split_word(between).filter(|(word, _)| is_site(word)) {
+            if let Some((word, _)) = split_word(between).filter(|(word, _)| is_domain(word)) {
                 head.host = word;
             }
             let (referrer, rest) = split_quoted(rest)?;
             let (user_agent, rest) = split_quoted(rest.trim_ascii_start())?;
-            let read = |text| Some(none_for_dash(unescaped(text)));
-            match user_agent == b"-" && is_of_traefik(rest) {
+            let read = |text| Some(dash_to_empty(unescaped(text)));
+            match user_agent == b"-" && is_traefik_tail(rest) {
                 true => (read(referrer), None, rest),
                 false => (read(referrer), read(user_agent), rest),
             }
         }
     };
-    let tail = Tail::of(rest, head.address.is_some_and(is_public));
+    let tail = Tail::parse(rest, head.address.is_some_and(is_public));
     if head.host.is_empty() {
         head.host = tail.host;
     }
-    let forwarded = client_of([tail.forwarded].into_iter());
-    let address = nearest(forwarded, head.address);
+    let forwarded = find_client([tail.forwarded].into_iter());
+    let address = prefer_public(forwarded, head.address);
     let name = match address {
         Some(_) => Cow::Borrowed(""),
-        None => none_for_dash(text(head.name)),
+        None => dash_to_empty(text(head.name)),
     };
     Some(whole_line(
         time,
@@ -83,7 +83,7 @@ pub(crate) fn read(line: &[u8]) -> Option<Line<'_>> {
     ))
 }
 
-/// What stands before the time, the time, and the rest.
+/// Splits a line into the text before the time, the time and the rest.
 fn split_at_time(line: &[u8]) -> Option<(&[u8], UnixMillis, &[u8])> {
     let mut from = 0;
     while let Some(found) = memchr(b'[', line.get(from..)?) {
@@ -93,7 +93,7 @@ fn split_at_time(line: &[u8]) -> Option<(&[u8], UnixMillis, &[u8])> {
             break;
         };
         let head = line.get(..open)?;
-        // A log of logs begins each line with a time of its own.
+        // Skip the timestamp that a log aggregator puts at the start of each line.
         if !head.trim_ascii().is_empty()
             && let Some(time) = inner.get(..close).and_then(parse_time)
         {
@@ -101,7 +101,7 @@ fn split_at_time(line: &[u8]) -> Option<(&[u8], UnixMillis, &[u8])> {
         }
         from = open + 1;
     }
-    // Without brackets it is the last word or two before the request.
+    // Without brackets, the time is the last one or two words before the request.
     let (head, rest) = line.split_at_checked(memchr(b'"', line)?)?;
     let head = head.trim_ascii_end();
     let blanks = head
@@ -115,16 +115,16 @@ fn split_at_time(line: &[u8]) -> Option<(&[u8], UnixMillis, &[u8])> {
     })
 }
 
-/// Who asked whom.
+/// The client and the host, parsed from the text before the time.
 struct Head<'a> {
     address: Option<IpAddr>,
-    /// What stands in the place of the address.
+    /// The text in the address position, if it is not an address.
     name: &'a [u8],
     host: &'a [u8],
 }
 
 impl<'a> Head<'a> {
-    fn of(head: &'a [u8]) -> Option<Self> {
+    fn parse(head: &'a [u8]) -> Option<Self> {
         let (first, rest) = split_word(head)?;
         if rest.starts_with(b" - ")
             && let Some(address) = parse_hop(first)
@@ -147,47 +147,48 @@ impl<'a> Head<'a> {
             *first = without_file_name(first);
         }
         let words = all.get(..count)?;
-        // What a container's or a system's log puts first ends with `|` or `nginx:`.
+        // The prefix of a container or system log ends with `|` or a word like `nginx:`.
         let is_prefix =
             |word: &[u8]| *word == *b"|" || (word.ends_with(b":") && parse_hop(word).is_none());
         let begin = words.iter().rposition(|word| is_prefix(word));
         let words = words.get(begin.map_or(0, |prefix| prefix + 1)..)?;
-        match words.iter().rposition(|word| is_way(word)) {
+        match words.iter().rposition(|word| is_hops(word)) {
             Some(last) => Self::with_address(words, last),
             None => Some(Self::with_name(words)),
         }
     }
 
-    /// The words up to `last` that are addresses are the request's way.
+    /// Parses the run of addresses that ends at `last` as the request's hops.
     fn with_address(words: &[&'a [u8]], last: usize) -> Option<Self> {
         let before = words.get(..last)?;
-        let is_on_way = |word: &&[u8]| is_way(word) || matches!(*word, b"-" | b"-," | b"unknown,");
+        let is_hop = |word: &&[u8]| is_hops(word) || matches!(*word, b"-" | b"-," | b"unknown,");
         let mut first = last
             - before
                 .iter()
                 .rev()
-                .take_while(|word| is_on_way(word))
+                .take_while(|word| is_hop(word))
                 .count();
-        // `198.51.100.4:443 192.0.2.1`: the server's own address, where its host has no name.
+        // In `198.51.100.4:443 192.0.2.1`, the first word is the server's own address, logged because its host has no
+        // name.
         if first < last && has_port(words.get(first)?) && !has_port(words.get(last)?) {
             first += 1;
         }
-        let way = words.get(first..=last)?;
+        let hops = words.get(first..=last)?;
         let is_named = |word: &&&[u8]| is_host(word);
         let host = first
             .checked_sub(1)
             .and_then(|at| words.get(at))
             .filter(is_named);
-        // Lighttpd has the host in the place of the identity.
+        // Lighttpd logs the host in the identity position.
         let host = host.or_else(|| words.get(last + 1).filter(is_named));
         Some(Self {
-            address: client_of(way.iter().copied()),
+            address: find_client(hops.iter().copied()),
             name: b"",
             host: host.copied().unwrap_or_default(),
         })
     }
 
-    /// `[host] name identity user`, where servers look up names.
+    /// Parses `[host] name identity user`, as logged by servers that resolve client names.
     fn with_name(words: &[&'a [u8]]) -> Self {
         let is_name = |pair: &[&[u8]]| matches!(pair, [name, b"-"] if *name != b"-");
         let name = words.windows(2).rposition(is_name).unwrap_or(0);
@@ -203,94 +204,96 @@ impl<'a> Head<'a> {
     }
 }
 
-/// `198.51.100.4:443`, and no list.
+/// Returns true for a single address with a port, such as `198.51.100.4:443`.
 fn has_port(word: &[u8]) -> bool {
     let colons = word.iter().filter(|byte| **byte == b':').count();
     !word.ends_with(b",") && (colons == 1 || memchr::memmem::find(word, b"]:").is_some())
 }
 
-fn is_way(word: &[u8]) -> bool {
+fn is_hops(word: &[u8]) -> bool {
     parse_hop(word).is_some() || (memchr(b',', word).is_some() && is_list(word))
 }
 
-/// `shop.example` or `localhost:8080`, but no number, no time and no name of a daemon.
+/// Returns true for `shop.example` or `localhost:8080`, but not for a number, a time or a daemon name.
 pub(crate) fn is_host(word: &[u8]) -> bool {
     let name = match word.iter().rposition(|byte| *byte == b':') {
         Some(colon) => word.get(..colon).unwrap_or_default(),
         None => word,
     };
-    let is_sign = |byte: &u8| byte.is_ascii_alphanumeric() || matches!(byte, b'.' | b'-' | b'_');
+    let is_host_byte = |byte: &u8| byte.is_ascii_alphanumeric() || matches!(byte, b'.' | b'-' | b'_');
     !word.ends_with(b":")
-        && name.iter().all(is_sign)
+        && name.iter().all(is_host_byte)
         && name.iter().any(u8::is_ascii_alphabetic)
         && (memchr(b'.', name).is_some() || name == b"localhost")
 }
 
-/// A host as visitors know it: its last part is no version, as in `TLSv1.2`.
-fn is_site(word: &[u8]) -> bool {
+/// Returns true for a public host name. The last label must be alphabetic, which excludes `TLSv1.2`.
+fn is_domain(word: &[u8]) -> bool {
     let name = word.split(|byte| *byte == b':').next().unwrap_or_default();
     let last = name.rsplit(|byte| *byte == b'.').next().unwrap_or_default();
     is_host(word) && last.len() > 1 && last.iter().all(u8::is_ascii_alphabetic)
 }
 
-/// `access.log.1:12:192.0.2.1`: grep puts the file and the line's number in front.
+/// Strips the file name and line number that grep adds, as in `access.log.1:12:192.0.2.1`.
 fn without_file_name(word: &[u8]) -> &[u8] {
     if parse_hop(word).is_some() {
         return word;
     }
     let colons = word.iter().enumerate().filter(|(_, byte)| **byte == b':');
     let mut ends = colons.filter_map(|(colon, _)| word.get(colon + 1..));
-    let line = ends.find(|rest| parse_hop(rest).is_some() || is_site(rest));
+    let line = ends.find(|rest| parse_hop(rest).is_some() || is_domain(rest));
     line.unwrap_or(word)
 }
 
-/// `1 "shop@docker" "http://10.0.0.5:80" 12ms`: Traefik writes `-` for a user agent unless it is told to keep headers.
-fn is_of_traefik(rest: &[u8]) -> bool {
+/// Returns true for Traefik's trailing fields, such as `1 "shop@docker" "http://10.0.0.5:80" 12ms`. Traefik logs `-` as
+/// the user agent unless it is configured to keep headers.
+fn is_traefik_tail(rest: &[u8]) -> bool {
     let rest = rest.trim_ascii();
     rest.first().is_some_and(u8::is_ascii_digit) && rest.ends_with(b"ms") && rest.contains(&b'"')
 }
 
-/// What stands behind the user agent.
+/// The fields after the user agent.
 #[derive(Default)]
 struct Tail<'a> {
-    /// `X-Forwarded-For`: in quotes anywhere, or all that is left.
+    /// The `X-Forwarded-For` list: any quoted field, or the entire remainder.
     forwarded: &'a [u8],
     host: &'a [u8],
 }
 
 impl<'a> Tail<'a> {
-    /// Who has heard a visitor names with a port whom it asked itself.
-    fn of(rest: &'a [u8], has_heard_visitor: bool) -> Self {
+    /// Parses the trailing fields. If the server's peer is public, an address with a port is the upstream and not a
+    /// client.
+    fn parse(rest: &'a [u8], has_public_peer: bool) -> Self {
         let rest = rest.trim_ascii();
         let mut tail = Self::default();
         if rest.is_empty() {
             return tail;
         }
-        let is_forwarded = |list: &[u8]| is_list(list) && !(has_heard_visitor && has_port(list));
+        let is_forwarded = |list: &[u8]| is_list(list) && !(has_public_peer && has_port(list));
         if is_forwarded(rest) {
             tail.forwarded = rest;
             return tail;
         }
-        let mut more = rest;
+        let mut remaining = rest;
         while let Some((before, quoted)) =
-            memchr(b'"', more).and_then(|at| more.split_at_checked(at))
+            memchr(b'"', remaining).and_then(|at| remaining.split_at_checked(at))
             && let Some((inner, after)) = split_quoted(quoted)
         {
             // `name="value"`
             let name = before.strip_suffix(b"=").map(|before| {
                 let name = before.rsplit(|byte| *byte == b' ').next();
-                Field::named(&text(name.unwrap_or_default()))
+                Field::from_name(&text(name.unwrap_or_default()))
             });
             let may_be = |field: Field| name.is_none_or(|name| name == Some(field));
             if tail.forwarded.is_empty() && may_be(Field::Forwarded) && is_forwarded(inner) {
                 tail.forwarded = inner;
-            } else if tail.host.is_empty() && may_be(Field::Host) && is_site(inner) {
+            } else if tail.host.is_empty() && may_be(Field::Host) && is_domain(inner) {
                 tail.host = inner;
             }
-            more = after;
+            remaining = after;
         }
-        let last = more.rsplit(|byte| *byte == b' ').next().unwrap_or_default();
-        if tail.host.is_empty() && is_site(last) {
+        let last = remaining.rsplit(|byte| *byte == b' ').next().unwrap_or_default();
+        if tail.host.is_empty() && is_domain(last) {
             tail.host = last;
         }
         tail
@@ -312,7 +315,7 @@ mod tests {
     const REST: &str = r#"[10/Mar/2026:10:00:00 +0000] "GET /a HTTP/1.1" 200 512 "-" "Firefox""#;
 
     #[track_caller]
-    fn check(line: &str, expect: (&str, &str)) {
+    fn check(line: &str, expected: (&str, &str)) {
         let read = read(line.as_bytes()).unwrap();
         assert_eq!(read.time.0 / 1_000, TIME.0 / 1_000, "{line}");
         assert_eq!(
@@ -323,11 +326,11 @@ mod tests {
         let client = read
             .address
             .map_or(read.name.into_owned(), |address| address.to_string());
-        assert_eq!((&*client, &*read.host), expect, "{line}");
+        assert_eq!((&*client, &*read.host), expected, "{line}");
     }
 
     #[test]
-    fn common_and_combined_lines_are_read_whole() {
+    fn common_and_combined_lines_are_fully_parsed() {
         let line = |text: &'static str| read(text.as_bytes()).unwrap();
         let combined = line(
             r#"83.149.9.216 - - [17/May/2015:10:05:03 +0000] "GET /p/ HTTP/1.1" 200 203023 "http://a.example/" "Mozilla/5.0 (Macintosh)""#,
@@ -367,7 +370,7 @@ mod tests {
     }
 
     #[test]
-    fn whatever_stands_before_the_address_is_not_the_visitor() {
+    fn prefix_is_not_mistaken_for_the_visitor() {
         for (before, host) in [
             ("", ""),
             ("shop.example ", "shop.example"),
@@ -402,7 +405,7 @@ mod tests {
 
     #[test]
     fn the_client_is_found_among_its_proxies() {
-        for (way, behind) in [
+        for (hops, suffix) in [
             ("198.51.100.4:443 8.8.8.8", ""),
             ("8.8.8.8", ""),
             ("8.8.8.8:50000", ""),
@@ -432,12 +435,12 @@ mod tests {
             ("access.log:12:8.8.8.8", ""),
             ("12:8.8.8.8", ""),
         ] {
-            check(&format!("{way} - - {REST}{behind}"), ("8.8.8.8", ""));
+            check(&format!("{hops} - - {REST}{suffix}"), ("8.8.8.8", ""));
         }
     }
 
     #[test]
-    fn other_servers_put_fields_between() {
+    fn extra_fields_of_other_servers_are_accepted() {
         for line in [
             r#"192.0.2.1 - - [10/Mar/2026:10:00:00.123 +0000] "GET /a HTTP/1.1" 200 512"#,
             r#"192.0.2.1 - - [2026-03-10T10:00:00+00:00] "GET /a HTTP/1.1" 200 512"#,

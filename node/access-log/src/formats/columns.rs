@@ -1,4 +1,4 @@
-//! Columns under a header that names them: W3C extended (IIS, CloudFront) and CSV (Google Cloud Storage).
+//! Formats with a header that names the columns: W3C extended (IIS, CloudFront) and CSV (Google Cloud Storage).
 
 use std::borrow::Cow;
 
@@ -6,140 +6,140 @@ use percent_encoding::percent_decode_str;
 
 use crate::{
     Line,
-    draft::Draft,
-    field::{Field, lack_among},
+    line_builder::LineBuilder,
+    field::{Field, describe_missing},
     text::text,
 };
 
-/// Most columns that are read.
+/// The maximum number of columns that are read.
 const COLUMNS_MAX: usize = 128;
-/// What IIS writes unless it is told otherwise: a log whose head was cut off is read by it.
-const IIS: &str = "date time s-ip cs-method cs-uri-stem cs-uri-query s-port cs-username c-ip cs(User-Agent) \
+/// The default columns of IIS, used for a log whose header is missing.
+const IIS_DEFAULT_COLUMNS: &str = "date time s-ip cs-method cs-uri-stem cs-uri-query s-port cs-username c-ip cs(User-Agent) \
                    cs(Referer) sc-status sc-substatus sc-win32-status time-taken";
 
-/// What the columns of a log hold.
+/// The mapping from a log's columns to fields.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) struct Columns {
     fields: Vec<Option<Field>>,
-    /// What parts the values of a CSV file.
-    comma: Option<u8>,
-    /// The day of a log whose lines have only the time of day.
+    /// The delimiter of a CSV file.
+    delimiter: Option<u8>,
+    /// The date of a log whose lines have only the time of day.
     date: Option<String>,
-    /// What the names under which the values stand do not tell.
-    lack: Option<String>,
+    /// A description of the required fields that the header does not name.
+    missing_fields: Option<String>,
 }
 
 impl Columns {
-    /// Reads `#Fields: date time c-ip …`.
-    pub(crate) fn of_directive(line: &[u8]) -> Option<Self> {
+    /// Parses `#Fields: date time c-ip …`.
+    pub(crate) fn from_directive(line: &[u8]) -> Option<Self> {
         let (name, names) = line.split_at_checked("#Fields:".len())?;
         let names = std::str::from_utf8(names).ok()?;
         name.eq_ignore_ascii_case(b"#Fields:").then(|| Self {
-            lack: lack_among(names.split_whitespace()),
-            ..Self::of_words(names)
+            missing_fields: describe_missing(names.split_whitespace()),
+            ..Self::from_names(names)
         })
     }
 
-    /// Reads the first line of a CSV file, if it names what a log has. Where a comma stands in numbers, spreadsheets part
-    /// values by semicolons.
-    pub(crate) fn of_csv_header(line: &[u8]) -> Option<Self> {
-        b",;\t".iter().find_map(|comma| {
-            let names = split_csv(line, *comma)?;
-            let fields: Vec<Option<Field>> = names.iter().map(|name| Field::named(name)).collect();
+    /// Parses the first line of a CSV file, if it names a time and a request. Spreadsheets use semicolons as the
+    /// delimiter in locales with a decimal comma.
+    pub(crate) fn from_csv_header(line: &[u8]) -> Option<Self> {
+        b",;\t".iter().find_map(|delimiter| {
+            let names = split_csv(line, *delimiter)?;
+            let fields: Vec<Option<Field>> = names.iter().map(|name| Field::from_name(name)).collect();
             let has =
-                |wanted: &[Field]| fields.iter().flatten().any(|field| wanted.contains(field));
-            let asked = [Field::Target, Field::AskedTarget, Field::Request];
-            (has(&[Field::Time]) && has(&asked)).then(|| Self {
+                |alternatives: &[Field]| fields.iter().flatten().any(|field| alternatives.contains(field));
+            let request_fields = [Field::Target, Field::RequestedTarget, Field::Request];
+            (has(&[Field::Time]) && has(&request_fields)).then(|| Self {
                 fields,
-                comma: Some(*comma),
+                delimiter: Some(*delimiter),
                 date: None,
-                lack: lack_among(names.iter().map(|name| &**name)),
+                missing_fields: describe_missing(names.iter().map(|name| &**name)),
             })
         })
     }
 
-    /// Takes the day from `#Date: 2026-03-10 10:00:00`, which stands before or behind the names.
-    pub(crate) fn date_of_directive(line: &[u8]) -> Option<String> {
-        let (name, moment) = line.split_at_checked("#Date:".len())?;
-        let day = std::str::from_utf8(moment)
+    /// Returns the date from `#Date: 2026-03-10 10:00:00`, which may come before or after `#Fields`.
+    pub(crate) fn parse_date_directive(line: &[u8]) -> Option<String> {
+        let (name, timestamp) = line.split_at_checked("#Date:".len())?;
+        let day = std::str::from_utf8(timestamp)
             .ok()?
             .split_whitespace()
             .next()?;
         name.eq_ignore_ascii_case(b"#Date:").then(|| day.to_owned())
     }
 
-    /// The same for lines of this day.
-    pub(crate) fn of_day(self, date: Option<String>) -> Self {
+    /// Sets the date for lines that have only a time of day.
+    pub(crate) fn with_date(self, date: Option<String>) -> Self {
         Self { date, ..self }
     }
 
-    /// The usual columns of IIS, for a line that can have them.
-    pub(crate) fn usual(line: &[u8]) -> Option<Self> {
+    /// Returns the default columns of IIS if the line starts with a date.
+    pub(crate) fn iis_default(line: &[u8]) -> Option<Self> {
         let begins_with_date = matches!(
             line,
             [b'0'..=b'9', _, _, _, b'-', _, _, b'-', _, _, b' ', ..]
         );
-        begins_with_date.then(|| Self::of_words(IIS))
+        begins_with_date.then(|| Self::from_names(IIS_DEFAULT_COLUMNS))
     }
 
-    fn of_words(names: &str) -> Self {
+    fn from_names(names: &str) -> Self {
         let names = names.split_whitespace().take(COLUMNS_MAX);
         Self {
-            fields: names.map(Field::named).collect(),
-            comma: None,
+            fields: names.map(Field::from_name).collect(),
+            delimiter: None,
             date: None,
-            lack: None,
+            missing_fields: None,
         }
     }
 
-    /// Why no line of them can be read, if that is so.
-    pub(crate) fn lack(&self) -> Option<&str> {
-        self.lack.as_deref()
+    /// Describes the missing fields that make all lines unreadable, if any.
+    pub(crate) fn missing_fields(&self) -> Option<&str> {
+        self.missing_fields.as_deref()
     }
 
     pub(crate) fn is_csv(&self) -> bool {
-        self.comma.is_some()
+        self.delimiter.is_some()
     }
 
     /// Reads a line that has a value for each column.
     pub(crate) fn read<'a>(&self, line: &'a [u8]) -> Option<Line<'a>> {
-        match self.comma {
-            Some(comma) => self.gather(split_csv(line, comma)?.into_iter()),
+        match self.delimiter {
+            Some(delimiter) => self.build_line(split_csv(line, delimiter)?.into_iter()),
             None => {
                 let is_tab = memchr::memchr(b'\t', line).is_some();
                 let separator = if is_tab { b'\t' } else { b' ' };
                 let values = line.split(move |byte| *byte == separator);
                 let values = values.filter(move |value| is_tab || !value.is_empty());
-                self.gather(values.map(text))
+                self.build_line(values.map(text))
             }
         }
     }
 
-    fn gather<'a>(&self, mut values: impl Iterator<Item = Cow<'a, str>>) -> Option<Line<'a>> {
-        let mut draft = Draft::default();
+    fn build_line<'a>(&self, mut values: impl Iterator<Item = Cow<'a, str>>) -> Option<Line<'a>> {
+        let mut builder = LineBuilder::default();
         for field in &self.fields {
             let value = values.next()?;
             if let Some(field) = field {
                 let value = match (self.is_csv(), field) {
-                    (false, Field::UserAgent) => without_signs_for_blanks(value),
+                    (false, Field::UserAgent) => decode_spaces(value),
                     _ => value,
                 };
-                draft.set(*field, value);
+                builder.set(*field, value);
             }
         }
         if let Some(date) = &self.date {
-            draft.set(Field::Date, Cow::Owned(date.clone()));
+            builder.set(Field::Date, Cow::Owned(date.clone()));
         }
-        values.next().is_none().then(|| draft.finish())?
+        values.next().is_none().then(|| builder.finish())?
     }
 }
 
-/// IIS writes `+` for a blank, CloudFront `%20` or `%2520`.
-fn without_signs_for_blanks(value: Cow<'_, str>) -> Cow<'_, str> {
+/// Decodes spaces, which IIS writes as `+` and CloudFront as `%20` or `%2520`.
+fn decode_spaces(value: Cow<'_, str>) -> Cow<'_, str> {
     if value.contains('%') {
         let once = percent_decode_str(&value).decode_utf8_lossy().into_owned();
-        let is_whole = !once.contains("%20");
-        return Cow::Owned(match is_whole {
+        let is_decoded = !once.contains("%20");
+        return Cow::Owned(match is_decoded {
             true => once,
             false => percent_decode_str(&once).decode_utf8_lossy().into_owned(),
         });
@@ -150,8 +150,8 @@ fn without_signs_for_blanks(value: Cow<'_, str>) -> Cow<'_, str> {
     }
 }
 
-/// The values of a line of CSV; two quotes within quotes are one.
-fn split_csv(line: &[u8], comma: u8) -> Option<Vec<Cow<'_, str>>> {
+/// Splits a CSV line into values. Within quotes, a doubled quote is a literal quote.
+fn split_csv(line: &[u8], delimiter: u8) -> Option<Vec<Cow<'_, str>>> {
     let mut values = Vec::new();
     let mut rest = line;
     while values.len() < COLUMNS_MAX {
@@ -173,7 +173,7 @@ fn split_csv(line: &[u8], comma: u8) -> Option<Vec<Cow<'_, str>>> {
                 }
             }
             None => {
-                let end = memchr::memchr(comma, rest).unwrap_or(rest.len());
+                let end = memchr::memchr(delimiter, rest).unwrap_or(rest.len());
                 let (value, after) = rest.split_at(end);
                 rest = after;
                 text(value)
@@ -182,7 +182,7 @@ fn split_csv(line: &[u8], comma: u8) -> Option<Vec<Cow<'_, str>>> {
         values.push(value);
         match rest.split_first() {
             None => return Some(values),
-            Some((next, after)) if *next == comma => rest = after,
+            Some((next, after)) if *next == delimiter => rest = after,
             Some(_) => return None,
         }
     }
@@ -207,15 +207,15 @@ mod tests {
     }
 
     #[test]
-    fn the_header_tells_the_columns() {
-        let iis = Columns::of_directive(b"#Fields: date time s-ip cs-method cs-uri-stem cs-uri-query s-port cs-username c-ip cs(User-Agent) cs(Referer) sc-status time-taken").unwrap();
+    fn header_defines_the_columns() {
+        let iis = Columns::from_directive(b"#Fields: date time s-ip cs-method cs-uri-stem cs-uri-query s-port cs-username c-ip cs(User-Agent) cs(Referer) sc-status time-taken").unwrap();
         check(
             &iis,
             "2026-03-10 10:00:06 198.51.100.4 GET /a b=c 443 - 203.0.113.7 Mozilla/5.0+(Windows+NT+10.0)+Chrome/126.0 - 200 85",
             "",
             "/a?b=c",
         );
-        let front = Columns::of_directive(b"#Fields: date time x-edge-location sc-bytes c-ip cs-method cs(Host) cs-uri-stem sc-status cs(Referer) cs(User-Agent) cs-uri-query cs(Cookie) x-edge-result-type x-host-header").unwrap();
+        let front = Columns::from_directive(b"#Fields: date time x-edge-location sc-bytes c-ip cs-method cs(Host) cs-uri-stem sc-status cs(Referer) cs(User-Agent) cs-uri-query cs(Cookie) x-edge-result-type x-host-header").unwrap();
         check(
             &front,
             "2026-03-10\t10:00:06\tFRA2\t512\t203.0.113.7\tGET\td111.cloudfront.net\t/a\t200\t-\tMozilla/5.0%20(Windows%20NT%2010.0)%20Chrome/126.0\t-\t-\tHit\tshop.example",
@@ -228,7 +228,7 @@ mod tests {
             "d111.cloudfront.net",
             "/a?b=c",
         );
-        let bucket = Columns::of_csv_header(br#""time_micros","c_ip","c_ip_type","c_ip_region","cs_method","cs_uri","sc_status","cs_bytes","sc_bytes","time_taken_micros","cs_host","cs_referer","cs_user_agent","s_request_id","cs_operation","cs_bucket","cs_object""#).unwrap();
+        let bucket = Columns::from_csv_header(br#""time_micros","c_ip","c_ip_type","c_ip_region","cs_method","cs_uri","sc_status","cs_bytes","sc_bytes","time_taken_micros","cs_host","cs_referer","cs_user_agent","s_request_id","cs_operation","cs_bucket","cs_object""#).unwrap();
         check(
             &bucket,
             r#""1773136806000000","203.0.113.7","1","","GET","/a?b=c","200","0","12","65000","shop.example","","Mozilla/5.0 (Windows NT 10.0) Chrome/126.0","AAAA","GET_Object","shop.example","a""#,
@@ -238,16 +238,16 @@ mod tests {
     }
 
     #[test]
-    fn a_log_of_iis_without_its_head_is_read_by_the_usual_columns() {
+    fn iis_log_without_a_header_uses_the_default_columns() {
         let line = "2026-03-10 10:00:06 198.51.100.4 GET / - 443 - 203.0.113.7 Mozilla/5.0+(Windows+NT+10.0)+Chrome/126.0 - 200 0 0 85";
-        check(&Columns::usual(line.as_bytes()).unwrap(), line, "", "/");
-        assert_eq!(Columns::usual(b"203.0.113.7 - - ["), None);
+        check(&Columns::iis_default(line.as_bytes()).unwrap(), line, "", "/");
+        assert_eq!(Columns::iis_default(b"203.0.113.7 - - ["), None);
     }
 
     #[test]
     fn a_line_with_other_columns_is_not_read() {
         let columns =
-            Columns::of_directive(b"#fields: date time c-ip cs-uri-stem sc-status").unwrap();
+            Columns::from_directive(b"#fields: date time c-ip cs-uri-stem sc-status").unwrap();
         for line in [
             "",
             "2026-03-10 10:00:06 203.0.113.7 /a",
@@ -256,26 +256,26 @@ mod tests {
         ] {
             assert_eq!(columns.read(line.as_bytes()), None, "{line}");
         }
-        assert_eq!(Columns::of_directive(b"#Software: IIS"), None);
-        assert_eq!(Columns::of_csv_header(b"\"a\",\"b\""), None);
+        assert_eq!(Columns::from_directive(b"#Software: IIS"), None);
+        assert_eq!(Columns::from_csv_header(b"\"a\",\"b\""), None);
     }
 
     #[test]
-    fn columns_without_a_visitors_address_are_refused_with_their_reason() {
-        let columns = Columns::of_directive(b"#Fields: date time cs-uri-stem sc-status").unwrap();
+    fn columns_without_an_address_are_rejected_with_a_reason() {
+        let columns = Columns::from_directive(b"#Fields: date time cs-uri-stem sc-status").unwrap();
         assert_eq!(columns.read(b"2026-03-10 10:00:06 /a 200"), None);
         let names = "no visitor's address in date, time, cs-uri-stem, sc-status";
-        assert_eq!(columns.lack(), Some(names));
+        assert_eq!(columns.missing_fields(), Some(names));
     }
 
     #[test]
     fn quotes_protect_commas_and_quotes() {
-        let check = |line: &str, expect: Option<&[&str]>| {
+        let check = |line: &str, expected: Option<&[&str]>| {
             let values = split_csv(line.as_bytes(), b',');
             let values: Option<Vec<&str>> = values
                 .as_ref()
                 .map(|values| values.iter().map(|value| &**value).collect());
-            assert_eq!(values.as_deref(), expect, "{line}");
+            assert_eq!(values.as_deref(), expected, "{line}");
         };
         check(r#""a,b",c,"""d""","""#, Some(&["a,b", "c", "\"d\"", ""]));
         check(r#""a"b"#, None);
