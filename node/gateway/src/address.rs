@@ -1,4 +1,4 @@
-//! Whose address a request comes from, and whom to believe about it.
+//! The client address of a request, and the proxies that are trusted to report it.
 
 use std::{
     fmt,
@@ -10,10 +10,10 @@ use ipnet::{IpNet, Ipv6Net};
 use ringtail_access_log::{is_public, without_port};
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
 
-/// A network in CIDR notation; a lone address is a network of one.
+/// A network in CIDR notation. An address without a prefix length is a network of one address.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Network(
-    /// In IPv6 form; IPv4 as mapped addresses, so that both forms of an address are equal.
+    /// The address in IPv6 form. IPv4 addresses are mapped, so that both forms of an address are equal.
     Ipv6Net,
 );
 
@@ -21,7 +21,7 @@ pub struct Network(
 const MAPPED_PREFIX_BITS: u8 = 96;
 
 impl Network {
-    /// True for an address of this network.
+    /// Returns true if the address is in this network.
     #[must_use]
     pub fn contains(self, address: IpAddr) -> bool {
         self.0.contains(&mapped(address))
@@ -39,8 +39,8 @@ impl FromStr for Network {
             }
             None => text.trim().parse::<IpAddr>().ok().map(IpNet::from),
         };
-        let fault = || format!("{text:?} is not a network like 10.0.0.0/8 or fd00::/8");
-        Ok(Self(match parse().ok_or_else(fault)? {
+        let invalid = || format!("{text:?} is not a network like 10.0.0.0/8 or fd00::/8");
+        Ok(Self(match parse().ok_or_else(invalid)? {
             IpNet::V4(network) => Ipv6Net::new_assert(
                 network.addr().to_ipv6_mapped(),
                 network.prefix_len() + MAPPED_PREFIX_BITS,
@@ -80,18 +80,18 @@ fn mapped(address: IpAddr) -> Ipv6Addr {
     }
 }
 
-/// Networks whose word about addresses counts. By default there is none: then the peer's own address counts.
+/// The networks whose forwarding headers are trusted. By default there are none, and the peer's own address is used.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct TrustedProxies(pub Vec<Network>);
 
-/// Addresses looked at in a list; a longer list is a forgery.
+/// The maximum number of addresses that are examined in a list. A longer list is forged.
 const FORWARDED_ADDRESSES_MAX: usize = 32;
 
 impl FromStr for TrustedProxies {
     type Err = String;
 
-    /// A list with commas; empty for nobody.
+    /// Parses a comma-separated list. An empty string trusts no proxy.
     fn from_str(text: &str) -> Result<Self, String> {
         let networks = text
             .split(',')
@@ -102,41 +102,41 @@ impl FromStr for TrustedProxies {
 }
 
 impl TrustedProxies {
-    /// The address of the client: the right-most address that is not a trusted proxy.
+    /// Returns the client's address: the rightmost address that is not a trusted proxy.
     ///
-    /// Whatever stands further left was written by somebody whom we do not trust.
+    /// All addresses further left were written by an untrusted party.
     #[must_use]
     pub fn client_address(&self, peer: IpAddr, forwarded_for: Option<&str>) -> IpAddr {
         self.client(peer, forwarded_for).0
     }
 
-    /// The same, and whether it seems to be a proxy that nobody trusts: somebody stands behind it, and it is one of the own
-    /// network, or it speaks for a visitor of the internet. The proxy of an office does neither.
+    /// Returns the client's address and whether it appears to be an untrusted proxy. That is the case if it forwards
+    /// for another address and is either private or forwards for a public address. An office proxy does neither.
     pub(crate) fn client(&self, peer: IpAddr, forwarded_for: Option<&str>) -> (IpAddr, bool) {
         let mut hops = hops(forwarded_for);
-        let client = self.walk(peer, &mut hops);
-        let is_overlooked = hops.next().is_some_and(|behind| {
-            !self.trusts(client) && (!is_public(client) || parse_hop(behind).is_some_and(is_public))
+        let client = self.skip_trusted(peer, &mut hops);
+        let is_untrusted_proxy = hops.next().is_some_and(|next_hop| {
+            !self.trusts(client) && (!is_public(client) || parse_hop(next_hop).is_some_and(is_public))
         });
-        (client, is_overlooked)
+        (client, is_untrusted_proxy)
     }
 
-    /// The visitor's address as the client itself has named it, for clients with a key: the first one, or the first of
-    /// the internet if there are any.
-    pub(crate) fn named_address(
+    /// Returns the visitor's address that a client with a key has supplied: the first public address, or else the first
+    /// address.
+    pub(crate) fn supplied_address(
         &self,
         peer: IpAddr,
         forwarded_for: Option<&str>,
     ) -> Option<IpAddr> {
         let mut hops = hops(forwarded_for);
-        self.walk(peer, &mut hops);
-        let named: Vec<IpAddr> = hops.filter_map(parse_hop).collect();
-        let public = named.iter().rfind(|address| is_public(**address));
-        public.or(named.last()).copied()
+        self.skip_trusted(peer, &mut hops);
+        let supplied: Vec<IpAddr> = hops.filter_map(parse_hop).collect();
+        let public = supplied.iter().rfind(|address| is_public(**address));
+        public.or(supplied.last()).copied()
     }
 
-    /// Follows the hops from the peer to the first address that is not trusted; what is left was written by the client.
-    fn walk<'h>(&self, peer: IpAddr, hops: &mut impl Iterator<Item = &'h str>) -> IpAddr {
+    /// Follows the hops from the peer to the first untrusted address. The remaining hops were written by the client.
+    fn skip_trusted<'h>(&self, peer: IpAddr, hops: &mut impl Iterator<Item = &'h str>) -> IpAddr {
         let mut client = peer.to_canonical();
         while self.trusts(client) {
             let Some(address) = hops.next().and_then(parse_hop) else {
@@ -147,14 +147,14 @@ impl TrustedProxies {
         client
     }
 
-    /// True for an address of one of the networks.
+    /// Returns true if the address is in one of the networks.
     #[must_use]
     pub fn trusts(&self, address: IpAddr) -> bool {
         self.0.iter().any(|network| network.contains(address))
     }
 }
 
-/// From the nearest hop to the farthest.
+/// Returns the hops from the nearest to the farthest.
 fn hops(forwarded_for: Option<&str>) -> impl Iterator<Item = &str> {
     let lists = forwarded_for.into_iter();
     lists
@@ -162,7 +162,7 @@ fn hops(forwarded_for: Option<&str>) -> impl Iterator<Item = &str> {
         .take(FORWARDED_ADDRESSES_MAX)
 }
 
-/// `192.0.2.1`, `192.0.2.1:443`, `2001:db8::1`, `[2001:db8::1]:443`.
+/// Parses `192.0.2.1`, `192.0.2.1:443`, `2001:db8::1` or `[2001:db8::1]:443`.
 pub(crate) fn parse_hop(hop: &str) -> Option<IpAddr> {
     without_port(hop.trim())?
         .parse()
@@ -185,12 +185,12 @@ mod tests {
 
     #[test]
     fn the_client_is_the_rightmost_address_that_is_not_trusted() {
-        let check = |trusted: &[&str], peer: &str, header: Option<&str>, expect: &str| {
+        let check = |trusted: &[&str], peer: &str, header: Option<&str>, expected: &str| {
             let client = proxies(trusted).client_address(peer.parse().unwrap(), header);
-            assert_eq!(client.to_string(), expect, "{trusted:?} {peer} {header:?}");
+            assert_eq!(client.to_string(), expected, "{trusted:?} {peer} {header:?}");
         };
         check(&[], "198.51.100.7", None, "198.51.100.7");
-        // Nobody is trusted by default, so the header is only a claim.
+        // No proxy is trusted by default, so the header is ignored.
         check(&[], "198.51.100.7", Some("192.0.2.1"), "198.51.100.7");
         check(&["10.0.0.0/8"], "10.1.2.3", Some("192.0.2.1"), "192.0.2.1");
         check(
@@ -206,14 +206,14 @@ mod tests {
             "192.0.2.1",
         );
         check(&["10.0.0.0/8"], "11.1.2.3", Some("192.0.2.1"), "11.1.2.3");
-        // All hops trusted: the outermost is the client.
+        // If all hops are trusted, the outermost is the client.
         check(
             &["10.0.0.0/8"],
             "10.1.2.3",
             Some("10.0.0.9, 10.0.0.8"),
             "10.0.0.9",
         );
-        // A broken hop ends the walk at what is known for sure.
+        // An invalid hop ends the search at the last reliable address.
         check(
             &["10.0.0.0/8"],
             "10.1.2.3",
@@ -255,12 +255,12 @@ mod tests {
     }
 
     #[test]
-    fn a_client_names_the_first_address_of_its_own_part_of_the_list() {
-        let check = |peer: &str, header: Option<&str>, expect: Option<&str>| {
+    fn supplied_address_is_the_first_one_written_by_the_client() {
+        let check = |peer: &str, header: Option<&str>, expected: Option<&str>| {
             let proxies = proxies(&["10.0.0.0/8"]);
-            let named = proxies.named_address(peer.parse().unwrap(), header);
-            let named = named.map(|address| address.to_string());
-            assert_eq!(named.as_deref(), expect, "{peer} {header:?}");
+            let supplied = proxies.supplied_address(peer.parse().unwrap(), header);
+            let supplied = supplied.map(|address| address.to_string());
+            assert_eq!(supplied.as_deref(), expected, "{peer} {header:?}");
         };
         check("198.51.100.7", None, None);
         check("198.51.100.7", Some("192.0.2.1"), Some("192.0.2.1"));
@@ -276,7 +276,7 @@ mod tests {
         );
         check("198.51.100.7", Some("192.168.0.4"), Some("192.168.0.4"));
         check("198.51.100.7", Some("unknown"), None);
-        // The edge adds the client, which is nobody's visitor.
+        // The reverse proxy appends the client, which is not a visitor.
         check("10.0.0.1", Some("198.51.100.7"), None);
         check(
             "10.0.0.1",
@@ -286,12 +286,12 @@ mod tests {
     }
 
     #[test]
-    fn a_proxy_is_overlooked_where_it_speaks_for_visitors_and_is_not_trusted() {
-        let check = |peer: &str, header: Option<&str>, expect: Option<&str>| {
+    fn untrusted_proxy_is_detected_when_it_forwards_for_visitors() {
+        let check = |peer: &str, header: Option<&str>, expected: Option<&str>| {
             let proxies = proxies(&["10.0.0.0/8"]);
-            let (client, is_overlooked) = proxies.client(peer.parse().unwrap(), header);
-            let found = is_overlooked.then(|| client.to_string());
-            assert_eq!(found.as_deref(), expect, "{peer} {header:?}");
+            let (client, is_untrusted_proxy) = proxies.client(peer.parse().unwrap(), header);
+            let found = is_untrusted_proxy.then(|| client.to_string());
+            assert_eq!(found.as_deref(), expected, "{peer} {header:?}");
         };
         check("127.0.0.1", Some("8.8.8.8"), Some("127.0.0.1"));
         check("172.17.0.1", Some("192.168.7.7"), Some("172.17.0.1"));
@@ -299,10 +299,10 @@ mod tests {
         check("10.0.0.1", Some("8.8.8.8"), None);
         check("127.0.0.1", None, None);
         check("192.168.1.4", None, None);
-        // The proxy of an office tells its inner addresses, or none.
+        // An office proxy reports private addresses, or none.
         check("9.9.9.9", Some("192.168.1.4"), None);
         check("9.9.9.9", Some("unknown"), None);
-        // Behind one that is trusted stands another one: of the own network, a CDN's, an office's.
+        // A trusted proxy is preceded by another one: in the private network, of a CDN, or of an office.
         check("10.0.0.1", Some("8.8.8.8, 172.17.0.3"), Some("172.17.0.3"));
         check("10.0.0.1", Some("8.8.8.8, 172.70.1.2"), Some("172.70.1.2"));
         check(
@@ -316,7 +316,7 @@ mod tests {
     }
 
     #[test]
-    fn a_network_is_read_and_written_alike_or_refused() {
+    fn network_round_trips_or_is_rejected() {
         for text in ["10.0.0.0/8", "127.0.0.1/32", "fd00::/8", "::/0"] {
             assert_eq!(text.parse::<Network>().unwrap().to_string(), text);
         }

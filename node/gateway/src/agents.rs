@@ -1,4 +1,4 @@
-//! User agents: browser, operating system, kind of device, and whether a robot is speaking.
+//! Parsing of user agents: browser, operating system, device class and bot detection.
 
 use std::{
     convert::Infallible,
@@ -11,30 +11,31 @@ use ua_parser::{os, user_agent};
 use xxhash_rust::xxh3::xxh3_128_with_seed;
 
 pub(crate) mod device;
-mod more;
+mod extra;
 mod regexes;
 mod robots;
 
 use robots::Robots;
-pub(crate) use robots::Sender;
+pub(crate) use robots::AgentKind;
 
-/// Characters kept of a user agent; real ones are shorter.
+/// The maximum number of bytes stored of a user agent. Real ones are shorter.
 const USER_AGENT_BYTES_MAX: usize = 512;
-/// Agents remembered by all workers together; a power of two, as the cache rounds up for its parts.
+/// The number of user agents cached for all workers together. It is a power of two because the cache rounds up for its
+/// shards.
 const AGENTS_MAX: usize = 1 << 14;
 
-/// What a user agent says.
+/// A parsed user agent.
 #[derive(Debug)]
 pub(crate) struct Agent {
-    pub(crate) sender: Sender,
-    /// 128 bits that stand for the user agent in visitor hashes.
+    pub(crate) kind: AgentKind,
+    /// A 128-bit hash that represents the user agent in visitor hashes.
     pub(crate) digest: u128,
-    /// 128 bits that stand for it in caches, under a secret seed.
+    /// A 128-bit hash with a secret seed that represents the user agent in caches.
     key: u128,
-    parts: ClientInfo,
+    client: ClientInfo,
 }
 
-/// Recognises user agents, and remembers what it recognised.
+/// Parses user agents and caches the results.
 pub(crate) struct Agents {
     rules: OnceLock<Rules>,
     seed: u64,
@@ -58,16 +59,16 @@ impl Agents {
         }
     }
 
-    /// Prepares the rules, which takes long enough to do it before the first request.
+    /// Compiles the rules. This is slow, so it is done before the first request.
     pub(crate) fn warm_up(&self) {
         self.rules.get_or_init(Rules::load);
     }
 
-    /// What this user agent says.
+    /// Returns the parsed form of a user agent.
     pub(crate) fn agent(&self, user_agent: &str) -> Arc<Agent> {
         let digest = xxh3_128_with_seed(user_agent.as_bytes(), self.seed);
-        if let Some(known) = self.agents.get(&digest) {
-            return known;
+        if let Some(cached) = self.agents.get(&digest) {
+            return cached;
         }
         let agent = Arc::new(
             self.rules
@@ -78,7 +79,7 @@ impl Agents {
         agent
     }
 
-    /// The agent with its screen and language; one allocation for all events of equal ones.
+    /// Combines the user agent with a screen class and a language. Equal combinations share one allocation.
     pub(crate) fn client(
         &self,
         agent: &Agent,
@@ -90,7 +91,7 @@ impl Agents {
             Ok::<_, Infallible>(Arc::new(ClientInfo {
                 screen: Text::from_static(screen),
                 language: language.clone(),
-                ..agent.parts.clone()
+                ..agent.client.clone()
             }))
         };
         let Ok(client) = self.clients.get_or_insert_with(&key, make);
@@ -98,7 +99,7 @@ impl Agents {
     }
 
     #[cfg(test)]
-    pub(crate) fn remembered(&self) -> usize {
+    pub(crate) fn cached_count(&self) -> usize {
         self.agents.len()
     }
 }
@@ -114,9 +115,9 @@ impl Rules {
     }
 
     fn recognise(&self, user_agent: &str, key: u128) -> Agent {
-        let kept = cut(user_agent, USER_AGENT_BYTES_MAX);
-        let browser = self.browsers.extract(kept);
-        let system = self.systems.extract(kept);
+        let truncated = truncate(user_agent, USER_AGENT_BYTES_MAX);
+        let browser = self.browsers.extract(truncated);
+        let system = self.systems.extract(truncated);
         let browser_version = browser
             .as_ref()
             .map_or_else(String::new, |browser| version(browser.major, browser.minor));
@@ -127,10 +128,10 @@ impl Rules {
             .as_ref()
             .map_or("", |system| device::system_name(&system.os));
         Agent {
-            sender: self.robots.sender(kept),
+            kind: self.robots.classify(truncated),
             digest: xxh3_128_with_seed(user_agent.as_bytes(), 0),
             key,
-            parts: ClientInfo {
+            client: ClientInfo {
                 browser: Text::from(
                     browser
                         .as_ref()
@@ -139,16 +140,16 @@ impl Rules {
                 browser_version: Text::from(browser_version),
                 os: Text::from(os),
                 os_version: Text::from(os_version),
-                device: Text::from_static(device::class(kept, os)),
+                device: Text::from_static(device::class(truncated, os)),
                 screen: Text::default(),
                 language: Text::default(),
-                raw_user_agent: Text::from(kept),
+                raw_user_agent: Text::from(truncated),
             },
         }
     }
 }
 
-/// `12`, `12.3`, or nothing.
+/// Formats a version as `12`, `12.3` or an empty string.
 fn version(major: Option<&str>, minor: Option<&str>) -> String {
     match (major.unwrap_or_default(), minor.unwrap_or_default()) {
         (major, "") => major.to_owned(),
@@ -156,8 +157,8 @@ fn version(major: Option<&str>, minor: Option<&str>) -> String {
     }
 }
 
-/// The longest beginning of at most so many bytes.
-pub(crate) fn cut(text: &str, bytes_max: usize) -> &str {
+/// Returns the longest prefix of at most `bytes_max` bytes.
+pub(crate) fn truncate(text: &str, bytes_max: usize) -> &str {
     text.get(..text.floor_char_boundary(bytes_max))
         .unwrap_or(text)
 }
@@ -167,11 +168,11 @@ mod tests {
     use super::*;
 
     #[test]
-    fn browsers_systems_and_devices_are_told_apart() {
+    fn browsers_systems_and_devices_are_recognised() {
         let agents = Agents::new(1);
-        let check = |user_agent: &str, expect: [&str; 5]| {
+        let check = |user_agent: &str, expected: [&str; 5]| {
             let agent = agents.agent(user_agent);
-            let parts = &agent.parts;
+            let parts = &agent.client;
             let found = [
                 &parts.browser,
                 &parts.browser_version,
@@ -179,8 +180,8 @@ mod tests {
                 &parts.os_version,
                 &parts.device,
             ];
-            assert_eq!(found.map(|text| text.as_str()), expect, "{user_agent}");
-            assert_eq!(agent.sender, Sender::Person, "{user_agent}");
+            assert_eq!(found.map(|text| text.as_str()), expected, "{user_agent}");
+            assert_eq!(agent.kind, AgentKind::Person, "{user_agent}");
         };
         check(
             "Mozilla/5.0 (Windows NT 10.0; Win64; x64) AppleWebKit/537.36 (KHTML, like Gecko) Chrome/126.0.0.0 Safari/537.36",
@@ -238,7 +239,7 @@ mod tests {
     }
 
     #[test]
-    fn robots_and_silence_are_bots() {
+    fn robots_and_empty_user_agents_are_bots() {
         let agents = Agents::new(1);
         for robot in [
             "",
@@ -247,7 +248,7 @@ mod tests {
             "Mozilla/5.0 (compatible; Googlebot/2.1; +http://www.google.com/bot.html)",
             "Mozilla/5.0 AppleWebKit/537.36 (KHTML, like Gecko; compatible; GPTBot/1.2; +https://openai.com/gptbot)",
         ] {
-            assert_ne!(agents.agent(robot).sender, Sender::Person, "{robot}");
+            assert_ne!(agents.agent(robot).kind, AgentKind::Person, "{robot}");
         }
     }
 
@@ -267,13 +268,13 @@ mod tests {
         for number in 0..AGENTS_MAX + 2_000 {
             agents.agents.insert(number as u128, agent.clone());
         }
-        assert!(agents.remembered() <= AGENTS_MAX);
+        assert!(agents.cached_count() <= AGENTS_MAX);
     }
 
     #[test]
-    fn an_endless_user_agent_is_cut() {
+    fn overlong_user_agent_is_truncated() {
         let agents = Agents::new(1);
         let agent = agents.agent(&"ü".repeat(100_000));
-        assert_eq!(agent.parts.raw_user_agent.len(), USER_AGENT_BYTES_MAX);
+        assert_eq!(agent.client.raw_user_agent.len(), USER_AGENT_BYTES_MAX);
     }
 }

@@ -5,112 +5,113 @@ use std::sync::Arc;
 use ringtail_proto::{DropReason, Durability, Event, Verdict};
 
 use crate::{
-    answers::{DroppedEvent, EventsAnswer, Fault, LeftOutParts},
+    responses::{DroppedEvent, EventsResponse, EventError, EventIgnoredFields},
     error::CollectError,
-    left_out::LeftOut,
-    sink::{EventSink, Receipt},
+    ignored_fields::IgnoredFields,
+    sink::{EventSink, SinkSubmission},
     site_rules::SiteRules,
 };
 
-/// What became of a batch whose events are now durable.
+/// The outcome of a batch whose events are durable.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Collected {
-    /// Events that are durable and will be counted once.
+pub struct CommittedBatch {
+    /// The number of events that are durable and will be counted once.
     pub durable: u32,
-    /// True when they wait for their partition, which has no quorum now.
+    /// True if the events are spooled because their partition has no quorum.
     pub is_pending: bool,
-    /// The others, by position in the request.
+    /// The dropped events, ordered by position in the request.
     pub dropped: Vec<DroppedEvent>,
-    /// Those of which a part was not understood.
-    pub left_out: Vec<LeftOutParts>,
+    /// The events that were accepted with ignored fields.
+    pub ignored_fields: Vec<EventIgnoredFields>,
 }
 
-/// Enriched events of one site, and what was dropped or left out beside them.
-pub(crate) struct Batch {
+/// The enriched events of one site, with the dropped events and ignored fields of the same request.
+pub(crate) struct EnrichedBatch {
     pub(crate) site: Arc<SiteRules>,
     events: Vec<Event>,
-    sent: Vec<Sent>,
+    sent: Vec<SubmittedEvent>,
     dropped: Vec<DroppedEvent>,
-    left_out: Vec<LeftOutParts>,
+    ignored_fields: Vec<EventIgnoredFields>,
 }
 
-/// An event that travels: its position in the request, and its reason if it only travels to be kept for repair.
+/// A submitted event's position in the request, and its drop reason if it is submitted only to be stored for
+/// reprocessing.
 #[derive(Clone, Copy)]
-struct Sent {
+struct SubmittedEvent {
     position: u32,
     dropped: Option<DropReason>,
 }
 
-impl Batch {
+impl EnrichedBatch {
     pub(crate) fn new(site: Arc<SiteRules>, events: usize) -> Self {
         Self {
             site,
             events: Vec::with_capacity(events),
             sent: Vec::with_capacity(events),
             dropped: Vec::new(),
-            left_out: Vec::new(),
+            ignored_fields: Vec::new(),
         }
     }
 
-    pub(crate) fn add(&mut self, position: u32, result: Result<(Event, LeftOut), Fault>) {
+    pub(crate) fn add(&mut self, position: u32, result: Result<(Event, IgnoredFields), EventError>) {
         match result {
-            Ok((event, left_out)) => {
-                if !left_out.is_empty() {
-                    let parts = left_out.names().collect();
-                    self.left_out.push(LeftOutParts { position, parts });
+            Ok((event, ignored_fields)) => {
+                if !ignored_fields.is_empty() {
+                    let parts = ignored_fields.names().collect();
+                    self.ignored_fields.push(EventIgnoredFields { position, parts });
                 }
-                self.sent.push(Sent {
+                self.sent.push(SubmittedEvent {
                     position,
                     dropped: event.dropped,
                 });
                 self.events.push(event);
             }
-            Err(fault) => self.dropped.push(fault.at(position)),
+            Err(event_error) => self.dropped.push(event_error.at(position)),
         }
     }
 
     /// Submits the events to the sink, unless there are none.
-    pub(crate) async fn send(self, sink: &dyn EventSink) -> Result<InFlight, CollectError> {
+    pub(crate) async fn send(self, sink: &dyn EventSink) -> Result<InFlightBatch, CollectError> {
         let receipt = match self.events.is_empty() {
             true => None,
             false => Some(sink.submit(self.site.id(), self.events).await?),
         };
-        Ok(InFlight {
-            receipt,
+        Ok(InFlightBatch {
+            submission: receipt,
             sent: self.sent,
             dropped: self.dropped,
-            left_out: self.left_out,
+            ignored_fields: self.ignored_fields,
         })
     }
 }
 
-/// Events on their way, and what was dropped or left out beside them.
-pub(crate) struct InFlight {
-    receipt: Option<Box<dyn Receipt>>,
-    sent: Vec<Sent>,
+/// Submitted events, with the dropped events and ignored fields of the same request.
+pub(crate) struct InFlightBatch {
+    submission: Option<Box<dyn SinkSubmission>>,
+    sent: Vec<SubmittedEvent>,
     dropped: Vec<DroppedEvent>,
-    left_out: Vec<LeftOutParts>,
+    ignored_fields: Vec<EventIgnoredFields>,
 }
 
-impl InFlight {
+impl InFlightBatch {
     /// Waits until the events are durable.
-    pub(crate) async fn committed(mut self) -> Result<Collected, CollectError> {
-        let durable = match &mut self.receipt {
+    pub(crate) async fn committed(mut self) -> Result<CommittedBatch, CollectError> {
+        let durable = match &mut self.submission {
             Some(receipt) => receipt.committed().await?,
             None => Durability::Quorum,
         };
-        let mut collected = Collected {
+        let mut collected = CommittedBatch {
             durable: 0,
             is_pending: durable == Durability::Spooled,
             dropped: self.dropped,
-            left_out: self.left_out,
+            ignored_fields: self.ignored_fields,
         };
         for sent in self.sent {
             match sent.dropped {
                 None => collected.durable += 1,
                 Some(reason) => collected
                     .dropped
-                    .push(Fault::from(reason).at(sent.position)),
+                    .push(EventError::from(reason).at(sent.position)),
             }
         }
         collected
@@ -119,17 +120,17 @@ impl InFlight {
         Ok(collected)
     }
 
-    /// Waits until a lone event is durable. One that travels as dropped is waited for until its site has decided: the reason
-    /// against which it was counted, if it was.
-    pub(crate) async fn counted_against(self) -> Result<Option<DropReason>, CollectError> {
-        let Some(mut receipt) = self.receipt else {
+    /// Waits until a single event is durable. If the event was submitted as dropped, also waits for its verdict, and
+    /// returns the drop reason if the site counted it anyway.
+    pub(crate) async fn overridden_drop(self) -> Result<Option<DropReason>, CollectError> {
+        let Some(mut receipt) = self.submission else {
             return Ok(None);
         };
         receipt.committed().await?;
         let Some(reason) = self.sent.iter().find_map(|sent| sent.dropped) else {
             return Ok(None);
         };
-        // Durable it is, whether or not its verdict arrives.
+        // The event is durable even if its verdict does not arrive.
         let verdicts = receipt.applied().await.ok().flatten().unwrap_or_default();
         let is_dropped = |verdict: &Verdict| matches!(verdict, Verdict::Dropped(_));
         let is_counted = !verdicts.is_empty() && !verdicts.iter().any(is_dropped);
@@ -137,17 +138,17 @@ impl InFlight {
     }
 
     /// Waits until the events are counted.
-    pub(crate) async fn applied(self) -> Result<EventsAnswer, CollectError> {
-        let verdicts = match self.receipt {
+    pub(crate) async fn applied(self) -> Result<EventsResponse, CollectError> {
+        let verdicts = match self.submission {
             Some(receipt) => receipt.applied().await?,
             None => Some(Vec::new()),
         };
-        let mut answer = EventsAnswer {
+        let mut response = EventsResponse {
             is_waiting: verdicts.is_none(),
-            left_out: self.left_out,
-            ..EventsAnswer::default()
+            left_out: self.ignored_fields,
+            ..EventsResponse::default()
         };
-        // What waits to be counted is late as far as the sender is concerned, and dropped if it travels so.
+        // Without verdicts, report events as late, or as dropped if they were submitted as dropped.
         let verdicts = verdicts.unwrap_or_else(|| {
             let waiting = self.sent.iter().map(|sent| sent.dropped);
             waiting
@@ -158,21 +159,21 @@ impl InFlight {
             return Err(CollectError::Sink(crate::SinkError {
                 kind: ringtail_proto::ErrorKind::Internal,
                 message: format!(
-                    "{} verdicts came for {} events",
+                    "received {} verdicts for {} events",
                     verdicts.len(),
                     self.sent.len()
                 ),
             }));
         }
         for (sent, verdict) in self.sent.iter().zip(verdicts) {
-            answer.add(sent.position, verdict);
+            response.add(sent.position, verdict);
         }
         for dropped in self.dropped {
-            answer.add_drop(dropped);
+            response.add_drop(dropped);
         }
-        answer
+        response
             .dropped
             .sort_unstable_by_key(|dropped| dropped.position);
-        Ok(answer)
+        Ok(response)
     }
 }

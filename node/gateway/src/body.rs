@@ -1,4 +1,4 @@
-//! Bodies under a cap: counted while they arrive, and while they are inflated.
+//! Request bodies with size limits, enforced while they arrive and while they are decompressed.
 
 use std::{borrow::Cow, io::Read};
 
@@ -6,20 +6,21 @@ use flate2::read::MultiGzDecoder;
 
 use crate::CollectError;
 
-/// How a body is encoded.
+/// The content encoding of a body.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Encoding {
-    /// As it is.
+    /// Not compressed.
     Identity,
-    /// gzip.
+    /// Compressed with gzip.
     Gzip,
 }
 
 impl Encoding {
-    /// Reads `Content-Encoding`.
+    /// Parses the `Content-Encoding` header.
     ///
     /// # Errors
-    /// When it is an encoding that we do not read.
+    ///
+    /// Fails if the encoding is not supported.
     pub fn from_header(header: Option<&str>) -> Result<Self, CollectError> {
         let name = header.map(str::trim).unwrap_or_default();
         if name.is_empty() || name.eq_ignore_ascii_case("identity") {
@@ -29,20 +30,21 @@ impl Encoding {
         } else {
             Err(CollectError::malformed(
                 "content-encoding",
-                "only gzip is understood",
+                "only gzip is supported",
             ))
         }
     }
 }
 
-/// Small bodies may have any ratio: `{}` repeated is no bomb.
+/// Bodies up to this size are exempt from the ratio limit, because small repetitive JSON is not a decompression bomb.
 const RATIO_FREE_BYTES: usize = 64 << 10;
 const STEP_BYTES: usize = 16 << 10;
 
-/// The body as its sender wrote it.
+/// Decompresses a body.
 ///
 /// # Errors
-/// When it is broken, or grows over one of its caps; it is not inflated any further then.
+///
+/// Fails if the body is invalid or exceeds a limit. Decompression stops at that point.
 pub(crate) fn inflate(
     body: &[u8],
     encoding: Encoding,
@@ -76,15 +78,16 @@ pub(crate) fn inflate(
     }
 }
 
-/// The body as text, without the mark of byte order that some programs put first.
+/// Returns the body as text, without a leading byte order mark.
 ///
 /// # Errors
-/// When it is not UTF-8.
+///
+/// Fails if the body is not UTF-8.
 pub(crate) fn text(body: &[u8]) -> Result<&str, CollectError> {
     let text = std::str::from_utf8(body).map_err(|error| {
         CollectError::malformed(
             "body",
-            format!("not UTF-8 from byte {} on", error.valid_up_to()),
+            format!("invalid UTF-8 at byte {}", error.valid_up_to()),
         )
     })?;
     Ok(text.strip_prefix('\u{feff}').unwrap_or(text))
@@ -105,7 +108,7 @@ mod tests {
     }
 
     #[test]
-    fn an_honest_body_is_inflated() {
+    fn valid_body_is_decompressed() {
         let text = br#"{"domain":"example.com"}"#;
         let inflated = inflate(&gzip(text), Encoding::Gzip, 1_000, 10)
             .unwrap()
@@ -119,7 +122,7 @@ mod tests {
     }
 
     #[test]
-    fn a_bomb_stops_at_its_cap() {
+    fn decompression_bomb_stops_at_the_limit() {
         let bomb = gzip(&vec![b' '; 50_000_000]);
         assert!(bomb.len() < 100_000);
         assert_eq!(
@@ -135,17 +138,17 @@ mod tests {
     }
 
     #[test]
-    fn a_text_begins_behind_its_mark_of_byte_order() {
+    fn byte_order_mark_is_stripped() {
         assert_eq!(text(b"\xef\xbb\xbf{}"), Ok("{}"));
         assert_eq!(text(b"{}"), Ok("{}"));
         assert!(text(b"\xff\xfe{").is_err());
     }
 
     #[test]
-    fn broken_gzip_and_foreign_encodings_are_refused() {
-        let mut cut = gzip(b"hello, hello, hello");
-        cut.truncate(cut.len() - 6);
-        for broken in [b"plain".as_slice(), b"", &cut] {
+    fn invalid_gzip_and_unsupported_encodings_are_rejected() {
+        let mut truncated = gzip(b"hello, hello, hello");
+        truncated.truncate(truncated.len() - 6);
+        for broken in [b"plain".as_slice(), b"", &truncated] {
             assert!(matches!(
                 inflate(broken, Encoding::Gzip, 1_000, 200),
                 Err(CollectError::Malformed { .. })

@@ -1,18 +1,18 @@
-//! The channel through which a visitor came: GA4's default channel group, and AI assistants.
+//! The channel through which a visitor came: GA4's default channel group, plus AI assistants.
 //!
-//! The rules and their order follow "[GA4] Default channel group" of Google's Analytics help; the lists of search,
-//! social, shopping and video sites are ours. A visit without campaign is judged by its referring page alone.
+//! The rules and their order follow "[GA4] Default channel group" in Google's Analytics help. The lists of search,
+//! social, shopping and video sites are Ringtail's own. A visit without a campaign is classified by its referrer alone.
 
 use crate::sources::SourceKind;
 
-/// What the rules look at.
+/// The input of the channel rules.
 #[derive(Clone, Copy, Debug, Default)]
-pub(crate) struct Facts<'a> {
+pub(crate) struct ChannelInput<'a> {
     /// `utm_source`, or the host of the referring page; empty when the visitor came directly.
     pub(crate) source: &'a str,
-    /// What kind of place the source is, if it is known.
+    /// The kind of the source, if it is known.
     pub(crate) kind: Option<SourceKind>,
-    /// `utm_medium`, or what a click id implies.
+    /// `utm_medium`, or the medium that a click id implies.
     pub(crate) medium: &'a str,
     /// `utm_campaign`.
     pub(crate) campaign: &'a str,
@@ -20,21 +20,21 @@ pub(crate) struct Facts<'a> {
     pub(crate) has_referrer: bool,
 }
 
-/// The channel's name. The first rule that holds decides.
-pub(crate) fn channel(facts: Facts<'_>) -> &'static str {
-    let medium = facts.medium.trim().to_ascii_lowercase();
+/// Returns the name of the channel. The first matching rule wins.
+pub(crate) fn channel(input: ChannelInput<'_>) -> &'static str {
+    let medium = input.medium.trim().to_ascii_lowercase();
     let medium = medium.as_str();
-    let source = facts.source.trim().to_ascii_lowercase();
-    let campaign = facts.campaign.to_ascii_lowercase();
+    let source = input.source.trim().to_ascii_lowercase();
+    let campaign = input.campaign.to_ascii_lowercase();
     let is_medium = |names: &[&str]| names.contains(&medium);
-    let is_kind = |kind: SourceKind| facts.kind == Some(kind);
+    let is_kind = |kind: SourceKind| input.kind == Some(kind);
     let is_paid = is_paid_medium(medium);
     let is_shopping = is_kind(SourceKind::Shopping) || is_shopping_campaign(&campaign);
 
     if source.is_empty()
         && matches!(medium, "" | "(none)" | "(not set)")
         && campaign.is_empty()
-        && !facts.has_referrer
+        && !input.has_referrer
         || source == "(direct)" && matches!(medium, "" | "(none)" | "(not set)")
     {
         return "Direct";
@@ -46,7 +46,7 @@ pub(crate) fn channel(facts: Facts<'_>) -> &'static str {
         if is_shopping {
             return "Paid Shopping";
         }
-        match facts.kind {
+        match input.kind {
             Some(SourceKind::Search) => return "Paid Search",
             Some(SourceKind::Social) => return "Paid Social",
             Some(SourceKind::Video) => return "Paid Video",
@@ -80,7 +80,7 @@ pub(crate) fn channel(facts: Facts<'_>) -> &'static str {
     if is_kind(SourceKind::Video) || medium.contains("video") {
         return "Organic Video";
     }
-    if (is_kind(SourceKind::Search) && !is_other_medium(medium)) || medium == "organic" {
+    if (is_kind(SourceKind::Search) && !is_non_search_medium(medium)) || medium == "organic" {
         return "Organic Search";
     }
     if is_email(&source) || is_email(medium) || (medium.is_empty() && is_kind(SourceKind::Email)) {
@@ -105,7 +105,7 @@ pub(crate) fn channel(facts: Facts<'_>) -> &'static str {
     {
         return "Mobile Push Notifications";
     }
-    if medium.is_empty() && facts.has_referrer {
+    if medium.is_empty() && input.has_referrer {
         return "Referral";
     }
     "Unassigned"
@@ -130,8 +130,8 @@ fn is_shopping_campaign(campaign: &str) -> bool {
         })
 }
 
-/// Media that say of a campaign at a search engine's source that it was something else.
-fn is_other_medium(medium: &str) -> bool {
+/// Returns true for a medium that rules out organic search even if the source is a search engine.
+fn is_non_search_medium(medium: &str) -> bool {
     is_email(medium)
         || matches!(
             medium,
@@ -151,17 +151,17 @@ mod tests {
     use SourceKind::*;
 
     #[test]
-    fn the_first_rule_that_holds_decides() {
+    fn first_matching_rule_wins() {
         let check =
-            |source: &str, kind: Option<SourceKind>, medium: &str, campaign: &str, expect: &str| {
-                let facts = Facts {
+            |source: &str, kind: Option<SourceKind>, medium: &str, campaign: &str, expected: &str| {
+                let input = ChannelInput {
                     source,
                     kind,
                     medium,
                     campaign,
                     has_referrer: false,
                 };
-                assert_eq!(channel(facts), expect, "{facts:?}");
+                assert_eq!(channel(input), expected, "{input:?}");
             };
         check("", None, "", "", "Direct");
         check("(direct)", None, "(none)", "", "Direct");
@@ -215,14 +215,14 @@ mod tests {
 
     #[test]
     fn without_campaign_the_referring_page_decides() {
-        let check = |kind: Option<SourceKind>, expect: &str| {
-            let facts = Facts {
+        let check = |kind: Option<SourceKind>, expected: &str| {
+            let input = ChannelInput {
                 source: "host",
                 kind,
                 has_referrer: true,
-                ..Facts::default()
+                ..ChannelInput::default()
             };
-            assert_eq!(channel(facts), expect, "{kind:?}");
+            assert_eq!(channel(input), expected, "{kind:?}");
         };
         check(None, "Referral");
         check(Some(Other), "Referral");

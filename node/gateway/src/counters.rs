@@ -1,4 +1,4 @@
-//! The counters of this stage. Their handles are made once: a look-up by name would cost more than the count.
+//! The gateway's counters. The handles are created once, because a lookup by name would cost more than the increment.
 
 use std::{
     collections::BTreeMap,
@@ -9,19 +9,19 @@ use metrics::{Counter, counter};
 use parking_lot::Mutex;
 use ringtail_proto::{DropReason, SiteId};
 
-use crate::{LeftOut, left_out::Part};
+use crate::{IgnoredFields, ignored_fields::OptionalField};
 
 pub(crate) struct Counters {
     dropped: Vec<Counter>,
     stored_drops_shed: Counter,
-    /// The same by site.
-    drops_not_kept: Mutex<BTreeMap<SiteId, u64>>,
-    refused: Vec<(&'static str, Counter)>,
-    left_out: [(AtomicU64, Counter); Part::ALL.len()],
+    /// The number of dropped events that were shed instead of stored, by site.
+    drops_not_stored: Mutex<BTreeMap<SiteId, u64>>,
+    rejected: Vec<(&'static str, Counter)>,
+    ignored_fields: [(AtomicU64, Counter); OptionalField::ALL.len()],
     pub(crate) hits: DialectCounters,
 }
 
-/// Events understood, by the interface that they came through.
+/// The number of parsed events, by interface.
 pub(crate) struct DialectCounters {
     pub(crate) grpc: Counter,
     pub(crate) access_log: Counter,
@@ -32,7 +32,7 @@ pub(crate) fn events_counter(interface: &'static str) -> Counter {
     counter!("ringtail_collect_events_total", "interface" => interface)
 }
 
-const REFUSALS: [&str; 12] = [
+const REJECTION_KINDS: [&str; 12] = [
     "invalid_request",
     "unauthenticated",
     "forbidden",
@@ -55,8 +55,8 @@ impl Counters {
                 .map(|reason| counter!("ringtail_enrich_dropped_total", "reason" => reason.name()))
                 .collect(),
             stored_drops_shed: counter!("ringtail_enrich_stored_drops_shed_total"),
-            drops_not_kept: Mutex::default(),
-            refused: REFUSALS
+            drops_not_stored: Mutex::default(),
+            rejected: REJECTION_KINDS
                 .iter()
                 .map(|kind| {
                     (
@@ -65,7 +65,7 @@ impl Counters {
                     )
                 })
                 .collect(),
-            left_out: Part::ALL.map(|part| {
+            ignored_fields: OptionalField::ALL.map(|part| {
                 let counter = counter!("ringtail_collect_left_out_total", "part" => part.name());
                 (AtomicU64::new(0), counter)
             }),
@@ -77,7 +77,7 @@ impl Counters {
     }
 
     pub(crate) fn dropped(&self, reason: DropReason, events: u64) {
-        // Codes begin at 1 and have no gaps; the test below holds that.
+        // Codes start at 1 and have no gaps; the test below checks that.
         let position = usize::from(reason.code()).wrapping_sub(1);
         if let Some(counter) = self.dropped.get(position) {
             counter.increment(events);
@@ -86,32 +86,32 @@ impl Counters {
 
     pub(crate) fn stored_drop_shed(&self, site: SiteId) {
         self.stored_drops_shed.increment(1);
-        *self.drops_not_kept.lock().entry(site).or_default() += 1;
+        *self.drops_not_stored.lock().entry(site).or_default() += 1;
     }
 
-    pub(crate) fn drops_not_kept(&self) -> BTreeMap<SiteId, u64> {
-        self.drops_not_kept.lock().clone()
+    pub(crate) fn drops_not_stored(&self) -> BTreeMap<SiteId, u64> {
+        self.drops_not_stored.lock().clone()
     }
 
-    pub(crate) fn left_out(&self, left_out: LeftOut) {
-        for part in left_out.parts() {
-            if let Some((events, counter)) = self.left_out.get(part as usize) {
+    pub(crate) fn ignored_fields(&self, ignored_fields: IgnoredFields) {
+        for part in ignored_fields.fields() {
+            if let Some((events, counter)) = self.ignored_fields.get(part as usize) {
                 events.fetch_add(1, Ordering::Relaxed);
                 counter.increment(1);
             }
         }
     }
 
-    /// Events taken without a part since the start, by the names of parts that were missing.
-    pub(crate) fn events_left_out(&self) -> BTreeMap<&'static str, u64> {
-        let counted = Part::ALL.iter().zip(&self.left_out);
+    /// Returns the number of events since startup that were accepted with an ignored field, by field name.
+    pub(crate) fn events_with_ignored_fields(&self) -> BTreeMap<&'static str, u64> {
+        let counted = OptionalField::ALL.iter().zip(&self.ignored_fields);
         let counted =
             counted.map(|(part, (events, _))| (part.name(), events.load(Ordering::Relaxed)));
         counted.filter(|(_, events)| *events > 0).collect()
     }
 
-    pub(crate) fn refused(&self, kind: ringtail_proto::ErrorKind) {
-        if let Some((_, counter)) = self.refused.iter().find(|(name, _)| *name == kind.name()) {
+    pub(crate) fn rejected(&self, kind: ringtail_proto::ErrorKind) {
+        if let Some((_, counter)) = self.rejected.iter().find(|(name, _)| *name == kind.name()) {
             counter.increment(1);
         }
     }

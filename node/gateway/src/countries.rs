@@ -1,4 +1,4 @@
-//! The country of an address, by DB-IP's free database.
+//! Country lookup for addresses, using DB-IP's free database.
 
 use std::{net::IpAddr, sync::Arc};
 
@@ -10,15 +10,15 @@ use serde::Deserialize;
 const DATABASE: &[u8] = include_bytes!("../data/countries/dbip-country.mmdb");
 
 #[derive(Deserialize)]
-struct Row<'a> {
+struct CountryRecord<'a> {
     country_code: &'a str,
 }
 
-/// Finds countries. One [`Place`] for each country is shared by all events.
+/// Looks up countries. All events from a country share one [`Geo`].
 pub(crate) struct Countries {
     database: Reader<&'static [u8]>,
     places: RwLock<Vec<(Text, Arc<Geo>)>>,
-    nowhere: Arc<Geo>,
+    unknown: Arc<Geo>,
 }
 
 impl Countries {
@@ -27,41 +27,41 @@ impl Countries {
             database: Reader::from_source(DATABASE)
                 .expect("the database is compiled in and tested"),
             places: RwLock::new(Vec::new()),
-            nowhere: Arc::new(Geo::default()),
+            unknown: Arc::new(Geo::default()),
         }
     }
 
-    /// Where nobody knows.
-    pub(crate) fn nowhere(&self) -> Arc<Geo> {
-        self.nowhere.clone()
+    /// Returns the value for an unknown location.
+    pub(crate) fn unknown(&self) -> Arc<Geo> {
+        self.unknown.clone()
     }
 
-    /// The country of an address; nowhere for private and unknown ones.
+    /// Returns the country of an address, or the unknown location for private and unlisted addresses.
     pub(crate) fn place(&self, address: IpAddr) -> Arc<Geo> {
         let found = self.database.lookup(address).ok();
-        let row = found.and_then(|found| found.decode::<Row<'_>>().ok().flatten());
+        let row = found.and_then(|found| found.decode::<CountryRecord<'_>>().ok().flatten());
         match row {
-            Some(row) => self.shared(row.country_code),
-            None => self.nowhere(),
+            Some(row) => self.intern(row.country_code),
+            None => self.unknown(),
         }
     }
 
-    fn shared(&self, country: &str) -> Arc<Geo> {
-        // Two capital letters: the list cannot grow beyond 676 entries.
+    fn intern(&self, country: &str) -> Arc<Geo> {
+        // Only two capital letters are accepted, so the list cannot grow beyond 676 entries.
         if country.len() != 2 || !country.bytes().all(|letter| letter.is_ascii_uppercase()) {
-            return self.nowhere();
+            return self.unknown();
         }
-        let known = |places: &Vec<(Text, Arc<Geo>)>| {
+        let find = |places: &Vec<(Text, Arc<Geo>)>| {
             let position = places.binary_search_by(|(code, _)| code.as_str().cmp(country));
             position.map(|position| places.get(position).map(|(_, place)| place.clone()))
         };
-        if let Ok(Some(place)) = known(&self.places.read()) {
+        if let Ok(Some(place)) = find(&self.places.read()) {
             return place;
         }
         let mut places = self.places.write();
-        match known(&places) {
+        match find(&places) {
             Ok(Some(place)) => place,
-            Ok(None) => self.nowhere(),
+            Ok(None) => self.unknown(),
             Err(position) => {
                 let country = Text::from(country);
                 let place = Arc::new(Geo {
@@ -82,9 +82,9 @@ mod tests {
     #[test]
     fn addresses_have_countries_and_private_ones_have_none() {
         let countries = Countries::new();
-        let check = |address: &str, expect: &str| {
+        let check = |address: &str, expected: &str| {
             let place = countries.place(address.parse().unwrap());
-            assert_eq!(place.country.as_str(), expect, "{address}");
+            assert_eq!(place.country.as_str(), expected, "{address}");
         };
         check("8.8.8.8", "US");
         check("193.0.6.139", "NL");
@@ -99,6 +99,6 @@ mod tests {
         let countries = Countries::new();
         let place = |address: &str| countries.place(address.parse().unwrap());
         assert!(Arc::ptr_eq(&place("8.8.8.8"), &place("8.8.4.4")));
-        assert!(Arc::ptr_eq(&place("127.0.0.1"), &countries.nowhere()));
+        assert!(Arc::ptr_eq(&place("127.0.0.1"), &countries.unknown()));
     }
 }

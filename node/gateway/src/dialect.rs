@@ -8,7 +8,7 @@ use serde_json::json;
 use crate::{
     CollectError, Gateway, GatewaySettings, body,
     counters::events_counter,
-    http::{envelope, preflight, read, refusal},
+    http::{request_context, preflight, read_body, error_response},
     intake::{Deliverable, Intake},
 };
 
@@ -56,7 +56,7 @@ pub(crate) trait Dialect: 'static {
         unread: web::Payload,
     ) -> HttpResponse {
         let body = json!({"error": error.to_string(), "kind": error.kind().name()});
-        refusal(request, error, &body, unread)
+        error_response(request, error, &body, unread)
     }
 }
 
@@ -108,7 +108,7 @@ async fn serve<D: Dialect>(
     match outcome {
         Ok(outcome) => D::respond(&request, outcome),
         Err(error) => {
-            gateway.count_refused(&error);
+            gateway.count_rejected(&error);
             D::respond_to_error(&request, &error, payload)
         }
     }
@@ -124,10 +124,10 @@ async fn receive<D: Dialect>(
     let settings = gateway.settings();
     let bytes_max = D::body_bytes_max(settings);
     let (encoding, body) = match request.method() == Method::POST {
-        true => read(request, payload, gateway, bytes_max).await?,
+        true => read_body(request, payload, gateway, bytes_max).await?,
         false => (body::Encoding::Identity, web::Bytes::new()),
     };
-    let envelope = envelope(request);
+    let envelope = request_context(request);
     let mut intake = Intake::new(gateway, &envelope, events);
     let parsed = body::inflate(&body, encoding, bytes_max, settings.inflate_ratio_max)
         .and_then(|body| D::parse(request, &body, &mut intake));

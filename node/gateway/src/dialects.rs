@@ -1,4 +1,4 @@
-//! Collect: the formats in which events arrive, one file each. A dialect understands; it decides nothing.
+//! The formats in which events arrive, one per file. A dialect only parses; the pipeline makes all decisions.
 
 pub(crate) mod collector;
 pub(crate) mod events;

@@ -1,4 +1,4 @@
-//! What the steps know, and the state that they hand on.
+//! The shared data of the pipeline steps, and the state of one event between steps.
 
 use std::{borrow::Cow, net::IpAddr, sync::Arc};
 
@@ -9,21 +9,21 @@ use ringtail_runtime::Clock;
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
 use crate::{
-    GatewaySettings, Hit, Salts, SiteRules, Sites,
+    GatewaySettings, Hit, Salts, SiteRules, SiteLookup,
     agents::{Agent, Agents},
     counters::Counters,
     countries::Countries,
     event_ids::EventIds,
-    memo::{KnownPage, Memo, MemoPool},
+    worker_cache::{CachedPage, WorkerCache, WorkerCachePool},
     page::Page,
     recent_drops::RecentDrops,
     salts::{Secret, random},
     sources::Sources,
 };
 
-/// Everything that enrichment knows, shared by all workers.
+/// The data that enrichment needs, shared by all workers.
 pub(crate) struct Enricher {
-    pub(crate) sites: Arc<dyn Sites>,
+    pub(crate) sites: Arc<dyn SiteLookup>,
     pub(crate) salts: Arc<Salts>,
     pub(crate) clock: Arc<dyn Clock>,
     pub(crate) settings: GatewaySettings,
@@ -33,15 +33,15 @@ pub(crate) struct Enricher {
     pub(crate) ids: EventIds,
     pub(crate) counters: Counters,
     pub(crate) recent_drops: RecentDrops,
-    pub(crate) memos: MemoPool,
-    /// Secret, so that nobody can aim at a slot of a cache.
+    pub(crate) caches: WorkerCachePool,
+    /// A secret hash seed, so that clients cannot target a cache slot.
     pub(crate) seed: u64,
-    pub(crate) anyone: Arc<ClientInfo>,
+    pub(crate) unknown_client: Arc<ClientInfo>,
 }
 
 impl Enricher {
     pub(crate) fn new(
-        sites: Arc<dyn Sites>,
+        sites: Arc<dyn SiteLookup>,
         salts: Arc<Salts>,
         clock: Arc<dyn Clock>,
         settings: GatewaySettings,
@@ -58,58 +58,58 @@ impl Enricher {
             ids: EventIds::new(random()),
             counters: Counters::new(),
             recent_drops: RecentDrops::new(),
-            memos: MemoPool::new(),
+            caches: WorkerCachePool::new(),
             seed,
-            anyone: Arc::new(ClientInfo::default()),
+            unknown_client: Arc::new(ClientInfo::default()),
         }
     }
 }
 
-/// One event on its way through the steps.
-pub(crate) struct Work<'w, 'h> {
+/// The state of one event as it passes through the steps.
+pub(crate) struct StepContext<'w, 'h> {
     pub(crate) enricher: &'w Enricher,
-    pub(crate) memo: &'w mut Memo,
+    pub(crate) cache: &'w mut WorkerCache,
     pub(crate) hit: &'w Hit<'h>,
-    pub(crate) receipt: UnixMillis,
-    pub(crate) mode: Mode<'w>,
-    pub(crate) draft: Draft,
+    pub(crate) received_at: UnixMillis,
+    pub(crate) mode: EnrichMode<'w>,
+    pub(crate) builder: EventBuilder,
 }
 
-/// Where events come from.
+/// The origin of events.
 #[derive(Clone, Copy)]
-pub(crate) enum Mode<'a> {
-    /// From now.
+pub(crate) enum EnrichMode<'a> {
+    /// Live traffic.
     Live,
-    /// From the past, under a key of their own; and under the one before it where a visit may have begun.
+    /// An import, hashed with its own key, and also with the previous key if a visit may have begun under it.
     Import {
         key: &'a Secret,
         previous: Option<&'a Secret>,
     },
 }
 
-/// What the steps have found out so far.
-pub(crate) struct Draft {
+/// The results of the steps so far.
+pub(crate) struct EventBuilder {
     pub(crate) site: Option<Arc<SiteRules>>,
     pub(crate) page: Option<Arc<Page>>,
-    /// Once a step has asked for it.
+    /// Set once a step has needed it.
     pub(crate) agent: Option<Arc<Agent>>,
     pub(crate) client: Arc<ClientInfo>,
     pub(crate) place: Arc<Geo>,
     pub(crate) acquisition: Option<Arc<Acquisition>>,
     pub(crate) visitor: VisitorId,
     pub(crate) visitor_previous: Option<VisitorId>,
-    /// The first reason among those that are stored.
+    /// The first drop reason, among the reasons for which dropped events are stored.
     pub(crate) dropped: Option<DropReason>,
 }
 
-impl Draft {
+impl EventBuilder {
     pub(crate) fn new(enricher: &Enricher) -> Self {
         Self {
             site: None,
             page: None,
             agent: None,
-            client: enricher.anyone.clone(),
-            place: enricher.countries.nowhere(),
+            client: enricher.unknown_client.clone(),
+            place: enricher.countries.unknown(),
             acquisition: None,
             visitor: VisitorId(0),
             visitor_previous: None,
@@ -118,85 +118,86 @@ impl Draft {
     }
 }
 
-impl Work<'_, '_> {
-    /// The site's rules; the first step has found them.
+impl StepContext<'_, '_> {
+    /// Returns the site's rules, which the first step has looked up.
     pub(crate) fn site(&self) -> Result<Arc<SiteRules>, DropReason> {
-        self.draft.site.clone().ok_or(DropReason::UnknownSite)
+        self.builder.site.clone().ok_or(DropReason::UnknownSite)
     }
 
-    /// The parsed page address, from the memo if the same one came before.
+    /// Returns the parsed page URL, from the cache if the same URL was seen before.
     pub(crate) fn page(&mut self) -> Result<Arc<Page>, DropReason> {
-        if let Some(page) = &self.draft.page {
+        if let Some(page) = &self.builder.page {
             return Ok(page.clone());
         }
         let site = self.site()?;
         let (url, is_hash_routed) = (self.hit.url.as_ref(), self.hit.is_hash_routed);
-        let hash = xxh3_64_with_seed(url.as_bytes(), self.enricher.seed ^ site.stamp);
-        let known = self.memo.pages.get(hash, |known| {
-            known.rules == site.stamp
-                && known.is_hash_routed == is_hash_routed
-                && *known.url == *url
+        let hash = xxh3_64_with_seed(url.as_bytes(), self.enricher.seed ^ site.instance_id);
+        let cached = self.cache.pages.get(hash, |cached| {
+            cached.rules == site.instance_id
+                && cached.is_hash_routed == is_hash_routed
+                && *cached.url == *url
         });
-        let page = match known {
-            Some(known) => known.page.clone(),
+        let page = match cached {
+            Some(cached) => cached.page.clone(),
             None => {
                 let page = Arc::new(Page::parse(url, &site, is_hash_routed)?);
-                if url.len() <= Memo::KEY_BYTES_MAX {
-                    let known = KnownPage {
-                        rules: site.stamp,
+                if url.len() <= WorkerCache::KEY_BYTES_MAX {
+                    let cached = CachedPage {
+                        rules: site.instance_id,
                         is_hash_routed,
                         url: url.into(),
                         page: page.clone(),
                     };
-                    self.memo.pages.put(hash, known);
+                    self.cache.pages.put(hash, cached);
                 }
                 page
             }
         };
-        self.draft.page = Some(page.clone());
+        self.builder.page = Some(page.clone());
         Ok(page)
     }
 
-    /// A hash of several strings for the memo.
-    pub(crate) fn hash_of(&self, parts: &[&[u8]]) -> u64 {
-        // Each hash seeds the next: a hasher's state would cost more than these short strings.
+    /// Hashes several strings into a cache key.
+    pub(crate) fn cache_key(&self, parts: &[&[u8]]) -> u64 {
+        // Each hash seeds the next, because setting up a streaming hasher would cost more than hashing these short
+        // strings.
         parts.iter().fold(self.enricher.seed, |seed, part| {
             xxh3_64_with_seed(part, seed)
         })
     }
 
-    pub(crate) fn place_of(&mut self, address: IpAddr) -> Arc<Geo> {
+    pub(crate) fn locate(&mut self, address: IpAddr) -> Arc<Geo> {
         let hash = match address {
             IpAddr::V4(address) => xxh3_64_with_seed(&address.octets(), self.enricher.seed),
             IpAddr::V6(address) => xxh3_64_with_seed(&address.octets(), self.enricher.seed),
         };
-        if let Some((_, place)) = self.memo.places.get(hash, |(known, _)| *known == address) {
+        if let Some((_, place)) = self.cache.places.get(hash, |(cached, _)| *cached == address) {
             return place.clone();
         }
         let place = self.enricher.countries.place(address);
-        self.memo.places.put(hash, (address, place.clone()));
+        self.cache.places.put(hash, (address, place.clone()));
         place
     }
 
-    /// The finished event.
+    /// Builds the finished event.
     pub(crate) fn into_event(mut self) -> Result<Event, DropReason> {
         let page = self.page()?;
         let seed = self.enricher.seed;
-        let name = self.memo.text(seed, &self.hit.name);
+        let name = self.cache.intern(seed, &self.hit.name);
         let mut properties = Vec::with_capacity(self.hit.properties.len());
         for (key, value) in &self.hit.properties {
             let value: Cow<'_, str> = crate::privacy::mask_emails(value);
-            properties.push((self.memo.text(seed, key), self.memo.text(seed, &value)));
+            properties.push((self.cache.intern(seed, key), self.cache.intern(seed, &value)));
         }
         let hit = self.hit;
-        let acquisition = match self.draft.acquisition.take() {
+        let acquisition = match self.builder.acquisition.take() {
             Some(acquisition) => acquisition,
             None => Arc::new(Acquisition::default()),
         };
         Ok(Event {
             id: hit.id.unwrap_or_else(|| self.enricher.ids.next()),
-            visitor: self.draft.visitor,
-            visitor_previous: self.draft.visitor_previous,
+            visitor: self.builder.visitor,
+            visitor_previous: self.builder.visitor_previous,
             user_id: hit
                 .user_id
                 .as_deref()
@@ -209,8 +210,8 @@ impl Work<'_, '_> {
                 false => Text::default(),
             },
             hostname: page.hostname.clone(),
-            client: self.draft.client,
-            geo: self.draft.place,
+            client: self.builder.client,
+            geo: self.builder.place,
             acquisition,
             properties,
             revenue: hit.revenue,
@@ -221,7 +222,7 @@ impl Work<'_, '_> {
             } else {
                 EventFlags::NOT_INTERACTIVE
             }),
-            dropped: self.draft.dropped,
+            dropped: self.builder.dropped,
         })
     }
 }

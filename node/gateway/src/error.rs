@@ -1,28 +1,28 @@
-//! Why a whole request was refused.
+//! Errors that reject a whole request.
 
 use ringtail_proto::ErrorKind;
 
 use crate::SinkError;
 
-/// Why a request was refused as a whole; single events of a batch are dropped with a reason instead.
+/// The reason why a whole request was rejected. Single events of a batch are dropped with a reason instead.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum CollectError {
-    /// The body or a field of it is not understood.
+    /// The body or one of its fields is invalid.
     #[error("{field}: {message}")]
     Malformed {
         /// The field, or `body`.
         field: &'static str,
-        /// What is wrong with it.
+        /// A description of the problem.
         message: String,
     },
     /// The body is over its limit.
     #[error("the body is larger than {bytes_max} bytes")]
     BodyTooLarge {
-        /// The limit, after inflating.
+        /// The limit, after decompression.
         bytes_max: usize,
     },
-    /// The body grows too much when it is inflated.
-    #[error("the body inflates to more than {ratio_max} times its size")]
+    /// The body's compression ratio is too high.
+    #[error("the body decompresses to more than {ratio_max} times its size")]
     InflateRatio {
         /// The limit.
         ratio_max: usize,
@@ -34,39 +34,39 @@ pub enum CollectError {
         ms_max: u64,
     },
     /// Too many events in one request.
-    #[error("{found} events are more than the {events_max} of one request")]
+    #[error("the request has {found} events, but the limit is {events_max}")]
     TooManyEvents {
-        /// How many came.
+        /// The number of events in the request.
         found: usize,
         /// The limit.
         events_max: usize,
     },
-    /// No site of this domain.
+    /// No site has this domain.
     #[error("no site has the domain {domain:?}")]
     UnknownSite {
-        /// What the client asked for, cut to a printable length.
+        /// The requested domain, truncated to a printable length.
         domain: String,
     },
-    /// No site of any domain: this is a new ring, or one whose data are not where they should be.
+    /// There are no sites at all: the ring is new, or its data directory is missing.
     #[error(
-        "this ring has no site yet; if it had some, its node was started without its data directory"
+        "this ring has no site yet; if it had sites before, the node was started without its data directory"
     )]
     NoSite,
-    /// The authorization is not a key that counts.
+    /// The authorization is not a valid key.
     #[error("{message}")]
     Unauthenticated {
-        /// Why.
+        /// The reason.
         message: String,
     },
-    /// The key is good, but not for this.
-    #[error("the key may not write events of this site")]
+    /// The key is valid but may not write events for this site.
+    #[error("the key may not write events for this site")]
     Forbidden,
-    /// Over a rate limit.
-    #[error("over the rate of this {what}, try again in {retry_after_ms} ms")]
+    /// A rate limit was exceeded.
+    #[error("the rate limit of this {scope} was exceeded; try again in {retry_after_ms} ms")]
     RateLimited {
         /// `site` or `address`.
-        what: &'static str,
-        /// When there will be room.
+        scope: &'static str,
+        /// The time until the request would be within the limit.
         retry_after_ms: u32,
     },
     /// The events could not be written.
@@ -75,7 +75,7 @@ pub enum CollectError {
 }
 
 impl CollectError {
-    /// The kind that maps to HTTP and gRPC.
+    /// Returns the error kind, which maps to HTTP and gRPC statuses.
     #[must_use]
     pub const fn kind(&self) -> ErrorKind {
         match self {
@@ -92,7 +92,7 @@ impl CollectError {
         }
     }
 
-    /// The HTTP status; a body that does not arrive has a status of its own.
+    /// Returns the HTTP status. A body timeout has its own status, 408.
     #[must_use]
     pub const fn http_status(&self) -> u16 {
         match self {
@@ -101,7 +101,7 @@ impl CollectError {
         }
     }
 
-    /// When to try again, if that may help.
+    /// Returns the delay after which a retry may succeed, if any.
     #[must_use]
     pub const fn retry_after_ms(&self) -> Option<u32> {
         match self {

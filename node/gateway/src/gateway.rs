@@ -1,4 +1,5 @@
-//! The front door, free of any web framework: a request's facts and body in, an answer out.
+//! The gateway's entry points, independent of any web framework. Each takes a request's context and body and returns a
+//! response.
 
 use std::{collections::BTreeMap, net::IpAddr, sync::Arc};
 
@@ -7,41 +8,41 @@ use ringtail_runtime::Clock;
 use tokio::sync::watch;
 
 use crate::{
-    answers::Fault,
-    batch::Batch,
-    enricher::{Enricher, Mode},
-    envelope::Envelope,
+    responses::EventError,
+    batch::EnrichedBatch,
+    enricher::{Enricher, EnrichMode},
+    request_context::RequestContext,
     error::CollectError,
     hit::Hit,
-    left_out::LeftOut,
-    memo::Memo,
-    overlooked_proxies::OverlookedProxies,
+    ignored_fields::IgnoredFields,
+    worker_cache::WorkerCache,
+    untrusted_proxies::UntrustedProxies,
     pipeline,
     rate::AddressBuckets,
     salts::{Salts, SaltsError},
-    sender::Sender,
+    sender::BatchSender,
     settings::GatewaySettings,
     sink::EventSink,
     site_rules::SiteRules,
-    sites::{KeyGrant, Sites},
+    sites::{KeyGrant, SiteLookup},
     steps::limits::explain,
 };
 
-/// Collects and enriches events, and sees them into the [`EventSink`].
+/// Collects and enriches events and submits them to the [`EventSink`].
 pub struct Gateway {
     pub(crate) enricher: Enricher,
     pub(crate) sink: Arc<dyn EventSink>,
     addresses: AddressBuckets,
-    overlooked_proxies: OverlookedProxies,
-    /// True once streams are to end.
+    untrusted_proxies: UntrustedProxies,
+    /// True once streams must end.
     closing: watch::Sender<bool>,
 }
 
 impl Gateway {
-    /// A gateway over these seams. Install the metrics recorder before.
+    /// Creates a gateway. Install the metrics recorder first.
     pub fn new(
         settings: GatewaySettings,
-        sites: Arc<dyn Sites>,
+        sites: Arc<dyn SiteLookup>,
         sink: Arc<dyn EventSink>,
         salts: Arc<Salts>,
         clock: Arc<dyn Clock>,
@@ -52,13 +53,13 @@ impl Gateway {
             enricher,
             sink,
             addresses,
-            overlooked_proxies: OverlookedProxies::default(),
+            untrusted_proxies: UntrustedProxies::default(),
             closing: watch::Sender::new(false),
         }
     }
 
-    /// Ends the streams of clients: each takes no more, acknowledges what it has taken, and ends, so that its client
-    /// goes on elsewhere with what was not acknowledged. Single calls are answered as before.
+    /// Closes the clients' streams. Each stream stops accepting batches, acknowledges the accepted ones and ends, so
+    /// that its client resends the rest to another node. Single calls are not affected.
     pub fn close_streams(&self) {
         self.closing.send_replace(true);
     }
@@ -67,82 +68,85 @@ impl Gateway {
         self.closing.subscribe()
     }
 
-    /// The limits in force.
+    /// Returns the gateway's settings.
     #[must_use]
     pub fn settings(&self) -> &GatewaySettings {
         &self.enricher.settings
     }
 
-    /// Loads rules, some hundred milliseconds of work that the first event would wait for otherwise. Run it on a thread of
-    /// its own at start; nothing has to wait for it.
+    /// Loads the rules, which takes a few hundred milliseconds that would otherwise delay the first event. Run it on a
+    /// separate thread at startup; nothing needs to wait for it.
     pub fn warm_up(&self) {
         let enricher = &self.enricher;
         enricher.sources.warm_up();
         enricher.agents.warm_up();
     }
 
-    /// Makes the salts that are due and deletes those that are over; call it every few minutes.
+    /// Creates the salts that are due and deletes expired ones. Call it every few minutes.
     ///
     /// # Errors
-    /// When the file of salts cannot be written.
-    pub fn turn_salts(&self) -> Result<(), SaltsError> {
+    ///
+    /// Fails if the salts file cannot be written.
+    pub fn rotate_salts(&self) -> Result<(), SaltsError> {
         self.enricher.salts.maintain()
     }
 
-    /// The site of a domain.
+    /// Returns the rules of the site with this domain.
     #[must_use]
     pub fn site(&self, domain: &str) -> Option<Arc<SiteRules>> {
         self.enricher.sites.rules(domain)
     }
 
-    /// Why this node dropped an event lately; none when it did not, or when that is long ago.
+    /// Returns the reason why this node recently dropped an event, or `None` if it did not or the record has been
+    /// evicted.
     #[must_use]
     pub fn recent_drop(&self, site: SiteId, id: EventId) -> Option<DropReason> {
         self.enricher.recent_drops.reason(site, id)
     }
 
-    /// Proxies that name visitors' addresses, and that nobody trusts. Everybody behind one counts as one visitor.
+    /// Returns the proxies that forward visitors' addresses but are not trusted. All visitors behind such a proxy count
+    /// as one.
     #[must_use]
-    pub fn overlooked_proxies(&self) -> Vec<IpAddr> {
-        self.overlooked_proxies.addresses()
+    pub fn untrusted_proxies(&self) -> Vec<IpAddr> {
+        self.untrusted_proxies.addresses()
     }
 
-    /// Events that this node took without a part that was not understood, by part.
+    /// Returns the number of events that this node accepted with an ignored field, by field.
     #[must_use]
-    pub fn events_left_out(&self) -> BTreeMap<&'static str, u64> {
-        self.enricher.counters.events_left_out()
+    pub fn events_with_ignored_fields(&self) -> BTreeMap<&'static str, u64> {
+        self.enricher.counters.events_with_ignored_fields()
     }
 
-    /// Dropped events that this node has not stored since its start, by site: they came too fast, and no rule brings them
-    /// back.
+    /// Returns the number of dropped events that this node has not stored since startup, by site. They arrived too
+    /// fast, and reprocessing cannot restore them.
     #[must_use]
-    pub fn drops_not_kept(&self) -> BTreeMap<SiteId, u64> {
-        self.enricher.counters.drops_not_kept()
+    pub fn drops_not_stored(&self) -> BTreeMap<SiteId, u64> {
+        self.enricher.counters.drops_not_stored()
     }
 
-    /// The address by which a request's visitor is known.
+    /// Returns the address that identifies a request's visitor.
     #[must_use]
-    pub fn visitor_address(&self, envelope: &Envelope<'_>) -> IpAddr {
-        let grant = self.grant(envelope).ok().flatten();
-        let (client, named) =
-            self.addresses_of(envelope, grant.is_some_and(|grant| grant.may_write));
-        named.unwrap_or(client)
+    pub fn visitor_address(&self, context: &RequestContext<'_>) -> IpAddr {
+        let grant = self.grant(context).ok().flatten();
+        let (client, supplied) =
+            self.resolve_addresses(context, grant.is_some_and(|grant| grant.may_write));
+        supplied.unwrap_or(client)
     }
 
-    /// Decides about a batch as a whole: its size, its key, its site, its rates.
+    /// Checks a batch as a whole: its size, key, site and rate limits.
     pub(crate) fn admit<'a>(
         &self,
-        envelope: &'a Envelope<'a>,
+        context: &'a RequestContext<'a>,
         domain: &str,
         events: usize,
-    ) -> Result<(Arc<SiteRules>, Sender<'a>), CollectError> {
+    ) -> Result<(Arc<SiteRules>, BatchSender<'a>), CollectError> {
         self.check_size(events)?;
         self.require_sites()?;
-        let grant = self.grant(envelope)?;
+        let grant = self.grant(context)?;
         let is_trusted = grant.is_some();
-        let (address, named_address) = self.addresses_of(envelope, is_trusted);
+        let (address, supplied_address) = self.resolve_addresses(context, is_trusted);
         if !is_trusted {
-            self.take_from_address(address, events)?;
+            self.check_address_rate(address, events)?;
         }
         let site = self.enricher.sites.rules(domain).ok_or_else(|| {
             self.count_dropped(DropReason::UnknownSite, events);
@@ -151,11 +155,11 @@ impl Gateway {
         if grant.is_some_and(|grant| !grant.permits_writing(site.id())) {
             return Err(CollectError::Forbidden);
         }
-        self.take_from_site(&site, events)?;
-        let sender = Sender {
-            envelope,
+        self.check_site_rate(&site, events)?;
+        let sender = BatchSender {
+            context,
             address,
-            named_address,
+            supplied_address,
             is_trusted,
         };
         Ok((site, sender))
@@ -169,12 +173,12 @@ impl Gateway {
         }
     }
 
-    /// Says from where a single event comes, and takes it from that address's allowance unless its sender has a key. An
-    /// authorization for something else, as browsers send it to whatever stands beside a protected page, changes nothing.
-    pub(crate) fn locate(
+    /// Sets the address of a single event and applies that address's rate limit, unless the sender has a key. An
+    /// unrelated authorization, which browsers send to all paths next to a protected page, is ignored.
+    pub(crate) fn identify_sender(
         &self,
         hit: &mut Hit<'_>,
-        envelope: &Envelope<'_>,
+        context: &RequestContext<'_>,
         domains: &[&str],
     ) -> Result<(), CollectError> {
         let may_write = |grant: KeyGrant| {
@@ -183,16 +187,17 @@ impl Gateway {
                 .filter_map(|domain| self.enricher.sites.rules(domain));
             grant.may_write && sites.all(|site| grant.permits_writing(site.id()))
         };
-        hit.is_trusted = self.grant(envelope).ok().flatten().is_some_and(may_write);
-        let (client, named) = self.addresses_of(envelope, hit.is_trusted);
-        hit.address = Some(named.unwrap_or(client));
+        hit.is_trusted = self.grant(context).ok().flatten().is_some_and(may_write);
+        let (client, supplied) = self.resolve_addresses(context, hit.is_trusted);
+        hit.address = Some(supplied.unwrap_or(client));
         match hit.is_trusted {
             true => Ok(()),
-            false => self.take_from_address(client, domains.len()),
+            false => self.check_address_rate(client, domains.len()),
         }
     }
 
-    /// A node that lost sight of its data must not say that it took events: their senders try again, or another node.
+    /// Fails if there are no sites. A node that has lost its data must not acknowledge events, so that senders retry or
+    /// use another node.
     pub(crate) fn require_sites(&self) -> Result<(), CollectError> {
         match self.enricher.sites.is_empty() {
             true => Err(CollectError::NoSite),
@@ -200,8 +205,8 @@ impl Gateway {
         }
     }
 
-    fn grant(&self, envelope: &Envelope<'_>) -> Result<Option<KeyGrant>, CollectError> {
-        let Some(authorization) = envelope.authorization else {
+    fn grant(&self, context: &RequestContext<'_>) -> Result<Option<KeyGrant>, CollectError> {
+        let Some(authorization) = context.authorization else {
             return Ok(None);
         };
         let unauthenticated = |message: &str| CollectError::Unauthenticated {
@@ -210,7 +215,7 @@ impl Gateway {
         let (scheme, secret) = authorization.trim().split_once(' ').unwrap_or_default();
         if !scheme.eq_ignore_ascii_case("bearer") {
             return Err(unauthenticated(
-                "the authorization has to be a bearer token",
+                "the authorization must be a bearer token",
             ));
         }
         let now = self.enricher.clock.now();
@@ -218,21 +223,21 @@ impl Gateway {
         grant.map(Some).map_err(|reason| unauthenticated(&reason))
     }
 
-    /// The client's address, and the visitor's where a client with a key has named it.
-    fn addresses_of(&self, envelope: &Envelope<'_>, is_trusted: bool) -> (IpAddr, Option<IpAddr>) {
+    /// Returns the client's address, and the visitor's address if a client with a key supplied one.
+    fn resolve_addresses(&self, context: &RequestContext<'_>, is_trusted: bool) -> (IpAddr, Option<IpAddr>) {
         let proxies = &self.settings().trusted_proxies;
-        let (peer, list) = (envelope.peer, envelope.forwarded_for.as_deref());
-        let (client, is_overlooked) = proxies.client(peer, list);
+        let (peer, list) = (context.peer, context.forwarded_for.as_deref());
+        let (client, is_untrusted_proxy) = proxies.client(peer, list);
         if is_trusted {
-            return (client, proxies.named_address(peer, list));
+            return (client, proxies.supplied_address(peer, list));
         }
-        if is_overlooked {
-            self.overlooked_proxies.note(client);
+        if is_untrusted_proxy {
+            self.untrusted_proxies.record(client);
         }
         (client, None)
     }
 
-    fn take_from_address(&self, address: IpAddr, events: usize) -> Result<(), CollectError> {
+    fn check_address_rate(&self, address: IpAddr, events: usize) -> Result<(), CollectError> {
         let now = self.enricher.clock.now();
         let count = u32::try_from(events).unwrap_or(u32::MAX);
         let taken = self
@@ -241,17 +246,17 @@ impl Gateway {
         taken.map_err(|retry_after_ms| self.rate_limited("address", events, retry_after_ms))
     }
 
-    fn take_from_site(&self, site: &SiteRules, events: usize) -> Result<(), CollectError> {
+    fn check_site_rate(&self, site: &SiteRules, events: usize) -> Result<(), CollectError> {
         let now = self.enricher.clock.now();
         let count = u32::try_from(events).unwrap_or(u32::MAX);
         let taken = site.rate.take(self.settings().site_rate, now, count);
         taken.map_err(|retry_after_ms| self.rate_limited("site", events, retry_after_ms))
     }
 
-    fn rate_limited(&self, what: &'static str, events: usize, retry_after_ms: u32) -> CollectError {
+    fn rate_limited(&self, scope: &'static str, events: usize, retry_after_ms: u32) -> CollectError {
         self.count_dropped(DropReason::RateLimited, events);
         CollectError::RateLimited {
-            what,
+            scope,
             retry_after_ms,
         }
     }
@@ -260,37 +265,37 @@ impl Gateway {
         &self,
         site: &Arc<SiteRules>,
         domain: &str,
-        hits: impl ExactSizeIterator<Item = Result<Hit<'h>, Fault>>,
-    ) -> Batch {
+        hits: impl ExactSizeIterator<Item = Result<Hit<'h>, EventError>>,
+    ) -> EnrichedBatch {
         let receipt = self.enricher.clock.now();
-        let mut batch = Batch::new(Arc::clone(site), hits.len());
-        self.enricher.memos.with(|memo| {
-            memo.site = Some((domain.into(), Arc::clone(site)));
+        let mut batch = EnrichedBatch::new(Arc::clone(site), hits.len());
+        self.enricher.caches.with(|cache| {
+            cache.site = Some((domain.into(), Arc::clone(site)));
             for (position, hit) in hits.enumerate() {
-                batch.add(position as u32, self.enrich(memo, hit, receipt));
+                batch.add(position as u32, self.enrich(cache, hit, receipt));
             }
         });
         batch
     }
 
-    /// One event of one site; none is sent when it is dropped for good.
+    /// Enriches one event for one site. There is no batch if the event is dropped without being stored.
     pub(crate) fn enrich_one(
         &self,
         hit: &Hit<'_>,
         receipt: UnixMillis,
-    ) -> Result<(Option<Batch>, Option<DropReason>), CollectError> {
+    ) -> Result<(Option<EnrichedBatch>, Option<DropReason>), CollectError> {
         if let Some(site) = self.enricher.sites.rules(hit.domain) {
-            self.take_from_site(&site, 1)?;
+            self.check_site_rate(&site, 1)?;
         }
         let enriched = self
             .enricher
-            .memos
-            .with(|memo| pipeline::enrich(&self.enricher, memo, hit, receipt, Mode::Live));
+            .caches
+            .with(|cache| pipeline::enrich(&self.enricher, cache, hit, receipt, EnrichMode::Live));
         match enriched {
             Ok(enriched) => {
                 let reason = enriched.event.dropped;
-                let mut batch = Batch::new(enriched.site, 1);
-                batch.add(0, Ok((enriched.event, hit.left_out)));
+                let mut batch = EnrichedBatch::new(enriched.site, 1);
+                batch.add(0, Ok((enriched.event, hit.ignored_fields)));
                 Ok((Some(batch), reason))
             }
             Err(reason) => Ok((None, Some(reason))),
@@ -299,28 +304,28 @@ impl Gateway {
 
     fn enrich(
         &self,
-        memo: &mut Memo,
-        hit: Result<Hit<'_>, Fault>,
+        cache: &mut WorkerCache,
+        hit: Result<Hit<'_>, EventError>,
         receipt: UnixMillis,
-    ) -> Result<(Event, LeftOut), Fault> {
-        let hit = hit.inspect_err(|fault| self.count_dropped(fault.reason, 1))?;
-        match pipeline::enrich(&self.enricher, memo, &hit, receipt, Mode::Live) {
+    ) -> Result<(Event, IgnoredFields), EventError> {
+        let hit = hit.inspect_err(|event_error| self.count_dropped(event_error.reason, 1))?;
+        match pipeline::enrich(&self.enricher, cache, &hit, receipt, EnrichMode::Live) {
             Ok(enriched) => {
-                self.enricher.counters.left_out(hit.left_out);
-                Ok((enriched.event, hit.left_out))
+                self.enricher.counters.ignored_fields(hit.ignored_fields);
+                Ok((enriched.event, hit.ignored_fields))
             }
             Err(reason) => Err(match explain(&hit, reason) {
-                Some((field, message)) => Fault {
+                Some((field, message)) => EventError {
                     reason,
                     error: format!("{field}: {message}"),
                 },
-                None => Fault::from(reason),
+                None => EventError::from(reason),
             }),
         }
     }
 
-    pub(crate) fn count_refused(&self, error: &CollectError) {
-        self.enricher.counters.refused(error.kind());
+    pub(crate) fn count_rejected(&self, error: &CollectError) {
+        self.enricher.counters.rejected(error.kind());
     }
 
     pub(crate) fn count_dropped(&self, reason: DropReason, events: usize) {

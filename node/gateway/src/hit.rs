@@ -1,15 +1,16 @@
-//! What a dialect understood of one event, before anything is decided about it.
+//! An event as a dialect parsed it, before the pipeline processes it.
 
 use std::{borrow::Cow, net::IpAddr};
 
 use ringtail_proto::{EventId, Revenue, UnixMillis};
 
-use crate::{LeftOut, left_out::Part};
+use crate::{IgnoredFields, ignored_fields::OptionalField};
 
-/// 30 days: nobody looks at a page for so long.
+/// The exclusive limit of engaged time. 30 days on one page is not plausible.
 const ENGAGED_MS_END: u32 = 30 * 86_400_000;
 
-/// One event as it was sent: typed, but neither limited, cleaned nor enriched. Borrows from the request where it can.
+/// One event as it was sent: typed, but not yet limited, cleaned or enriched. It borrows from the request where
+/// possible.
 #[derive(Clone, Debug)]
 pub struct Hit<'a> {
     /// The domain that the sender named.
@@ -18,11 +19,11 @@ pub struct Hit<'a> {
     pub id: Option<EventId>,
     /// `pageview`, `engagement` or a custom name.
     pub name: Cow<'a, str>,
-    /// Address of the page.
+    /// The URL of the page.
     pub url: Cow<'a, str>,
     /// Where the visitor came from.
     pub referrer: Cow<'a, str>,
-    /// The sender's time.
+    /// The event time supplied by the sender.
     pub time: Option<UnixMillis>,
     /// The sender's id of the visitor; only from trusted senders.
     pub visitor: Option<Cow<'a, str>>,
@@ -38,43 +39,44 @@ pub struct Hit<'a> {
     pub screen_width: u32,
     /// Custom properties.
     pub properties: Vec<(Cow<'a, str>, Cow<'a, str>)>,
-    /// Money of this event.
+    /// The revenue of this event.
     pub revenue: Option<Revenue>,
     /// Deepest scroll in percent.
     pub scroll_depth: Option<u8>,
-    /// Engaged time.
+    /// The engaged time in milliseconds.
     pub engaged_ms: u32,
     /// False for events that do not end a bounce.
     pub is_interactive: bool,
-    /// Pages are told apart by what follows `#`, too.
+    /// True if the URL fragment is part of the page.
     pub is_hash_routed: bool,
     /// The `Origin` header; empty when there is none.
     pub origin: &'a str,
-    /// What the visitor wishes.
-    pub signals: Signals,
-    /// False where no user agent was recorded, or where the sender is known to be none.
+    /// The visitor's privacy preferences.
+    pub signals: PrivacySignals,
+    /// False if no user agent was recorded, or if the sender is known not to be a bot.
     pub is_tested_for_bots: bool,
-    /// True when the sender has a write key: an app or a server then sends under its own name and is no robot.
+    /// True if the sender has a write key. An app or server may then use its own user agent without being classified as
+    /// a bot.
     pub is_trusted: bool,
-    /// False where the address is that of a proxy for people of any country.
+    /// False if the address belongs to a proxy that serves people in any country.
     pub has_country: bool,
-    /// False where the address names the site, and nobody knows on which of its pages this was.
+    /// False if the URL identifies only the site and the page is unknown.
     pub has_page: bool,
-    /// Parts that the dialect did not understand.
-    pub left_out: LeftOut,
+    /// The invalid fields that the dialect ignored.
+    pub ignored_fields: IgnoredFields,
 }
 
-/// What the visitor wishes.
+/// A visitor's privacy preferences.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Signals {
+pub struct PrivacySignals {
     /// `DNT: 1` or `Sec-GPC: 1`.
     pub do_not_track: bool,
-    /// Consent given or refused; none when nobody asked.
+    /// Whether consent was given, or `None` if it was not requested.
     pub consent: Option<bool>,
 }
 
 impl<'a> Hit<'a> {
-    /// A page view with nothing but its site and address.
+    /// Creates a page view with only a domain and a URL.
     #[must_use]
     pub fn new(domain: &'a str, url: impl Into<Cow<'a, str>>) -> Self {
         Self {
@@ -97,23 +99,23 @@ impl<'a> Hit<'a> {
             is_interactive: true,
             is_hash_routed: false,
             origin: "",
-            signals: Signals::default(),
+            signals: PrivacySignals::default(),
             is_tested_for_bots: true,
             is_trusted: false,
             has_country: true,
             has_page: true,
-            left_out: LeftOut::default(),
+            ignored_fields: IgnoredFields::default(),
         }
     }
 
-    /// Takes what was measured on the page: the deepest scroll in percent, which is more than all where a page has
-    /// shrunk, and the engaged time in milliseconds, which old scripts tell without an end.
-    pub(crate) fn measure(&mut self, scroll_depth: Option<u32>, engaged_ms: Option<u32>) {
+    /// Sets the scroll depth and the engaged time. The depth is capped at 100 percent, which it can exceed if a page
+    /// shrinks. An implausible engaged time, which old scripts report, is ignored.
+    pub(crate) fn set_engagement(&mut self, scroll_depth: Option<u32>, engaged_ms: Option<u32>) {
         self.scroll_depth = scroll_depth.map(|depth| depth.min(100) as u8);
         self.engaged_ms = engaged_ms.unwrap_or_default();
         if self.engaged_ms >= ENGAGED_MS_END {
             self.engaged_ms = 0;
-            self.left_out.add(Part::EngagedTime);
+            self.ignored_fields.add(OptionalField::EngagedTime);
         }
     }
 }

@@ -16,30 +16,30 @@ use futures::StreamExt;
 use serde_json::Value;
 
 use crate::{
-    answers::PlausibleAnswer,
+    responses::PlausibleResponse,
     body::Encoding,
-    envelope::{Envelope, forwarded_for, header_text, joined},
+    request_context::{RequestContext, forwarded_for, header_text, joined},
     error::CollectError,
     gateway::Gateway,
-    hit::Signals,
+    hit::PrivacySignals,
 };
 
-/// How long a browser may remember that it may send: a day.
+/// How long a browser may cache a preflight response: one day.
 const PREFLIGHT_SECONDS: &str = "86400";
 const ALLOWED_HEADERS: &str = "content-type, content-encoding, authorization, x-debug-request";
 const EXPOSED_HEADERS: &str = "x-plausible-dropped, x-ringtail-dropped, x-ringtail-left-out";
 
 pub(crate) async fn preflight(request: HttpRequest) -> HttpResponse {
-    open_to(&request, StatusCode::NO_CONTENT)
+    cors_response(&request, StatusCode::NO_CONTENT)
         .insert_header((header::ACCESS_CONTROL_ALLOW_METHODS, "POST, OPTIONS"))
         .insert_header((header::ACCESS_CONTROL_ALLOW_HEADERS, ALLOWED_HEADERS))
         .insert_header((header::ACCESS_CONTROL_MAX_AGE, PREFLIGHT_SECONDS))
         .finish()
 }
 
-/// Any page may send. The browser wants its origin by name where it would send cookies along, as `sendBeacon` does;
-/// there are none that would mean anything here.
-pub(crate) fn open_to(request: &HttpRequest, status: StatusCode) -> HttpResponseBuilder {
+/// Starts a response that allows any origin. Requests with credentials, such as those of `sendBeacon`, require the
+/// exact origin. That is safe because no cookie has any effect here.
+pub(crate) fn cors_response(request: &HttpRequest, status: StatusCode) -> HttpResponseBuilder {
     let mut response = HttpResponse::build(status);
     match request.headers().get(header::ORIGIN) {
         Some(origin) => response
@@ -50,24 +50,24 @@ pub(crate) fn open_to(request: &HttpRequest, status: StatusCode) -> HttpResponse
     response
 }
 
-/// Tells whoever looks into the browser's network log what was not counted, and why. Plausible's clients take the
-/// header of drops for a loss whatever it says, so it is there only when there was one.
-pub(crate) fn tell(answer: &PlausibleAnswer, response: &mut HttpResponseBuilder) {
-    if answer.dropped.is_empty() && answer.left_out.is_empty() {
+/// Adds headers that show in the browser's network log which data was not counted, and why. Plausible's clients treat
+/// any `x-plausible-dropped` header as a loss, so it is set only if there was a drop.
+pub(crate) fn add_outcome_headers(outcome: &PlausibleResponse, response: &mut HttpResponseBuilder) {
+    if outcome.dropped.is_empty() && outcome.ignored_fields.is_empty() {
         return;
     }
     response.insert_header((header::ACCESS_CONTROL_EXPOSE_HEADERS, EXPOSED_HEADERS));
-    if !answer.dropped.is_empty() {
-        let reasons: Vec<_> = answer.dropped.iter().map(|reason| reason.name()).collect();
-        response.insert_header(("x-plausible-dropped", answer.dropped.len()));
+    if !outcome.dropped.is_empty() {
+        let reasons: Vec<_> = outcome.dropped.iter().map(|reason| reason.name()).collect();
+        response.insert_header(("x-plausible-dropped", outcome.dropped.len()));
         response.insert_header(("x-ringtail-dropped", reasons.join(", ")));
     }
-    if !answer.left_out.is_empty() {
-        response.insert_header(("x-ringtail-left-out", answer.left_out.to_string()));
+    if !outcome.ignored_fields.is_empty() {
+        response.insert_header(("x-ringtail-left-out", outcome.ignored_fields.to_string()));
     }
 }
 
-pub(crate) fn refusal(
+pub(crate) fn error_response(
     request: &HttpRequest,
     error: &CollectError,
     body: &Value,
@@ -76,9 +76,9 @@ pub(crate) fn refusal(
     let status =
         StatusCode::from_u16(error.http_status()).unwrap_or(StatusCode::INTERNAL_SERVER_ERROR);
     if status.is_server_error() {
-        tracing::warn!(%error, "events refused");
+        tracing::warn!(%error, "events rejected");
     }
-    let mut response = open_to(request, status);
+    let mut response = cors_response(request, status);
     if let Some(wait_ms) = error.retry_after_ms() {
         response.insert_header((header::RETRY_AFTER, wait_ms.div_ceil(1_000).to_string()));
     }
@@ -93,20 +93,20 @@ pub(crate) fn refusal(
     ) {
         return response.body(body);
     }
-    // The rest of the body is still on its way. The server would read an endless one to its end, unless the unread
-    // payload lives as long as the answer: then it closes the connection.
+    // The rest of the body is still arriving, and the server would read it without limit. Holding the unread payload
+    // for as long as the response makes the server close the connection instead.
     let length = body.len() as u64;
-    let answer = futures::stream::once(async move { Ok::<_, Infallible>(body) });
-    let answer = answer.map(move |chunk| {
+    let outcome = futures::stream::once(async move { Ok::<_, Infallible>(body) });
+    let outcome = outcome.map(move |chunk| {
         let _unread = &payload;
         chunk
     });
     response.force_close();
-    response.body(SizedStream::new(length, answer))
+    response.body(SizedStream::new(length, outcome))
 }
 
-/// Reads the body, which must not be larger than its cap, nor take longer than it may.
-pub(crate) async fn read(
+/// Reads the body, enforcing the size limit and the timeout.
+pub(crate) async fn read_body(
     request: &HttpRequest,
     payload: &mut web::Payload,
     gateway: &Gateway,
@@ -127,39 +127,39 @@ pub(crate) async fn read(
 
 async fn read_chunks(payload: &mut web::Payload, bytes_max: usize) -> Result<Bytes, CollectError> {
     let mut first = Bytes::new();
-    let mut more = BytesMut::new();
+    let mut combined = BytesMut::new();
     while let Some(chunk) = payload.next().await {
         let chunk = chunk.map_err(|error| CollectError::malformed("body", error.to_string()))?;
-        if first.len() + more.len() + chunk.len() > bytes_max {
+        if first.len() + combined.len() + chunk.len() > bytes_max {
             return Err(CollectError::BodyTooLarge { bytes_max });
         }
-        // A beacon comes in one piece, which need not be copied.
-        if first.is_empty() && more.is_empty() {
+        // A beacon arrives in one chunk, which does not need to be copied.
+        if first.is_empty() && combined.is_empty() {
             first = chunk;
             continue;
         }
-        more.extend_from_slice(&std::mem::take(&mut first));
-        more.extend_from_slice(&chunk);
+        combined.extend_from_slice(&std::mem::take(&mut first));
+        combined.extend_from_slice(&chunk);
     }
-    Ok(if more.is_empty() {
+    Ok(if combined.is_empty() {
         first
     } else {
-        more.freeze()
+        combined.freeze()
     })
 }
 
-pub(crate) fn envelope(request: &HttpRequest) -> Envelope<'_> {
+pub(crate) fn request_context(request: &HttpRequest) -> RequestContext<'_> {
     let headers = request.headers();
     let any_text = |name| {
         let value = headers.get(name).map(HeaderValue::as_bytes);
         header_text(value.unwrap_or_default())
     };
-    let says_one = |name: &str| headers.get(name).is_some_and(|value| value == "1");
+    let is_set = |name: &str| headers.get(name).is_some_and(|value| value == "1");
     let list = |name: &'static str| {
         let values = headers.get_all(name);
         joined(values.map(|value| header_text(value.as_bytes())))
     };
-    Envelope {
+    RequestContext {
         peer: request
             .peer_addr()
             .map_or(IpAddr::from([0, 0, 0, 0]), |peer| peer.ip()),
@@ -171,8 +171,8 @@ pub(crate) fn envelope(request: &HttpRequest) -> Envelope<'_> {
         is_same_origin: text(request, header::HeaderName::from_static("sec-fetch-site"))
             == Some("same-origin"),
         accept_language: text(request, header::ACCEPT_LANGUAGE).unwrap_or_default(),
-        signals: Signals {
-            do_not_track: says_one("dnt") || says_one("sec-gpc"),
+        signals: PrivacySignals {
+            do_not_track: is_set("dnt") || is_set("sec-gpc"),
             consent: None,
         },
     }

@@ -1,7 +1,7 @@
 //! Turns chunks of an access log into events with their original times.
 
 mod keys;
-mod moments;
+mod repeat_counter;
 
 use std::{borrow::Cow, collections::BTreeMap, net::IpAddr, sync::Arc};
 
@@ -9,19 +9,20 @@ use ringtail_access_log::{Line, LogReader, LogPattern, ParseError};
 use ringtail_proto::{DropReason, Event, EventFlags, UnixMillis};
 use xxhash_rust::xxh3::{xxh3_64, xxh3_128};
 
-use self::{keys::Keys, moments::Moments};
+use self::{keys::ImportKeys, repeat_counter::RepeatCounter};
 use crate::{
     Hit, SaltsError, SiteRules,
-    enricher::{Enricher, Mode},
-    event_ids::id_of_line,
+    enricher::{Enricher, EnrichMode},
+    event_ids::log_line_id,
     gateway::Gateway,
-    memo::Memo,
+    worker_cache::WorkerCache,
     pipeline,
 };
 
-/// Names of other hosts that are told; the others are only counted.
+/// The maximum number of other hosts that are reported by name. The rest are only counted.
 const OTHER_HOSTS_MAX: usize = 100;
-/// More equal lines of one moment are a machine's: they are told apart by their place in the log, not by their number.
+/// The maximum number of equal lines with one timestamp that are identified by their repeat count. Further ones come
+/// from a machine and are identified by their line number.
 const REPEATS_MAX: u32 = 100;
 
 /// One import into one site.
@@ -29,57 +30,57 @@ pub struct Importer {
     gateway: Arc<Gateway>,
     site: Arc<SiteRules>,
     options: ImportOptions,
-    keys: Keys,
+    keys: ImportKeys,
     source: u64,
     reader: LogReader,
-    moments: Moments,
+    repeat_counter: RepeatCounter,
     other_hosts: BTreeMap<String, u64>,
-    /// The last host that was looked up, and whether it is the site's.
-    known_host: (String, bool),
-    /// Where the facts of a line are put together.
-    facts: Vec<u8>,
+    /// The last host that was looked up, and whether it belongs to the site.
+    last_host: (String, bool),
+    /// A reusable buffer for the fields of a line that are hashed.
+    hash_input: Vec<u8>,
 }
 
-/// How lines are read.
+/// Options for reading the lines of an import.
 #[derive(Clone, Debug, Default)]
 pub struct ImportOptions {
-    /// The form of the lines; without it, it is recognised.
+    /// The format of the lines. If it is `None`, the format is detected.
     pub format: Option<LogPattern>,
-    /// Lines of other hosts count for this site, too.
+    /// True if lines of other hosts also count for this site.
     pub takes_all_hosts: bool,
-    /// Events say that their ids name lines: every node has to know what that means.
-    pub names_lines: bool,
+    /// True if events are flagged as having ids derived from their lines. Every node must support that flag.
+    pub has_line_ids: bool,
 }
 
-/// What became of a chunk: every line is either an event or left out.
+/// The result of a chunk. Every line either becomes an event or is skipped.
 #[derive(Debug, Default)]
 pub struct ImportChunk {
-    /// Page views, in the order of their lines. A robot's has its reason set and travels on to be kept for repair:
-    /// its verdict will say so.
+    /// The page views in line order. A bot's page view has its drop reason set and is submitted to be stored for
+    /// reprocessing; its verdict reports the drop.
     pub events: Vec<Event>,
-    /// The line of each event, counted from the chunk's first.
+    /// The line index of each event within the chunk.
     pub event_lines: Vec<u32>,
-    /// The other lines, counted from the chunk's first, with their reasons.
-    pub left_out: Vec<(u32, LineLeftOut)>,
-    /// Lines in the chunk.
+    /// The index of each skipped line within the chunk, with the reason.
+    pub skipped: Vec<(u32, LineSkipReason)>,
+    /// The number of lines in the chunk.
     pub lines: u32,
 }
 
-/// Why a line is no event.
+/// The reason why a line does not become an event.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum LineLeftOut {
-    /// Nothing stands in it.
+pub enum LineSkipReason {
+    /// The line is empty.
     Blank,
-    /// It tells about the log.
+    /// The line is a comment, a directive or a header.
     Comment,
-    /// Another site was asked.
+    /// The request was for another host.
     OtherHost,
-    /// What it says is not counted.
+    /// The request is not counted.
     Dropped(DropReason),
 }
 
-impl LineLeftOut {
-    /// Its name in answers.
+impl LineSkipReason {
+    /// Returns the name used in responses.
     #[must_use]
     pub const fn name(self) -> &'static str {
         match self {
@@ -90,9 +91,9 @@ impl LineLeftOut {
         }
     }
 
-    /// True for a line that ought to say something, and is not understood.
+    /// Returns true if the line should describe a request but could not be parsed.
     #[must_use]
-    pub const fn is_unread(self) -> bool {
+    pub const fn is_parse_error(self) -> bool {
         matches!(
             self,
             Self::Dropped(DropReason::Malformed | DropReason::TooLong)
@@ -100,9 +101,9 @@ impl LineLeftOut {
     }
 }
 
-impl From<ParseError> for LineLeftOut {
-    fn from(unread: ParseError) -> Self {
-        match unread {
+impl From<ParseError> for LineSkipReason {
+    fn from(error: ParseError) -> Self {
+        match error {
             ParseError::Blank => Self::Blank,
             ParseError::Comment => Self::Comment,
             ParseError::Malformed => Self::Dropped(DropReason::Malformed),
@@ -116,7 +117,7 @@ impl Importer {
         gateway: Arc<Gateway>,
         site: Arc<SiteRules>,
         source: &str,
-        keys: Keys,
+        keys: ImportKeys,
         options: ImportOptions,
     ) -> Self {
         Self {
@@ -126,68 +127,68 @@ impl Importer {
             source: xxh3_64(source.as_bytes()),
             reader: LogReader::new(options.format.clone()),
             options,
-            moments: Moments::default(),
+            repeat_counter: RepeatCounter::default(),
             other_hosts: BTreeMap::new(),
-            known_host: (String::new(), true),
-            facts: Vec::new(),
+            last_host: (String::new(), true),
+            hash_input: Vec::new(),
         }
     }
 
-    /// The form of the lines, once one was understood.
+    /// Returns the name of the log format, once a line has been parsed.
     #[must_use]
-    pub const fn form(&self) -> Option<&'static str> {
+    pub const fn format(&self) -> Option<&'static str> {
         self.reader.format()
     }
 
-    /// What a line that is not understood lacks, where that can be said.
+    /// Describes the fields that an unparsed line is missing, if that can be determined.
     #[must_use]
-    pub fn lack(&self, line: &[u8]) -> Option<String> {
+    pub fn missing_fields(&self, line: &[u8]) -> Option<String> {
         self.reader.missing_fields(line)
     }
 
-    /// True when the ids of events name their lines.
+    /// Returns true if event ids are derived from their lines.
     #[must_use]
-    pub const fn names_lines(&self) -> bool {
-        self.options.names_lines
+    pub const fn has_line_ids(&self) -> bool {
+        self.options.has_line_ids
     }
 
-    /// Hosts whose lines were left out, and how many lines each.
+    /// Returns the hosts whose lines were skipped, with the number of lines of each.
     #[must_use]
     pub const fn other_hosts(&self) -> &BTreeMap<String, u64> {
         &self.other_hosts
     }
 
-    /// Reads lines that were imported before, for what they say about those that follow: the names of columns, and which
-    /// lines are repeated.
-    pub fn recall(&mut self, lines: &[u8]) {
+    /// Reads lines that were already imported, to restore the state that later lines depend on: the column names and
+    /// the repeat counts.
+    pub fn replay(&mut self, lines: &[u8]) {
         for line in split_lines(lines) {
             if let Ok(line) = self.reader.read(line)
                 && line.is_page_view()
-                && self.is_asked(&line.host)
+                && self.accepts_host(&line.host)
             {
-                self.place(&line);
+                self.identify(&line);
             }
         }
         self.other_hosts.clear();
     }
 
-    /// Reads whole lines, of which the first has this number in the log, from 1. Takes processor time, no locks: run it
-    /// beside the threads that answer requests.
+    /// Converts complete lines to events. `first_line` is the one-based number of the first line in the log. This is
+    /// CPU-bound and takes no locks, so run it outside the threads that serve requests.
     #[must_use]
     pub fn enrich(&mut self, lines: &[u8], first_line: u64) -> ImportChunk {
         let gateway = Arc::clone(&self.gateway);
         let enricher = &gateway.enricher;
-        enricher.memos.with(|memo| {
-            memo.site = Some((self.site.domain().into(), self.site.clone()));
+        enricher.caches.with(|cache| {
+            cache.site = Some((self.site.domain().into(), self.site.clone()));
             let mut chunk = ImportChunk::default();
             for line in split_lines(lines) {
                 let number = first_line.saturating_add(u64::from(chunk.lines));
-                match self.read(enricher, memo, line, number) {
+                match self.read(enricher, cache, line, number) {
                     Ok(event) => {
                         chunk.events.push(event);
                         chunk.event_lines.push(chunk.lines);
                     }
-                    Err(left_out) => chunk.left_out.push((chunk.lines, left_out)),
+                    Err(skip_reason) => chunk.skipped.push((chunk.lines, skip_reason)),
                 }
                 chunk.lines += 1;
             }
@@ -203,65 +204,65 @@ impl Importer {
     fn read(
         &mut self,
         enricher: &Enricher,
-        memo: &mut Memo,
+        cache: &mut WorkerCache,
         line: &[u8],
         number: u64,
-    ) -> Result<Event, LineLeftOut> {
-        let read = self.reader.read(line).map_err(LineLeftOut::from);
+    ) -> Result<Event, LineSkipReason> {
+        let read = self.reader.read(line).map_err(LineSkipReason::from);
         let read = read.and_then(|line| match line.is_page_view() {
             true => Ok(line),
-            false => Err(LineLeftOut::Dropped(DropReason::NotAPageview)),
+            false => Err(LineSkipReason::Dropped(DropReason::NotAPageview)),
         });
-        let line = read.inspect_err(|left_out| {
-            if let LineLeftOut::Dropped(reason) = left_out {
+        let line = read.inspect_err(|skip_reason| {
+            if let LineSkipReason::Dropped(reason) = skip_reason {
                 enricher.counters.dropped(*reason, 1);
             }
         })?;
-        if !self.is_asked(&line.host) {
-            return Err(LineLeftOut::OtherHost);
+        if !self.accepts_host(&line.host) {
+            return Err(LineSkipReason::OtherHost);
         }
-        let place = self.place(&line);
+        let identity = self.identify(&line);
         let (key, previous) = self.keys.at(line.time);
         let mut hit = self.hit(&line);
-        hit.id = Some(match place.repeats {
-            ..REPEATS_MAX => id_of_line(key, place.digest, place.repeats.into()),
-            _ => id_of_line(key, place.digest ^ u128::from(self.source), number),
+        hit.id = Some(match identity.repeats {
+            ..REPEATS_MAX => log_line_id(key, identity.digest, identity.repeats.into()),
+            _ => log_line_id(key, identity.digest ^ u128::from(self.source), number),
         });
-        // Views of one client within one moment keep the order of their lines.
+        // Offset the times so that one client's views with the same timestamp stay in line order.
         let rest_of_second = 999 - line.time.0.rem_euclid(1_000);
-        let behind = i64::from(place.views).min(rest_of_second);
-        hit.time = Some(UnixMillis(line.time.0.saturating_add(behind)));
-        let mode = Mode::Import { key, previous };
-        let enriched = pipeline::enrich(enricher, memo, &hit, enricher.clock.now(), mode);
-        let mut event = enriched.map_err(LineLeftOut::Dropped)?.event;
-        if self.options.names_lines {
+        let offset_ms = i64::from(identity.views).min(rest_of_second);
+        hit.time = Some(UnixMillis(line.time.0.saturating_add(offset_ms)));
+        let mode = EnrichMode::Import { key, previous };
+        let enriched = pipeline::enrich(enricher, cache, &hit, enricher.clock.now(), mode);
+        let mut event = enriched.map_err(LineSkipReason::Dropped)?.event;
+        if self.options.has_line_ids {
             event.flags.0 |= EventFlags::NAMES_LINE;
         }
         Ok(event)
     }
 
-    /// Counts a page view among those of its moment.
-    fn place(&mut self, line: &Line<'_>) -> Place {
-        let facts = &mut self.facts;
-        facts.clear();
+    /// Counts a page view among those with the same timestamp.
+    fn identify(&mut self, line: &Line<'_>) -> ViewIdentity {
+        let hash_input = &mut self.hash_input;
+        hash_input.clear();
         match line.address {
-            Some(IpAddr::V4(address)) => facts.extend(address.octets()),
-            Some(IpAddr::V6(address)) => facts.extend(address.octets()),
-            None => facts.extend(line.name.as_bytes()),
+            Some(IpAddr::V4(address)) => hash_input.extend(address.octets()),
+            Some(IpAddr::V6(address)) => hash_input.extend(address.octets()),
+            None => hash_input.extend(line.name.as_bytes()),
         }
         let separator = 0xff;
-        facts.push(separator);
-        facts.extend(line.user_agent.as_deref().unwrap_or_default().as_bytes());
-        let views = self.moments.count(line.time, xxh3_64(facts));
-        facts.push(separator);
-        facts.extend(line.time.0.to_le_bytes());
-        facts.extend(line.target.as_bytes());
-        facts.push(separator);
-        facts.extend(line.referrer.as_deref().unwrap_or_default().as_bytes());
-        let digest = xxh3_128(facts);
-        Place {
+        hash_input.push(separator);
+        hash_input.extend(line.user_agent.as_deref().unwrap_or_default().as_bytes());
+        let views = self.repeat_counter.count(line.time, xxh3_64(hash_input));
+        hash_input.push(separator);
+        hash_input.extend(line.time.0.to_le_bytes());
+        hash_input.extend(line.target.as_bytes());
+        hash_input.push(separator);
+        hash_input.extend(line.referrer.as_deref().unwrap_or_default().as_bytes());
+        let digest = xxh3_128(hash_input);
+        ViewIdentity {
             digest,
-            repeats: self.moments.count(line.time, digest as u64),
+            repeats: self.repeat_counter.count(line.time, digest as u64),
             views,
         }
     }
@@ -277,7 +278,7 @@ impl Importer {
             "/"
         };
         let user_agent = line.user_agent.as_deref();
-        // Where the server wrote a name instead of the address, the name stands for it.
+        // If the server logged a name instead of an address, the name identifies the visitor.
         let visitor = line.address.is_none().then(|| match user_agent {
             Some(user_agent) => Cow::Owned(format!("{} {user_agent}", line.name)),
             None => Cow::Borrowed(line.name.as_ref()),
@@ -287,9 +288,9 @@ impl Importer {
             user_agent: Cow::Borrowed(user_agent.unwrap_or_default()),
             address: line.address,
             visitor,
-            // The common format records no user agent, so nothing can be said about robots.
+            // The common format has no user agent, so bots cannot be detected.
             is_tested_for_bots: user_agent.is_some(),
-            signals: crate::Signals {
+            signals: crate::PrivacySignals {
                 do_not_track: false,
                 consent: Some(true),
             },
@@ -300,76 +301,77 @@ impl Importer {
         }
     }
 
-    /// True when a line's host is the site's, or says nothing: many servers log a name of their own.
-    fn is_asked(&mut self, host: &str) -> bool {
+    /// Returns true if a line's host belongs to the site or is not a public name. Many servers log an internal name.
+    fn accepts_host(&mut self, host: &str) -> bool {
         if self.options.takes_all_hosts || !is_public_name(host) {
             return true;
         }
-        if self.known_host.0 != host {
+        if self.last_host.0 != host {
             let lower = host.to_ascii_lowercase();
             let is_own = match self.gateway.site(&lower) {
                 Some(site) => site.id() == self.site.id(),
                 None => self.site.owns_host(&lower),
             };
-            self.known_host = (host.to_owned(), is_own);
+            self.last_host = (host.to_owned(), is_own);
         }
-        if !self.known_host.1 {
-            // Scanners name hosts that there never were.
-            let is_told = self.other_hosts.len() < OTHER_HOSTS_MAX;
+        if !self.last_host.1 {
+            // Scanners send arbitrary host names, so the list is limited.
+            let has_capacity = self.other_hosts.len() < OTHER_HOSTS_MAX;
             let host = host.to_ascii_lowercase();
-            if is_told || self.other_hosts.contains_key(&host) {
+            if has_capacity || self.other_hosts.contains_key(&host) {
                 *self.other_hosts.entry(host).or_default() += 1;
             }
         }
-        self.known_host.1
+        self.last_host.1
     }
 }
 
-/// A page view among those of its moment.
-struct Place {
-    /// Who asked for what, and when.
+/// The identity of a page view among those with the same timestamp.
+struct ViewIdentity {
+    /// A hash of the client, the request and the time.
     digest: u128,
-    /// How many equal lines came before.
+    /// The number of earlier equal lines.
     repeats: u32,
-    /// How many views of the same client came before.
+    /// The number of earlier views by the same client.
     views: u32,
 }
 
 fn split_lines(lines: &[u8]) -> impl Iterator<Item = &[u8]> {
-    let is_none = lines.is_empty();
+    let is_empty = lines.is_empty();
     let lines = lines.strip_suffix(b"\n").unwrap_or(lines);
     lines
         .split(|byte| *byte == b'\n')
-        .skip(usize::from(is_none))
+        .skip(usize::from(is_empty))
 }
 
-/// False for addresses, `_`, and names without a dot.
+/// Returns false for addresses, `_` and names without a dot.
 fn is_public_name(host: &str) -> bool {
     host.contains('.') && !host.starts_with('[') && host.parse::<IpAddr>().is_err()
 }
 
 impl Gateway {
-    /// Begins or resumes an import of an access log into a site. The source tells it from other imports.
+    /// Starts or resumes an import of an access log into a site. `source` distinguishes it from other imports.
     ///
     /// # Errors
-    /// [`SaltsError`] when the key of the site's imports cannot be kept.
+    ///
+    /// Returns a [`SaltsError`] if the site's import key cannot be stored.
     pub fn importer(
         self: &Arc<Self>,
         site: Arc<SiteRules>,
         source: &str,
         options: ImportOptions,
     ) -> Result<Importer, SaltsError> {
-        let keys = Keys::of(&self.enricher, site.id())?;
+        let keys = ImportKeys::load(&self.enricher, site.id())?;
         Ok(Importer::new(Arc::clone(self), site, source, keys, options))
     }
 
-    /// An import that shows what it would do. Nothing of it lasts.
+    /// Creates an importer for a dry run, which stores nothing.
     #[must_use]
-    pub fn trial_importer(
+    pub fn dry_run_importer(
         self: &Arc<Self>,
         site: Arc<SiteRules>,
         options: ImportOptions,
     ) -> Importer {
-        Importer::new(Arc::clone(self), site, "", Keys::random(), options)
+        Importer::new(Arc::clone(self), site, "", ImportKeys::random(), options)
     }
 }

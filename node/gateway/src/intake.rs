@@ -3,16 +3,16 @@
 use metrics::Counter;
 
 use crate::{
-    CollectError, Envelope, EventSink, Gateway, Hit,
-    answers::{EventsAnswer, Fault, PlausibleAnswer},
-    batch::Batch,
-    sender::Sender,
+    CollectError, RequestContext, EventSink, Gateway, Hit,
+    responses::{EventsResponse, EventError, PlausibleResponse},
+    batch::EnrichedBatch,
+    sender::BatchSender,
     steps::limits::explain,
 };
 
 /// Receives the hits that a dialect has parsed from one request.
 pub(crate) struct Intake<'a> {
-    pub(crate) envelope: &'a Envelope<'a>,
+    pub(crate) envelope: &'a RequestContext<'a>,
     gateway: &'a Gateway,
     /// Counts the events that arrive through this dialect.
     events: &'a Counter,
@@ -31,14 +31,14 @@ pub(crate) trait Deliverable {
 
 /// One enriched event for each site that a beacon names.
 pub(crate) struct Beacon {
-    batches: Vec<Batch>,
-    answer: PlausibleAnswer,
+    batches: Vec<EnrichedBatch>,
+    response: PlausibleResponse,
 }
 
 impl<'a> Intake<'a> {
     pub(crate) fn new(
         gateway: &'a Gateway,
-        envelope: &'a Envelope<'a>,
+        envelope: &'a RequestContext<'a>,
         events: &'a Counter,
     ) -> Self {
         Self {
@@ -55,8 +55,8 @@ impl<'a> Intake<'a> {
         &mut self,
         domain: &str,
         events: impl ExactSizeIterator<Item = E>,
-        parse: impl Fn(E, &Sender<'h>) -> Result<Hit<'h>, Fault>,
-    ) -> Result<Batch, CollectError>
+        parse: impl Fn(E, &BatchSender<'h>) -> Result<Hit<'h>, EventError>,
+    ) -> Result<EnrichedBatch, CollectError>
     where
         'a: 'h,
     {
@@ -95,26 +95,26 @@ impl<'a> Intake<'a> {
         is_strict: bool,
     ) -> Result<Beacon, CollectError> {
         let gateway = self.gateway;
-        gateway.locate(&mut hit, self.envelope, domains)?;
+        gateway.identify_sender(&mut hit, self.envelope, domains)?;
         self.events.increment(domains.len() as u64);
         let receipt = gateway.enricher.clock.now();
-        let mut batches: Vec<Batch> = Vec::with_capacity(domains.len());
-        let mut answer = PlausibleAnswer {
+        let mut batches: Vec<EnrichedBatch> = Vec::with_capacity(domains.len());
+        let mut response = PlausibleResponse {
             dropped: Vec::new(),
-            left_out: hit.left_out,
+            ignored_fields: hit.ignored_fields,
         };
         for domain in domains {
             hit.domain = domain;
             let (batch, reason) = gateway.enrich_one(&hit, receipt)?;
             if let Some(reason) = reason {
-                // What the client can put right it is told.
+                // Report problems that the client can fix as errors.
                 if is_strict && let Some((field, message)) = explain(&hit, reason) {
                     return Err(CollectError::malformed(field, message));
                 }
-                answer.dropped.push(reason);
+                response.dropped.push(reason);
             }
-            // Two names of one site are one event.
-            let is_new = |batch: &Batch| {
+            // Two domains of the same site produce only one event.
+            let is_new = |batch: &EnrichedBatch| {
                 let mut known = batches.iter();
                 known.all(|known| known.site.id() != batch.site.id())
             };
@@ -122,41 +122,41 @@ impl<'a> Intake<'a> {
             batches.extend(batch);
         }
         if !batches.is_empty() {
-            gateway.enricher.counters.left_out(hit.left_out);
+            gateway.enricher.counters.ignored_fields(hit.ignored_fields);
         }
-        Ok(Beacon { batches, answer })
+        Ok(Beacon { batches, response })
     }
 }
 
-impl Deliverable for Batch {
-    type Outcome = EventsAnswer;
+impl Deliverable for EnrichedBatch {
+    type Outcome = EventsResponse;
 
-    async fn deliver(self, sink: &dyn EventSink) -> Result<EventsAnswer, CollectError> {
+    async fn deliver(self, sink: &dyn EventSink) -> Result<EventsResponse, CollectError> {
         self.send(sink).await?.applied().await
     }
 }
 
 impl Deliverable for Beacon {
-    type Outcome = PlausibleAnswer;
+    type Outcome = PlausibleResponse;
 
-    /// Sends an event to its sites and waits until it is durable. Where a site's own rules count what was dropped here, the
-    /// answer has that drop no more.
-    async fn deliver(self, sink: &dyn EventSink) -> Result<PlausibleAnswer, CollectError> {
+    /// Submits an event to its sites and waits until it is durable. If a site's own rules count an event that was
+    /// dropped here, the drop is removed from the response.
+    async fn deliver(self, sink: &dyn EventSink) -> Result<PlausibleResponse, CollectError> {
         let Self {
             batches,
-            mut answer,
+            mut response,
         } = self;
         let mut in_flight = Vec::with_capacity(batches.len());
         for batch in batches {
             in_flight.push(batch.send(sink).await?);
         }
         for batch in in_flight {
-            if let Some(reason) = batch.counted_against().await? {
-                let mut dropped = answer.dropped.iter();
+            if let Some(reason) = batch.overridden_drop().await? {
+                let mut dropped = response.dropped.iter();
                 let position = dropped.position(|dropped| *dropped == reason);
-                position.map(|position| answer.dropped.remove(position));
+                position.map(|position| response.dropped.remove(position));
             }
         }
-        Ok(answer)
+        Ok(response)
     }
 }

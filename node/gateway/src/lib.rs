@@ -5,12 +5,12 @@
 //! (the router) and answers with what became of them.
 //!
 //! What this crate deliberately does not know: how events are replicated and counted, where sites and keys are kept
-//! (it asks [`Sites`]), and what time it is (it asks its [`Clock`](ringtail_runtime::Clock)). Raw addresses live in requests, in bounded
+//! (it asks [`SiteLookup`]), and what time it is (it asks its [`Clock`](ringtail_runtime::Clock)). Raw addresses live in requests, in bounded
 //! in-memory caches and nowhere else: no log, metric, file or event holds one.
 
 mod address;
 mod agents;
-mod answers;
+mod responses;
 mod batch;
 mod body;
 mod channel;
@@ -19,7 +19,7 @@ mod countries;
 mod dialect;
 mod dialects;
 mod enricher;
-mod envelope;
+mod request_context;
 mod error;
 mod event_ids;
 mod gateway;
@@ -27,9 +27,9 @@ mod hit;
 mod http;
 mod importer;
 mod intake;
-mod left_out;
-mod memo;
-mod overlooked_proxies;
+mod ignored_fields;
+mod worker_cache;
+mod untrusted_proxies;
 mod page;
 mod pipeline;
 mod plain_url;
@@ -46,29 +46,29 @@ mod sources;
 mod spammers;
 mod steps;
 
-/// The lists that enrichment knows by heart: JSON with the package, version and date of each.
+/// The built-in lists that enrichment uses, as JSON with the package, version and date of each.
 pub const LISTS: &str = include_str!("../data/lists.json");
 
 pub use address::{Network, TrustedProxies};
-pub use answers::{EventsAnswer, PlausibleAnswer};
-pub use batch::Collected;
+pub use responses::{EventsResponse, PlausibleResponse};
+pub use batch::CommittedBatch;
 pub use body::Encoding;
 pub use dialects::collector::CollectorService;
 pub use dialects::pixel::PIXEL;
 pub use dialects::{collect_paths, configure};
-pub use envelope::Envelope;
+pub use request_context::RequestContext;
 pub use error::CollectError;
-pub use event_ids::sent_as as event_id_of;
+pub use event_ids::parse_event_id as event_id_of;
 pub use gateway::Gateway;
-pub use hit::{Hit, Signals};
-pub use importer::{ImportChunk, ImportOptions, Importer, LineLeftOut};
-pub use left_out::LeftOut;
+pub use hit::{Hit, PrivacySignals};
+pub use importer::{ImportChunk, ImportOptions, Importer, LineSkipReason};
+pub use ignored_fields::IgnoredFields;
 pub use rate::Rate;
-/// A form of one's own for [`ImportOptions`].
+/// A custom log format for [`ImportOptions`].
 pub use ringtail_access_log::LogPattern;
 pub use salts::{ImportKey, Salts, SaltsError};
 pub use settings::GatewaySettings;
-pub use sink::{EventSink, Receipt, SinkError};
+pub use sink::{EventSink, SinkSubmission, SinkError};
 pub use site_rules::{SiteRules, SiteRulesInput};
-pub use sites::{KeyGrant, Sites};
-pub use steps::visitor::of_client_id as visitor_of_client_id;
+pub use sites::{KeyGrant, SiteLookup};
+pub use steps::visitor::hash_client_id as visitor_of_client_id;

@@ -1,4 +1,4 @@
-//! A page's address, cut to what may be kept.
+//! A page URL, reduced to the parts that may be stored.
 
 use std::borrow::Cow;
 
@@ -9,23 +9,23 @@ use url::{ParseError, Url};
 use crate::{
     SiteRules,
     plain_url::PlainUrl,
-    privacy::{mask_emails, mask_of},
+    privacy::{mask_emails, mask_for},
     site_rules::without_www,
 };
 
-/// What is kept of a page's address.
+/// The stored parts of a page URL.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Page {
     /// In lower case, without port and `www.`.
     pub(crate) hostname: Text,
-    /// Path, with the site's own query parameters and, if the site is hash-routed, the fragment; as [`page_name`] spells
-    /// it.
+    /// The path with the site's allowed query parameters and, if the site is hash-routed, the fragment, normalized by
+    /// [`page_name`].
     pub(crate) path: Text,
     pub(crate) campaign: Campaign,
 }
 
-/// What the address says about how the visitor came. Read from the address, never kept in the path: the same page
-/// reached by two campaigns is one page.
+/// The campaign parameters of a URL. They are never stored in the path, so a page reached through two campaigns is one
+/// page.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Campaign {
     pub(crate) source: Text,
@@ -33,13 +33,13 @@ pub(crate) struct Campaign {
     pub(crate) name: Text,
     pub(crate) content: Text,
     pub(crate) term: Text,
-    /// Who set the link, by `source` or `ref`; empty where a campaign names its source.
+    /// The value of `source` or `ref`. Empty if a campaign parameter names the source.
     pub(crate) link: Text,
     pub(crate) click: Option<Click>,
 }
 
 impl Campaign {
-    /// The source as the address names it, or nothing.
+    /// Returns the source that the URL names, or an empty string.
     pub(crate) fn named_source(&self) -> &Text {
         match self.link.is_empty() {
             true => &self.source,
@@ -48,7 +48,7 @@ impl Campaign {
     }
 }
 
-/// Whose click id the address carries. The id itself names a person to its network, so it is not kept.
+/// The network whose click id is in the URL. The id itself identifies a person to that network, so it is not stored.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Click {
     /// A click on an advertisement of this source.
@@ -75,24 +75,25 @@ const CLICK_IDS: &[(&str, Click)] = &[
     ("epik", Click::Any("Pinterest")),
 ];
 
-/// Stands for the host of files, and of apps that send a path alone; the same as in Plausible.
+/// The placeholder host for files and for apps that send only a path. It is the same as in Plausible.
 const NO_HOST: &str = "(none)";
 
-/// Characters kept of a campaign value.
+/// The maximum number of characters stored of a campaign value.
 const CAMPAIGN_CHARS_MAX: usize = 200;
 
 impl Page {
-    /// Reads an address.
+    /// Parses a URL.
     ///
     /// # Errors
-    /// [`DropReason::Malformed`] when it is no address with a host.
+    ///
+    /// Returns [`DropReason::Malformed`] if the text is not the URL or path of a page.
     pub(crate) fn parse(
         url: &str,
         rules: &SiteRules,
         is_hash_routed: bool,
     ) -> Result<Self, DropReason> {
         if let Some(plain) = PlainUrl::split(url) {
-            return Ok(Self::read(plain.host, plain.path, plain.query, None, rules));
+            return Ok(Self::from_parts(plain.host, plain.path, plain.query, None, rules));
         }
         let url = match Url::parse(url) {
             Err(ParseError::RelativeUrlWithoutBase) if !url.trim().is_empty() => {
@@ -108,26 +109,26 @@ impl Page {
         };
         let fragment = url.fragment().filter(|_| is_hash_routed);
         let query = url.query().unwrap_or_default();
-        Ok(Self::read(&hostname, url.path(), query, fragment, rules))
+        Ok(Self::from_parts(&hostname, url.path(), query, fragment, rules))
     }
 
-    fn read(
+    fn from_parts(
         hostname: &str,
         path: &str,
         query: &str,
         fragment: Option<&str>,
         rules: &SiteRules,
     ) -> Self {
-        let mut kept = KeptQuery::default();
-        kept.read(query, rules);
+        let mut filtered = FilteredQuery::default();
+        filtered.read(query, rules);
         let mut path = masked_path(path);
         if let Some(fragment) = fragment {
             let (route, query) = fragment.split_once('?').unwrap_or((fragment, ""));
-            kept.read(query, rules);
+            filtered.read(query, rules);
             path.push('#');
             path.push_str(&masked_segments(route));
         }
-        path.push_str(&kept.query);
+        path.push_str(&filtered.query);
         let path = match rules.escapes_pages {
             true => Text::from(path),
             false => Text::from(page_name(&path).as_ref()),
@@ -135,12 +136,12 @@ impl Page {
         Self {
             hostname: Text::from(without_www(hostname.trim_end_matches('.'))),
             path,
-            campaign: kept.campaign(),
+            campaign: filtered.campaign(),
         }
     }
 }
 
-/// The path with masks in place of segments that say too much; `/` for an empty one.
+/// Masks the path segments that look sensitive. An empty path becomes `/`.
 pub(crate) fn masked_path(path: &str) -> String {
     if path.is_empty() {
         return "/".to_owned();
@@ -154,49 +155,49 @@ fn masked_segments(path: &str) -> String {
         if position > 0 {
             masked.push('/');
         }
-        masked.push_str(mask_of(segment).unwrap_or(segment));
+        masked.push_str(mask_for(segment).unwrap_or(segment));
     }
     masked
 }
 
-/// What is kept of a query.
+/// The stored parts of a query string.
 #[derive(Default)]
-struct KeptQuery {
+struct FilteredQuery {
     query: String,
     campaign: Campaign,
-    /// What Matomo's parameters say; counts where there are no usual ones.
+    /// The values of Matomo's parameters, used where the UTM parameters are absent.
     matomo: Campaign,
     source: Text,
     reference: Text,
 }
 
-impl KeptQuery {
+impl FilteredQuery {
     fn read(&mut self, query: &str, rules: &SiteRules) {
         for pair in query.split('&').filter(|pair| !pair.is_empty()) {
-            let (written, value) = pair.split_once('=').unwrap_or((pair, ""));
-            let name = decoded(written);
-            let is_kept = || {
+            let (raw_name, value) = pair.split_once('=').unwrap_or((pair, ""));
+            let name = decoded(raw_name);
+            let is_allowed = || {
                 let mut allowed = rules.allowed_query_parameters.iter();
-                allowed.any(|allowed| *allowed == name || allowed == written)
+                allowed.any(|allowed| *allowed == name || allowed == raw_name)
             };
             if let Some(field) = self.campaign_field(&name) {
                 if field.is_empty() {
                     *field = campaign_value(value);
                 }
             } else if let Some((_, click)) = CLICK_IDS.iter().find(|(id, _)| *id == name) {
-                // A paid click says more than any other.
+                // A paid click takes precedence over other clicks.
                 if !value.is_empty() && !matches!(self.campaign.click, Some(Click::Paid(_))) {
                     self.campaign.click = Some(*click);
                 }
-            } else if is_kept() {
+            } else if is_allowed() {
                 self.query
                     .push(if self.query.is_empty() { '?' } else { '&' });
-                self.query.push_str(written);
+                self.query.push_str(raw_name);
                 self.query.push('=');
-                self.query.push_str(mask_of(value).unwrap_or(value));
+                self.query.push_str(mask_for(value).unwrap_or(value));
             } else if let Some(field) = self.link_field(&name) {
-                // People are sent around with codes of their own in these.
-                if field.is_empty() && mask_of(value).is_none() {
+                // These parameters often contain personal referral codes.
+                if field.is_empty() && mask_for(value).is_none() {
                     *field = campaign_value(value);
                 }
             }
@@ -230,8 +231,8 @@ impl KeptQuery {
 
     fn campaign(self) -> Campaign {
         let first = |one: Text, other: Text| if one.is_empty() { other } else { one };
-        let (usual, matomo) = (self.campaign, self.matomo);
-        let source = first(usual.source, matomo.source);
+        let (utm, matomo) = (self.campaign, self.matomo);
+        let source = first(utm.source, matomo.source);
         let link = first(self.source, self.reference);
         Campaign {
             link: if source.is_empty() {
@@ -240,16 +241,16 @@ impl KeptQuery {
                 Text::default()
             },
             source,
-            medium: first(usual.medium, matomo.medium),
-            name: first(usual.name, matomo.name),
-            content: first(usual.content, matomo.content),
-            term: first(usual.term, matomo.term),
-            click: usual.click,
+            medium: first(utm.medium, matomo.medium),
+            name: first(utm.name, matomo.name),
+            content: first(utm.content, matomo.content),
+            term: first(utm.term, matomo.term),
+            click: utm.click,
         }
     }
 }
 
-/// A name or a value as the form had it that made the query.
+/// Decodes a form-encoded name or value.
 fn decoded(raw: &str) -> Cow<'_, str> {
     if !raw.contains('+') {
         return percent_decode_str(raw).decode_utf8_lossy();
@@ -260,13 +261,13 @@ fn decoded(raw: &str) -> Cow<'_, str> {
 }
 
 fn campaign_value(raw: &str) -> Text {
-    let cut: String = decoded(raw)
+    let truncated: String = decoded(raw)
         .trim()
         .chars()
         .filter(|letter| !letter.is_control())
         .take(CAMPAIGN_CHARS_MAX)
         .collect();
-    Text::from(mask_emails(&cut).into_owned())
+    Text::from(mask_emails(&truncated).into_owned())
 }
 
 #[cfg(test)]
@@ -283,12 +284,12 @@ mod tests {
 
     #[test]
     fn a_page_is_its_path_with_the_sites_own_parameters() {
-        let check = |url: &str, expect: Option<(&str, &str)>| {
+        let check = |url: &str, expected: Option<(&str, &str)>| {
             let page = Page::parse(url, &rules(), false).ok();
             let found = page
                 .as_ref()
                 .map(|page| (page.hostname.as_str(), page.path.as_str()));
-            assert_eq!(found, expect, "{url}");
+            assert_eq!(found, expected, "{url}");
         };
         check("https://Example.COM", Some(("example.com", "/")));
         check(
@@ -336,11 +337,11 @@ mod tests {
     }
 
     #[test]
-    fn a_page_has_one_name_in_whatever_spelling_it_comes() {
-        let check = |page: &str, expect: &str| {
+    fn page_spellings_are_normalized() {
+        let check = |page: &str, expected: &str| {
             let url = format!("https://example.com{page}");
             let page = Page::parse(&url, &rules(), false).unwrap();
-            assert_eq!(page.path.as_str(), expect, "{url}");
+            assert_eq!(page.path.as_str(), expected, "{url}");
         };
         check("/caf%c3%a9", "/café");
         check("/caf%C3%A9", "/café");
@@ -349,7 +350,7 @@ mod tests {
         check("/~joe", "/~joe");
         check("/ac%2Fdc", "/ac%2Fdc");
         check("/find?q=r%C3%B6te+schuhe", "/find?q=röte schuhe");
-        // Latin-1, and escapes that are none.
+        // Latin-1, and invalid escapes.
         check("/caf%E9", "/caf%E9");
         check("/100%", "/100%25");
         check("/a/../b/%2e%2e/c", "/c");
@@ -362,10 +363,10 @@ mod tests {
     }
 
     #[test]
-    fn the_fragment_counts_only_where_pages_are_told_apart_by_it() {
-        let check = |url: &str, expect: &str| {
+    fn fragment_counts_only_for_hash_routed_pages() {
+        let check = |url: &str, expected: &str| {
             let page = Page::parse(url, &rules(), true).unwrap();
-            assert_eq!(page.path.as_str(), expect);
+            assert_eq!(page.path.as_str(), expected);
         };
         check("https://example.com/#/cart", "/#/cart");
         check("https://example.com/#/find?q=a&secret=b", "/#/find?q=a");
@@ -374,7 +375,7 @@ mod tests {
     }
 
     #[test]
-    fn a_campaign_is_read_decoded_cut_and_masked() {
+    fn campaign_values_are_decoded_truncated_and_masked() {
         let read = |query: &str| {
             Page::parse(&format!("https://example.com/?{query}"), &rules(), false)
                 .unwrap()
@@ -416,7 +417,7 @@ mod tests {
     }
 
     #[test]
-    fn a_source_has_many_parameters_and_the_usual_one_wins() {
+    fn utm_source_takes_precedence_over_other_source_parameters() {
         let check = |query: &str, source: &str, link: &str| {
             let url = format!("https://example.com/?{query}");
             let campaign = Page::parse(&url, &rules(), false).unwrap().campaign;
@@ -429,7 +430,7 @@ mod tests {
         check("mtm_source=a", "a", "");
         check("pk_source=a&utm_source=b", "b", "");
         check("piwik_source=a&ref=b", "a", "");
-        // Somebody's own code is no source.
+        // A personal code is not a source.
         check("ref=d41d8cd98f00b204e9800998ecf8427e", "", "");
         check("ref=jane%40example.com", "", "");
     }
@@ -448,7 +449,7 @@ mod tests {
     }
 
     #[test]
-    fn a_campaign_in_matomos_words_is_one() {
+    fn matomo_campaign_parameters_are_recognised() {
         let url = "https://example.com/?mtm_campaign=Spring&pk_kwd=shoes&mtm_medium=email&mtm_content=top";
         let campaign = Page::parse(url, &rules(), false).unwrap().campaign;
         let found = [
@@ -464,7 +465,7 @@ mod tests {
     }
 
     #[test]
-    fn a_parameter_that_the_site_keeps_is_its_own() {
+    fn allowed_parameter_is_not_read_as_a_source() {
         let rules = SiteRules::new(SiteRulesInput {
             allowed_query_parameters: vec!["ref".into()],
             ..SiteRulesInput::default()

@@ -1,4 +1,4 @@
-//! Enrich: a hit goes through this list, in this order.
+//! The enrichment pipeline: the ordered list of steps that each hit passes through.
 
 use std::sync::Arc;
 
@@ -6,96 +6,97 @@ use ringtail_proto::{DropReason, Event, UnixMillis};
 
 use crate::{
     Hit, SiteRules,
-    enricher::{Draft, Enricher, Mode, Work},
-    memo::Memo,
+    enricher::{EventBuilder, Enricher, EnrichMode, StepContext},
+    worker_cache::WorkerCache,
     steps,
 };
 
-/// One step: looks at the hit, adds to the draft, or gives the reason for a drop.
-pub(crate) struct Step {
+/// One step, which inspects the hit and either adds to the event or returns a drop reason.
+pub(crate) struct PipelineStep {
     pub(crate) name: &'static str,
-    pub(crate) run: fn(&mut Work<'_, '_>) -> Result<(), DropReason>,
+    pub(crate) run: fn(&mut StepContext<'_, '_>) -> Result<(), DropReason>,
 }
 
-/// All that happens to an event between being understood and being routed.
+/// All steps between parsing and routing.
 ///
-/// Limits come first after the site, because no later step should have to work on endless text.
-pub(crate) const STEPS: [Step; 11] = [
-    Step {
+/// The limits come directly after the site lookup, so that no later step has to process unbounded text.
+pub(crate) const STEPS: [PipelineStep; 11] = [
+    PipelineStep {
         name: "site lookup",
         run: steps::site::run,
     },
-    Step {
+    PipelineStep {
         name: "limits",
         run: steps::limits::run,
     },
-    Step {
+    PipelineStep {
         name: "url privacy",
         run: steps::url_privacy::run,
     },
-    Step {
+    PipelineStep {
         name: "origin check",
         run: steps::origin::run,
     },
-    Step {
+    PipelineStep {
         name: "consent",
         run: steps::consent::run,
     },
-    Step {
+    PipelineStep {
         name: "bot",
         run: steps::bot::run,
     },
-    Step {
+    PipelineStep {
         name: "user agent",
         run: steps::user_agent::run,
     },
-    Step {
+    PipelineStep {
         name: "country",
         run: steps::country::run,
     },
-    Step {
+    PipelineStep {
         name: "acquisition",
         run: steps::acquisition::run,
     },
-    Step {
+    PipelineStep {
         name: "visitor id",
         run: steps::visitor::run,
     },
-    Step {
+    PipelineStep {
         name: "stored drops",
         run: steps::stored_drops::run,
     },
 ];
 
-/// An event and the site that it belongs to. [`Event::dropped`] is set when it only travels on to be kept for repair.
-pub(crate) struct Enriched {
+/// An event and its site. [`Event::dropped`] is set if the event is submitted only to be stored for reprocessing.
+pub(crate) struct EnrichedEvent {
     pub(crate) site: Arc<SiteRules>,
     pub(crate) event: Event,
 }
 
-/// Runs the list. A reason that is stored lets the event travel on; any other ends its way here.
+/// Runs the pipeline. An event continues after a drop reason for which events are stored; any other reason ends
+/// processing.
 pub(crate) fn enrich(
     enricher: &Enricher,
-    memo: &mut Memo,
+    cache: &mut WorkerCache,
     hit: &Hit<'_>,
-    receipt: UnixMillis,
-    mode: Mode<'_>,
-) -> Result<Enriched, DropReason> {
-    let mut work = Work {
+    received_at: UnixMillis,
+    mode: EnrichMode<'_>,
+) -> Result<EnrichedEvent, DropReason> {
+    let mut context = StepContext {
         enricher,
-        memo,
+        cache,
         hit,
-        receipt,
+        received_at,
         mode,
-        draft: Draft::new(enricher),
+        builder: EventBuilder::new(enricher),
     };
-    let ran = run(&mut work);
-    let site = work.draft.site.clone();
-    let result = ran.and_then(|()| {
-        let site = work.site()?;
-        Ok(Enriched {
+    let outcome = run(&mut context);
+    let site = context.builder.site.clone();
+    let result = outcome.and_then(|()| {
+        let site = context.site()?;
+        Ok(EnrichedEvent {
             site,
-            event: work.into_event()?,
+            event: context.into_event()?,
         })
     });
     let reason = match &result {
@@ -105,21 +106,21 @@ pub(crate) fn enrich(
     if let Some(reason) = reason {
         enricher.counters.dropped(reason, 1);
         if let (Some(id), Some(site)) = (hit.id, site) {
-            enricher.recent_drops.note(site.id(), id, reason);
+            enricher.recent_drops.record(site.id(), id, reason);
         }
     }
     result
 }
 
-fn run(work: &mut Work<'_, '_>) -> Result<(), DropReason> {
+fn run(context: &mut StepContext<'_, '_>) -> Result<(), DropReason> {
     for step in &STEPS {
-        match (step.run)(work) {
+        match (step.run)(context) {
             Ok(()) => {}
-            Err(reason) if reason.is_stored() && work.draft.dropped.is_none() => {
-                tracing::trace!(step = step.name, %reason, "dropped, kept for repair");
-                work.draft.dropped = Some(reason);
+            Err(reason) if reason.is_stored() && context.builder.dropped.is_none() => {
+                tracing::trace!(step = step.name, %reason, "dropped, stored for reprocessing");
+                context.builder.dropped = Some(reason);
             }
-            Err(reason) if reason.is_stored() && Some(reason) != work.draft.dropped => {}
+            Err(reason) if reason.is_stored() && Some(reason) != context.builder.dropped => {}
             Err(reason) => {
                 tracing::trace!(step = step.name, %reason, "dropped");
                 return Err(reason);
@@ -132,10 +133,10 @@ fn run(work: &mut Work<'_, '_>) -> Result<(), DropReason> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::steps::bench::Bench;
+    use crate::steps::fixture::StepFixture;
 
     #[test]
-    fn steps_have_names_of_their_own() {
+    fn step_names_are_unique() {
         let mut names: Vec<_> = STEPS.iter().map(|step| step.name).collect();
         names.sort_unstable();
         names.dedup();
@@ -143,51 +144,51 @@ mod tests {
     }
 
     #[test]
-    fn ten_thousand_urls_of_one_client_fit_into_the_same_memory() {
-        let bench = Bench::new();
+    fn cache_stays_bounded_with_ten_thousand_urls() {
+        let fixture = StepFixture::new();
         for number in 0..10_000 {
             let hit = Hit {
-                user_agent: bench.browser(),
+                user_agent: fixture.browser(),
                 name: format!("event {number}").into(),
                 referrer: format!("https://friend.example/{number}").into(),
                 address: Some(std::net::Ipv4Addr::from(number).into()),
                 ..Hit::new("example.com", format!("https://example.com/{number}"))
             };
-            let event = bench.enrich(&hit).unwrap();
+            let event = fixture.enrich(&hit).unwrap();
             assert_eq!(event.page.as_str(), format!("/{number}"));
         }
-        bench.enricher.memos.with(|memo| {
-            let held = [
-                memo.pages.len(),
-                memo.ways.len(),
-                memo.places.len(),
-                memo.words.len(),
+        fixture.enricher.caches.with(|cache| {
+            let sizes = [
+                cache.pages.len(),
+                cache.acquisitions.len(),
+                cache.places.len(),
+                cache.strings.len(),
             ];
             assert!(
-                held.iter().all(|entries| *entries <= Memo::ENTRIES),
-                "{held:?}"
+                sizes.iter().all(|entries| *entries <= WorkerCache::ENTRIES),
+                "{sizes:?}"
             );
         });
     }
 
     #[test]
-    fn the_first_reason_that_is_stored_is_the_one_kept() {
-        let bench = Bench::new();
+    fn first_stored_drop_reason_wins() {
+        let fixture = StepFixture::new();
         let hit = Hit {
             user_agent: "curl/8.5.0".into(),
             ..Hit::new("strict.example", "https://evil.example/")
         };
         assert_eq!(
-            bench.enrich(&hit).unwrap().dropped,
+            fixture.enrich(&hit).unwrap().dropped,
             Some(DropReason::Origin)
         );
-        let refused = Hit {
-            signals: crate::Signals {
+        let rejected = Hit {
+            signals: crate::PrivacySignals {
                 do_not_track: false,
                 consent: Some(false),
             },
             ..hit
         };
-        assert_eq!(bench.enrich(&refused).unwrap_err(), DropReason::Consent);
+        assert_eq!(fixture.enrich(&rejected).unwrap_err(), DropReason::Consent);
     }
 }

@@ -1,6 +1,6 @@
-//! Addresses that a parser would leave as they are, as most are: they are only cut into parts.
+//! A fast path for URLs that a parser would not change, which most are. They are only split into parts.
 
-/// An address of the web without port, user, fragment, escapes or anything else that has to be rewritten.
+/// An HTTP URL without a port, user, fragment, escapes or anything else that needs normalization.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) struct PlainUrl<'a> {
     pub(crate) host: &'a str,
@@ -9,7 +9,7 @@ pub(crate) struct PlainUrl<'a> {
 }
 
 impl<'a> PlainUrl<'a> {
-    /// The parts; none when it takes a parser to tell them.
+    /// Splits a URL into its parts, or returns `None` if it needs a full parser.
     pub(crate) fn split(url: &'a str) -> Option<Self> {
         let rest = url
             .strip_prefix("https://")
@@ -26,7 +26,7 @@ impl<'a> PlainUrl<'a> {
     }
 }
 
-/// A name in lower case that is neither an address in numbers nor an encoded one.
+/// Returns true for a lowercase host name that is neither a numeric address nor Punycode.
 fn is_plain_host(host: &str) -> bool {
     let is_letter = |byte: u8| byte.is_ascii_lowercase() || byte.is_ascii_digit() || byte == b'-';
     let ends_in_name =
@@ -66,7 +66,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn what_is_plain_is_what_the_parser_finds(
+        fn plain_urls_split_as_the_parser_does(
             host in "[a-z0-9.-]{1,12}|[a-z]{1,5}\\.(example|x|1|0x1|xn--a)",
             rest in "[/?]?[a-zA-Z0-9/._~+=&,%#:@ ü?-]{0,12}",
         ) {
@@ -76,9 +76,9 @@ mod tests {
     }
 
     #[test]
-    fn usual_addresses_are_plain_and_special_ones_are_not() {
-        let check = |url: &str, expect: bool| {
-            assert_eq!(PlainUrl::split(url).is_some(), expect, "{url}");
+    fn common_urls_are_plain_and_special_ones_are_not() {
+        let check = |url: &str, expected: bool| {
+            assert_eq!(PlainUrl::split(url).is_some(), expected, "{url}");
             check_against_parser(url);
         };
         check("https://example.com", true);

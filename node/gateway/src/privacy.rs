@@ -1,23 +1,23 @@
-//! Values that look like a person's address or a secret are masked before anything is written.
+//! Masking of values that look like email addresses or secrets, before anything is stored.
 
 use std::borrow::Cow;
 
 use percent_encoding::percent_decode_str;
 
-/// Stands for what looked like an e-mail address.
+/// The replacement for an email address.
 pub(crate) const EMAIL_MASK: &str = "[email]";
-/// Stands for what looked like a secret.
+/// The replacement for a secret.
 pub(crate) const TOKEN_MASK: &str = "[token]";
 
-/// The mask for a path segment or a query value, percent-encoded or not; none when it may stay.
-pub(crate) fn mask_of(value: &str) -> Option<&'static str> {
+/// Returns the mask for a path segment or query value, which may be percent-encoded, or `None` if it needs no mask.
+pub(crate) fn mask_for(value: &str) -> Option<&'static str> {
     if may_hold_email(value) && is_email_like(&percent_decode_str(value).decode_utf8_lossy()) {
         return Some(EMAIL_MASK);
     }
     is_token_like(value).then_some(TOKEN_MASK)
 }
 
-/// Masks addresses within free text, word by word. Text without one is not copied.
+/// Masks email addresses in free text, word by word. Text without an address is not copied.
 pub(crate) fn mask_emails(text: &str) -> Cow<'_, str> {
     if !may_hold_email(text) {
         return Cow::Borrowed(text);
@@ -30,13 +30,13 @@ pub(crate) fn mask_emails(text: &str) -> Cow<'_, str> {
             )
     };
     let mut masked = String::with_capacity(text.len());
-    for piece in text.split_inclusive(is_end) {
-        let word = piece.strip_suffix(is_end).unwrap_or(piece);
+    for chunk in text.split_inclusive(is_end) {
+        let word = chunk.strip_suffix(is_end).unwrap_or(chunk);
         if is_email_like(&percent_decode_str(word).decode_utf8_lossy()) {
             masked.push_str(EMAIL_MASK);
-            masked.push_str(piece.get(word.len()..).unwrap_or_default());
+            masked.push_str(chunk.get(word.len()..).unwrap_or_default());
         } else {
-            masked.push_str(piece);
+            masked.push_str(chunk);
         }
     }
     Cow::Owned(masked)
@@ -46,7 +46,7 @@ fn may_hold_email(value: &str) -> bool {
     value.contains('@') || value.contains("%40")
 }
 
-/// Something before an `@`, and after it a name with a dot.
+/// Returns true for text followed by `@` and a host name with a dot.
 fn is_email_like(value: &str) -> bool {
     let Some((local, host)) = value.rsplit_once('@') else {
         return false;
@@ -63,9 +63,11 @@ fn is_email_like(value: &str) -> bool {
             >= 2
 }
 
-/// Signed tokens, long hexadecimal numbers, and long runs of mixed letters and digits as only machines write them.
+/// Returns true for signed tokens, long hexadecimal numbers and long machine-generated runs of mixed letters and
+/// digits.
 ///
-/// UUIDs stay: they are the usual ids of products and orders, and a page report without them is useless.
+/// UUIDs are not masked, because they are common ids of products and orders, and a page report would be useless without
+/// them.
 fn is_token_like(value: &str) -> bool {
     if value.len() < 20 {
         return false;
@@ -79,7 +81,7 @@ fn is_token_like(value: &str) -> bool {
 }
 
 fn is_random_run(run: &[u8]) -> bool {
-    let has = |wanted: fn(&u8) -> bool| run.iter().any(wanted);
+    let has = |predicate: fn(&u8) -> bool| run.iter().any(predicate);
     let (digit, lower, upper) = (
         has(u8::is_ascii_digit),
         has(u8::is_ascii_lowercase),
@@ -95,9 +97,9 @@ mod tests {
     use super::*;
 
     #[test]
-    fn addresses_and_secrets_are_masked_and_names_of_things_stay() {
+    fn emails_and_secrets_are_masked_but_ordinary_names_are_not() {
         let check =
-            |value: &str, expect: Option<&str>| assert_eq!(mask_of(value), expect, "{value}");
+            |value: &str, expected: Option<&str>| assert_eq!(mask_for(value), expected, "{value}");
         check("jane@example.com", Some(EMAIL_MASK));
         check("jane%40example.com", Some(EMAIL_MASK));
         check("jane.doe+shop@mail.example.co.uk", Some(EMAIL_MASK));
@@ -118,8 +120,8 @@ mod tests {
     }
 
     #[test]
-    fn addresses_within_text_are_masked_where_they_stand() {
-        let check = |text: &str, expect: &str| assert_eq!(mask_emails(text), expect);
+    fn emails_within_text_are_masked_in_place() {
+        let check = |text: &str, expected: &str| assert_eq!(mask_emails(text), expected);
         check("plain text", "plain text");
         check("from jane@example.com, today", "from [email], today");
         check("<jane@example.com>", "<[email]>");

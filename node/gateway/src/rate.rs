@@ -1,4 +1,4 @@
-//! Rate limits whose memory is bounded by construction.
+//! Rate limiters with bounded memory.
 
 use std::{
     net::IpAddr,
@@ -11,20 +11,20 @@ use xxhash_rust::xxh3::xxh3_64_with_seed;
 
 const NANOS_PER_MILLI: i64 = 1_000_000;
 
-/// So many at once, so many in a while.
+/// A rate limit: a sustained rate and a burst size.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Rate {
-    /// What may come in `period_ms` in the long run; 0 for no limit.
+    /// The sustained number of events per `period_ms`; 0 disables the limit.
     pub events: u32,
-    /// Length of the period.
+    /// The length of the period in milliseconds.
     pub period_ms: u32,
-    /// What may come at once after a pause.
+    /// The number of events accepted at once after an idle time.
     pub burst_events: u32,
 }
 
 impl Rate {
-    /// So many events a second, and twice as many at once.
+    /// Creates a rate of `events` per second with a burst of twice that.
     #[must_use]
     pub const fn per_second(events: u32) -> Self {
         Self {
@@ -39,16 +39,16 @@ impl Rate {
     }
 }
 
-/// One allowance: the generic cell rate algorithm in a single word.
+/// One rate limiter: the generic cell rate algorithm in a single atomic integer.
 ///
-/// The word is the moment at which the allowance would be full again.
+/// The integer is the time at which the bucket will be full again.
 #[derive(Debug, Default)]
-pub(crate) struct Bucket(AtomicI64);
+pub(crate) struct RateBucket(AtomicI64);
 
-impl Bucket {
-    /// Takes `count` from the allowance, or says after how many milliseconds to ask again.
+impl RateBucket {
+    /// Takes `count` from the bucket, or returns the number of milliseconds to wait before a retry.
     ///
-    /// A batch larger than the burst passes when the allowance is full, and is paid off afterwards.
+    /// A batch larger than the burst is accepted when the bucket is full, and delays later requests accordingly.
     pub(crate) fn take(&self, rate: Rate, now: UnixMillis, count: u32) -> Result<(), u32> {
         if rate.events == 0 || count == 0 {
             return Ok(());
@@ -77,22 +77,22 @@ impl Bucket {
     }
 }
 
-/// Allowances of addresses in a table of fixed size.
+/// A fixed-size table of rate limiters, indexed by address.
 ///
-/// Two addresses that fall into the same slot share its allowance; the seed is secret, so nobody can aim at a slot.
+/// Two addresses that hash to the same slot share its limit. The seed is secret, so a client cannot target a slot.
 #[derive(Debug)]
 pub(crate) struct AddressBuckets {
-    slots: Box<[Bucket]>,
+    slots: Box<[RateBucket]>,
     seed: u64,
 }
 
 impl AddressBuckets {
-    /// 512 KiB.
+    /// The number of slots, which take 512 KiB in total.
     const SLOTS: usize = 1 << 16;
 
     pub(crate) fn new(seed: u64) -> Self {
         Self {
-            slots: (0..Self::SLOTS).map(|_| Bucket::default()).collect(),
+            slots: (0..Self::SLOTS).map(|_| RateBucket::default()).collect(),
             seed,
         }
     }
@@ -106,7 +106,7 @@ impl AddressBuckets {
     ) -> Result<(), u32> {
         let hash = match address {
             IpAddr::V4(address) => xxh3_64_with_seed(&address.octets(), self.seed),
-            // A household owns a /64, so its addresses are one.
+            // A household has a whole /64, so its addresses share one limit.
             IpAddr::V6(address) => {
                 let network = (u128::from(address) >> 64) as u64;
                 xxh3_64_with_seed(&network.to_le_bytes(), self.seed)
@@ -132,8 +132,8 @@ mod tests {
     };
 
     #[test]
-    fn a_burst_passes_and_the_rest_waits_its_turn() {
-        let bucket = Bucket::default();
+    fn burst_is_accepted_and_further_events_must_wait() {
+        let bucket = RateBucket::default();
         let now = UnixMillis(1_000_000);
         for _ in 0..20 {
             assert_eq!(bucket.take(RATE, now, 1), Ok(()));
@@ -152,22 +152,22 @@ mod tests {
     }
 
     #[test]
-    fn a_batch_larger_than_the_burst_passes_once_and_is_paid_off() {
-        let bucket = Bucket::default();
+    fn batch_larger_than_the_burst_is_accepted_once_and_delays_the_next() {
+        let bucket = RateBucket::default();
         assert_eq!(bucket.take(RATE, UnixMillis(0), 100), Ok(()));
         assert!(bucket.take(RATE, UnixMillis(7_000), 20).is_err());
         assert_eq!(bucket.take(RATE, UnixMillis(10_000), 20), Ok(()));
     }
 
     #[test]
-    fn no_limit_never_refuses() {
-        let bucket = Bucket::default();
+    fn zero_rate_never_rejects() {
+        let bucket = RateBucket::default();
         let rate = Rate { events: 0, ..RATE };
         assert!((0..1_000).all(|_| bucket.take(rate, UnixMillis(0), 1_000).is_ok()));
     }
 
     #[test]
-    fn addresses_have_allowances_of_their_own_and_a_v6_network_has_one() {
+    fn each_address_and_each_v6_network_has_its_own_limit() {
         let buckets = AddressBuckets::new(7);
         let take = |text: &str| {
             buckets

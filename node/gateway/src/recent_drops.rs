@@ -1,9 +1,9 @@
-//! What was dropped lately, for whoever asks what became of an event.
+//! A record of recent drops, for looking up the outcome of an event.
 
 use quick_cache::sync::Cache;
 use ringtail_proto::{DropReason, EventId, SiteId};
 
-/// So many drops are remembered, on the node that dropped them.
+/// The maximum number of drops that a node records.
 const DROPS_MAX: usize = 65_536;
 
 /// The reasons of the latest drops, by site and event id.
@@ -14,7 +14,7 @@ impl RecentDrops {
         Self(Cache::new(DROPS_MAX))
     }
 
-    pub(crate) fn note(&self, site: SiteId, id: EventId, reason: DropReason) {
+    pub(crate) fn record(&self, site: SiteId, id: EventId, reason: DropReason) {
         self.0.insert((site, id), reason);
     }
 

@@ -1,10 +1,11 @@
-//! The secrets under which visitors are hashed, and their end.
+//! The secrets with which visitors are hashed, and their expiry.
 //!
-//! One salt per calendar date, made 12 h before that date begins anywhere on earth and deleted 2 h after it has ended
-//! everywhere: from then on nobody, ourselves included, can tell whose hash was whose. The imports of a site share a key
-//! that lasts for an [`ImportPeriod`] and the next one. All of them live in one small file that only the owner can read.
+//! There is one salt per calendar date. It is created 12 h before that date begins in any time zone and deleted 2 h
+//! after it has ended in all of them. From then on no one, including the operator, can link a hash to a visitor. The
+//! imports of a site share a key that lasts for an [`ImportPeriod`] and the next one. All secrets are stored in one
+//! small file that only its owner can read.
 //!
-//! Nothing here has `Debug` or `Display`, so that no log line can hold a secret.
+//! No secret implements `Debug` or `Display`, so none can end up in a log.
 
 use std::{
     fs,
@@ -27,9 +28,9 @@ const DAY_MS: i64 = 24 * HOUR_MS;
 const FIRST_ZONE_MS: i64 = 14 * HOUR_MS;
 /// A date ends last at UTC-12.
 const LAST_ZONE_MS: i64 = 12 * HOUR_MS;
-const MADE_BEFORE_MS: i64 = 12 * HOUR_MS;
+const CREATED_BEFORE_MS: i64 = 12 * HOUR_MS;
 const DELETED_AFTER_MS: i64 = 2 * HOUR_MS;
-/// Most keys of imports: a site has two at the most.
+/// The maximum number of import keys. A site has at most two.
 const IMPORTS_MAX: usize = 10_000;
 
 pub(crate) type Secret = [u8; 16];
@@ -39,13 +40,13 @@ pub(crate) type Secret = [u8; 16];
 pub struct ImportKey(pub(crate) Secret);
 
 impl ImportKey {
-    /// What [`Self::to_bytes`] gave.
+    /// Restores a key from the result of [`Self::to_bytes`].
     #[must_use]
     pub const fn from_bytes(bytes: [u8; 16]) -> Self {
         Self(bytes)
     }
 
-    /// For another node of the ring.
+    /// Returns the key's bytes, for transfer to another node of the ring.
     #[must_use]
     pub const fn to_bytes(&self) -> [u8; 16] {
         self.0
@@ -56,20 +57,20 @@ impl ImportKey {
 pub struct Salts {
     path: PathBuf,
     clock: Arc<dyn Clock>,
-    held: ArcSwap<Held>,
+    secrets: ArcSwap<Secrets>,
     writer: Mutex<()>,
 }
 
-/// What the file holds.
+/// The contents of the salts file.
 #[derive(Clone, Default, PartialEq, Eq)]
-struct Held {
-    /// By date (days since 1970-01-01), in order.
+struct Secrets {
+    /// The salts, sorted by date (days since 1970-01-01).
     days: Vec<(i32, Secret)>,
-    /// By site and period, in order of their beginning.
+    /// The import keys, named by site and period, in order of creation.
     imports: Vec<(String, Secret)>,
 }
 
-/// Why salts cannot be read or kept.
+/// The reason why salts cannot be read or stored.
 #[derive(Debug, thiserror::Error)]
 pub enum SaltsError {
     /// The file cannot be read or written.
@@ -77,12 +78,12 @@ pub enum SaltsError {
     File {
         /// The file.
         path: PathBuf,
-        /// What the system said.
+        /// The I/O error.
         source: io::Error,
     },
     /// The file was written by a newer version.
     #[error(
-        "{path} has version {found}, this binary knows up to {}",
+        "{path} has version {found}, but this binary supports only up to {}",
         format::VERSION
     )]
     Newer {
@@ -91,73 +92,77 @@ pub enum SaltsError {
         /// The version found.
         found: u32,
     },
-    /// The file is not what this program wrote.
+    /// The file is not a valid salts file.
     #[error("{path}, line {line}: not a salt or a key")]
     Malformed {
         /// The file.
         path: PathBuf,
-        /// The line, from 1.
+        /// The one-based line number.
         line: usize,
     },
     /// Too many sites have imports.
-    #[error("{IMPORTS_MAX} keys of imports are held, the oldest of them for some weeks yet")]
+    #[error("the limit of {IMPORTS_MAX} import keys is reached; the oldest keys expire in a few weeks")]
     TooManyImports,
-    /// The name cannot be kept.
-    #[error("an import's name has 1 to 300 bytes and no white space")]
+    /// The name of an import key is invalid.
+    #[error("an import name must have 1 to 300 bytes and no whitespace")]
     ImportName,
 }
 
 impl Salts {
-    /// Opens the salts of a data directory, or begins them.
+    /// Opens the salts file of a data directory, or creates it.
     ///
     /// # Errors
-    /// [`SaltsError`] when the file cannot be read, or is not ours.
+    ///
+    /// Returns a [`SaltsError`] if the file cannot be read or is invalid.
     pub fn open(path: &Path, clock: Arc<dyn Clock>) -> Result<Self, SaltsError> {
-        let mut held = match fs::read_to_string(path) {
+        let mut secrets = match fs::read_to_string(path) {
             Ok(text) => format::read(&text).map_err(|fault| fault.at(path))?,
-            Err(error) if error.kind() == io::ErrorKind::NotFound => Held::default(),
+            Err(error) if error.kind() == io::ErrorKind::NotFound => Secrets::default(),
             Err(source) => return Err(file_error(path, source)),
         };
-        // Keys without an end, as earlier versions held them until an import was finished.
-        held.imports.retain(|(name, _)| period_of(name).is_some());
+        // Remove keys without an expiry, which earlier versions stored until an import was finished.
+        secrets.imports.retain(|(name, _)| period_of(name).is_some());
         let salts = Self {
             path: path.to_owned(),
             clock,
-            held: ArcSwap::from_pointee(held),
+            secrets: ArcSwap::from_pointee(secrets),
             writer: Mutex::new(()),
         };
         salts.maintain()?;
         Ok(salts)
     }
 
-    /// Writes what another node gave to where [`Self::open`] finds it, before this node has any.
+    /// Writes another node's secrets to the file that [`Self::open`] reads, before this node has its own.
     ///
     /// # Errors
-    /// When it is not what [`Self::export`] gives, or the file cannot be written.
-    pub fn begin_with(path: &Path, exported: &str) -> Result<(), SaltsError> {
-        let held = format::read(exported).map_err(|fault| fault.at(Path::new("another node")))?;
-        write(path, &held)
+    ///
+    /// Fails if the text is not the output of [`Self::export`], or if the file cannot be written.
+    pub fn initialize_from(path: &Path, exported: &str) -> Result<(), SaltsError> {
+        let secrets = format::read(exported).map_err(|error| error.at(Path::new("another node")))?;
+        write(path, &secrets)
     }
 
-    /// Makes what is due, deletes what is over, writes the file if anything changed. Call it every few minutes.
+    /// Creates the salts that are due, deletes expired secrets, and writes the file if anything changed. Call it every
+    /// few minutes.
     ///
     /// # Errors
-    /// When the file cannot be written; what was made counts in memory nevertheless, and what is over is gone from it.
+    ///
+    /// Fails if the file cannot be written. The changes still take effect in memory.
     pub fn maintain(&self) -> Result<(), SaltsError> {
         let _writer = self.writer.lock();
-        let held = self.held.load_full();
+        let secrets = self.secrets.load_full();
         let now = self.clock.now();
-        let mut next = Held {
+        let mut next = Secrets {
             days: due_days(now)
-                .map(|day| (day, held.day(day).unwrap_or_else(random)))
+                .map(|day| (day, secrets.day(day).unwrap_or_else(random)))
                 .collect(),
-            imports: held.imports.clone(),
+            imports: secrets.imports.clone(),
         };
-        let is_remembered = |period: ImportPeriod| period.is_retained(now);
+        let is_retained = |period: ImportPeriod| period.is_retained(now);
         next.imports
-            .retain(|(name, _)| period_of(name).is_none_or(is_remembered));
-        if next == *held {
-            // A file that could not be written, or was lost, is written again.
+            .retain(|(name, _)| period_of(name).is_none_or(is_retained));
+        if next == *secrets {
+            // Rewrite the file if it is missing, for example after a failed write.
             return if self.path.exists() {
                 Ok(())
             } else {
@@ -165,27 +170,29 @@ impl Salts {
             };
         }
         next.days.sort_unstable_by_key(|(day, _)| *day);
-        self.held.store(Arc::new(next.clone()));
+        self.secrets.store(Arc::new(next.clone()));
         self.write(&next)
     }
 
-    /// All salts and keys, for another node of the ring: in the form of the file.
+    /// Returns all salts and keys in the file format, for another node of the ring.
     #[must_use]
     pub fn export(&self) -> String {
-        format::write(&self.held.load())
+        format::write(&self.secrets.load())
     }
 
-    /// Takes over what the ring's keeper of salts holds: its days count from now on beside those that only this node
-    /// holds, and its imports are the ones under way. A key that it does not hold was forgotten.
+    /// Adopts the secrets of the node that manages the ring's salts. Its salts replace local ones for the same dates,
+    /// and other local salts remain. Its import keys replace all local ones, because a key that it does not have has
+    /// been deleted.
     ///
     /// # Errors
-    /// When it is not what [`Self::export`] gives, or the file cannot be written.
+    ///
+    /// Fails if the text is not the output of [`Self::export`], or if the file cannot be written.
     pub fn adopt(&self, exported: &str) -> Result<(), SaltsError> {
-        let other = format::read(exported).map_err(|fault| fault.at(Path::new("another node")))?;
+        let other = format::read(exported).map_err(|error| error.at(Path::new("another node")))?;
         let _writer = self.writer.lock();
-        let held = self.held.load_full();
+        let secrets = self.secrets.load_full();
         let now = self.clock.now();
-        let mut next = (*held).clone();
+        let mut next = (*secrets).clone();
         for (day, salt) in other.days.into_iter().filter(|(day, _)| is_due(*day, now)) {
             next.days.retain(|(known, _)| *known != day);
             next.days.push((day, salt));
@@ -193,43 +200,44 @@ impl Salts {
         next.days.sort_unstable_by_key(|(day, _)| *day);
         next.imports = other.imports;
         next.imports.truncate(IMPORTS_MAX);
-        if next == *held {
+        if next == *secrets {
             return Ok(());
         }
-        self.held.store(Arc::new(next.clone()));
+        self.secrets.store(Arc::new(next.clone()));
         self.write(&next)
     }
 
-    /// The salt of a local date (days since 1970-01-01); none when it is over or not yet due.
+    /// Returns the salt of a local date (days since 1970-01-01), or `None` if it has expired or is not yet due.
     pub(crate) fn day(&self, day: i32) -> Option<Secret> {
         let now = self.clock.now();
         if !is_due(day, now) {
             return None;
         }
-        if let Some(salt) = self.held.load().day(day) {
+        if let Some(salt) = self.secrets.load().day(day) {
             return Some(salt);
         }
         if let Err(error) = self.maintain() {
-            tracing::error!(%error, "salts are only in memory");
+            tracing::error!(%error, "salts could not be written and exist only in memory");
         }
-        self.held.load().day(day)
+        self.secrets.load().day(day)
     }
 
-    /// The key of an import by its name, made when it is first asked for.
+    /// Returns the import key with this name, creating it on first use.
     ///
     /// # Errors
-    /// When the key cannot be kept; without it, visitors could not be recognised after a restart.
+    ///
+    /// Fails if the key cannot be stored. Without it, visitors could not be recognised after a restart.
     pub(crate) fn import_key(&self, import: &str) -> Result<ImportKey, SaltsError> {
-        self.keep_import_key(import, random)
+        self.import_key_or_insert(import, random)
     }
 
-    /// The key of an import, if it is held.
-    pub(crate) fn held_import_key(&self, import: &str) -> Option<ImportKey> {
-        self.held.load().import(import).map(ImportKey)
+    /// Returns the import key with this name, if it exists.
+    pub(crate) fn existing_import_key(&self, import: &str) -> Option<ImportKey> {
+        self.secrets.load().import(import).map(ImportKey)
     }
 
-    /// The key of an import; `make` gives it when it is not held yet.
-    pub(crate) fn keep_import_key(
+    /// Returns the import key with this name, and stores the result of `make` if there is none yet.
+    pub(crate) fn import_key_or_insert(
         &self,
         import: &str,
         make: impl FnOnce() -> Secret,
@@ -238,49 +246,49 @@ impl Salts {
             return Err(SaltsError::ImportName);
         }
         let _writer = self.writer.lock();
-        let held = self.held.load_full();
-        if let Some(key) = held.import(import) {
+        let secrets = self.secrets.load_full();
+        if let Some(key) = secrets.import(import) {
             return Ok(ImportKey(key));
         }
-        if held.imports.len() >= IMPORTS_MAX {
+        if secrets.imports.len() >= IMPORTS_MAX {
             return Err(SaltsError::TooManyImports);
         }
-        let mut next = (*held).clone();
+        let mut next = (*secrets).clone();
         let key = make();
         next.imports.push((import.to_owned(), key));
         self.write(&next)?;
-        self.held.store(Arc::new(next));
+        self.secrets.store(Arc::new(next));
         Ok(ImportKey(key))
     }
 
-    fn write(&self, held: &Held) -> Result<(), SaltsError> {
-        write(&self.path, held)
+    fn write(&self, secrets: &Secrets) -> Result<(), SaltsError> {
+        write(&self.path, secrets)
     }
 }
 
-/// Replaces the file as a whole: a crash leaves the old or the new one.
-fn write(path: &Path, held: &Held) -> Result<(), SaltsError> {
-    let fault = |source| file_error(path, source);
-    let beside = path.with_extension("new");
+/// Replaces the file atomically, so that a crash leaves either the old or the new contents.
+fn write(path: &Path, secrets: &Secrets) -> Result<(), SaltsError> {
+    let error = |source| file_error(path, source);
+    let temporary_path = path.with_extension("new");
     let mut file = fs::OpenOptions::new()
         .write(true)
         .create(true)
         .truncate(true)
         .mode(0o600)
-        .open(&beside)
-        .map_err(fault)?;
-    file.write_all(format::write(held).as_bytes())
-        .map_err(fault)?;
-    file.sync_all().map_err(fault)?;
-    fs::rename(&beside, path).map_err(fault)?;
+        .open(&temporary_path)
+        .map_err(error)?;
+    file.write_all(format::write(secrets).as_bytes())
+        .map_err(error)?;
+    file.sync_all().map_err(error)?;
+    fs::rename(&temporary_path, path).map_err(error)?;
     let folder = path
         .parent()
         .filter(|folder| !folder.as_os_str().is_empty());
-    let folder = fs::File::open(folder.unwrap_or(Path::new("."))).map_err(fault)?;
-    folder.sync_all().map_err(fault)
+    let folder = fs::File::open(folder.unwrap_or(Path::new("."))).map_err(error)?;
+    folder.sync_all().map_err(error)
 }
 
-impl Held {
+impl Secrets {
     fn day(&self, day: i32) -> Option<Secret> {
         self.days
             .iter()
@@ -296,12 +304,12 @@ impl Held {
     }
 }
 
-/// The period in a key's name; none for names of earlier versions.
+/// Returns the period in a key's name, or `None` for names from earlier versions.
 fn period_of(name: &str) -> Option<ImportPeriod> {
     ImportPeriod::parse(name.split_once('/')?.1)
 }
 
-/// The dates whose salts exist at a moment.
+/// Returns the dates whose salts exist at the given time.
 fn due_days(now: UnixMillis) -> impl Iterator<Item = i32> {
     let today = now.utc_day() as i32;
     (today - 3..=today + 3).filter(move |day| is_due(*day, now))
@@ -309,15 +317,15 @@ fn due_days(now: UnixMillis) -> impl Iterator<Item = i32> {
 
 fn is_due(day: i32, now: UnixMillis) -> bool {
     let begins = i64::from(day) * DAY_MS;
-    let made = begins - FIRST_ZONE_MS - MADE_BEFORE_MS;
+    let created = begins - FIRST_ZONE_MS - CREATED_BEFORE_MS;
     let deleted = begins + DAY_MS + LAST_ZONE_MS + DELETED_AFTER_MS;
-    (made..deleted).contains(&now.0)
+    (created..deleted).contains(&now.0)
 }
 
 pub(crate) fn random() -> Secret {
     let mut secret = Secret::default();
     getrandom::fill(&mut secret)
-        .expect("the system's random source answers once it has been seeded at boot");
+        .expect("the system's random source does not fail once it is seeded at boot");
     secret
 }
 

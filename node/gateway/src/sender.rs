@@ -2,45 +2,45 @@
 
 use std::{borrow::Cow, net::IpAddr};
 
-use crate::{address::parse_hop, answers::Fault, envelope::Envelope, hit::Hit};
+use crate::{address::parse_hop, responses::EventError, request_context::RequestContext, hit::Hit};
 
-/// Who sends a batch: a browser, or a server that we trust because it has a write key.
+/// The sender of a batch: a browser, or a server that is trusted because it has a write key.
 #[derive(Clone, Copy)]
-pub(crate) struct Sender<'a> {
-    pub(crate) envelope: &'a Envelope<'a>,
+pub(crate) struct BatchSender<'a> {
+    pub(crate) context: &'a RequestContext<'a>,
     pub(crate) address: IpAddr,
-    /// The visitor's address, where a trusted sender has named it in a header.
-    pub(crate) named_address: Option<IpAddr>,
+    /// The visitor's address, if a trusted sender supplied it in a header.
+    pub(crate) supplied_address: Option<IpAddr>,
     pub(crate) is_trusted: bool,
 }
 
-/// What an event says about its visitor; honoured from trusted senders only.
-pub(crate) struct Claims<'a, 'i> {
+/// The visitor fields of an event, which are honoured only for trusted senders.
+pub(crate) struct VisitorClaims<'a, 'i> {
     pub(crate) visitor: Option<Cow<'a, str>>,
     pub(crate) user_agent: Cow<'a, str>,
     pub(crate) ip: &'i str,
 }
 
-impl<'a> Sender<'a> {
-    /// Says whose event it is.
+impl<'a> BatchSender<'a> {
+    /// Sets the visitor fields of a hit.
     ///
-    /// Where a server names the visitor, its own address and user agent are nobody's.
-    pub(crate) fn attribute(&self, hit: &mut Hit<'a>, claims: Claims<'a, '_>) -> Result<(), Fault> {
+    /// If a server supplies a visitor id, the server's own address and user agent are not used.
+    pub(crate) fn attribute(&self, hit: &mut Hit<'a>, claims: VisitorClaims<'a, '_>) -> Result<(), EventError> {
         if !self.is_trusted {
             hit.address = Some(self.address);
-            hit.user_agent = self.envelope.user_agent.clone();
-            hit.origin = self.envelope.origin;
+            hit.user_agent = self.context.user_agent.clone();
+            hit.origin = self.context.origin;
             return Ok(());
         }
         hit.is_trusted = true;
-        let names_visitor = claims.visitor.is_some();
+        let has_visitor_id = claims.visitor.is_some();
         hit.address = match claims.ip {
-            "" if names_visitor => self.named_address,
-            "" => Some(self.named_address.unwrap_or(self.address)),
-            ip => Some(parse_hop(ip).ok_or_else(|| Fault::malformed("ip", "is not an address"))?),
+            "" if has_visitor_id => self.supplied_address,
+            "" => Some(self.supplied_address.unwrap_or(self.address)),
+            ip => Some(parse_hop(ip).ok_or_else(|| EventError::malformed("ip", "must be an IP address"))?),
         };
-        hit.user_agent = match claims.user_agent.is_empty() && !names_visitor {
-            true => self.envelope.user_agent.clone(),
+        hit.user_agent = match claims.user_agent.is_empty() && !has_visitor_id {
+            true => self.context.user_agent.clone(),
             false => claims.user_agent,
         };
         hit.visitor = claims.visitor;

@@ -1,33 +1,33 @@
-//! What an operator may set about collecting.
+//! The operator's settings for event collection.
 
 use serde::{Deserialize, Serialize};
 
 use crate::{Rate, TrustedProxies};
 
-/// Limits and trust of the collecting interfaces. Every field has a default that is safe on the open internet.
+/// Limits and trusted proxies of the collection endpoints. Every default is safe on the open internet.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct GatewaySettings {
-    /// Networks whose `X-Forwarded-For` counts. Default: none.
+    /// The networks whose `X-Forwarded-For` header is trusted. Default: none.
     pub trusted_proxies: TrustedProxies,
-    /// What one site may send. Default: 50,000 events/s.
+    /// The rate limit per site. Default: 50,000 events/s.
     pub site_rate: Rate,
-    /// What one address without a write key may send. Default: 5,000 events/s.
+    /// The rate limit per address for senders without a write key. Default: 5,000 events/s.
     pub address_rate: Rate,
-    /// Events of one site that were dropped as robots or foreign origins and are stored for repair.
+    /// The maximum rate per site at which events dropped as bots or for a foreign origin are stored for reprocessing.
     /// Default: 600 a minute.
     pub stored_drops_rate: Rate,
-    /// Largest body of a single event, inflated. Default: 1 MB.
+    /// The maximum body size of a single event, after decompression. Default: 1 MB.
     pub event_body_bytes_max: usize,
-    /// Largest body of a batch, inflated. Default: 4 MB.
+    /// The maximum body size of a batch, after decompression. Default: 4 MB.
     pub batch_body_bytes_max: usize,
-    /// How much larger than its compressed form a body may grow. Default: 200 times.
+    /// The maximum ratio of a body's decompressed size to its compressed size. Default: 200.
     pub inflate_ratio_max: usize,
-    /// How long a client may take to send a body. Default: 15 s.
+    /// The time limit for a client to send a body. Default: 15 s.
     pub body_read_ms_max: u64,
-    /// Events in one request. Default: 1,000.
+    /// The maximum number of events in one request. Default: 1,000.
     pub batch_events_max: usize,
-    /// Unacknowledged batches of one gRPC stream. Default: 64.
+    /// The maximum number of unacknowledged batches in one gRPC stream. Default: 64.
     pub stream_batches_max: usize,
 }
 

@@ -1,42 +1,45 @@
-//! Where events go: the router, or whatever a test puts in its place.
+//! The destination of events: the router, or a test double.
 
 use async_trait::async_trait;
 use ringtail_proto::{Durability, ErrorKind, Event, SiteId, Verdict};
 
-/// Takes enriched events of one site. Implemented over the router.
+/// Accepts the enriched events of one site. The server implements it with the router.
 #[async_trait]
 pub trait EventSink: Send + Sync + 'static {
-    /// Takes the events, in order; returns as soon as they are on their way.
+    /// Submits the events in order and returns as soon as they are queued.
     ///
     /// # Errors
-    /// [`SinkError`] when there is no room or no leader.
+    ///
+    /// Returns a [`SinkError`] if there is no capacity or no leader.
     async fn submit(&self, site: SiteId, events: Vec<Event>)
-    -> Result<Box<dyn Receipt>, SinkError>;
+    -> Result<Box<dyn SinkSubmission>, SinkError>;
 }
 
-/// Events on their way.
+/// A handle to submitted events.
 #[async_trait]
-pub trait Receipt: Send {
+pub trait SinkSubmission: Send {
     /// Waits until the events are durable.
     ///
     /// # Errors
-    /// [`SinkError`] when that failed, or its outcome is unknown.
+    ///
+    /// Returns a [`SinkError`] if the write failed or its outcome is unknown.
     async fn committed(&mut self) -> Result<Durability, SinkError>;
 
-    /// Waits until the events are counted: one verdict for each, in order; none when they are durable, but their
-    /// verdicts will come later or were lost on the way.
+    /// Waits until the events are counted and returns one verdict per event, in order. Returns `None` if the events are
+    /// durable but their verdicts are delayed or lost.
     ///
     /// # Errors
-    /// [`SinkError`] when that failed, or its outcome is unknown.
+    ///
+    /// Returns a [`SinkError`] if the write failed or its outcome is unknown.
     async fn applied(self: Box<Self>) -> Result<Option<Vec<Verdict>>, SinkError>;
 }
 
-/// Events that could not be written.
+/// A failure to write events.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{message}")]
 pub struct SinkError {
     /// The kind; [`ErrorKind::InDoubt`] when the write may still commit.
     pub kind: ErrorKind,
-    /// What went wrong.
+    /// A description of the failure.
     pub message: String,
 }

@@ -1,4 +1,4 @@
-//! What enrichment has to know about one site, prepared once for each revision of its settings.
+//! The per-site data that enrichment needs, prepared once for each revision of the site's settings.
 
 use std::sync::{
     Arc,
@@ -9,18 +9,18 @@ use jiff::{Timestamp, tz::TimeZone};
 use parking_lot::Mutex;
 use ringtail_proto::{SiteConfig, SiteId, UnixMillis};
 
-use crate::rate::Bucket;
+use crate::rate::RateBucket;
 
-/// The facts of a site from which [`SiteRules`] are made.
+/// The site settings from which [`SiteRules`] are built.
 #[derive(Clone, Debug, Default)]
 pub struct SiteRulesInput {
     /// The site.
     pub id: SiteId,
     /// Its main domain.
     pub domain: String,
-    /// All hosts whose pages are its own: domain, aliases, further allowed origins.
+    /// All hosts that belong to the site: its domain, aliases and further allowed origins.
     pub hosts: Vec<String>,
-    /// IANA name of its zone; an unknown one counts as UTC.
+    /// The IANA name of the time zone. An unknown name is treated as UTC.
     pub timezone: String,
     /// Events of a paused site are dropped.
     pub is_paused: bool,
@@ -28,13 +28,13 @@ pub struct SiteRulesInput {
     pub checks_origin: bool,
     /// Events without consent are dropped.
     pub requires_consent: bool,
-    /// Events of browsers that ask not to be tracked are dropped.
+    /// Events from browsers that send a do-not-track signal are dropped.
     pub obeys_do_not_track: bool,
-    /// Query parameters kept in the page, beside the usual ones that are read and left out.
+    /// The query parameters that remain part of the page. Campaign parameters are always read and removed.
     pub allowed_query_parameters: Vec<String>,
-    /// Pages are not spelled for people yet: a node of the ring would not know them again.
+    /// True while pages must stay percent-encoded, because a node of the ring does not support readable page names yet.
     pub escapes_pages: bool,
-    /// The site's secret of visitor hashes that must last.
+    /// The site's secret key for long-lived visitor hashes.
     pub sketch_key: u64,
     /// The settings record of the site.
     pub config: Arc<SiteConfig>,
@@ -53,10 +53,10 @@ pub struct SiteRules {
     pub(crate) escapes_pages: bool,
     pub(crate) sketch_key: u64,
     config: Arc<SiteConfig>,
-    /// Tells these rules from all others of this process, so that caches need not know why rules differ.
-    pub(crate) stamp: u64,
-    pub(crate) rate: Bucket,
-    pub(crate) stored_drops: Bucket,
+    /// An id that is unique within this process, so that caches can detect different rules without comparing them.
+    pub(crate) instance_id: u64,
+    pub(crate) rate: RateBucket,
+    pub(crate) stored_drops: RateBucket,
     hosts: Vec<String>,
     zone: TimeZone,
     day: Mutex<LocalDay>,
@@ -71,7 +71,7 @@ struct LocalDay {
     day: i32,
 }
 
-static STAMPS: AtomicU64 = AtomicU64::new(1);
+static NEXT_INSTANCE_ID: AtomicU64 = AtomicU64::new(1);
 
 impl SiteRules {
     /// Prepares the rules of a site.
@@ -89,9 +89,9 @@ impl SiteRules {
             escapes_pages: input.escapes_pages,
             sketch_key: input.sketch_key,
             config: input.config,
-            stamp: STAMPS.fetch_add(1, Ordering::Relaxed),
-            rate: Bucket::default(),
-            stored_drops: Bucket::default(),
+            instance_id: NEXT_INSTANCE_ID.fetch_add(1, Ordering::Relaxed),
+            rate: RateBucket::default(),
+            stored_drops: RateBucket::default(),
             hosts: input
                 .hosts
                 .iter()
@@ -102,13 +102,13 @@ impl SiteRules {
         }
     }
 
-    /// The site.
+    /// Returns the site's id.
     #[must_use]
     pub const fn id(&self) -> SiteId {
         self.id
     }
 
-    /// The main domain.
+    /// Returns the main domain.
     #[must_use]
     pub fn domain(&self) -> &str {
         &self.domain
@@ -120,13 +120,13 @@ impl SiteRules {
         &self.config
     }
 
-    /// True for the site's own hosts alone. The host is in lower case.
-    pub(crate) fn is_named(&self, host: &str) -> bool {
+    /// Returns true for the site's own hosts, excluding subdomains. The host must be in lower case.
+    pub(crate) fn is_exact_host(&self, host: &str) -> bool {
         let host = without_www(host);
         self.hosts.iter().any(|own| own == host)
     }
 
-    /// True for the site's own hosts and whatever is below them. The host is in lower case.
+    /// Returns true for the site's own hosts and their subdomains. The host must be in lower case.
     pub(crate) fn owns_host(&self, host: &str) -> bool {
         let host = without_www(host);
         self.hosts.iter().any(|own| {
@@ -135,18 +135,18 @@ impl SiteRules {
         })
     }
 
-    /// The local day at a moment, in days since 1970-01-01 of the local calendar.
+    /// Returns the local date at a time, in days since 1970-01-01.
     pub(crate) fn local_day(&self, at: UnixMillis) -> i32 {
-        let mut known = self.day.lock();
-        if !(known.from_ms..known.until_ms).contains(&at.0) {
-            *known = self.compute_day(at);
+        let mut cached = self.day.lock();
+        if !(cached.from_ms..cached.until_ms).contains(&at.0) {
+            *cached = self.compute_day(at);
         }
-        known.day
+        cached.day
     }
 
     fn compute_day(&self, at: UnixMillis) -> LocalDay {
-        let moment = Timestamp::from_millisecond(at.0).unwrap_or(Timestamp::UNIX_EPOCH);
-        let date = self.zone.to_datetime(moment).date();
+        let timestamp = Timestamp::from_millisecond(at.0).unwrap_or(Timestamp::UNIX_EPOCH);
+        let date = self.zone.to_datetime(timestamp).date();
         let day = date
             .since(jiff::civil::date(1970, 1, 1))
             .map_or(0, |span| span.get_days());
@@ -162,7 +162,7 @@ impl SiteRules {
     }
 }
 
-/// The host as people say it; `www.com` is a name of its own.
+/// Strips a leading `www.`, unless that would leave only a top-level domain, as in `www.com`.
 pub(crate) fn without_www(host: &str) -> &str {
     let bare = host.strip_prefix("www.");
     bare.filter(|bare| bare.contains('.')).unwrap_or(host)
@@ -173,16 +173,16 @@ mod tests {
     use super::*;
 
     #[test]
-    fn own_hosts_are_the_domains_and_what_is_below_them() {
+    fn site_owns_its_domains_and_their_subdomains() {
         let rules = SiteRules::new(SiteRulesInput {
             hosts: vec!["www.Example.com".into(), "shop.example.net".into()],
             ..SiteRulesInput::default()
         });
-        let check = |host: &str, expect: bool| {
-            assert_eq!(rules.owns_host(host), expect, "{host}");
+        let check = |host: &str, expected: bool| {
+            assert_eq!(rules.owns_host(host), expected, "{host}");
             assert_eq!(
-                rules.is_named(host),
-                expect && !host.starts_with("blog."),
+                rules.is_exact_host(host),
+                expected && !host.starts_with("blog."),
                 "{host}"
             );
         };
@@ -231,7 +231,7 @@ mod tests {
     }
 
     #[test]
-    fn the_remembered_day_ends_at_midnight() {
+    fn cached_day_ends_at_midnight() {
         let rules = SiteRules::new(SiteRulesInput {
             timezone: "Asia/Kolkata".into(),
             ..SiteRulesInput::default()

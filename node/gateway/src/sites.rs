@@ -1,4 +1,4 @@
-//! What the gateway asks of the metadata: sites by domain, keys by secret.
+//! The gateway's view of the metadata: sites by domain, and keys by secret.
 
 use std::sync::Arc;
 
@@ -6,32 +6,33 @@ use ringtail_proto::{SiteId, UnixMillis};
 
 use crate::SiteRules;
 
-/// Answers from memory, for every request.
-pub trait Sites: Send + Sync + 'static {
-    /// The site of this domain, which may be in any case.
+/// Looks up sites and keys. It is called for every request and must respond from memory.
+pub trait SiteLookup: Send + Sync + 'static {
+    /// Returns the rules of the site with this domain, ignoring case.
     fn rules(&self, domain: &str) -> Option<Arc<SiteRules>>;
 
-    /// True when there never was a site.
+    /// Returns true if no site has ever been added.
     fn is_empty(&self) -> bool;
 
-    /// What a secret permits.
+    /// Returns the permissions of the key with this secret.
     ///
     /// # Errors
-    /// Why the secret is refused, for the client to read.
+    ///
+    /// Returns a message for the client if the secret is rejected.
     fn key(&self, secret: &str, now: UnixMillis) -> Result<KeyGrant, String>;
 }
 
-/// What a key permits about events.
+/// A key's permissions for writing events.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct KeyGrant {
     /// True for write and admin keys.
     pub may_write: bool,
-    /// The only site it reaches; none for every site.
+    /// The only site that the key applies to, or `None` for all sites.
     pub site: Option<SiteId>,
 }
 
 impl KeyGrant {
-    /// True when the key may write events of this site.
+    /// Returns true if the key may write events for this site.
     #[must_use]
     pub fn permits_writing(self, site: SiteId) -> bool {
         self.may_write && self.site.is_none_or(|only| only == site)

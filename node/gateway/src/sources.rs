@@ -1,4 +1,4 @@
-//! Names and kinds of the places that visitors come from.
+//! The names and kinds of traffic sources.
 
 use std::sync::OnceLock;
 
@@ -8,9 +8,9 @@ use serde::Deserialize;
 use crate::{site_rules::without_www, spammers::Spammers};
 
 const REFERRERS: &str = include_str!("../data/referrers/referrers.json");
-const MORE: &str = include_str!("../data/referrers/more.txt");
+const EXTRA_SOURCES: &str = include_str!("../data/referrers/more.txt");
 
-/// What kind of place a source is; decides the channel.
+/// The kind of a traffic source, which determines the channel.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum SourceKind {
     AiAssistant,
@@ -24,7 +24,7 @@ pub(crate) enum SourceKind {
 }
 
 impl SourceKind {
-    /// The kind that a list means.
+    /// Parses a kind as it is written in the lists.
     fn from_word(word: &str) -> Self {
         match word {
             "ai" => Self::AiAssistant,
@@ -41,40 +41,40 @@ impl SourceKind {
 
 /// A source: its name as reports show it, and its kind.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Source {
+pub(crate) struct TrafficSource {
     pub(crate) name: &'static str,
     pub(crate) kind: SourceKind,
 }
 
 #[derive(Deserialize)]
-struct Row {
+struct ReferrerRecord {
     medium: String,
     source: &'static str,
 }
 
-struct Lists {
+struct SourceLists {
     /// By host, or host and path.
-    hosts: HashMap<&'static str, Source>,
+    hosts: HashMap<&'static str, TrafficSource>,
     /// By name or nickname in lower case.
-    names: HashMap<String, Source>,
+    names: HashMap<String, TrafficSource>,
     spammers: Spammers,
 }
 
-/// Finds sources.
-pub(crate) struct Sources(OnceLock<Lists>);
+/// Looks up traffic sources.
+pub(crate) struct Sources(OnceLock<SourceLists>);
 
 impl Sources {
     pub(crate) const fn new() -> Self {
         Self(OnceLock::new())
     }
 
-    /// Reads the list, which takes a moment.
+    /// Loads the lists, which takes some time.
     pub(crate) fn warm_up(&self) {
         self.lists();
     }
 
-    /// The source of a referring page, by host (in lower case) and path.
-    pub(crate) fn of_page(&self, host: &str, path: &str) -> Option<Source> {
+    /// Returns the source of a referring page, by lowercase host and path.
+    pub(crate) fn by_page(&self, host: &str, path: &str) -> Option<TrafficSource> {
         let hosts = &self.lists().hosts;
         let first = path
             .trim_start_matches('/')
@@ -90,7 +90,7 @@ impl Sources {
         if let Some(source) = hosts.get(host).or_else(|| hosts.get(without_www(host))) {
             return Some(*source);
         }
-        // Below a known host; but what is below a search engine (documents, news) is not the search.
+        // Try the parent domains. A subdomain of a search engine, such as documents or news, is not the search itself.
         let mut parent = host;
         while let Some((_, rest)) = parent.split_once('.') {
             parent = rest;
@@ -107,28 +107,28 @@ impl Sources {
         None
     }
 
-    /// The source that a campaign names, by name, nickname or host.
-    pub(crate) fn named(&self, name: &str) -> Option<Source> {
+    /// Returns the source that a campaign names, by name, nickname or host.
+    pub(crate) fn by_name(&self, name: &str) -> Option<TrafficSource> {
         let name = name.to_lowercase();
         self.lists().names.get(&name).copied().or_else(|| {
             let is_host = name.contains('.');
-            is_host.then(|| self.of_page(&name, "")).flatten()
+            is_host.then(|| self.by_page(&name, "")).flatten()
         })
     }
 
-    /// True for hosts that pretend to have sent visitors.
+    /// Returns true for referrer spam hosts.
     pub(crate) fn is_spammer(&self, host: &str) -> bool {
-        self.lists().spammers.has(host)
+        self.lists().spammers.contains(host)
     }
 
-    fn lists(&self) -> &Lists {
-        self.0.get_or_init(Lists::load)
+    fn lists(&self) -> &SourceLists {
+        self.0.get_or_init(SourceLists::load)
     }
 }
 
-impl Lists {
+impl SourceLists {
     fn load() -> Self {
-        let rows: std::collections::HashMap<&'static str, Row> =
+        let rows: std::collections::HashMap<&'static str, ReferrerRecord> =
             serde_json::from_str(REFERRERS).expect("the referrer list is compiled in and tested");
         let mut lists = Self {
             hosts: HashMap::with_capacity(rows.len()),
@@ -136,27 +136,27 @@ impl Lists {
             spammers: Spammers::load(),
         };
         for (host, row) in rows {
-            let source = Source {
+            let source = TrafficSource {
                 name: row.source,
                 kind: SourceKind::from_word(&row.medium),
             };
             lists.add(host.trim_end_matches('/'), source);
         }
-        for line in MORE.lines() {
-            lists.add_more(line);
+        for line in EXTRA_SOURCES.lines() {
+            lists.add_extra(line);
         }
         lists
     }
 
-    /// Reads a line of our own list, which wins over the other; a comment has no kind.
-    fn add_more(&mut self, line: &'static str) {
+    /// Adds a line of Ringtail's own list, which overrides the third-party list. Comments are skipped.
+    fn add_extra(&mut self, line: &'static str) {
         let mut parts = line.split('|').map(str::trim);
         let (Some(kind), Some(name), Some(words)) = (parts.next(), parts.next(), parts.next())
         else {
             return;
         };
         let kind = SourceKind::from_word(kind);
-        let source = Source { name, kind };
+        let source = TrafficSource { name, kind };
         self.names.insert(name.to_lowercase(), source);
         for word in words.split(' ') {
             match word.contains('.') {
@@ -166,8 +166,9 @@ impl Lists {
         }
     }
 
-    /// A name that stands for several kinds of host means its strongest kind: `google` is a search engine.
-    fn add(&mut self, host: &'static str, source: Source) {
+    /// Adds a host. If hosts of several kinds share a name, the name gets the first kind in declaration order, so
+    /// `google` is a search engine.
+    fn add(&mut self, host: &'static str, source: TrafficSource) {
         self.hosts.insert(host, source);
         let named = self
             .names
@@ -186,11 +187,11 @@ mod tests {
     #[test]
     fn hosts_have_names_and_kinds() {
         let sources = Sources::new();
-        let check = |host: &str, path: &str, expect: Option<(&str, SourceKind)>| {
+        let check = |host: &str, path: &str, expected: Option<(&str, SourceKind)>| {
             let found = sources
-                .of_page(host, path)
+                .by_page(host, path)
                 .map(|source| (source.name, source.kind));
-            assert_eq!(found, expect, "{host}{path}");
+            assert_eq!(found, expected, "{host}{path}");
         };
         use SourceKind::*;
         check("www.google.com", "/", Some(("Google", Search)));
@@ -249,10 +250,10 @@ mod tests {
     #[test]
     fn campaigns_name_sources_by_name_nickname_or_host() {
         let sources = Sources::new();
-        let check = |name: &str, expect: Option<(&str, SourceKind)>| {
+        let check = |name: &str, expected: Option<(&str, SourceKind)>| {
             assert_eq!(
-                sources.named(name).map(|source| (source.name, source.kind)),
-                expect,
+                sources.by_name(name).map(|source| (source.name, source.kind)),
+                expected,
                 "{name}"
             );
         };
@@ -272,13 +273,13 @@ mod tests {
     fn every_line_of_our_own_list_is_read() {
         let sources = Sources::new();
         let is_source = |line: &&str| !line.is_empty() && !line.starts_with('#');
-        for line in MORE.lines().filter(is_source) {
+        for line in EXTRA_SOURCES.lines().filter(is_source) {
             let [kind, name, words] = line.split(" | ").collect::<Vec<_>>()[..] else {
                 panic!("{line}");
             };
             assert_ne!(SourceKind::from_word(kind), SourceKind::Other, "{line}");
             for word in words.split(' ') {
-                let found = sources.named(word).unwrap();
+                let found = sources.by_name(word).unwrap();
                 assert_eq!(found.name, name, "{word}");
             }
         }

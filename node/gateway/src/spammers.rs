@@ -1,4 +1,4 @@
-//! Hosts that pretend to have sent visitors, so that somebody looks at them in a report.
+//! Referrer spam: hosts that fake visits in order to appear in reports.
 
 use std::collections::HashSet;
 
@@ -8,9 +8,9 @@ use url::Host;
 use crate::site_rules::without_www;
 
 const SPAMMERS: &str = include_str!("../data/spam/spammers.json");
-const MORE: &str = include_str!("../data/spam/more.txt");
+const EXTRA_SPAMMERS: &str = include_str!("../data/spam/more.txt");
 
-/// Names of such hosts, as addresses write them.
+/// The spam hosts, in the ASCII form used in URLs.
 pub(crate) struct Spammers(HashSet<String>);
 
 impl Spammers {
@@ -23,19 +23,19 @@ impl Spammers {
         let list: List =
             serde_json::from_str(SPAMMERS).expect("the list of spammers is compiled in and tested");
         let mut hosts: HashSet<String> =
-            list.spam_referrers.iter().map(|host| ascii(host)).collect();
-        for line in MORE.lines() {
+            list.spam_referrers.iter().map(|host| to_ascii_host(host)).collect();
+        for line in EXTRA_SPAMMERS.lines() {
             match line.strip_prefix('-') {
                 Some(host) => drop(hosts.remove(host)),
                 None if line.is_empty() || line.starts_with('#') => {}
-                None => drop(hosts.insert(ascii(line))),
+                None => drop(hosts.insert(to_ascii_host(line))),
             }
         }
         Self(hosts)
     }
 
-    /// True for a listed host (in lower case) and for what is below it.
-    pub(crate) fn has(&self, host: &str) -> bool {
+    /// Returns true for a listed lowercase host and its subdomains.
+    pub(crate) fn contains(&self, host: &str) -> bool {
         let mut name = Some(without_www(host));
         while let Some(part) = name {
             if self.0.contains(part) {
@@ -47,7 +47,7 @@ impl Spammers {
     }
 }
 
-fn ascii(host: &str) -> String {
+fn to_ascii_host(host: &str) -> String {
     Host::parse(host).map_or_else(|_| host.to_owned(), |host| host.to_string())
 }
 
@@ -56,9 +56,9 @@ mod tests {
     use super::*;
 
     #[test]
-    fn spammers_are_known_with_what_is_below_them() {
+    fn spam_hosts_and_their_subdomains_are_recognised() {
         let spammers = Spammers::load();
-        let check = |host: &str, expect: bool| assert_eq!(spammers.has(host), expect, "{host}");
+        let check = |host: &str, expected: bool| assert_eq!(spammers.contains(host), expected, "{host}");
         check("semalt.com", true);
         check("www.semalt.com", true);
         check("semalt.semalt.com", true);

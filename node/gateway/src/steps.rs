@@ -1,4 +1,4 @@
-//! The steps of the pipeline, one file each. Their order stands in `pipeline.rs`.
+//! The steps of the pipeline, one per file. `pipeline.rs` defines their order.
 
 pub(crate) mod acquisition;
 pub(crate) mod bot;
@@ -13,4 +13,4 @@ pub(crate) mod user_agent;
 pub(crate) mod visitor;
 
 #[cfg(test)]
-pub(crate) mod bench;
+pub(crate) mod fixture;

@@ -185,6 +185,6 @@ fn salts(jobs: &mut JobRunner, node: &Node) {
     let gateway = Arc::clone(&node.gateway);
     jobs.every("salt rotation", SALTS_INTERVAL, move || {
         let gateway = Arc::clone(&gateway);
-        async move { gateway.turn_salts() }
+        async move { gateway.rotate_salts() }
     });
 }

@@ -109,7 +109,7 @@ impl Making {
         };
         let directory = RestoreDirectory::begin(&config.data_directory, identity).map_err(exit_error)?;
         if let Some(salts) = salts {
-            Salts::begin_with(&directory.data.salts(), &salts).map_err(unreadable)?;
+            Salts::initialize_from(&directory.data.salts(), &salts).map_err(unreadable)?;
         }
         Ok(Self { directory, cluster })
     }

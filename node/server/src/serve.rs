@@ -197,7 +197,7 @@ async fn claim(
     let claimed = match (unclaimed.identity().map_err(exit_error)?, join) {
         (None, Some(options)) => {
             check_advertised(&addresses.peer).map_err(exit_error)?;
-            ringtail_membership::join(unclaimed, &options, addresses, Salts::begin_with)
+            ringtail_membership::join(unclaimed, &options, addresses, Salts::initialize_from)
                 .await
                 .map_err(exit_error)?
         }

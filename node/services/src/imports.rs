@@ -198,10 +198,10 @@ impl Imports {
         let options = ImportOptions {
             format: chunk.format.clone(),
             takes_all_hosts: chunk.takes_all_hosts,
-            names_lines: self.access.directory.is_feature_level_enabled(LEVEL_5),
+            has_line_ids: self.access.directory.is_feature_level_enabled(LEVEL_5),
         };
         if chunk.is_trial {
-            return Ok(self.gateway.trial_importer(rules, options));
+            return Ok(self.gateway.dry_run_importer(rules, options));
         }
         self.agree_on_key(site.id).await?;
         self.gateway

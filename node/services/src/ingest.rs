@@ -7,7 +7,7 @@ use std::sync::{
 
 use quick_cache::sync::Cache;
 use ringtail_gateway::{
-    EventSink, KeyGrant, Receipt, Salts, SinkError, SiteRules, SiteRulesInput, Sites,
+    EventSink, KeyGrant, SinkSubmission, Salts, SinkError, SiteRules, SiteRulesInput, SiteLookup,
 };
 use ringtail_membership::SaltStore;
 use ringtail_metadata::{MetadataView, LEVEL_5, Scope, Site};
@@ -53,7 +53,7 @@ impl DirectorySites {
     }
 }
 
-impl Sites for DirectorySites {
+impl SiteLookup for DirectorySites {
     fn rules(&self, domain: &str) -> Option<Arc<SiteRules>> {
         let site = self.directory.site_for_events(domain)?;
         let spells_pages = self.spells_pages();
@@ -131,7 +131,7 @@ impl EventSink for RouterSink {
         &self,
         site: SiteId,
         mut events: Vec<Event>,
-    ) -> Result<Box<dyn Receipt>, SinkError> {
+    ) -> Result<Box<dyn SinkSubmission>, SinkError> {
         mark_rules(&mut events, &self.directory);
         let submission = self.router.submit(site, events, None).map_err(sink_error)?;
         Ok(Box::new(RouterReceipt(submission)))
@@ -141,7 +141,7 @@ impl EventSink for RouterSink {
 struct RouterReceipt(Submission);
 
 #[async_trait::async_trait]
-impl Receipt for RouterReceipt {
+impl SinkSubmission for RouterReceipt {
     async fn committed(&mut self) -> Result<Durability, SinkError> {
         self.0.committed().await.map_err(sink_error)
     }

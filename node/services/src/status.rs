@@ -63,7 +63,7 @@ impl Status {
                 )
             });
         let summary = HealthSummary::assess(&self.ring.known()).document();
-        let left_out = self.gateway.events_left_out().into_iter();
+        let left_out = self.gateway.events_with_ignored_fields().into_iter();
         Ok(StatusDocument {
             summary: serde_json::from_value(summary).map_err(ApiError::internal)?,
             state: self.health.state().name().to_owned(),
@@ -83,14 +83,14 @@ impl Status {
             collecting: IngestProblemsDocument {
                 overlooked_proxies: self
                     .gateway
-                    .overlooked_proxies()
+                    .untrusted_proxies()
                     .iter()
                     .map(ToString::to_string)
                     .collect(),
                 left_out: left_out
                     .map(|(field, events)| (field.to_owned(), events))
                     .collect(),
-                drops_not_kept: self.gateway.drops_not_kept().values().sum(),
+                drops_not_kept: self.gateway.drops_not_stored().values().sum(),
             },
             archive: self.past.document(),
             renewals: self.renewals.document(&self.directory),

@@ -17,7 +17,7 @@ pub(super) async fn list(
     let sites = admin.sites(&caller);
     let overlooked_proxies = match caller.require(Scope::Admin, None) {
         Ok(()) => gateway
-            .overlooked_proxies()
+            .untrusted_proxies()
             .iter()
             .map(ToString::to_string)
             .collect(),

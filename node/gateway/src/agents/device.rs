@@ -1,6 +1,6 @@
-//! Kinds of device, and names as people say them.
+//! Device classes, and the common names of browsers and operating systems.
 
-/// `Desktop`, `Mobile`, `Tablet`, `TV`, `Console`, `Wearable`, or empty when the user agent does not tell.
+/// Returns `Desktop`, `Mobile`, `Tablet`, `TV`, `Console` or `Wearable`, or an empty string if the class is unknown.
 pub(super) fn class(user_agent: &str, os: &str) -> &'static str {
     let has = |needles: &[&str]| needles.iter().any(|needle| user_agent.contains(needle));
     if has(&[
@@ -27,8 +27,8 @@ pub(super) fn class(user_agent: &str, os: &str) -> &'static str {
     if has(&["Watch OS", "watchOS", "WatchOS", "Wear OS"]) {
         return "Wearable";
     }
-    // Old Internet Explorers on any Windows say `Tablet PC`. Only whole browsers on a tablet leave out `Mobile`: apps and small
-    // browsers never say it.
+    // Old versions of Internet Explorer send `Tablet PC` on any Windows. A missing `Mobile` indicates a tablet only for
+    // full browsers, because apps and small browsers never send it.
     if has(&["iPad", "Tablet", "tablet", "Kindle", "Silk/", "PlayBook"]) && !has(&["Tablet PC"])
         || (user_agent.starts_with("Mozilla/") && has(&["Android"]) && !has(&["Mobi"]))
     {
@@ -68,7 +68,7 @@ pub(super) fn class(user_agent: &str, os: &str) -> &'static str {
     ""
 }
 
-/// The browser's name without its device, which has a dimension of its own.
+/// Returns the browser's name without the device, which is a separate dimension.
 pub(super) fn browser_name(family: &str) -> &str {
     match family {
         "Other" => "",
@@ -84,7 +84,7 @@ pub(super) fn browser_name(family: &str) -> &str {
     }
 }
 
-/// The system's name.
+/// Returns the common name of an operating system.
 pub(super) fn system_name(family: &str) -> &str {
     match family {
         "Other" => "",
@@ -93,7 +93,7 @@ pub(super) fn system_name(family: &str) -> &str {
     }
 }
 
-/// Classes of screen by width in CSS pixels.
+/// Returns the screen class for a width in CSS pixels.
 pub(crate) fn screen_class(width: u32) -> &'static str {
     match width {
         0 => "",
@@ -110,7 +110,7 @@ mod tests {
 
     #[test]
     fn screens_have_classes_by_width() {
-        let check = |width, expect: &str| assert_eq!(screen_class(width), expect, "{width}");
+        let check = |width, expected: &str| assert_eq!(screen_class(width), expected, "{width}");
         check(0, "");
         check(1, "Mobile");
         check(575, "Mobile");
@@ -123,9 +123,9 @@ mod tests {
     }
 
     #[test]
-    fn uncommon_devices_are_told_by_their_marks() {
-        let check = |user_agent: &str, expect: &str| {
-            assert_eq!(class(user_agent, ""), expect, "{user_agent}")
+    fn uncommon_devices_are_recognised() {
+        let check = |user_agent: &str, expected: &str| {
+            assert_eq!(class(user_agent, ""), expected, "{user_agent}")
         };
         check(
             "Mozilla/5.0 (SMART-TV; Linux; Tizen 6.0) AppleWebKit/537.36",

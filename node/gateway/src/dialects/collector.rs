@@ -1,4 +1,5 @@
-//! gRPC `ringtail.v1.Collector`: batches one by one, or as a stream that acknowledges each as it becomes durable.
+//! The gRPC service `ringtail.v1.Collector`: single batches, or a stream that acknowledges each batch when it is
+//! durable.
 
 use std::{borrow::Cow, net::IpAddr, sync::Arc};
 
@@ -14,32 +15,32 @@ use tokio::sync::{mpsc, watch};
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::{Request, Response, Status, Streaming, metadata::MetadataMap};
 
-use super::{fields::NotUnderstood, money::parse_revenue};
+use super::{fields::InvalidValue, money::parse_revenue};
 use crate::{
-    CollectError, Collected, Envelope, Gateway, Hit, Signals,
-    answers::{DroppedEvent, Fault, LeftOutParts},
-    batch::InFlight,
-    envelope::{forwarded_for, header_text, joined},
-    event_ids::sent_id,
+    CollectError, CommittedBatch, RequestContext, Gateway, Hit, PrivacySignals,
+    responses::{DroppedEvent, EventError, EventIgnoredFields},
+    batch::InFlightBatch,
+    request_context::{forwarded_for, header_text, joined},
+    event_ids::non_zero_id,
     intake::Intake,
-    left_out::Part,
-    sender::{Claims, Sender},
+    ignored_fields::OptionalField,
+    sender::{VisitorClaims, BatchSender},
 };
 
-/// The service over a [`Gateway`].
+/// The gRPC collector service, backed by a [`Gateway`].
 #[derive(Clone)]
 pub struct CollectorService {
     gateway: Arc<Gateway>,
 }
 
 impl CollectorService {
-    /// The service.
+    /// Creates the service.
     #[must_use]
     pub const fn new(gateway: Arc<Gateway>) -> Self {
         Self { gateway }
     }
 
-    /// The service, ready to be mounted, with the gateway's limit of a message.
+    /// Creates a server that is ready to be mounted, with the gateway's message size limit.
     #[must_use]
     pub fn server(gateway: Arc<Gateway>) -> CollectorServer<Self> {
         let bytes_max = gateway.settings().batch_body_bytes_max;
@@ -53,22 +54,22 @@ impl Collector for CollectorService {
         &self,
         request: Request<CollectRequest>,
     ) -> Result<Response<CollectResponse>, Status> {
-        let caller = Caller::of(&request);
+        let caller = Caller::from_request(&request);
         let in_flight = self
             .gateway
-            .begin_collect(&caller.envelope(), request.get_ref())
+            .begin_collect(&caller.context(), request.get_ref())
             .await;
-        let answer = match in_flight {
+        let response = match in_flight {
             Ok(in_flight) => in_flight.applied().await,
             Err(error) => Err(error),
         };
-        let answer = answer.map_err(|error| status(&error))?;
+        let response = response.map_err(|error| status(&error))?;
         Ok(Response::new(CollectResponse {
-            accepted: answer.accepted,
-            duplicate: answer.duplicate,
-            pending: answer.pending,
-            dropped: answer.dropped.into_iter().map(dropped).collect(),
-            left_out: answer.left_out.into_iter().map(left_out).collect(),
+            accepted: response.accepted,
+            duplicate: response.duplicate,
+            pending: response.pending,
+            dropped: response.dropped.into_iter().map(dropped).collect(),
+            left_out: response.left_out.into_iter().map(ignored_fields).collect(),
         }))
     }
 
@@ -78,9 +79,9 @@ impl Collector for CollectorService {
         &self,
         request: Request<Streaming<CollectRequest>>,
     ) -> Result<Response<Self::CollectStreamStream>, Status> {
-        let caller = Caller::of(&request);
+        let caller = Caller::from_request(&request);
         let batches_max = self.gateway.settings().stream_batches_max.max(1);
-        let (acks, answers) = mpsc::channel(batches_max);
+        let (acks, responses) = mpsc::channel(batches_max);
         let gateway = Arc::clone(&self.gateway);
         tokio::spawn(run_stream(
             gateway,
@@ -89,31 +90,32 @@ impl Collector for CollectorService {
             batches_max,
             acks,
         ));
-        Ok(Response::new(ReceiverStream::new(answers)))
+        Ok(Response::new(ReceiverStream::new(responses)))
     }
 }
 
 impl Gateway {
-    /// A batch over gRPC, on its way: wait for it to be durable or counted as the caller needs.
+    /// Submits a gRPC batch. The caller can then wait until it is durable or counted.
     async fn begin_collect(
         &self,
-        envelope: &Envelope<'_>,
+        context: &RequestContext<'_>,
         request: &CollectRequest,
-    ) -> Result<InFlight, CollectError> {
+    ) -> Result<InFlightBatch, CollectError> {
         let domain = request.site.as_str();
-        let mut intake = Intake::new(self, envelope, &self.enricher.counters.hits.grpc);
+        let mut intake = Intake::new(self, context, &self.enricher.counters.hits.grpc);
         let in_flight = match intake.batch(domain, request.events.iter(), |event, sender| {
             hit(event, domain, sender)
         }) {
             Ok(batch) => batch.send(&*self.sink).await,
             Err(error) => Err(error),
         };
-        in_flight.inspect_err(|error| self.count_refused(error))
+        in_flight.inspect_err(|error| self.count_rejected(error))
     }
 }
 
-/// Takes batches while fewer than `batches_max` wait, and acknowledges each as it becomes durable. Ends when the client
-/// has ended its side or the node stops and all is answered, or when the client no longer listens.
+/// Accepts batches while fewer than `batches_max` are pending, and acknowledges each when it is durable. Returns when
+/// the client stops listening, or when all batches are acknowledged after the client has closed its side or the node
+/// has begun to stop.
 async fn run_stream(
     gateway: Arc<Gateway>,
     caller: Caller,
@@ -126,7 +128,7 @@ async fn run_stream(
     let mut is_open = true;
     while is_open || !waiting.is_empty() {
         tokio::select! {
-            // What is durable is told before more is taken.
+            // Send acknowledgements before accepting more batches.
             biased;
             Some(ack) = waiting.next(), if !waiting.is_empty() => {
                 if acks.send(Ok(ack)).await.is_err() {
@@ -136,12 +138,12 @@ async fn run_stream(
             () = closed(&mut closing), if is_open => is_open = false,
             request = requests.message(), if is_open && waiting.len() < batches_max => match request {
                 Ok(Some(request)) => {
-                    let begun = gateway.begin_collect(&caller.envelope(), &request).await;
+                    let submitted = gateway.begin_collect(&caller.context(), &request).await;
                     let gateway = Arc::clone(&gateway);
                     let sequence = request.sequence;
                     waiting.push(async move {
-                        let outcome = match begun {
-                            Ok(in_flight) => in_flight.committed().await.inspect_err(|error| gateway.count_refused(error)),
+                        let outcome = match submitted {
+                            Ok(in_flight) => in_flight.committed().await.inspect_err(|error| gateway.count_rejected(error)),
                             Err(error) => Err(error),
                         };
                         acknowledgement(sequence, outcome)
@@ -149,8 +151,8 @@ async fn run_stream(
                 }
                 Ok(None) => is_open = false,
                 Err(status) => {
-                    // The client went away or sent nonsense; what it sent before is still on its way.
-                    tracing::debug!(%status, "collect stream broken");
+                    // The client disconnected or sent an invalid message. Its earlier batches are still processed.
+                    tracing::debug!(%status, "collect stream failed");
                     is_open = false;
                 }
             },
@@ -159,18 +161,18 @@ async fn run_stream(
 }
 
 async fn closed(closing: &mut watch::Receiver<bool>) {
-    // An error says that the gateway is gone, which it is not before its streams.
+    // An error would mean that the gateway was dropped, but it outlives its streams.
     let _ = closing.wait_for(|is_closing| *is_closing).await;
 }
 
-fn acknowledgement(sequence: u64, outcome: Result<Collected, CollectError>) -> CollectAck {
+fn acknowledgement(sequence: u64, outcome: Result<CommittedBatch, CollectError>) -> CollectAck {
     match outcome {
         Ok(collected) => CollectAck {
             sequence,
             is_pending: collected.is_pending,
             durable: collected.durable,
             dropped: collected.dropped.into_iter().map(dropped).collect(),
-            left_out: collected.left_out.into_iter().map(left_out).collect(),
+            left_out: collected.ignored_fields.into_iter().map(ignored_fields).collect(),
             failure: None,
         },
         Err(error) => CollectAck {
@@ -197,7 +199,7 @@ fn dropped(event: DroppedEvent) -> Dropped {
     }
 }
 
-fn left_out(event: LeftOutParts) -> LeftOut {
+fn ignored_fields(event: EventIgnoredFields) -> LeftOut {
     LeftOut {
         position: event.position,
         parts: event.parts.into_iter().map(str::to_owned).collect(),
@@ -208,7 +210,7 @@ fn status(error: &CollectError) -> Status {
     Status::new(error.kind().grpc_code(), error.to_string())
 }
 
-/// Peer and metadata of a call, which outlive its request in a stream.
+/// The peer and metadata of a call, copied because a stream outlives its request.
 struct Caller {
     peer: IpAddr,
     forwarded_for: Option<String>,
@@ -219,7 +221,7 @@ struct Caller {
 }
 
 impl Caller {
-    fn of<T>(request: &Request<T>) -> Self {
+    fn from_request<T>(request: &Request<T>) -> Self {
         let metadata = request.metadata();
         let peer = request.remote_addr().map(|peer| peer.ip());
         let text = |name| {
@@ -227,8 +229,8 @@ impl Caller {
             value.map(|value| header_text(value.as_bytes()).into_owned())
         };
         Self {
-            peer: peer.unwrap_or(Envelope::default().peer),
-            forwarded_for: forwarded_for(|name| list(metadata, name)).map(Cow::into_owned),
+            peer: peer.unwrap_or(RequestContext::default().peer),
+            forwarded_for: forwarded_for(|name| joined_values(metadata, name)).map(Cow::into_owned),
             user_agent: text("user-agent").unwrap_or_default(),
             authorization: text("authorization"),
             language: text("accept-language").unwrap_or_default(),
@@ -238,47 +240,47 @@ impl Caller {
         }
     }
 
-    fn envelope(&self) -> Envelope<'_> {
-        Envelope {
+    fn context(&self) -> RequestContext<'_> {
+        RequestContext {
             peer: self.peer,
             forwarded_for: self.forwarded_for.as_deref().map(Cow::Borrowed),
             user_agent: Cow::Borrowed(&self.user_agent),
             authorization: self.authorization.as_deref(),
             accept_language: &self.language,
-            signals: Signals {
+            signals: PrivacySignals {
                 do_not_track: self.do_not_track,
                 consent: None,
             },
-            ..Envelope::default()
+            ..RequestContext::default()
         }
     }
 }
 
-/// All values of a name as one list, as a proxy may add one of its own.
-fn list<'r>(metadata: &'r MetadataMap, name: &str) -> Option<Cow<'r, str>> {
+/// Joins all values of a metadata key into one list, because a proxy may add its own value.
+fn joined_values<'r>(metadata: &'r MetadataMap, name: &str) -> Option<Cow<'r, str>> {
     let values = metadata.get_all(name).iter();
     joined(values.map(|value| header_text(value.as_bytes())))
 }
 
-/// An event of the wire as a hit.
+/// Converts a Protobuf event to a hit.
 pub(crate) fn hit<'a>(
     event: &'a Event,
     domain: &'a str,
-    sender: &Sender<'a>,
-) -> Result<Hit<'a>, Fault> {
+    sender: &BatchSender<'a>,
+) -> Result<Hit<'a>, EventError> {
     let id = match event.id.as_slice() {
         [] => None,
         bytes => {
             let bytes = bytes.try_into();
-            let bytes = bytes.map_err(|_| Fault::malformed("id", "is not of 16 bytes"))?;
-            sent_id(EventId(u128::from_be_bytes(bytes)))
+            let bytes = bytes.map_err(|_| EventError::malformed("id", "must be 16 bytes long"))?;
+            non_zero_id(EventId(u128::from_be_bytes(bytes)))
         }
     };
-    let mut left_out = crate::LeftOut::default();
+    let mut ignored_fields = crate::IgnoredFields::default();
     let revenue = match &event.revenue {
         Some(revenue) => {
             let read = parse_revenue(&revenue.amount, &revenue.currency);
-            left_out.unless(Part::Revenue, read.map(Some).ok_or(NotUnderstood))
+            ignored_fields.value_or_ignore(OptionalField::Revenue, read.map(Some).ok_or(InvalidValue))
         }
         None => None,
     };
@@ -288,7 +290,7 @@ pub(crate) fn hit<'a>(
         .iter()
         .map(|(key, value)| (Cow::Borrowed(key.as_str()), Cow::Borrowed(value.as_str())))
         .collect();
-    // A map of the wire has no order; the same event must not be logged in two ways.
+    // A Protobuf map is unordered, so sort it to give the same event the same encoding.
     properties.sort_unstable();
     let mut hit = Hit {
         id,
@@ -297,23 +299,23 @@ pub(crate) fn hit<'a>(
         time: (event.time_unix_ms != 0).then_some(UnixMillis(event.time_unix_ms)),
         user_id: some_text(&event.user_id),
         language: match event.language.as_str() {
-            "" => Cow::Borrowed(sender.envelope.accept_language),
+            "" => Cow::Borrowed(sender.context.accept_language),
             language => Cow::Borrowed(language),
         },
         screen_width: event.screen_width,
         properties,
         revenue,
         is_interactive: event.interactive.unwrap_or(true),
-        signals: Signals {
-            // Whoever has a write key and says nothing has asked its visitors.
+        signals: PrivacySignals {
+            // A client with a write key is assumed to have obtained consent unless it states otherwise.
             consent: event.consent.or(sender.is_trusted.then_some(true)),
-            ..sender.envelope.signals
+            ..sender.context.signals
         },
-        left_out,
+        ignored_fields,
         ..Hit::new(domain, event.url.as_str())
     };
-    hit.measure(event.scroll_depth, Some(event.engaged_ms));
-    let claims = Claims {
+    hit.set_engagement(event.scroll_depth, Some(event.engaged_ms));
+    let claims = VisitorClaims {
         visitor: some_text(&event.visitor),
         user_agent: Cow::Borrowed(event.user_agent.as_str()),
         ip: &event.ip,
@@ -329,15 +331,15 @@ mod tests {
     use super::*;
 
     #[test]
-    fn values_of_one_name_are_one_list() {
+    fn repeated_metadata_values_are_joined() {
         let mut metadata = MetadataMap::new();
-        let of = |metadata: &MetadataMap| list(metadata, "x-forwarded-for").map(Cow::into_owned);
-        assert_eq!(of(&metadata), None);
+        let forwarded_list = |metadata: &MetadataMap| joined_values(metadata, "x-forwarded-for").map(Cow::into_owned);
+        assert_eq!(forwarded_list(&metadata), None);
         for address in ["192.0.2.1, 192.0.2.2", "192.0.2.3"] {
             let address = AsciiMetadataValue::from_static(address);
             metadata.append("x-forwarded-for", address);
         }
-        let expect = "192.0.2.1, 192.0.2.2,192.0.2.3".to_owned();
-        assert_eq!(of(&metadata), Some(expect));
+        let expected = "192.0.2.1, 192.0.2.2,192.0.2.3".to_owned();
+        assert_eq!(forwarded_list(&metadata), Some(expected));
     }
 }

@@ -1,4 +1,4 @@
-//! `POST /api/v1/events`: our own shape, a batch of events of one site.
+//! `POST /api/v1/events`: Ringtail's native format, a batch of events for one site.
 
 use std::borrow::Cow;
 
@@ -8,20 +8,20 @@ use ringtail_proto::UnixMillis;
 use serde::Deserialize;
 use serde_json::value::RawValue;
 
-use super::fields::{JsonValue, NotUnderstood};
+use super::fields::{JsonValue, InvalidValue};
 use crate::{
-    answers::{EventsAnswer, Fault},
-    batch::Batch,
+    responses::{EventsResponse, EventError},
+    batch::EnrichedBatch,
     body,
     dialect::Dialect,
     error::CollectError,
-    event_ids::sent_as,
-    hit::{Hit, Signals},
-    http::open_to,
+    event_ids::parse_event_id,
+    hit::{Hit, PrivacySignals},
+    http::cors_response,
     intake::Intake,
-    left_out::{LeftOut, Part},
-    sender::Claims,
-    sender::Sender,
+    ignored_fields::{IgnoredFields, OptionalField},
+    sender::VisitorClaims,
+    sender::BatchSender,
     settings::GatewaySettings,
 };
 
@@ -32,40 +32,40 @@ impl Dialect for EventsDialect {
     const NAME: &'static str = "events";
     const PATHS: &'static [&'static str] = &["/api/v1/events"];
 
-    type Events = Batch;
+    type Events = EnrichedBatch;
 
     fn body_bytes_max(settings: &GatewaySettings) -> usize {
         settings.batch_body_bytes_max
     }
 
-    fn parse(_: &HttpRequest, body: &[u8], intake: &mut Intake<'_>) -> Result<Batch, CollectError> {
-        let parsed = Body::parse(body::text(body)?)?;
+    fn parse(_: &HttpRequest, body: &[u8], intake: &mut Intake<'_>) -> Result<EnrichedBatch, CollectError> {
+        let parsed = EventsBody::parse(body::text(body)?)?;
         let domain = parsed.site.as_ref();
         intake.batch(domain, parsed.events.iter(), |event, sender| {
             BodyEvent::parse(event)?.into_hit(domain, sender)
         })
     }
 
-    fn respond(request: &HttpRequest, outcome: EventsAnswer) -> HttpResponse {
+    fn respond(request: &HttpRequest, outcome: EventsResponse) -> HttpResponse {
         let status = match outcome.is_waiting {
             true => StatusCode::ACCEPTED,
             false => StatusCode::OK,
         };
-        open_to(request, status).json(outcome)
+        cors_response(request, status).json(outcome)
     }
 }
 
-/// The request. Its events are read one by one, so that a wrong one spoils no other.
+/// The request body. Events are parsed one by one, so that an invalid event does not affect the others.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
-pub(crate) struct Body<'a> {
+pub(crate) struct EventsBody<'a> {
     #[serde(borrow)]
     pub(crate) site: Cow<'a, str>,
     #[serde(borrow)]
     pub(crate) events: Vec<&'a RawValue>,
 }
 
-impl<'a> Body<'a> {
+impl<'a> EventsBody<'a> {
     pub(crate) fn parse(body: &'a str) -> Result<Self, CollectError> {
         serde_json::from_str(body)
             .map_err(|error| CollectError::malformed("body", error.to_string()))
@@ -97,68 +97,70 @@ pub(crate) struct BodyEvent<'a> {
 }
 
 impl<'a> BodyEvent<'a> {
-    pub(crate) fn parse(json: &'a RawValue) -> Result<Self, Fault> {
-        serde_json::from_str(json.get()).map_err(|error| Fault::malformed("event", error))
+    pub(crate) fn parse(json: &'a RawValue) -> Result<Self, EventError> {
+        serde_json::from_str(json.get()).map_err(|error| EventError::malformed("event", error))
     }
 
-    /// What says whose event it is, and when it was, is refused where it is not understood; the rest is left out.
-    pub(crate) fn into_hit(self, domain: &'a str, sender: &Sender<'a>) -> Result<Hit<'a>, Fault> {
+    /// Converts the event to a hit. An invalid field that determines the event's identity, visitor or time rejects the
+    /// event; other invalid fields are ignored.
+    pub(crate) fn into_hit(self, domain: &'a str, sender: &BatchSender<'a>) -> Result<Hit<'a>, EventError> {
         let text = |field: &str, value: JsonValue<'a>| {
             let text = value.text();
-            text.map_err(|NotUnderstood| Fault::malformed(field, "is not a text"))
+            text.map_err(|InvalidValue| EventError::malformed(field, "must be a string"))
         };
-        let some = |text: Cow<'a, str>| (!text.is_empty()).then_some(text);
+        let non_empty = |text: Cow<'a, str>| (!text.is_empty()).then_some(text);
         let ip = text("ip", self.ip)?;
-        let claims = Claims {
-            visitor: some(text("visitor", self.visitor)?),
+        let claims = VisitorClaims {
+            visitor: non_empty(text("visitor", self.visitor)?),
             user_agent: text("user_agent", self.user_agent)?,
             ip: &ip,
         };
         let name = text("name", self.name)?;
-        let mut left_out = LeftOut::default();
-        let language = left_out.unless(Part::Language, self.language.string());
-        let is_interactive = left_out.unless(Part::Interactive, self.interactive.flag());
+        let mut ignored_fields = IgnoredFields::default();
+        let language = ignored_fields.value_or_ignore(OptionalField::Language, self.language.string());
+        let is_interactive = ignored_fields.value_or_ignore(OptionalField::Interactive, self.interactive.flag());
         let mut hit = Hit {
-            id: sent_as(&text("id", self.id)?, &name),
+            id: parse_event_id(&text("id", self.id)?, &name),
             name,
-            referrer: left_out.unless(Part::Referrer, self.referrer.string()),
-            time: some(text("time", self.time)?)
+            referrer: ignored_fields.value_or_ignore(OptionalField::Referrer, self.referrer.string()),
+            time: non_empty(text("time", self.time)?)
                 .map(|time| parse_time(&time))
                 .transpose()?,
-            user_id: some(text("user_id", self.user_id)?),
+            user_id: non_empty(text("user_id", self.user_id)?),
             language: match language.is_empty() {
-                true => Cow::Borrowed(sender.envelope.accept_language),
+                true => Cow::Borrowed(sender.context.accept_language),
                 false => language,
             },
-            screen_width: left_out
-                .unless(Part::ScreenWidth, self.screen_width.number())
+            screen_width: ignored_fields
+                .value_or_ignore(OptionalField::ScreenWidth, self.screen_width.number())
                 .unwrap_or_default(),
-            properties: left_out.unless_whole(Part::Props, self.props.properties()),
-            revenue: left_out.unless(Part::Revenue, self.revenue.revenue()),
+            properties: ignored_fields.partial_value(OptionalField::Props, self.props.properties()),
+            revenue: ignored_fields.value_or_ignore(OptionalField::Revenue, self.revenue.revenue()),
             is_interactive: is_interactive.unwrap_or(true),
-            signals: Signals {
+            signals: PrivacySignals {
                 consent: self.consent.consent(),
-                ..sender.envelope.signals
+                ..sender.context.signals
             },
             ..Hit::new(domain, text("url", self.url)?)
         };
-        let scroll_depth = left_out.unless(Part::ScrollDepth, self.scroll_depth.number());
-        let engaged_ms = left_out.unless(Part::EngagedTime, self.engaged_ms.number());
-        hit.left_out = left_out;
-        hit.measure(scroll_depth, engaged_ms);
+        let scroll_depth = ignored_fields.value_or_ignore(OptionalField::ScrollDepth, self.scroll_depth.number());
+        let engaged_ms = ignored_fields.value_or_ignore(OptionalField::EngagedTime, self.engaged_ms.number());
+        hit.ignored_fields = ignored_fields;
+        hit.set_engagement(scroll_depth, engaged_ms);
         sender.attribute(&mut hit, claims)?;
         Ok(hit)
     }
 }
 
-/// RFC 3339, or the time since 1970 in seconds, milli-, micro- or nanoseconds: their sizes leave no doubt for 3,000 years.
-fn parse_time(text: &str) -> Result<UnixMillis, Fault> {
-    let fault = || {
-        let message = "is neither like 2026-11-21T09:30:00Z nor a number of seconds since 1970";
-        Fault::malformed("time", message)
+/// Parses RFC 3339, or a Unix time in seconds, milliseconds, microseconds or nanoseconds. The magnitude determines the
+/// unit unambiguously for 3,000 years.
+fn parse_time(text: &str) -> Result<UnixMillis, EventError> {
+    let event_error = || {
+        let message = "must be a time like 2026-11-21T09:30:00Z or a number of seconds since 1970";
+        EventError::malformed("time", message)
     };
     let Ok(number) = text.trim().parse::<f64>() else {
-        let time: Timestamp = text.parse().map_err(|_| fault())?;
+        let time: Timestamp = text.parse().map_err(|_| event_error())?;
         return Ok(UnixMillis(time.as_millisecond()));
     };
     let millis = match number.abs() {
@@ -166,7 +168,7 @@ fn parse_time(text: &str) -> Result<UnixMillis, Fault> {
         ..1e14 => number,
         ..1e17 => number / 1e3,
         ..1e20 => number / 1e6,
-        _ => return Err(fault()),
+        _ => return Err(event_error()),
     };
     Ok(UnixMillis(millis.round() as i64))
 }
@@ -174,7 +176,7 @@ fn parse_time(text: &str) -> Result<UnixMillis, Fault> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::envelope::Envelope;
+    use crate::request_context::RequestContext;
     use ringtail_proto::{DropReason, Verdict};
 
     const FULL: &str = r#"{"id":"123e4567-e89b-12d3-a456-426614174000","name":"pageview","url":"https://example.com/","time":"2026-11-21T12:00:00+01:00",
@@ -182,14 +184,14 @@ mod tests {
 
     fn hit<'a>(
         json: &'a str,
-        envelope: &'a Envelope<'a>,
+        context: &'a RequestContext<'a>,
         is_trusted: bool,
-    ) -> Result<Hit<'a>, Fault> {
+    ) -> Result<Hit<'a>, EventError> {
         let raw: &RawValue = serde_json::from_str(json).unwrap();
-        let sender = Sender {
-            envelope,
+        let sender = BatchSender {
+            context,
             address: "192.0.2.1".parse().unwrap(),
-            named_address: None,
+            supplied_address: None,
             is_trusted,
         };
         BodyEvent::parse(raw)?.into_hit("example.com", &sender)
@@ -197,43 +199,43 @@ mod tests {
 
     #[test]
     fn visitor_agent_and_address_are_honoured_only_with_a_key() {
-        let envelope = Envelope {
+        let context = RequestContext {
             user_agent: "Header".into(),
-            ..Envelope::default()
+            ..RequestContext::default()
         };
-        let trusted = hit(FULL, &envelope, true).unwrap();
+        let trusted = hit(FULL, &context, true).unwrap();
         assert_eq!(
             (trusted.visitor.as_deref(), trusted.user_agent.as_ref()),
             (Some("v"), "UA")
         );
         assert_eq!(trusted.address.unwrap().to_string(), "8.8.8.8");
         assert_eq!(trusted.time, Some(UnixMillis(1_795_258_800_000)));
-        let open = hit(FULL, &envelope, false).unwrap();
+        let open = hit(FULL, &context, false).unwrap();
         assert_eq!((open.visitor, open.user_agent.as_ref()), (None, "Header"));
         assert_eq!(open.address.unwrap().to_string(), "192.0.2.1");
     }
 
     #[test]
-    fn a_server_that_names_its_visitor_lends_it_neither_agent_nor_address() {
-        let envelope = Envelope {
+    fn server_address_and_agent_are_not_used_for_a_named_visitor() {
+        let context = RequestContext {
             user_agent: "python-requests/2.31".into(),
-            ..Envelope::default()
+            ..RequestContext::default()
         };
         let visitor = r#"{"name":"a","url":"https://a.b/","visitor":12}"#;
-        let named = hit(visitor, &envelope, true).unwrap();
+        let named = hit(visitor, &context, true).unwrap();
         assert!(named.is_trusted && named.user_agent.is_empty() && named.address.is_none());
         assert_eq!(named.visitor.as_deref(), Some("12"));
-        let unnamed = hit(r#"{"name":"a","url":"https://a.b/"}"#, &envelope, true).unwrap();
+        let unnamed = hit(r#"{"name":"a","url":"https://a.b/"}"#, &context, true).unwrap();
         assert!(unnamed.address.is_some() && unnamed.user_agent == "python-requests/2.31");
     }
 
     #[test]
     fn a_time_may_be_a_number_of_any_usual_unit() {
-        let envelope = Envelope::default();
-        let check = |time: &str, expect: i64| {
+        let context = RequestContext::default();
+        let check = |time: &str, expected: i64| {
             let json = format!(r#"{{"name":"a","url":"https://a.b/","time":{time}}}"#);
-            let found = hit(&json, &envelope, true).unwrap().time;
-            assert_eq!(found, Some(UnixMillis(expect)), "{time}");
+            let found = hit(&json, &context, true).unwrap().time;
+            assert_eq!(found, Some(UnixMillis(expected)), "{time}");
         };
         check("1773136800", 1_773_136_800_000);
         check("1773136800.25", 1_773_136_800_250);
@@ -246,12 +248,12 @@ mod tests {
     }
 
     #[test]
-    fn an_event_counts_without_what_is_not_understood() {
-        let envelope = Envelope::default();
-        let check = |fields: &str, expect: &str| {
+    fn event_is_accepted_without_its_invalid_fields() {
+        let context = RequestContext::default();
+        let check = |fields: &str, expected: &str| {
             let json = format!(r#"{{"name":404,"url":"https://a.b/",{fields}}}"#);
-            let hit = hit(&json, &envelope, false).unwrap();
-            assert_eq!(hit.left_out.to_string(), expect, "{fields}");
+            let hit = hit(&json, &context, false).unwrap();
+            assert_eq!(hit.ignored_fields.to_string(), expected, "{fields}");
         };
         check(r#""revenue":{},"props":null"#, "");
         check(r#""revenue":{"amount":"1,300.00","currency":"EUR"}"#, "");
@@ -267,33 +269,33 @@ mod tests {
     }
 
     #[test]
-    fn a_wrong_event_is_malformed_by_its_field() {
-        let envelope = Envelope::default();
-        let check = |json: &str, expect: &str| {
-            let fault = hit(json, &envelope, true).map(drop).unwrap_err();
-            assert_eq!(fault.reason, DropReason::Malformed);
-            assert!(fault.error.starts_with(expect), "{json}: {}", fault.error);
+    fn invalid_event_error_names_the_field() {
+        let context = RequestContext::default();
+        let check = |json: &str, expected: &str| {
+            let event_error = hit(json, &context, true).map(drop).unwrap_err();
+            assert_eq!(event_error.reason, DropReason::Malformed);
+            assert!(event_error.error.starts_with(expected), "{json}: {}", event_error.error);
         };
         check("1", "event: invalid type");
         check("null", "event: invalid type");
         check(r#"{"vistor":1}"#, "event: unknown field `vistor`");
-        check(r#"{"name":[]}"#, "name: is not a text");
-        check(r#"{"visitor":{}}"#, "visitor: is not a text");
-        check(r#"{"time":"yesterday"}"#, "time: is neither");
-        check(r#"{"time":"2026-11-21T09:30:00"}"#, "time: is neither");
-        check(r#"{"time":1e300}"#, "time: is neither");
-        check(r#"{"ip":"300.1.1.1"}"#, "ip: is not an address");
+        check(r#"{"name":[]}"#, "name: must be a string");
+        check(r#"{"visitor":{}}"#, "visitor: must be a string");
+        check(r#"{"time":"yesterday"}"#, "time: must be a time like");
+        check(r#"{"time":"2026-11-21T09:30:00"}"#, "time: must be a time like");
+        check(r#"{"time":1e300}"#, "time: must be a time like");
+        check(r#"{"ip":"300.1.1.1"}"#, "ip: must be an IP address");
     }
 
     #[test]
     fn each_event_is_in_exactly_one_count() {
-        let mut answer = EventsAnswer::default();
-        answer.add(0, Verdict::Accepted);
-        answer.add(1, Verdict::Late);
-        answer.add(2, Verdict::Duplicate);
-        answer.add(3, Verdict::Dropped(DropReason::TooLate));
-        answer.add_drop(Fault::malformed("time", "is wrong").at(4));
-        let shown = serde_json::to_string(&answer).unwrap();
+        let mut response = EventsResponse::default();
+        response.add(0, Verdict::Accepted);
+        response.add(1, Verdict::Late);
+        response.add(2, Verdict::Duplicate);
+        response.add(3, Verdict::Dropped(DropReason::TooLate));
+        response.add_drop(EventError::malformed("time", "is wrong").at(4));
+        let shown = serde_json::to_string(&response).unwrap();
         assert_eq!(
             shown,
             r#"{"accepted":1,"duplicate":1,"pending":1,"dropped":[{"position":3,"reason":"too_late"},{"position":4,"reason":"malformed","error":"time: is wrong"}],"dropped_by_reason":{"malformed":1,"too_late":1}}"#

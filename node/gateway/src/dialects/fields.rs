@@ -1,4 +1,5 @@
-//! Values of JSON bodies. Each is read from whatever type its client chose: one odd value costs no event.
+//! Lenient parsing of JSON values. Each value is converted from the type that the client chose, so that one unusual
+//! value does not lose an event.
 
 use std::{borrow::Cow, fmt, marker::PhantomData};
 
@@ -12,97 +13,98 @@ use serde_json::value::RawValue;
 use super::money::parse_revenue;
 use crate::steps::limits::PROPERTIES_MAX;
 
-/// A value as it was written; none when there was none, or null.
+/// A raw JSON value, or `None` if it is absent or null.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
 pub(crate) struct JsonValue<'a>(Option<&'a str>);
 
-/// A value is there, and says nothing that its field can mean.
+/// A value is present but not valid for its field.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct NotUnderstood;
+pub(crate) struct InvalidValue;
 
-/// Properties in their order.
+/// Properties in the order in which they were sent.
 pub(crate) type Properties<'a> = Vec<(Cow<'a, str>, Cow<'a, str>)>;
 
 impl<'de: 'a, 'a> Deserialize<'de> for JsonValue<'a> {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        let written = <&'a RawValue>::deserialize(deserializer)?.get();
-        Ok(Self((written != "null").then_some(written)))
+        let raw = <&'a RawValue>::deserialize(deserializer)?.get();
+        Ok(Self((raw != "null").then_some(raw)))
     }
 }
 
 impl<'a> JsonValue<'a> {
-    /// This value, or the other if there is none.
+    /// Returns this value if it is present, and otherwise `other`.
     pub(crate) fn or(self, other: Self) -> Self {
         Self(self.0.or(other.0))
     }
 
-    /// A text, a number or a flag, as text; empty when there is none.
-    pub(crate) fn text(self) -> Result<Cow<'a, str>, NotUnderstood> {
-        let written = self.0.unwrap_or_default();
-        match written.as_bytes().first() {
+    /// Returns a string, number or boolean as text. An absent value is empty.
+    pub(crate) fn text(self) -> Result<Cow<'a, str>, InvalidValue> {
+        let raw = self.0.unwrap_or_default();
+        match raw.as_bytes().first() {
             None => Ok(Cow::Borrowed("")),
-            Some(b'"') => unescaped(written),
-            Some(b'{' | b'[') => Err(NotUnderstood),
-            Some(_) => Ok(plain(written)),
+            Some(b'"') => unescaped(raw),
+            Some(b'{' | b'[') => Err(InvalidValue),
+            Some(_) => Ok(normalize_number(raw)),
         }
     }
 
-    /// A text that is nothing else; empty when there is none.
-    pub(crate) fn string(self) -> Result<Cow<'a, str>, NotUnderstood> {
+    /// Returns a string and rejects all other types. An absent value is empty.
+    pub(crate) fn string(self) -> Result<Cow<'a, str>, InvalidValue> {
         match self.0 {
-            Some(written) if !written.starts_with('"') => Err(NotUnderstood),
+            Some(raw) if !raw.starts_with('"') => Err(InvalidValue),
             _ => self.text(),
         }
     }
 
-    /// See [`consent_of`].
+    /// See [`parse_consent`].
     pub(crate) fn consent(self) -> Option<bool> {
-        self.text().map_or(Some(false), |text| consent_of(&text))
+        self.text().map_or(Some(false), |text| parse_consent(&text))
     }
 
-    /// See [`flag_of`].
-    pub(crate) fn flag(self) -> Result<Option<bool>, NotUnderstood> {
-        flag_of(&self.text()?)
+    /// See [`parse_flag`].
+    pub(crate) fn flag(self) -> Result<Option<bool>, InvalidValue> {
+        parse_flag(&self.text()?)
     }
 
-    /// See [`number_of`].
-    pub(crate) fn number(self) -> Result<Option<u32>, NotUnderstood> {
-        number_of(&self.text()?)
+    /// See [`parse_number`].
+    pub(crate) fn number(self) -> Result<Option<u32>, InvalidValue> {
+        parse_number(&self.text()?)
     }
 
-    /// The properties that are texts, numbers or flags, up to their limit; false when there are others. An object in a
-    /// text is read, too.
+    /// Returns the properties that are strings, numbers or booleans, up to the limit, and whether none was skipped. An
+    /// object encoded in a string is also accepted.
     pub(crate) fn properties(self) -> (Properties<'a>, bool) {
-        let written = self.0.unwrap_or_default();
-        match written.as_bytes().first() {
+        let raw = self.0.unwrap_or_default();
+        match raw.as_bytes().first() {
             None => (Vec::new(), true),
-            Some(b'{') => read_object(written),
-            Some(b'"') => match unescaped(written) {
+            Some(b'{') => read_object(raw),
+            Some(b'"') => match unescaped(raw) {
                 Ok(text) if text.trim().is_empty() => (Vec::new(), true),
                 Ok(Cow::Borrowed(text)) => read_object(text),
-                Ok(Cow::Owned(text)) => owned(read_object(&text)),
-                Err(NotUnderstood) => (Vec::new(), false),
+                Ok(Cow::Owned(text)) => into_owned(read_object(&text)),
+                Err(InvalidValue) => (Vec::new(), false),
             },
             Some(_) => (Vec::new(), false),
         }
     }
 
-    /// An amount and its currency. An object in a text is read, too, and an empty one is none.
-    pub(crate) fn revenue(self) -> Result<Option<Revenue>, NotUnderstood> {
-        let written = self.0.unwrap_or_default();
-        match written.as_bytes().first() {
+    /// Returns an amount and its currency. An object encoded in a string is also accepted, and an empty object means no
+    /// revenue.
+    pub(crate) fn revenue(self) -> Result<Option<Revenue>, InvalidValue> {
+        let raw = self.0.unwrap_or_default();
+        match raw.as_bytes().first() {
             None => Ok(None),
-            Some(b'"') => match unescaped(written)?.trim() {
+            Some(b'"') => match unescaped(raw)?.trim() {
                 "" => Ok(None),
                 text => read_revenue(text),
             },
-            Some(_) => read_revenue(written),
+            Some(_) => read_revenue(raw),
         }
     }
 }
 
-/// True, false, or what people write for them.
-pub(crate) fn flag_of(text: &str) -> Result<Option<bool>, NotUnderstood> {
+/// Parses a boolean, a common synonym such as `yes`, or a number.
+pub(crate) fn parse_flag(text: &str) -> Result<Option<bool>, InvalidValue> {
     let text = text.trim();
     let is_any = |words: [&str; 4]| words.iter().any(|word| text.eq_ignore_ascii_case(word));
     match text {
@@ -112,76 +114,76 @@ pub(crate) fn flag_of(text: &str) -> Result<Option<bool>, NotUnderstood> {
         number => number
             .parse::<f64>()
             .map(|number| Some(number != 0.0))
-            .map_err(|_| NotUnderstood),
+            .map_err(|_| InvalidValue),
     }
 }
 
-/// Whether the visitor consented. What cannot be read as a yes is none.
-pub(crate) fn consent_of(text: &str) -> Option<bool> {
-    flag_of(text).unwrap_or(Some(false))
+/// Parses the visitor's consent. An invalid value counts as no consent.
+pub(crate) fn parse_consent(text: &str) -> Option<bool> {
+    parse_flag(text).unwrap_or(Some(false))
 }
 
-/// A number that is not negative. Fractions are cut, what is too large becomes the largest.
-pub(crate) fn number_of(text: &str) -> Result<Option<u32>, NotUnderstood> {
+/// Parses a non-negative number. Fractions are truncated and large values saturate.
+pub(crate) fn parse_number(text: &str) -> Result<Option<u32>, InvalidValue> {
     match text.trim().trim_end_matches("px") {
         "" => Ok(None),
         number => match number.parse::<f64>() {
-            // A cast of a float saturates.
+            // Casting a float saturates.
             Ok(number) if number >= 0.0 && number.is_finite() => Ok(Some(number as u32)),
-            _ => Err(NotUnderstood),
+            _ => Err(InvalidValue),
         },
     }
 }
 
-/// The text between the quotes; borrowed unless it holds escapes.
-fn unescaped(written: &str) -> Result<Cow<'_, str>, NotUnderstood> {
-    let inside = written.get(1..written.len() - 1).ok_or(NotUnderstood)?;
+/// Returns the content of a JSON string, borrowed unless it contains escapes.
+fn unescaped(raw: &str) -> Result<Cow<'_, str>, InvalidValue> {
+    let inside = raw.get(1..raw.len() - 1).ok_or(InvalidValue)?;
     if !inside.contains('\\') {
         return Ok(Cow::Borrowed(inside));
     }
-    let text = serde_json::from_str(written).map_err(|_| NotUnderstood)?;
+    let text = serde_json::from_str(raw).map_err(|_| InvalidValue)?;
     Ok(Cow::Owned(text))
 }
 
-/// Whole numbers of any size stay as they were sent; others are written in one way.
-fn plain(written: &str) -> Cow<'_, str> {
-    if !written.contains(['.', 'e', 'E']) {
-        return Cow::Borrowed(written);
+/// Normalizes the spelling of a number. Integers of any size are left as they were sent.
+fn normalize_number(raw: &str) -> Cow<'_, str> {
+    if !raw.contains(['.', 'e', 'E']) {
+        return Cow::Borrowed(raw);
     }
-    match written.parse::<f64>() {
+    match raw.parse::<f64>() {
         Ok(number) if number.is_finite() => Cow::Owned(number.to_string()),
-        _ => Cow::Borrowed(written),
+        _ => Cow::Borrowed(raw),
     }
 }
 
-fn read_object(written: &str) -> (Properties<'_>, bool) {
-    match serde_json::from_str(written) {
-        Ok(Object(properties, is_whole)) => (properties, is_whole),
+fn read_object(raw: &str) -> (Properties<'_>, bool) {
+    match serde_json::from_str(raw) {
+        Ok(PropertiesObject(properties, is_complete)) => (properties, is_complete),
         Err(_) => (Vec::new(), false),
     }
 }
 
-fn owned((properties, is_whole): (Properties<'_>, bool)) -> (Properties<'static>, bool) {
+fn into_owned((properties, is_complete): (Properties<'_>, bool)) -> (Properties<'static>, bool) {
     let text = |text: Cow<'_, str>| Cow::Owned(text.into_owned());
     let properties = properties.into_iter();
     let properties = properties.map(|(key, value)| (text(key), text(value)));
-    (properties.collect(), is_whole)
+    (properties.collect(), is_complete)
 }
 
-struct Object<'a>(Properties<'a>, bool);
+struct PropertiesObject<'a>(Properties<'a>, bool);
 
-impl<'de: 'a, 'a> Deserialize<'de> for Object<'a> {
+impl<'de: 'a, 'a> Deserialize<'de> for PropertiesObject<'a> {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        struct Entries<'a>(PhantomData<&'a ()>);
-        impl<'de: 'a, 'a> Visitor<'de> for Entries<'a> {
-            type Value = Object<'a>;
+        struct PropertiesVisitor<'a>(PhantomData<&'a ()>);
+        impl<'de: 'a, 'a> Visitor<'de> for PropertiesVisitor<'a> {
+            type Value = PropertiesObject<'a>;
 
             fn expecting(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
                 formatter.write_str("an object")
             }
 
             fn visit_map<A: MapAccess<'de>>(self, mut map: A) -> Result<Self::Value, A::Error> {
-                let mut object = Object(Vec::new(), true);
+                let mut object = PropertiesObject(Vec::new(), true);
                 while let Some((key, value)) = map.next_entry::<JsonValue<'a>, JsonValue<'a>>()? {
                     match (key.text(), value.text()) {
                         _ if value.0.is_none() => {}
@@ -194,14 +196,14 @@ impl<'de: 'a, 'a> Deserialize<'de> for Object<'a> {
                 Ok(object)
             }
         }
-        deserializer.deserialize_map(Entries(PhantomData))
+        deserializer.deserialize_map(PropertiesVisitor(PhantomData))
     }
 }
 
-fn read_revenue(written: &str) -> Result<Option<Revenue>, NotUnderstood> {
-    // A list would be read as the fields in their order.
-    if !written.starts_with('{') {
-        return Err(NotUnderstood);
+fn read_revenue(raw: &str) -> Result<Option<Revenue>, InvalidValue> {
+    // Serde would accept an array as the fields in order.
+    if !raw.starts_with('{') {
+        return Err(InvalidValue);
     }
     #[derive(Deserialize)]
     struct Money<'a> {
@@ -210,12 +212,12 @@ fn read_revenue(written: &str) -> Result<Option<Revenue>, NotUnderstood> {
         #[serde(borrow, default)]
         currency: JsonValue<'a>,
     }
-    let money: Money<'_> = serde_json::from_str(written).map_err(|_| NotUnderstood)?;
+    let money: Money<'_> = serde_json::from_str(raw).map_err(|_| InvalidValue)?;
     if money.amount.or(money.currency).0.is_none() {
         return Ok(None);
     }
     let revenue = parse_revenue(&money.amount.text()?, &money.currency.text()?);
-    revenue.map(Some).ok_or(NotUnderstood)
+    revenue.map(Some).ok_or(InvalidValue)
 }
 
 #[cfg(test)]
@@ -228,9 +230,9 @@ mod tests {
 
     #[test]
     fn a_text_may_be_written_as_a_number_or_flag() {
-        let check = |json: &str, expect: Option<&str>| {
+        let check = |json: &str, expected: Option<&str>| {
             let found = read(json).text().ok();
-            assert_eq!(found.as_deref(), expect, "{json}");
+            assert_eq!(found.as_deref(), expected, "{json}");
         };
         check("\"a\\u00fc\"", Some("aü"));
         check("\"\"", Some(""));
@@ -246,14 +248,14 @@ mod tests {
         check("-98765432109876543210", Some("-98765432109876543210"));
         check("[1]", None);
         check("{}", None);
-        // Half of a sign, where a client has cut a text.
+        // A lone surrogate, left by a client that truncated a string.
         check("\"\\ud83d\"", None);
     }
 
     #[test]
     fn flags_and_numbers_may_be_written_as_texts() {
-        let flag = |json: &str, expect: Result<Option<bool>, NotUnderstood>| {
-            assert_eq!(read(json).flag(), expect, "{json}");
+        let flag = |json: &str, expected: Result<Option<bool>, InvalidValue>| {
+            assert_eq!(read(json).flag(), expected, "{json}");
         };
         flag("1", Ok(Some(true)));
         flag("0", Ok(Some(false)));
@@ -261,31 +263,31 @@ mod tests {
         flag("\"no\"", Ok(Some(false)));
         flag("null", Ok(None));
         flag("\"\"", Ok(None));
-        flag("\"maybe\"", Err(NotUnderstood));
-        flag("[]", Err(NotUnderstood));
-        let number = |json: &str, expect: Result<Option<u32>, NotUnderstood>| {
-            assert_eq!(read(json).number(), expect, "{json}");
+        flag("\"maybe\"", Err(InvalidValue));
+        flag("[]", Err(InvalidValue));
+        let number = |json: &str, expected: Result<Option<u32>, InvalidValue>| {
+            assert_eq!(read(json).number(), expected, "{json}");
         };
         number("99999999999", Ok(Some(u32::MAX)));
         number("41.7", Ok(Some(41)));
         number("\"1920\"", Ok(Some(1920)));
         number("\"390px\"", Ok(Some(390)));
         number("null", Ok(None));
-        number("-1", Err(NotUnderstood));
-        number("\"wide\"", Err(NotUnderstood));
-        number("\"NaN\"", Err(NotUnderstood));
-        number("{}", Err(NotUnderstood));
+        number("-1", Err(InvalidValue));
+        number("\"wide\"", Err(InvalidValue));
+        number("\"NaN\"", Err(InvalidValue));
+        number("{}", Err(InvalidValue));
     }
 
     #[test]
-    fn properties_keep_what_can_be_one() {
-        let check = |json: &str, expect: &str, is_whole: bool| {
-            let (properties, whole) = read(json).properties();
+    fn unsupported_property_values_are_skipped() {
+        let check = |json: &str, expected: &str, is_complete: bool| {
+            let (properties, found_complete) = read(json).properties();
             let shown = properties
                 .iter()
                 .map(|(key, value)| format!("{key}={value}"));
             let shown = shown.collect::<Vec<_>>().join(" ");
-            assert_eq!((shown.as_str(), whole), (expect, is_whole), "{json}");
+            assert_eq!((shown.as_str(), found_complete), (expected, is_complete), "{json}");
         };
         check(
             r#"{"a":"x","b":2,"c":true,"d":null,"e":-1.5}"#,
@@ -304,8 +306,8 @@ mod tests {
             format!("{{{}}}", entries.join(","))
         };
         let count = |json: &str| {
-            let (properties, is_whole) = read(json).properties();
-            (properties.len(), is_whole)
+            let (properties, is_complete) = read(json).properties();
+            (properties.len(), is_complete)
         };
         assert_eq!(count(&many(PROPERTIES_MAX)), (PROPERTIES_MAX, true));
         assert_eq!(count(&many(PROPERTIES_MAX + 9)), (PROPERTIES_MAX, false));
@@ -313,10 +315,10 @@ mod tests {
 
     #[test]
     fn revenue_is_an_amount_with_its_currency() {
-        let check = |json: &str, expect: Result<Option<i64>, NotUnderstood>| {
+        let check = |json: &str, expected: Result<Option<i64>, InvalidValue>| {
             let found = read(json).revenue();
             let found = found.map(|revenue| revenue.map(|revenue| revenue.amount_micros));
-            assert_eq!(found, expect, "{json}");
+            assert_eq!(found, expected, "{json}");
         };
         check(
             r#"{"amount":13.29,"currency":"usd","x":[]}"#,
@@ -330,10 +332,10 @@ mod tests {
         check(r#"{"amount":null,"currency":null}"#, Ok(None));
         check("null", Ok(None));
         check(r#""""#, Ok(None));
-        check(r#"{"amount":"1"}"#, Err(NotUnderstood));
-        check(r#"{"currency":"EUR"}"#, Err(NotUnderstood));
-        check(r#"{"amount":"1","currency":"EURO"}"#, Err(NotUnderstood));
-        check("13.29", Err(NotUnderstood));
-        check("[]", Err(NotUnderstood));
+        check(r#"{"amount":"1"}"#, Err(InvalidValue));
+        check(r#"{"currency":"EUR"}"#, Err(InvalidValue));
+        check(r#"{"amount":"1","currency":"EURO"}"#, Err(InvalidValue));
+        check("13.29", Err(InvalidValue));
+        check("[]", Err(InvalidValue));
     }
 }

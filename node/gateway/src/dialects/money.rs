@@ -1,10 +1,11 @@
-//! Amounts of money as people and programs write them.
+//! Parsing of monetary amounts as people and programs write them.
 
 use ringtail_proto::{CurrencyCode, Revenue};
 
-/// Money from an amount and a currency code; none when one of them cannot be read for certain.
+/// Parses an amount and a currency code. Returns `None` if either is invalid or ambiguous.
 ///
-/// `12.50`, `1,234.56`, `1.234,56`, `$10.29`, `-3 EUR`, `1.500 €`, `12,-`. What is beyond the millionth is rounded.
+/// Accepted forms include `12.50`, `1,234.56`, `1.234,56`, `$10.29`, `-3 EUR`, `1.500 €` and `12,-`. Amounts are
+/// rounded to millionths.
 pub(crate) fn parse_revenue(amount: &str, currency: &str) -> Option<Revenue> {
     let currency = CurrencyCode::parse(currency.trim().as_bytes())?;
     Some(Revenue {
@@ -13,61 +14,62 @@ pub(crate) fn parse_revenue(amount: &str, currency: &str) -> Option<Revenue> {
     })
 }
 
-/// More does not fit as millionths.
+/// The maximum amount in whole units. Larger amounts would overflow as millionths.
 const UNITS_MAX: i64 = 9_000_000_000_000;
-/// Currencies of which the smallest coin is a thousandth (ISO 4217).
-const OF_THOUSANDTHS: [&str; 7] = ["BHD", "IQD", "JOD", "KWD", "LYD", "OMR", "TND"];
-/// What stands in the place of cents that there are none of.
+/// Currencies whose minor unit is a thousandth (ISO 4217).
+const THREE_DECIMAL_CURRENCIES: [&str; 7] = ["BHD", "IQD", "JOD", "KWD", "LYD", "OMR", "TND"];
+/// Dashes that stand for zero cents, as in `12,-`.
 const DASHES: [char; 3] = ['-', '\u{2013}', '\u{2014}'];
 
 fn parse_micros(text: &str, currency: CurrencyCode) -> Option<i64> {
-    let is_of_number = |letter: char| letter.is_ascii_digit() || matches!(letter, '.' | ',');
-    let (before, rest) = text.split_at(text.find(is_of_number)?);
-    let (number, behind) = rest.split_at(rest.rfind(is_of_number)? + 1);
+    let is_number_char = |letter: char| letter.is_ascii_digit() || matches!(letter, '.' | ',');
+    let (before, rest) = text.split_at(text.find(is_number_char)?);
+    let (number, suffix) = rest.split_at(rest.rfind(is_number_char)? + 1);
     let whole = number.strip_suffix(['.', ',']);
-    let whole = whole.filter(|_| behind.starts_with(DASHES));
-    let (number, behind) = match whole {
-        Some(whole) => (whole, behind.trim_start_matches(DASHES)),
-        None => (number, behind),
+    let whole = whole.filter(|_| suffix.starts_with(DASHES));
+    let (number, suffix) = match whole {
+        Some(whole) => (whole, suffix.trim_start_matches(DASHES)),
+        None => (number, suffix),
     };
-    let (is_negative, mark) = sign(before.trim());
-    let marks = [mark.trim(), behind.trim()];
-    if !marks.iter().all(|mark| is_mark(mark, currency)) || matches!(number, "" | "." | ",") {
+    let (is_negative, symbol) = split_sign(before.trim());
+    let symbols = [symbol.trim(), suffix.trim()];
+    if !symbols.iter().all(|symbol| is_currency_symbol(symbol, currency)) || matches!(number, "" | "." | ",") {
         return None;
     }
-    let is_of_person = whole.is_some() || marks.iter().any(|mark| !mark.is_empty());
-    let has_thousandths = OF_THOUSANDTHS.contains(&currency.as_str());
-    let (whole, fraction) = split_decimals(number, is_of_person && !has_thousandths);
+    let is_human_formatted = whole.is_some() || symbols.iter().any(|symbol| !symbol.is_empty());
+    let has_thousandths = THREE_DECIMAL_CURRENCIES.contains(&currency.as_str());
+    let (whole, fraction) = split_decimals(number, is_human_formatted && !has_thousandths);
     let micros = whole_units(whole)? * 1_000_000 + millionths(fraction)?;
     Some(if is_negative { -micros } else { micros })
 }
 
-/// The sign may stand on either side of the currency's mark.
-fn sign(before: &str) -> (bool, &str) {
+/// Splits off the sign, which may be on either side of the currency symbol.
+fn split_sign(before: &str) -> (bool, &str) {
     let minus = ['-', '\u{2212}'];
-    if let Some(mark) = before
+    if let Some(symbol) = before
         .strip_prefix(minus)
         .or_else(|| before.strip_suffix(minus))
     {
-        return (true, mark);
+        return (true, symbol);
     }
     (false, before.strip_prefix('+').unwrap_or(before))
 }
 
-/// `$`, `US$`, `€`, `EUR`. Other letters may change the number, as in `10k` and `10 ct`.
-fn is_mark(mark: &str, currency: CurrencyCode) -> bool {
-    let is_sign = |letter: char| matches!(letter, '$' | '£' | '¥' | '\u{20a0}'..='\u{20cf}');
-    let country = mark.strip_suffix(is_sign).unwrap_or_default();
-    mark.is_empty()
-        || mark.eq_ignore_ascii_case(currency.as_str())
-        || mark.chars().all(is_sign)
+/// Returns true for a currency symbol or code such as `$`, `US$`, `€` or `EUR`. Other letters are rejected because they
+/// may scale the number, as in `10k` and `10 ct`.
+fn is_currency_symbol(symbol: &str, currency: CurrencyCode) -> bool {
+    let is_symbol = |letter: char| matches!(letter, '$' | '£' | '¥' | '\u{20a0}'..='\u{20cf}');
+    let country = symbol.strip_suffix(is_symbol).unwrap_or_default();
+    symbol.is_empty()
+        || symbol.eq_ignore_ascii_case(currency.as_str())
+        || symbol.chars().all(is_symbol)
         || (!country.is_empty()
             && country.len() <= 2
             && country.bytes().all(|letter| letter.is_ascii_uppercase()))
 }
 
-/// Cuts at the decimal sign: the last point or comma, unless it parts thousands. A point does so where nobody writes
-/// thousandths.
+/// Splits at the decimal separator: the last point or comma, unless it separates thousands. A point before three digits
+/// separates thousands if the amount has at most two decimals.
 fn split_decimals(number: &str, has_cents_at_most: bool) -> (&str, &str) {
     let Some(last) = number.rfind(['.', ',']) else {
         return (number, "");
@@ -78,16 +80,16 @@ fn split_decimals(number: &str, has_cents_at_most: bool) -> (&str, &str) {
         && !whole.is_empty()
         && !whole.starts_with('0')
         && whole.bytes().all(|digit| digit.is_ascii_digit());
-    // `1,234` is a thousand in all that is written with points, `0,123` and `12,5` are not.
-    let parts_thousands = whole.contains(sign) || (is_group && (sign == "," || has_cents_at_most));
-    if parts_thousands {
+    // `1,234` has a thousands separator, but `0,123` and `12,5` have a decimal comma.
+    let separates_thousands = whole.contains(sign) || (is_group && (sign == "," || has_cents_at_most));
+    if separates_thousands {
         (number, "")
     } else {
         (whole, fraction)
     }
 }
 
-/// Digits, perhaps in groups: thousands, or lakhs and crores (`1,23,456`).
+/// Parses digits that may be grouped in thousands, or in lakhs and crores (`1,23,456`).
 fn whole_units(text: &str) -> Option<i64> {
     let is_separator = |letter: char| {
         matches!(
@@ -117,7 +119,7 @@ fn whole_units(text: &str) -> Option<i64> {
     Some(units)
 }
 
-/// Digits behind the decimal sign; halves of a millionth are rounded up.
+/// Parses the decimal digits as millionths, rounding half up.
 fn millionths(digits: &str) -> Option<i64> {
     if !digits.bytes().all(|digit| digit.is_ascii_digit()) {
         return None;
@@ -131,9 +133,9 @@ fn millionths(digits: &str) -> Option<i64> {
 mod tests {
     use super::*;
 
-    fn check(text: &str, expect: Option<i64>) {
+    fn check(text: &str, expected: Option<i64>) {
         let found = parse_revenue(text, "USD").map(|revenue| revenue.amount_micros);
-        assert_eq!(found, expect, "{text}");
+        assert_eq!(found, expected, "{text}");
     }
 
     #[test]
@@ -153,7 +155,7 @@ mod tests {
     }
 
     #[test]
-    fn separators_and_marks_are_read_where_they_leave_no_doubt() {
+    fn unambiguous_separators_and_symbols_are_accepted() {
         check("1,234.56", Some(1_234_560_000));
         check("1.234,56", Some(1_234_560_000));
         check("1,234", Some(1_234_000_000));
@@ -176,7 +178,7 @@ mod tests {
     }
 
     #[test]
-    fn three_digits_behind_a_point_are_thousands_where_a_person_names_the_currency() {
+    fn point_separates_thousands_in_human_formatted_amounts() {
         let check = |text: &str, currency: &str, units: f64| {
             let found = parse_revenue(text, currency).map(|revenue| revenue.amount_micros);
             assert_eq!(found, Some((units * 1e6) as i64), "{text} {currency}");
@@ -203,7 +205,7 @@ mod tests {
     }
 
     #[test]
-    fn what_could_mean_something_else_is_no_money() {
+    fn ambiguous_amounts_are_rejected() {
         for text in [
             "",
             ".",
@@ -233,9 +235,9 @@ mod tests {
 
     #[test]
     fn a_currency_is_a_code_of_three_letters() {
-        let check = |currency: &str, expect: Option<&str>| {
+        let check = |currency: &str, expected: Option<&str>| {
             let found = parse_revenue("1", currency).map(|revenue| revenue.currency);
-            assert_eq!(found.as_ref().map(CurrencyCode::as_str), expect);
+            assert_eq!(found.as_ref().map(CurrencyCode::as_str), expected);
         };
         check("EUR", Some("EUR"));
         check(" eur ", Some("EUR"));

@@ -1,4 +1,4 @@
-//! `GET /pixel.gif`: a page view without script.
+//! `GET /pixel.gif`: a page view without JavaScript.
 
 use std::borrow::Cow;
 
@@ -9,33 +9,33 @@ use actix_web::{
 };
 use url::Url;
 
-use super::fields::{consent_of, number_of};
+use super::fields::{parse_consent, parse_number};
 use crate::{
-    answers::PlausibleAnswer,
+    responses::PlausibleResponse,
     dialect::Dialect,
-    envelope::Envelope,
+    request_context::RequestContext,
     error::CollectError,
     gateway::Gateway,
-    hit::{Hit, Signals},
-    http::{open_to, tell},
+    hit::{Hit, PrivacySignals},
+    http::{cors_response, add_outcome_headers},
     intake::{Beacon, Intake},
-    left_out::{LeftOut, Part},
+    ignored_fields::{IgnoredFields, OptionalField},
 };
 
 /// A transparent image of one pixel, 43 bytes.
 pub const PIXEL: &[u8; 43] = b"GIF89a\x01\x00\x01\x00\x80\x00\x00\x00\x00\x00\xff\xff\xff!\xf9\x04\x01\x00\x00\x00\x00,\x00\x00\x00\x00\x01\x00\x01\x00\x00\x02\x02D\x01\x00;";
 
-/// Parameters looked at; a page's address may bring more.
+/// The maximum number of query parameters that are examined. An embedded page URL may add more.
 const PARAMETERS_MAX: usize = 64;
 
-/// Mail services that load the images of an opened mail in place of its reader. Others know them as robots.
+/// Mail services that load the images of an opened email on behalf of its reader. Crawler lists classify them as bots.
 const MAIL_PROXIES: [&str; 4] = [
     "GoogleImageProxy",
     "YahooMailProxy",
     "FastmailUA",
     "Shortwave Image Fetcher",
 ];
-/// What Apple's mail programs say when they load images, from an address in the reader's country.
+/// The user agent with which Apple Mail loads images, from an address in the reader's country.
 const APPLE_MAIL: &str = "Mozilla/5.0";
 
 /// An image whose query string is the event.
@@ -62,33 +62,33 @@ impl Dialect for PixelDialect {
         _: &[u8],
         intake: &mut Intake<'_>,
     ) -> Result<Beacon, CollectError> {
-        let envelope = intake.envelope;
-        let query = Query::parse(request.query_string(), envelope);
-        intake.lenient_beacon(query.hit(envelope))
+        let context = intake.envelope;
+        let query = PixelQuery::parse(request.query_string(), context);
+        intake.lenient_beacon(query.hit(context))
     }
 
-    fn respond(request: &HttpRequest, outcome: PlausibleAnswer) -> HttpResponse {
-        let mut response = open_to(request, StatusCode::OK);
-        tell(&outcome, &mut response);
+    fn respond(request: &HttpRequest, outcome: PlausibleResponse) -> HttpResponse {
+        let mut response = cors_response(request, StatusCode::OK);
+        add_outcome_headers(&outcome, &mut response);
         response
             .insert_header((header::CACHE_CONTROL, "no-store, private"))
             .content_type("image/gif")
             .body(PIXEL.as_slice())
     }
 
-    /// Mail programs and pages without script show what they get, so they always get the image.
+    /// Always responds with the image, because mail clients and pages without scripts display the response.
     fn respond_to_error(
         request: &HttpRequest,
         error: &CollectError,
         _: web::Payload,
     ) -> HttpResponse {
         tracing::debug!(%error, "pixel not counted");
-        Self::respond(request, PlausibleAnswer::default())
+        Self::respond(request, PlausibleResponse::default())
     }
 }
 
-/// What the query says.
-pub(crate) struct Query<'a> {
+/// The parsed query string.
+pub(crate) struct PixelQuery<'a> {
     pub(crate) domain: Cow<'a, str>,
     url: Cow<'a, str>,
     has_page: bool,
@@ -96,13 +96,13 @@ pub(crate) struct Query<'a> {
     name: Cow<'a, str>,
     consent: Option<bool>,
     width: u32,
-    left_out: LeftOut,
+    ignored_fields: IgnoredFields,
 }
 
-impl<'a> Query<'a> {
-    /// Reads `d` domain, `u` address of the page, `r` its referrer, `n` name of the event, `w` width of the screen,
-    /// `c` consent. Parameters that we do not know break caches or belong to others.
-    pub(crate) fn parse(query: &'a str, envelope: &'a Envelope<'_>) -> Self {
+impl<'a> PixelQuery<'a> {
+    /// Parses `d` (domain), `u` (page URL), `r` (referrer), `n` (event name), `w` (screen width) and `c` (consent).
+    /// Unknown parameters are ignored, because they are cache busters or belong to other software.
+    pub(crate) fn parse(query: &'a str, context: &'a RequestContext<'_>) -> Self {
         let mut parsed = Self {
             domain: Cow::Borrowed(""),
             url: Cow::Borrowed(""),
@@ -111,7 +111,7 @@ impl<'a> Query<'a> {
             name: Cow::Borrowed("pageview"),
             consent: None,
             width: 0,
-            left_out: LeftOut::default(),
+            ignored_fields: IgnoredFields::default(),
         };
         for (name, value) in url::form_urlencoded::parse(query.as_bytes()).take(PARAMETERS_MAX) {
             match name.as_ref() {
@@ -120,31 +120,32 @@ impl<'a> Query<'a> {
                 "u" | "url" => parsed.url = value,
                 "r" | "referrer" => parsed.referrer = value,
                 "n" | "name" => parsed.name = value,
-                "c" | "consent" => parsed.consent = consent_of(&value),
+                "c" | "consent" => parsed.consent = parse_consent(&value),
                 "w" => {
-                    let width = parsed.left_out.unless(Part::ScreenWidth, number_of(&value));
+                    let width = parsed.ignored_fields.value_or_ignore(OptionalField::ScreenWidth, parse_number(&value));
                     parsed.width = width.unwrap_or_default();
                 }
                 _ => {}
             }
         }
-        parsed.find_page(envelope);
+        parsed.find_page(context);
         parsed
     }
 
-    /// Where the query names no page it is the one that shows the image. Browsers tell images of another host no more
-    /// than the site's origin, and mails have no address: that is no page, not the front page, and is noted.
-    fn find_page(&mut self, envelope: &'a Envelope<'_>) {
+    /// Falls back to the `Referer` header if the query has no URL. Browsers send only the origin to other hosts, and
+    /// mail clients send nothing. The page is then unknown rather than the front page, and the URL is reported as
+    /// ignored.
+    fn find_page(&mut self, context: &'a RequestContext<'_>) {
         if self.url.is_empty() {
-            let referer = envelope.referer.as_ref();
+            let referer = context.referer.as_ref();
             self.url = Cow::Borrowed(referer);
             let page = referer.split_once("://").map_or("", |(_, page)| page);
             let has_path = page
                 .split_once('/')
                 .is_some_and(|(_, path)| !path.is_empty());
-            self.has_page = has_path || envelope.is_same_origin;
+            self.has_page = has_path || context.is_same_origin;
             if !self.has_page {
-                self.left_out.add(Part::Url);
+                self.ignored_fields.add(OptionalField::Url);
             }
         }
         if self.domain.trim().is_empty() {
@@ -152,29 +153,29 @@ impl<'a> Query<'a> {
             let host = url.as_ref().and_then(Url::host_str).unwrap_or_default();
             self.domain = Cow::Owned(host.to_owned());
         } else if self.url.is_empty() || self.url.starts_with('/') {
-            // `u=/path` is enough where the mail or page knows no more.
+            // `u=/path` is enough if the email or page does not know the full URL.
             self.url = Cow::Owned(format!("https://{}{}", self.domain.trim(), self.url));
         }
     }
 
-    pub(crate) fn hit<'b>(&'b self, envelope: &'b Envelope<'b>) -> Hit<'b> {
-        let user_agent = envelope.user_agent.as_ref();
+    pub(crate) fn hit<'b>(&'b self, context: &'b RequestContext<'b>) -> Hit<'b> {
+        let user_agent = context.user_agent.as_ref();
         let is_mail_proxy = MAIL_PROXIES.iter().any(|name| user_agent.contains(name));
         Hit {
             name: Cow::Borrowed(&self.name),
             referrer: Cow::Borrowed(&self.referrer),
             user_agent: Cow::Borrowed(user_agent),
-            language: Cow::Borrowed(envelope.accept_language),
+            language: Cow::Borrowed(context.accept_language),
             screen_width: self.width,
-            origin: envelope.origin,
-            signals: Signals {
+            origin: context.origin,
+            signals: PrivacySignals {
                 consent: self.consent,
-                ..envelope.signals
+                ..context.signals
             },
             is_tested_for_bots: !is_mail_proxy && user_agent != APPLE_MAIL,
             has_country: !is_mail_proxy,
             has_page: self.has_page,
-            left_out: self.left_out,
+            ignored_fields: self.ignored_fields,
             ..Hit::new(self.domain.trim(), Cow::Borrowed(self.url.as_ref()))
         }
     }
@@ -185,18 +186,18 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_page_is_the_one_named_or_the_one_that_shows_the_pixel() {
-        let check = |query: &str, referer: &str, expect: [&str; 5]| {
-            let envelope = Envelope {
+    fn page_comes_from_the_query_or_the_referer() {
+        let check = |query: &str, referer: &str, expected: [&str; 5]| {
+            let context = RequestContext {
                 referer: referer.into(),
-                ..Envelope::default()
+                ..RequestContext::default()
             };
-            let query = Query::parse(query, &envelope);
-            let hit = query.hit(&envelope);
-            let left_out = hit.left_out.to_string();
-            assert_eq!(hit.has_page, !left_out.contains("url"));
-            let found = [hit.domain, &hit.url, &hit.referrer, &hit.name, &left_out];
-            assert_eq!(found, expect);
+            let query = PixelQuery::parse(query, &context);
+            let hit = query.hit(&context);
+            let ignored_fields = hit.ignored_fields.to_string();
+            assert_eq!(hit.has_page, !ignored_fields.contains("url"));
+            let found = [hit.domain, &hit.url, &hit.referrer, &hit.name, &ignored_fields];
+            assert_eq!(found, expected);
         };
         check(
             "d=a.b&u=https%3A%2F%2Fa.b%2Fx%3Fy%3D1&r=https://t.co/&n=Open",
@@ -223,7 +224,7 @@ mod tests {
             "https://a.b/",
             ["a.b", "https://a.b/page", "", "pageview", ""],
         );
-        // The page of another origin, and a mail.
+        // A cross-origin page, and an email.
         check(
             "d=a.b",
             "https://a.b/",
@@ -243,28 +244,28 @@ mod tests {
     }
 
     #[test]
-    fn the_front_page_is_known_where_it_has_the_pixels_own_host() {
-        let envelope = Envelope {
+    fn same_origin_referer_can_be_the_front_page() {
+        let context = RequestContext {
             referer: "https://a.b/".into(),
             is_same_origin: true,
-            ..Envelope::default()
+            ..RequestContext::default()
         };
-        let query = Query::parse("d=a.b", &envelope);
-        let hit = query.hit(&envelope);
-        assert!(hit.has_page && hit.left_out.is_empty());
+        let query = PixelQuery::parse("d=a.b", &context);
+        let hit = query.hit(&context);
+        assert!(hit.has_page && hit.ignored_fields.is_empty());
         assert_eq!(hit.url, "https://a.b/");
     }
 
     #[test]
-    fn a_proxy_of_mails_is_a_person_from_nowhere() {
-        let check = |user_agent: &str, expect: (bool, bool)| {
-            let envelope = Envelope {
+    fn mail_proxy_is_a_person_without_a_country() {
+        let check = |user_agent: &str, expected: (bool, bool)| {
+            let context = RequestContext {
                 user_agent: user_agent.into(),
-                ..Envelope::default()
+                ..RequestContext::default()
             };
-            let query = Query::parse("d=a.b&n=Open", &envelope);
-            let hit = query.hit(&envelope);
-            assert_eq!((hit.is_tested_for_bots, hit.has_country), expect);
+            let query = PixelQuery::parse("d=a.b&n=Open", &context);
+            let hit = query.hit(&context);
+            assert_eq!((hit.is_tested_for_bots, hit.has_country), expected);
         };
         check(
             "Mozilla/5.0 (Windows NT 5.1; rv:11.0) Gecko Firefox/11.0 (via ggpht.com GoogleImageProxy)",
@@ -279,10 +280,10 @@ mod tests {
     }
 
     #[test]
-    fn only_a_yes_is_a_consent() {
-        let check = |query: &str, expect: Option<bool>| {
-            let envelope = Envelope::default();
-            assert_eq!(Query::parse(query, &envelope).consent, expect, "{query}");
+    fn only_an_affirmative_value_is_consent() {
+        let check = |query: &str, expected: Option<bool>| {
+            let context = RequestContext::default();
+            assert_eq!(PixelQuery::parse(query, &context).consent, expected, "{query}");
         };
         check("c=1", Some(true));
         check("consent=true", Some(true));

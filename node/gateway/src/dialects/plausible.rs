@@ -1,4 +1,4 @@
-//! `POST /api/event`: Plausible's shape, one event for one or more sites.
+//! `POST /api/event`: Plausible's format, one event for one or more sites.
 
 use std::borrow::Cow;
 
@@ -13,17 +13,17 @@ use url::Url;
 
 use super::fields::{JsonValue, Properties};
 use crate::{
-    answers::PlausibleAnswer,
+    responses::PlausibleResponse,
     body,
     dialect::Dialect,
-    envelope::Envelope,
+    request_context::RequestContext,
     error::CollectError,
-    event_ids::sent_as,
+    event_ids::parse_event_id,
     gateway::Gateway,
-    hit::{Hit, Signals},
-    http::{self, open_to, tell},
+    hit::{Hit, PrivacySignals},
+    http::{self, cors_response, add_outcome_headers},
     intake::{Beacon, Intake},
-    left_out::{LeftOut, Part},
+    ignored_fields::{IgnoredFields, OptionalField},
     steps::limits::{NAME_CHARS_MAX, PROPERTY_KEY_CHARS_MAX, PROPERTY_VALUE_CHARS_MAX, is_longer},
 };
 
@@ -43,8 +43,8 @@ impl Dialect for PlausibleDialect {
             .as_bytes()
             .eq_ignore_ascii_case(b"true")
             .then(|| {
-                let address = gateway.visitor_address(&http::envelope(request));
-                open_to(request, StatusCode::OK)
+                let address = gateway.visitor_address(&http::request_context(request));
+                cors_response(request, StatusCode::OK)
                     .content_type(ContentType::plaintext())
                     .body(address.to_string())
             })
@@ -55,7 +55,7 @@ impl Dialect for PlausibleDialect {
         body: &[u8],
         intake: &mut Intake<'_>,
     ) -> Result<Beacon, CollectError> {
-        let parsed = Body::parse(body::text(body)?)?;
+        let parsed = PlausibleBody::parse(body::text(body)?)?;
         let mut hit = parsed.hit(intake.envelope)?;
         let domains = parsed.domains(&mut hit)?;
         let domains = domains.split(',').map(str::trim);
@@ -63,9 +63,9 @@ impl Dialect for PlausibleDialect {
         intake.beacon(hit, &domains)
     }
 
-    fn respond(request: &HttpRequest, outcome: PlausibleAnswer) -> HttpResponse {
-        let mut response = open_to(request, StatusCode::ACCEPTED);
-        tell(&outcome, &mut response);
+    fn respond(request: &HttpRequest, outcome: PlausibleResponse) -> HttpResponse {
+        let mut response = cors_response(request, StatusCode::ACCEPTED);
+        add_outcome_headers(&outcome, &mut response);
         response.content_type(ContentType::plaintext()).body("ok")
     }
 
@@ -74,14 +74,14 @@ impl Dialect for PlausibleDialect {
         error: &CollectError,
         unread: web::Payload,
     ) -> HttpResponse {
-        http::refusal(request, error, &error_body(error), unread)
+        http::error_response(request, error, &error_body(error), unread)
     }
 }
 
-/// The body, under its long and its short names. Of two names for one field the first one here counts.
+/// The request body, with long and short field names. If a field has two names, the one listed first here wins.
 #[derive(Default, Deserialize)]
 #[serde(default)]
-pub(crate) struct Body<'a> {
+pub(crate) struct PlausibleBody<'a> {
     #[serde(borrow)]
     d: JsonValue<'a>,
     domain: JsonValue<'a>,
@@ -107,77 +107,78 @@ pub(crate) struct Body<'a> {
     sd: JsonValue<'a>,
     /// Engaged time in milliseconds.
     e: JsonValue<'a>,
-    /// Ours: the event's id, so that a repeated beacon counts once.
+    /// Ringtail extension: the event's id, so that a repeated beacon counts once.
     id: JsonValue<'a>,
-    /// Width of the screen; the long name is that of Plausible's first scripts.
+    /// The screen width. The long name comes from Plausible's early scripts.
     w: JsonValue<'a>,
     screen_width: JsonValue<'a>,
-    /// Ours: language of the browser.
+    /// Ringtail extension: the browser's language.
     l: JsonValue<'a>,
-    /// Ours: whether the visitor consented.
+    /// Ringtail extension: whether the visitor consented.
     consent: JsonValue<'a>,
 }
 
-impl<'a> Body<'a> {
+impl<'a> PlausibleBody<'a> {
     pub(crate) fn parse(body: &'a str) -> Result<Self, CollectError> {
         serde_json::from_str(body)
             .map_err(|error| CollectError::malformed("body", error.to_string()))
     }
 
-    /// The event, for one site at a time: the caller sets domain and address.
+    /// Converts the body to a hit. The caller sets the address, and the domain for each site.
     ///
     /// # Errors
-    /// Only for what leaves no event, or is over a limit; all else is left out.
-    pub(crate) fn hit(&self, envelope: &'a Envelope<'a>) -> Result<Hit<'a>, CollectError> {
+    ///
+    /// Fails only if a required field is invalid or a limit is exceeded. Other invalid fields are ignored.
+    pub(crate) fn hit(&self, context: &'a RequestContext<'a>) -> Result<Hit<'a>, CollectError> {
         let name = required("name", self.n.or(self.name).text().ok())?;
         if is_longer(&name, NAME_CHARS_MAX) {
             let message = format!("is longer than {NAME_CHARS_MAX} characters");
             return Err(CollectError::malformed("name", message));
         }
         let url = required("url", self.u.or(self.url).string().ok())?;
-        let mut left_out = LeftOut::default();
-        let id = left_out.unless(Part::Id, self.id.text());
+        let mut ignored_fields = IgnoredFields::default();
+        let id = ignored_fields.value_or_ignore(OptionalField::Id, self.id.text());
         let props = self.m.or(self.meta).or(self.p).or(self.props);
-        let properties = left_out.unless_whole(Part::Props, props.properties());
+        let properties = ignored_fields.partial_value(OptionalField::Props, props.properties());
         check_properties(&properties)?;
-        let language = left_out.unless(Part::Language, self.l.string());
-        let is_interactive = left_out.unless(Part::Interactive, self.i.or(self.interactive).flag());
-        let is_hash_routed = left_out.unless(Part::HashMode, self.h.or(self.hash_mode).flag());
+        let language = ignored_fields.value_or_ignore(OptionalField::Language, self.l.string());
+        let is_interactive = ignored_fields.value_or_ignore(OptionalField::Interactive, self.i.or(self.interactive).flag());
+        let is_hash_routed = ignored_fields.value_or_ignore(OptionalField::HashMode, self.h.or(self.hash_mode).flag());
         let mut hit = Hit {
-            id: sent_as(&id, &name),
+            id: parse_event_id(&id, &name),
             name,
-            referrer: left_out.unless(Part::Referrer, self.r.or(self.referrer).string()),
-            user_agent: envelope.user_agent.clone(),
+            referrer: ignored_fields.value_or_ignore(OptionalField::Referrer, self.r.or(self.referrer).string()),
+            user_agent: context.user_agent.clone(),
             language: match language.is_empty() {
-                true => Cow::Borrowed(envelope.accept_language),
+                true => Cow::Borrowed(context.accept_language),
                 false => language,
             },
-            screen_width: left_out
-                .unless(Part::ScreenWidth, self.w.or(self.screen_width).number())
+            screen_width: ignored_fields
+                .value_or_ignore(OptionalField::ScreenWidth, self.w.or(self.screen_width).number())
                 .unwrap_or_default(),
             properties,
-            revenue: left_out.unless(Part::Revenue, self.money.or(self.revenue).revenue()),
+            revenue: ignored_fields.value_or_ignore(OptionalField::Revenue, self.money.or(self.revenue).revenue()),
             is_interactive: is_interactive.unwrap_or(true),
             is_hash_routed: is_hash_routed.unwrap_or(false),
-            origin: envelope.origin,
-            signals: Signals {
+            origin: context.origin,
+            signals: PrivacySignals {
                 consent: self.consent.consent(),
-                ..envelope.signals
+                ..context.signals
             },
             ..Hit::new("", url)
         };
-        let scroll_depth = left_out.unless(Part::ScrollDepth, self.sd.number());
-        let engaged_ms = left_out.unless(Part::EngagedTime, self.e.number());
-        hit.left_out = left_out;
-        hit.measure(scroll_depth, engaged_ms);
+        let scroll_depth = ignored_fields.value_or_ignore(OptionalField::ScrollDepth, self.sd.number());
+        let engaged_ms = ignored_fields.value_or_ignore(OptionalField::EngagedTime, self.e.number());
+        hit.ignored_fields = ignored_fields;
+        hit.set_engagement(scroll_depth, engaged_ms);
         Ok(hit)
     }
 
-    /// The sites that the event names, with commas between; else the host of its page.
+    /// Returns the event's comma-separated domains, or else the host of its page.
     pub(crate) fn domains(&self, hit: &mut Hit<'_>) -> Result<Cow<'a, str>, CollectError> {
         let named = hit
-            .left_out
-            .unless(Part::Domain, self.d.or(self.domain).string());
+            .ignored_fields
+            .value_or_ignore(OptionalField::Domain, self.d.or(self.domain).string());
         if !named.trim_matches([',', ' ']).is_empty() {
             return Ok(named);
         }
@@ -192,7 +193,7 @@ fn required<'a>(
     field: &'static str,
     text: Option<Cow<'a, str>>,
 ) -> Result<Cow<'a, str>, CollectError> {
-    let text = text.ok_or_else(|| CollectError::malformed(field, "is not a text"))?;
+    let text = text.ok_or_else(|| CollectError::malformed(field, "must be a string"))?;
     match text.trim().is_empty() {
         true => Err(CollectError::malformed(field, "is required")),
         false => Ok(text),
@@ -212,7 +213,7 @@ fn check_properties(properties: &Properties<'_>) -> Result<(), CollectError> {
     Err(CollectError::malformed("props", message))
 }
 
-/// Plausible's body of a 400.
+/// Returns the body of a 400 response in Plausible's format.
 pub(crate) fn error_body(error: &CollectError) -> Value {
     match error {
         CollectError::Malformed { field, message } => json!({"errors": {*field: [message]}}),
@@ -224,11 +225,11 @@ pub(crate) fn error_body(error: &CollectError) -> Value {
 mod tests {
     use super::*;
 
-    /// The event's fields in one line, then what was left out.
-    fn shown(body: &str) -> Result<String, CollectError> {
-        let envelope = Envelope::default();
-        let body = Body::parse(body)?;
-        let mut hit = body.hit(&envelope)?;
+    /// Formats the event's fields on one line, followed by the ignored fields.
+    fn summary(body: &str) -> Result<String, CollectError> {
+        let context = RequestContext::default();
+        let body = PlausibleBody::parse(body)?;
+        let mut hit = body.hit(&context)?;
         let domains = body.domains(&mut hit)?;
         let properties = hit.properties.iter();
         let properties: String = properties
@@ -239,13 +240,13 @@ mod tests {
         });
         Ok(format!(
             "{domains} {}{properties}{revenue} -{}",
-            hit.name, hit.left_out
+            hit.name, hit.ignored_fields
         ))
     }
 
-    fn check(fields: &str, expect: &str) {
+    fn check(fields: &str, expected: &str) {
         let body = format!(r#"{{"d":"a.b","n":"Buy","u":"https://a.b/",{fields}}}"#);
-        assert_eq!(shown(&body).as_deref(), Ok(expect), "{body}");
+        assert_eq!(summary(&body).as_deref(), Ok(expected), "{body}");
     }
 
     #[test]
@@ -254,16 +255,16 @@ mod tests {
             "props":{"size":"XL"},"revenue":{"currency":"EUR","amount":"12.50"},"interactive":false,"hashMode":1}"#;
         let short = r#"{"d":"example.com","n":"Buy","u":"https://example.com/","r":"https://t.co/",
             "p":{"size":"XL"},"$":{"currency":"EUR","amount":12.5},"i":false,"h":1,"v":24}"#;
-        let envelope = Envelope::default();
-        let bodies = [long, short].map(|text| Body::parse(text).unwrap());
+        let context = RequestContext::default();
+        let bodies = [long, short].map(|text| PlausibleBody::parse(text).unwrap());
         let [first, second] =
-            [&bodies[0], &bodies[1]].map(|body| format!("{:?}", body.hit(&envelope).unwrap()));
+            [&bodies[0], &bodies[1]].map(|body| format!("{:?}", body.hit(&context).unwrap()));
         assert_eq!(first, second);
         assert!(first.contains("12500000") && first.contains("is_hash_routed: true"));
     }
 
     #[test]
-    fn an_event_counts_without_what_is_not_understood() {
+    fn event_is_accepted_without_its_invalid_fields() {
         check(r#""$":{}"#, "a.b Buy -");
         check(
             r#""$":{"amount":"1,234.56","currency":"EUR"}"#,
@@ -302,16 +303,16 @@ mod tests {
     }
 
     #[test]
-    fn of_two_names_for_one_field_one_counts() {
+    fn first_of_two_names_for_a_field_wins() {
         check(r#""p":{"a":1},"m":"{\"b\":2}""#, "a.b Buy b=2 -");
         check(r#""p":{"a":1},"m":null"#, "a.b Buy a=1 -");
         check(r#""domain":"c.d","name":"Sell""#, "a.b Buy -");
     }
 
     #[test]
-    fn a_name_may_be_a_number_and_the_site_is_the_pages_where_none_is_named() {
-        let check = |body: &str, expect: &str| {
-            assert_eq!(shown(body).as_deref(), Ok(expect), "{body}");
+    fn name_may_be_a_number_and_domain_defaults_to_the_page_host() {
+        let check = |body: &str, expected: &str| {
+            assert_eq!(summary(body).as_deref(), Ok(expected), "{body}");
         };
         check(r#"{"d":"a.b","n":404,"u":"https://a.b/"}"#, "a.b 404 -");
         check(
@@ -333,10 +334,10 @@ mod tests {
     }
 
     #[test]
-    fn what_leaves_no_event_is_refused_by_name() {
-        let check = |body: &str, expect: &str| {
-            let message = shown(body).unwrap_err().to_string();
-            assert!(message.starts_with(expect), "{body}: {message}");
+    fn invalid_required_field_is_named_in_the_error() {
+        let check = |body: &str, expected: &str| {
+            let message = summary(body).unwrap_err().to_string();
+            assert!(message.starts_with(expected), "{body}: {message}");
         };
         let url = "\"u\":\"https://example.com/\"";
         check("", "body: EOF");
@@ -349,14 +350,14 @@ mod tests {
         );
         check(
             &format!(r#"{{"d":"a.b","n":["x"],{url}}}"#),
-            "name: is not a text",
+            "name: must be a string",
         );
         check(
             &format!(r#"{{"d":"a.b","n":"{}",{url}}}"#, "n".repeat(121)),
             "name: is longer than 120",
         );
         check(r#"{"d":"a.b","n":"a"}"#, "url: is required");
-        check(r#"{"d":"a.b","n":"a","u":7}"#, "url: is not a text");
+        check(r#"{"d":"a.b","n":"a","u":7}"#, "url: must be a string");
         check(r#"{"n":"a","u":"/blog"}"#, "domain: is required");
         check(
             &format!(
@@ -369,11 +370,11 @@ mod tests {
 
     #[test]
     fn an_engagement_carries_depth_and_time() {
-        let check = |fields: &str, expect: (Option<u8>, u32)| {
+        let check = |fields: &str, expected: (Option<u8>, u32)| {
             let body = format!(r#"{{"d":"a.b","n":"engagement","u":"https://a.b/",{fields}}}"#);
-            let envelope = Envelope::default();
-            let hit = Body::parse(&body).unwrap().hit(&envelope).unwrap();
-            assert_eq!((hit.scroll_depth, hit.engaged_ms), expect, "{fields}");
+            let context = RequestContext::default();
+            let hit = PlausibleBody::parse(&body).unwrap().hit(&context).unwrap();
+            assert_eq!((hit.scroll_depth, hit.engaged_ms), expected, "{fields}");
         };
         check(r#""sd":63,"e":4200"#, (Some(63), 4_200));
         check(r#""sd":"63","e":"4200""#, (Some(63), 4_200));
@@ -384,11 +385,11 @@ mod tests {
     }
 
     #[test]
-    fn an_order_number_is_an_id_of_its_kind_of_event() {
+    fn non_uuid_id_is_scoped_to_the_event_name() {
         let id = |name: &str, id: &str| {
             let body = format!(r#"{{"d":"a.b","n":"{name}","u":"https://a.b/","id":{id}}}"#);
-            let envelope = Envelope::default();
-            Body::parse(&body).unwrap().hit(&envelope).unwrap().id
+            let context = RequestContext::default();
+            PlausibleBody::parse(&body).unwrap().hit(&context).unwrap().id
         };
         assert_eq!(id("Purchase", "1001"), id("Purchase", "\"1001\""));
         assert_ne!(id("Purchase", "1001"), id("Purchase", "1002"));
@@ -399,12 +400,12 @@ mod tests {
     }
 
     #[test]
-    fn a_consent_that_cannot_be_read_is_none_given() {
-        let check = |consent: &str, expect: Option<bool>| {
+    fn invalid_consent_counts_as_declined() {
+        let check = |consent: &str, expected: Option<bool>| {
             let body = format!(r#"{{"n":"x","u":"https://a.b/","consent":{consent}}}"#);
-            let envelope = Envelope::default();
-            let hit = Body::parse(&body).unwrap().hit(&envelope).unwrap();
-            assert_eq!(hit.signals.consent, expect, "{consent}");
+            let context = RequestContext::default();
+            let hit = PlausibleBody::parse(&body).unwrap().hit(&context).unwrap();
+            assert_eq!(hit.signals.consent, expected, "{consent}");
         };
         check("true", Some(true));
         check("\"granted\"", Some(true));

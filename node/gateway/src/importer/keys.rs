@@ -1,33 +1,33 @@
-//! The secrets under which visitors and lines of a site's imports are hashed.
+//! The secret keys with which the visitors and lines of a site's imports are hashed.
 //!
-//! All imports of a site share them, so that a visitor is one however the log comes. A key serves everything that was
-//! logged until its [`ImportPeriod`] ends, and is forgotten at the end of the next one.
+//! All imports of a site share the keys, so that a visitor has the same id regardless of how the log is split. A key
+//! covers everything that was logged until its [`ImportPeriod`] ends, and is deleted at the end of the next period.
 
 use ringtail_proto::{ImportPeriod, SiteId, UnixMillis};
 
 use crate::{Gateway, ImportKey, SaltsError, enricher::Enricher, salts::Secret, salts::random};
 
-/// A visit that began under one key may go on for so long under the next.
+/// The maximum time for which a visit that began under one key can continue under the next.
 const VISIT_MS_MAX: i64 = UnixMillis::DAY;
 
-/// The keys that a site's imports hold now.
-pub(super) struct Keys {
+/// The current import keys of a site.
+pub(super) struct ImportKeys {
     current: Secret,
-    /// The key of the period before, and the moment from which on the current one serves.
+    /// The key of the previous period, and the time from which the current key applies.
     former: Option<(Secret, UnixMillis)>,
 }
 
-impl Keys {
-    pub(super) fn of(enricher: &Enricher, site: SiteId) -> Result<Self, SaltsError> {
+impl ImportKeys {
+    pub(super) fn load(enricher: &Enricher, site: SiteId) -> Result<Self, SaltsError> {
         let period = ImportPeriod::containing(enricher.clock.now());
-        let former = enricher.salts.held_import_key(&name(site, period.previous()));
+        let former = enricher.salts.existing_import_key(&key_name(site, period.previous()));
         Ok(Self {
-            current: enricher.salts.import_key(&name(site, period))?.0,
+            current: enricher.salts.import_key(&key_name(site, period))?.0,
             former: former.map(|key| (key.0, UnixMillis(period.start().0))),
         })
     }
 
-    /// Keys that nobody knows again.
+    /// Creates random keys that are not stored.
     pub(super) fn random() -> Self {
         Self {
             current: random(),
@@ -35,7 +35,7 @@ impl Keys {
         }
     }
 
-    /// The key of what was logged at a moment, and the one before it where a visit may have begun under that.
+    /// Returns the key for a log time, and the previous key if a visit may have begun under it.
     pub(super) fn at(&self, time: UnixMillis) -> (&Secret, Option<&Secret>) {
         match &self.former {
             Some((former, end)) if time < *end => (former, None),
@@ -46,31 +46,33 @@ impl Keys {
 }
 
 impl Gateway {
-    /// The period whose key imports need now.
+    /// Returns the current import period.
     #[must_use]
     pub fn import_period(&self) -> ImportPeriod {
         ImportPeriod::containing(self.enricher.clock.now())
     }
 
-    /// The key of a site's imports in a period, made when it is first asked for.
+    /// Returns a site's import key for a period, creating it on first use.
     ///
     /// # Errors
-    /// [`SaltsError`] when it cannot be kept.
+    ///
+    /// Returns a [`SaltsError`] if the key cannot be stored.
     pub fn import_key(&self, site: SiteId, period: ImportPeriod) -> Result<ImportKey, SaltsError> {
-        self.enricher.salts.import_key(&name(site, period))
+        self.enricher.salts.import_key(&key_name(site, period))
     }
 
-    /// True when this node holds the key of a site's imports in a period.
+    /// Returns true if this node has a site's import key for a period.
     #[must_use]
     pub fn holds_import_key(&self, site: SiteId, period: ImportPeriod) -> bool {
-        let key = self.enricher.salts.held_import_key(&name(site, period));
+        let key = self.enricher.salts.existing_import_key(&key_name(site, period));
         key.is_some()
     }
 
-    /// Takes over the key that another node made, unless this one has its own.
+    /// Stores a key that another node created, unless this node already has one.
     ///
     /// # Errors
-    /// [`SaltsError`] when it cannot be kept.
+    ///
+    /// Returns a [`SaltsError`] if the key cannot be stored.
     pub fn adopt_import_key(
         &self,
         site: SiteId,
@@ -78,12 +80,12 @@ impl Gateway {
         key: ImportKey,
     ) -> Result<(), SaltsError> {
         let salts = &self.enricher.salts;
-        let kept = salts.keep_import_key(&name(site, period), || key.0);
-        kept.map(drop)
+        let stored = salts.import_key_or_insert(&key_name(site, period), || key.0);
+        stored.map(drop)
     }
 }
 
-fn name(site: SiteId, period: ImportPeriod) -> String {
+fn key_name(site: SiteId, period: ImportPeriod) -> String {
     format!("{site}/{period}")
 }
 
@@ -92,9 +94,9 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_moment_has_one_key_and_a_visit_over_their_change_has_both() {
+    fn both_keys_are_used_just_after_a_key_change() {
         let (former, current) = ([1; 16], [2; 16]);
-        let keys = Keys {
+        let keys = ImportKeys {
             current,
             former: Some((former, UnixMillis(0))),
         };

@@ -1,18 +1,18 @@
-//! The file: a first line with the version, then one secret a line.
+//! The salts file format: a first line with the version, then one secret per line.
 
 use std::{fmt::Write, path::Path};
 
-use super::{Held, SaltsError, Secret};
+use super::{Secrets, SaltsError, Secret};
 
 pub(super) const VERSION: u32 = 1;
 const TITLE: &str = "ringtail salts";
 
-pub(super) enum Fault {
+pub(super) enum FormatError {
     Newer(u32),
     Line(usize),
 }
 
-impl Fault {
+impl FormatError {
     pub(super) fn at(self, path: &Path) -> SaltsError {
         let path = path.to_owned();
         match self {
@@ -22,19 +22,19 @@ impl Fault {
     }
 }
 
-pub(super) fn write(held: &Held) -> String {
-    let proven = "a string takes whatever is written to it";
+pub(super) fn write(secrets: &Secrets) -> String {
+    let invariant = "writing to a string cannot fail";
     let mut text = format!("{TITLE} {VERSION}\n");
-    for (day, salt) in &held.days {
-        writeln!(text, "day {day} {:032x}", u128::from_be_bytes(*salt)).expect(proven);
+    for (day, salt) in &secrets.days {
+        writeln!(text, "day {day} {:032x}", u128::from_be_bytes(*salt)).expect(invariant);
     }
-    for (import, key) in &held.imports {
-        writeln!(text, "import {import} {:032x}", u128::from_be_bytes(*key)).expect(proven);
+    for (import, key) in &secrets.imports {
+        writeln!(text, "import {import} {:032x}", u128::from_be_bytes(*key)).expect(invariant);
     }
     text
 }
 
-pub(super) fn read(text: &str) -> Result<Held, Fault> {
+pub(super) fn read(text: &str) -> Result<Secrets, FormatError> {
     let mut lines = text
         .lines()
         .enumerate()
@@ -43,24 +43,24 @@ pub(super) fn read(text: &str) -> Result<Held, Fault> {
     let version = title
         .strip_prefix(TITLE)
         .and_then(|rest| rest.trim().parse().ok());
-    match version.ok_or(Fault::Line(1))? {
+    match version.ok_or(FormatError::Line(1))? {
         VERSION => {}
-        found if found > VERSION => return Err(Fault::Newer(found)),
-        _ => return Err(Fault::Line(1)),
+        found if found > VERSION => return Err(FormatError::Newer(found)),
+        _ => return Err(FormatError::Line(1)),
     }
-    let mut held = Held::default();
+    let mut secrets = Secrets::default();
     for (number, line) in lines {
-        read_line(line, &mut held).ok_or(Fault::Line(number))?;
+        read_line(line, &mut secrets).ok_or(FormatError::Line(number))?;
     }
-    Ok(held)
+    Ok(secrets)
 }
 
-fn read_line(line: &str, held: &mut Held) -> Option<()> {
+fn read_line(line: &str, secrets: &mut Secrets) -> Option<()> {
     let mut words = line.split(' ');
     let (kind, name, secret) = (words.next()?, words.next()?, secret(words.next()?)?);
     match kind {
-        "day" => held.days.push((name.parse().ok()?, secret)),
-        "import" if !name.is_empty() => held.imports.push((name.to_owned(), secret)),
+        "day" => secrets.days.push((name.parse().ok()?, secret)),
+        "import" if !name.is_empty() => secrets.imports.push((name.to_owned(), secret)),
         _ => return None,
     }
     words.next().is_none().then_some(())

@@ -4,12 +4,12 @@ use ringtail_runtime::FixedClock;
 
 use super::*;
 
-struct Bench {
+struct Fixture {
     folder: tempfile::TempDir,
     now: Arc<FixedClock>,
 }
 
-impl Bench {
+impl Fixture {
     fn at(hours: i64) -> Self {
         Self {
             folder: tempfile::tempdir().unwrap(),
@@ -30,26 +30,26 @@ impl Bench {
     }
 }
 
-/// 2026-11-21, and its first hour in UTC.
+/// The date 2026-11-21, and its first hour in UTC.
 const DAY: i32 = 20_778;
 const MIDNIGHT: i64 = DAY as i64 * 24;
 
 #[test]
 fn a_salt_exists_from_12_h_before_the_first_zone_to_2_h_after_the_last() {
-    let bench = Bench::at(MIDNIGHT - 27);
-    let salts = bench.open().unwrap();
-    let check = |hours: i64, expect: bool| {
-        bench.set(MIDNIGHT + hours);
+    let fixture = Fixture::at(MIDNIGHT - 27);
+    let salts = fixture.open().unwrap();
+    let check = |hours: i64, expected: bool| {
+        fixture.set(MIDNIGHT + hours);
         salts.maintain().unwrap();
         assert_eq!(
             salts.day(DAY).is_some(),
-            expect,
+            expected,
             "{hours} h from midnight in UTC"
         );
-        let file = fs::read_to_string(bench.path()).unwrap();
+        let file = fs::read_to_string(fixture.path()).unwrap();
         assert_eq!(
             file.contains(&format!("day {DAY} ")),
-            expect,
+            expected,
             "{hours} h, in the file"
         );
     };
@@ -62,64 +62,64 @@ fn a_salt_exists_from_12_h_before_the_first_zone_to_2_h_after_the_last() {
 
 #[test]
 fn a_salt_never_changes_while_it_lasts_and_every_day_has_its_own() {
-    let bench = Bench::at(MIDNIGHT);
-    let salts = bench.open().unwrap();
+    let fixture = Fixture::at(MIDNIGHT);
+    let salts = fixture.open().unwrap();
     let (today, yesterday) = (salts.day(DAY).unwrap(), salts.day(DAY - 1).unwrap());
     assert_ne!(today, yesterday);
-    bench.set(MIDNIGHT + 12);
+    fixture.set(MIDNIGHT + 12);
     salts.maintain().unwrap();
     assert!(salts.day(DAY) == Some(today));
     drop(salts);
-    let reopened = bench.open().unwrap();
+    let reopened = fixture.open().unwrap();
     assert!(reopened.day(DAY) == Some(today));
     assert!(reopened.day(DAY - 1) == Some(yesterday));
 }
 
 #[test]
-fn a_day_that_maintenance_missed_is_made_when_it_is_asked_for() {
-    let bench = Bench::at(MIDNIGHT);
-    let salts = bench.open().unwrap();
-    bench.set(MIDNIGHT + 24 * 30);
+fn salt_missed_by_maintenance_is_created_on_demand() {
+    let fixture = Fixture::at(MIDNIGHT);
+    let salts = fixture.open().unwrap();
+    fixture.set(MIDNIGHT + 24 * 30);
     let made = salts.day(DAY + 30).unwrap();
-    assert!(bench.open().unwrap().day(DAY + 30) == Some(made));
+    assert!(fixture.open().unwrap().day(DAY + 30) == Some(made));
     assert!(salts.day(DAY).is_none());
 }
 
 #[test]
 fn only_the_owner_can_read_the_file() {
-    let bench = Bench::at(MIDNIGHT);
-    let salts = bench.open().unwrap();
+    let fixture = Fixture::at(MIDNIGHT);
+    let salts = fixture.open().unwrap();
     salts.import_key("1/period-593").unwrap();
-    let mode = fs::metadata(bench.path()).unwrap().permissions().mode();
+    let mode = fs::metadata(fixture.path()).unwrap().permissions().mode();
     assert_eq!(mode & 0o777, 0o600);
     assert_eq!(
-        fs::read_dir(bench.folder.path()).unwrap().count(),
+        fs::read_dir(fixture.folder.path()).unwrap().count(),
         1,
-        "nothing is left beside it"
+        "no temporary file is left"
     );
 }
 
 #[test]
-fn a_key_of_imports_lasts_for_its_period_and_the_next_one() {
+fn import_key_lasts_for_its_period_and_the_next() {
     let weeks = |weeks: i64| weeks * 7 * 24;
     let period = ImportPeriod(600);
     let start = period.start().0 / HOUR_MS;
-    let bench = Bench::at(start);
-    let salts = bench.open().unwrap();
+    let fixture = Fixture::at(start);
+    let salts = fixture.open().unwrap();
     let name = format!("1/{period}");
     let key = salts.import_key(&name).unwrap().0;
     assert_ne!(key, salts.import_key(&format!("2/{period}")).unwrap().0);
-    let given = salts.keep_import_key(&name, || [8; 16]).unwrap();
-    assert_eq!(given.0, key, "a key that is held is not replaced");
-    bench.set(start + weeks(10) - 1);
+    let given = salts.import_key_or_insert(&name, || [8; 16]).unwrap();
+    assert_eq!(given.0, key, "an existing key is not replaced");
+    fixture.set(start + weeks(10) - 1);
     salts.maintain().unwrap();
     drop(salts);
-    let reopened = bench.open().unwrap();
+    let reopened = fixture.open().unwrap();
     assert_eq!(reopened.import_key(&name).unwrap().0, key);
-    bench.set(start + weeks(10));
+    fixture.set(start + weeks(10));
     reopened.maintain().unwrap();
-    assert!(reopened.held_import_key(&name).is_none());
-    assert!(!fs::read_to_string(bench.path()).unwrap().contains("import"));
+    assert!(reopened.existing_import_key(&name).is_none());
+    assert!(!fs::read_to_string(fixture.path()).unwrap().contains("import"));
     assert!(matches!(
         reopened.import_key("with space"),
         Err(SaltsError::ImportName)
@@ -127,50 +127,50 @@ fn a_key_of_imports_lasts_for_its_period_and_the_next_one() {
 }
 
 #[test]
-fn keys_without_an_end_are_forgotten_when_the_file_is_opened() {
-    let bench = Bench::at(MIDNIGHT);
+fn keys_without_an_expiry_are_removed_on_open() {
+    let fixture = Fixture::at(MIDNIGHT);
     let zeros = "0".repeat(32);
     fs::write(
-        bench.path(),
+        fixture.path(),
         format!("ringtail salts 1\nimport 1/{zeros} {zeros}\n"),
     )
     .unwrap();
-    bench.open().unwrap();
-    assert!(!fs::read_to_string(bench.path()).unwrap().contains("import"));
+    fixture.open().unwrap();
+    assert!(!fs::read_to_string(fixture.path()).unwrap().contains("import"));
 }
 
 #[test]
 fn the_file_is_written_as_the_golden_one_and_read_back() {
     let golden = include_str!("../../tests/golden/salts_v1.txt");
-    let held = Held {
+    let secrets = Secrets {
         days: vec![
             (DAY - 1, [0xab; 16]),
             (DAY, [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16]),
         ],
         imports: vec![("42/9f8e7d".to_owned(), [0; 16])],
     };
-    assert_eq!(format::write(&held), golden);
-    assert!(format::read(golden).is_ok_and(|read| read == held));
+    assert_eq!(format::write(&secrets), golden);
+    assert!(format::read(golden).is_ok_and(|read| read == secrets));
 }
 
 #[test]
-fn a_foreign_file_is_refused_with_its_line() {
-    let check = |text: &str, expect: &str| {
-        let bench = Bench::at(MIDNIGHT);
-        fs::write(bench.path(), text).unwrap();
-        let message = bench.open().map(|_| ()).unwrap_err().to_string();
-        assert!(message.ends_with(expect), "{message}");
+fn invalid_file_is_rejected_with_the_line_number() {
+    let check = |text: &str, expected: &str| {
+        let fixture = Fixture::at(MIDNIGHT);
+        fs::write(fixture.path(), text).unwrap();
+        let message = fixture.open().map(|_| ()).unwrap_err().to_string();
+        assert!(message.ends_with(expected), "{message}");
         assert_eq!(
-            fs::read_to_string(bench.path()).unwrap(),
+            fs::read_to_string(fixture.path()).unwrap(),
             text,
-            "a refused file is left alone"
+            "a rejected file is not changed"
         );
     };
     check("", "line 1: not a salt or a key");
     check("something else\n", "line 1: not a salt or a key");
     check(
         "ringtail salts 2\nday x\n",
-        "has version 2, this binary knows up to 1",
+        "has version 2, but this binary supports only up to 1",
     );
     check(
         "ringtail salts 1\nday 20778 abc\n",
@@ -192,19 +192,19 @@ fn a_foreign_file_is_refused_with_its_line() {
 
 #[test]
 fn an_unwritable_folder_keeps_salts_in_memory() {
-    let bench = Bench::at(MIDNIGHT);
-    let salts = bench.open().unwrap();
-    let moved = bench.folder.path().with_extension("gone");
-    fs::rename(bench.folder.path(), &moved).unwrap();
-    bench.set(MIDNIGHT + 48);
+    let fixture = Fixture::at(MIDNIGHT);
+    let salts = fixture.open().unwrap();
+    let moved = fixture.folder.path().with_extension("gone");
+    fs::rename(fixture.folder.path(), &moved).unwrap();
+    fixture.set(MIDNIGHT + 48);
     assert!(matches!(salts.maintain(), Err(SaltsError::File { .. })));
     assert!(salts.day(DAY + 2).is_some());
-    fs::rename(&moved, bench.folder.path()).unwrap();
+    fs::rename(&moved, fixture.folder.path()).unwrap();
 }
 
 #[test]
-fn another_nodes_salts_are_taken_over_and_survive() {
-    let (leader, follower) = (Bench::at(MIDNIGHT), Bench::at(MIDNIGHT));
+fn adopted_salts_survive_a_restart() {
+    let (leader, follower) = (Fixture::at(MIDNIGHT), Fixture::at(MIDNIGHT));
     let (first, second) = (leader.open().unwrap(), follower.open().unwrap());
     second.import_key("both").unwrap();
     second.import_key("forgotten").unwrap();
@@ -212,16 +212,16 @@ fn another_nodes_salts_are_taken_over_and_survive() {
     assert_ne!(first.day(DAY), second.day(DAY));
     second.adopt(&first.export()).unwrap();
     assert_eq!(first.day(DAY), second.day(DAY));
-    assert!(second.held_import_key("forgotten").is_none());
+    assert!(second.existing_import_key("forgotten").is_none());
     assert_eq!(second.import_key("both").unwrap().0, key.0);
     drop(second);
     assert_eq!(follower.open().unwrap().day(DAY), first.day(DAY));
 }
 
 #[test]
-fn salts_that_are_over_are_not_taken_over_and_garbage_changes_nothing() {
-    let (old, bench) = (Bench::at(MIDNIGHT - 24 * 5), Bench::at(MIDNIGHT));
-    let salts = bench.open().unwrap();
+fn expired_salts_and_invalid_text_are_not_adopted() {
+    let (old, fixture) = (Fixture::at(MIDNIGHT - 24 * 5), Fixture::at(MIDNIGHT));
+    let salts = fixture.open().unwrap();
     let before = salts.export();
     salts.adopt(&old.open().unwrap().export()).unwrap();
     assert_eq!(salts.export(), before);

@@ -1,4 +1,4 @@
-//! Referrer → source → channel, with the campaign that the page's address names.
+//! Derives the source and the channel from the referrer and the campaign in the page URL.
 
 use std::{borrow::Cow, sync::Arc};
 
@@ -7,25 +7,25 @@ use url::Url;
 
 use crate::{
     SiteRules,
-    agents::cut,
-    channel::{Facts, channel, is_paid_medium},
-    enricher::Work,
-    memo::{KnownWay, Memo},
+    agents::truncate,
+    channel::{ChannelInput, channel, is_paid_medium},
+    enricher::StepContext,
+    worker_cache::{CachedAcquisition, WorkerCache},
     page::{Campaign, Click, Page, masked_path},
     site_rules::without_www,
-    sources::{Source, Sources},
+    sources::{TrafficSource, Sources},
 };
 
-/// Bytes of a referrer that are looked at, and kept.
+/// The maximum numbers of bytes of a referrer that are examined and that are stored.
 const REFERRER_BYTES_MAX: usize = 2_000;
-const REFERRER_KEPT_BYTES_MAX: usize = 500;
+const REFERRER_STORED_BYTES_MAX: usize = 500;
 
-pub(crate) fn run(work: &mut Work<'_, '_>) -> Result<(), DropReason> {
-    let site = work.site()?;
-    let page = work.page()?;
-    let referrer = cut(work.hit.referrer.trim(), REFERRER_BYTES_MAX);
+pub(crate) fn run(context: &mut StepContext<'_, '_>) -> Result<(), DropReason> {
+    let site = context.site()?;
+    let page = context.page()?;
+    let referrer = truncate(context.hit.referrer.trim(), REFERRER_BYTES_MAX);
     let campaign = &page.campaign;
-    let hash = work.hash_of(&[
+    let hash = context.cache_key(&[
         referrer.as_bytes(),
         page.hostname.as_bytes(),
         campaign.source.as_bytes(),
@@ -34,39 +34,39 @@ pub(crate) fn run(work: &mut Work<'_, '_>) -> Result<(), DropReason> {
         campaign.content.as_bytes(),
         campaign.term.as_bytes(),
         campaign.link.as_bytes(),
-        &site.stamp.to_le_bytes(),
+        &site.instance_id.to_le_bytes(),
     ]);
-    let is_same = |known: &KnownWay| {
-        known.rules == site.stamp
-            && *known.referrer == *referrer
-            && known.page.hostname == page.hostname
-            && known.page.campaign == *campaign
+    let is_same = |cached: &CachedAcquisition| {
+        cached.rules == site.instance_id
+            && *cached.referrer == *referrer
+            && cached.page.hostname == page.hostname
+            && cached.page.campaign == *campaign
     };
-    if let Some(known) = work.memo.ways.get(hash, is_same) {
-        work.draft.acquisition = Some(known.acquisition.clone());
+    if let Some(cached) = context.cache.acquisitions.get(hash, is_same) {
+        context.builder.acquisition = Some(cached.acquisition.clone());
         return Ok(());
     }
-    let sources = &work.enricher.sources;
-    let referred = Referrer::parse(referrer, &site, &page);
-    let is_spam = |referred: &Referrer| sources.is_spammer(&referred.host);
-    if referred.as_ref().is_some_and(is_spam) {
+    let sources = &context.enricher.sources;
+    let parsed_referrer = Referrer::parse(referrer, &site, &page);
+    let is_spam = |parsed_referrer: &Referrer| sources.is_spammer(&parsed_referrer.host);
+    if parsed_referrer.as_ref().is_some_and(is_spam) {
         return Err(DropReason::SpamReferrer);
     }
-    let acquisition = Arc::new(acquire(sources, campaign, referred));
-    if referrer.len() <= Memo::KEY_BYTES_MAX {
-        let known = KnownWay {
-            rules: site.stamp,
+    let acquisition = Arc::new(build_acquisition(sources, campaign, parsed_referrer));
+    if referrer.len() <= WorkerCache::KEY_BYTES_MAX {
+        let cached = CachedAcquisition {
+            rules: site.instance_id,
             referrer: referrer.into(),
             page,
             acquisition: acquisition.clone(),
         };
-        work.memo.ways.put(hash, known);
+        context.cache.acquisitions.put(hash, cached);
     }
-    work.draft.acquisition = Some(acquisition);
+    context.builder.acquisition = Some(acquisition);
     Ok(())
 }
 
-/// A referring page of somebody else.
+/// An external referring page.
 struct Referrer {
     host: String,
     path: String,
@@ -74,15 +74,15 @@ struct Referrer {
 }
 
 impl Referrer {
-    /// None for nonsense and for the site's own pages: a click within the site is no way of coming to it. What is below
-    /// the site's names, like its blog, is a place of its own unless it is named, too.
+    /// Parses a referrer. Returns `None` for an invalid URL and for the site's own pages, because an internal click is
+    /// not an acquisition. A subdomain, such as the site's blog, counts as external unless it is an alias.
     fn parse(referrer: &str, site: &SiteRules, page: &Page) -> Option<Self> {
         let url = Url::parse(referrer).ok()?;
         let host = url
             .host_str()
             .filter(|host| !host.is_empty())?
             .to_lowercase();
-        if without_www(&host) == page.hostname.as_str() || site.is_named(&host) {
+        if without_www(&host) == page.hostname.as_str() || site.is_exact_host(&host) {
             return None;
         }
         let path = masked_path(url.path());
@@ -90,8 +90,8 @@ impl Referrer {
         Some(Self { host, path, raw })
     }
 
-    /// `example.com/a/b`; the bare host for its front page.
-    fn shown(&self) -> String {
+    /// Returns the form shown in reports: `example.com/a/b`, or only the host for a front page.
+    fn display_name(&self) -> String {
         format!(
             "{}{}",
             without_www(&self.host),
@@ -100,63 +100,63 @@ impl Referrer {
     }
 }
 
-fn acquire(sources: &Sources, campaign: &Campaign, referrer: Option<Referrer>) -> Acquisition {
+fn build_acquisition(sources: &Sources, campaign: &Campaign, referrer: Option<Referrer>) -> Acquisition {
     let host = referrer
         .as_ref()
         .map_or("", |referrer| referrer.host.as_str());
-    let source = source_of(sources, campaign, referrer.as_ref());
+    let source = resolve_source(sources, campaign, referrer.as_ref());
     let named = campaign.named_source();
     let source_text = match (named.as_str(), &source) {
         ("", Some(source)) if host.is_empty() => source.name,
         ("", _) => host,
         (named, _) => named,
     };
-    let channel = channel(Facts {
+    let channel = channel(ChannelInput {
         source: source_text,
         kind: source.map(|source| source.kind),
-        medium: &medium_of(campaign),
+        medium: &resolve_medium(campaign),
         campaign: &campaign.name,
         has_referrer: referrer.is_some() || !campaign.link.is_empty(),
     });
-    let shown_source = match source {
+    let source_name = match source {
         Some(source) => Text::from_static(source.name),
         None if named.is_empty() => Text::from(without_www(host)),
         None => named.clone(),
     };
-    let kept = |text: String| Text::from(cut(&text, REFERRER_KEPT_BYTES_MAX));
+    let truncated = |text: String| Text::from(truncate(&text, REFERRER_STORED_BYTES_MAX));
     Acquisition {
-        referrer: kept(referrer.as_ref().map_or_else(String::new, Referrer::shown)),
-        source: shown_source,
+        referrer: truncated(referrer.as_ref().map_or_else(String::new, Referrer::display_name)),
+        source: source_name,
         channel: Text::from_static(channel),
         utm_source: campaign.source.clone(),
         utm_medium: campaign.medium.clone(),
         utm_campaign: campaign.name.clone(),
         utm_content: campaign.content.clone(),
         utm_term: campaign.term.clone(),
-        raw_referrer: kept(referrer.map_or_else(String::new, |referrer| referrer.raw)),
+        raw_referrer: truncated(referrer.map_or_else(String::new, |referrer| referrer.raw)),
     }
 }
 
-/// What the campaign names, else the referring page, else whose click id the address carries.
-fn source_of(
+/// Returns the source from the campaign, else from the referrer, else from the click id.
+fn resolve_source(
     sources: &Sources,
     campaign: &Campaign,
     referrer: Option<&Referrer>,
-) -> Option<Source> {
+) -> Option<TrafficSource> {
     let named = campaign.named_source();
     if !named.is_empty() {
-        return sources.named(named);
+        return sources.by_name(named);
     }
     if let Some(referrer) = referrer {
-        return sources.of_page(&referrer.host, &referrer.path);
+        return sources.by_page(&referrer.host, &referrer.path);
     }
     match campaign.click? {
-        Click::Paid(name) | Click::Any(name) => sources.named(name),
+        Click::Paid(name) | Click::Any(name) => sources.by_name(name),
     }
 }
 
-/// The campaign's medium; a paid click id makes it a paid one.
-fn medium_of(campaign: &Campaign) -> Cow<'_, str> {
+/// Returns the campaign's medium, or `cpc` if there is a paid click id and the medium is not a paid one.
+fn resolve_medium(campaign: &Campaign) -> Cow<'_, str> {
     let medium = campaign.medium.as_str();
     match campaign.click {
         Some(Click::Paid(_)) if !is_paid_medium(&medium.to_ascii_lowercase()) => {
@@ -169,30 +169,30 @@ fn medium_of(campaign: &Campaign) -> Cow<'_, str> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::{Hit, steps::bench::Bench};
+    use crate::{Hit, steps::fixture::StepFixture};
 
-    fn acquire_from<'a>(bench: &Bench, url: &'a str, referrer: &'a str) -> Arc<Acquisition> {
+    fn acquire_from<'a>(fixture: &StepFixture, url: &'a str, referrer: &'a str) -> Arc<Acquisition> {
         let hit = Hit {
             referrer: referrer.into(),
-            user_agent: bench.browser(),
+            user_agent: fixture.browser(),
             ..Hit::new("example.com", url)
         };
-        bench.enrich(&hit).unwrap().acquisition
+        fixture.enrich(&hit).unwrap().acquisition
     }
 
     #[test]
     fn source_and_channel_come_from_campaign_then_referrer_then_click() {
-        let bench = Bench::new();
-        let check = |query: &str, referrer: &str, expect: [&str; 3]| {
+        let fixture = StepFixture::new();
+        let check = |query: &str, referrer: &str, expected: [&str; 3]| {
             let acquisition =
-                acquire_from(&bench, &format!("https://example.com/{query}"), referrer);
+                acquire_from(&fixture, &format!("https://example.com/{query}"), referrer);
             let found = [
                 &acquisition.source,
                 &acquisition.channel,
                 &acquisition.referrer,
             ]
             .map(|text| text.as_str());
-            assert_eq!(found, expect, "{query} {referrer}");
+            assert_eq!(found, expected, "{query} {referrer}");
         };
         check("", "", ["", "Direct", ""]);
         check("", "-", ["", "Direct", ""]);
@@ -286,15 +286,15 @@ mod tests {
     }
 
     #[test]
-    fn visits_that_spammers_fake_are_dropped_with_their_reason() {
-        let bench = Bench::new();
-        let check = |referrer: &'static str, expect: Result<(), DropReason>| {
+    fn referrer_spam_is_dropped() {
+        let fixture = StepFixture::new();
+        let check = |referrer: &'static str, expected: Result<(), DropReason>| {
             let hit = Hit {
                 referrer: referrer.into(),
-                user_agent: bench.browser(),
+                user_agent: fixture.browser(),
                 ..Hit::new("example.com", "https://example.com/")
             };
-            assert_eq!(bench.enrich(&hit).map(drop), expect, "{referrer}");
+            assert_eq!(fixture.enrich(&hit).map(drop), expected, "{referrer}");
         };
         let spam = Err(DropReason::SpamReferrer);
         check("https://semalt.com/", spam);
@@ -304,10 +304,10 @@ mod tests {
     }
 
     #[test]
-    fn what_is_kept_of_a_referrer_names_nobody() {
-        let bench = Bench::new();
+    fn stored_referrer_has_no_personal_data() {
+        let fixture = StepFixture::new();
         let acquisition = acquire_from(
-            &bench,
+            &fixture,
             "https://example.com/",
             "https://mail.example.net/u/jane@example.net/?session=d41d8cd98f00b204e9800998ecf8427e",
         );
@@ -317,24 +317,24 @@ mod tests {
             "https://mail.example.net/u/[email]/"
         );
         let long = acquire_from(
-            &bench,
+            &fixture,
             "https://example.com/",
             &format!("https://a.example/{}", "x/".repeat(5_000)),
         );
-        assert!(long.raw_referrer.len() <= REFERRER_KEPT_BYTES_MAX);
+        assert!(long.raw_referrer.len() <= REFERRER_STORED_BYTES_MAX);
     }
 
     #[test]
-    fn equal_ways_share_one_allocation() {
-        let bench = Bench::new();
-        let first = acquire_from(&bench, "https://example.com/a", "https://t.co/");
+    fn equal_acquisitions_share_one_allocation() {
+        let fixture = StepFixture::new();
+        let first = acquire_from(&fixture, "https://example.com/a", "https://t.co/");
         assert!(Arc::ptr_eq(
             &first,
-            &acquire_from(&bench, "https://example.com/b", "https://t.co/")
+            &acquire_from(&fixture, "https://example.com/b", "https://t.co/")
         ));
         assert!(!Arc::ptr_eq(
             &first,
-            &acquire_from(&bench, "https://example.com/?utm_term=x", "https://t.co/")
+            &acquire_from(&fixture, "https://example.com/?utm_term=x", "https://t.co/")
         ));
     }
 }

@@ -1,37 +1,37 @@
-//! Tells robots by their user agent; no user agent is a robot's.
+//! Detects bots by their user agent. A missing user agent counts as a bot.
 
 use ringtail_proto::DropReason;
 
-use crate::{agents::Sender, enricher::Work};
+use crate::{agents::AgentKind, enricher::StepContext};
 
-pub(crate) fn run(work: &mut Work<'_, '_>) -> Result<(), DropReason> {
-    if !work.hit.is_tested_for_bots {
+pub(crate) fn run(context: &mut StepContext<'_, '_>) -> Result<(), DropReason> {
+    if !context.hit.is_tested_for_bots {
         return Ok(());
     }
-    match super::user_agent::agent(work).sender {
-        Sender::Person => Ok(()),
-        // An app or a server that has a key for it may send under its own name.
-        Sender::Program if work.hit.is_trusted => Ok(()),
-        Sender::Program | Sender::Robot => Err(DropReason::Bot),
+    match super::user_agent::agent(context).kind {
+        AgentKind::Person => Ok(()),
+        // An app or server with a write key may use its own user agent.
+        AgentKind::Program if context.hit.is_trusted => Ok(()),
+        AgentKind::Program | AgentKind::Robot => Err(DropReason::Bot),
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::{Hit, steps::bench::Bench};
+    use crate::{Hit, steps::fixture::StepFixture};
 
     #[test]
-    fn robots_are_dropped_where_they_are_tested_for() {
-        let bench = Bench::new();
+    fn bots_are_dropped_if_the_check_is_enabled() {
+        let fixture = StepFixture::new();
         let check =
-            |user_agent: &'static str, is_tested_for_bots: bool, expect: Result<(), DropReason>| {
+            |user_agent: &'static str, is_tested_for_bots: bool, expected: Result<(), DropReason>| {
                 let hit = Hit {
                     user_agent: user_agent.into(),
                     is_tested_for_bots,
                     ..Hit::new("example.com", "https://example.com/")
                 };
-                assert_eq!(bench.run(run, &hit).0, expect, "{user_agent}");
+                assert_eq!(fixture.run(run, &hit).0, expected, "{user_agent}");
             };
         let robot = Err(DropReason::Bot);
         check(
@@ -51,15 +51,15 @@ mod tests {
     }
 
     #[test]
-    fn a_program_with_a_key_is_no_robot_and_the_robot_that_it_reports_is_one() {
-        let bench = Bench::new();
-        let check = |user_agent: &'static str, expect: Result<(), DropReason>| {
+    fn program_with_a_key_is_accepted_but_a_forwarded_bot_is_dropped() {
+        let fixture = StepFixture::new();
+        let check = |user_agent: &'static str, expected: Result<(), DropReason>| {
             let hit = Hit {
                 user_agent: user_agent.into(),
                 is_trusted: true,
                 ..Hit::new("example.com", "https://example.com/")
             };
-            assert_eq!(bench.run(run, &hit).0, expect, "{user_agent}");
+            assert_eq!(fixture.run(run, &hit).0, expected, "{user_agent}");
         };
         check("okhttp/4.12.0", Ok(()));
         check("Go-http-client/1.1", Ok(()));

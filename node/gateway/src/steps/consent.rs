@@ -1,16 +1,16 @@
-//! Obeys what the visitor wishes, where the site promised to.
+//! Enforces the visitor's privacy preferences according to the site's settings.
 
 use ringtail_proto::DropReason;
 
-use crate::enricher::Work;
+use crate::enricher::StepContext;
 
-pub(crate) fn run(work: &mut Work<'_, '_>) -> Result<(), DropReason> {
-    let site = work.site()?;
-    let signals = work.hit.signals;
+pub(crate) fn run(context: &mut StepContext<'_, '_>) -> Result<(), DropReason> {
+    let site = context.site()?;
+    let signals = context.hit.signals;
     if site.obeys_do_not_track && signals.do_not_track {
         return Err(DropReason::DoNotTrack);
     }
-    // A visitor who refused is not counted, whatever the site asks for.
+    // A visitor who declined is never counted, even if the site does not require consent.
     match signals.consent {
         Some(false) => Err(DropReason::Consent),
         None if site.requires_consent => Err(DropReason::Consent),
@@ -21,16 +21,16 @@ pub(crate) fn run(work: &mut Work<'_, '_>) -> Result<(), DropReason> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::{Hit, Signals, steps::bench::Bench};
+    use crate::{Hit, PrivacySignals, steps::fixture::StepFixture};
 
     #[test]
-    fn wishes_are_obeyed_where_the_site_promised_to() {
-        let bench = Bench::new();
+    fn privacy_preferences_are_enforced_per_site() {
+        let fixture = StepFixture::new();
         let check = |domain: &str,
                      do_not_track: bool,
                      consent: Option<bool>,
-                     expect: Result<(), DropReason>| {
-            let signals = Signals {
+                     expected: Result<(), DropReason>| {
+            let signals = PrivacySignals {
                 do_not_track,
                 consent,
             };
@@ -38,7 +38,7 @@ mod tests {
                 signals,
                 ..Hit::new(domain, "https://example.com/")
             };
-            assert_eq!(bench.run(run, &hit).0, expect, "{domain} {signals:?}");
+            assert_eq!(fixture.run(run, &hit).0, expected, "{domain} {signals:?}");
         };
         check("example.com", false, None, Ok(()));
         check("example.com", true, None, Ok(()));

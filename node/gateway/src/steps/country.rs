@@ -1,12 +1,12 @@
-//! Looks up the country of the visitor's address. The address itself goes no further than the visitor step.
+//! Looks up the country of the visitor's address. The address itself is last used by the visitor step.
 
 use ringtail_proto::DropReason;
 
-use crate::enricher::Work;
+use crate::enricher::StepContext;
 
-pub(crate) fn run(work: &mut Work<'_, '_>) -> Result<(), DropReason> {
-    if let Some(address) = work.hit.address.filter(|_| work.hit.has_country) {
-        work.draft.place = work.place_of(address);
+pub(crate) fn run(context: &mut StepContext<'_, '_>) -> Result<(), DropReason> {
+    if let Some(address) = context.hit.address.filter(|_| context.hit.has_country) {
+        context.builder.place = context.locate(address);
     }
     Ok(())
 }
@@ -14,21 +14,21 @@ pub(crate) fn run(work: &mut Work<'_, '_>) -> Result<(), DropReason> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::{Hit, steps::bench::Bench};
+    use crate::{Hit, steps::fixture::StepFixture};
 
     #[test]
     fn an_address_becomes_a_country() {
-        let bench = Bench::new();
-        let check = |address: Option<&str>, expect: &str| {
+        let fixture = StepFixture::new();
+        let check = |address: Option<&str>, expected: &str| {
             let address = address.map(|address| address.parse().unwrap());
             let hit = Hit {
                 address,
                 ..Hit::new("example.com", "https://example.com/")
             };
-            let (result, draft) = bench.run(run, &hit);
+            let (result, builder) = fixture.run(run, &hit);
             assert_eq!(
-                (result, draft.place.country.as_str()),
-                (Ok(()), expect),
+                (result, builder.place.country.as_str()),
+                (Ok(()), expected),
                 "{address:?}"
             );
         };

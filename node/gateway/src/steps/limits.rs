@@ -1,4 +1,4 @@
-//! Refuses what is longer than its limit, or lies outside all time.
+//! Drops events with a field that is too long or an implausible time.
 
 use std::borrow::Cow;
 
@@ -6,59 +6,60 @@ use ringtail_proto::{DropReason, UnixMillis};
 
 use crate::{
     Hit,
-    enricher::{Mode, Work},
+    enricher::{EnrichMode, StepContext},
 };
 
-/// Characters of a page: what is kept of its address.
+/// The maximum number of characters in the stored part of a page URL.
 pub(crate) const URL_CHARS_MAX: usize = 2_000;
-/// Characters of an event's name.
+/// The maximum number of characters in an event's name.
 pub(crate) const NAME_CHARS_MAX: usize = 120;
-/// Properties of an event.
+/// The maximum number of properties of an event.
 pub(crate) const PROPERTIES_MAX: usize = 30;
-/// Characters of a property's key.
+/// The maximum number of characters in a property's key.
 pub(crate) const PROPERTY_KEY_CHARS_MAX: usize = 300;
-/// Characters of a property's value.
+/// The maximum number of characters in a property's value.
 pub(crate) const PROPERTY_VALUE_CHARS_MAX: usize = 2_000;
-/// Bytes of an id that a client chose for a visitor or a user.
+/// The maximum number of bytes in a visitor or user id that a client chose.
 pub(crate) const CLIENT_ID_BYTES_MAX: usize = 256;
 
-/// 1995-01-01, before any log worth importing.
+/// The earliest accepted time, 1995-01-01, which is before any log worth importing.
 const EARLIEST: UnixMillis = UnixMillis(788_918_400_000);
-/// Clocks go wrong by hours and zones, not by days.
+/// The maximum time that an event may lie in the future. Clocks are off by hours or time zones, not by days.
 const AHEAD_MS_MAX: i64 = 24 * 3_600_000;
 
-pub(crate) fn run(work: &mut Work<'_, '_>) -> Result<(), DropReason> {
-    let hit = work.hit;
+pub(crate) fn run(context: &mut StepContext<'_, '_>) -> Result<(), DropReason> {
+    let hit = context.hit;
     if hit.name.trim().is_empty() || hit.url.is_empty() {
         return Err(DropReason::Malformed);
     }
     if long_field(hit).is_some() {
         return Err(DropReason::TooLong);
     }
-    // Most of a long address is a query that is not kept.
+    // Most of a long URL is usually a query that is not stored.
     if is_longer(&hit.url, URL_CHARS_MAX) {
-        let page = work.page()?;
+        let page = context.page()?;
         if is_longer(&page.path, URL_CHARS_MAX) || is_longer(&page.hostname, URL_CHARS_MAX) {
             return Err(DropReason::TooLong);
         }
     }
     match hit.time {
         Some(time) if time < EARLIEST => Err(DropReason::AbsurdTime),
-        // Apply takes the receipt for a time that is a little ahead; an import has no receipt to take.
-        Some(time) if time.0 > work.receipt.0.saturating_add(AHEAD_MS_MAX) => {
+        // Apply replaces a time that is slightly ahead with the receive time. An import has no receive time to fall
+        // back on.
+        Some(time) if time.0 > context.received_at.0.saturating_add(AHEAD_MS_MAX) => {
             Err(DropReason::AbsurdTime)
         }
-        None if matches!(work.mode, Mode::Import { .. }) => Err(DropReason::AbsurdTime),
+        None if matches!(context.mode, EnrichMode::Import { .. }) => Err(DropReason::AbsurdTime),
         _ => Ok(()),
     }
 }
 
-/// The field for which an event was dropped, and what is wrong with it; none where no field is at fault.
+/// Returns the field that caused a drop and a description of the problem, or `None` if no field did.
 pub(crate) fn explain(hit: &Hit<'_>, reason: DropReason) -> Option<(&'static str, String)> {
     let (field, message) = match reason {
         DropReason::Malformed if hit.name.trim().is_empty() => ("name", "is required"),
         DropReason::Malformed if hit.url.is_empty() => ("url", "is required"),
-        DropReason::Malformed => ("url", "is not the address of a page"),
+        DropReason::Malformed => ("url", "is not a valid page URL"),
         DropReason::AbsurdTime => ("time", "is before 1995 or more than a day ahead"),
         DropReason::TooLong => {
             let page = || ("url", format!("{URL_CHARS_MAX} characters of a page"));
@@ -70,7 +71,7 @@ pub(crate) fn explain(hit: &Hit<'_>, reason: DropReason) -> Option<(&'static str
     Some((field, message.to_owned()))
 }
 
-/// The first field that is over its limit, and the limit.
+/// Returns the first field that exceeds its limit, and the limit.
 fn long_field(hit: &Hit<'_>) -> Option<(&'static str, String)> {
     let characters = |max: usize| format!("{max} characters");
     let is_long_id =
@@ -100,7 +101,8 @@ fn long_field(hit: &Hit<'_>) -> Option<(&'static str, String)> {
     long_id.map(|(field, _)| (field, format!("{CLIENT_ID_BYTES_MAX} bytes")))
 }
 
-/// Counts characters only where bytes do not decide.
+/// Returns true if the text has more than `chars_max` characters. Counts them only if the byte length exceeds the
+/// limit.
 pub(crate) fn is_longer(text: &str, chars_max: usize) -> bool {
     text.len() > chars_max && text.chars().count() > chars_max
 }
@@ -108,15 +110,15 @@ pub(crate) fn is_longer(text: &str, chars_max: usize) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::steps::bench::{Bench, NOW};
+    use crate::steps::fixture::{StepFixture, NOW};
 
     #[test]
-    fn what_is_over_its_limit_is_dropped_and_what_is_at_it_passes() {
-        let bench = Bench::new();
-        let check = |change: &dyn Fn(&mut Hit<'_>), expect: Result<(), DropReason>| {
+    fn values_at_the_limit_pass_and_larger_ones_are_dropped() {
+        let fixture = StepFixture::new();
+        let check = |change: &dyn Fn(&mut Hit<'_>), expected: Result<(), DropReason>| {
             let mut hit = Hit::new("example.com", "https://example.com/");
             change(&mut hit);
-            assert_eq!(bench.run(run, &hit).0, expect, "{hit:?}");
+            assert_eq!(fixture.run(run, &hit).0, expected, "{hit:?}");
         };
         let page = |chars: usize| {
             format!(
@@ -129,7 +131,7 @@ mod tests {
             &|hit| hit.url = page(2_000).into(),
             Err(DropReason::TooLong),
         );
-        // A query that is thrown away may be long, one that the site keeps may not.
+        // A discarded query may be long, but a stored one may not.
         let query = |name: &str| format!("https://example.com/?{name}={}", "a ".repeat(9_000));
         check(&|hit| hit.url = query("state").into(), Ok(()));
         check(&|hit| hit.url = query("q").into(), Err(DropReason::TooLong));
@@ -168,7 +170,7 @@ mod tests {
             &|hit| hit.user_id = Some("u".repeat(257).into()),
             Err(DropReason::TooLong),
         );
-        for (time, expect) in [
+        for (time, expected) in [
             (NOW.0, Ok(())),
             (NOW.0 - 400 * 86_400_000, Ok(())),
             (NOW.0 + 86_400_000, Ok(())),
@@ -177,7 +179,7 @@ mod tests {
             (i64::MIN, Err(DropReason::AbsurdTime)),
             (i64::MAX, Err(DropReason::AbsurdTime)),
         ] {
-            check(&|hit| hit.time = Some(UnixMillis(time)), expect);
+            check(&|hit| hit.time = Some(UnixMillis(time)), expected);
         }
     }
 }

@@ -1,25 +1,25 @@
-//! Checks that the page belongs to the site, where the site asks for it.
+//! Checks that the page belongs to the site, if the site has the origin check enabled.
 
 use ringtail_proto::DropReason;
 
-use crate::enricher::Work;
+use crate::enricher::StepContext;
 
-pub(crate) fn run(work: &mut Work<'_, '_>) -> Result<(), DropReason> {
-    let site = work.site()?;
+pub(crate) fn run(context: &mut StepContext<'_, '_>) -> Result<(), DropReason> {
+    let site = context.site()?;
     if !site.checks_origin {
         return Ok(());
     }
-    let page = work.page()?;
-    // Pages from files and sandboxed frames say `null`; their address has no host of the site either.
+    let page = context.page()?;
+    // Local files and sandboxed frames send the origin `null`, and their URL is not on the site's hosts either.
     let is_foreign = |host: &str| !site.owns_host(host);
-    let origin = work.hit.origin;
+    let origin = context.hit.origin;
     if is_foreign(&page.hostname) || (!origin.is_empty() && is_foreign(&host_of_origin(origin))) {
         return Err(DropReason::Origin);
     }
     Ok(())
 }
 
-/// `https://example.com:8443` → `example.com`.
+/// Returns the host of an origin: `example.com` for `https://example.com:8443`.
 fn host_of_origin(origin: &str) -> String {
     let rest = origin.split_once("://").map_or(origin, |(_, rest)| rest);
     let host = match rest.rsplit_once(':') {
@@ -32,18 +32,18 @@ fn host_of_origin(origin: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::{Hit, steps::bench::Bench};
+    use crate::{Hit, steps::fixture::StepFixture};
 
     #[test]
-    fn pages_of_others_are_dropped_where_the_site_asks_for_it() {
-        let bench = Bench::new();
+    fn foreign_pages_are_dropped_if_the_site_checks_origins() {
+        let fixture = StepFixture::new();
         let check =
-            |domain: &str, url: &str, origin: &'static str, expect: Result<(), DropReason>| {
+            |domain: &str, url: &str, origin: &'static str, expected: Result<(), DropReason>| {
                 let hit = Hit {
                     origin,
                     ..Hit::new(domain, url)
                 };
-                assert_eq!(bench.run(run, &hit).0, expect, "{domain} {url} {origin}");
+                assert_eq!(fixture.run(run, &hit).0, expected, "{domain} {url} {origin}");
             };
         let foreign = Err(DropReason::Origin);
         check("strict.example", "https://strict.example/", "", Ok(()));

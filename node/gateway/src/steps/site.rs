@@ -2,25 +2,25 @@
 
 use ringtail_proto::DropReason;
 
-use crate::enricher::Work;
+use crate::enricher::StepContext;
 
-pub(crate) fn run(work: &mut Work<'_, '_>) -> Result<(), DropReason> {
-    let domain = work.hit.domain;
-    let rules = match &work.memo.site {
-        // The events of a batch are mostly of one site.
+pub(crate) fn run(context: &mut StepContext<'_, '_>) -> Result<(), DropReason> {
+    let domain = context.hit.domain;
+    let rules = match &context.cache.site {
+        // The events of a batch usually belong to one site.
         Some((known, rules)) if **known == *domain => rules.clone(),
         _ => {
-            let rules = work
+            let rules = context
                 .enricher
                 .sites
                 .rules(domain)
                 .ok_or(DropReason::UnknownSite)?;
-            work.memo.site = Some((domain.into(), rules.clone()));
+            context.cache.site = Some((domain.into(), rules.clone()));
             rules
         }
     };
     let is_paused = rules.is_paused;
-    work.draft.site = Some(rules);
+    context.builder.site = Some(rules);
     if is_paused {
         Err(DropReason::Paused)
     } else {
@@ -31,14 +31,14 @@ pub(crate) fn run(work: &mut Work<'_, '_>) -> Result<(), DropReason> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::{Hit, steps::bench::Bench};
+    use crate::{Hit, steps::fixture::StepFixture};
 
     #[test]
     fn a_site_is_found_by_any_of_its_domains_unless_paused() {
-        let bench = Bench::new();
-        let check = |domain: &str, expect: Result<(), DropReason>| {
+        let fixture = StepFixture::new();
+        let check = |domain: &str, expected: Result<(), DropReason>| {
             let hit = Hit::new(domain, "https://example.com/");
-            assert_eq!(bench.run(run, &hit).0, expect, "{domain}");
+            assert_eq!(fixture.run(run, &hit).0, expected, "{domain}");
         };
         check("example.com", Ok(()));
         check("EXAMPLE.com", Ok(()));

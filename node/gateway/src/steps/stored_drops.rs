@@ -1,21 +1,21 @@
-//! Keeps what is stored of dropped events within the site's budget, so that robots cannot fill its log. An import has none:
-//! its past comes once, and robots that are taken for people by a later rule have to be all there.
+//! Limits the rate at which dropped events are stored, so that bots cannot fill a site's log. Imports are exempt: they
+//! run once, and all their bot events must be available if a later rule reclassifies them as people.
 
 use ringtail_proto::DropReason;
 
-use crate::enricher::{Mode, Work};
+use crate::enricher::{EnrichMode, StepContext};
 
-pub(crate) fn run(work: &mut Work<'_, '_>) -> Result<(), DropReason> {
-    let Some(reason) = work.draft.dropped else {
+pub(crate) fn run(context: &mut StepContext<'_, '_>) -> Result<(), DropReason> {
+    let Some(reason) = context.builder.dropped else {
         return Ok(());
     };
-    if matches!(work.mode, Mode::Import { .. }) {
+    if matches!(context.mode, EnrichMode::Import { .. }) {
         return Ok(());
     }
-    let site = work.site()?;
-    let rate = work.enricher.settings.stored_drops_rate;
-    site.stored_drops.take(rate, work.receipt, 1).map_err(|_| {
-        work.enricher.counters.stored_drop_shed(site.id());
+    let site = context.site()?;
+    let rate = context.enricher.settings.stored_drops_rate;
+    site.stored_drops.take(rate, context.received_at, 1).map_err(|_| {
+        context.enricher.counters.stored_drop_shed(site.id());
         reason
     })
 }
@@ -27,26 +27,26 @@ mod tests {
     use ringtail_proto::SiteId;
 
     use super::*;
-    use crate::{Hit, steps::bench::Bench};
+    use crate::{Hit, steps::fixture::StepFixture};
 
     #[test]
-    fn dropped_events_travel_on_within_the_budget() {
-        let bench = Bench::new();
+    fn dropped_events_are_stored_within_the_budget() {
+        let fixture = StepFixture::new();
         let robot = Hit {
             user_agent: "curl/8.5.0".into(),
             ..Hit::new("example.com", "https://example.com/")
         };
-        let budget = bench.enricher.settings.stored_drops_rate.burst_events;
+        let budget = fixture.enricher.settings.stored_drops_rate.burst_events;
         for _ in 0..budget {
-            assert_eq!(bench.enrich(&robot).unwrap().dropped, Some(DropReason::Bot));
+            assert_eq!(fixture.enrich(&robot).unwrap().dropped, Some(DropReason::Bot));
         }
-        assert_eq!(bench.enrich(&robot).unwrap_err(), DropReason::Bot);
-        let shed = bench.enricher.counters.drops_not_kept();
+        assert_eq!(fixture.enrich(&robot).unwrap_err(), DropReason::Bot);
+        let shed = fixture.enricher.counters.drops_not_stored();
         assert_eq!(shed, BTreeMap::from([(SiteId(1), 1)]));
         let person = Hit {
-            user_agent: bench.browser(),
+            user_agent: fixture.browser(),
             ..robot
         };
-        assert_eq!(bench.enrich(&person).unwrap().dropped, None);
+        assert_eq!(fixture.enrich(&person).unwrap().dropped, None);
     }
 }

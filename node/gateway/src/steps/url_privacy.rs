@@ -1,30 +1,30 @@
-//! Cuts the page's address to what may be kept: see [`crate::page`].
+//! Reduces the page URL to the parts that may be stored; see [`crate::page`].
 
 use ringtail_proto::DropReason;
 
-use crate::enricher::Work;
+use crate::enricher::StepContext;
 
-pub(crate) fn run(work: &mut Work<'_, '_>) -> Result<(), DropReason> {
-    work.page().map(drop)
+pub(crate) fn run(context: &mut StepContext<'_, '_>) -> Result<(), DropReason> {
+    context.page().map(drop)
 }
 
 #[cfg(test)]
 mod tests {
-    use crate::{Hit, steps::bench::Bench};
+    use crate::{Hit, steps::fixture::StepFixture};
 
     #[test]
-    fn the_event_carries_the_cut_address() {
-        let bench = Bench::new();
-        let check = |url: &str, expect: Option<(&str, &str)>| {
+    fn event_has_the_reduced_url() {
+        let fixture = StepFixture::new();
+        let check = |url: &str, expected: Option<(&str, &str)>| {
             let hit = Hit {
-                user_agent: bench.browser(),
+                user_agent: fixture.browser(),
                 ..Hit::new("example.com", url)
             };
-            let event = bench.enrich(&hit).ok();
+            let event = fixture.enrich(&hit).ok();
             let found = event
                 .as_ref()
                 .map(|event| (event.hostname.as_str(), event.page.as_str()));
-            assert_eq!(found, expect, "{url}");
+            assert_eq!(found, expected, "{url}");
         };
         check(
             "https://Example.com/a?token=1&q=shoes#x",

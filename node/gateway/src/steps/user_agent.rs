@@ -1,76 +1,77 @@
-//! Names browser, system, device, screen and language.
+//! Determines the browser, operating system, device, screen class and language.
 
 use std::sync::Arc;
 
 use ringtail_proto::{ClientInfo, DropReason, Text};
 
 use crate::{
-    agents::{Agent, cut, device::screen_class},
-    enricher::Work,
-    memo::{KnownClient, Memo},
+    agents::{Agent, truncate, device::screen_class},
+    enricher::StepContext,
+    worker_cache::{CachedClient, WorkerCache},
 };
 
-/// Bytes of a language tag; `zh-Hant-TW` has ten.
+/// The maximum number of bytes in a language tag; `zh-Hant-TW` has ten.
 const LANGUAGE_BYTES_MAX: usize = 20;
 
-pub(crate) fn run(work: &mut Work<'_, '_>) -> Result<(), DropReason> {
-    agent(work);
+pub(crate) fn run(context: &mut StepContext<'_, '_>) -> Result<(), DropReason> {
+    agent(context);
     Ok(())
 }
 
-/// The hit's user agent; the first to ask also names the client, in its screen and language.
-pub(super) fn agent(work: &mut Work<'_, '_>) -> Arc<Agent> {
-    if let Some(agent) = &work.draft.agent {
+/// Returns the hit's parsed user agent. The first call also sets the event's client, including the screen class and
+/// language.
+pub(super) fn agent(context: &mut StepContext<'_, '_>) -> Arc<Agent> {
+    if let Some(agent) = &context.builder.agent {
         return Arc::clone(agent);
     }
-    let hit = work.hit;
+    let hit = context.hit;
     let user_agent = hit.user_agent.as_ref();
     let language = first_language(&hit.language);
     let screen = screen_class(hit.screen_width);
-    let hash = work.hash_of(&[
+    let hash = context.cache_key(&[
         user_agent.as_bytes(),
         language.as_bytes(),
         screen.as_bytes(),
     ]);
-    let found = work.memo.clients.get(hash, |known| {
-        known.user_agent.as_str() == user_agent
-            && known.language.as_str() == language
-            && known.screen == screen
+    let found = context.cache.clients.get(hash, |cached| {
+        cached.user_agent.as_str() == user_agent
+            && cached.language.as_str() == language
+            && cached.screen == screen
     });
     let (agent, client) = match found {
         Some(found) => (Arc::clone(&found.agent), Arc::clone(&found.client)),
-        None => recognise(work, hash, user_agent, language, screen),
+        None => recognise(context, hash, user_agent, language, screen),
     };
-    work.draft.client = client;
-    work.draft.agent = Some(Arc::clone(&agent));
+    context.builder.client = client;
+    context.builder.agent = Some(Arc::clone(&agent));
     agent
 }
 
 fn recognise(
-    work: &mut Work<'_, '_>,
+    context: &mut StepContext<'_, '_>,
     hash: u64,
     user_agent: &str,
     language: &str,
     screen: &'static str,
 ) -> (Arc<Agent>, Arc<ClientInfo>) {
-    let agents = &work.enricher.agents;
+    let agents = &context.enricher.agents;
     let agent = agents.agent(user_agent);
-    let language = work.memo.text(work.enricher.seed, language);
+    let language = context.cache.intern(context.enricher.seed, language);
     let client = agents.client(&agent, screen, &language);
-    if user_agent.len() <= Memo::KEY_BYTES_MAX {
-        let known = KnownClient {
+    if user_agent.len() <= WorkerCache::KEY_BYTES_MAX {
+        let cached = CachedClient {
             user_agent: Text::from(user_agent),
             language,
             screen,
             agent: Arc::clone(&agent),
             client: Arc::clone(&client),
         };
-        work.memo.clients.put(hash, known);
+        context.cache.clients.put(hash, cached);
     }
     (agent, client)
 }
 
-/// `de-DE,de;q=0.9` → `de-DE`.
+/// Returns the first language of a header: `de-DE` for `de-DE,de;q=0.9`.
 fn first_language(header: &str) -> &str {
     let first = header.split([',', ';']).next().unwrap_or_default().trim();
     let is_tag = !first.is_empty()
@@ -78,7 +79,7 @@ fn first_language(header: &str) -> &str {
             .bytes()
             .all(|letter| letter.is_ascii_alphanumeric() || letter == b'-');
     if is_tag {
-        cut(first, LANGUAGE_BYTES_MAX)
+        truncate(first, LANGUAGE_BYTES_MAX)
     } else {
         ""
     }
@@ -87,19 +88,19 @@ fn first_language(header: &str) -> &str {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::{Hit, steps::bench::Bench};
+    use crate::{Hit, steps::fixture::StepFixture};
 
     #[test]
     fn equal_clients_share_one_allocation_and_others_do_not() {
-        let bench = Bench::new();
+        let fixture = StepFixture::new();
         let client = |language: &'static str, screen_width: u32| {
             let hit = Hit {
-                user_agent: bench.browser(),
+                user_agent: fixture.browser(),
                 language: language.into(),
                 screen_width,
                 ..Hit::new("example.com", "https://example.com/")
             };
-            bench.enrich(&hit).unwrap().client
+            fixture.enrich(&hit).unwrap().client
         };
         let first = client("de-DE,de;q=0.9", 390);
         assert_eq!(
@@ -114,7 +115,7 @@ mod tests {
     #[test]
     fn the_first_language_counts() {
         let check =
-            |header: &str, expect: &str| assert_eq!(first_language(header), expect, "{header}");
+            |header: &str, expected: &str| assert_eq!(first_language(header), expected, "{header}");
         check("en-US", "en-US");
         check("en-US,en;q=0.5", "en-US");
         check("fr;q=0.9", "fr");

@@ -1,4 +1,4 @@
-//! Gives the visitor a hash in place of whatever could name them.
+//! Replaces the data that could identify a visitor with a hash.
 
 use std::{hash::Hasher, net::IpAddr};
 
@@ -7,66 +7,67 @@ use siphasher::sip128::{Hasher128, SipHasher13};
 
 use crate::{
     SiteRules,
-    enricher::{Mode, Work},
+    enricher::{EnrichMode, StepContext},
     salts::Secret,
 };
 
-pub(crate) fn run(work: &mut Work<'_, '_>) -> Result<(), DropReason> {
-    let site = work.site()?;
-    let named = work
+pub(crate) fn run(context: &mut StepContext<'_, '_>) -> Result<(), DropReason> {
+    let site = context.site()?;
+    let client_id = context
         .hit
         .visitor
         .as_deref()
         .filter(|visitor| !visitor.is_empty());
-    let agent = work.draft.agent.as_ref().map_or(0, |agent| agent.digest);
-    let address = work.hit.address;
-    match (work.mode, named) {
-        (Mode::Live, None) => {}
-        (Mode::Live, Some(visitor)) => {
-            work.draft.visitor = of_client_id(site.id, site.sketch_key, visitor);
+    let agent = context.builder.agent.as_ref().map_or(0, |agent| agent.digest);
+    let address = context.hit.address;
+    match (context.mode, client_id) {
+        (EnrichMode::Live, None) => {}
+        (EnrichMode::Live, Some(visitor)) => {
+            context.builder.visitor = hash_client_id(site.id, site.sketch_key, visitor);
             return Ok(());
         }
-        (Mode::Import { key, previous }, named) => {
-            let under = |key: &Secret| match named {
-                Some(visitor) => of_text(key, visitor),
-                None => of_trace(key, &site, address, agent),
+        (EnrichMode::Import { key, previous }, client_id) => {
+            let hash_with = |key: &Secret| match client_id {
+                Some(visitor) => hash_text(key, visitor),
+                None => hash_address_and_agent(key, &site, address, agent),
             };
-            (work.draft.visitor, work.draft.visitor_previous) = (under(key), previous.map(under));
+            (context.builder.visitor, context.builder.visitor_previous) = (hash_with(key), previous.map(hash_with));
             return Ok(());
         }
     }
-    let day = site.local_day(work.receipt);
-    // Without its salt (the clock left all that is due) no day can be told from another, which is still no name.
-    let salt = work.enricher.salts.day(day).unwrap_or_default();
-    work.draft.visitor = of_trace(&salt, &site, address, agent);
-    // A visit over midnight stays one.
-    work.draft.visitor_previous = work
+    let day = site.local_day(context.received_at);
+    // The salt is missing only if the clock has jumped out of the valid range. Hashes then do not change daily, but
+    // still contain no identity.
+    let salt = context.enricher.salts.day(day).unwrap_or_default();
+    context.builder.visitor = hash_address_and_agent(&salt, &site, address, agent);
+    // The previous day's hash lets a visit continue across midnight.
+    context.builder.visitor_previous = context
         .enricher
         .salts
         .day(day - 1)
-        .map(|salt| of_trace(&salt, &site, address, agent));
+        .map(|salt| hash_address_and_agent(&salt, &site, address, agent));
     Ok(())
 }
 
-/// The visitor that live events with a client's id are of. Lasts as long as that id does; keyed, so that ids cannot be
-/// guessed back from hashes without the site's key.
+/// Returns the visitor id of live events that have a client-supplied id. It is stable for as long as that id is. The
+/// hash is keyed, so ids cannot be guessed from it without the site's key.
 #[must_use]
-pub fn of_client_id(site: SiteId, sketch_key: u64, visitor: &str) -> VisitorId {
+pub fn hash_client_id(site: SiteId, sketch_key: u64, visitor: &str) -> VisitorId {
     let mut key = Secret::default();
     let (low, high) = key.split_at_mut(8);
     low.copy_from_slice(&sketch_key.to_le_bytes());
     high.copy_from_slice(&site.0.to_le_bytes());
-    of_text(&key, visitor)
+    hash_text(&key, visitor)
 }
 
-fn of_text(key: &Secret, text: &str) -> VisitorId {
+fn hash_text(key: &Secret, text: &str) -> VisitorId {
     let mut hasher = SipHasher13::new_with_key(key);
     hasher.write(text.as_bytes());
-    shortened(&hasher)
+    to_visitor_id(&hasher)
 }
 
-/// Address and user agent under a secret that will be forgotten.
-fn of_trace(secret: &Secret, site: &SiteRules, address: Option<IpAddr>, agent: u128) -> VisitorId {
+/// Hashes the address and user agent with a secret that will expire.
+fn hash_address_and_agent(secret: &Secret, site: &SiteRules, address: Option<IpAddr>, agent: u128) -> VisitorId {
     let mut hasher = SipHasher13::new_with_key(secret);
     hasher.write_u64(site.id.0);
     match address {
@@ -75,11 +76,11 @@ fn of_trace(secret: &Secret, site: &SiteRules, address: Option<IpAddr>, agent: u
         None => hasher.write_u8(0),
     }
     hasher.write_u128(agent);
-    shortened(&hasher)
+    to_visitor_id(&hasher)
 }
 
-/// 64 of 128 bits; never 0, which stands for nobody.
-fn shortened(hasher: &SipHasher13) -> VisitorId {
+/// Takes 64 of the 128 bits. The result is never 0, which means no visitor.
+fn to_visitor_id(hasher: &SipHasher13) -> VisitorId {
     VisitorId(hasher.finish128().h1.max(1))
 }
 
@@ -87,59 +88,59 @@ fn shortened(hasher: &SipHasher13) -> VisitorId {
 mod tests {
     use crate::{
         Hit,
-        steps::bench::{Bench, NOW},
+        steps::fixture::{StepFixture, NOW},
     };
 
-    fn hit<'a>(bench: &Bench, domain: &'a str, address: &str) -> Hit<'a> {
+    fn hit<'a>(fixture: &StepFixture, domain: &'a str, address: &str) -> Hit<'a> {
         Hit {
-            user_agent: bench.browser(),
+            user_agent: fixture.browser(),
             address: Some(address.parse().unwrap()),
             ..Hit::new(domain, "https://example.com/")
         }
     }
 
     #[test]
-    fn a_visitor_is_one_within_a_site_and_a_day() {
-        let bench = Bench::new();
-        let visitor = |hit: &Hit<'_>| bench.enrich(hit).unwrap().visitor;
-        let first = visitor(&hit(&bench, "example.com", "192.0.2.1"));
-        assert_eq!(first, visitor(&hit(&bench, "example.com", "192.0.2.1")));
-        assert_ne!(first, visitor(&hit(&bench, "example.com", "192.0.2.2")));
-        assert_ne!(first, visitor(&hit(&bench, "other.example", "192.0.2.1")));
+    fn visitor_id_is_stable_within_a_site_and_a_day() {
+        let fixture = StepFixture::new();
+        let visitor = |hit: &Hit<'_>| fixture.enrich(hit).unwrap().visitor;
+        let first = visitor(&hit(&fixture, "example.com", "192.0.2.1"));
+        assert_eq!(first, visitor(&hit(&fixture, "example.com", "192.0.2.1")));
+        assert_ne!(first, visitor(&hit(&fixture, "example.com", "192.0.2.2")));
+        assert_ne!(first, visitor(&hit(&fixture, "other.example", "192.0.2.1")));
         let other_agent = Hit {
             user_agent: "Mozilla/5.0 (X11; Linux x86_64; rv:128.0) Gecko/20100101 Firefox/128.0"
                 .into(),
-            ..hit(&bench, "example.com", "192.0.2.1")
+            ..hit(&fixture, "example.com", "192.0.2.1")
         };
         assert_ne!(first, visitor(&other_agent));
     }
 
     #[test]
-    fn yesterdays_hash_rides_along_until_its_salt_is_deleted() {
-        let bench = Bench::new();
-        let event = bench
-            .enrich(&hit(&bench, "example.com", "192.0.2.1"))
+    fn previous_hash_is_included_until_its_salt_is_deleted() {
+        let fixture = StepFixture::new();
+        let event = fixture
+            .enrich(&hit(&fixture, "example.com", "192.0.2.1"))
             .unwrap();
-        bench.set_now(NOW.0 + 86_400_000);
-        let next = bench
-            .enrich(&hit(&bench, "example.com", "192.0.2.1"))
+        fixture.set_now(NOW.0 + 86_400_000);
+        let next = fixture
+            .enrich(&hit(&fixture, "example.com", "192.0.2.1"))
             .unwrap();
         assert_eq!(next.visitor_previous, Some(event.visitor));
         assert_ne!(next.visitor, event.visitor);
-        // In UTC the salt of yesterday ends at 14:00.
-        let noon = NOW.0.div_euclid(86_400_000) * 86_400_000;
-        bench.set_now(noon + 14 * 3_600_000 - 1);
+        // In UTC, yesterday's salt is deleted at 14:00.
+        let midnight = NOW.0.div_euclid(86_400_000) * 86_400_000;
+        fixture.set_now(midnight + 14 * 3_600_000 - 1);
         assert!(
-            bench
-                .enrich(&hit(&bench, "example.com", "192.0.2.1"))
+            fixture
+                .enrich(&hit(&fixture, "example.com", "192.0.2.1"))
                 .unwrap()
                 .visitor_previous
                 .is_some()
         );
-        bench.set_now(noon + 14 * 3_600_000);
+        fixture.set_now(midnight + 14 * 3_600_000);
         assert_eq!(
-            bench
-                .enrich(&hit(&bench, "example.com", "192.0.2.1"))
+            fixture
+                .enrich(&hit(&fixture, "example.com", "192.0.2.1"))
                 .unwrap()
                 .visitor_previous,
             None
@@ -147,23 +148,23 @@ mod tests {
     }
 
     #[test]
-    fn a_clients_own_id_lasts_and_needs_no_previous_one() {
-        let bench = Bench::new();
+    fn client_supplied_id_is_stable_and_has_no_previous_hash() {
+        let fixture = StepFixture::new();
         let with_id = |address: &str| Hit {
             visitor: Some("user-1".into()),
-            ..hit(&bench, "example.com", address)
+            ..hit(&fixture, "example.com", address)
         };
-        let first = bench.enrich(&with_id("192.0.2.1")).unwrap();
-        bench.set_now(NOW.0 + 10 * 86_400_000);
-        let later = bench.enrich(&with_id("192.0.2.9")).unwrap();
+        let first = fixture.enrich(&with_id("192.0.2.1")).unwrap();
+        fixture.set_now(NOW.0 + 10 * 86_400_000);
+        let later = fixture.enrich(&with_id("192.0.2.9")).unwrap();
         assert_eq!(
             (first.visitor, first.visitor_previous),
             (later.visitor, None)
         );
         let elsewhere = Hit {
             visitor: Some("user-1".into()),
-            ..hit(&bench, "other.example", "192.0.2.1")
+            ..hit(&fixture, "other.example", "192.0.2.1")
         };
-        assert_ne!(bench.enrich(&elsewhere).unwrap().visitor, first.visitor);
+        assert_ne!(fixture.enrich(&elsewhere).unwrap().visitor, first.visitor);
     }
 }

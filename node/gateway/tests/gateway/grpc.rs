@@ -9,13 +9,13 @@ use tonic::{
     transport::{Channel, Server},
 };
 
-use crate::support::{BROWSER, World};
+use crate::support::{BROWSER, TestGateway};
 
-async fn start(world: &World) -> (CollectorClient<Channel>, oneshot::Sender<()>) {
+async fn start(harness: &TestGateway) -> (CollectorClient<Channel>, oneshot::Sender<()>) {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let address = listener.local_addr().unwrap();
     let (stop, stopped) = oneshot::channel::<()>();
-    let server = Server::builder().add_service(CollectorService::server(world.gateway.clone()));
+    let server = Server::builder().add_service(CollectorService::server(harness.gateway.clone()));
     tokio::spawn(
         server.serve_with_incoming_shutdown(TcpListenerStream::new(listener), async {
             drop(stopped.await)
@@ -50,24 +50,24 @@ fn with_key<T>(message: T, key: &str) -> Request<T> {
 
 #[tokio::test]
 async fn events_that_wait_for_a_quorum_are_pending() {
-    let world = World::new();
-    world
+    let harness = TestGateway::new();
+    harness
         .sink
         .is_spooling
         .store(true, std::sync::atomic::Ordering::Relaxed);
-    let (mut client, stop) = start(&world).await;
+    let (mut client, stop) = start(&harness).await;
     let request = CollectRequest {
         site: "example.com".into(),
         events: vec![view("a"), view("b")],
         sequence: 7,
     };
-    let answer = client
+    let response = client
         .collect(with_key(request.clone(), "writer"))
         .await
         .unwrap()
         .into_inner();
     assert_eq!(
-        (answer.accepted, answer.duplicate, answer.pending),
+        (response.accepted, response.duplicate, response.pending),
         (0, 0, 2)
     );
     let stream = tokio_stream::iter([request]);
@@ -79,8 +79,8 @@ async fn events_that_wait_for_a_quorum_are_pending() {
 
 #[tokio::test]
 async fn a_batch_is_counted_and_its_drops_are_named() {
-    let world = World::new();
-    let (mut client, stop) = start(&world).await;
+    let harness = TestGateway::new();
+    let (mut client, stop) = start(&harness).await;
     let revenue = |amount: &str| {
         Some(Revenue {
             amount: amount.into(),
@@ -114,16 +114,16 @@ async fn a_batch_is_counted_and_its_drops_are_named() {
         events,
         sequence: 7,
     };
-    let answer = client
+    let response = client
         .collect(with_key(request, "writer"))
         .await
         .unwrap()
         .into_inner();
     assert_eq!(
-        (answer.accepted, answer.duplicate, answer.pending),
+        (response.accepted, response.duplicate, response.pending),
         (2, 0, 0)
     );
-    let dropped: Vec<_> = answer
+    let dropped: Vec<_> = response
         .dropped
         .iter()
         .map(|drop| (drop.position, drop.reason.as_str(), drop.error.as_str()))
@@ -131,18 +131,18 @@ async fn a_batch_is_counted_and_its_drops_are_named() {
     assert_eq!(
         dropped,
         [
-            (2, "malformed", "id: is not of 16 bytes"),
+            (2, "malformed", "id: must be 16 bytes long"),
             (
                 3,
                 "absurd_time",
                 "time: is before 1995 or more than a day ahead"
             ),
-            (4, "malformed", "ip: is not an address")
+            (4, "malformed", "ip: must be an IP address")
         ]
     );
-    let left_out = &answer.left_out[0];
-    assert_eq!((left_out.position, left_out.parts.len()), (1, 1));
-    let events = world.sink.events.lock().unwrap();
+    let ignored_fields = &response.left_out[0];
+    assert_eq!((ignored_fields.position, ignored_fields.parts.len()), (1, 1));
+    let events = harness.sink.events.lock().unwrap();
     let revenue = |event: &ringtail_proto::Event| event.revenue.map(|money| money.amount_micros);
     assert_eq!(events[0].1.geo.country.as_str(), "US");
     assert_eq!(revenue(&events[0].1), Some(12_500_000));
@@ -151,16 +151,16 @@ async fn a_batch_is_counted_and_its_drops_are_named() {
 }
 
 #[tokio::test]
-async fn a_wrong_key_or_site_is_refused() {
-    let world = World::new();
-    let (mut client, stop) = start(&world).await;
+async fn wrong_key_or_site_is_rejected() {
+    let harness = TestGateway::new();
+    let (mut client, stop) = start(&harness).await;
     let request = |site: &str| CollectRequest {
         site: site.into(),
         events: vec![view("a")],
         sequence: 1,
     };
-    let code = |answer: Result<_, tonic::Status>| {
-        answer.map(|_: tonic::Response<_>| ()).unwrap_err().code()
+    let code = |response: Result<_, tonic::Status>| {
+        response.map(|_: tonic::Response<_>| ()).unwrap_err().code()
     };
     assert_eq!(
         code(
@@ -182,14 +182,14 @@ async fn a_wrong_key_or_site_is_refused() {
         code(client.collect(request("nobody.example")).await),
         Code::NotFound
     );
-    assert_eq!(world.sink.count(), 0);
+    assert_eq!(harness.sink.count(), 0);
     drop(stop);
 }
 
 #[tokio::test]
 async fn a_stream_acknowledges_each_batch_by_its_sequence() {
-    let world = World::with(|settings| settings.stream_batches_max = 4);
-    let (mut client, stop) = start(&world).await;
+    let harness = TestGateway::with(|settings| settings.stream_batches_max = 4);
+    let (mut client, stop) = start(&harness).await;
     let requests = (0..100_u64).map(|sequence| CollectRequest {
         site: if sequence == 50 {
             "nobody.example".into()
@@ -200,13 +200,13 @@ async fn a_stream_acknowledges_each_batch_by_its_sequence() {
         sequence,
     });
     let requests: Vec<_> = requests.collect();
-    let answers = client
+    let responses = client
         .collect_stream(with_key(tokio_stream::iter(requests), "writer"))
         .await
         .unwrap();
-    let mut answers = answers.into_inner();
+    let mut responses = responses.into_inner();
     let mut durable = vec![None; 100];
-    while let Some(ack) = answers.message().await.unwrap() {
+    while let Some(ack) = responses.message().await.unwrap() {
         let failure = ack.failure.map(|failure| failure.kind);
         assert!(
             durable[ack.sequence as usize]
@@ -214,22 +214,22 @@ async fn a_stream_acknowledges_each_batch_by_its_sequence() {
                 .is_none()
         );
     }
-    for (sequence, answer) in durable.into_iter().enumerate() {
-        let expect = if sequence == 50 {
+    for (sequence, response) in durable.into_iter().enumerate() {
+        let expected = if sequence == 50 {
             (0, Some("not_found".to_owned()))
         } else {
             (2, None)
         };
-        assert_eq!(answer, Some(expect), "{sequence}");
+        assert_eq!(response, Some(expected), "{sequence}");
     }
-    assert_eq!(world.sink.count(), 198);
+    assert_eq!(harness.sink.count(), 198);
     drop(stop);
 }
 
 #[tokio::test]
 async fn an_open_stream_ends_after_its_last_acknowledgement_when_the_node_stops() {
-    let world = World::new();
-    let (mut client, stop) = start(&world).await;
+    let harness = TestGateway::new();
+    let (mut client, stop) = start(&harness).await;
     let (requests, outgoing) = tokio::sync::mpsc::channel(4);
     let request = CollectRequest {
         site: "example.com".into(),
@@ -238,21 +238,21 @@ async fn an_open_stream_ends_after_its_last_acknowledgement_when_the_node_stops(
     };
     requests.send(request).await.unwrap();
     let stream = tokio_stream::wrappers::ReceiverStream::new(outgoing);
-    let answers = client.collect_stream(with_key(stream, "writer")).await;
-    let mut answers = answers.unwrap().into_inner();
-    let ack = answers.message().await.unwrap().unwrap();
+    let responses = client.collect_stream(with_key(stream, "writer")).await;
+    let mut responses = responses.unwrap().into_inner();
+    let ack = responses.message().await.unwrap().unwrap();
     assert_eq!((ack.sequence, ack.durable), (1, 1));
-    world.gateway.close_streams();
+    harness.gateway.close_streams();
     // The client's side is still open.
-    assert_eq!(answers.message().await.unwrap(), None);
+    assert_eq!(responses.message().await.unwrap(), None);
     drop((requests, stop));
 }
 
 #[tokio::test]
-async fn without_a_key_only_a_yes_is_a_consent_and_with_one_everything_but_a_no() {
-    let world = World::new();
-    let (mut client, stop) = start(&world).await;
-    for (has_key, consent, expect) in [
+async fn consent_must_be_explicit_without_a_key_and_is_assumed_with_one() {
+    let harness = TestGateway::new();
+    let (mut client, stop) = start(&harness).await;
+    for (has_key, consent, expected) in [
         (true, None, None),
         (true, Some(true), None),
         (true, Some(false), Some("consent")),
@@ -274,9 +274,9 @@ async fn without_a_key_only_a_yes_is_a_consent_and_with_one_everything_but_a_no(
             true => with_key(message, "writer"),
             false => Request::new(message),
         };
-        let answer = client.collect(request).await.unwrap().into_inner();
-        let reason = answer.dropped.first().map(|drop| drop.reason.as_str());
-        assert_eq!(reason, expect, "key: {has_key}, consent: {consent:?}");
+        let response = client.collect(request).await.unwrap().into_inner();
+        let reason = response.dropped.first().map(|drop| drop.reason.as_str());
+        assert_eq!(reason, expected, "key: {has_key}, consent: {consent:?}");
     }
     drop(stop);
 }

@@ -13,18 +13,18 @@ use tokio::{
     net::TcpStream,
 };
 
-use crate::support::{BROWSER, World};
+use crate::support::{BROWSER, TestGateway};
 
 struct Node {
-    world: World,
+    harness: TestGateway,
     address: SocketAddr,
     server: ServerHandle,
     client: Client,
 }
 
 impl Node {
-    fn start(world: World) -> Self {
-        let gateway = web::Data::from(world.gateway.clone());
+    fn start(harness: TestGateway) -> Self {
+        let gateway = web::Data::from(harness.gateway.clone());
         let server = HttpServer::new(move || {
             App::new().configure(|config| configure(config, gateway.clone()))
         })
@@ -45,7 +45,7 @@ impl Node {
             .build()
             .unwrap();
         Self {
-            world,
+            harness,
             address,
             server: handle,
             client,
@@ -76,9 +76,9 @@ impl Node {
         (status, response.json().await.unwrap())
     }
 
-    async fn stop(self) -> World {
+    async fn stop(self) -> TestGateway {
         self.server.stop(false).await;
-        self.world
+        self.harness
     }
 }
 
@@ -99,19 +99,19 @@ fn gzip(bytes: &[u8]) -> Vec<u8> {
 }
 
 #[actix_web::test]
-async fn a_beacon_is_answered_when_it_is_durable() {
-    let node = Node::start(World::new());
+async fn beacon_gets_a_response_when_it_is_durable() {
+    let node = Node::start(TestGateway::new());
     let response = node.beacon(view("example.com")).await;
     assert_eq!(response.status(), 202);
-    // Clients take the header for a loss, whatever it says.
+    // Clients treat the header as a loss, regardless of its value.
     assert_eq!(response.headers().get("x-plausible-dropped"), None);
     assert_eq!(
         header(response.headers(), "access-control-allow-origin"),
         "*"
     );
     assert_eq!(response.text().await.unwrap(), "ok");
-    let world = node.stop().await;
-    let event = world.sink.only();
+    let harness = node.stop().await;
+    let event = harness.sink.single_event();
     assert_eq!(
         (event.page.as_str(), event.hostname.as_str()),
         ("/shop", "example.com")
@@ -124,12 +124,12 @@ async fn a_beacon_is_answered_when_it_is_durable() {
         ("Google", "Paid Search")
     );
     assert_eq!(event.client.browser.as_str(), "Firefox");
-    assert_eq!(*world.sink.waits.lock().unwrap(), ["committed"]);
+    assert_eq!(*harness.sink.waits.lock().unwrap(), ["committed"]);
 }
 
 #[actix_web::test]
-async fn drops_are_answered_202_with_their_number_and_reasons() {
-    let node = Node::start(World::new());
+async fn drops_return_202_with_their_count_and_reasons() {
+    let node = Node::start(TestGateway::new());
     for (domain, dropped, sent) in [
         ("nobody.example", "1 unknown_site", 0),
         ("paused.example", "1 paused", 0),
@@ -143,9 +143,9 @@ async fn drops_are_answered_202_with_their_number_and_reasons() {
         let response = node.beacon(view(domain)).await;
         assert_eq!(response.status(), 202);
         let headers = response.headers();
-        let told = ["x-plausible-dropped", "x-ringtail-dropped"].map(|name| header(headers, name));
-        assert_eq!(told.join(" "), dropped, "{domain}");
-        assert_eq!(node.world.sink.count(), sent, "{domain}");
+        let reported = ["x-plausible-dropped", "x-ringtail-dropped"].map(|name| header(headers, name));
+        assert_eq!(reported.join(" "), dropped, "{domain}");
+        assert_eq!(node.harness.sink.count(), sent, "{domain}");
     }
     let robot = node
         .client
@@ -154,30 +154,30 @@ async fn drops_are_answered_202_with_their_number_and_reasons() {
         .body(view("example.com"));
     let response = robot.send().await.unwrap();
     assert_eq!(header(response.headers(), "x-ringtail-dropped"), "bot");
-    let world = node.stop().await;
-    let events = world.sink.events.lock().unwrap();
+    let harness = node.stop().await;
+    let events = harness.sink.events.lock().unwrap();
     assert_eq!(events.last().unwrap().1.dropped, Some(DropReason::Bot));
 }
 
 #[actix_web::test]
-async fn what_is_left_out_of_an_event_is_told_and_counted() {
-    let node = Node::start(World::new());
+async fn ignored_fields_are_reported_and_counted() {
+    let node = Node::start(TestGateway::new());
     let body = r#"{"n":"Buy","u":"https://example.com/","p":{"size":"XL","tags":[1]},"$":{"amount":"much","currency":"EUR"}}"#;
     let response = node.beacon(body).await;
     assert_eq!(response.status(), 202);
     let headers = response.headers();
     assert_eq!(header(headers, "x-ringtail-left-out"), "props, revenue");
     assert!(header(headers, "access-control-expose-headers").contains("x-ringtail-left-out"));
-    let left_out = node.world.gateway.events_left_out();
-    assert_eq!(left_out, [("props", 1), ("revenue", 1)].into());
-    let event = node.stop().await.sink.only();
+    let ignored_fields = node.harness.gateway.events_with_ignored_fields();
+    assert_eq!(ignored_fields, [("props", 1), ("revenue", 1)].into());
+    let event = node.stop().await.sink.single_event();
     assert_eq!((event.properties.len(), event.revenue), (1, None));
 }
 
 #[actix_web::test]
-async fn one_event_may_be_of_many_sites_but_not_of_any_number() {
-    let node = Node::start(World::new());
-    // Two names of one site are one event.
+async fn number_of_sites_per_event_is_limited() {
+    let node = Node::start(TestGateway::new());
+    // Two domains of the same site produce only one event.
     let domains = |more: usize| {
         format!(
             "example.com,EXAMPLE.com,other.example{}",
@@ -193,7 +193,7 @@ async fn one_event_may_be_of_many_sites_but_not_of_any_number() {
 
 #[actix_web::test]
 async fn a_page_without_host_counts_and_so_does_one_with_a_long_query() {
-    let node = Node::start(World::new());
+    let node = Node::start(TestGateway::new());
     for url in [
         "/blog?x=1".to_owned(),
         "file:///app/index.html".to_owned(),
@@ -202,8 +202,8 @@ async fn a_page_without_host_counts_and_so_does_one_with_a_long_query() {
         let body = json!({"d": "example.com", "n": "pageview", "u": url});
         assert_eq!(node.beacon(body.to_string()).await.status(), 202, "{url}");
     }
-    let world = node.stop().await;
-    let events = world.sink.events.lock().unwrap();
+    let harness = node.stop().await;
+    let events = harness.sink.events.lock().unwrap();
     let pages = events
         .iter()
         .map(|(_, event)| format!("{}{}", event.hostname, event.page));
@@ -214,8 +214,8 @@ async fn a_page_without_host_counts_and_so_does_one_with_a_long_query() {
 }
 
 #[actix_web::test]
-async fn a_sender_with_a_key_speaks_for_its_visitors() {
-    let node = Node::start(World::new());
+async fn sender_with_a_key_may_supply_the_visitor_address() {
+    let node = Node::start(TestGateway::new());
     let send = async |key: Option<&str>, user_agent: &str| {
         let mut request = node
             .client
@@ -227,7 +227,7 @@ async fn a_sender_with_a_key_speaks_for_its_visitors() {
         }
         let response = request.body(view("example.com")).send().await.unwrap();
         assert_eq!(response.status(), 202);
-        let (_, event) = node.world.sink.events.lock().unwrap().pop().unwrap();
+        let (_, event) = node.harness.sink.events.lock().unwrap().pop().unwrap();
         (event.geo.country.to_string(), event.dropped)
     };
     let none = String::new();
@@ -245,7 +245,7 @@ async fn a_sender_with_a_key_speaks_for_its_visitors() {
         send(Some("Bearer writer"), "Googlebot/2.1").await,
         (us, robot)
     );
-    // Without a key that may write this site it is a claim of anybody.
+    // Without a key that may write to this site, the header is not trusted.
     for key in [
         None,
         Some("Bearer reader"),
@@ -264,23 +264,23 @@ async fn a_sender_with_a_key_speaks_for_its_visitors() {
 }
 
 #[actix_web::test]
-async fn a_proxy_that_nobody_trusts_is_remembered() {
-    let node = Node::start(World::new());
+async fn untrusted_proxy_is_recorded() {
+    let node = Node::start(TestGateway::new());
     assert_eq!(node.beacon(view("example.com")).await.status(), 202);
-    assert!(node.world.gateway.overlooked_proxies().is_empty());
+    assert!(node.harness.gateway.untrusted_proxies().is_empty());
     for header in ["x-forwarded-for", "x-real-ip"] {
         let request = node.client.post(node.url("/api/event"));
         let request = request.header(header, "8.8.8.8").body(view("example.com"));
         assert_eq!(request.send().await.unwrap().status(), 202);
-        let proxies = node.world.gateway.overlooked_proxies();
+        let proxies = node.harness.gateway.untrusted_proxies();
         assert_eq!(proxies, ["127.0.0.1".parse::<std::net::IpAddr>().unwrap()]);
     }
     node.stop().await;
 }
 
 #[actix_web::test]
-async fn a_debug_request_is_answered_with_the_visitors_address_and_counts_nothing() {
-    let node = Node::start(World::with(|settings| {
+async fn debug_request_returns_the_visitor_address_and_counts_nothing() {
+    let node = Node::start(TestGateway::with(|settings| {
         settings.trusted_proxies = "127.0.0.0/8".parse().unwrap();
     }));
     for (name, value) in [
@@ -301,8 +301,8 @@ async fn a_debug_request_is_answered_with_the_visitors_address_and_counts_nothin
 }
 
 #[actix_web::test]
-async fn a_user_agent_with_letters_outside_ascii_is_a_persons() {
-    let node = Node::start(World::new());
+async fn non_ascii_user_agent_is_not_a_bot() {
+    let node = Node::start(TestGateway::new());
     for user_agent in [
         "Anna\u{2019}s Phone (Android 14)".as_bytes(),
         b"Caf\xe9/2.1 (iPhone; iOS 18.5)",
@@ -316,35 +316,35 @@ async fn a_user_agent_with_letters_outside_ascii_is_a_persons() {
 }
 
 #[actix_web::test]
-async fn bad_beacons_are_refused_with_a_reason() {
-    let node = Node::start(World::with(|settings| {
+async fn invalid_beacons_are_rejected_with_a_reason() {
+    let node = Node::start(TestGateway::with(|settings| {
         settings.event_body_bytes_max = 10_000
     }));
-    let check = async |body: Vec<u8>, encoding: &'static str, status: u16, expect: &str| {
+    let check = async |body: Vec<u8>, encoding: &'static str, status: u16, expected: &str| {
         let request = node
             .client
             .post(node.url("/api/event"))
             .header("content-encoding", encoding)
             .body(body);
         let response = request.send().await.unwrap();
-        assert_eq!(response.status().as_u16(), status, "{expect}");
+        assert_eq!(response.status().as_u16(), status, "{expected}");
         assert_eq!(
             header(response.headers(), "access-control-allow-origin"),
             "*"
         );
         let text = response.text().await.unwrap();
         assert!(
-            text.starts_with("{\"errors\":{") && text.contains(expect),
+            text.starts_with("{\"errors\":{") && text.contains(expected),
             "{text}"
         );
     };
     check(b"{".to_vec(), "", 400, "EOF while parsing").await;
-    check(b"\xff\xfe".to_vec(), "", 400, "not UTF-8 from byte 0 on").await;
+    check(b"\xff\xfe".to_vec(), "", 400, "invalid UTF-8 at byte 0").await;
     check(
         br#"{"d":"example.com","n":"x","u":"data:text/html,x"}"#.to_vec(),
         "",
         400,
-        "\"url\":[\"is not the address",
+        "\"url\":[\"is not a valid page URL",
     )
     .await;
     let long = format!("https://example.com/{}", "a.".repeat(1_001));
@@ -383,34 +383,34 @@ async fn bad_beacons_are_refused_with_a_reason() {
 }
 
 #[actix_web::test]
-async fn an_endless_body_is_cut_off_and_a_body_that_stalls_is_given_up() {
-    let node = Node::start(World::with(|settings| {
+async fn endless_body_is_cut_off_and_stalled_body_times_out() {
+    let node = Node::start(TestGateway::with(|settings| {
         settings.event_body_bytes_max = 100_000;
         settings.body_read_ms_max = 200;
     }));
     let head = "POST /api/event HTTP/1.1\r\nhost: x\r\ntransfer-encoding: chunked\r\n\r\n";
-    let (mut answers, mut endless) = TcpStream::connect(node.address).await.unwrap().into_split();
+    let (mut read_half, mut endless) = TcpStream::connect(node.address).await.unwrap().into_split();
     endless.write_all(head.as_bytes()).await.unwrap();
     let chunk = format!("{:x}\r\n{}\r\n", 50_000, " ".repeat(50_000));
     let sending = async { while endless.write_all(chunk.as_bytes()).await.is_ok() {} };
-    let mut answer = vec![0; 12];
-    let reading = async { answers.read_exact(&mut answer).await.unwrap() };
+    let mut reply = vec![0; 12];
+    let reading = async { read_half.read_exact(&mut reply).await.unwrap() };
     let both = async { tokio::join!(sending, reading) };
     tokio::time::timeout(Duration::from_secs(20), both)
         .await
-        .expect("the node went on reading");
-    assert_eq!(String::from_utf8_lossy(&answer), "HTTP/1.1 413");
+        .expect("the node did not stop reading");
+    assert_eq!(String::from_utf8_lossy(&reply), "HTTP/1.1 413");
     let mut stalled = TcpStream::connect(node.address).await.unwrap();
     stalled.write_all(head.as_bytes()).await.unwrap();
-    let mut answer = vec![0; 12];
-    stalled.read_exact(&mut answer).await.unwrap();
-    assert_eq!(String::from_utf8_lossy(&answer), "HTTP/1.1 408");
+    let mut reply = vec![0; 12];
+    stalled.read_exact(&mut reply).await.unwrap();
+    assert_eq!(String::from_utf8_lossy(&reply), "HTTP/1.1 408");
     assert_eq!(node.stop().await.sink.count(), 0);
 }
 
 #[actix_web::test]
-async fn a_batch_is_answered_when_it_is_counted_with_the_reason_of_each_drop() {
-    let node = Node::start(World::new());
+async fn batch_response_follows_counting_and_lists_drop_reasons() {
+    let node = Node::start(TestGateway::new());
     let event = |name: &str, url: &str| json!({"name": name, "url": url});
     let body = json!({"site": "example.com", "events": [
         event("pageview", "https://example.com/"),
@@ -419,20 +419,20 @@ async fn a_batch_is_answered_when_it_is_counted_with_the_reason_of_each_drop() {
         {"name": "pageview", "url": "https://example.com/", "time": "yesterday"},
         {"name": "pageview", "url": "https://example.com/", "time": "1970-01-01T00:00:00Z"},
     ]});
-    let (status, answer) = node.events(None, body.to_string()).await;
+    let (status, reply) = node.events(None, body.to_string()).await;
     assert_eq!(status, 200);
     assert_eq!(
-        answer,
+        reply,
         json!({"accepted": 1, "duplicate": 0, "pending": 0,
             "dropped": [
                 {"position": 1, "reason": "too_long", "error": "name: is longer than 120 characters"},
-                {"position": 2, "reason": "malformed", "error": "url: is not the address of a page"},
+                {"position": 2, "reason": "malformed", "error": "url: is not a valid page URL"},
                 {"position": 3, "reason": "malformed",
-                    "error": "time: is neither like 2026-11-21T09:30:00Z nor a number of seconds since 1970"},
+                    "error": "time: must be a time like 2026-11-21T09:30:00Z or a number of seconds since 1970"},
                 {"position": 4, "reason": "absurd_time", "error": "time: is before 1995 or more than a day ahead"}],
             "dropped_by_reason": {"absurd_time": 1, "malformed": 2, "too_long": 1}})
     );
-    assert_eq!(*node.world.sink.waits.lock().unwrap(), ["applied"]);
+    assert_eq!(*node.harness.sink.waits.lock().unwrap(), ["applied"]);
     let empty = node
         .events(None, r#"{"site":"example.com","events":[]}"#)
         .await;
@@ -441,21 +441,21 @@ async fn a_batch_is_answered_when_it_is_counted_with_the_reason_of_each_drop() {
 }
 
 #[actix_web::test]
-async fn a_batch_is_refused_as_a_whole_with_the_kind_of_error() {
-    let node = Node::start(World::with(|settings| settings.batch_events_max = 3));
+async fn rejected_batch_reports_the_error_kind() {
+    let node = Node::start(TestGateway::with(|settings| settings.batch_events_max = 3));
     let body = |site: &str, events: usize| {
         let event = json!({"name": "pageview", "url": "https://example.com/", "visitor": "v", "ip": "8.8.8.8"});
         json!({"site": site, "events": vec![event; events]}).to_string()
     };
     let check = async |key: Option<&str>, body: String, status: u16, kind: &str| {
-        let (found, answer) = node.events(key, body).await;
+        let (found, reply) = node.events(key, body).await;
         assert_eq!(
-            (found, answer["kind"].as_str().unwrap()),
+            (found, reply["kind"].as_str().unwrap()),
             (status, kind),
-            "{answer}"
+            "{reply}"
         );
         assert!(
-            answer["error"]
+            reply["error"]
                 .as_str()
                 .is_some_and(|error| !error.is_empty())
         );
@@ -491,26 +491,26 @@ async fn a_batch_is_refused_as_a_whole_with_the_kind_of_error() {
         (ErrorKind::StorageFull, 503),
         (ErrorKind::InDoubt, 503),
     ] {
-        *node.world.sink.refusal.lock().unwrap() = Some(kind);
+        *node.harness.sink.rejection.lock().unwrap() = Some(kind);
         check(None, body("example.com", 1), status, kind.name()).await;
     }
-    *node.world.sink.refusal.lock().unwrap() = None;
-    let (status, answer) = node.events(Some("writer"), body("example.com", 1)).await;
-    assert_eq!((status, &answer["accepted"]), (200, &json!(1)));
-    // Without a quorum the event waits on disk, which is as good a receipt.
-    let is_spooling = &node.world.sink.is_spooling;
+    *node.harness.sink.rejection.lock().unwrap() = None;
+    let (status, reply) = node.events(Some("writer"), body("example.com", 1)).await;
+    assert_eq!((status, &reply["accepted"]), (200, &json!(1)));
+    // Without a quorum the event is spooled on disk, which also counts as an acknowledgement.
+    let is_spooling = &node.harness.sink.is_spooling;
     is_spooling.store(true, std::sync::atomic::Ordering::Relaxed);
-    let (status, answer) = node.events(Some("writer"), body("example.com", 2)).await;
-    assert_eq!((status, &answer["pending"]), (202, &json!(2)));
-    assert_eq!(answer["accepted"], json!(0));
-    node.world.sink.events.lock().unwrap().truncate(1);
-    let world = node.stop().await;
-    assert_eq!(world.sink.only().geo.country.as_str(), "US");
+    let (status, reply) = node.events(Some("writer"), body("example.com", 2)).await;
+    assert_eq!((status, &reply["pending"]), (202, &json!(2)));
+    assert_eq!(reply["accepted"], json!(0));
+    node.harness.sink.events.lock().unwrap().truncate(1);
+    let harness = node.stop().await;
+    assert_eq!(harness.sink.single_event().geo.country.as_str(), "US");
 }
 
 #[actix_web::test]
-async fn over_the_rate_is_429_with_the_time_to_wait() {
-    let node = Node::start(World::with(|settings| {
+async fn exceeding_the_rate_returns_429_with_retry_after() {
+    let node = Node::start(TestGateway::with(|settings| {
         settings.address_rate = Rate {
             events: 1,
             period_ms: 10_000,
@@ -524,7 +524,7 @@ async fn over_the_rate_is_429_with_the_time_to_wait() {
         settings.trusted_proxies = "127.0.0.0/8".parse().unwrap();
     }));
     let from = async |addresses: &str| {
-        // A trusted proxy adds to the list; another one adds a header.
+        // One trusted proxy appends to the list, and another adds a header.
         let request = addresses
             .split(' ')
             .fold(node.client.post(node.url("/api/event")), |request, list| {
@@ -540,14 +540,14 @@ async fn over_the_rate_is_429_with_the_time_to_wait() {
     assert_eq!(from("192.0.2.1").await, (202, String::new()));
     assert_eq!(from("192.0.2.1 127.0.0.2").await, (429, "11".to_owned()));
     assert_eq!(from("192.0.2.2").await, (202, String::new()));
-    // Another address is welcome, but the site has had its share.
+    // This address is within its limit, but the site is not.
     assert_eq!(from("192.0.2.3").await.0, 429);
     assert_eq!(node.stop().await.sink.count(), 3);
 }
 
 #[actix_web::test]
-async fn a_pixel_is_always_answered_with_the_image() {
-    let node = Node::start(World::new());
+async fn pixel_request_always_returns_the_image() {
+    let node = Node::start(TestGateway::new());
     let article = "https://example.com/article";
     for (query, referer) in [
         ("?d=example.com&u=https%3A%2F%2Fexample.com%2Fmail", article),
@@ -555,7 +555,7 @@ async fn a_pixel_is_always_answered_with_the_image() {
         ("?d=nobody.example", article),
         ("", article),
         ("?%ff=%00", article),
-        // What browsers tell another host by default.
+        // By default, browsers send only the origin to another host.
         ("?d=example.com", "https://example.com/"),
     ] {
         let request = node.client.get(node.url(&format!("/pixel.gif{query}")));
@@ -566,8 +566,8 @@ async fn a_pixel_is_always_answered_with_the_image() {
         let image = response.bytes().await.unwrap();
         assert_eq!((image.len(), image.as_ref()), (43, PIXEL.as_slice()));
     }
-    let world = node.stop().await;
-    let pages: Vec<_> = world
+    let harness = node.stop().await;
+    let pages: Vec<_> = harness
         .sink
         .events
         .lock()
@@ -579,8 +579,8 @@ async fn a_pixel_is_always_answered_with_the_image() {
 }
 
 #[actix_web::test]
-async fn any_page_may_send_with_the_credentials_that_its_browser_adds() {
-    let node = Node::start(World::new());
+async fn cors_allows_any_origin_with_credentials() {
+    let node = Node::start(TestGateway::new());
     let check = |response: &Response, origin: &str, credentials: &str| {
         let headers = response.headers();
         let found = [
@@ -618,8 +618,8 @@ async fn any_page_may_send_with_the_credentials_that_its_browser_adds() {
 }
 
 #[actix_web::test]
-async fn a_site_that_requires_consent_counts_those_who_gave_it() {
-    let node = Node::start(World::new());
+async fn site_that_requires_consent_counts_only_consenting_visitors() {
+    let node = Node::start(TestGateway::new());
     let consents = [("true", ""), ("false", "consent"), ("null", "consent")];
     for (consent, dropped) in consents {
         let body = format!(r#"{{"d":"private.example","n":"x","u":"/","consent":{consent}}}"#);
@@ -628,8 +628,8 @@ async fn a_site_that_requires_consent_counts_those_who_gave_it() {
         let body = format!(
             r#"{{"site":"private.example","events":[{{"name":"x","url":"/","consent":{consent}}}]}}"#
         );
-        let (_, answer) = node.events(None, body).await;
-        assert_eq!(answer["accepted"], json!(u32::from(dropped.is_empty())));
+        let (_, reply) = node.events(None, body).await;
+        assert_eq!(reply["accepted"], json!(u32::from(dropped.is_empty())));
         let pixel = node.url(&format!("/pixel.gif?d=private.example&u=/&c={consent}"));
         let response = node.client.get(pixel).send().await.unwrap();
         assert_eq!(header(response.headers(), "x-ringtail-dropped"), dropped);

@@ -2,12 +2,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use ringtail_gateway::{ImportChunk, ImportKey, ImportOptions, Importer, LineLeftOut};
+use ringtail_gateway::{ImportChunk, ImportKey, ImportOptions, Importer, LineSkipReason};
 use ringtail_proto::{DropReason, EventId, VisitorId};
 
-use crate::support::World;
+use crate::support::TestGateway;
 
-/// Lines of a real server's log, and one that broke.
+/// Lines from a real server's log, and one malformed line.
 const LINES: &str = r#"83.149.9.216 - - [17/May/2015:10:05:03 +0000] "GET /presentations/logstash-monitorama-2013/images/kibana-search.png HTTP/1.1" 200 203023 "http://semicomplete.com/presentations/logstash-monitorama-2013/" "Mozilla/5.0 (Macintosh; Intel Mac OS X 10_9_1) AppleWebKit/537.36 (KHTML, like Gecko) Chrome/32.0.1700.77 Safari/537.36"
 83.149.9.216 - - [17/May/2015:10:05:12 +0000] "GET /presentations/ HTTP/1.1" 200 7697 "http://www.google.com/search?q=logstash" "Mozilla/5.0 (Macintosh; Intel Mac OS X 10_9_1) AppleWebKit/537.36 (KHTML, like Gecko) Chrome/32.0.1700.77 Safari/537.36"
 83.149.9.216 - - [17/May/2015:10:05:12 +0000] "GET /presentations/ HTTP/1.1" 200 7697 "http://www.google.com/search?q=logstash" "Mozilla/5.0 (Macintosh; Intel Mac OS X 10_9_1) AppleWebKit/537.36 (KHTML, like Gecko) Chrome/32.0.1700.77 Safari/537.36"
@@ -18,34 +18,34 @@ a broken line
 "#;
 const AGENT: &str = "Mozilla/5.0 (X11; Linux x86_64; rv:140.0) Gecko/20100101 Firefox/140.0";
 
-fn importer(world: &World, source: &str) -> Importer {
-    let site = world.gateway.site("example.com").unwrap();
+fn importer(harness: &TestGateway, source: &str) -> Importer {
+    let site = harness.gateway.site("example.com").unwrap();
     let options = ImportOptions::default();
-    world.gateway.importer(site, source, options).unwrap()
+    harness.gateway.importer(site, source, options).unwrap()
 }
 
-/// A view at a second of one minute.
+/// Returns a page view line at the given second of a fixed minute.
 fn line(second: u32, client: &str, path: &str) -> String {
     format!(
         "{client} - - [17/May/2015:10:05:{second:02} +0000] \"GET {path} HTTP/1.1\" 200 1 \"-\" \"{AGENT}\"\n"
     )
 }
 
-fn facts(chunk: &ImportChunk) -> Vec<(EventId, VisitorId)> {
+fn ids_and_visitors(chunk: &ImportChunk) -> Vec<(EventId, VisitorId)> {
     let events = chunk.events.iter();
     events.map(|event| (event.id, event.visitor)).collect()
 }
 
 #[test]
-fn each_line_is_an_event_or_left_out_with_its_reason() {
-    let world = World::new();
-    let chunk = importer(&world, "access.log").enrich(LINES.as_bytes(), 1);
+fn each_line_becomes_an_event_or_is_skipped_with_a_reason() {
+    let harness = TestGateway::new();
+    let chunk = importer(&harness, "access.log").enrich(LINES.as_bytes(), 1);
     assert_eq!(chunk.lines, 7);
     assert_eq!(
-        chunk.left_out,
+        chunk.skipped,
         [
-            (0, LineLeftOut::Dropped(DropReason::NotAPageview)),
-            (5, LineLeftOut::Dropped(DropReason::Malformed))
+            (0, LineSkipReason::Dropped(DropReason::NotAPageview)),
+            (5, LineSkipReason::Dropped(DropReason::Malformed))
         ]
     );
     assert_eq!(chunk.event_lines, [1, 2, 3, 4, 6]);
@@ -67,32 +67,32 @@ fn each_line_is_an_event_or_left_out_with_its_reason() {
     assert_eq!(first.visitor, repeat.visitor);
     assert_eq!(first.time.unwrap().0, 1_431_857_112_000);
     assert_eq!(repeat.time.unwrap().0, 1_431_857_112_001);
-    // The common format knows no robots.
+    // The common format has no user agent, so there is no bot detection.
     assert_eq!(chunk.events[4].client.browser.as_str(), "");
 }
 
 #[test]
-fn lines_and_visitors_are_the_same_however_the_log_comes() {
-    let world = World::new();
-    let whole = facts(&importer(&world, "whole").enrich(LINES.as_bytes(), 1));
-    assert!(world.salts_file().contains("import 1/period-"));
+fn ids_and_visitors_do_not_depend_on_how_the_log_is_split() {
+    let harness = TestGateway::new();
+    let whole = ids_and_visitors(&importer(&harness, "whole").enrich(LINES.as_bytes(), 1));
+    assert!(harness.salts_file().contains("import 1/period-"));
     let ends = LINES.match_indices('\n').map(|(position, _)| position + 1);
-    for cut in ends {
-        let (known, new) = LINES.split_at(cut);
+    for split in ends {
+        let (known, new) = LINES.split_at(split);
         let lines = known.matches('\n').count() as u64;
-        let mut facts_of_parts = facts(&importer(&world, "part").enrich(known.as_bytes(), 1));
-        let mut importer = importer(&world, "another");
-        importer.recall(known.as_bytes());
-        facts_of_parts.extend(facts(&importer.enrich(new.as_bytes(), 1 + lines)));
-        assert_eq!(facts_of_parts, whole, "cut at {cut}");
+        let mut from_parts = ids_and_visitors(&importer(&harness, "part").enrich(known.as_bytes(), 1));
+        let mut importer = importer(&harness, "another");
+        importer.replay(known.as_bytes());
+        from_parts.extend(ids_and_visitors(&importer.enrich(new.as_bytes(), 1 + lines)));
+        assert_eq!(from_parts, whole, "split at {split}");
     }
 }
 
 #[test]
-fn equal_lines_are_told_apart_by_their_number_and_those_of_machines_by_their_place() {
-    let world = World::new();
+fn equal_lines_are_identified_by_repeat_count_and_then_by_line_number() {
+    let harness = TestGateway::new();
     let ids = |source: &str, log: &str| {
-        let chunk = importer(&world, source).enrich(log.as_bytes(), 1);
+        let chunk = importer(&harness, source).enrich(log.as_bytes(), 1);
         let ids: Vec<EventId> = chunk.events.iter().map(|event| event.id).collect();
         ids
     };
@@ -108,8 +108,8 @@ fn equal_lines_are_told_apart_by_their_number_and_those_of_machines_by_their_pla
 }
 
 #[test]
-fn lines_of_other_hosts_are_left_out_and_counted() {
-    let world = World::new();
+fn lines_of_other_hosts_are_skipped_and_counted() {
+    let harness = TestGateway::new();
     let log = [
         "example.com",
         "www.example.com:443",
@@ -122,7 +122,7 @@ fn lines_of_other_hosts_are_left_out_and_counted() {
     ]
     .map(|host| format!("{host} {}", line(1, "192.0.2.1", "/")))
     .concat();
-    let mut own = importer(&world, "log");
+    let mut own = importer(&harness, "log");
     let chunk = own.enrich(log.as_bytes(), 1);
     let hosts: Vec<_> = chunk
         .events
@@ -137,39 +137,39 @@ fn lines_of_other_hosts_are_left_out_and_counted() {
     );
     assert!(
         chunk
-            .left_out
+            .skipped
             .iter()
-            .all(|(_, reason)| *reason == LineLeftOut::OtherHost)
+            .all(|(_, reason)| *reason == LineSkipReason::OtherHost)
     );
-    let expect = [("foreign.example", 1), ("other.example", 2)];
-    let expect: BTreeMap<String, u64> = expect.map(|(host, lines)| (host.to_owned(), lines)).into();
-    assert_eq!(*own.other_hosts(), expect);
-    let site = world.gateway.site(domain).unwrap();
+    let expected = [("foreign.example", 1), ("other.example", 2)];
+    let expected: BTreeMap<String, u64> = expected.map(|(host, lines)| (host.to_owned(), lines)).into();
+    assert_eq!(*own.other_hosts(), expected);
+    let site = harness.gateway.site(domain).unwrap();
     let options = ImportOptions {
         takes_all_hosts: true,
         ..ImportOptions::default()
     };
-    let mut all = world.gateway.importer(site, "log", options).unwrap();
+    let mut all = harness.gateway.importer(site, "log", options).unwrap();
     assert_eq!(all.enrich(log.as_bytes(), 1).events.len(), 8);
 }
 
 #[test]
-fn visitors_behind_proxies_are_told_apart() {
-    let world = World::new();
+fn visitors_behind_proxies_are_distinguished() {
+    let harness = TestGateway::new();
     let visitors = |lines: &[(&str, &str)]| {
         let line = |(client, forwarded): &(&str, &str)| {
             let line = line(1, client, "/");
             format!("{} \"{forwarded}\"\n", line.trim_end())
         };
         let log: String = lines.iter().map(line).collect();
-        let chunk = importer(&world, "log").enrich(log.as_bytes(), 1);
+        let chunk = importer(&harness, "log").enrich(log.as_bytes(), 1);
         let places = chunk.events.iter();
         let places = places.map(|event| event.geo.country.as_str().to_owned());
-        let visitors: BTreeSet<VisitorId> = facts(&chunk).into_iter().map(|fact| fact.1).collect();
+        let visitors: BTreeSet<VisitorId> = ids_and_visitors(&chunk).into_iter().map(|ids| ids.1).collect();
         (visitors.len(), places.collect::<Vec<_>>())
     };
     let (russian, american) = ("83.149.9.216", "50.16.19.13");
-    // The proxy of the server's own network, and one of the internet.
+    // A proxy in the server's private network, and a public one.
     for proxy in ["10.0.0.2", "162.158.1.1"] {
         assert_eq!(
             visitors(&[(proxy, russian), (proxy, american)]),
@@ -179,8 +179,8 @@ fn visitors_behind_proxies_are_told_apart() {
 }
 
 #[test]
-fn names_of_hosts_stand_for_visitors() {
-    let world = World::new();
+fn client_host_names_identify_visitors() {
+    let harness = TestGateway::new();
     let line =
         |host: &str| format!("{host} - - [17/May/2015:10:05:03 +0000] \"GET / HTTP/1.1\" 200 1");
     let log = format!(
@@ -189,11 +189,11 @@ fn names_of_hosts_stand_for_visitors() {
         line("b.example"),
         line("a.example")
     );
-    let mut importer = importer(&world, "with blanks in its name");
+    let mut importer = importer(&harness, "with blanks in its name");
     let chunk = importer.enrich(log.as_bytes(), 1);
     assert_eq!(
-        (chunk.lines, &*chunk.left_out),
-        (4, &[(2, LineLeftOut::Blank)][..])
+        (chunk.lines, &*chunk.skipped),
+        (4, &[(2, LineSkipReason::Blank)][..])
     );
     let visitors: Vec<_> = chunk.events.iter().map(|event| event.visitor).collect();
     assert_eq!(visitors[0], visitors[2]);
@@ -203,26 +203,26 @@ fn names_of_hosts_stand_for_visitors() {
 
 #[test]
 fn two_nodes_that_share_a_key_see_the_same_visitors() {
-    let (first, second) = (World::new(), World::new());
+    let (first, second) = (TestGateway::new(), TestGateway::new());
     let visitors =
-        |world: &World| facts(&importer(world, "access.log").enrich(LINES.as_bytes(), 1));
+        |harness: &TestGateway| ids_and_visitors(&importer(harness, "access.log").enrich(LINES.as_bytes(), 1));
     let id = first.gateway.site("example.com").unwrap().id();
     let period = first.gateway.import_period();
     let key = first.gateway.import_key(id, period).unwrap();
     let adopt = |key| second.gateway.adopt_import_key(id, period, key).unwrap();
     adopt(ImportKey::from_bytes(key.to_bytes()));
     assert_eq!(visitors(&first), visitors(&second));
-    // A key that is held is not replaced.
+    // An existing key is not replaced.
     adopt(ImportKey::from_bytes([7; 16]));
     assert_eq!(visitors(&first), visitors(&second));
 }
 
 #[test]
-fn a_trial_leaves_nothing_behind() {
-    let world = World::new();
-    let site = world.gateway.site("example.com").unwrap();
-    let mut trial = world.gateway.trial_importer(site, ImportOptions::default());
-    assert_eq!(trial.enrich(LINES.as_bytes(), 1).events.len(), 5);
-    assert_eq!(trial.form(), Some("combined"));
-    assert!(!world.salts_file().contains("import"));
+fn dry_run_stores_nothing() {
+    let harness = TestGateway::new();
+    let site = harness.gateway.site("example.com").unwrap();
+    let mut dry_run = harness.gateway.dry_run_importer(site, ImportOptions::default());
+    assert_eq!(dry_run.enrich(LINES.as_bytes(), 1).events.len(), 5);
+    assert_eq!(dry_run.format(), Some("combined"));
+    assert!(!harness.salts_file().contains("import"));
 }

@@ -1,4 +1,4 @@
-//! The gateway as its clients meet it.
+//! Tests of the gateway from the point of view of its clients.
 
 #![allow(clippy::indexing_slicing, clippy::unwrap_used)]
 

@@ -1,4 +1,4 @@
-//! Whatever bytes arrive are answered, and what is dropped is counted.
+//! Tests that arbitrary input never causes a panic, and that drops are counted.
 
 use actix_web::{
     App,
@@ -10,7 +10,7 @@ use metrics_exporter_prometheus::PrometheusBuilder;
 use proptest::prelude::*;
 use ringtail_gateway::{ImportOptions, collect_paths, configure};
 
-use crate::support::{BROWSER, World};
+use crate::support::{BROWSER, TestGateway};
 
 const SEEDS: [&str; 5] = [
     r#"{"d":"example.com","n":"pageview","u":"https://example.com/a?q=1#x","p":{"a":"b"},"$":{"amount":"1","currency":"EUR"}}"#,
@@ -20,7 +20,7 @@ const SEEDS: [&str; 5] = [
     "https://[::1]:99999/%zz?utm_source=%E2%82&gclid=\u{0}",
 ];
 
-/// Noise, or something valid with a few bytes changed.
+/// Generates random bytes, or a valid input with a few bytes changed.
 fn bytes() -> impl Strategy<Value = Vec<u8>> {
     let noise = prop::collection::vec(any::<u8>(), 0..300);
     let changed = (
@@ -69,17 +69,17 @@ fn request_of(path: &str, bytes: &[u8], is_trusted: bool) -> TestRequest {
 }
 
 #[test]
-fn no_bytes_panic_any_dialect() {
-    let world = World::new();
+fn no_dialect_panics_on_arbitrary_bytes() {
+    let harness = TestGateway::new();
     let runtime = tokio::runtime::Builder::new_current_thread()
         .enable_all()
         .build()
         .unwrap();
-    let gateway = web::Data::from(world.gateway.clone());
+    let gateway = web::Data::from(harness.gateway.clone());
     let app = runtime.block_on(init_service(
         App::new().configure(|config| configure(config, gateway)),
     ));
-    let site = world.gateway.site("example.com").unwrap();
+    let site = harness.gateway.site("example.com").unwrap();
     proptest!(ProptestConfig::with_cases(2_000), |(bytes in bytes(), is_trusted in any::<bool>())| {
         for path in collect_paths() {
             for (method, encoding) in [(Method::POST, "identity"), (Method::POST, "gzip"), (Method::GET, "")] {
@@ -89,9 +89,9 @@ fn no_bytes_panic_any_dialect() {
                 prop_assert!(!status.is_server_error(), "{path}: {status}");
             }
         }
-        let mut importer = world.gateway.trial_importer(site.clone(), ImportOptions::default());
+        let mut importer = harness.gateway.dry_run_importer(site.clone(), ImportOptions::default());
         let lines = importer.enrich(&bytes, 1);
-        prop_assert_eq!(lines.lines as usize, lines.events.len() + lines.left_out.len());
+        prop_assert_eq!(lines.lines as usize, lines.events.len() + lines.skipped.len());
     });
 }
 
@@ -99,12 +99,12 @@ fn no_bytes_panic_any_dialect() {
 fn each_drop_is_counted_once_under_its_reason() {
     let recorder = PrometheusBuilder::new().build_recorder();
     let metrics = recorder.handle();
-    let world = metrics::with_local_recorder(&recorder, World::new);
+    let harness = metrics::with_local_recorder(&recorder, TestGateway::new);
     let runtime = tokio::runtime::Builder::new_current_thread()
         .enable_all()
         .build()
         .unwrap();
-    let gateway = web::Data::from(world.gateway.clone());
+    let gateway = web::Data::from(harness.gateway.clone());
     let app = runtime.block_on(init_service(
         App::new().configure(|config| configure(config, gateway)),
     ));
@@ -141,5 +141,5 @@ fn each_drop_is_counted_once_under_its_reason() {
         assert!(text.contains(&line), "{reason} in {text}");
     }
     assert!(text.contains("ringtail_collect_refused_total{kind=\"invalid_request\"} 1"));
-    assert!(!text.contains("example.com"), "no labels of sites");
+    assert!(!text.contains("example.com"), "no metric has a site label");
 }

@@ -3,7 +3,7 @@
 use bytes::Bytes;
 use ringtail_access_log::without_line_end;
 use ringtail_api_model::UnparsedLineDocument;
-use ringtail_gateway::{Importer, LineLeftOut};
+use ringtail_gateway::{Importer, LineSkipReason};
 use ringtail_proto::{Event, stored::ImportMark};
 
 use super::{ImportChunk, ImportCounts};
@@ -27,28 +27,28 @@ pub(super) fn batches_of(
     chunk: &ImportChunk,
 ) -> (Vec<Batch>, ImportCounts) {
     let (recalled, lines) = chunk.split();
-    importer.recall(&recalled);
+    importer.replay(&recalled);
     let mut counts = ImportCounts::default();
     let mut position = chunk.after;
-    let names_lines = importer.names_lines();
+    let names_lines = importer.has_line_ids();
     let batches = pieces_of(&lines)
         .map(|lines| {
             let first_line = position.lines + 1;
             let enriched = importer.enrich(&lines, first_line);
             counts.said += u64::from(enriched.lines);
-            for (offset, reason) in &enriched.left_out {
+            for (offset, reason) in &enriched.skipped {
                 counts.leave_out(*reason);
                 counts.said -=
-                    u64::from(matches!(reason, LineLeftOut::Blank | LineLeftOut::Comment));
-                counts.unread += u64::from(reason.is_unread());
-                if reason.is_unread() && counts.first_unread.is_none() {
+                    u64::from(matches!(reason, LineSkipReason::Blank | LineSkipReason::Comment));
+                counts.unread += u64::from(reason.is_parse_error());
+                if reason.is_parse_error() && counts.first_unread.is_none() {
                     let line = lines.split(|byte| *byte == b'\n').nth(*offset as usize);
                     let line = line.unwrap_or_default();
                     counts.first_unread = Some(UnparsedLineDocument {
                         line: first_line + u64::from(*offset),
                         text: shown(&String::from_utf8_lossy(line), SHOWN_LETTERS_MAX),
                         lack: importer
-                            .lack(line)
+                            .missing_fields(line)
                             .map(|lack| shown(&lack, LACK_LETTERS_MAX)),
                     });
                 }
@@ -69,7 +69,7 @@ pub(super) fn batches_of(
             }
         })
         .collect();
-    counts.form = importer.form();
+    counts.form = importer.format();
     counts.other_hosts = importer.other_hosts().clone();
     (batches, counts)
 }

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use ringtail_api_model::{ImportChunkReceipt, UnparsedLineDocument};
-use ringtail_gateway::LineLeftOut;
+use ringtail_gateway::LineSkipReason;
 use ringtail_proto::{DropReason, Verdict};
 
 /// What became of a chunk's lines.
@@ -26,10 +26,10 @@ pub struct ImportCounts {
 
 impl ImportCounts {
     pub(super) fn drop(&mut self, reason: DropReason) {
-        self.leave_out(LineLeftOut::Dropped(reason));
+        self.leave_out(LineSkipReason::Dropped(reason));
     }
 
-    pub(super) fn leave_out(&mut self, reason: LineLeftOut) {
+    pub(super) fn leave_out(&mut self, reason: LineSkipReason) {
         *self.dropped.entry(reason.name()).or_default() += 1;
     }
 

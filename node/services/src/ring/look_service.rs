@@ -64,7 +64,7 @@ impl LookService {
     }
 
     fn drops_not_kept(&self, request: &peer::NodeLookRequest) -> u64 {
-        let drops = self.gateway.drops_not_kept();
+        let drops = self.gateway.drops_not_stored();
         let sites = request.sites.iter().take(SITES_MAX);
         sites.filter_map(|site| drops.get(&SiteId(*site))).sum()
     }

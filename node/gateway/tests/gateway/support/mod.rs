@@ -1,4 +1,4 @@
-//! A gateway over sites that the test knows and a sink that remembers.
+//! A gateway with fixed test sites and a sink that records events.
 
 #![allow(unreachable_pub)]
 
@@ -8,8 +8,8 @@ use std::sync::{
 };
 
 use ringtail_gateway::{
-    EventSink, Gateway, GatewaySettings, KeyGrant, Receipt, Salts, SinkError, SiteRules,
-    SiteRulesInput, Sites,
+    EventSink, Gateway, GatewaySettings, KeyGrant, SinkSubmission, Salts, SinkError, SiteRules,
+    SiteRulesInput, SiteLookup,
 };
 use ringtail_proto::{Durability, ErrorKind, Event, SiteId, UnixMillis, Verdict};
 use ringtail_runtime::FixedClock;
@@ -18,13 +18,13 @@ use ringtail_runtime::FixedClock;
 pub const NOW: i64 = 1_795_262_400_000;
 pub const BROWSER: &str = "Mozilla/5.0 (X11; Linux x86_64; rv:127.0) Gecko/20100101 Firefox/127.0";
 
-pub struct World {
+pub struct TestGateway {
     pub gateway: Arc<Gateway>,
-    pub sink: Arc<Remembering>,
+    pub sink: Arc<RecordingSink>,
     folder: tempfile::TempDir,
 }
 
-impl World {
+impl TestGateway {
     pub fn new() -> Self {
         Self::with(|_| {})
     }
@@ -33,10 +33,10 @@ impl World {
         let folder = tempfile::tempdir().unwrap();
         let clock = Arc::new(FixedClock::new(UnixMillis(NOW)));
         let salts = Arc::new(Salts::open(&folder.path().join("salts"), clock.clone()).unwrap());
-        let sink = Arc::new(Remembering::default());
+        let sink = Arc::new(RecordingSink::default());
         let mut settings = GatewaySettings::default();
         change(&mut settings);
-        let gateway = Gateway::new(settings, Arc::new(Known::new()), sink.clone(), salts, clock);
+        let gateway = Gateway::new(settings, Arc::new(TestSites::new()), sink.clone(), salts, clock);
         Self {
             gateway: Arc::new(gateway),
             sink,
@@ -50,9 +50,9 @@ impl World {
 }
 
 /// `example.com` (1), `other.example` (2), `paused.example` (3), `strict.example` (4), `private.example` (5).
-struct Known(Vec<Arc<SiteRules>>);
+struct TestSites(Vec<Arc<SiteRules>>);
 
-impl Known {
+impl TestSites {
     fn new() -> Self {
         let site = |id: u64, domain: &str| SiteRulesInput {
             id: SiteId(id),
@@ -90,7 +90,7 @@ impl Known {
     }
 }
 
-impl Sites for Known {
+impl SiteLookup for TestSites {
     fn is_empty(&self) -> bool {
         self.0.is_empty()
     }
@@ -121,17 +121,17 @@ impl Sites for Known {
     }
 }
 
-/// Remembers events and what was waited for; refuses when told to.
+/// A sink that records events and the kinds of wait, and rejects submissions on demand.
 #[derive(Default)]
-pub struct Remembering {
+pub struct RecordingSink {
     pub events: Mutex<Vec<(SiteId, Event)>>,
     pub waits: Arc<Mutex<Vec<&'static str>>>,
-    pub refusal: Mutex<Option<ErrorKind>>,
+    pub rejection: Mutex<Option<ErrorKind>>,
     pub is_spooling: AtomicBool,
 }
 
-impl Remembering {
-    pub fn only(&self) -> Event {
+impl RecordingSink {
+    pub fn single_event(&self) -> Event {
         let events = self.events.lock().unwrap();
         assert_eq!(events.len(), 1);
         events[0].1.clone()
@@ -143,16 +143,16 @@ impl Remembering {
 }
 
 #[async_trait::async_trait]
-impl EventSink for Remembering {
+impl EventSink for RecordingSink {
     async fn submit(
         &self,
         site: SiteId,
         events: Vec<Event>,
-    ) -> Result<Box<dyn Receipt>, SinkError> {
-        if let Some(kind) = *self.refusal.lock().unwrap() {
+    ) -> Result<Box<dyn SinkSubmission>, SinkError> {
+        if let Some(kind) = *self.rejection.lock().unwrap() {
             return Err(SinkError {
                 kind,
-                message: format!("refused: {kind}"),
+                message: format!("rejected: {kind}"),
             });
         }
         let verdicts = events
@@ -163,7 +163,7 @@ impl EventSink for Remembering {
             .lock()
             .unwrap()
             .extend(events.into_iter().map(|event| (site, event)));
-        Ok(Box::new(Remembered {
+        Ok(Box::new(RecordedSubmission {
             verdicts,
             is_spooling: self.is_spooling.load(Ordering::Relaxed),
             waits: self.waits.clone(),
@@ -171,14 +171,14 @@ impl EventSink for Remembering {
     }
 }
 
-struct Remembered {
+struct RecordedSubmission {
     verdicts: Vec<Verdict>,
     is_spooling: bool,
     waits: Arc<Mutex<Vec<&'static str>>>,
 }
 
 #[async_trait::async_trait]
-impl Receipt for Remembered {
+impl SinkSubmission for RecordedSubmission {
     async fn committed(&mut self) -> Result<Durability, SinkError> {
         self.waits.lock().unwrap().push("committed");
         Ok(match self.is_spooling {

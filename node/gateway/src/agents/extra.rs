@@ -1,43 +1,43 @@
-//! Our own list of senders, for those that the list of crawlers does not know.
+//! Ringtail's own list of user agents that the crawler list does not cover.
 
 use regex::RegexSet;
 
-use super::robots::Sender;
+use super::robots::AgentKind;
 
-const MORE: &str = include_str!("../../data/crawlers/more.txt");
+const EXTRA_AGENTS: &str = include_str!("../../data/crawlers/more.txt");
 
-/// The list, compiled.
-pub(super) struct MoreSenders {
-    senders: Vec<Sender>,
+/// The compiled list.
+pub(super) struct ExtraAgents {
+    kinds: Vec<AgentKind>,
     expressions: RegexSet,
 }
 
-impl MoreSenders {
+impl ExtraAgents {
     pub(super) fn load() -> Self {
-        let (senders, expressions): (Vec<_>, Vec<_>) = MORE.lines().filter_map(read).unzip();
+        let (senders, expressions): (Vec<_>, Vec<_>) = EXTRA_AGENTS.lines().filter_map(parse_line).unzip();
         let expressions =
-            RegexSet::new(expressions).expect("the list of senders is compiled in and tested");
+            RegexSet::new(expressions).expect("the list of extra user agents is compiled in and tested");
         Self {
-            senders,
+            kinds: senders,
             expressions,
         }
     }
 
-    /// The first line that finds something decides.
-    pub(super) fn sender(&self, user_agent: &str) -> Sender {
+    /// Classifies a user agent by the first matching line.
+    pub(super) fn classify(&self, user_agent: &str) -> AgentKind {
         let found = self.expressions.matches(user_agent).iter().next();
-        let sender = found.and_then(|line| self.senders.get(line));
-        sender.copied().unwrap_or(Sender::Person)
+        let sender = found.and_then(|line| self.kinds.get(line));
+        sender.copied().unwrap_or(AgentKind::Person)
     }
 }
 
-/// A comment has no kind.
-fn read(line: &str) -> Option<(Sender, &str)> {
+/// Parses a line of the list. Returns `None` for a comment.
+fn parse_line(line: &str) -> Option<(AgentKind, &str)> {
     let (kind, expression) = line.split_once(" | ")?;
     let sender = match kind {
-        "person" => Sender::Person,
-        "program" => Sender::Program,
-        "robot" => Sender::Robot,
+        "person" => AgentKind::Person,
+        "program" => AgentKind::Program,
+        "robot" => AgentKind::Robot,
         _ => return None,
     };
     Some((sender, expression))
@@ -49,25 +49,25 @@ mod tests {
     use crate::agents::robots::Robots;
 
     #[track_caller]
-    fn check(expect: Sender, agents: &[&str]) {
+    fn check(expected: AgentKind, agents: &[&str]) {
         let robots = Robots::load();
         for agent in agents {
-            assert_eq!(robots.sender(agent), expect, "{agent}");
+            assert_eq!(robots.classify(agent), expected, "{agent}");
         }
     }
 
     #[test]
     fn every_line_of_the_list_is_read() {
-        let lines = MORE.lines();
+        let lines = EXTRA_AGENTS.lines();
         for line in lines.filter(|line| !line.is_empty() && !line.starts_with('#')) {
-            assert!(read(line).is_some(), "{line}");
+            assert!(parse_line(line).is_some(), "{line}");
         }
     }
 
     #[test]
     fn health_checks_and_fetchers_are_robots() {
         check(
-            Sender::Robot,
+            AgentKind::Robot,
             &[
                 "ELB-HealthChecker/2.0",
                 "kube-probe/1.31",
@@ -93,9 +93,9 @@ mod tests {
     }
 
     #[test]
-    fn libraries_and_whoever_has_one_word_for_itself_are_programs() {
+    fn libraries_and_single_word_agents_are_programs() {
         check(
-            Sender::Program,
+            AgentKind::Program,
             &[
                 "Java/1.8.0_381",
                 "PHP/8.1.2",
@@ -124,9 +124,9 @@ mod tests {
     }
 
     #[test]
-    fn apps_mail_programs_and_rare_browsers_are_peoples() {
+    fn apps_mail_clients_and_rare_browsers_are_people() {
         check(
-            Sender::Person,
+            AgentKind::Person,
             &[
                 "MyShop/3.2 (iPhone; iOS 17.5; Scale/3.00)",
                 "MyShop/42 CFNetwork/1490.0.4 Darwin/23.2.0",

@@ -1,18 +1,18 @@
-//! What a request says beside its body.
+//! The peer and headers of a request.
 
 use std::{
     borrow::Cow,
     net::{IpAddr, Ipv4Addr},
 };
 
-use crate::Signals;
+use crate::PrivacySignals;
 
-/// Peer and headers of a request, of whatever protocol.
+/// The peer and headers of an HTTP or gRPC request.
 #[derive(Clone, Debug)]
-pub struct Envelope<'a> {
+pub struct RequestContext<'a> {
     /// The address at the other end of the connection.
     pub peer: IpAddr,
-    /// Addresses that proxies have written down, as `X-Forwarded-For` lists them.
+    /// The addresses that proxies recorded, in the format of `X-Forwarded-For`.
     pub forwarded_for: Option<Cow<'a, str>>,
     /// `User-Agent`.
     pub user_agent: Cow<'a, str>,
@@ -22,15 +22,15 @@ pub struct Envelope<'a> {
     pub origin: &'a str,
     /// `Referer`.
     pub referer: Cow<'a, str>,
-    /// `Sec-Fetch-Site: same-origin`: what asks is a page of this very host, and `Referer` its whole address.
+    /// True for `Sec-Fetch-Site: same-origin`. The requesting page is then on this host, and `Referer` is its full URL.
     pub is_same_origin: bool,
     /// `Accept-Language`.
     pub accept_language: &'a str,
     /// `DNT`, `Sec-GPC`.
-    pub signals: Signals,
+    pub signals: PrivacySignals,
 }
 
-impl Default for Envelope<'_> {
+impl Default for RequestContext<'_> {
     fn default() -> Self {
         Self {
             peer: IpAddr::V4(Ipv4Addr::UNSPECIFIED),
@@ -41,12 +41,12 @@ impl Default for Envelope<'_> {
             referer: Cow::Borrowed(""),
             is_same_origin: false,
             accept_language: "",
-            signals: Signals::default(),
+            signals: PrivacySignals::default(),
         }
     }
 }
 
-/// A header's value. Some clients write names with letters outside ASCII, as UTF-8 or as Latin-1.
+/// Decodes a header value. Some clients send non-ASCII letters, as UTF-8 or as Latin-1.
 pub(crate) fn header_text(value: &[u8]) -> Cow<'_, str> {
     match std::str::from_utf8(value) {
         Ok(text) => Cow::Borrowed(text),
@@ -54,25 +54,26 @@ pub(crate) fn header_text(value: &[u8]) -> Cow<'_, str> {
     }
 }
 
-/// The values of one header as one list: a proxy adds to its end, or a header of its own.
+/// Joins the values of a repeated header. A proxy either appends to the list or adds another header.
 pub(crate) fn joined<'r>(mut values: impl Iterator<Item = Cow<'r, str>>) -> Option<Cow<'r, str>> {
     let first = values.next()?;
     Some(values.fold(first, |list, value| Cow::Owned(format!("{list},{value}"))))
 }
 
-/// The list of addresses from whichever of the usual headers a proxy has written; `values` joins those of one name.
+/// Returns the address list from the first forwarding header that is present. `values` returns the joined values of a
+/// header.
 pub(crate) fn forwarded_for<'r>(
     values: impl Fn(&'static str) -> Option<Cow<'r, str>>,
 ) -> Option<Cow<'r, str>> {
-    let written = |name| values(name).filter(|list| !list.trim().is_empty());
-    written("x-forwarded-for")
-        .or_else(|| written("forwarded").map(|list| Cow::Owned(addresses_of_forwarded(&list))))
-        .or_else(|| written("x-real-ip"))
+    let non_empty = |name| values(name).filter(|list| !list.trim().is_empty());
+    non_empty("x-forwarded-for")
+        .or_else(|| non_empty("forwarded").map(|list| Cow::Owned(parse_forwarded(&list))))
+        .or_else(|| non_empty("x-real-ip"))
 }
 
-/// `for=192.0.2.60;proto=http, for="[2001:db8::17]:47011"` (RFC 7239) → `192.0.2.60,[2001:db8::17]:47011`. A hop that
-/// hides its address stays a hop.
-fn addresses_of_forwarded(list: &str) -> String {
+/// Converts `for=192.0.2.60;proto=http, for="[2001:db8::17]:47011"` (RFC 7239) to `192.0.2.60,[2001:db8::17]:47011`. A
+/// hop with a hidden address remains in the list.
+fn parse_forwarded(list: &str) -> String {
     let address = |hop: &str| {
         let mut pairs = hop.split(';').filter_map(|pair| pair.split_once('='));
         let found = pairs.find(|(name, _)| name.trim().eq_ignore_ascii_case("for"));
@@ -89,9 +90,9 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_header_with_any_letter_is_a_text() {
+    fn non_ascii_header_is_decoded() {
         let check =
-            |value: &[u8], expect: &str| assert_eq!(header_text(value), expect, "{value:?}");
+            |value: &[u8], expected: &str| assert_eq!(header_text(value), expected, "{value:?}");
         check(b"Firefox/127.0", "Firefox/127.0");
         check("Anna’s iPhone".as_bytes(), "Anna’s iPhone");
         check(b"Caf\xe9/1.0", "Café/1.0");
@@ -99,13 +100,13 @@ mod tests {
     }
 
     #[test]
-    fn addresses_are_read_from_the_header_that_is_there() {
-        let check = |headers: &[(&str, &'static str)], expect: Option<&str>| {
+    fn addresses_are_read_from_the_first_present_header() {
+        let check = |headers: &[(&str, &'static str)], expected: Option<&str>| {
             let values = |name: &'static str| {
                 let found = headers.iter().find(|(known, _)| *known == name);
                 found.map(|(_, value)| Cow::Borrowed(*value))
             };
-            assert_eq!(forwarded_for(values).as_deref(), expect, "{headers:?}");
+            assert_eq!(forwarded_for(values).as_deref(), expected, "{headers:?}");
         };
         check(&[], None);
         check(&[("x-forwarded-for", " ")], None);

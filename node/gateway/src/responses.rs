@@ -5,68 +5,68 @@ use std::fmt;
 use ringtail_proto::{DropReason, Verdict};
 use serde::Serialize;
 
-use crate::left_out::LeftOut;
+use crate::ignored_fields::IgnoredFields;
 
-/// What became of the event.
+/// The outcome of an event.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct PlausibleAnswer {
-    /// The reason of each site that dropped the event.
+pub struct PlausibleResponse {
+    /// The drop reason of each site that dropped the event.
     pub dropped: Vec<DropReason>,
-    /// Parts of the event that were not understood.
-    pub left_out: LeftOut,
+    /// The invalid fields that were ignored.
+    pub ignored_fields: IgnoredFields,
 }
 
-/// What became of a batch: each event is in exactly one of the four counts.
+/// The outcome of a batch. Each event is in exactly one of the four counts.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
-pub struct EventsAnswer {
-    /// Counted, visible in the next query.
+pub struct EventsResponse {
+    /// Events that were counted and are visible in the next query.
     pub accepted: u32,
-    /// Counted before under the same id.
+    /// Events that were already counted under the same id.
     pub duplicate: u32,
-    /// Counted, and waiting to be merged into hours already folded; or durable, and waiting to be counted.
+    /// Events that are counted but not yet merged into completed hours, or durable but not yet counted.
     pub pending: u32,
-    /// True when the partition has no quorum, so that nobody knows each event's verdict yet.
+    /// True if the partition has no quorum, so the verdicts are not known yet.
     #[serde(skip)]
     pub is_waiting: bool,
-    /// Not counted, by position in the request.
+    /// The dropped events, ordered by position in the request.
     pub dropped: Vec<DroppedEvent>,
-    /// Not counted, by reason.
+    /// The number of dropped events, by reason.
     pub dropped_by_reason: std::collections::BTreeMap<&'static str, u32>,
-    /// Taken without some of their parts, by position in the request.
+    /// The events that were accepted with ignored fields, ordered by position in the request.
     #[serde(skip_serializing_if = "Vec::is_empty")]
-    pub left_out: Vec<LeftOutParts>,
+    pub left_out: Vec<EventIgnoredFields>,
 }
 
 /// One event that was not counted.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct DroppedEvent {
-    /// Position in the request, from 0.
+    /// The zero-based position in the request.
     pub position: u32,
     /// The name of the reason.
     pub reason: &'static str,
-    /// The field at fault and what is wrong with it, where it is one field.
+    /// The invalid field and its problem, if a single field caused the drop.
     #[serde(skip_serializing_if = "String::is_empty")]
     pub error: String,
 }
 
-/// Parts of one event that were not understood; it was taken without them.
+/// The invalid fields of one event, which was accepted without them.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-pub struct LeftOutParts {
-    /// Position in the request, from 0.
+pub struct EventIgnoredFields {
+    /// The zero-based position in the request.
     pub position: u32,
-    /// Names of the parts.
+    /// The names of the ignored fields.
     pub parts: Vec<&'static str>,
 }
 
-/// Why an event of a batch is not counted.
+/// The reason why an event of a batch is not counted.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Fault {
+pub(crate) struct EventError {
     pub(crate) reason: DropReason,
-    /// The field at fault and what is wrong with it; empty where no field is.
+    /// The invalid field and its problem. Empty if no field caused the drop.
     pub(crate) error: String,
 }
 
-impl Fault {
+impl EventError {
     pub(crate) fn malformed(field: &str, message: impl fmt::Display) -> Self {
         Self {
             reason: DropReason::Malformed,
@@ -83,7 +83,7 @@ impl Fault {
     }
 }
 
-impl EventsAnswer {
+impl EventsResponse {
     pub(crate) fn add_drop(&mut self, dropped: DroppedEvent) {
         *self.dropped_by_reason.entry(dropped.reason).or_default() += 1;
         self.dropped.push(dropped);
@@ -94,12 +94,12 @@ impl EventsAnswer {
             Verdict::Accepted => self.accepted += 1,
             Verdict::Late => self.pending += 1,
             Verdict::Duplicate => self.duplicate += 1,
-            Verdict::Dropped(reason) => self.add_drop(Fault::from(reason).at(position)),
+            Verdict::Dropped(reason) => self.add_drop(EventError::from(reason).at(position)),
         }
     }
 }
 
-impl From<DropReason> for Fault {
+impl From<DropReason> for EventError {
     fn from(reason: DropReason) -> Self {
         Self {
             reason,

@@ -1,20 +1,20 @@
-//! Proxies that tell whom they speak for and are not trusted: all their visitors count as one.
+//! Proxies that forward visitors' addresses but are not trusted, so that all their visitors count as one.
 
 use std::net::IpAddr;
 
 use parking_lot::RwLock;
 use ringtail_access_log::is_public;
 
-/// So many are remembered; one is enough to see what is wrong.
+/// The maximum number of proxies that are recorded. One is enough to diagnose the problem.
 const PROXIES_MAX: usize = 8;
 
-/// Addresses of such proxies since the start, in memory alone.
+/// The addresses of the untrusted proxies seen since startup. They are held only in memory.
 #[derive(Default)]
-pub(crate) struct OverlookedProxies(RwLock<Vec<IpAddr>>);
+pub(crate) struct UntrustedProxies(RwLock<Vec<IpAddr>>);
 
-impl OverlookedProxies {
-    /// Remembers the address, and says so in the log the first time.
-    pub(crate) fn note(&self, address: IpAddr) {
+impl UntrustedProxies {
+    /// Records an address, and logs a warning for the first one.
+    pub(crate) fn record(&self, address: IpAddr) {
         {
             let known = self.0.read();
             if known.len() >= PROXIES_MAX || known.contains(&address) {
@@ -29,13 +29,14 @@ impl OverlookedProxies {
         if known.len() > 1 {
             return;
         }
-        // An address of the internet may be a visitor's, and belongs into no log.
+        // A public address may be a visitor's and must not be logged.
         let proxy = match is_public(address) {
-            true => "a proxy that `ringtail status` names".to_owned(),
+            true => "a proxy that `ringtail status` lists".to_owned(),
             false => address.to_string(),
         };
         tracing::warn!(
-            "X-Forwarded-For comes from {proxy}, which is not in trusted_proxies: everybody behind it counts as one visitor"
+            "X-Forwarded-For comes from {proxy}, which is not in trusted_proxies: all visitors behind it \
+             count as one"
         );
     }
 
@@ -49,14 +50,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn each_proxy_is_remembered_once_and_not_without_end() {
-        let proxies = OverlookedProxies::default();
+    fn each_proxy_is_recorded_once_up_to_the_limit() {
+        let proxies = UntrustedProxies::default();
         for last in [1, 2, 1, 2, 1] {
-            proxies.note(IpAddr::from([10, 0, 0, last]));
+            proxies.record(IpAddr::from([10, 0, 0, last]));
         }
         assert_eq!(proxies.addresses().len(), 2);
         for last in 0..=255 {
-            proxies.note(IpAddr::from([10, 0, 1, last]));
+            proxies.record(IpAddr::from([10, 0, 1, last]));
         }
         assert_eq!(proxies.addresses().len(), PROXIES_MAX);
     }

@@ -1,4 +1,4 @@
-//! A table to try steps on: sites with known rules, a clock that the test sets.
+//! A test fixture for steps: sites with known rules, and a clock that the test sets.
 
 use std::{borrow::Cow, sync::Arc};
 
@@ -6,21 +6,21 @@ use ringtail_proto::{DropReason, Event, SiteId, UnixMillis};
 use ringtail_runtime::FixedClock;
 
 use crate::{
-    GatewaySettings, Hit, KeyGrant, Salts, SiteRules, SiteRulesInput, Sites,
-    enricher::{Draft, Enricher, Mode, Work},
+    GatewaySettings, Hit, KeyGrant, Salts, SiteRules, SiteRulesInput, SiteLookup,
+    enricher::{EventBuilder, Enricher, EnrichMode, StepContext},
     pipeline,
 };
 
 /// 2026-11-21 12:00:00 UTC.
 pub(crate) const NOW: UnixMillis = UnixMillis(1_795_262_400_000);
 
-pub(crate) struct Bench {
+pub(crate) struct StepFixture {
     pub(crate) enricher: Enricher,
     now: Arc<FixedClock>,
     _folder: tempfile::TempDir,
 }
 
-impl Bench {
+impl StepFixture {
     pub(crate) fn new() -> Self {
         let folder = tempfile::tempdir().unwrap();
         let now = Arc::new(FixedClock::new(NOW));
@@ -43,37 +43,37 @@ impl Bench {
         self.now.set(UnixMillis(millis));
     }
 
-    /// A person's user agent.
+    /// Returns the user agent of an ordinary browser.
     pub(crate) fn browser(&self) -> Cow<'static, str> {
         Cow::Borrowed("Mozilla/5.0 (X11; Linux x86_64; rv:127.0) Gecko/20100101 Firefox/127.0")
     }
 
-    /// One step, after the site has been looked up.
+    /// Runs one step, after looking up the site.
     pub(crate) fn run(
         &self,
-        step: fn(&mut Work<'_, '_>) -> Result<(), DropReason>,
+        step: fn(&mut StepContext<'_, '_>) -> Result<(), DropReason>,
         hit: &Hit<'_>,
-    ) -> (Result<(), DropReason>, Draft) {
-        self.enricher.memos.with(|memo| {
-            let mut draft = Draft::new(&self.enricher);
-            draft.site = self.enricher.sites.rules(hit.domain);
-            let mut work = Work {
+    ) -> (Result<(), DropReason>, EventBuilder) {
+        self.enricher.caches.with(|cache| {
+            let mut builder = EventBuilder::new(&self.enricher);
+            builder.site = self.enricher.sites.rules(hit.domain);
+            let mut context = StepContext {
                 enricher: &self.enricher,
-                memo,
+                cache,
                 hit,
-                receipt: self.enricher.clock.now(),
-                mode: Mode::Live,
-                draft,
+                received_at: self.enricher.clock.now(),
+                mode: EnrichMode::Live,
+                builder,
             };
-            (step(&mut work), work.draft)
+            (step(&mut context), context.builder)
         })
     }
 
-    /// All steps.
+    /// Runs all steps.
     pub(crate) fn enrich(&self, hit: &Hit<'_>) -> Result<Event, DropReason> {
-        self.enricher.memos.with(|memo| {
-            let receipt = self.enricher.clock.now();
-            let enriched = pipeline::enrich(&self.enricher, memo, hit, receipt, Mode::Live);
+        self.enricher.caches.with(|cache| {
+            let received_at = self.enricher.clock.now();
+            let enriched = pipeline::enrich(&self.enricher, cache, hit, received_at, EnrichMode::Live);
             enriched.map(|enriched| enriched.event)
         })
     }
@@ -123,7 +123,7 @@ impl KnownSites {
     }
 }
 
-impl Sites for KnownSites {
+impl SiteLookup for KnownSites {
     fn is_empty(&self) -> bool {
         self.0.is_empty()
     }
