@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use ringtail_analytics::SiteView;
 use ringtail_partition::ViewAt;
 use ringtail_proto::{Generation, LogIndex, SiteGeneration, SiteId, UnixMillis};
-use ringtail_query::{QueryRequest, Replica, Reports, SiteInfo, Standing};
+use ringtail_query::{QueryRequest, ReplicaView, ReportEngine, SiteInfo, ReplicaPosition};
 use serde_json::Value;
 
 use super::{clock::EPOCH_MS, ring::Running};
@@ -76,17 +76,17 @@ impl<'a> Reading<'a> {
             leader_time: stamp,
             ..
         } = &self.view;
-        let standing = Standing {
+        let standing = ReplicaPosition {
             index: *index,
-            stamp: *stamp,
+            leader_time: *stamp,
             is_fresh: true,
         };
-        let replica = Replica {
+        let replica = ReplicaView {
             source: view,
             rows: reader,
-            standing,
+            position: standing,
         };
-        let answer = Reports::new(0).query(&request, &self.info, replica, now, &|| false)?;
+        let answer = ReportEngine::new(0).query(&request, &self.info, replica, now, &|| false)?;
         Ok(serde_json::to_value(answer)?)
     }
 }

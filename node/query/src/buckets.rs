@@ -1,4 +1,4 @@
-//! A range cut into minutes, hours, days, weeks or months of the site's zone.
+//! Splits a range into minutes, hours, days, weeks or months in the site's time zone.
 
 use jiff::{ToSpan, civil::Date};
 use ringtail_analytics::{DAY_MS, HOUR_MS, Zone};
@@ -8,26 +8,26 @@ use crate::{
     calendar::Calendar,
     dimension::Interval,
     error::{QueryError, invalid},
-    period::{MINUTE_MS, Range, shifted},
+    period::{MINUTE_MS, TimeRange, shifted},
 };
 
-/// A part of a range, with the label that answers show.
+/// A part of a range, with its label in the response.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Bucket {
     pub(crate) start: UnixMillis,
-    /// The first instant after it.
+    /// The exclusive end.
     pub(crate) end: UnixMillis,
-    /// `2024-01-01` for day, week (its Monday, or the first day of a range that cuts it) and month (its first day),
-    /// `2024-01-01 13:00:00` for hour and minute.
-    /// The two hours that a clock shows twice are two buckets of the same label.
+    /// `2024-01-01` for a day, a week (its Monday, or the first day of a range that starts mid-week) and a month (its
+    /// first day); `2024-01-01 13:00:00` for an hour or a minute. An hour that repeats when clocks go back yields two
+    /// buckets with the same label.
     pub(crate) label: String,
 }
 
-/// Most buckets of one series.
+/// The maximum number of buckets in a time series.
 pub(crate) const BUCKETS_MAX: usize = 10_000;
 
-/// The interval that `time` stands for, as Plausible chooses it.
-pub(crate) fn suitable_interval(range: &Range) -> Interval {
+/// Returns the interval that `time` means for this range, chosen as Plausible does.
+pub(crate) fn default_interval(range: &TimeRange) -> Interval {
     let length = range.end.0 - range.start.0;
     if range.is_realtime || length <= 2 * HOUR_MS {
         Interval::Minute
@@ -42,9 +42,9 @@ pub(crate) fn suitable_interval(range: &Range) -> Interval {
     }
 }
 
-/// Cuts a range; the first and the last bucket end where the range does.
+/// Splits a range into buckets. The first and last buckets are clipped to the range.
 pub(crate) fn buckets(
-    range: &Range,
+    range: &TimeRange,
     interval: Interval,
     calendar: &Calendar,
     zone: &Zone,
@@ -54,7 +54,7 @@ pub(crate) fn buckets(
     while start < range.end {
         if buckets.len() == BUCKETS_MAX {
             return invalid(format!(
-                "the range has more than {BUCKETS_MAX} buckets of {}: narrow it or take a wider interval",
+                "the range has more than {BUCKETS_MAX} buckets of {}; narrow the range or use a wider interval",
                 interval.name()
             ));
         }
@@ -66,7 +66,7 @@ pub(crate) fn buckets(
     Ok(buckets)
 }
 
-/// The label and the end of the bucket that holds an instant.
+/// Returns the label and the end of the bucket that contains `at`.
 fn bucket_at(
     at: UnixMillis,
     interval: Interval,
@@ -91,8 +91,8 @@ fn bucket_at(
         Interval::Day => whole_days(date, 1.days()),
         Interval::Week => {
             let since_monday = date.weekday().to_monday_zero_offset();
-            let left = 7 - i64::from(since_monday);
-            whole_days(date, left.days())
+            let days_left = 7 - i64::from(since_monday);
+            whole_days(date, days_left.days())
         }
         Interval::Month => whole_days(date.first_of_month(), 1.month()),
     }

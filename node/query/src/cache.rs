@@ -1,4 +1,4 @@
-//! Decoded pages, merges of them, and visits of stored hours, shared by all queries of a node.
+//! Caches of decoded rollups, merged rollups and the visits of stored hours, shared by all queries on a node.
 
 use std::{sync::Arc, time::Duration};
 
@@ -13,11 +13,11 @@ use xxhash_rust::xxh3::xxh3_64;
 
 use crate::source::SiteInfo;
 
-/// Names cells by what they were computed from: content that changes has another name, so that nothing is ever stale
-/// and nothing has to be removed.
+/// Identifies cells by a hash of their input. Changed content has a different key, so entries are never stale and need
+/// no invalidation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(crate) enum CacheKey {
-    Page {
+    Rollup {
         site: SiteId,
         row: SiteRow,
         dimension: u32,
@@ -30,23 +30,24 @@ pub(crate) enum CacheKey {
     },
 }
 
-/// So few that the cache is of one part: a table, or a block of many hours, may be as large as a part.
+/// Low enough that the cache has a single shard, because an entry must fit into a shard and a table or a multi-hour
+/// block can be large.
 const TABLES_EXPECTED: usize = 32;
 
-/// The hours of a month, some sites long.
+/// Enough for a month of hours for several sites.
 const BLOCKS_EXPECTED: usize = 10_000;
 
-/// Holds the tables used last, up to a number of bytes.
+/// A cache of recently used cell tables, limited in bytes.
 pub(crate) struct TableCache {
-    tables: Cache<CacheKey, Arc<CellTable>, MemoryBytes>,
+    tables: Cache<CacheKey, Arc<CellTable>, MemoryWeighter>,
 }
 
 #[derive(Clone)]
-struct MemoryBytes;
+struct MemoryWeighter;
 
-impl Weighter<CacheKey, Arc<CellTable>> for MemoryBytes {
+impl Weighter<CacheKey, Arc<CellTable>> for MemoryWeighter {
     fn weight(&self, _: &CacheKey, table: &Arc<CellTable>) -> u64 {
-        // What weighs nothing would stay for ever.
+        // An entry with zero weight would never be evicted.
         table.memory_bytes().max(1) as u64
     }
 }
@@ -54,7 +55,7 @@ impl Weighter<CacheKey, Arc<CellTable>> for MemoryBytes {
 impl TableCache {
     pub(crate) fn new(bytes_max: u64) -> Self {
         Self {
-            tables: Cache::with_weighter(TABLES_EXPECTED, bytes_max, MemoryBytes),
+            tables: Cache::with_weighter(TABLES_EXPECTED, bytes_max, MemoryWeighter),
         }
     }
 
@@ -67,31 +68,32 @@ impl TableCache {
     }
 }
 
-/// Visits of stored hours: of each row, and of many together. Each of the two holds up to a number of bytes.
+/// Caches the visits of stored hours, both per row and joined across many rows. Each of the two caches has its own byte
+/// limit.
 pub(crate) struct BlockCache {
-    rows: Cache<(SiteId, SiteRow, u64), Arc<VisitBlock>, BlockBytes>,
-    joined: Cache<JoinedKey, Option<Arc<VisitBlock>>, BlockBytes>,
-    /// Those of one range: a dashboard may look at several.
+    rows: Cache<(SiteId, SiteRow, u64), Arc<VisitBlock>, BlockWeighter>,
+    joined: Cache<JoinedKey, Option<Arc<VisitBlock>>, BlockWeighter>,
+    /// The size limit for one joined range. A dashboard may query several ranges.
     joined_bytes_max: usize,
 }
 
-/// Hours that somebody has asked about, and what they are together.
+/// Either marks a range of hours as requested once, or identifies its joined block.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 enum JoinedKey {
-    Asked(SiteId, Generation, StoredHoursKey),
+    Requested(SiteId, Generation, StoredHoursKey),
     Joined(SiteId, Generation, StoredHoursKey),
 }
 
 #[derive(Clone)]
-struct BlockBytes;
+struct BlockWeighter;
 
-impl Weighter<(SiteId, SiteRow, u64), Arc<VisitBlock>> for BlockBytes {
+impl Weighter<(SiteId, SiteRow, u64), Arc<VisitBlock>> for BlockWeighter {
     fn weight(&self, _: &(SiteId, SiteRow, u64), block: &Arc<VisitBlock>) -> u64 {
         block.memory_bytes().max(1) as u64
     }
 }
 
-impl Weighter<JoinedKey, Option<Arc<VisitBlock>>> for BlockBytes {
+impl Weighter<JoinedKey, Option<Arc<VisitBlock>>> for BlockWeighter {
     fn weight(&self, key: &JoinedKey, block: &Option<Arc<VisitBlock>>) -> u64 {
         let bytes = block.as_ref().map_or(0, |block| block.memory_bytes());
         (size_of_val(key) + bytes) as u64
@@ -101,21 +103,21 @@ impl Weighter<JoinedKey, Option<Arc<VisitBlock>>> for BlockBytes {
 impl BlockCache {
     pub(crate) fn new(bytes_max: u64) -> Self {
         Self {
-            rows: Cache::with_weighter(BLOCKS_EXPECTED, bytes_max, BlockBytes),
-            joined: Cache::with_weighter(TABLES_EXPECTED, bytes_max, BlockBytes),
+            rows: Cache::with_weighter(BLOCKS_EXPECTED, bytes_max, BlockWeighter),
+            joined: Cache::with_weighter(TABLES_EXPECTED, bytes_max, BlockWeighter),
             joined_bytes_max: (bytes_max / 4) as usize,
         }
     }
 }
 
-/// The cache as a site sees it.
+/// The view of the block cache for one site.
 pub(crate) struct SiteBlocks<'a> {
     pub(crate) site: &'a SiteInfo,
     pub(crate) cache: &'a BlockCache,
 }
 
 impl ReadHours for SiteBlocks<'_> {
-    /// The visits of a row, named by its content.
+    /// Returns the visits of a row, cached by the hash of its content.
     fn row(&self, row: SiteRow, bytes: &Bytes) -> Result<Arc<VisitBlock>, StateError> {
         let key = (self.site.id, row, xxh3_64(bytes));
         self.cache.rows.get_or_insert_with(&key, || {
@@ -125,7 +127,7 @@ impl ReadHours for SiteBlocks<'_> {
         })
     }
 
-    /// Joins them for the second question: a single one is answered sooner without that.
+    /// Joins the hours only on the second request, because a single query is faster without the join.
     fn joined(
         &self,
         hours: StoredHoursKey,
@@ -136,23 +138,23 @@ impl ReadHours for SiteBlocks<'_> {
             &self.cache.joined,
             JoinedKey::Joined(site, generation, hours),
         );
-        if let Some(known) = cache.get(&key) {
-            return Ok(known);
+        if let Some(cached) = cache.get(&key) {
+            return Ok(cached);
         }
-        let asked = JoinedKey::Asked(site, generation, hours);
-        if cache.get(&asked).is_none() {
-            cache.insert(asked, None);
+        let requested_key = JoinedKey::Requested(site, generation, hours);
+        if cache.get(&requested_key).is_none() {
+            cache.insert(requested_key, None);
             return Ok(None);
         }
         let guard = match cache.get_value_or_guard(&key, Some(Duration::ZERO)) {
-            GuardResult::Value(known) => return Ok(known),
+            GuardResult::Value(cached) => return Ok(cached),
             GuardResult::Guard(guard) => guard,
-            // Somebody else is joining them, which takes longer than to answer without that.
+            // Another thread is joining the hours. Running the query without the join is faster than waiting.
             GuardResult::Timeout => return Ok(None),
         };
         let bytes_max = self.cache.joined_bytes_max;
         let joined = join()?.filter(|block| block.memory_bytes() <= bytes_max);
-        // What the cache does not keep is joined again.
+        // If the cache does not retain the block, it is joined again later.
         let _ = guard.insert(joined.clone());
         Ok(joined)
     }

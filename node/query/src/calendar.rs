@@ -1,4 +1,4 @@
-//! Dates of a site's zone, as instants and back.
+//! Conversions between instants and dates in a site's time zone.
 
 use jiff::{
     Timestamp,
@@ -16,7 +16,7 @@ pub(crate) struct Calendar {
 }
 
 impl Calendar {
-    /// The calendar of a zone by its IANA name; an empty name is UTC.
+    /// Creates the calendar for an IANA time zone name. An empty name means UTC.
     pub(crate) fn new(zone: &str) -> Result<Self, QueryError> {
         if zone.is_empty() {
             return Ok(Self {
@@ -25,16 +25,16 @@ impl Calendar {
         }
         match TimeZone::get(zone) {
             Ok(zone) => Ok(Self { zone }),
-            Err(_) => invalid(format!("the site's time zone {zone:?} is not known")),
+            Err(_) => invalid(format!("the site has an unknown time zone {zone:?}")),
         }
     }
 
-    /// The IANA name of the zone.
+    /// Returns the IANA name of the time zone.
     pub(crate) fn name(&self) -> &str {
         self.zone.iana_name().unwrap_or("UTC")
     }
 
-    /// What a local clock shows; instants beyond the calendar show its ends.
+    /// Returns the local time at `at`. Instants outside the supported range are clamped.
     pub(crate) fn local(&self, at: UnixMillis) -> DateTime {
         self.zone.to_datetime(timestamp(at))
     }
@@ -43,7 +43,7 @@ impl Calendar {
         self.local(at).date()
     }
 
-    /// The first instant of a date. Where clocks skip midnight the day starts later.
+    /// Returns the first instant of a date. If clocks skip midnight, the day starts later.
     pub(crate) fn start_of(&self, date: Date) -> Result<UnixMillis, QueryError> {
         let start = date
             .to_zoned(self.zone.clone())
@@ -54,7 +54,7 @@ impl Calendar {
         }
     }
 
-    /// The instant at which a local clock shows this; where clocks skip it, as much later.
+    /// Returns the instant of a local time. A time that clocks skip is moved forward by the length of the gap.
     pub(crate) fn instant(&self, local: DateTime) -> Result<UnixMillis, QueryError> {
         match local.to_zoned(self.zone.clone()) {
             Ok(zoned) => Ok(UnixMillis(zoned.timestamp().as_millisecond())),
@@ -62,7 +62,7 @@ impl Calendar {
         }
     }
 
-    /// The instant in RFC 3339 with the offset that holds then.
+    /// Formats an instant as RFC 3339 with the UTC offset in effect at that instant.
     pub(crate) fn rfc3339(&self, at: UnixMillis) -> String {
         let instant = timestamp(at);
         let offset = self.zone.to_offset(instant);

@@ -1,4 +1,4 @@
-//! Cells of any span of whole hours: pages where time has come to rest, folds of hot rows where not.
+//! Cells for any span of whole hours, read from rollups for stored hours and folded from hot rows otherwise.
 
 use std::{ops::ControlFlow, sync::Arc};
 
@@ -16,25 +16,27 @@ use crate::{
     source::SiteSource,
 };
 
-/// Where one query finds cells.
-pub(crate) struct Cells<'a> {
+/// Reads the cells for one query.
+pub(crate) struct CellReader<'a> {
     pub(crate) site: SiteId,
     pub(crate) source: &'a dyn SiteSource,
     pub(crate) rows: &'a dyn RowReader,
     pub(crate) cache: &'a TableCache,
 }
 
-/// What a span is made of, before anything is decoded.
-enum Part {
-    /// A stored page. With the row of an hour's visits it is the one that names them, and they say the rest.
-    Page { row: SiteRow, value: Bytes },
-    /// A day or month without a page of its own yet: cut as its page will be, so that a report does not change when
-    /// the page is made.
-    Whole(Vec<Part>),
+/// An undecoded part of a span.
+enum SpanPart {
+    /// A stored rollup. If `row` is an hour's visits row, `value` is the hour's rollup, which identifies those visits,
+    /// and the cells are folded from the visits.
+    Rollup { row: SiteRow, value: Bytes },
+    /// A day or month that has no rollup yet. It is truncated as its rollup will be, so that reports do not change when
+    /// the rollup is written.
+    PendingRollup(Vec<SpanPart>),
 }
 
-impl Cells<'_> {
-    /// The cells of a dimension over `from..to`. `from` begins a local hour; so does `to`, unless the range is cut.
+impl CellReader<'_> {
+    /// Returns the cells of a dimension over `from..to`. `from` is the start of a local hour, and so is `to` unless the
+    /// range is truncated.
     pub(crate) fn table(
         &self,
         from: UnixMillis,
@@ -42,53 +44,53 @@ impl Cells<'_> {
         dimension: Dimension,
     ) -> Result<Arc<CellTable>, QueryError> {
         let last = self.source.zone().hour_of(to);
-        let whole = self.hours(HourStart(from.0), last, dimension)?;
+        let full_hours = self.hours(HourStart(from.0), last, dimension)?;
         if last.0 == to.0 {
-            return Ok(whole);
+            return Ok(full_hours);
         }
         let part = self.source.fold_until(last, to, dimension, self.rows)?;
         let precision = CellTable::precision_of(dimension);
-        Ok(Arc::new(CellTable::merge_all(precision, [&*whole, &part])))
+        Ok(Arc::new(CellTable::merge_all(precision, [&*full_hours, &part])))
     }
 
-    /// The site as a whole over such a range.
+    /// Returns the site total over `from..to`.
     pub(crate) fn total(&self, from: UnixMillis, to: UnixMillis) -> Result<Cell, QueryError> {
         let last = self.source.zone().hour_of(to);
-        let whole = self.hours(HourStart(from.0), last, Dimension::Total)?;
-        let mut whole = total_of(&whole);
+        let full_hours = self.hours(HourStart(from.0), last, Dimension::Total)?;
+        let mut full_hours = total_of(&full_hours);
         if last.0 < to.0 {
             let part = self
                 .source
                 .fold_until(last, to, Dimension::Total, self.rows)?;
             let mut part = total_of(&part);
-            // What came after the cut is in the visits, and not in the minutes before it.
+            // The folded visits include events after `to`, so take these two counts from the minutes instead.
             (part.events, part.pageviews) = (0, 0);
             for (_, minute) in self.source.minutes(UnixMillis(last.0), to, self.rows)? {
                 part.events += minute.events;
                 part.pageviews += minute.pageviews;
             }
-            whole.merge(&part);
+            full_hours.merge(&part);
         }
-        Ok(whole)
+        Ok(full_hours)
     }
 
-    /// The events of that total, without a fold.
+    /// Returns the number of events in `from..to` without folding any rows.
     pub(crate) fn events(&self, from: UnixMillis, to: UnixMillis) -> Result<u64, QueryError> {
         let (zone, hot_from) = (self.source.zone(), self.source.hot_from());
         let first = HourStart(zone.hour_end(zone.hour_of(UnixMillis(from.0 - 1))).0);
         let last = zone.hour_of(to);
         let cold = self.cold(first, last.min(hot_from), Dimension::Total)?;
-        let rest = self.events_of_minutes(at(first.max(hot_from).min(last)), to)?;
-        Ok(total_of(&cold).events + rest)
+        let hot_events = self.events_of_minutes(to_millis(first.max(hot_from).min(last)), to)?;
+        Ok(total_of(&cold).events + hot_events)
     }
 
-    /// Those of them that are in hot hours.
+    /// Returns the number of events in the hot hours of `from..to`.
     pub(crate) fn hot_events(&self, from: UnixMillis, to: UnixMillis) -> Result<u64, QueryError> {
-        self.events_of_minutes(from.max(at(self.source.hot_from())), to)
+        self.events_of_minutes(from.max(to_millis(self.source.hot_from())), to)
     }
 
     fn events_of_minutes(&self, from: UnixMillis, to: UnixMillis) -> Result<u64, QueryError> {
-        let from = from.max(self.source.first_hour().map_or(to, at));
+        let from = from.max(self.source.first_hour().map_or(to, to_millis));
         if from >= to {
             return Ok(0);
         }
@@ -96,7 +98,7 @@ impl Cells<'_> {
         Ok(minutes.iter().map(|(_, minute)| minute.events).sum())
     }
 
-    /// The cells of whole local hours.
+    /// Returns the cells of whole local hours.
     fn hours(
         &self,
         from: HourStart,
@@ -120,7 +122,7 @@ impl Cells<'_> {
         Ok(Arc::new(CellTable::merge_all(precision, [&*cold, &hot])))
     }
 
-    /// The cells of hours that are in pages.
+    /// Returns the cells of hours that are stored in rollups.
     fn cold(
         &self,
         from: HourStart,
@@ -130,7 +132,7 @@ impl Cells<'_> {
         let parts = self.parts(from, to, dimension)?;
         match parts.as_slice() {
             [] => return Ok(Arc::new(CellTable::new(dimension))),
-            [Part::Page { row, value }] => return self.decode(*row, value, dimension),
+            [SpanPart::Rollup { row, value }] => return self.decode(*row, value, dimension),
             _ => {}
         }
         let key = CacheKey::Merged {
@@ -138,36 +140,36 @@ impl Cells<'_> {
             dimension: dimension.code(),
             contents: hash_parts(&parts, 0),
         };
-        if let Some(known) = self.cache.get(&key) {
-            return Ok(known);
+        if let Some(cached) = self.cache.get(&key) {
+            return Ok(cached);
         }
         let merged = Arc::new(self.merge(&parts, dimension)?);
         self.cache.insert(key, &merged);
         Ok(merged)
     }
 
-    /// Months where whole months lie in `from..to`, days where whole days do, hours at its ends. Nothing before the
-    /// site's first hour needs to be looked for.
+    /// Covers `from..to` with whole months, then whole days, then hours at both ends. Skips everything before the
+    /// site's first hour.
     fn parts(
         &self,
         from: HourStart,
         to: HourStart,
         dimension: Dimension,
-    ) -> Result<Vec<Part>, QueryError> {
+    ) -> Result<Vec<SpanPart>, QueryError> {
         let zone = self.source.zone();
         let first = self.source.first_hour().unwrap_or(to);
         let mut parts = Vec::new();
         let mut hour = from.max(first);
         while hour < to {
-            let is_whole = |start: HourStart, end: HourStart| {
+            let is_covered = |start: HourStart, end: HourStart| {
                 (start == hour || hour == first) && from <= start && end <= to
             };
-            let (month, next_month) = (zone.month_of(at(hour)), month_end(zone, hour));
-            let (day, next_day) = (zone.day_of(at(hour)), day_end(zone, hour));
-            if is_whole(month, next_month) {
+            let (month, next_month) = (zone.month_of(to_millis(hour)), month_end(zone, hour));
+            let (day, next_day) = (zone.day_of(to_millis(hour)), day_end(zone, hour));
+            if is_covered(month, next_month) {
                 self.add_month(month, next_month, dimension, &mut parts)?;
                 hour = next_month;
-            } else if is_whole(day, next_day) {
+            } else if is_covered(day, next_day) {
                 self.add_day(day, next_day, dimension, &mut parts)?;
                 hour = next_day;
             } else {
@@ -184,7 +186,7 @@ impl Cells<'_> {
         start: HourStart,
         end: HourStart,
         dimension: Dimension,
-        parts: &mut Vec<Part>,
+        parts: &mut Vec<SpanPart>,
     ) -> Result<(), QueryError> {
         let row = |dimension: Dimension| SiteRow::MonthRollup(start, dimension.code());
         if self.add_stored(row, dimension, parts)? {
@@ -199,7 +201,7 @@ impl Cells<'_> {
             day = next;
         }
         if !days.is_empty() {
-            parts.push(Part::Whole(days));
+            parts.push(SpanPart::PendingRollup(days));
         }
         Ok(())
     }
@@ -209,7 +211,7 @@ impl Cells<'_> {
         start: HourStart,
         end: HourStart,
         dimension: Dimension,
-        parts: &mut Vec<Part>,
+        parts: &mut Vec<SpanPart>,
     ) -> Result<(), QueryError> {
         let row = |dimension: Dimension| SiteRow::DayRollup(start, dimension.code());
         if self.add_stored(row, dimension, parts)? {
@@ -218,24 +220,25 @@ impl Cells<'_> {
         let mut hours = Vec::new();
         self.add_hours(start, end, dimension, &mut hours)?;
         if !hours.is_empty() {
-            parts.push(Part::Whole(hours));
+            parts.push(SpanPart::PendingRollup(hours));
         }
         Ok(())
     }
 
-    /// True when the day or month has pages: it may be that none of them is of this dimension.
+    /// Adds the stored rollup, if any. Returns true if the day or month has rollups, even if it has none for this
+    /// dimension.
     fn add_stored(
         &self,
         row: impl Fn(Dimension) -> SiteRow,
         dimension: Dimension,
-        parts: &mut Vec<Part>,
+        parts: &mut Vec<SpanPart>,
     ) -> Result<bool, QueryError> {
-        let wanted = row(dimension);
-        if let Some(value) = self.rows.get(wanted)? {
-            parts.push(Part::Page { row: wanted, value });
+        let rollup_row = row(dimension);
+        if let Some(value) = self.rows.get(rollup_row)? {
+            parts.push(SpanPart::Rollup { row: rollup_row, value });
             return Ok(true);
         }
-        // Every page has a total.
+        // Every period with rollups has one for the total.
         Ok(dimension != Dimension::Total && self.rows.get(row(Dimension::Total))?.is_some())
     }
 
@@ -244,30 +247,30 @@ impl Cells<'_> {
         from: HourStart,
         to: HourStart,
         dimension: Dimension,
-        parts: &mut Vec<Part>,
+        parts: &mut Vec<SpanPart>,
     ) -> Result<(), QueryError> {
-        let mut pages = Vec::new();
+        let mut rollups = Vec::new();
         let (first, last) = (SiteRow::HourRollup(from), SiteRow::HourRollup(HourStart(to.0 - 1)));
         self.rows.range(first, last, &mut |row, value| {
-            pages.push((row, value));
+            rollups.push((row, value));
             ControlFlow::Continue(())
         })?;
-        for (row, value) in pages {
+        for (row, value) in rollups {
             let row = match row {
                 SiteRow::HourRollup(hour) if !HourRollup::covers(&value, dimension) => SiteRow::Rows(hour),
                 row => row,
             };
-            parts.push(Part::Page { row, value });
+            parts.push(SpanPart::Rollup { row, value });
         }
         Ok(())
     }
 
-    fn merge(&self, parts: &[Part], dimension: Dimension) -> Result<CellTable, QueryError> {
+    fn merge(&self, parts: &[SpanPart], dimension: Dimension) -> Result<CellTable, QueryError> {
         let mut tables = Vec::with_capacity(parts.len());
         for part in parts {
             tables.push(match part {
-                Part::Page { row, value } => self.decode(*row, value, dimension)?,
-                Part::Whole(parts) => Arc::new(self.merge(parts, dimension)?.truncate(ROLLUP_VALUES_MAX)),
+                SpanPart::Rollup { row, value } => self.decode(*row, value, dimension)?,
+                SpanPart::PendingRollup(parts) => Arc::new(self.merge(parts, dimension)?.truncate(ROLLUP_VALUES_MAX)),
             });
         }
         let precision = CellTable::precision_of(dimension);
@@ -283,14 +286,14 @@ impl Cells<'_> {
         value: &[u8],
         dimension: Dimension,
     ) -> Result<Arc<CellTable>, QueryError> {
-        let key = CacheKey::Page {
+        let key = CacheKey::Rollup {
             site: self.site,
             row,
             dimension: dimension.code(),
             contents: xxh3_64(value),
         };
-        if let Some(known) = self.cache.get(&key) {
-            return Ok(known);
+        if let Some(cached) = self.cache.get(&key) {
+            return Ok(cached);
         }
         let table = match row {
             SiteRow::Rows(_) => {
@@ -298,8 +301,8 @@ impl Cells<'_> {
                 fold_row(&rows, dimension, self.source.sketch_key())
                     .map_err(|source| StateError::Row { row, source })?
             }
-            _ => decode_page(row, value, dimension)
-                .map_err(|source| QueryError::Page { row, source })?,
+            _ => decode_rollup(row, value, dimension)
+                .map_err(|source| QueryError::Rollup { row, source })?,
         };
         let table = Arc::new(table);
         self.cache.insert(key, &table);
@@ -312,7 +315,7 @@ fn total_of(table: &CellTable) -> Cell {
     total.unwrap_or_else(|| Cell::new(Precision::Total))
 }
 
-fn decode_page(row: SiteRow, value: &[u8], dimension: Dimension) -> Result<CellTable, RollupDecodeError> {
+fn decode_rollup(row: SiteRow, value: &[u8], dimension: Dimension) -> Result<CellTable, RollupDecodeError> {
     if matches!(row, SiteRow::HourRollup(..)) {
         let table = HourRollup::decode_dimension(value, dimension)?;
         return Ok(table.unwrap_or_else(|| CellTable::new(dimension)));
@@ -320,30 +323,30 @@ fn decode_page(row: SiteRow, value: &[u8], dimension: Dimension) -> Result<CellT
     Ok(DimensionRollup::decode(value, dimension)?.table)
 }
 
-/// Tells spans apart by all that their cells are computed from.
-fn hash_parts(parts: &[Part], seed: u64) -> u64 {
+/// Hashes all inputs of a span's cells, for use as a cache key.
+fn hash_parts(parts: &[SpanPart], seed: u64) -> u64 {
     let mut hash = xxh3_64_with_seed(&parts.len().to_le_bytes(), seed);
     for part in parts {
         hash = match part {
-            Part::Page { value, .. } => xxh3_64_with_seed(value, hash),
-            Part::Whole(parts) => hash_parts(parts, hash.wrapping_add(1)),
+            SpanPart::Rollup { value, .. } => xxh3_64_with_seed(value, hash),
+            SpanPart::PendingRollup(parts) => hash_parts(parts, hash.wrapping_add(1)),
         };
     }
     hash
 }
 
-const fn at(hour: HourStart) -> UnixMillis {
+const fn to_millis(hour: HourStart) -> UnixMillis {
     UnixMillis(hour.0)
 }
 
-/// A day and a half after its start lies in the next day, whether this one has 23 or 25 hours.
+/// Returns the end of the day. A day and a half after its start is in the next day, whether the day has 23 or 25 hours.
 fn day_end(zone: &Zone, hour: HourStart) -> HourStart {
-    let start = zone.day_of(at(hour));
+    let start = zone.day_of(to_millis(hour));
     zone.day_of(UnixMillis(start.0 + DAY_MS + DAY_MS / 2))
 }
 
-/// 33 days after its start lie in the next month, whatever the lengths of both.
+/// Returns the end of the month. 33 days after its start is always in the next month.
 fn month_end(zone: &Zone, hour: HourStart) -> HourStart {
-    let start = zone.month_of(at(hour));
+    let start = zone.month_of(to_millis(hour));
     zone.month_of(UnixMillis(start.0 + 33 * DAY_MS))
 }

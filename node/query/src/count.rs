@@ -1,4 +1,4 @@
-//! From a plan's span to rows of numbers.
+//! Computes the result rows for one span of a plan.
 
 use std::sync::Arc;
 
@@ -6,84 +6,84 @@ use ringtail_analytics::{Cell, Field, Precision};
 use ringtail_proto::Text;
 
 use crate::{
-    cells::Cells,
-    count_visits::{FromVisits, VisitCounter},
+    cells::CellReader,
+    count_visits::{ScanOutcome, VisitCounter},
     error::QueryError,
-    metric::{MetricValue, Numbers, Shares, Visitors},
-    plan::{Grain, Plan, Span},
+    metric::{MetricValue, MetricInputs, Denominators, VisitorCount},
+    plan::{Grain, QueryPlan, Span},
     source::{GoalInfo, SiteSource},
 };
 
-/// Most rows that one query may count before pagination.
+/// The maximum number of rows that a query may produce before pagination.
 pub(crate) const ROWS_MAX: usize = 1_000_000;
-/// The label of the visible remainder.
+/// The label of the remainder row.
 pub(crate) const REMAINDER_LABEL: &str = "(other)";
-/// So many events of hot hours are folded into sums in less than a millisecond.
+/// The number of hot events that can be folded into sums in under a millisecond.
 const HOT_EVENTS_FOLDED_MAX: u64 = 2_000;
-/// To fold an event of a hot hour takes about as long as to scan so many stored ones.
+/// The cost of folding one hot event, relative to scanning one stored event.
 const FOLD_COST: u64 = 4;
 
-/// One row: a bucket of time, values, and the numbers.
+/// A result row: a time bucket, dimension values and metrics.
 #[derive(Clone, Debug)]
-pub(crate) struct Row {
-    /// Position among the span's buckets.
+pub(crate) struct CountedRow {
+    /// The index into the span's buckets.
     pub(crate) bucket: usize,
-    /// One for each dimension beside time.
+    /// One value for each non-time dimension.
     pub(crate) values: Vec<RowValue>,
-    /// The values as they are shown.
+    /// The display labels of the values.
     pub(crate) labels: Vec<String>,
     pub(crate) metrics: Vec<MetricValue>,
 }
 
-/// The value of a dimension beside time. The remainder sorts last.
+/// The value of a non-time dimension. The remainder sorts last.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub(crate) enum RowValue {
-    /// "None" when it is empty.
+    /// An empty text means that there is no value.
     Text(Text),
-    /// Values that a cap folded together.
+    /// The values beyond a cap, merged into one row.
     Remainder,
 }
 
-/// The rows of a span, and what their numbers are worth.
+/// The rows of a span and their accuracy.
 #[derive(Clone, Debug)]
-pub(crate) struct Counted {
-    pub(crate) rows: Vec<Row>,
-    /// For each metric the largest relative standard error among the rows.
+pub(crate) struct SpanResult {
+    pub(crate) rows: Vec<CountedRow>,
+    /// The largest relative standard error of each metric across all rows.
     pub(crate) errors: Vec<f64>,
-    /// At most so many values stand behind remainder rows.
+    /// An upper bound on the number of values in remainder rows.
     pub(crate) remainder_values: u64,
-    /// Events that the filters could not look at.
-    pub(crate) unlisted_events: u64,
-    /// Visits have shown more visitors than sums count exactly.
-    pub(crate) outgrows_sums: bool,
+    /// The number of overflow events that the filters could not examine.
+    pub(crate) overflow_events: u64,
+    /// True if the scan found more visitors than the sums can count exactly.
+    pub(crate) exceeds_exact_sums: bool,
 }
 
-impl Counted {
-    /// Counts a span of a plan: from sums where they answer it exactly, else from visits.
+impl SpanResult {
+    /// Counts a span from the sums if they give an exact result, and from visits otherwise.
     pub(crate) fn new(
-        plan: &Plan,
+        plan: &QueryPlan,
         span: &Span,
-        cells: &Cells<'_>,
+        cells: &CellReader<'_>,
         visits: &VisitCounter<'_>,
     ) -> Result<Self, QueryError> {
-        let is_rough = plan.metrics.iter().any(|metric| metric.is_rough_in_sums());
+        let is_imprecise = plan.metrics.iter().any(|metric| metric.is_imprecise_in_sums());
         let grain = match &span.grain {
-            Ok(grain) if !plan.prefers_visits() && !is_rough => *grain,
+            Ok(grain) if !plan.prefers_visits() && !is_imprecise => *grain,
             grain => {
                 return match (visits.count(plan, span)?, grain) {
-                    (FromVisits::Counted(counted), _) => Ok(Arc::unwrap_or_clone(counted)),
+                    (ScanOutcome::Counted(result), _) => Ok(Arc::unwrap_or_clone(result)),
                     (_, Ok(grain)) => Self::from_sums(plan, span, *grain, cells),
-                    (FromVisits::Unknown(why), Err(_)) => Err(why),
+                    (ScanOutcome::Unavailable(reason), Err(_)) => Err(reason),
                 };
             }
         };
         let events = || cells.events(span.range.start, span.range.end);
         let may_estimate = |events: u64| !plan.include.exact && events > visits.exact_events_max;
 
-        // Hot hours have no pages. Where they are much of the range, sums cost more than visits, and those may show that sums
-        // would only estimate.
+        // Hot hours have no rollups. If they make up much of the range, folding sums costs more than scanning visits,
+        // and the scan may show that the sums would only give an estimate.
         let mut from_visits = None;
-        if grain == Grain::Hours && plan.metrics.iter().any(|metric| metric.is_of_visitors()) {
+        if grain == Grain::Hours && plan.metrics.iter().any(|metric| metric.is_visitor_metric()) {
             let hot = cells.hot_events(span.range.start, span.range.end)?;
             if hot > HOT_EVENTS_FOLDED_MAX {
                 let events = events()?;
@@ -93,8 +93,8 @@ impl Counted {
             }
         }
         let from_visits = match from_visits {
-            Some(Ok(FromVisits::Counted(counted))) if counted.outgrows_sums => {
-                return Ok(Arc::unwrap_or_clone(counted));
+            Some(Ok(ScanOutcome::Counted(result))) if result.exceeds_exact_sums => {
+                return Ok(Arc::unwrap_or_clone(result));
             }
             other => other,
         };
@@ -104,77 +104,77 @@ impl Counted {
             return Ok(from_sums);
         }
         match from_visits.unwrap_or_else(|| visits.count(plan, span))? {
-            FromVisits::Counted(counted) => Ok(Arc::unwrap_or_clone(counted)),
-            FromVisits::Unknown(_) => Ok(from_sums),
+            ScanOutcome::Counted(result) => Ok(Arc::unwrap_or_clone(result)),
+            ScanOutcome::Unavailable(_) => Ok(from_sums),
         }
     }
 
-    /// About how many bytes it takes.
+    /// Returns the approximate memory usage in bytes.
     pub(crate) fn memory_bytes(&self) -> usize {
         let texts = self
             .rows
             .iter()
             .flat_map(|row| &row.labels)
             .map(String::len);
-        // Each value stands there twice, as it is and as it is shown.
-        size_of::<Self>() + self.rows.len() * 2 * size_of::<Row>() + 2 * texts.sum::<usize>()
+        // Each value is stored twice: raw and as a label.
+        size_of::<Self>() + self.rows.len() * 2 * size_of::<CountedRow>() + 2 * texts.sum::<usize>()
     }
 
-    pub(crate) fn nothing(plan: &Plan) -> Self {
+    pub(crate) fn empty(plan: &QueryPlan) -> Self {
         Self {
             rows: Vec::new(),
             errors: vec![0.0; plan.metrics.len()],
             remainder_values: 0,
-            unlisted_events: 0,
-            outgrows_sums: false,
+            overflow_events: 0,
+            exceeds_exact_sums: false,
         }
     }
 
     pub(crate) fn add(
         &mut self,
-        naming: &Naming<'_>,
+        labeler: &Labeler<'_>,
         bucket: usize,
         values: Vec<RowValue>,
-        numbers: Numbers<'_>,
-        shares: &Shares,
+        inputs: MetricInputs<'_>,
+        denominators: &Denominators,
     ) -> Result<(), QueryError> {
         if self.rows.len() == ROWS_MAX {
             return Err(QueryError::TooManyRows(ROWS_MAX));
         }
-        let metrics = naming.plan.metrics.iter();
+        let metrics = labeler.plan.metrics.iter();
         for (metric, error) in metrics.zip(&mut self.errors) {
-            *error = error.max(metric.relative_error(numbers.visitors, shares));
+            *error = error.max(metric.relative_error(inputs.capped_visitors, denominators));
         }
-        let metrics = naming.plan.metrics.iter();
-        self.rows.push(Row {
+        let metrics = labeler.plan.metrics.iter();
+        self.rows.push(CountedRow {
             bucket,
-            labels: naming.labels(&values),
+            labels: labeler.labels(&values),
             values,
-            metrics: metrics.map(|metric| metric.of(numbers, shares)).collect(),
+            metrics: metrics.map(|metric| metric.compute(inputs, denominators)).collect(),
         });
         Ok(())
     }
 
-    /// Empty buckets are left out of a series, and empty rows of a list; a total is always told.
-    pub(crate) fn add_missing_total(&mut self, naming: &Naming<'_>) -> Result<(), QueryError> {
-        let plan = naming.plan;
+    /// Adds a zero row to an empty total. Time series and breakdowns omit empty rows, but a total is always returned.
+    pub(crate) fn add_missing_total(&mut self, labeler: &Labeler<'_>) -> Result<(), QueryError> {
+        let plan = labeler.plan;
         if !self.rows.is_empty() || !plan.values.is_empty() || plan.interval.is_some() {
             return Ok(());
         }
         let cell = Cell::new(Precision::Value);
-        let numbers = Numbers::new(&cell, Visitors::default());
-        self.add(naming, 0, Vec::new(), numbers, &Shares::default())
+        let inputs = MetricInputs::new(&cell, VisitorCount::default());
+        self.add(labeler, 0, Vec::new(), inputs, &Denominators::default())
     }
 }
 
-/// How values are shown.
-pub(crate) struct Naming<'a> {
-    pub(crate) plan: &'a Plan,
+/// Converts dimension values to display labels.
+pub(crate) struct Labeler<'a> {
+    pub(crate) plan: &'a QueryPlan,
     goals: Vec<GoalInfo>,
 }
 
-impl<'a> Naming<'a> {
-    pub(crate) fn new(plan: &'a Plan, source: &dyn SiteSource) -> Self {
+impl<'a> Labeler<'a> {
+    pub(crate) fn new(plan: &'a QueryPlan, source: &dyn SiteSource) -> Self {
         let goals = source.goals();
         Self { plan, goals }
     }

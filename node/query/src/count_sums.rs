@@ -1,4 +1,4 @@
-//! Rows of numbers from the sums that are kept: cells of hours, days and months, minutes, and the last minutes by value.
+//! Computes result rows from stored sums: hour, day and month cells, per-minute totals, and recent per-value counts.
 
 use std::sync::Arc;
 
@@ -9,26 +9,26 @@ use ringtail_proto::{Text, UnixMillis};
 
 use crate::{
     buckets::Bucket,
-    cells::Cells,
-    count::{Counted, Naming, RowValue},
+    cells::CellReader,
+    count::{SpanResult, Labeler, RowValue},
     error::{QueryError, invalid},
-    filter::SingleValue,
-    metric::{Numbers, Shares, Visitors},
-    plan::{Grain, Plan, Span},
+    filter::SingleValueFilter,
+    metric::{MetricInputs, Denominators, VisitorCount},
+    plan::{Grain, QueryPlan, Span},
 };
 
-/// On the day on which clocks go forward.
+/// The length of the day on which clocks go forward.
 const SHORTEST_DAY_MS: i64 = 23 * HOUR_MS;
 
-impl Counted {
-    /// Counts a span from what is summed by this grain.
+impl SpanResult {
+    /// Counts a span from the sums of the given granularity.
     pub(crate) fn from_sums(
-        plan: &Plan,
+        plan: &QueryPlan,
         span: &Span,
         grain: Grain,
-        cells: &Cells<'_>,
+        cells: &CellReader<'_>,
     ) -> Result<Self, QueryError> {
-        let dimension = plan.counted().and_then(|value| value.dimension);
+        let dimension = plan.cell_dimension().and_then(|value| value.dimension);
         let minutes = match grain {
             Grain::Hours => Vec::new(),
             Grain::Minutes | Grain::Recent(_) => {
@@ -36,40 +36,40 @@ impl Counted {
                 cells.source.minutes(range.start, range.end, cells.rows)?
             }
         };
-        let counter = Counter {
+        let counter = SumCounter {
             plan,
             span,
             grain,
             cells,
             minutes,
         };
-        let whole = (span.range.start, span.range.end);
+        let bounds = (span.range.start, span.range.end);
         let range_total = match plan.metrics.iter().any(|metric| metric.is_share()) {
-            true => Some(counter.total(whole.0, whole.1)?),
+            true => Some(counter.total(bounds.0, bounds.1)?),
             false => None,
         };
         let range = range_total
             .as_ref()
-            .map_or_else(Visitors::default, |total| {
-                Visitors::of(total, None, is_of_days(whole.0, whole.1))
+            .map_or_else(VisitorCount::default, |total| {
+                VisitorCount::from_cell(total, None, spans_a_day(bounds.0, bounds.1))
             });
-        let shares = Shares {
+        let denominators = Denominators {
             range,
             converting: range,
             group: range,
         };
-        let naming = Naming::new(plan, cells.source);
-        let mut counted = Self::nothing(plan);
+        let labeler = Labeler::new(plan, cells.source);
+        let mut result = Self::empty(plan);
         for (position, bucket) in span.buckets.iter().enumerate() {
-            let is_of_days = is_of_days(bucket.start, bucket.end);
+            let spans_day = spans_a_day(bucket.start, bucket.end);
             let table = match dimension {
                 Some(dimension) => Some(counter.table(bucket, dimension)?),
                 None => None,
             };
-            let is_estimated = table.as_ref().is_some_and(Values::has_estimates)
-                && plan.metrics.iter().any(|metric| metric.is_of_visitors());
+            let is_estimated = table.as_ref().is_some_and(BucketValues::has_estimates)
+                && plan.metrics.iter().any(|metric| metric.is_visitor_metric());
             let total = match table.is_none() || is_estimated {
-                true if range_total.is_some() && (bucket.start, bucket.end) == whole => {
+                true if range_total.is_some() && (bucket.start, bucket.end) == bounds => {
                     range_total.clone()
                 }
                 true => Some(counter.total(bucket.start, bucket.end)?),
@@ -77,19 +77,19 @@ impl Counted {
             };
             let total_visitors = total
                 .as_ref()
-                .map(|total| Visitors::of(total, None, is_of_days));
+                .map(|total| VisitorCount::from_cell(total, None, spans_day));
             let visitors = |cell: &Cell| {
                 let visitors_max = total_visitors.map(|total| total.count);
-                Visitors::of(cell, visitors_max, is_of_days)
+                VisitorCount::from_cell(cell, visitors_max, spans_day)
             };
             let mut add = |values: Vec<RowValue>, cell: &Cell| {
-                let numbers = Numbers::new(cell, visitors(cell));
-                counted.add(&naming, position, values, numbers, &shares)
+                let inputs = MetricInputs::new(cell, visitors(cell));
+                result.add(&labeler, position, values, inputs, &denominators)
             };
             match (table, total) {
                 (Some(table), _) => match &plan.filters.single {
                     Some(filter) => {
-                        let cell = table.pick(filter)?;
+                        let cell = table.matching_cell(filter)?;
                         if !is_empty(&cell) {
                             add(Vec::new(), &cell)?;
                         }
@@ -102,7 +102,7 @@ impl Counted {
                         }
                         if let Some((values, cell)) = table.remainder() {
                             add(vec![RowValue::Remainder], cell)?;
-                            counted.remainder_values += values;
+                            result.remainder_values += values;
                         }
                     }
                 },
@@ -110,23 +110,23 @@ impl Counted {
                 _ => {}
             }
         }
-        counted.add_missing_total(&naming)?;
-        Ok(counted)
+        result.add_missing_total(&labeler)?;
+        Ok(result)
     }
 }
 
-const fn is_of_days(start: UnixMillis, end: UnixMillis) -> bool {
+const fn spans_a_day(start: UnixMillis, end: UnixMillis) -> bool {
     end.0 - start.0 >= SHORTEST_DAY_MS
 }
 
-/// The values of one bucket.
-enum Values {
+/// The per-value cells of one bucket.
+enum BucketValues {
     Cells(Arc<CellTable>),
-    /// Of the last minutes, and what was counted together.
+    /// The cells of the recent minutes, and their remainder.
     Recent(Vec<(Text, Cell)>, Cell),
 }
 
-impl Values {
+impl BucketValues {
     fn cells(&self) -> &[(Text, Cell)] {
         match self {
             Self::Cells(table) => table.cells(),
@@ -134,7 +134,7 @@ impl Values {
         }
     }
 
-    /// What was counted together, and how many values at most.
+    /// Returns an upper bound on the number of values in the remainder, and its cell.
     fn remainder(&self) -> Option<(u64, &Cell)> {
         match self {
             Self::Cells(table) => table.remainder().map(|rest| (rest.values, &rest.cell)),
@@ -147,25 +147,25 @@ impl Values {
         cells.any(|(_, cell)| !cell.visitors.is_exact())
     }
 
-    /// The cell of the value that is asked for; two spellings of a page may have one each.
-    fn pick(&self, wanted: &SingleValue) -> Result<Cell, QueryError> {
+    /// Returns the cell of the requested value, merging the cells of different spellings of a page.
+    fn matching_cell(&self, filter: &SingleValueFilter) -> Result<Cell, QueryError> {
         let cells = self.cells().iter();
-        let mut cells = cells.filter(|(value, _)| (wanted.is_wanted)(value));
+        let mut cells = cells.filter(|(value, _)| (filter.predicate)(value));
         match cells.next() {
             Some((_, first)) => Ok(cells.fold(first.clone(), |mut sum, (_, cell)| {
                 sum.merge(cell);
                 sum
             })),
             None if self.remainder().is_some() => invalid(format!(
-                "{:?} is not among the values that are counted apart in this range",
-                wanted.text
+                "{:?} is not among the values that are counted individually in this range",
+                filter.text
             )),
             None => Ok(Cell::new(Precision::Value)),
         }
     }
 }
 
-fn cell_of(recent: &RecentCell) -> Cell {
+fn recent_to_cell(recent: &RecentCell) -> Cell {
     Cell {
         events: recent.events,
         visitors: recent.visitors.clone(),
@@ -173,48 +173,48 @@ fn cell_of(recent: &RecentCell) -> Cell {
     }
 }
 
-/// Counts parts of one span.
-struct Counter<'a> {
-    plan: &'a Plan,
+/// Counts the buckets of one span from sums.
+struct SumCounter<'a> {
+    plan: &'a QueryPlan,
     span: &'a Span,
     grain: Grain,
-    cells: &'a Cells<'a>,
-    /// The span's minutes, unless it is counted from hours.
+    cells: &'a CellReader<'a>,
+    /// The span's per-minute totals. Empty if the span is counted from hours.
     minutes: Vec<(UnixMillis, Minute)>,
 }
 
-impl Counter<'_> {
-    /// What a bucket says by value.
-    fn table(&self, bucket: &Bucket, dimension: Dimension) -> Result<Values, QueryError> {
+impl SumCounter<'_> {
+    /// Returns the per-value cells of a bucket.
+    fn table(&self, bucket: &Bucket, dimension: Dimension) -> Result<BucketValues, QueryError> {
         match self.grain {
             Grain::Hours => {
                 let table = self.cells.table(bucket.start, bucket.end, dimension)?;
-                Ok(Values::Cells(table))
+                Ok(BucketValues::Cells(table))
             }
             Grain::Recent(table) => Ok(self.recent(table)),
-            Grain::Minutes => invalid("minutes are kept for the site as a whole"),
+            Grain::Minutes => invalid("per-minute data is only stored for the site as a whole"),
         }
     }
 
-    /// What the last minutes say by value.
-    fn recent(&self, table: RecentTable) -> Values {
+    /// Returns the per-value cells of the recent minutes.
+    fn recent(&self, table: RecentTable) -> BucketValues {
         let since = self.span.range.start;
-        let (cells, rest) = self.cells.source.recent(table, since, self.plan.now);
+        let (cells, remainder) = self.cells.source.recent(table, since, self.plan.now);
         let cells = cells
             .into_iter()
-            .map(|(value, cell)| (value, cell_of(&cell)));
-        Values::Recent(cells.collect(), cell_of(&rest))
+            .map(|(value, cell)| (value, recent_to_cell(&cell)));
+        BucketValues::Recent(cells.collect(), recent_to_cell(&remainder))
     }
 
-    /// The site as a whole.
+    /// Returns the site total over `start..end`.
     fn total(&self, start: UnixMillis, end: UnixMillis) -> Result<Cell, QueryError> {
         if self.grain == Grain::Hours {
             return self.cells.total(start, end);
         }
-        let first = self.minutes.partition_point(|(known, _)| *known < start);
+        let first = self.minutes.partition_point(|(minute_start, _)| *minute_start < start);
         let within = self.minutes.iter().skip(first);
         let mut total = Cell::new(Precision::Total);
-        for (_, minute) in within.take_while(|(known, _)| *known < end) {
+        for (_, minute) in within.take_while(|(minute_start, _)| *minute_start < end) {
             total.events += minute.events;
             total.pageviews += minute.pageviews;
             total.visitors.merge(&minute.visitors);
@@ -223,7 +223,7 @@ impl Counter<'_> {
     }
 }
 
-/// True when nothing happened: such rows are left out.
+/// Returns true if the cell has no activity. Such rows are omitted.
 fn is_empty(cell: &Cell) -> bool {
     cell.events == 0
         && cell.visits == 0

@@ -1,4 +1,5 @@
-//! Rows of numbers from the site's visits, event by event: any filter, any combination, any range.
+//! Computes result rows by scanning a site's visits event by event. Supports any filter, dimension combination and
+//! range.
 
 use std::{collections::HashMap, ops::Range, sync::Arc};
 
@@ -10,46 +11,46 @@ use ringtail_proto::{RowReader, Text, UnixMillis};
 use ringtail_runtime::pause_for_urgent;
 
 use crate::{
-    answer_cache::AnswerCache,
+    result_cache::ResultCache,
     cache::{BlockCache, SiteBlocks},
-    count::{Counted, Naming, RowValue},
+    count::{SpanResult, Labeler, RowValue},
     error::QueryError,
-    lane::{Lane, LaneLimits},
-    metric::{Metric, Numbers, Shares, Visitors},
-    plan::{Plan, Span},
-    shards::in_shards,
+    lane::{ScanLane, LaneLimits},
+    metric::{Metric, MetricInputs, Denominators, VisitorCount},
+    plan::{QueryPlan, Span},
+    shards::map_shards,
     source::{SiteInfo, SiteSource},
 };
 
-/// Counts from visits.
+/// Counts spans by scanning visits.
 pub(crate) struct VisitCounter<'a> {
     pub(crate) site: &'a SiteInfo,
     pub(crate) source: &'a dyn SiteSource,
     pub(crate) rows: &'a dyn RowReader,
     pub(crate) blocks: &'a BlockCache,
-    pub(crate) answers: &'a AnswerCache,
-    pub(crate) lane: &'a Lane,
-    /// Estimates of a range with at most so many events are replaced unasked.
+    pub(crate) results: &'a ResultCache,
+    pub(crate) lane: &'a ScanLane,
+    /// Ranges with at most this many events are counted exactly, even without `include.exact`.
     pub(crate) exact_events_max: u64,
-    /// No lane takes more.
+    /// True if no other lane has higher limits.
     pub(crate) is_last_lane: bool,
-    /// Asked now and then: true when nobody waits for the answer any more.
-    pub(crate) is_over: &'a (dyn Fn() -> bool + Sync),
+    /// Polled periodically. Returns true once the caller no longer waits for the response.
+    pub(crate) is_cancelled: &'a (dyn Fn() -> bool + Sync),
 }
 
-/// What visits can say.
-pub(crate) enum FromVisits {
-    Counted(Arc<Counted>),
-    /// Nothing, for this reason.
-    Unknown(QueryError),
+/// The outcome of counting from visits.
+pub(crate) enum ScanOutcome {
+    Counted(Arc<SpanResult>),
+    /// The visits cannot answer the query, for the given reason.
+    Unavailable(QueryError),
 }
 
 impl VisitCounter<'_> {
-    /// Counts a span, unless somebody has asked the same since anything changed.
-    pub(crate) fn count(&self, plan: &Plan, span: &Span) -> Result<FromVisits, QueryError> {
-        let known = self.source.version(span.range.start, span.range.end);
-        let question = format!(
-            "{:?} {:?} {known:?} {:?} {:?} {:?} {:?} {:?}",
+    /// Counts a span, or returns the cached result if the data has not changed since the same query ran.
+    pub(crate) fn count(&self, plan: &QueryPlan, span: &Span) -> Result<ScanOutcome, QueryError> {
+        let version = self.source.version(span.range.start, span.range.end);
+        let query = format!(
+            "{:?} {:?} {version:?} {:?} {:?} {:?} {:?} {:?}",
             self.site.id,
             self.site.generation,
             plan.filters.json,
@@ -58,62 +59,63 @@ impl VisitCounter<'_> {
             self.source.goal_conditions(),
             span.buckets,
         );
-        self.answers.get(question, || self.look(plan, span))
+        self.results.get_or_count(query, || self.count_uncached(plan, span))
     }
 
-    fn look(&self, plan: &Plan, span: &Span) -> Result<FromVisits, QueryError> {
-        let _permit = self.lane.enter(self.site.id, self.is_over)?;
+    fn count_uncached(&self, plan: &QueryPlan, span: &Span) -> Result<ScanOutcome, QueryError> {
+        let _permit = self.lane.acquire(self.site.id, self.is_cancelled)?;
         let range = (span.range.start, span.range.end);
-        let read = SiteBlocks {
+        let reader = SiteBlocks {
             site: self.site,
             cache: self.blocks,
         };
         let limits = self.lane.limits;
         let visits = self
             .source
-            .visits(range, self.rows, &read, limits.visits_bytes_max)?;
-        let tests = |visits: &SiteVisits| visits.events().saturating_mul(plan.filters.conditions);
-        let Some(visits) = visits.filter(|visits| tests(visits) <= limits.tests_max) else {
+            .visits(range, self.rows, &reader, limits.visits_bytes_max)?;
+        let test_count = |visits: &SiteVisits| visits.events().saturating_mul(plan.filters.conditions);
+        let Some(visits) = visits.filter(|visits| test_count(visits) <= limits.tests_max) else {
             return match self.is_last_lane {
-                true => Ok(FromVisits::Unknown(QueryError::TooManyEvents)),
+                true => Ok(ScanOutcome::Unavailable(QueryError::TooManyEvents)),
                 false => Err(QueryError::TooManyEvents),
             };
         };
-        let (is_large, is_over) = (self.is_last_lane, self.is_over);
+        let (is_large, is_cancelled) = (self.is_last_lane, self.is_cancelled);
         let between_steps = || {
             if is_large {
                 pause_for_urgent();
             }
-            is_over()
+            is_cancelled()
         };
-        let asking = Asking {
+        let asking = SpanScan {
             counter: self,
-            is_over: &between_steps,
+            is_cancelled: &between_steps,
             plan,
             span,
             visits,
         };
-        asking.answer()
+        asking.run()
     }
 }
 
-/// One span of a plan with its visits.
-struct Asking<'a> {
+/// The scan of one span of a plan.
+struct SpanScan<'a> {
     counter: &'a VisitCounter<'a>,
-    /// As the counter's; in a large scan it pauses for small ones, too.
-    is_over: &'a (dyn Fn() -> bool + Sync),
-    plan: &'a Plan,
+    /// Wraps the counter's callback. In a large scan it also pauses while small queries run.
+    is_cancelled: &'a (dyn Fn() -> bool + Sync),
+    plan: &'a QueryPlan,
     span: &'a Span,
     visits: SiteVisits,
 }
 
-/// Goals, properties and money say who converted, not who might have.
-const fn is_of_conversions(field: &Field) -> bool {
+/// Returns true for goals, properties and revenue, which select the visitors who converted rather than those who could
+/// have.
+const fn is_conversion_field(field: &Field) -> bool {
     matches!(field, Field::Goal) || field.is_optional()
 }
 
-impl Asking<'_> {
-    fn answer(&self) -> Result<FromVisits, QueryError> {
+impl SpanScan<'_> {
+    fn run(&self) -> Result<ScanOutcome, QueryError> {
         let plan = self.plan;
         let fields: Vec<Field> = plan
             .values
@@ -123,81 +125,81 @@ impl Asking<'_> {
         let metrics = plan.metrics.iter().flat_map(|metric| metric.measures());
         let measures = metrics.copied().collect();
         let filter = plan.filters.to_filter();
-        let scanned = self.scan(filter, &fields, self.buckets(), measures)?;
-        if let Some(hour) = scanned.last_unlisted_hour {
+        let scan_result = self.scan(filter, &fields, self.buckets(), measures)?;
+        if let Some(hour) = scan_result.last_unlisted_hour {
             let zone = self.counter.source.zone();
             let first = plan.calendar.rfc3339(UnixMillis(zone.hour_end(hour).0));
-            return Ok(FromVisits::Unknown(QueryError::Invalid(format!(
-                "events before {first} were counted without being kept one by one: ask from then on, or wait until they \
-                 are derived anew from the archive; `ringtail status` says how far that is"
+            return Ok(ScanOutcome::Unavailable(QueryError::Invalid(format!(
+                "events before {first} were stored only as totals; query from that time on, or wait for the \
+                 backfill from the archive (`ringtail status` shows its progress)"
             ))));
         }
-        let whole = Shares {
+        let range_shares = Denominators {
             range: self.visitors(Metric::Percentage, || plan.filters.to_filter())?,
             converting: self.visitors(Metric::ConversionRate, || {
-                plan.filters.without(&is_of_conversions)
+                plan.filters.excluding(&is_conversion_field)
             })?,
-            group: Visitors::default(),
+            group: VisitorCount::default(),
         };
         let groups = self.groups(&fields)?;
-        let naming = Naming::new(plan, self.counter.source);
-        let mut counted = Counted::nothing(plan);
-        counted.unlisted_events = scanned.unlisted_events;
-        counted.outgrows_sums = outgrows_sums(&scanned, &whole);
-        for row in scanned.rows {
-            if (self.is_over)() {
-                return Err(QueryError::TooLong);
+        let labeler = Labeler::new(plan, self.counter.source);
+        let mut result = SpanResult::empty(plan);
+        result.overflow_events = scan_result.unlisted_events;
+        result.exceeds_exact_sums = exceeds_exact_sums(&scan_result, &range_shares);
+        for row in scan_result.rows {
+            if (self.is_cancelled)() {
+                return Err(QueryError::TimedOut);
             }
-            let group = (!groups.is_empty()).then(|| groups.get(&group_of(&row, &fields)));
+            let group = (!groups.is_empty()).then(|| groups.get(&group_key(&row, &fields)));
             let group = group.flatten().copied();
-            let shares = Shares {
-                group: Visitors::exactly(group.unwrap_or_default()),
-                ..whole
+            let denominators = Denominators {
+                group: VisitorCount::exact(group.unwrap_or_default()),
+                ..range_shares
             };
             let values = row.values.into_iter().map(|value| match value {
                 Some(text) => RowValue::Text(text),
                 None => RowValue::Remainder,
             });
-            let numbers = Numbers {
+            let inputs = MetricInputs {
                 cell: &row.cell,
-                visitors: Visitors::exactly(row.visitors),
-                entered: row.bounce_base_visits,
-                readers: row.engaged_time_visits,
+                capped_visitors: VisitorCount::exact(row.visitors),
+                entry_visits: row.bounce_base_visits,
+                visits_with_engagement: row.engaged_time_visits,
             };
-            counted.add(&naming, row.bucket, values.collect(), numbers, &shares)?;
+            result.add(&labeler, row.bucket, values.collect(), inputs, &denominators)?;
         }
-        counted.add_missing_total(&naming)?;
-        Ok(FromVisits::Counted(Arc::new(counted)))
+        result.add_missing_total(&labeler)?;
+        Ok(ScanOutcome::Counted(Arc::new(result)))
     }
 
-    /// The visitors of the whole range, if a metric needs them.
+    /// Returns the visitors of the whole range if the plan includes `metric`.
     fn visitors(
         &self,
         metric: Metric,
         filter: impl FnOnce() -> Filter,
-    ) -> Result<Visitors, QueryError> {
+    ) -> Result<VisitorCount, QueryError> {
         if !self.plan.metrics.contains(&metric) {
-            return Ok(Visitors::default());
+            return Ok(VisitorCount::default());
         }
         let range = self.span.range.start..self.span.range.end;
-        let scanned = self.scan(filter(), &[], vec![range], Vec::new())?;
-        let total = scanned.rows.first().map_or(0, |row| row.visitors);
-        Ok(Visitors::exactly(total))
+        let scan_result = self.scan(filter(), &[], vec![range], Vec::new())?;
+        let total = scan_result.rows.first().map_or(0, |row| row.visitors);
+        Ok(VisitorCount::exact(total))
     }
 
-    /// Whoever might have converted in each row's group, if a metric needs them.
-    fn groups(&self, fields: &[Field]) -> Result<HashMap<Group, u64>, QueryError> {
+    /// Returns the number of visitors in each row's group, if the plan includes the group conversion rate.
+    fn groups(&self, fields: &[Field]) -> Result<HashMap<GroupKey, u64>, QueryError> {
         if !self.plan.metrics.contains(&Metric::GroupConversionRate) {
             return Ok(HashMap::new());
         }
-        let others: Vec<Field> = fields
+        let other_fields: Vec<Field> = fields
             .iter()
-            .filter(|field| !is_of_conversions(field))
+            .filter(|field| !is_conversion_field(field))
             .cloned()
             .collect();
-        let filter = self.plan.filters.without(&is_of_conversions);
-        let scanned = self.scan(filter, &others, self.buckets(), Vec::new())?;
-        let groups = scanned.rows.into_iter();
+        let filter = self.plan.filters.excluding(&is_conversion_field);
+        let scan_result = self.scan(filter, &other_fields, self.buckets(), Vec::new())?;
+        let groups = scan_result.rows.into_iter();
         Ok(groups
             .map(|row| ((row.bucket, row.values), row.visitors))
             .collect())
@@ -215,7 +217,7 @@ impl Asking<'_> {
         buckets: Vec<Range<UnixMillis>>,
         measures: Vec<Measure>,
     ) -> Result<ScanResult, QueryError> {
-        let question = ScanQuery {
+        let query = ScanQuery {
             filter,
             group_by: by.to_vec(),
             buckets,
@@ -227,37 +229,38 @@ impl Asking<'_> {
         } = self.counter.lane.limits;
         let limits = ScanLimits {
             rows_max,
-            is_cancelled: self.is_over,
+            is_cancelled: self.is_cancelled,
         };
-        let scan = Scan::new(&self.visits, &question);
-        let shards = in_shards(threads, |shard| scan.count(shard, &limits));
+        let scan = Scan::new(&self.visits, &query);
+        let shards = map_shards(threads, |shard| scan.count(shard, &limits));
         match shards.and_then(|shards| ScanResult::merge(shards, &limits)) {
-            Ok(scanned) => Ok(scanned),
+            Ok(scan_result) => Ok(scan_result),
             Err(ScanError::TooManyRows) => Err(QueryError::TooManyRows(rows_max)),
-            Err(ScanError::Cancelled) => Err(QueryError::TooLong),
+            Err(ScanError::Cancelled) => Err(QueryError::TimedOut),
             Err(ScanError::Rows(error)) => Err(error.into()),
         }
     }
 }
 
-/// True when the sums of the same question have a sketch where the answer has a number of visitors.
-fn outgrows_sums(scanned: &ScanResult, shares: &Shares) -> bool {
+/// Returns true if the sums for the same query would hold a sketch instead of an exact visitor count.
+fn exceeds_exact_sums(scan_result: &ScanResult, denominators: &Denominators) -> bool {
     let exact_max = |precision: Precision| precision.exact_hashes_max() as u64;
-    // A cap may have put some visitors of a value into the remainder: then either has half of them at least.
-    let is_capped = scanned.rows.len() > SEGMENT_HITS_MAX || scanned.unlisted_events > 0;
-    let of_value = exact_max(Precision::Value) * (1 + u64::from(is_capped));
-    let of_range = shares.range.count.max(shares.converting.count);
-    scanned.rows.iter().any(|row| match row.values.is_empty() {
-        true => row.visitors.max(of_range) > exact_max(Precision::Total),
-        false => row.visitors > of_value || of_range > exact_max(Precision::Total),
+    // A cap may have moved some visitors of a value into the remainder. One of the two then holds at least half of
+    // them.
+    let is_capped = scan_result.rows.len() > SEGMENT_HITS_MAX || scan_result.unlisted_events > 0;
+    let value_visitors_max = exact_max(Precision::Value) * (1 + u64::from(is_capped));
+    let range_visitors = denominators.range.count.max(denominators.converting.count);
+    scan_result.rows.iter().any(|row| match row.values.is_empty() {
+        true => row.visitors.max(range_visitors) > exact_max(Precision::Total),
+        false => row.visitors > value_visitors_max || range_visitors > exact_max(Precision::Total),
     })
 }
 
-/// A bucket with values.
-type Group = (usize, Vec<Option<Text>>);
+/// A bucket index and dimension values.
+type GroupKey = (usize, Vec<Option<Text>>);
 
-fn group_of(row: &ScanRow, fields: &[Field]) -> Group {
+fn group_key(row: &ScanRow, fields: &[Field]) -> GroupKey {
     let values = fields.iter().zip(&row.values);
-    let others = values.filter(|(field, _)| !is_of_conversions(field));
-    (row.bucket, others.map(|(_, value)| value.clone()).collect())
+    let other_fields = values.filter(|(field, _)| !is_conversion_field(field));
+    (row.bucket, other_fields.map(|(_, value)| value.clone()).collect())
 }

@@ -1,13 +1,13 @@
-//! English short names of ISO 3166-1 countries, and of Kosovo, which databases of addresses know by a code of its own.
+//! English short names of the ISO 3166-1 countries and of Kosovo, which IP location databases give its own code.
 
 /// One line for each country: `DE Germany`, sorted by code.
 const COUNTRIES: &str = include_str!("countries.txt");
 
-/// The name of a country by its alpha-2 code.
+/// Returns the name of the country with this alpha-2 code.
 pub(crate) fn country_name(code: &str) -> Option<&'static str> {
     COUNTRIES.lines().find_map(|line| {
-        let (known, name) = line.split_once(' ')?;
-        (known == code).then_some(name)
+        let (line_code, name) = line.split_once(' ')?;
+        (line_code == code).then_some(name)
     })
 }
 

@@ -1,16 +1,16 @@
-//! The answer to a query as a table for spreadsheets.
+//! CSV export of query responses.
 
 use std::collections::BTreeSet;
 
 use serde_json::Value;
 
-/// Writes the JSON of an answer as CSV (RFC 4180): its dimensions, then its metrics, money in a column for each currency,
-/// and what they were in the range compared with.
+/// Converts a JSON query response to CSV (RFC 4180). The columns are the dimensions, the metrics (with one column per
+/// currency for money) and the values in the comparison range.
 ///
-/// Text that a spreadsheet would take for a formula gets a quotation mark before it.
+/// Text that a spreadsheet would treat as a formula is prefixed with a single quote.
 #[must_use]
-pub fn to_csv(answer: &Value) -> String {
-    let list = |path: &str| answer.pointer(path).and_then(Value::as_array);
+pub fn to_csv(response: &Value) -> String {
+    let list = |path: &str| response.pointer(path).and_then(Value::as_array);
     let rows = list("/results").map(Vec::as_slice).unwrap_or_default();
     let names = |path: &str| -> Vec<&str> {
         let names = list(path).into_iter().flatten();
@@ -26,37 +26,37 @@ pub fn to_csv(answer: &Value) -> String {
         if suffix.is_empty() || rows.iter().any(|row| row.pointer(path).is_some()) {
             for (position, metric) in metrics.iter().enumerate() {
                 let path = format!("{path}/{position}");
-                columns.extend(Column::of(path, &format!("{metric}{suffix}"), rows));
+                columns.extend(Column::for_metric(path, &format!("{metric}{suffix}"), rows));
             }
         }
     }
-    let head = dimensions.iter().copied();
-    let head = head.chain(columns.iter().map(|column| column.name.as_str()));
-    let head: Vec<String> = head.map(str::to_owned).collect();
+    let header = dimensions.iter().copied();
+    let header = header.chain(columns.iter().map(|column| column.name.as_str()));
+    let header: Vec<String> = header.map(str::to_owned).collect();
     let rows = rows.iter().map(|row| {
         let texts = row.pointer("/dimensions").and_then(Value::as_array);
         let texts = texts.into_iter().flatten();
-        let texts = texts.map(|text| harmless(text.as_str().unwrap_or_default()));
-        let numbers = columns.iter().map(|column| column.value(row));
-        texts.chain(numbers).collect()
+        let texts = texts.map(|text| escape_formula(text.as_str().unwrap_or_default()));
+        let inputs = columns.iter().map(|column| column.value(row));
+        texts.chain(inputs).collect()
     });
-    table(std::iter::once(head).chain(rows))
+    table(std::iter::once(header).chain(rows))
 }
 
-/// Rows of cells as CSV (RFC 4180).
+/// Formats rows of cells as CSV (RFC 4180).
 pub fn table(rows: impl Iterator<Item = Vec<String>>) -> String {
     let mut writer = csv::WriterBuilder::new()
         .terminator(csv::Terminator::CRLF)
         .from_writer(Vec::new());
     for row in rows {
-        // A writer into memory does not fail.
+        // Writing to memory cannot fail.
         let _written = writer.write_record(row);
     }
     let bytes = writer.into_inner().unwrap_or_default();
     String::from_utf8_lossy(&bytes).into_owned()
 }
 
-/// A metric, or its money in one currency.
+/// The column of a metric, or of one currency of a money metric.
 struct Column {
     name: String,
     path: String,
@@ -64,7 +64,7 @@ struct Column {
 }
 
 impl Column {
-    fn of(path: String, name: &str, rows: &[Value]) -> Vec<Self> {
+    fn for_metric(path: String, name: &str, rows: &[Value]) -> Vec<Self> {
         let amounts = rows.iter().flat_map(|row| amounts(row.pointer(&path)));
         let currencies: BTreeSet<&str> = amounts.map(|(currency, _)| currency).collect();
         let column = |name: String, currency: Option<&str>| Self {
@@ -87,10 +87,10 @@ impl Column {
     fn value(&self, row: &Value) -> String {
         let value = row.pointer(&self.path);
         let number = match &self.currency {
-            Some(wanted) => {
+            Some(column_currency) => {
                 let mut amounts = amounts(value);
                 amounts
-                    .find(|(currency, _)| currency == wanted)
+                    .find(|(currency, _)| currency == column_currency)
                     .map(|(_, amount)| amount)
             }
             None => value.filter(|value| value.is_number()),
@@ -99,7 +99,7 @@ impl Column {
     }
 }
 
-/// Currency and amount of one value of money, or of a list of them.
+/// Returns the currency and amount of a money value, or of each item in a list of them.
 fn amounts(value: Option<&Value>) -> impl Iterator<Item = (&str, &Value)> {
     let several = value.and_then(Value::as_array).into_iter().flatten();
     let one = value.filter(|value| value.is_object());
@@ -108,9 +108,9 @@ fn amounts(value: Option<&Value>) -> impl Iterator<Item = (&str, &Value)> {
         .filter_map(|money| Some((money.get("currency")?.as_str()?, money.get("value")?)))
 }
 
-/// Text as a cell that no spreadsheet runs.
+/// Escapes text so that spreadsheets do not evaluate it as a formula.
 #[must_use]
-pub fn harmless(text: &str) -> String {
+pub fn escape_formula(text: &str) -> String {
     match text.starts_with(['=', '+', '-', '@', '\t', '\r']) {
         true => format!("'{text}"),
         false => text.to_owned(),
@@ -124,8 +124,8 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_table_has_dimensions_metrics_and_what_they_were() {
-        let answer = json!({
+    fn csv_has_dimension_metric_and_comparison_columns() {
+        let response = json!({
             "query": {"dimensions": ["event:page", "visit:source"], "metrics": ["visitors", "total_revenue"]},
             "results": [
                 {
@@ -137,7 +137,7 @@ mod tests {
             ],
         });
         assert_eq!(
-            to_csv(&answer),
+            to_csv(&response),
             "event:page,visit:source,visitors,total_revenue_eur,total_revenue_usd,visitors_before,\
              total_revenue_before,visitors_change,total_revenue_change\r\n\
              \"/a, \"\"b\"\"\",'=1+1,3,2.5,1.0,2,,50,\r\n\
@@ -146,8 +146,8 @@ mod tests {
     }
 
     #[test]
-    fn nothing_is_an_empty_table() {
-        let answer = json!({"query": {"dimensions": [], "metrics": ["visitors"]}, "results": []});
-        assert_eq!(to_csv(&answer), "visitors\r\n");
+    fn empty_result_has_only_a_header() {
+        let response = json!({"query": {"dimensions": [], "metrics": ["visitors"]}, "results": []});
+        assert_eq!(to_csv(&response), "visitors\r\n");
     }
 }

@@ -1,4 +1,4 @@
-//! What a query can break down by, by its name in the API.
+//! Query dimensions and their names in the API.
 
 use ringtail_analytics::{Dimension, Field};
 use ringtail_proto::Text;
@@ -8,15 +8,15 @@ use crate::{
     error::{QueryError, invalid},
 };
 
-/// A dimension of time, or one of visits or events.
+/// A time dimension, or a dimension of visits or events.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum QueryDimension {
-    /// None: the interval that suits the range.
+    /// `None` selects the default interval for the range.
     Time(Option<Interval>),
     Value(ValueDimension),
 }
 
-/// The width of a bucket of time.
+/// The width of a time bucket.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Interval {
     Minute,
@@ -26,15 +26,15 @@ pub(crate) enum Interval {
     Month,
 }
 
-/// A dimension of visits or events, and how its values are shown.
+/// A dimension of visits or events, and the way its values are displayed.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct ValueDimension {
     pub(crate) field: Field,
-    /// The same, where cells have it.
+    /// The corresponding cell dimension, if cells are stored for this field.
     pub(crate) dimension: Option<Dimension>,
     /// The name in the query.
     pub(crate) name: String,
-    /// Country codes become names.
+    /// True if country codes are displayed as names.
     is_country_name: bool,
 }
 
@@ -51,7 +51,7 @@ impl Interval {
 }
 
 impl QueryDimension {
-    /// Reads a name. `property_slot` knows the properties that have cells.
+    /// Parses a dimension name. `property_slot` returns the slot of a property that has cells.
     pub(crate) fn parse(
         name: &str,
         property_slot: &dyn Fn(&str) -> Option<u8>,
@@ -70,7 +70,7 @@ impl QueryDimension {
         }
         if let Some(key) = name.strip_prefix("event:props:") {
             if key.is_empty() {
-                return invalid("a property needs a name: event:props:plan");
+                return invalid("a property dimension requires a name, such as event:props:plan");
             }
             return Ok(Self::Value(ValueDimension {
                 field: Field::Property(Text::from(key)),
@@ -96,7 +96,7 @@ impl QueryDimension {
             }));
         }
         let Some(dimension) = value_dimension(name) else {
-            return invalid(format!("dimension {name:?} is not known"));
+            return invalid(format!("dimension {name:?} is unknown"));
         };
         Ok(Self::Value(ValueDimension {
             field: match dimension {
@@ -109,7 +109,7 @@ impl QueryDimension {
         }))
     }
 
-    /// The name in the query.
+    /// Returns the name used in the query.
     pub(crate) fn name(&self) -> &str {
         match self {
             Self::Time(None) => "time",
@@ -120,7 +120,7 @@ impl QueryDimension {
 }
 
 impl ValueDimension {
-    /// How a value is shown; the empty one as Plausible shows it.
+    /// Returns the display label of a value. The empty value gets the same label as in Plausible.
     pub(crate) fn label(&self, value: &str) -> String {
         if value.is_empty() {
             return self.empty_label().to_owned();
@@ -131,9 +131,10 @@ impl ValueDimension {
         value.to_owned()
     }
 
-    /// What else may stand for a value in a filter: itself, the name of a country's code, and what Plausible calls it.
-    pub(crate) fn other_names<'a>(&self, value: &'a str) -> impl Iterator<Item = &'a str> {
-        let (name, at_plausible) = match &self.field {
+    /// Returns the names that match a value in a filter: the value itself, the country name for a code, and Plausible's
+    /// name for it.
+    pub(crate) fn aliases<'a>(&self, value: &'a str) -> impl Iterator<Item = &'a str> {
+        let (name, plausible_name) = match &self.field {
             Field::Dimension(Dimension::Country) => (
                 country_name(value),
                 (value == "US").then_some("United States of America"),
@@ -145,7 +146,7 @@ impl ValueDimension {
             },
             _ => (None, None),
         };
-        [Some(value), name, at_plausible].into_iter().flatten()
+        [Some(value), name, plausible_name].into_iter().flatten()
     }
 
     fn empty_label(&self) -> &'static str {
@@ -175,7 +176,8 @@ fn value_dimension(name: &str) -> Option<Dimension> {
         "visit:utm_content" => Dimension::UtmContent,
         "visit:utm_term" => Dimension::UtmTerm,
         "visit:country" | "visit:country_name" => Dimension::Country,
-        // Regions are stored by their ISO 3166-2 code and cities by their name: the databases in use give no other.
+        // Regions are stored by ISO 3166-2 code and cities by name, because the supported databases provide nothing
+        // else.
         "visit:region" | "visit:region_name" => Dimension::Region,
         "visit:city" | "visit:city_name" => Dimension::City,
         "visit:browser" => Dimension::Browser,

@@ -1,62 +1,62 @@
-//! What a query can be refused for.
+//! Query errors.
 
 use ringtail_analytics::{RollupDecodeError, StateError};
 use ringtail_proto::{ErrorKind, RowReadError, SiteRow};
 
 use crate::filter::DEPTH_MAX;
 
-/// Why a query has no answer. Queries write nothing, so that asking again is always safe.
+/// The reason why a query failed. Queries write nothing, so retrying is always safe.
 #[derive(Clone, Debug, thiserror::Error)]
 pub enum QueryError {
-    /// The question is wrong; the message says how.
+    /// The query is invalid. The message gives the reason.
     #[error("{0}")]
     Invalid(String),
-    /// The question is right, but cells do not answer it and nothing else is built.
-    #[error("{0}: not built yet")]
-    NotBuilt(String),
-    /// The range has more events than a scan may look at.
-    #[error("the range has more events than can be looked at one by one: narrow it")]
+    /// The query is valid, but cells cannot answer it and no other method is implemented.
+    #[error("{0}: not supported yet")]
+    Unsupported(String),
+    /// The range has more events than the scan limit.
+    #[error("the range has too many events to scan; narrow the range")]
     TooManyEvents,
-    /// The answer has more rows than this.
+    /// The result has more rows than this limit.
     #[error(
-        "the report has more than {0} rows: narrow the range, take a wider interval or ask for fewer dimensions"
+        "the report has more than {0} rows; narrow the range, use a wider interval or request fewer dimensions"
     )]
     TooManyRows(usize),
-    /// Too many scans of the site wait already.
+    /// Too many scans of this site are already queued.
     #[error(
-        "too many reports of this site are asked for at once: ask again when those are answered"
+        "too many concurrent reports for this site; retry when the running ones have finished"
     )]
-    TooManyAtOnce,
-    /// Nobody waits for the answer any more, or it takes longer than a report may.
-    #[error("the report takes too long: narrow its range")]
-    TooLong,
-    /// The store did not answer.
+    TooManyConcurrent,
+    /// The caller stopped waiting, or the report exceeded its time limit.
+    #[error("the report took too long; narrow the range")]
+    TimedOut,
+    /// Reading from the store failed.
     #[error(transparent)]
     Read(#[from] RowReadError),
     /// The rows of an hour cannot be read.
-    #[error("minutes cannot be read: {0}")]
+    #[error("cannot read the site's stored rows: {0}")]
     State(String),
-    /// A page is damaged.
-    #[error("the page in row {row:?} is damaged: {source}")]
-    Page {
-        /// The row.
+    /// A rollup is corrupt.
+    #[error("the rollup in row {row:?} is corrupt: {source}")]
+    Rollup {
+        /// The key of the corrupt row.
         row: SiteRow,
-        /// What is wrong with it.
+        /// The decoding error.
         source: RollupDecodeError,
     },
 }
 
 impl QueryError {
-    /// The kind that HTTP and gRPC map to a status.
+    /// Returns the error kind, which HTTP and gRPC map to a status.
     #[must_use]
     pub const fn kind(&self) -> ErrorKind {
         match self {
-            Self::Invalid(_) | Self::NotBuilt(_) | Self::TooManyEvents | Self::TooManyRows(_) => {
+            Self::Invalid(_) | Self::Unsupported(_) | Self::TooManyEvents | Self::TooManyRows(_) => {
                 ErrorKind::InvalidRequest
             }
-            Self::TooManyAtOnce => ErrorKind::RateLimited,
-            Self::Read(_) | Self::TooLong => ErrorKind::Unavailable,
-            Self::State(_) | Self::Page { .. } => ErrorKind::Internal,
+            Self::TooManyConcurrent => ErrorKind::RateLimited,
+            Self::Read(_) | Self::TimedOut => ErrorKind::Unavailable,
+            Self::State(_) | Self::Rollup { .. } => ErrorKind::Internal,
         }
     }
 }
@@ -67,17 +67,17 @@ impl From<StateError> for QueryError {
     }
 }
 
-/// Shorthand for the most frequent refusal.
+/// Returns a [`QueryError::Invalid`] with this message.
 pub(crate) fn invalid<T>(message: impl Into<String>) -> Result<T, QueryError> {
     Err(QueryError::Invalid(message.into()))
 }
 
-/// What was sent is no JSON of its shape. A reader of JSON gives up far beyond the limit of filters, which are all that
-/// nests in a question.
-pub(crate) fn not_understood(what: &str, error: &serde_json::Error) -> QueryError {
+/// Converts a JSON parsing error into a query error. Only filters can be nested, and the parser's recursion limit is
+/// far above theirs, so that error is reported as the filter depth limit.
+pub(crate) fn parse_error(subject: &str, error: &serde_json::Error) -> QueryError {
     let mut error = error.to_string();
     if error.starts_with("recursion limit exceeded") {
-        error = format!("filters are nested more than {DEPTH_MAX} deep");
+        error = format!("filters are nested more than {DEPTH_MAX} levels deep");
     }
-    QueryError::Invalid(format!("{what} not understood: {error}"))
+    QueryError::Invalid(format!("invalid {subject}: {error}"))
 }

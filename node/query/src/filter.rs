@@ -1,4 +1,4 @@
-//! The filter language of Plausible's Stats API v2: from JSON to what a scan tests.
+//! Parses the filter language of Plausible's Stats API v2 into scan filters.
 
 use ringtail_analytics::{Field, Filter, Matcher};
 use serde_json::Value;
@@ -6,47 +6,47 @@ use serde_json::Value;
 use crate::{
     dimension::{QueryDimension, ValueDimension},
     error::{QueryError, invalid},
-    matching::{Case, Comparison, IsWanted, Wanted},
+    matching::{Case, Comparison, ValuePredicate, ValuePattern},
     source::GoalInfo,
 };
 
-/// Limits of one query: more is a mistake, or an attack.
+/// Limits per query. Anything larger is a mistake or an attack.
 pub(crate) const CONDITIONS_MAX: usize = 200;
 const VALUES_MAX: usize = 5_000;
 pub(crate) const DEPTH_MAX: usize = 16;
 
 /// The filters of a query.
 pub(crate) struct Filters {
-    /// Each of them has to hold.
+    /// The top-level filters, all of which must match.
     all: Vec<Filter>,
-    /// How many there are, nested ones included.
+    /// The number of conditions, including nested ones.
     pub(crate) conditions: usize,
-    /// As they came.
+    /// The filters as given in the request.
     pub(crate) json: Vec<Value>,
-    /// The only one, where it asks for a single value: cells may know it.
-    pub(crate) single: Option<SingleValue>,
+    /// Set if the only filter selects a single value, which cells may be able to answer.
+    pub(crate) single: Option<SingleValueFilter>,
 }
 
-/// Only what has this value counts.
-pub(crate) struct SingleValue {
+/// A filter that selects one value of one dimension.
+pub(crate) struct SingleValueFilter {
     pub(crate) dimension: ValueDimension,
-    /// The value as it was asked for.
+    /// The value as given in the request.
     pub(crate) text: String,
-    pub(crate) is_wanted: IsWanted,
+    pub(crate) predicate: ValuePredicate,
 }
 
 impl Filters {
-    /// Reads them for a site with these goals. `property_slot` knows the properties that have cells.
+    /// Parses the filters for a site with these goals. `property_slot` returns the slot of a property that has cells.
     pub(crate) fn parse(
         filters: &[Value],
         goals: &[GoalInfo],
         property_slot: &dyn Fn(&str) -> Option<u8>,
     ) -> Result<Self, QueryError> {
-        let mut parser = Parser::new(goals, property_slot);
+        let mut parser = FilterParser::new(goals, property_slot);
         let mut all = Vec::new();
-        for filter in parser.all(filters)? {
+        for filter in parser.parse_all(filters)? {
             match filter {
-                // They say the same as filters side by side.
+                // A top-level `and` is equivalent to listing its filters separately.
                 Filter::All(parts) => all.extend(flattened(parts)),
                 other => all.push(other),
             }
@@ -63,18 +63,18 @@ impl Filters {
         self.all.is_empty()
     }
 
-    /// True when some condition on events, outside of `has_done`, tests such a field.
-    pub(crate) fn test(&self, is_wanted: &dyn Fn(&Field) -> bool) -> bool {
-        self.all.iter().any(|filter| filter.uses_field_directly(is_wanted))
+    /// Returns true if an event condition outside `has_done` tests a field that matches the predicate.
+    pub(crate) fn tests_field(&self, predicate: &dyn Fn(&Field) -> bool) -> bool {
+        self.all.iter().any(|filter| filter.uses_field_directly(predicate))
     }
 
     pub(crate) fn to_filter(&self) -> Filter {
         Filter::All(self.all.clone())
     }
 
-    /// Without those that test such a field.
-    pub(crate) fn without(&self, is_unwanted: &dyn Fn(&Field) -> bool) -> Filter {
-        let kept = self.all.iter().filter(|filter| !filter.uses_field_directly(is_unwanted));
+    /// Returns the combined filter without the conditions that test an excluded field.
+    pub(crate) fn excluding(&self, is_excluded: &dyn Fn(&Field) -> bool) -> Filter {
+        let kept = self.all.iter().filter(|filter| !filter.uses_field_directly(is_excluded));
         Filter::All(kept.cloned().collect())
     }
 }
@@ -87,17 +87,17 @@ fn flattened(parts: Vec<Filter>) -> Vec<Filter> {
     parts.collect()
 }
 
-/// Reads filters.
-pub(crate) struct Parser<'a> {
+/// A parser for filters.
+pub(crate) struct FilterParser<'a> {
     goals: &'a [GoalInfo],
     property_slot: &'a dyn Fn(&str) -> Option<u8>,
     conditions: usize,
     values: usize,
-    /// The present filter by its positions in lists of lists; after an error the one that is wrong.
-    pub(crate) place: Vec<usize>,
+    /// The path of the current filter, as indexes into nested lists. After an error it points to the invalid filter.
+    pub(crate) path: Vec<usize>,
 }
 
-impl<'a> Parser<'a> {
+impl<'a> FilterParser<'a> {
     pub(crate) const fn new(
         goals: &'a [GoalInfo],
         property_slot: &'a dyn Fn(&str) -> Option<u8>,
@@ -107,27 +107,27 @@ impl<'a> Parser<'a> {
             property_slot,
             conditions: 0,
             values: 0,
-            place: Vec::new(),
+            path: Vec::new(),
         }
     }
 
-    /// Each of the filters.
-    pub(crate) fn all(&mut self, filters: &[Value]) -> Result<Vec<Filter>, QueryError> {
+    /// Parses each filter in the list.
+    pub(crate) fn parse_all(&mut self, filters: &[Value]) -> Result<Vec<Filter>, QueryError> {
         let filters = filters.iter().enumerate();
-        let filters = filters.map(|(position, filter)| self.at(&[position], filter, 0));
+        let filters = filters.map(|(position, filter)| self.parse_at(&[position], filter, 0));
         filters.collect()
     }
 
-    /// The filter at a place within the present one.
-    fn at(&mut self, place: &[usize], filter: &Value, depth: usize) -> Result<Filter, QueryError> {
-        self.place.extend(place);
-        let filter = self.filter(filter, depth)?;
-        self.place.truncate(self.place.len() - place.len());
+    /// Parses the filter at `path`, relative to the current filter.
+    fn parse_at(&mut self, path: &[usize], filter: &Value, depth: usize) -> Result<Filter, QueryError> {
+        self.path.extend(path);
+        let filter = self.parse_filter(filter, depth)?;
+        self.path.truncate(self.path.len() - path.len());
         Ok(filter)
     }
 
-    /// `[["is", dimension, [value]]]`.
-    fn single_value(&self, filters: &[Value]) -> Option<SingleValue> {
+    /// Recognizes filters of the form `[["is", dimension, [value]]]`.
+    fn single_value(&self, filters: &[Value]) -> Option<SingleValueFilter> {
         let [Value::Array(filter)] = filters else {
             return None;
         };
@@ -145,14 +145,14 @@ impl<'a> Parser<'a> {
         if operator != "is" {
             return None;
         }
-        let wanted = Wanted {
+        let pattern = ValuePattern {
             comparison: Comparison::Is,
             values: vec![text.clone()],
             case: Case::Sensitive,
         };
         match QueryDimension::parse(dimension, self.property_slot) {
-            Ok(QueryDimension::Value(dimension)) => Some(SingleValue {
-                is_wanted: wanted.of(&dimension, self.goals).ok()?,
+            Ok(QueryDimension::Value(dimension)) => Some(SingleValueFilter {
+                predicate: pattern.predicate(&dimension, self.goals).ok()?,
                 text: text.clone(),
                 dimension,
             }),
@@ -160,18 +160,18 @@ impl<'a> Parser<'a> {
         }
     }
 
-    fn filter(&mut self, filter: &Value, depth: usize) -> Result<Filter, QueryError> {
+    fn parse_filter(&mut self, filter: &Value, depth: usize) -> Result<Filter, QueryError> {
         if depth > DEPTH_MAX {
-            return invalid(format!("filters are nested more than {DEPTH_MAX} deep"));
+            return invalid(format!("filters are nested more than {DEPTH_MAX} levels deep"));
         }
         self.conditions += 1;
         if self.conditions > CONDITIONS_MAX {
-            return invalid(format!("more than {CONDITIONS_MAX} filters"));
+            return invalid(format!("the query has more than {CONDITIONS_MAX} filters"));
         }
         let parts = filter.as_array().map(Vec::as_slice).unwrap_or_default();
         let Some((Value::String(operator), rest)) = parts.split_first() else {
             return invalid(format!(
-                "filter {} is not [operator, dimension, [values]]",
+                "filter {} must have the form [operator, dimension, [values]]",
                 shortened(filter)
             ));
         };
@@ -179,20 +179,20 @@ impl<'a> Parser<'a> {
             ("and" | "or", [Value::Array(filters)]) if !filters.is_empty() => {
                 let filters = filters.iter().enumerate();
                 let filters =
-                    filters.map(|(position, filter)| self.at(&[1, position], filter, depth + 1));
+                    filters.map(|(position, filter)| self.parse_at(&[1, position], filter, depth + 1));
                 let filters = filters.collect::<Result<_, _>>()?;
                 Ok(match operator.as_str() {
                     "and" => Filter::All(filters),
                     _ => Filter::Any(filters),
                 })
             }
-            ("and" | "or", _) => invalid(format!("{operator:?} needs a list of filters")),
-            ("not", [filter]) => Ok(not(self.at(&[1], filter, depth + 1)?)),
+            ("and" | "or", _) => invalid(format!("{operator:?} requires a list of filters")),
+            ("not", [filter]) => Ok(not(self.parse_at(&[1], filter, depth + 1)?)),
             ("has_done" | "has_not_done", [filter]) => {
-                let filter = self.at(&[1], filter, depth + 1)?;
-                let is_of_events = |field: &Field| field.is_event_field();
-                if !filter.uses_field_directly(&is_of_events) {
-                    return invalid(format!("{operator:?} needs a filter on events"));
+                let filter = self.parse_at(&[1], filter, depth + 1)?;
+                let is_event_field = |field: &Field| field.is_event_field();
+                if !filter.uses_field_directly(&is_event_field) {
+                    return invalid(format!("{operator:?} requires a filter on events"));
                 }
                 let done = Filter::HasDone(Box::new(filter));
                 Ok(match operator.as_str() {
@@ -201,7 +201,7 @@ impl<'a> Parser<'a> {
                 })
             }
             ("not" | "has_done" | "has_not_done", _) => {
-                invalid(format!("{operator:?} needs one filter"))
+                invalid(format!("{operator:?} requires exactly one filter"))
             }
             (
                 _,
@@ -214,21 +214,22 @@ impl<'a> Parser<'a> {
                 self.values += values.len();
                 if values.is_empty() || self.values > VALUES_MAX {
                     return invalid(format!(
-                        "the filters need 1 to {VALUES_MAX} values, each of them at least one"
+                        "each filter requires a value, and a query's filters must have 1 to {VALUES_MAX} \
+                         values in total"
                     ));
                 }
                 let (comparison, is_negated) = parse_operator(operator)?;
-                let wanted = Wanted {
+                let pattern = ValuePattern {
                     comparison,
                     case: parse_modifiers(modifiers.first())?,
-                    values: texts(values)?,
+                    values: parse_values(values)?,
                 };
-                self.condition(dimension, &wanted, is_negated)
+                self.condition(dimension, &pattern, is_negated)
             }
             _ => {
                 parse_operator(operator)?;
                 invalid(format!(
-                    "filter {} is not [{operator:?}, dimension, [values]]",
+                    "filter {} must have the form [{operator:?}, dimension, [values]]",
                     shortened(filter)
                 ))
             }
@@ -238,24 +239,25 @@ impl<'a> Parser<'a> {
     fn condition(
         &self,
         dimension: &str,
-        wanted: &Wanted,
+        pattern: &ValuePattern,
         is_negated: bool,
     ) -> Result<Filter, QueryError> {
         let dimension = match QueryDimension::parse(dimension, self.property_slot)? {
             QueryDimension::Value(dimension) => dimension,
-            QueryDimension::Time(_) => return invalid("a filter on time is a date_range"),
+            QueryDimension::Time(_) => return invalid("time cannot be filtered; use date_range instead"),
         };
         if dimension.field == Field::PropertyName {
-            return invalid("a filter needs the name of one property: event:props:plan");
+            return invalid("a property filter requires a property name, such as event:props:plan");
         }
-        let is_wanted = wanted.of(&dimension, self.goals)?;
-        let matches_none = is_wanted("");
-        let is_exact = wanted.comparison == Comparison::Is;
+        let predicate = pattern.predicate(&dimension, self.goals)?;
+        let matches_none = predicate("");
+        let is_exact = pattern.comparison == Comparison::Is;
         let field = dimension.field;
         let has_value = || Filter::Value(field.clone(), Matcher::new(|_| true));
-        let matching = Matcher::new(move |value| is_wanted(value));
+        let matching = Matcher::new(move |value| predicate(value));
         let matches = Filter::Value(field.clone(), matching);
-        // An event may lack a property or money: that is no value, which "is" may ask for. Texts are looked for where there is one.
+        // An event may have no property or revenue. An `is` filter can select that missing value, while text searches
+        // only apply to events that have a value.
         Ok(match (field.is_optional(), is_exact, is_negated) {
             (true, false, true) => Filter::All(vec![has_value(), not(matches)]),
             (true, true, _) if matches_none => {
@@ -285,8 +287,8 @@ fn parse_operator(operator: &str) -> Result<(Comparison, bool), QueryError> {
         "matches_not" => (Comparison::Matches, true),
         _ => {
             return invalid(format!(
-                "filter operator {operator:?} is not known: is, is_not, contains, contains_not, matches, matches_not, \
-                 and, or, not, has_done, has_not_done"
+                "unknown filter operator {operator:?}; expected is, is_not, contains, contains_not, matches, \
+                 matches_not, and, or, not, has_done or has_not_done"
             ));
         }
     })
@@ -296,26 +298,26 @@ fn parse_modifiers(modifiers: Option<&Value>) -> Result<Case, QueryError> {
     let Some(modifiers) = modifiers else {
         return Ok(Case::Sensitive);
     };
-    let known = modifiers.as_object().filter(|known| known.len() <= 1);
-    match known.map(|known| known.get("case_sensitive")) {
-        Some(Some(Value::Bool(false))) => Ok(Case::Folded),
+    let object = modifiers.as_object().filter(|object| object.len() <= 1);
+    match object.map(|object| object.get("case_sensitive")) {
+        Some(Some(Value::Bool(false))) => Ok(Case::Insensitive),
         Some(Some(Value::Bool(true))) => Ok(Case::Sensitive),
-        Some(None) if known.is_some_and(serde_json::Map::is_empty) => Ok(Case::Sensitive),
-        _ => invalid("the last part of a filter is {\"case_sensitive\": true or false}"),
+        Some(None) if object.is_some_and(serde_json::Map::is_empty) => Ok(Case::Sensitive),
+        _ => invalid("the last element of a filter must be {\"case_sensitive\": true or false}"),
     }
 }
 
-fn texts(values: &[Value]) -> Result<Vec<String>, QueryError> {
+fn parse_values(values: &[Value]) -> Result<Vec<String>, QueryError> {
     let texts = values.iter().map(|value| match value {
         Value::String(text) => Ok(text.clone()),
-        // Numbers as names: properties have them.
+        // Numbers are accepted because property values can be numeric.
         Value::Number(number) => Ok(number.to_string()),
-        _ => invalid(format!("filter value {} is not a text", shortened(value))),
+        _ => invalid(format!("filter value {} is not a string", shortened(value))),
     });
     texts.collect()
 }
 
-/// Of what somebody sent, as much as an error needs.
+/// Truncates user input for use in an error message.
 pub(crate) fn shortened(value: &Value) -> String {
     const CHARS_MAX: usize = 80;
     let text = value.to_string();

@@ -1,4 +1,4 @@
-//! Admission of scans: small ones never wait for large ones, and no site takes all places of a lane.
+//! Admission control for scans. Small scans never wait for large ones, and no site can take all permits of a lane.
 
 use std::{
     sync::{Condvar, Mutex, PoisonError},
@@ -10,48 +10,50 @@ use ringtail_proto::SiteId;
 
 use crate::{count::ROWS_MAX, error::QueryError};
 
-/// So often a waiting scan looks whether its reader is still there.
-const LOOK: Duration = Duration::from_millis(100);
-/// Of one large scan.
+/// How often a waiting scan checks whether it was cancelled.
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
+/// The maximum number of threads for one large scan.
 const THREADS_MAX: usize = 4;
 
-/// Of one site, the panels of some dashboards. Each holds a thread that other sites need.
+/// The maximum number of waiting scans per site, enough for several dashboards. Each one blocks a thread that other
+/// sites need.
 const WAITING_MAX: usize = 64;
 
-/// Scans up to a size.
-pub(crate) struct Lane {
+/// Limits the concurrency of scans up to a given size.
+pub(crate) struct ScanLane {
     pub(crate) limits: LaneLimits,
-    /// A site fills the processors with so many scans. All sites together get twice as many.
+    /// The number of scans that occupy all processors, which is the limit per site. The limit for all sites together is
+    /// twice as high.
     site_scans_max: usize,
     scans: Mutex<Scans>,
     freed: Condvar,
 }
 
-/// The site of each.
+/// The site of each running and waiting scan.
 #[derive(Default)]
 struct Scans {
     running: Vec<SiteId>,
     waiting: Vec<SiteId>,
 }
 
-/// What one scan may take.
+/// The resource limits of one scan.
 #[derive(Clone, Copy)]
 pub(crate) struct LaneLimits {
     pub(crate) visits_bytes_max: usize,
-    /// Events times conditions.
+    /// The limit on the number of events multiplied by the number of conditions.
     pub(crate) tests_max: usize,
     pub(crate) rows_max: usize,
     pub(crate) threads: usize,
 }
 
-/// A place in a lane, until it is dropped.
-pub(crate) struct Permit<'a> {
-    lane: &'a Lane,
+/// A permit to run a scan. It is released on drop.
+pub(crate) struct ScanPermit<'a> {
+    lane: &'a ScanLane,
     site: SiteId,
 }
 
-impl Lane {
-    /// For scans of some tens of milliseconds.
+impl ScanLane {
+    /// Creates the lane for scans that take tens of milliseconds.
     pub(crate) fn fast() -> Self {
         Self::new(LaneLimits {
             visits_bytes_max: 48 << 20,
@@ -61,7 +63,7 @@ impl Lane {
         })
     }
 
-    /// For all others.
+    /// Creates the lane for all larger scans.
     pub(crate) fn slow() -> Self {
         Self::new(LaneLimits {
             visits_bytes_max: 1 << 30,
@@ -80,33 +82,33 @@ impl Lane {
         }
     }
 
-    /// Waits for a place, unless too many of the site do or the reader leaves first.
-    pub(crate) fn enter(
+    /// Waits for a permit. Fails if the site has too many waiting scans or the query is cancelled first.
+    pub(crate) fn acquire(
         &self,
         site: SiteId,
-        is_over: &dyn Fn() -> bool,
-    ) -> Result<Permit<'_>, QueryError> {
+        is_cancelled: &dyn Fn() -> bool,
+    ) -> Result<ScanPermit<'_>, QueryError> {
         let own = |sites: &[SiteId]| sites.iter().filter(|other| **other == site).count();
-        let most = self.site_scans_max;
+        let site_scans_max = self.site_scans_max;
         let mut scans = self.scans.lock().unwrap_or_else(PoisonError::into_inner);
-        while own(&scans.running) >= most || scans.running.len() >= 2 * most {
+        while own(&scans.running) >= site_scans_max || scans.running.len() >= 2 * site_scans_max {
             if own(&scans.waiting) >= WAITING_MAX {
-                return Err(QueryError::TooManyAtOnce);
+                return Err(QueryError::TooManyConcurrent);
             }
-            if is_over() {
-                return Err(QueryError::TooLong);
+            if is_cancelled() {
+                return Err(QueryError::TimedOut);
             }
             scans.waiting.push(site);
-            let waited = self.freed.wait_timeout(scans, LOOK);
+            let waited = self.freed.wait_timeout(scans, POLL_INTERVAL);
             (scans, _) = waited.unwrap_or_else(PoisonError::into_inner);
             remove_one(&mut scans.waiting, site);
         }
         scans.running.push(site);
-        Ok(Permit { lane: self, site })
+        Ok(ScanPermit { lane: self, site })
     }
 }
 
-impl Drop for Permit<'_> {
+impl Drop for ScanPermit<'_> {
     fn drop(&mut self) {
         let scans = self.lane.scans.lock();
         let mut scans = scans.unwrap_or_else(PoisonError::into_inner);
@@ -116,8 +118,8 @@ impl Drop for Permit<'_> {
 }
 
 fn remove_one(sites: &mut Vec<SiteId>, site: SiteId) {
-    if let Some(place) = sites.iter().position(|other| *other == site) {
-        sites.swap_remove(place);
+    if let Some(position) = sites.iter().position(|other| *other == site) {
+        sites.swap_remove(position);
     }
 }
 
@@ -131,14 +133,14 @@ mod tests {
 
     use super::*;
 
-    /// All places that a site gets without waiting.
-    fn fill(lane: &Lane, site: u64) -> Vec<Permit<'_>> {
-        iter::from_fn(|| lane.enter(SiteId(site), &|| true).ok()).collect()
+    /// Takes all permits that a site can get without waiting.
+    fn fill(lane: &ScanLane, site: u64) -> Vec<ScanPermit<'_>> {
+        iter::from_fn(|| lane.acquire(SiteId(site), &|| true).ok()).collect()
     }
 
     #[test]
     fn a_site_leaves_half_of_a_lane_to_others() {
-        for lane in [Lane::fast(), Lane::slow()] {
+        for lane in [ScanLane::fast(), ScanLane::slow()] {
             let (first, second) = (fill(&lane, 1), fill(&lane, 2));
             assert!(!first.is_empty());
             assert_eq!(second.len(), first.len());
@@ -147,39 +149,39 @@ mod tests {
     }
 
     #[test]
-    fn a_site_with_too_many_waiting_is_refused_and_no_other() {
-        let lane = Lane::fast();
+    fn full_queue_rejects_only_its_own_site() {
+        let lane = ScanLane::fast();
         let taken = fill(&lane, 1);
         thread::scope(|scope| {
             for _ in 0..WAITING_MAX {
-                let ((waits, waiting), lane) = (channel(), &lane);
-                let is_over = move || {
-                    // Only the first time is listened for.
-                    let _ = waits.send(());
+                let ((waiting_sender, waiting_receiver), lane) = (channel(), &lane);
+                let is_cancelled = move || {
+                    // Only the first message is received.
+                    let _ = waiting_sender.send(());
                     false
                 };
-                scope.spawn(move || assert!(lane.enter(SiteId(1), &is_over).is_ok()));
-                waiting.recv().expect("the thread tells that it waits");
+                scope.spawn(move || assert!(lane.acquire(SiteId(1), &is_cancelled).is_ok()));
+                waiting_receiver.recv().expect("the thread reports that it is waiting");
             }
-            let [own, other] = [1, 2].map(|site| lane.enter(SiteId(site), &|| true).map(drop));
+            let [own, other] = [1, 2].map(|site| lane.acquire(SiteId(site), &|| true).map(drop));
             drop(taken);
             assert!(matches!(
                 (own, other),
-                (Err(QueryError::TooManyAtOnce), Ok(()))
+                (Err(QueryError::TooManyConcurrent), Ok(()))
             ));
         });
     }
 
     #[test]
-    fn a_scan_waits_until_a_place_is_free() {
-        let lane = Lane::fast();
+    fn scan_waits_for_a_free_permit() {
+        let lane = ScanLane::fast();
         let mut taken = fill(&lane, 1);
-        let (waits, waiting) = channel();
+        let (waiting_sender, waiting_receiver) = channel();
         thread::scope(|scope| {
-            let late = scope.spawn(|| lane.enter(SiteId(1), &|| waits.send(()).is_err()).is_ok());
-            waiting.recv().expect("the thread tells that it waits");
+            let late = scope.spawn(|| lane.acquire(SiteId(1), &|| waiting_sender.send(()).is_err()).is_ok());
+            waiting_receiver.recv().expect("the thread reports that it is waiting");
             taken.pop();
-            assert!(late.join().expect("the thread ends"));
+            assert!(late.join().expect("the thread does not panic"));
         });
     }
 }

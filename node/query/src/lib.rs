@@ -1,12 +1,12 @@
-//! Reports of a site, from cells: the last stage of the flow, *query*.
+//! Computes the reports of a site from its cells. This is *query*, the last stage of the data flow.
 //!
-//! A request in the shape of Plausible's Stats API v2 becomes a plan in which every word is
-//! understood, the plan's spans are counted from pages and hot rows, and the rows are ordered and put into words.
-//! The crate deliberately knows nothing of HTTP, gRPC, keys, clocks, actors or stores: it is given a site's state
-//! ([`SiteSource`]), a reader of its rows, and what time it is.
+//! A request in the format of Plausible's Stats API v2 is validated and turned into a plan. The plan's spans are
+//! counted from rollups and hot rows, and the resulting rows are sorted and labelled. The crate deliberately does not
+//! depend on HTTP, gRPC, keys, clocks, actors or stores: the caller passes in a site's state ([`SiteSource`]), a reader
+//! for its rows, and the current time.
 
-mod answer;
-mod answer_cache;
+mod response;
+mod result_cache;
 mod buckets;
 mod cache;
 mod calendar;
@@ -31,20 +31,20 @@ mod realtime;
 mod reports;
 mod request;
 mod segments;
-mod session;
+mod consistency_token;
 mod shards;
 mod source;
-mod standing;
+mod replica_position;
 mod stats_v1;
 
-pub use answer::QueryResponse;
-pub use csv::{harmless as harmless_cell, table as csv_table, to_csv};
+pub use response::QueryResponse;
+pub use csv::{escape_formula as harmless_cell, table as csv_table, to_csv};
 pub use error::QueryError;
 pub use realtime::realtime_visitors;
-pub use reports::Reports;
+pub use reports::ReportEngine;
 pub use request::{Include, Pagination, QueryRequest};
 pub use segments::check_segment;
-pub use session::{Seen, Session};
-pub use source::{GoalInfo, Replica, SiteInfo, SiteSource};
-pub use standing::Standing;
+pub use consistency_token::{ReadPosition, ConsistencyToken};
+pub use source::{GoalInfo, ReplicaView, SiteInfo, SiteSource};
+pub use replica_position::ReplicaPosition;
 pub use stats_v1::{StatsV1, StatsV1Endpoint};

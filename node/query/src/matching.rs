@@ -1,4 +1,4 @@
-//! What the values of a filter mean, and which values of events they are.
+//! Matches stored dimension values against the values of a filter.
 
 use std::{
     borrow::Cow,
@@ -16,15 +16,15 @@ use crate::{
     source::GoalInfo,
 };
 
-/// A pattern is compiled to at most so many bytes, and matches in time that grows with the text alone.
+/// The maximum compiled size of a pattern. Matching time is linear in the length of the text.
 const PATTERN_BYTES_MAX: usize = 1 << 20;
 const PATTERNS_MAX: usize = 100;
 
-/// Decides on a value as it is stored.
-pub(crate) type IsWanted = Arc<dyn Fn(&str) -> bool + Send + Sync>;
+/// A predicate on a stored value.
+pub(crate) type ValuePredicate = Arc<dyn Fn(&str) -> bool + Send + Sync>;
 
-/// What a filter looks for.
-pub(crate) struct Wanted {
+/// The values that a filter searches for, and how they are compared.
+pub(crate) struct ValuePattern {
     pub(crate) comparison: Comparison,
     pub(crate) values: Vec<String>,
     pub(crate) case: Case,
@@ -38,87 +38,88 @@ pub(crate) enum Comparison {
     Matches,
 }
 
-/// Whether small and capital letters are told apart.
+/// Whether matching is case-sensitive.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Case {
     Sensitive,
-    Folded,
+    Insensitive,
 }
 
 impl Case {
     fn apply(self, text: &str) -> Cow<'_, str> {
         match self {
             Self::Sensitive => Cow::Borrowed(text),
-            Self::Folded => Cow::Owned(text.to_lowercase()),
+            Self::Insensitive => Cow::Owned(text.to_lowercase()),
         }
     }
 }
 
-impl Wanted {
-    /// Which values of a dimension are wanted.
-    pub(crate) fn of(
+impl ValuePattern {
+    /// Builds the predicate for the values of a dimension.
+    pub(crate) fn predicate(
         &self,
         dimension: &ValueDimension,
         goals: &[GoalInfo],
-    ) -> Result<IsWanted, QueryError> {
+    ) -> Result<ValuePredicate, QueryError> {
         if self.comparison == Comparison::Matches && self.values.len() > PATTERNS_MAX {
-            return invalid(format!("more than {PATTERNS_MAX} patterns in one filter"));
+            return invalid(format!("a filter has more than {PATTERNS_MAX} patterns"));
         }
         let is_exact = self.comparison == Comparison::Is;
         if dimension.field == Field::Goal {
             if is_exact {
-                return self.goals(goals);
+                return self.goal_predicate(goals);
             }
-            let (test, goals) = (Test::new(self, &self.values)?, goals.to_vec());
+            let (matcher, goals) = (TextMatcher::new(self, &self.values)?, goals.to_vec());
             return Ok(Arc::new(move |value: &str| {
-                test.matches(&GoalInfo::name_of(&goals, value))
+                matcher.matches(&GoalInfo::name_of(&goals, value))
             }));
         }
-        let test = Test::new(self, &self.spelled(&dimension.field))?;
+        let matcher = TextMatcher::new(self, &self.normalized_values(&dimension.field))?;
         let dimension = dimension.clone();
         Ok(Arc::new(move |value: &str| {
-            test.matches(&dimension.label(value))
-                || is_exact && dimension.other_names(value).any(|name| test.matches(name))
+            matcher.matches(&dimension.label(value))
+                || is_exact && dimension.aliases(value).any(|name| matcher.matches(name))
         }))
     }
 
-    /// The goals of these names. Whoever misspells one learns it, and does not take the 0 for an answer.
-    fn goals(&self, goals: &[GoalInfo]) -> Result<IsWanted, QueryError> {
+    /// Builds a predicate that matches goals by name. An unknown name is an error, so that a typo is not mistaken for a
+    /// count of zero.
+    fn goal_predicate(&self, goals: &[GoalInfo]) -> Result<ValuePredicate, QueryError> {
         let mut ids = HashSet::new();
         for name in &self.values {
             if name.is_empty() {
-                // No goal at all.
+                // The empty name selects events without a goal.
                 ids.insert(String::new());
                 continue;
             }
-            let wanted = self.case.apply(name);
-            let is_named = |goal: &&GoalInfo| self.case.apply(&goal.name) == wanted;
-            let mut meant: Vec<&GoalInfo> = goals.iter().filter(is_named).collect();
-            if meant.is_empty() {
-                meant.extend(goals.iter().filter(|goal| goal.is_visit(name)));
+            let expected = self.case.apply(name);
+            let is_named = |goal: &&GoalInfo| self.case.apply(&goal.name) == expected;
+            let mut matching: Vec<&GoalInfo> = goals.iter().filter(is_named).collect();
+            if matching.is_empty() {
+                matching.extend(goals.iter().filter(|goal| goal.has_plausible_name(name)));
             }
-            if meant.is_empty() {
-                return invalid(format!("there is no goal {name:?}"));
+            if matching.is_empty() {
+                return invalid(format!("unknown goal {name:?}"));
             }
-            ids.extend(meant.into_iter().map(|goal| goal.id.to_string()));
+            ids.extend(matching.into_iter().map(|goal| goal.id.to_string()));
         }
         Ok(Arc::new(move |value: &str| ids.contains(value)))
     }
 
-    /// The values; those of pages also as pages are spelled, for they are copied from addresses, and amounts without
-    /// zeros at their end.
-    fn spelled(&self, field: &Field) -> Vec<String> {
+    /// Returns the values with their normalized forms added: the stored spelling of pages, which are often copied from
+    /// URLs, and amounts without trailing zeros.
+    fn normalized_values(&self, field: &Field) -> Vec<String> {
         let mut values = self.values.clone();
         if let Field::Dimension(Dimension::Page | Dimension::EntryPage | Dimension::ExitPage) =
             field
         {
             let others = self.values.iter().filter_map(|value| {
-                let spelled = match self.comparison {
+                let normalized = match self.comparison {
                     Comparison::Is => page_name(value).into_owned(),
-                    Comparison::Contains => part_name(value),
-                    Comparison::Matches => pattern_name(value),
+                    Comparison::Contains => normalize_substring(value),
+                    Comparison::Matches => normalize_pattern(value),
                 };
-                (spelled != *value).then_some(spelled)
+                (normalized != *value).then_some(normalized)
             });
             values.extend(others);
         }
@@ -135,48 +136,49 @@ impl Wanted {
     }
 }
 
-/// A part of a page in the spelling of pages. A blank at its end stays: there it need not be the page's end.
-fn part_name(part: &str) -> String {
+/// Normalizes a substring of a page. A trailing space is preserved, because the substring may not be at the end of the
+/// page.
+fn normalize_substring(part: &str) -> String {
     let mut name = page_name(&format!("{part}/")).into_owned();
     name.pop();
     name
 }
 
-/// A pattern with letters in place of their escapes.
-fn pattern_name(pattern: &str) -> String {
+/// Decodes the percent escapes in a pattern.
+fn normalize_pattern(pattern: &str) -> String {
     static ESCAPES: LazyLock<Regex> =
-        LazyLock::new(|| Regex::new("(?:%[0-9A-Fa-f]{2})+").expect("it is a pattern"));
-    let letters = |escapes: &Captures<'_>| {
+        LazyLock::new(|| Regex::new("(?:%[0-9A-Fa-f]{2})+").expect("the regex is valid"));
+    let decode = |escapes: &Captures<'_>| {
         let escapes = escapes.get(0).map_or("", |escapes| escapes.as_str());
-        regex::escape(&part_name(escapes))
+        regex::escape(&normalize_substring(escapes))
     };
-    ESCAPES.replace_all(pattern, letters).into_owned()
+    ESCAPES.replace_all(pattern, decode).into_owned()
 }
 
-/// What is looked for in a text.
-enum Test {
-    /// It is one of these.
+/// A compiled test on a text.
+enum TextMatcher {
+    /// The text equals one of these values.
     Is(HashSet<String>, Case),
-    /// One of these is in it.
+    /// The text contains one of these values.
     Contains(Vec<String>, Case),
     Matches(RegexSet),
 }
 
-impl Test {
-    fn new(wanted: &Wanted, values: &[String]) -> Result<Self, QueryError> {
-        let case = wanted.case;
+impl TextMatcher {
+    fn new(expected: &ValuePattern, values: &[String]) -> Result<Self, QueryError> {
+        let case = expected.case;
         let values_in_case = || values.iter().map(|value| case.apply(value).into_owned());
-        Ok(match wanted.comparison {
+        Ok(match expected.comparison {
             Comparison::Is => Self::Is(values_in_case().collect(), case),
             Comparison::Contains => Self::Contains(values_in_case().collect(), case),
             Comparison::Matches => {
                 let patterns = RegexSetBuilder::new(values)
-                    .case_insensitive(case == Case::Folded)
+                    .case_insensitive(case == Case::Insensitive)
                     .size_limit(PATTERN_BYTES_MAX)
                     .dfa_size_limit(PATTERN_BYTES_MAX)
                     .build();
                 Self::Matches(patterns.map_err(|error| {
-                    QueryError::Invalid(format!("a pattern of the filters is refused: {error}"))
+                    QueryError::Invalid(format!("invalid pattern in a filter: {error}"))
                 })?)
             }
         })
@@ -187,7 +189,7 @@ impl Test {
             Self::Is(texts, case) => texts.contains(&*case.apply(text)),
             Self::Contains(texts, case) => {
                 let text = case.apply(text);
-                texts.iter().any(|wanted| text.contains(wanted.as_str()))
+                texts.iter().any(|expected| text.contains(expected.as_str()))
             }
             Self::Matches(patterns) => patterns.is_match(text),
         }

@@ -5,10 +5,10 @@ use serde::{Serialize, Serializer};
 
 use crate::money::MoneyValue;
 
-/// Something that can be counted.
+/// A metric that a query can request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub(crate) enum Metric {
-    Visitors,
+    VisitorCount,
     Visits,
     Pageviews,
     ViewsPerVisit,
@@ -25,81 +25,82 @@ pub(crate) enum Metric {
     GroupConversionRate,
 }
 
-/// The number of a metric in one row.
+/// The value of a metric in one row.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) enum MetricValue {
-    /// Nothing to divide by, or never measured.
+    /// The divisor is zero, or nothing was measured.
     Absent,
-    Whole(u64),
-    Real(f64),
-    /// One currency gives an object, several give a list: they are never summed.
+    Integer(u64),
+    Float(f64),
+    /// Serialized as an object for one currency and as a list for several. Currencies are never summed.
     Money(Vec<MoneyValue>),
 }
 
-/// What a row's rates are shares of.
+/// The denominators of a row's rates.
 #[derive(Clone, Copy, Debug, Default)]
-pub(crate) struct Shares {
-    /// Of the whole range.
-    pub(crate) range: Visitors,
-    /// Whoever might have met the goals that are asked for, in the whole range.
-    pub(crate) converting: Visitors,
-    /// The same with the row's other values.
-    pub(crate) group: Visitors,
+pub(crate) struct Denominators {
+    /// The visitors of the whole range.
+    pub(crate) range: VisitorCount,
+    /// The visitors of the whole range who could have met the requested goals.
+    pub(crate) converting: VisitorCount,
+    /// Like `converting`, but restricted to the row's other dimension values.
+    pub(crate) group: VisitorCount,
 }
 
 /// A number of visitors and its relative standard error.
 #[derive(Clone, Copy, Debug, Default)]
-pub(crate) struct Visitors {
+pub(crate) struct VisitorCount {
     pub(crate) count: u64,
     pub(crate) error: f64,
 }
 
-impl Visitors {
-    /// Counted one by one.
-    pub(crate) const fn exactly(count: u64) -> Self {
+impl VisitorCount {
+    /// Creates an exact count.
+    pub(crate) const fn exact(count: u64) -> Self {
         Self { count, error: 0.0 }
     }
 
-    /// Of a cell among at most so many visitors. In a bucket of days hardly a visit began before it.
-    pub(crate) fn of(cell: &Cell, visitors_max: Option<u64>, is_of_days: bool) -> Self {
+    /// Returns the visitors of a cell, capped at `visitors_max`. If the bucket spans a day or more, few visits began
+    /// before it, so its visits are a cap too.
+    pub(crate) fn from_cell(cell: &Cell, visitors_max: Option<u64>, spans_day: bool) -> Self {
         Self {
-            count: visitors(cell, visitors_max, is_of_days),
+            count: capped_visitors(cell, visitors_max, spans_day),
             error: cell.visitors.relative_error(),
         }
     }
 }
 
-/// What the metrics of a row come from.
+/// The inputs for the metrics of one row.
 #[derive(Clone, Copy)]
-pub(crate) struct Numbers<'a> {
+pub(crate) struct MetricInputs<'a> {
     pub(crate) cell: &'a Cell,
-    pub(crate) visitors: Visitors,
-    /// The visits behind the bounces.
-    pub(crate) entered: u64,
-    /// The visits behind the engaged time.
-    pub(crate) readers: u64,
+    pub(crate) capped_visitors: VisitorCount,
+    /// The number of visits that the bounce rate is based on.
+    pub(crate) entry_visits: u64,
+    /// The number of visits that the engaged time is based on.
+    pub(crate) visits_with_engagement: u64,
 }
 
-impl<'a> Numbers<'a> {
-    /// Of a cell that was summed.
-    pub(crate) const fn new(cell: &'a Cell, visitors: Visitors) -> Self {
+impl<'a> MetricInputs<'a> {
+    /// Creates the inputs from a summed cell.
+    pub(crate) const fn new(cell: &'a Cell, visitors: VisitorCount) -> Self {
         Self {
             cell,
-            visitors,
-            entered: cell.entrances,
-            // Whoever reads a page tells how far, mostly.
-            readers: cell.scroll_count,
+            capped_visitors: visitors,
+            entry_visits: cell.entrances,
+            // Most visits that report engaged time also report scroll depth.
+            visits_with_engagement: cell.scroll_count,
         }
     }
 }
 
-/// An estimate may come out above what is known exactly; then that counts.
-fn visitors(cell: &Cell, visitors_max: Option<u64>, is_of_days: bool) -> u64 {
+/// Returns the visitor count of a cell. An estimate is capped by the counts that are known exactly.
+fn capped_visitors(cell: &Cell, visitors_max: Option<u64>, spans_day: bool) -> u64 {
     let estimate = cell.visitors.estimate();
     if cell.visitors.is_exact() {
         return estimate;
     }
-    let visits = (is_of_days && cell.visits > 0).then_some(cell.visits);
+    let visits = (spans_day && cell.visits > 0).then_some(cell.visits);
     [Some(cell.events), visits, visitors_max]
         .into_iter()
         .flatten()
@@ -108,7 +109,7 @@ fn visitors(cell: &Cell, visitors_max: Option<u64>, is_of_days: bool) -> u64 {
 
 impl Metric {
     pub(crate) const ALL: [Self; 15] = [
-        Self::Visitors,
+        Self::VisitorCount,
         Self::Visits,
         Self::Pageviews,
         Self::ViewsPerVisit,
@@ -127,7 +128,7 @@ impl Metric {
 
     pub(crate) const fn name(self) -> &'static str {
         match self {
-            Self::Visitors => "visitors",
+            Self::VisitorCount => "visitors",
             Self::Visits => "visits",
             Self::Pageviews => "pageviews",
             Self::ViewsPerVisit => "views_per_visit",
@@ -149,20 +150,20 @@ impl Metric {
         Self::ALL.into_iter().find(|metric| metric.name() == name)
     }
 
-    /// True for metrics over visits that start in the range: no event but an entry page has them.
-    pub(crate) const fn is_of_entrances(self) -> bool {
+    /// Returns true for metrics over visits that start in the range. Among events, only entry pages have them.
+    pub(crate) const fn is_entry_metric(self) -> bool {
         matches!(
             self,
             Self::ViewsPerVisit | Self::BounceRate | Self::VisitDuration | Self::EngagedVisits
         )
     }
 
-    /// True for metrics that visits know better than sums do.
-    pub(crate) const fn is_rough_in_sums(self) -> bool {
+    /// Returns true for metrics that are more accurate when computed from visits than from sums.
+    pub(crate) const fn is_imprecise_in_sums(self) -> bool {
         matches!(self, Self::TimeOnPage | Self::EngagedVisits)
     }
 
-    /// What visits are asked for beside events and visitors.
+    /// Returns the measures that a scan must collect in addition to events and visitors.
     pub(crate) const fn measures(self) -> &'static [Measure] {
         match self {
             Self::ScrollDepth | Self::TimeOnPage => &[Measure::Engagement],
@@ -173,15 +174,15 @@ impl Metric {
         }
     }
 
-    /// True for metrics that minutes and realtime keep.
-    pub(crate) const fn is_of_minutes(self) -> bool {
+    /// Returns true for metrics that are stored per minute and for realtime reports.
+    pub(crate) const fn is_stored_per_minute(self) -> bool {
         matches!(
             self,
-            Self::Visitors | Self::Pageviews | Self::Events | Self::Percentage
+            Self::VisitorCount | Self::Pageviews | Self::Events | Self::Percentage
         )
     }
 
-    /// True when the metric is a percentage, whose change is a difference of points.
+    /// Returns true if the metric is a percentage, whose change is given in percentage points.
     pub(crate) const fn is_rate(self) -> bool {
         matches!(
             self,
@@ -189,12 +190,12 @@ impl Metric {
         )
     }
 
-    /// True when the metric says how many visitors there were, or which part of them.
-    pub(crate) const fn is_of_visitors(self) -> bool {
-        matches!(self, Self::Visitors) || self.is_share()
+    /// Returns true if the metric is a number or a share of visitors.
+    pub(crate) const fn is_visitor_metric(self) -> bool {
+        matches!(self, Self::VisitorCount) || self.is_share()
     }
 
-    /// True when the metric needs the visitors of the whole site beside the row's cell.
+    /// Returns true if the metric needs the site's total visitors in addition to the row's cell.
     pub(crate) const fn is_share(self) -> bool {
         matches!(
             self,
@@ -202,52 +203,52 @@ impl Metric {
         )
     }
 
-    /// The metric of a row.
-    pub(crate) fn of(self, numbers: Numbers<'_>, shares: &Shares) -> MetricValue {
-        let Numbers { cell, visitors, .. } = numbers;
+    /// Computes the metric for one row.
+    pub(crate) fn compute(self, inputs: MetricInputs<'_>, denominators: &Denominators) -> MetricValue {
+        let MetricInputs { cell, capped_visitors: visitors, .. } = inputs;
         match self {
-            Self::Visitors => MetricValue::Whole(visitors.count),
-            Self::Visits => MetricValue::Whole(cell.visits),
-            Self::Pageviews => MetricValue::Whole(cell.pageviews),
-            Self::Events => MetricValue::Whole(cell.events),
-            Self::EngagedVisits => MetricValue::Whole(cell.engaged_visits),
+            Self::VisitorCount => MetricValue::Integer(visitors.count),
+            Self::Visits => MetricValue::Integer(cell.visits),
+            Self::Pageviews => MetricValue::Integer(cell.pageviews),
+            Self::Events => MetricValue::Integer(cell.events),
+            Self::EngagedVisits => MetricValue::Integer(cell.engaged_visits),
             Self::ViewsPerVisit => {
-                MetricValue::Real(rounded(ratio(cell.visit_pageviews, cell.entrances), 2))
+                MetricValue::Float(rounded(ratio(cell.visit_pageviews, cell.entrances), 2))
             }
-            Self::BounceRate => whole(100.0 * ratio(cell.bounces, numbers.entered)),
-            Self::VisitDuration => whole(ratio(cell.duration_ms, cell.entrances) / 1000.0),
+            Self::BounceRate => rounded_integer(100.0 * ratio(cell.bounces, inputs.entry_visits)),
+            Self::VisitDuration => rounded_integer(ratio(cell.duration_ms, cell.entrances) / 1000.0),
             Self::ScrollDepth if cell.scroll_count == 0 => MetricValue::Absent,
-            Self::ScrollDepth => whole(ratio(cell.scroll_sum, cell.scroll_count)),
+            Self::ScrollDepth => rounded_integer(ratio(cell.scroll_sum, cell.scroll_count)),
             Self::TimeOnPage if cell.engaged_ms == 0 => MetricValue::Absent,
-            Self::TimeOnPage => whole(ratio(cell.engaged_ms, numbers.readers.max(1)) / 1000.0),
-            Self::Percentage => share(visitors.count, shares.range.count),
-            Self::ConversionRate => share(visitors.count, shares.converting.count),
-            Self::GroupConversionRate => share(visitors.count, shares.group.count),
+            Self::TimeOnPage => rounded_integer(ratio(cell.engaged_ms, inputs.visits_with_engagement.max(1)) / 1000.0),
+            Self::Percentage => share(visitors.count, denominators.range.count),
+            Self::ConversionRate => share(visitors.count, denominators.converting.count),
+            Self::GroupConversionRate => share(visitors.count, denominators.group.count),
             Self::TotalRevenue => MetricValue::Money(total_money(cell)),
             Self::AverageRevenue => MetricValue::Money(average_money(cell)),
         }
     }
 
-    /// The standard error of the metric as a share of its value; 0 when it is exact.
-    pub(crate) fn relative_error(self, visitors: Visitors, shares: &Shares) -> f64 {
+    /// Returns the relative standard error of the metric, or 0 if it is exact.
+    pub(crate) fn relative_error(self, visitors: VisitorCount, denominators: &Denominators) -> f64 {
         let part = visitors.error;
         match self {
-            Self::Visitors => part,
-            Self::Percentage => part.hypot(shares.range.error),
-            Self::ConversionRate => part.hypot(shares.converting.error),
-            Self::GroupConversionRate => part.hypot(shares.group.error),
+            Self::VisitorCount => part,
+            Self::Percentage => part.hypot(denominators.range.error),
+            Self::ConversionRate => part.hypot(denominators.converting.error),
+            Self::GroupConversionRate => part.hypot(denominators.group.error),
             _ => 0.0,
         }
     }
 }
 
 impl MetricValue {
-    /// The number by which rows are ordered and changes are computed; money in several currencies has none.
+    /// Returns the number used for sorting and for computing changes. Money in several currencies has none.
     pub(crate) fn number(&self) -> Option<f64> {
         match self {
             Self::Absent => None,
-            Self::Whole(value) => Some(*value as f64),
-            Self::Real(value) => Some(*value),
+            Self::Integer(value) => Some(*value as f64),
+            Self::Float(value) => Some(*value),
             Self::Money(amounts) => match amounts.as_slice() {
                 [only] => Some(only.value),
                 _ => None,
@@ -255,7 +256,7 @@ impl MetricValue {
         }
     }
 
-    /// The amounts, one for each currency; none for what is no money.
+    /// Returns one amount per currency, or an empty slice if the value is not money.
     pub(crate) fn money(&self) -> &[MoneyValue] {
         match self {
             Self::Money(amounts) => amounts,
@@ -268,8 +269,8 @@ impl Serialize for MetricValue {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         match self {
             Self::Absent => serializer.serialize_none(),
-            Self::Whole(value) => serializer.serialize_u64(*value),
-            Self::Real(value) => serializer.serialize_f64(*value),
+            Self::Integer(value) => serializer.serialize_u64(*value),
+            Self::Float(value) => serializer.serialize_f64(*value),
             Self::Money(amounts) => match amounts.as_slice() {
                 [] => serializer.serialize_none(),
                 [only] => only.serialize(serializer),
@@ -286,13 +287,13 @@ fn total_money(cell: &Cell) -> Vec<MoneyValue> {
     let total = |sums: &[RevenueSum]| {
         let micros = sums.iter().map(|sum| sum.amount_micros).sum();
         let sales = sums.iter().map(|sum| sum.events).sum();
-        Some(MoneyValue::new(sums.first()?.currency, micros, 1).of_sales(sales))
+        Some(MoneyValue::new(sums.first()?.currency, micros, 1).with_sales(sales))
     };
     by_currency.filter_map(total).collect()
 }
 
-/// Over the events that have an amount in the currency. How many these were is unknown of the earliest history: it counts
-/// where nothing else does, over all events.
+/// Averages over the events that have an amount in each currency. The oldest data lacks that count, so it is used only
+/// if there is no other data, and is then averaged over all events.
 fn average_money(cell: &Cell) -> Vec<MoneyValue> {
     let by_currency = cell
         .revenue
@@ -303,26 +304,26 @@ fn average_money(cell: &Cell) -> Vec<MoneyValue> {
             0 => cell.events,
             events => events,
         };
-        Some(MoneyValue::new(sum.currency, sum.amount_micros, events).of_sales(sum.events))
+        Some(MoneyValue::new(sum.currency, sum.amount_micros, events).with_sales(sum.events))
     };
     by_currency.filter_map(average).collect()
 }
 
-fn ratio(part: u64, of: u64) -> f64 {
-    if of == 0 {
+fn ratio(part: u64, total: u64) -> f64 {
+    if total == 0 {
         0.0
     } else {
-        part as f64 / of as f64
+        part as f64 / total as f64
     }
 }
 
-/// A share in percent. An estimated part may come out above its whole; a share never does.
-fn share(part: u64, of: u64) -> MetricValue {
-    MetricValue::Real(rounded(100.0 * ratio(part, of), 2).min(100.0))
+/// Returns a share in percent, capped at 100 because an estimated part can exceed its total.
+fn share(part: u64, total: u64) -> MetricValue {
+    MetricValue::Float(rounded(100.0 * ratio(part, total), 2).min(100.0))
 }
 
-fn whole(value: f64) -> MetricValue {
-    MetricValue::Whole(value.round() as u64)
+fn rounded_integer(value: f64) -> MetricValue {
+    MetricValue::Integer(value.round() as u64)
 }
 
 fn rounded(value: f64, decimals: i32) -> f64 {

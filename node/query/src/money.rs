@@ -1,20 +1,20 @@
-//! Money as answers show it.
+//! Formatting of money in responses.
 
 use ringtail_proto::CurrencyCode;
 use serde::Serialize;
 
-/// An amount in Plausible's shape.
+/// An amount of money in Plausible's format.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 pub(crate) struct MoneyValue {
-    /// In units of the currency.
+    /// The amount in major units of the currency.
     pub(crate) value: f64,
-    /// ISO 4217.
+    /// The ISO 4217 code.
     pub(crate) currency: String,
     /// `$1.2K`
     short: String,
     /// `$1,234.50`
     long: String,
-    /// How many events have an amount in this currency.
+    /// The number of events with an amount in this currency.
     #[serde(skip)]
     pub(crate) sales: u64,
 }
@@ -22,8 +22,8 @@ pub(crate) struct MoneyValue {
 const MICROS: i128 = 1_000_000;
 
 impl MoneyValue {
-    /// A sum of millionths, divided by a number of events, in whole minor units: what a client computed as 56.99999999 was
-    /// 57.00 all the time.
+    /// Divides a sum of millionths by a number of events and rounds to minor units, so that a client's 56.99999999
+    /// becomes 57.00.
     pub(crate) fn new(currency: CurrencyCode, amount_micros: i128, divisor: u64) -> Self {
         let decimals = decimals(currency.as_str());
         let scale = 10_i128.pow(decimals);
@@ -31,19 +31,19 @@ impl MoneyValue {
         Self {
             value: minor as f64 / scale as f64,
             currency: currency.as_str().to_owned(),
-            short: short(currency, minor, decimals),
-            long: long(currency, minor, decimals),
+            short: format_short(currency, minor, decimals),
+            long: format_long(currency, minor, decimals),
             sales: 0,
         }
     }
 
-    /// The same, from so many events.
-    pub(crate) fn of_sales(self, sales: u64) -> Self {
+    /// Sets the number of events that the amount comes from.
+    pub(crate) fn with_sales(self, sales: u64) -> Self {
         Self { sales, ..self }
     }
 }
 
-/// Digits after the decimal point (ISO 4217's minor unit).
+/// Returns the number of digits after the decimal point (the ISO 4217 minor unit).
 fn decimals(currency: &str) -> u32 {
     match currency {
         "BIF" | "CLP" | "DJF" | "GNF" | "ISK" | "JPY" | "KMF" | "KRW" | "PYG" | "RWF" | "UGX"
@@ -64,7 +64,7 @@ fn symbol(currency: CurrencyCode) -> String {
     }
 }
 
-fn long(currency: CurrencyCode, minor: i128, decimals: u32) -> String {
+fn format_long(currency: CurrencyCode, minor: i128, decimals: u32) -> String {
     let scale = 10_i128.pow(decimals);
     let units = group_thousands((minor.abs() / scale).to_string());
     let sign = if minor < 0 { "-" } else { "" };
@@ -77,12 +77,12 @@ fn long(currency: CurrencyCode, minor: i128, decimals: u32) -> String {
     format!("{sign}{symbol}{units}.{fraction:0width$}")
 }
 
-fn short(currency: CurrencyCode, minor: i128, decimals: u32) -> String {
+fn format_short(currency: CurrencyCode, minor: i128, decimals: u32) -> String {
     let scale = 10_i128.pow(decimals);
     if minor.abs() < 1_000 * scale {
-        return long(currency, minor, decimals);
+        return format_long(currency, minor, decimals);
     }
-    // 999,950 is a million, not a thousand thousands.
+    // 999,950 is shown as 1.0M, not 1000.0K.
     let tenths = |unit: i128| divide_rounded(minor.abs() * 10, scale * unit);
     let units = [(1_000, "K"), (1_000_000, "M"), (1_000_000_000, "B")];
     let fits = |(unit, _): &(i128, &str)| tenths(*unit) < 10_000;
@@ -95,8 +95,8 @@ fn short(currency: CurrencyCode, minor: i128, decimals: u32) -> String {
 
 fn group_thousands(digits: String) -> String {
     let mut grouped = String::with_capacity(digits.len() * 4 / 3);
-    for (place, digit) in digits.chars().enumerate() {
-        if place > 0 && (digits.len() - place).is_multiple_of(3) {
+    for (position, digit) in digits.chars().enumerate() {
+        if position > 0 && (digits.len() - position).is_multiple_of(3) {
             grouped.push(',');
         }
         grouped.push(digit);
@@ -104,7 +104,7 @@ fn group_thousands(digits: String) -> String {
     grouped
 }
 
-/// Halves round away from zero.
+/// Divides and rounds half away from zero.
 fn divide_rounded(value: i128, divisor: i128) -> i128 {
     let half = divisor / 2;
     let shifted = if value < 0 {
@@ -119,12 +119,12 @@ fn divide_rounded(value: i128, divisor: i128) -> i128 {
 mod tests {
     use super::*;
 
-    fn check(code: &str, micros: i128, divisor: u64, expect: (f64, &str, &str)) {
-        let currency = CurrencyCode::parse(code.as_bytes()).expect("a code");
+    fn check(code: &str, micros: i128, divisor: u64, expected: (f64, &str, &str)) {
+        let currency = CurrencyCode::parse(code.as_bytes()).expect("the currency code is valid");
         let money = MoneyValue::new(currency, micros, divisor);
         assert_eq!(
             (money.value, money.short.as_str(), money.long.as_str()),
-            expect,
+            expected,
             "{micros} millionths {code}"
         );
     }
@@ -144,10 +144,10 @@ mod tests {
     }
 
     #[test]
-    fn money_is_rounded_and_never_cut() {
+    fn money_is_rounded_not_truncated() {
         check("JPY", 1_499_600_000, 1, (1500.0, "¥1.5K", "¥1,500"));
         check("EUR", 1_399_500_000, 1, (1399.5, "€1.4K", "€1,399.50"));
-        // A hundred times 0.57 * 100.
+        // 100 times the floating-point result of 0.57 * 100.
         check("USD", 5_699_999_900, 1, (5700.0, "$5.7K", "$5,700.00"));
         check(
             "EUR",

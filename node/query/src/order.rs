@@ -1,36 +1,36 @@
-//! The order of rows: what was asked for, then the dimensions' values, so that equal rows never change places.
+//! Sorts rows by the requested keys and then by dimension values, so that the order of ties is deterministic.
 
 use std::{cmp::Ordering, collections::BTreeMap};
 
 use crate::{
-    count::{Row, RowValue},
+    count::{CountedRow, RowValue},
     metric::MetricValue,
     money::MoneyValue,
     plan::{OrderBy, OrderKey},
 };
 
-/// Puts the first so many rows in order, and the others behind them in any. The visible remainder comes last among the rows
-/// of its time, whatever is asked for.
-pub(crate) fn sort_rows(rows: &mut [Row], keys: &[OrderKey], first: usize) {
+/// Sorts the first `sorted_count` rows and leaves the rest after them in any order. The remainder row always comes last
+/// within its time bucket.
+pub(crate) fn sort_rows(rows: &mut [CountedRow], keys: &[OrderKey], sorted_count: usize) {
     let currencies = currencies(rows);
-    let order = Order { keys, currencies };
-    let compare = |left: &Row, right: &Row| order.compare(left, right);
-    let shown = match first < rows.len() {
-        true => rows.select_nth_unstable_by(first, compare).0,
+    let order = RowOrder { keys, currencies };
+    let compare = |left: &CountedRow, right: &CountedRow| order.compare(left, right);
+    let shown = match sorted_count < rows.len() {
+        true => rows.select_nth_unstable_by(sorted_count, compare).0,
         false => rows,
     };
     shown.sort_unstable_by(compare);
 }
 
-/// What was asked for.
-struct Order<'a> {
+/// The requested sort order.
+struct RowOrder<'a> {
     keys: &'a [OrderKey],
-    /// Those of the rows, the main one first: money is compared by it, then by the next.
+    /// The currencies of the rows, main currency first. Money is compared in this order.
     currencies: Vec<String>,
 }
 
-/// The one with the most sales first; among equals the one with the larger sum.
-fn currencies(rows: &[Row]) -> Vec<String> {
+/// Returns the currencies ordered by number of sales and then by total amount, both descending.
+fn currencies(rows: &[CountedRow]) -> Vec<String> {
     let mut totals: BTreeMap<&str, (u64, f64)> = BTreeMap::new();
     let metrics = rows.iter().flat_map(|row| &row.metrics);
     for money in metrics.flat_map(MetricValue::money) {
@@ -47,11 +47,11 @@ fn currencies(rows: &[Row]) -> Vec<String> {
     names.collect()
 }
 
-impl Order<'_> {
-    fn compare(&self, left: &Row, right: &Row) -> Ordering {
-        let is_of_time = |key: &&OrderKey| key.by == OrderBy::Time;
-        let times_first = self.keys.iter().take_while(is_of_time).count();
-        let (times, others) = self.keys.split_at(times_first);
+impl RowOrder<'_> {
+    fn compare(&self, left: &CountedRow, right: &CountedRow) -> Ordering {
+        let is_time_key = |key: &&OrderKey| key.by == OrderBy::Time;
+        let leading_time_keys = self.keys.iter().take_while(is_time_key).count();
+        let (times, others) = self.keys.split_at(leading_time_keys);
         self.by_keys(left, right, times)
             .then_with(|| is_remainder(left).cmp(&is_remainder(right)))
             .then_with(|| self.by_keys(left, right, others))
@@ -59,7 +59,7 @@ impl Order<'_> {
             .then_with(|| (&left.labels, &left.values).cmp(&(&right.labels, &right.values)))
     }
 
-    fn by_keys(&self, left: &Row, right: &Row, keys: &[OrderKey]) -> Ordering {
+    fn by_keys(&self, left: &CountedRow, right: &CountedRow, keys: &[OrderKey]) -> Ordering {
         for key in keys {
             let ordering = match key.by {
                 OrderBy::Time => left.bucket.cmp(&right.bucket),
@@ -78,8 +78,8 @@ impl Order<'_> {
         Ordering::Equal
     }
 
-    /// Rows without a number are below all others.
-    fn by_metric(&self, left: &Row, right: &Row, position: usize) -> Ordering {
+    /// Compares by a metric. Rows without a number sort below all others.
+    fn by_metric(&self, left: &CountedRow, right: &CountedRow, position: usize) -> Ordering {
         let (left, right) = (left.metrics.get(position), right.metrics.get(position));
         if let (Some(MetricValue::Money(left)), Some(MetricValue::Money(right))) = (left, right) {
             return self.by_money(left, right);
@@ -92,7 +92,7 @@ impl Order<'_> {
         number(left).total_cmp(&number(right))
     }
 
-    /// Rows without money are below refunds, too.
+    /// Compares amounts of money. Rows without money sort below refunds.
     fn by_money(&self, left: &[MoneyValue], right: &[MoneyValue]) -> Ordering {
         let amount = |money: &[MoneyValue], currency: &str| {
             let mut money = money.iter();
@@ -109,12 +109,12 @@ impl Order<'_> {
     }
 }
 
-/// As values are shown; two that are shown alike differ by what they are.
-fn by_value(left: &Row, right: &Row, position: usize) -> Ordering {
+/// Compares by label, and by raw value if the labels are equal.
+fn by_value(left: &CountedRow, right: &CountedRow, position: usize) -> Ordering {
     let labels = left.labels.get(position).cmp(&right.labels.get(position));
     labels.then_with(|| left.values.get(position).cmp(&right.values.get(position)))
 }
 
-fn is_remainder(row: &Row) -> bool {
+fn is_remainder(row: &CountedRow) -> bool {
     row.values.contains(&RowValue::Remainder)
 }

@@ -1,4 +1,4 @@
-//! From the words of `date_range` to a span of time in the site's zone.
+//! Resolves `date_range` to a span of time in the site's time zone.
 
 use jiff::{Timestamp, ToSpan, civil::Date};
 use ringtail_analytics::{HOUR_MS, RECENT_MINUTES, Zone};
@@ -11,7 +11,7 @@ use crate::{
     realtime::CURRENT_MINUTES,
 };
 
-/// A `date_range` that is understood, before it is known what day it is.
+/// A parsed `date_range` that is not yet resolved against the current date.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Period {
     /// Today.
@@ -25,40 +25,40 @@ pub(crate) enum Period {
     /// Whole months before the current one.
     LastMonths(i32),
     All,
-    /// The minute under way and so many before it.
+    /// The current minute and this many before it.
     Realtime(i64),
     Dates(Date, Date),
     Instants(UnixMillis, UnixMillis),
 }
 
-/// A span of time, and how it came about.
+/// A resolved span of time.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Range {
+pub(crate) struct TimeRange {
     pub(crate) start: UnixMillis,
-    /// The first instant after it.
+    /// The exclusive end.
     pub(crate) end: UnixMillis,
-    /// First and last date, when it is made of whole days.
+    /// The first and last date, if the range consists of whole days.
     pub(crate) dates: Option<(Date, Date)>,
-    /// The last minutes: the only range that the small sets of recent pages, sources and countries answer.
+    /// True for the realtime range, the only one that the recent page, source and country tables can answer.
     pub(crate) is_realtime: bool,
-    /// It ends within an hour, as far into it as the present is into another one. Of that hour the visits count that began
-    /// before the end.
-    pub(crate) is_cut: bool,
+    /// True if a comparison range ends within an hour, at the same offset as the present. Of that hour, only visits
+    /// that began before the end are counted.
+    pub(crate) is_truncated: bool,
 }
 
-/// What decides which days a period means.
-pub(crate) struct Now<'a> {
+/// The context for resolving a period to dates.
+pub(crate) struct PeriodContext<'a> {
     pub(crate) calendar: &'a Calendar,
     pub(crate) zone: &'a Zone,
     pub(crate) now: UnixMillis,
     /// The query's `date`, if it has one.
     pub(crate) date: Option<Date>,
     /// The site's first hour with data.
-    pub(crate) first: Option<UnixMillis>,
+    pub(crate) first_hour: Option<UnixMillis>,
 }
 
 pub(crate) const MINUTE_MS: i64 = 60_000;
-/// The longest periods that count back from today, as with Plausible.
+/// The longest periods relative to today, as in Plausible.
 const DAYS_MAX: i32 = 5_000;
 const MONTHS_MAX: i32 = 100;
 
@@ -68,9 +68,9 @@ impl Period {
             Value::String(name) => Self::parse_name(name),
             Value::Array(ends) => match ends.as_slice() {
                 [Value::String(first), Value::String(last)] => Self::parse_ends(first, last),
-                _ => invalid("date_range as a list needs two dates or two instants"),
+                _ => invalid("date_range must contain two dates or two instants when it is a list"),
             },
-            _ => invalid("date_range is a name, two dates or two instants"),
+            _ => invalid("date_range must be a name, two dates or two instants"),
         }
     }
 
@@ -87,15 +87,16 @@ impl Period {
                 Some(period) => period,
                 None => {
                     return invalid(format!(
-                        "date_range {name:?} is not known: day, 24h, 7d (up to {DAYS_MAX}d), month, year, 12mo (up to \
-                         {MONTHS_MAX}mo), all, realtime, realtime_30m, [date, date] or [instant, instant]"
+                        "unknown date_range {name:?}; expected day, 24h, 7d (up to {DAYS_MAX}d), month, year, \
+                         12mo (up to {MONTHS_MAX}mo), all, realtime, realtime_30m, [date, date] or [instant, \
+                         instant]"
                     ));
                 }
             },
         })
     }
 
-    /// `30d` or `6mo`.
+    /// Parses a count with a unit, such as `30d` or `6mo`.
     fn parse_count(name: &str) -> Option<Self> {
         let unit = name.find(|letter: char| !letter.is_ascii_digit())?;
         let (count, unit) = name.split_at(unit);
@@ -117,14 +118,16 @@ impl Period {
         let ends = (first.parse::<Timestamp>(), last.parse::<Timestamp>());
         let (Ok(first), Ok(last)) = ends else {
             return invalid(format!(
-                "date_range [{first:?}, {last:?}] is neither two dates like 2024-01-31 nor two instants in RFC 3339"
+                "date_range [{first:?}, {last:?}] is neither two dates such as 2024-01-31 nor two RFC 3339 \
+                 instants"
             ));
         };
         let start = UnixMillis(first.as_millisecond());
         let mut end = UnixMillis(last.as_millisecond());
-        // Plausible's clients name the last second of a minute; ours may name the first instant after it.
+        // Plausible's clients give the last second of a minute as the end, while ours may give the first instant after
+        // it.
         if end.0.rem_euclid(MINUTE_MS) >= MINUTE_MS - 1000 {
-            end = UnixMillis(whole_minute(end) + MINUTE_MS);
+            end = UnixMillis(minute_start(end) + MINUTE_MS);
         }
         if start >= end {
             return invalid("date_range ends before it starts");
@@ -132,59 +135,59 @@ impl Period {
         Ok(Self::Instants(start, end))
     }
 
-    /// The span that the words mean now.
-    pub(crate) fn resolve(self, now: &Now<'_>) -> Result<Range, QueryError> {
+    /// Resolves the period to a span of time.
+    pub(crate) fn resolve(self, now: &PeriodContext<'_>) -> Result<TimeRange, QueryError> {
         let today = now.date.unwrap_or_else(|| now.calendar.date(now.now));
-        let needs_days = matches!(
+        let rejects_date = matches!(
             self,
             Self::LastHours | Self::Realtime(_) | Self::Dates(..) | Self::Instants(..)
         );
-        if needs_days && now.date.is_some() {
-            return invalid("date goes with a date_range that counts from today");
+        if rejects_date && now.date.is_some() {
+            return invalid("date can only be used with a date_range that is relative to today");
         }
         match self {
-            Self::Day => Range::of_dates(now.calendar, today, today),
-            Self::LastDays(days) => Range::of_dates(
+            Self::Day => TimeRange::from_dates(now.calendar, today, today),
+            Self::LastDays(days) => TimeRange::from_dates(
                 now.calendar,
                 shifted(today, -days.days())?,
                 shifted(today, -1.days())?,
             ),
             Self::Month => {
-                Range::of_dates(now.calendar, today.first_of_month(), today.last_of_month())
+                TimeRange::from_dates(now.calendar, today.first_of_month(), today.last_of_month())
             }
             Self::Year => {
-                Range::of_dates(now.calendar, today.first_of_year(), today.last_of_year())
+                TimeRange::from_dates(now.calendar, today.first_of_year(), today.last_of_year())
             }
-            Self::LastMonths(months) => Range::of_dates(
+            Self::LastMonths(months) => TimeRange::from_dates(
                 now.calendar,
                 shifted(today.first_of_month(), -months.months())?,
                 shifted(today.first_of_month(), -1.days())?,
             ),
             Self::All => {
-                let first = now.first.map(|first| now.calendar.date(first));
+                let first = now.first_hour.map(|first| now.calendar.date(first));
                 let first = first.unwrap_or(today).min(today);
-                Range::of_dates(now.calendar, first, today)
+                TimeRange::from_dates(now.calendar, first, today)
             }
-            Self::Dates(first, last) => Range::of_dates(now.calendar, first, last),
+            Self::Dates(first, last) => TimeRange::from_dates(now.calendar, first, last),
             Self::LastHours => {
                 let end = now.zone.hour_end(now.zone.hour_of(now.now));
                 let start = now.zone.hour_of(UnixMillis(end.0 - 24 * HOUR_MS));
-                Ok(Range::of_instants(UnixMillis(start.0), end))
+                Ok(TimeRange::from_instants(UnixMillis(start.0), end))
             }
-            Self::Realtime(minutes) => Ok(Range {
+            Self::Realtime(minutes) => Ok(TimeRange {
                 is_realtime: true,
-                ..Range::of_instants(
-                    UnixMillis(whole_minute(now.now) - minutes * MINUTE_MS),
-                    UnixMillis(whole_minute(now.now) + MINUTE_MS),
+                ..TimeRange::from_instants(
+                    UnixMillis(minute_start(now.now) - minutes * MINUTE_MS),
+                    UnixMillis(minute_start(now.now) + MINUTE_MS),
                 )
             }),
-            Self::Instants(start, end) => Ok(Range::of_instants(start, end)),
+            Self::Instants(start, end) => Ok(TimeRange::from_instants(start, end)),
         }
     }
 }
 
-impl Range {
-    pub(crate) fn of_dates(
+impl TimeRange {
+    pub(crate) fn from_dates(
         calendar: &Calendar,
         first: Date,
         last: Date,
@@ -194,31 +197,31 @@ impl Range {
             end: calendar.start_of(shifted(last, 1.days())?)?,
             dates: Some((first, last)),
             is_realtime: false,
-            is_cut: false,
+            is_truncated: false,
         })
     }
 
-    /// Widened to whole minutes: nothing finer is kept.
-    pub(crate) fn of_instants(start: UnixMillis, end: UnixMillis) -> Self {
+    /// Creates a range widened to whole minutes, the finest stored resolution.
+    pub(crate) fn from_instants(start: UnixMillis, end: UnixMillis) -> Self {
         let last = UnixMillis(end.0 - 1);
         Self {
-            start: UnixMillis(whole_minute(start)),
-            end: UnixMillis(whole_minute(last) + MINUTE_MS),
+            start: UnixMillis(minute_start(start)),
+            end: UnixMillis(minute_start(last) + MINUTE_MS),
             dates: None,
             is_realtime: false,
-            is_cut: false,
+            is_truncated: false,
         }
     }
 
-    /// The same range up to an instant within it.
-    pub(crate) fn cut(self, end: UnixMillis) -> Self {
+    /// Truncates the range at `end`.
+    pub(crate) fn truncate(self, end: UnixMillis) -> Self {
         if end >= self.end {
             return self;
         }
         Self {
             end: end.max(UnixMillis(self.start.0 + MINUTE_MS)),
             dates: None,
-            is_cut: true,
+            is_truncated: true,
             ..self
         }
     }
@@ -227,14 +230,14 @@ impl Range {
         self.start <= at && at < self.end
     }
 
-    /// True when both ends are starts of local hours, as cells need it, or the end is a cut.
-    pub(crate) fn is_of_hours(&self, zone: &Zone) -> bool {
+    /// Returns true if the range starts on a local hour and either ends on one or is truncated, as cells require.
+    pub(crate) fn is_hour_aligned(&self, zone: &Zone) -> bool {
         let begins_an_hour = |at: UnixMillis| zone.hour_of(at).0 == at.0;
-        !self.is_realtime && begins_an_hour(self.start) && (self.is_cut || begins_an_hour(self.end))
+        !self.is_realtime && begins_an_hour(self.start) && (self.is_truncated || begins_an_hour(self.end))
     }
 }
 
-/// A date in the one form that Plausible takes.
+/// Parses a date as `YYYY-MM-DD`, the only format that Plausible accepts.
 pub(crate) fn parse_date(text: &str) -> Option<Date> {
     (text.len() == "2024-01-31".len())
         .then(|| text.parse().ok())
@@ -246,6 +249,6 @@ pub(crate) fn shifted(date: Date, span: jiff::Span) -> Result<Date, QueryError> 
         .map_err(|_| QueryError::Invalid(format!("a date near {date} is out of range")))
 }
 
-pub(crate) fn whole_minute(at: UnixMillis) -> i64 {
+pub(crate) fn minute_start(at: UnixMillis) -> i64 {
     at.0.div_euclid(MINUTE_MS) * MINUTE_MS
 }

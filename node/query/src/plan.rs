@@ -1,33 +1,33 @@
-//! A query whose every word is understood: what remains is to count.
+//! Validates a query and turns it into a plan that is ready to be counted.
 
 use jiff::civil::Date;
 use ringtail_analytics::{DAY_MS, Dimension, Field, RecentTable};
 use ringtail_proto::UnixMillis;
 
 use crate::{
-    buckets::{Bucket, buckets, suitable_interval},
+    buckets::{Bucket, buckets, default_interval},
     calendar::Calendar,
     comparison::comparison_range,
     dimension::{Interval, QueryDimension, ValueDimension},
     error::{QueryError, invalid},
     filter::Filters,
     metric::Metric,
-    period::{Now, Period, Range, parse_date},
+    period::{PeriodContext, Period, TimeRange, parse_date},
     request::{Include, Pagination, QueryRequest},
     source::{SiteInfo, SiteSource},
 };
 
 /// Minutes are kept for three days.
 const MINUTES_KEPT_MS: i64 = 3 * DAY_MS;
-/// Time and three more answer any question that fits on a page.
+/// Generous: time and three other dimensions are enough for any report that fits on a page.
 const DIMENSIONS_MAX: usize = 8;
 
 /// A validated query.
-pub(crate) struct Plan {
+pub(crate) struct QueryPlan {
     pub(crate) calendar: Calendar,
     pub(crate) metrics: Vec<Metric>,
     pub(crate) dimensions: Vec<QueryDimension>,
-    /// The dimensions beside time.
+    /// The non-time dimensions.
     pub(crate) values: Vec<ValueDimension>,
     pub(crate) filters: Filters,
     pub(crate) interval: Option<Interval>,
@@ -36,31 +36,31 @@ pub(crate) struct Plan {
     pub(crate) order: Vec<OrderKey>,
     pub(crate) include: Include,
     pub(crate) pagination: Pagination,
-    /// The instant at which the question was asked.
+    /// The time at which the query was received.
     pub(crate) now: UnixMillis,
 }
 
-/// A range, its buckets, and where its numbers may come from.
+/// A range with its buckets and its data source.
 pub(crate) struct Span {
-    pub(crate) range: Range,
-    /// The range itself when time is no dimension.
+    pub(crate) range: TimeRange,
+    /// A single bucket for the whole range if there is no time dimension.
     pub(crate) buckets: Vec<Bucket>,
-    /// Which sums answer it; why none does. Then its visits are looked at.
+    /// The sums that can answer the span, or the reason why none can. In that case visits are scanned.
     pub(crate) grain: Result<Grain, QueryError>,
 }
 
-/// From what a span is counted.
+/// The granularity of the sums that a span is counted from.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Grain {
     /// Cells of hours, days and months.
     Hours,
-    /// The site's minutes.
+    /// The site's per-minute totals.
     Minutes,
     /// Pages, sources or countries of the last minutes.
     Recent(RecentTable),
 }
 
-/// By what rows are ordered.
+/// A sort key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct OrderKey {
     pub(crate) by: OrderBy,
@@ -70,23 +70,23 @@ pub(crate) struct OrderKey {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum OrderBy {
     Time,
-    /// Position among the dimensions beside time.
+    /// An index into the non-time dimensions.
     Value(usize),
-    /// Position among the metrics.
+    /// An index into the metrics.
     Metric(usize),
 }
 
-impl Plan {
-    /// The dimension whose cells would be counted; none for the site as a whole.
-    pub(crate) fn counted(&self) -> Option<&ValueDimension> {
-        counted(&self.values, &self.filters)
+impl QueryPlan {
+    /// Returns the dimension whose cells would be counted, or `None` for the site total.
+    pub(crate) fn cell_dimension(&self) -> Option<&ValueDimension> {
+        cell_dimension(&self.values, &self.filters)
     }
 
-    /// True for questions that sums answer with less than is known: filters, several dimensions, goals from before they were
-    /// set, and events without a property.
+    /// Returns true if visits give a more complete result than sums: for filters, several dimensions, goals (which also
+    /// count from before they were set) and properties (which some events lack).
     pub(crate) fn prefers_visits(&self) -> bool {
-        let is_of_visits = |value: &ValueDimension| !matches!(value.field, Field::Dimension(_));
-        !self.filters.is_empty() || self.values.len() > 1 || self.values.iter().any(is_of_visits)
+        let needs_visits = |value: &ValueDimension| !matches!(value.field, Field::Dimension(_));
+        !self.filters.is_empty() || self.values.len() > 1 || self.values.iter().any(needs_visits)
     }
 
     pub(crate) fn new(
@@ -106,41 +106,41 @@ impl Plan {
             .collect();
         let property_slot = |key: &str| source.property_slot(key);
         let filters = Filters::parse(&request.filters, &source.goals(), &property_slot)?;
-        let goes_with = |metric| obstacle(metric, &dimensions, &values, &filters);
-        let metrics = parse_metrics(&request.metrics, &values, goes_with)?;
+        let check_metric = |metric| incompatibility(metric, &dimensions, &values, &filters);
+        let metrics = parse_metrics(&request.metrics, &values, check_metric)?;
 
         let period = Period::parse(&request.date_range)?;
-        let present = Now {
+        let context = PeriodContext {
             calendar: &calendar,
             zone: source.zone(),
             now,
             date: parse_today(request.date.as_deref())?,
-            first: source.first_hour().map(|hour| UnixMillis(hour.0)),
+            first_hour: source.first_hour().map(|hour| UnixMillis(hour.0)),
         };
-        let range = period.resolve(&present)?;
+        let range = period.resolve(&context)?;
         let interval = dimensions.iter().find_map(|dimension| match dimension {
             QueryDimension::Time(interval) => {
-                Some(interval.unwrap_or_else(|| suitable_interval(&range)))
+                Some(interval.unwrap_or_else(|| default_interval(&range)))
             }
             QueryDimension::Value(_) => None,
         });
         let other_range = match &request.include.compare {
-            Some(compare) => Some(comparison_range(compare, period, &range, &present)?),
+            Some(compare) => Some(comparison_range(compare, period, &range, &context)?),
             None => None,
         };
-        let span = |range: Range| -> Result<Span, QueryError> {
+        let span = |range: TimeRange| -> Result<Span, QueryError> {
             let grain = match has_cells(&values, &filters, &metrics) {
                 true => {
-                    let counted = counted(&values, &filters);
-                    choose_grain(&range, interval, counted, &metrics, source, now)
+                    let cell_dimension = cell_dimension(&values, &filters);
+                    choose_grain(&range, interval, cell_dimension, &metrics, source, now)
                 }
                 false => Err(QueryError::Invalid(
-                    "no sums are kept of such combinations".to_owned(),
+                    "no sums are stored for this combination of metrics, dimensions and filters".to_owned(),
                 )),
             };
             Ok(Span {
                 range,
-                buckets: cut(&range, interval, &calendar, source)?,
+                buckets: split_into_buckets(&range, interval, &calendar, source)?,
                 grain,
             })
         };
@@ -161,31 +161,31 @@ impl Plan {
     }
 }
 
-/// The dimension whose cells say something about the query.
-fn counted<'a>(values: &'a [ValueDimension], filters: &'a Filters) -> Option<&'a ValueDimension> {
-    let of_filter = filters.single.as_ref().map(|filter| &filter.dimension);
-    values.first().or(of_filter)
+/// Returns the dimension whose cells are relevant to the query.
+fn cell_dimension<'a>(values: &'a [ValueDimension], filters: &'a Filters) -> Option<&'a ValueDimension> {
+    let filter_dimension = filters.single.as_ref().map(|filter| &filter.dimension);
+    values.first().or(filter_dimension)
 }
 
-/// True for what sums are kept of: one dimension, or a single value of one by time.
+/// Returns true if sums are stored for the query: one dimension, or a single value of one dimension over time.
 fn has_cells(values: &[ValueDimension], filters: &Filters, metrics: &[Metric]) -> bool {
     let is_filtered_by_one = filters.single.is_some() && values.is_empty();
-    let has_dimension = counted(values, filters).is_none_or(|value| value.dimension.is_some());
+    let has_dimension = cell_dimension(values, filters).is_none_or(|value| value.dimension.is_some());
     values.len() <= 1
         && has_dimension
         && (filters.is_empty() || is_filtered_by_one)
         && metrics.iter().all(|metric| has_sums(*metric, values))
 }
 
-/// False for metrics that no sum of the dimension has.
+/// Returns false if the sums of these dimensions do not include the metric.
 fn has_sums(metric: Metric, values: &[ValueDimension]) -> bool {
     let is_hostname = |value: &ValueDimension| value.dimension == Some(Dimension::Hostname);
-    let is_of_whole_visits = metric.is_of_entrances() && values.iter().any(is_hostname);
-    metric != Metric::GroupConversionRate && !is_of_whole_visits
+    let needs_whole_visits = metric.is_entry_metric() && values.iter().any(is_hostname);
+    metric != Metric::GroupConversionRate && !needs_whole_visits
 }
 
-fn cut(
-    range: &Range,
+fn split_into_buckets(
+    range: &TimeRange,
     interval: Option<Interval>,
     calendar: &Calendar,
     source: &dyn SiteSource,
@@ -203,34 +203,34 @@ fn cut(
 fn parse_metrics(
     names: &[String],
     values: &[ValueDimension],
-    obstacle: impl Fn(Metric) -> Option<String>,
+    incompatibility: impl Fn(Metric) -> Option<String>,
 ) -> Result<Vec<Metric>, QueryError> {
     if names.is_empty() {
-        return invalid("metrics is empty");
+        return invalid("metrics must not be empty");
     }
     if let [name] = names
         && name == QueryRequest::ALL_METRICS
     {
         let all = Metric::ALL.into_iter();
         let all = all.filter(|metric| has_sums(*metric, values));
-        return Ok(all.filter(|metric| obstacle(*metric).is_none()).collect());
+        return Ok(all.filter(|metric| incompatibility(*metric).is_none()).collect());
     }
     if names.len() > QueryRequest::METRICS_MAX {
-        return invalid(format!("more than {} metrics", QueryRequest::METRICS_MAX));
+        return invalid(format!("the query has more than {} metrics", QueryRequest::METRICS_MAX));
     }
     let mut metrics = Vec::with_capacity(names.len());
     for name in names {
         if name == "exit_rate" {
-            return Err(QueryError::NotBuilt(format!("metric {name:?}")));
+            return Err(QueryError::Unsupported(format!("metric {name:?}")));
         }
         let Some(metric) = Metric::parse(name) else {
-            return invalid(format!("metric {name:?} is not known"));
+            return invalid(format!("unknown metric {name:?}"));
         };
         if metrics.contains(&metric) {
-            return invalid(format!("metric {name:?} is named twice"));
+            return invalid(format!("metric {name:?} is listed twice"));
         }
-        if let Some(why) = obstacle(metric) {
-            return invalid(why);
+        if let Some(reason) = incompatibility(metric) {
+            return invalid(reason);
         }
         metrics.push(metric);
     }
@@ -241,9 +241,9 @@ fn parse_dimensions(
     names: &[String],
     source: &dyn SiteSource,
 ) -> Result<Vec<QueryDimension>, QueryError> {
-    // Hostile lists are refused before any of their names is looked at.
+    // Reject oversized lists before parsing any name.
     if names.len() > DIMENSIONS_MAX {
-        return invalid(format!("more than {DIMENSIONS_MAX} dimensions"));
+        return invalid(format!("the query has more than {DIMENSIONS_MAX} dimensions"));
     }
     let mut dimensions: Vec<QueryDimension> = Vec::with_capacity(names.len());
     for name in names {
@@ -255,20 +255,21 @@ fn parse_dimensions(
         .filter(|dimension| matches!(dimension, QueryDimension::Time(_)))
         .count();
     if times > 1 {
-        return invalid("only one dimension of time is possible");
+        return invalid("only one time dimension is allowed");
     }
-    let is_twice = dimensions
+    let has_duplicate = dimensions
         .iter()
         .enumerate()
-        .any(|(at, dimension)| dimensions.iter().take(at).any(|known| known == dimension));
-    if is_twice {
-        return invalid("a dimension is named twice");
+        .any(|(index, dimension)| dimensions.iter().take(index).any(|earlier| earlier == dimension));
+    if has_duplicate {
+        return invalid("a dimension is listed twice");
     }
     Ok(dimensions)
 }
 
-/// Why a metric does not go with the dimensions and filters, by Plausible's rules; none when it does.
-fn obstacle(
+/// Returns the reason why Plausible's rules forbid a metric with these dimensions and filters, or `None` if it is
+/// allowed.
+fn incompatibility(
     metric: Metric,
     dimensions: &[QueryDimension],
     values: &[ValueDimension],
@@ -277,76 +278,76 @@ fn obstacle(
     let name = metric.name();
     let is_page = |field: &Field| *field == Field::Dimension(Dimension::Page);
     let is_goal = |field: &Field| *field == Field::Goal;
-    let is_asked = |is_wanted: &dyn Fn(&Field) -> bool| {
-        values.iter().any(|value| is_wanted(&value.field)) || filters.test(is_wanted)
+    let is_requested = |predicate: &dyn Fn(&Field) -> bool| {
+        values.iter().any(|value| predicate(&value.field)) || filters.tests_field(predicate)
     };
     let mut fields = values.iter().map(|value| &value.field);
-    if metric.is_of_entrances() && fields.any(|field| field.is_event_field() && !field.is_page_field())
+    if metric.is_entry_metric() && fields.any(|field| field.is_event_field() && !field.is_page_field())
     {
         return Some(format!(
-            "metric {name:?} does not go with dimensions of events except event:page and event:hostname"
+            "metric {name:?} cannot be used with event dimensions except event:page and event:hostname"
         ));
     }
-    if metric == Metric::ViewsPerVisit && filters.single.is_none() && filters.test(&is_page) {
+    if metric == Metric::ViewsPerVisit && filters.single.is_none() && filters.tests_field(&is_page) {
         return Some(format!(
-            "metric {name:?} does not go with a filter on event:page"
+            "metric {name:?} cannot be used with a filter on event:page"
         ));
     }
     let needed = match metric {
-        Metric::ScrollDepth | Metric::TimeOnPage => (!is_asked(&is_page), "dimension event:page"),
+        Metric::ScrollDepth | Metric::TimeOnPage => (!is_requested(&is_page), "dimension event:page"),
         Metric::ConversionRate | Metric::GroupConversionRate | Metric::AverageRevenue => {
-            (!is_asked(&is_goal), "dimension event:goal")
+            (!is_requested(&is_goal), "dimension event:goal")
         }
         Metric::Percentage => (dimensions.is_empty(), "a dimension"),
         _ => (false, ""),
     };
-    let (is_missing, needs) = needed;
-    is_missing.then(|| format!("metric {name:?} needs {needs}"))
+    let (is_missing, requirement) = needed;
+    is_missing.then(|| format!("metric {name:?} requires {requirement}"))
 }
 
 fn choose_grain(
-    range: &Range,
+    range: &TimeRange,
     interval: Option<Interval>,
     value: Option<&ValueDimension>,
     metrics: &[Metric],
     source: &dyn SiteSource,
     now: UnixMillis,
 ) -> Result<Grain, QueryError> {
-    let is_of_hours = range.is_of_hours(source.zone());
-    if is_of_hours && interval != Some(Interval::Minute) {
+    let is_hour_aligned = range.is_hour_aligned(source.zone());
+    if is_hour_aligned && interval != Some(Interval::Minute) {
         return Ok(Grain::Hours);
     }
     if range.start.0 < now.0 - MINUTES_KEPT_MS {
-        return invalid(if is_of_hours {
-            "minutes are kept for 72 hours: take time:hour or a later range"
+        return invalid(if is_hour_aligned {
+            "per-minute data is kept for 72 hours; use time:hour or a more recent range"
         } else {
-            "minutes are kept for 72 hours: a range that starts earlier has to begin and end at a full hour of the \
-             site's zone"
+            "per-minute data is kept for 72 hours; a range that starts earlier must start and end on a full \
+             hour in the site's time zone"
         });
     }
-    if let Some(metric) = metrics.iter().find(|metric| !metric.is_of_minutes()) {
+    if let Some(metric) = metrics.iter().find(|metric| !metric.is_stored_per_minute()) {
         return invalid(format!(
-            "metric {:?} is kept by hour: take a range that begins and ends at a full hour of the site's zone, and no \
-             time:minute",
+            "metric {:?} is stored per hour; use a range that starts and ends on a full hour in the site's \
+             time zone, and do not use time:minute",
             metric.name()
         ));
     }
     match value {
         None => Ok(Grain::Minutes),
         Some(value) if !range.is_realtime || interval.is_some() => invalid(format!(
-            "{} is kept by hour: take a range that begins and ends at a full hour of the site's zone, and no \
-             time:minute",
+            "{} is stored per hour; use a range that starts and ends on a full hour in the site's time zone, \
+             and do not use time:minute",
             value.name
         )),
         Some(value) => match value.dimension.unwrap_or(Dimension::Total) {
             _ if metrics.contains(&Metric::Pageviews) => {
-                invalid("realtime reports by page, source or country count visitors and events")
+                invalid("realtime reports by page, source or country support visitors and events, but not pageviews")
             }
             Dimension::Page => Ok(Grain::Recent(RecentTable::Pages)),
             Dimension::Source => Ok(Grain::Recent(RecentTable::Sources)),
             Dimension::Country => Ok(Grain::Recent(RecentTable::Countries)),
             _ => invalid(format!(
-                "realtime reports go with event:page, visit:source and visit:country, not with {}",
+                "realtime reports support event:page, visit:source and visit:country, but not {}",
                 value.name
             )),
         },
@@ -360,17 +361,17 @@ fn parse_order(
     values: &[ValueDimension],
     interval: Option<Interval>,
 ) -> Result<Vec<OrderKey>, QueryError> {
-    let Some(asked) = &request.order_by else {
+    let Some(requested) = &request.order_by else {
         return Ok(default_order(interval));
     };
     let mut order = Vec::new();
-    for (name, direction) in asked {
+    for (name, direction) in requested {
         let is_descending = match direction.as_str() {
             "asc" => false,
             "desc" => true,
             _ => {
                 return invalid(format!(
-                    "order_by direction {direction:?} is not asc or desc"
+                    "order_by direction {direction:?} must be asc or desc"
                 ));
             }
         };
@@ -389,8 +390,8 @@ fn parse_order(
                 ));
             }
         };
-        if order.iter().any(|known: &OrderKey| known.by == by) {
-            return invalid(format!("order_by names {name:?} twice"));
+        if order.iter().any(|earlier: &OrderKey| earlier.by == by) {
+            return invalid(format!("order_by lists {name:?} twice"));
         }
         order.push(OrderKey { by, is_descending });
     }
@@ -400,7 +401,7 @@ fn parse_order(
     Ok(order)
 }
 
-/// Time ascending, then the first metric descending.
+/// Returns the default order: time ascending, then the first metric descending.
 fn default_order(interval: Option<Interval>) -> Vec<OrderKey> {
     let time = interval.map(|_| OrderKey {
         by: OrderBy::Time,
@@ -419,6 +420,6 @@ fn parse_today(date: Option<&str>) -> Result<Option<Date>, QueryError> {
     };
     match parse_date(text) {
         Some(date) => Ok(Some(date)),
-        None => invalid(format!("date {text:?} is not a date like 2024-01-31")),
+        None => invalid(format!("date {text:?} is not a date such as 2024-01-31")),
     }
 }

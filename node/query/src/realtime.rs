@@ -1,28 +1,29 @@
-//! Who is here now.
+//! The number of current visitors.
 
 use ringtail_analytics::{Precision, Uniques};
 use ringtail_proto::{RowReader, UnixMillis};
 
 use crate::{
     error::QueryError,
-    period::{MINUTE_MS, whole_minute},
+    period::{MINUTE_MS, minute_start},
     source::SiteSource,
 };
 
-/// Current visitors are those of so many minutes.
+/// The window for current visitors, in minutes.
 pub(crate) const CURRENT_MINUTES: i64 = 5;
 
-/// Distinct visitors of the last five minutes and of the minute under way, at an instant: minutes are the finest that
-/// is kept, so that somebody seen five and a half minutes ago may still count.
+/// Returns the distinct visitors of the current minute and the five before it. Minutes are the finest stored
+/// resolution, so a visitor seen five and a half minutes ago may still count.
 ///
 /// # Errors
-/// When a minute lies in an hour that is not hot and its rows cannot be read.
+///
+/// Fails if one of the minutes is in a stored hour whose rows cannot be read.
 pub fn realtime_visitors(
     source: &dyn SiteSource,
     rows: &dyn RowReader,
     now: UnixMillis,
 ) -> Result<u64, QueryError> {
-    let minute = whole_minute(now);
+    let minute = minute_start(now);
     let from = UnixMillis(minute - CURRENT_MINUTES * MINUTE_MS);
     let to = UnixMillis(minute + MINUTE_MS);
     let mut visitors = Uniques::new(Precision::Total);

@@ -1,4 +1,4 @@
-//! The report engine: from a request and a site's state to an answer.
+//! The report engine, which computes a response from a request and a site's state.
 
 use std::{collections::HashMap, num::NonZeroU64};
 
@@ -7,68 +7,68 @@ use ringtail_proto::UnixMillis;
 use ringtail_runtime::{run_in_background, run_urgent};
 
 use crate::{
-    answer::{
-        Approximate, ComparedRow, GoalNote, Meta, QueryEcho, QueryResponse, RemainderNote,
+    response::{
+        ApproximateMetric, ComparedRow, GoalMeta, ResponseMeta, QueryEcho, QueryResponse, RemainderMeta,
         ResultRow,
     },
-    answer_cache::AnswerCache,
+    result_cache::ResultCache,
     cache::{BlockCache, TableCache},
-    cells::Cells,
+    cells::CellReader,
     comparison::change,
-    count::{Counted, REMAINDER_LABEL, Row, RowValue},
+    count::{SpanResult, REMAINDER_LABEL, CountedRow, RowValue},
     count_visits::VisitCounter,
     dimension::{Interval, QueryDimension},
     error::QueryError,
-    lane::Lane,
-    metric::{Metric, MetricValue, Numbers, Shares, Visitors},
+    lane::ScanLane,
+    metric::{Metric, MetricValue, MetricInputs, Denominators, VisitorCount},
     order::sort_rows,
-    plan::{OrderBy, Plan, Span},
+    plan::{OrderBy, QueryPlan, Span},
     request::QueryRequest,
-    session::{Seen, Session},
-    source::{Replica, SiteInfo, SiteSource},
-    standing::Standing,
+    consistency_token::{ReadPosition, ConsistencyToken},
+    source::{ReplicaView, SiteInfo, SiteSource},
+    replica_position::ReplicaPosition,
 };
 
-/// Said whenever visitors are counted over more than one local day.
-const VISITORS_NOTE: &str = "visitors without an id of their own are hashed anew each local day: over several days they \
-                             are the sum of days";
-/// Said when no replica was reached that is in touch with its group.
+/// Added when visitors are counted over more than one local day.
+const VISITORS_NOTE: &str = "visitors without their own id get a new hash each local day, so the count over several days is the sum of days";
+/// Added when no replica in contact with its group could be reached.
 const STALE_NOTE: &str =
-    "no node was reached that knows the site's latest events: the numbers stand at as_of";
-/// Said when a robot had more events in an hour than are kept one by one.
-const UNLISTED_NOTE: &str = "of visits with more than 1,000 events in an hour, filters and combinations see the first 1,000";
-/// Said whenever money comes in several currencies.
-const CURRENCIES_NOTE: &str = "money in several currencies is a list with one amount for each; it is never converted or summed";
+    "no node with the site's latest events could be reached; the numbers are current only up to as_of";
+/// Added when a visit, usually a bot, had more events in an hour than are stored individually.
+const OVERFLOW_NOTE: &str = "for visits with more than 1,000 events in an hour, filters and combined dimensions only see the first 1,000";
+/// Added when a result has money in several currencies.
+const CURRENCIES_NOTE: &str = "revenue in several currencies is a list with one amount per currency; amounts are never converted or summed";
 
-/// Answers queries of all sites of a node. Cheap to share; holds a bounded cache of decoded pages.
-pub struct Reports {
-    /// In a range with at most so many events, estimates are replaced by exact numbers unasked. Default 500,000.
+/// Answers queries for all sites of a node. It is cheap to share and holds bounded caches of decoded rollups.
+pub struct ReportEngine {
+    /// Ranges with at most this many events are counted exactly, even without `include.exact`. The default is 500,000.
     pub exact_events_max: u64,
     cache: TableCache,
     blocks: BlockCache,
-    answers: AnswerCache,
-    fast: Lane,
-    slow: Lane,
+    results: ResultCache,
+    fast: ScanLane,
+    slow: ScanLane,
 }
 
-impl Reports {
-    /// A cache of this size serves a dashboard of some hundred sites.
+impl ReportEngine {
+    /// A cache size that is sufficient for the dashboards of a few hundred sites.
     pub const CACHE_BYTES_MAX: u64 = 64 << 20;
 
-    /// An engine whose caches hold at most this many bytes each: sums, visits of hours, and visits of many hours together.
+    /// Creates an engine with three caches of at most `cache_bytes_max` bytes each: sums, visits of single hours, and
+    /// visits of joined hours.
     #[must_use]
     pub fn new(cache_bytes_max: u64) -> Self {
         Self {
             exact_events_max: 500_000,
             cache: TableCache::new(cache_bytes_max),
             blocks: BlockCache::new(cache_bytes_max),
-            answers: AnswerCache::new(),
-            fast: Lane::fast(),
-            slow: Lane::slow(),
+            results: ResultCache::new(),
+            fast: ScanLane::fast(),
+            slow: ScanLane::slow(),
         }
     }
 
-    /// Lowers what one scan may take: memory of visits, and rows before pagination.
+    /// Lowers the limits of one scan: the memory for visits and the number of rows before pagination.
     pub fn limit_scans(&mut self, visits_bytes_max: usize, rows_max: usize) {
         for limits in [&mut self.fast.limits, &mut self.slow.limits] {
             limits.visits_bytes_max = limits.visits_bytes_max.min(visits_bytes_max);
@@ -76,44 +76,46 @@ impl Reports {
         }
     }
 
-    /// Answers a query.
+    /// Runs a query.
     ///
-    /// `now` decides what "today" is. `is_over` is asked now and then: true ends a long report.
+    /// `now` determines which day is today. `is_cancelled` is polled periodically and aborts a long report by returning
+    /// true.
     ///
     /// # Errors
-    /// When the query is wrong or asks for what is not built, or when rows cannot be read.
+    ///
+    /// Fails if the query is invalid or unsupported, or if rows cannot be read.
     pub fn query(
         &self,
         request: &QueryRequest,
         site: &SiteInfo,
-        replica: Replica<'_>,
+        replica: ReplicaView<'_>,
         now: UnixMillis,
-        is_over: &(dyn Fn() -> bool + Sync),
+        is_cancelled: &(dyn Fn() -> bool + Sync),
     ) -> Result<QueryResponse, QueryError> {
-        let plan = Plan::new(request, site, replica.source, now)?;
-        match run_urgent(|| self.answer(&plan, site, replica, false, is_over)) {
-            // A large question takes what ingest and small ones leave of the processors.
+        let plan = QueryPlan::new(request, site, replica.source, now)?;
+        match run_urgent(|| self.execute(&plan, site, replica, false, is_cancelled)) {
+            // A large query runs at low priority, so that it does not slow down ingest or small queries.
             Err(QueryError::TooManyEvents | QueryError::TooManyRows(_)) => {
-                run_in_background(|| self.answer(&plan, site, replica, true, is_over))
+                run_in_background(|| self.execute(&plan, site, replica, true, is_cancelled))
             }
-            answer => answer,
+            response => response,
         }
     }
 
-    fn answer(
+    fn execute(
         &self,
-        plan: &Plan,
+        plan: &QueryPlan,
         site: &SiteInfo,
-        replica: Replica<'_>,
+        replica: ReplicaView<'_>,
         is_large: bool,
-        is_over: &(dyn Fn() -> bool + Sync),
+        is_cancelled: &(dyn Fn() -> bool + Sync),
     ) -> Result<QueryResponse, QueryError> {
-        let Replica {
+        let ReplicaView {
             source,
             rows,
-            standing,
+            position: replica_position,
         } = replica;
-        let cells = Cells {
+        let cells = CellReader {
             site: site.id,
             source,
             rows,
@@ -124,69 +126,69 @@ impl Reports {
             source,
             rows,
             blocks: &self.blocks,
-            answers: &self.answers,
+            results: &self.results,
             lane: if is_large { &self.slow } else { &self.fast },
             exact_events_max: self.exact_events_max,
             is_last_lane: is_large,
-            is_over,
+            is_cancelled,
         };
-        let mut counted = Counted::new(plan, &plan.main, &cells, &visits)?;
+        let mut result = SpanResult::new(plan, &plan.main, &cells, &visits)?;
         let compared = match &plan.comparison {
-            Some(span) => Some((span, Counted::new(plan, span, &cells, &visits)?)),
+            Some(span) => Some((span, SpanResult::new(plan, span, &cells, &visits)?)),
             None => None,
         };
         let skipped = usize::try_from(plan.pagination.offset).unwrap_or(usize::MAX);
         let taken = plan.pagination.limit as usize;
         sort_rows(
-            &mut counted.rows,
+            &mut result.rows,
             &plan.order,
             skipped.saturating_add(taken),
         );
-        let total_rows = counted.rows.len();
-        let answer = Answer {
+        let total_rows = result.rows.len();
+        let response = ResponseBuilder {
             plan,
             site,
-            standing,
+            position: replica_position,
         };
         let before = compared
             .as_ref()
-            .map(|(span, counted)| (*span, by_name(&counted.rows)));
-        let results = counted
+            .map(|(span, result)| (*span, index_by_key(&result.rows)));
+        let results = result
             .rows
             .iter()
             .skip(skipped)
             .take(taken)
-            .map(|row| answer.row(row, before.as_ref()))
+            .map(|row| response.row(row, before.as_ref()))
             .collect();
         Ok(QueryResponse {
             results,
-            meta: Meta {
+            meta: ResponseMeta {
                 total_rows: plan.include.total_rows.then_some(total_rows),
-                ..answer.meta(source, &counted, compared.as_ref().map(|(_, other)| other))
+                ..response.meta(source, &result, compared.as_ref().map(|(_, other)| other))
             },
-            query: answer.echo(),
+            query: response.echo(),
         })
     }
 }
 
-/// Rows of the range compared with, by what they have in common with rows of the range itself.
-type RowsByName<'a> = HashMap<(usize, &'a [RowValue]), &'a Row>;
+/// The rows of the comparison range, keyed by bucket index and dimension values.
+type RowsByKey<'a> = HashMap<(usize, &'a [RowValue]), &'a CountedRow>;
 
-fn by_name(rows: &[Row]) -> RowsByName<'_> {
+fn index_by_key(rows: &[CountedRow]) -> RowsByKey<'_> {
     rows.iter()
         .map(|row| ((row.bucket, row.values.as_slice()), row))
         .collect()
 }
 
-/// Puts a plan's numbers into words.
-struct Answer<'a> {
-    plan: &'a Plan,
+/// Builds the response from a plan's results.
+struct ResponseBuilder<'a> {
+    plan: &'a QueryPlan,
     site: &'a SiteInfo,
-    standing: Standing,
+    position: ReplicaPosition,
 }
 
-impl Answer<'_> {
-    fn row(&self, row: &Row, before: Option<&(&Span, RowsByName<'_>)>) -> ResultRow {
+impl ResponseBuilder<'_> {
+    fn row(&self, row: &CountedRow, before: Option<&(&Span, RowsByKey<'_>)>) -> ResultRow {
         ResultRow {
             metrics: row.metrics.clone(),
             dimensions: self.labels(&self.plan.main, row),
@@ -194,15 +196,16 @@ impl Answer<'_> {
         }
     }
 
-    /// Buckets of time are compared by position: none when the other range has fewer.
-    fn compared(&self, row: &Row, span: &Span, rows: &RowsByName<'_>) -> Option<ComparedRow> {
+    /// Returns the comparison for a row. Time buckets are matched by position, so the result is `None` if the
+    /// comparison range has too few.
+    fn compared(&self, row: &CountedRow, span: &Span, rows: &RowsByKey<'_>) -> Option<ComparedRow> {
         span.buckets.get(row.bucket)?;
         let metrics = match rows.get(&(row.bucket, row.values.as_slice())) {
             Some(other) => other.metrics.clone(),
-            None => self.nothing(),
+            None => self.empty_metrics(),
         };
-        let named = self.plan.metrics.iter();
-        let changes = named
+        let plan_metrics = self.plan.metrics.iter();
+        let changes = plan_metrics
             .zip(metrics.iter().zip(&row.metrics))
             .map(|(metric, (before, after))| change(*metric, before, after));
         Some(ComparedRow {
@@ -212,17 +215,17 @@ impl Answer<'_> {
         })
     }
 
-    /// The metrics of a row in which nothing happened.
-    fn nothing(&self) -> Vec<MetricValue> {
+    /// Returns the metrics of a row without any activity.
+    fn empty_metrics(&self) -> Vec<MetricValue> {
         let cell = ringtail_analytics::Cell::new(ringtail_analytics::Precision::Value);
         let metrics = self.plan.metrics.iter();
         metrics
-            .map(|metric| metric.of(Numbers::new(&cell, Visitors::default()), &Shares::default()))
+            .map(|metric| metric.compute(MetricInputs::new(&cell, VisitorCount::default()), &Denominators::default()))
             .collect()
     }
 
-    /// The row's dimensions, with the time of a span.
-    fn labels(&self, span: &Span, row: &Row) -> Vec<String> {
+    /// Returns the row's dimension labels, taking the time label from `span`.
+    fn labels(&self, span: &Span, row: &CountedRow) -> Vec<String> {
         let mut labels = row.labels.iter();
         let dimensions = self.plan.dimensions.iter();
         dimensions
@@ -236,89 +239,89 @@ impl Answer<'_> {
             .collect()
     }
 
-    fn meta(&self, source: &dyn SiteSource, counted: &Counted, compared: Option<&Counted>) -> Meta {
+    fn meta(&self, source: &dyn SiteSource, result: &SpanResult, compared: Option<&SpanResult>) -> ResponseMeta {
         let plan = self.plan;
-        let approximate = approximate(&plan.metrics, counted, compared);
-        let unlisted_before = compared.map_or(0, |compared| compared.unlisted_events);
-        let unlisted_events = NonZeroU64::new(counted.unlisted_events + unlisted_before);
+        let approximate = approximate_metrics(&plan.metrics, result, compared);
+        let overflow_before = compared.map_or(0, |compared| compared.overflow_events);
+        let overflow_events = NonZeroU64::new(result.overflow_events + overflow_before);
         let labels = |span: &Span| {
             let buckets = span.buckets.iter();
             buckets.map(|bucket| bucket.label.clone()).collect()
         };
-        let is_with_labels = plan.include.time_labels && plan.interval.is_some();
-        Meta {
-            index: self.standing.index.0,
-            as_of: plan.calendar.rfc3339(self.standing.stamp),
-            as_of_unix_ms: self.standing.stamp.0,
+        let has_time_labels = plan.include.time_labels && plan.interval.is_some();
+        ResponseMeta {
+            index: self.position.index.0,
+            as_of: plan.calendar.rfc3339(self.position.leader_time),
+            as_of_unix_ms: self.position.leader_time.0,
             generation: self.site.generation.0,
-            is_fresh: self.standing.is_fresh,
-            session: self.session(source).to_string(),
+            is_fresh: self.position.is_fresh,
+            session: self.consistency_token(source).to_string(),
             pending_late: source.pending_late(),
-            is_exact: approximate.is_empty() && unlisted_events.is_none(),
-            unlisted_events,
+            is_exact: approximate.is_empty() && overflow_events.is_none(),
+            unlisted_events: overflow_events,
             approximate,
-            date_range: self.ends(&plan.main),
+            date_range: self.bounds(&plan.main),
             timezone: plan.calendar.name().to_owned(),
-            comparison_date_range: plan.comparison.as_ref().map(|span| self.ends(span)),
+            comparison_date_range: plan.comparison.as_ref().map(|span| self.bounds(span)),
             interval: plan.interval.map(Interval::name),
-            time_labels: is_with_labels.then(|| labels(&plan.main)),
+            time_labels: has_time_labels.then(|| labels(&plan.main)),
             total_rows: None,
-            remainder: self.remainder(counted),
+            remainder: self.remainder(result),
             goals: self.goals(source),
             imports_included: plan.include.imports,
-            notes: self.notes(counted, unlisted_events.is_some()),
+            notes: self.notes(result, overflow_events.is_some()),
         }
     }
 
-    /// What the client has seen with this answer.
-    fn session(&self, source: &dyn SiteSource) -> Session {
-        Session {
+    /// Returns the consistency token for this response.
+    fn consistency_token(&self, source: &dyn SiteSource) -> ConsistencyToken {
+        ConsistencyToken {
             site: self.site.id,
-            seen: Seen::of(self.standing.index, source),
+            position: ReadPosition::new(self.position.index, source),
             now: self.plan.now,
             switches: self.site.switches,
         }
     }
 
-    fn remainder(&self, counted: &Counted) -> Option<RemainderNote> {
+    fn remainder(&self, result: &SpanResult) -> Option<RemainderMeta> {
         let value = self.plan.values.first()?;
-        (counted.remainder_values > 0).then(|| RemainderNote {
+        (result.remainder_values > 0).then(|| RemainderMeta {
             dimension: value.name.clone(),
             label: REMAINDER_LABEL,
-            values_max: counted.remainder_values,
+            values_max: result.remainder_values,
         })
     }
 
-    fn goals(&self, source: &dyn SiteSource) -> Option<Vec<GoalNote>> {
+    fn goals(&self, source: &dyn SiteSource) -> Option<Vec<GoalMeta>> {
         let mut values = self.plan.values.iter();
         values.find(|value| value.field == Field::Goal)?;
         let goals = source.goals().into_iter();
-        let noted = goals.map(|goal| GoalNote {
+        let goal_metas = goals.map(|goal| GoalMeta {
             name: goal.name,
             since: self.plan.calendar.rfc3339(goal.since),
         });
-        Some(noted.collect())
+        Some(goal_metas.collect())
     }
 
-    fn notes(&self, counted: &Counted, has_unlisted: bool) -> Vec<&'static str> {
+    fn notes(&self, result: &SpanResult, has_overflow: bool) -> Vec<&'static str> {
         let plan = self.plan;
         let range = plan.main.range;
         let last = UnixMillis(range.end.0 - 1);
         let mut notes = Vec::new();
-        if !self.standing.is_fresh {
+        if !self.position.is_fresh {
             notes.push(STALE_NOTE);
         }
-        if has_unlisted {
-            notes.push(UNLISTED_NOTE);
+        if has_overflow {
+            notes.push(OVERFLOW_NOTE);
         }
-        if plan.metrics.iter().any(|metric| metric.is_of_visitors())
+        if plan.metrics.iter().any(|metric| metric.is_visitor_metric())
             && plan.calendar.date(range.start) != plan.calendar.date(last)
         {
             notes.push(VISITORS_NOTE);
         }
         let has_several =
             |metric: &MetricValue| matches!(metric, MetricValue::Money(sums) if sums.len() > 1);
-        if counted
+        if result
             .rows
             .iter()
             .any(|row| row.metrics.iter().any(has_several))
@@ -328,7 +331,7 @@ impl Answer<'_> {
         notes
     }
 
-    fn ends(&self, span: &Span) -> [String; 2] {
+    fn bounds(&self, span: &Span) -> [String; 2] {
         [span.range.start, span.range.end].map(|end| self.plan.calendar.rfc3339(end))
     }
 
@@ -353,7 +356,7 @@ impl Answer<'_> {
         QueryEcho {
             site_id: self.site.domain.clone(),
             metrics: plan.metrics.iter().map(|metric| metric.name()).collect(),
-            // Plausible names the last second, not the one after it.
+            // Plausible reports the last second of the range, not the first one after it.
             date_range: [range.start, UnixMillis(range.end.0 - 1_000)]
                 .map(|end| plan.calendar.rfc3339(end)),
             dimensions: dimensions
@@ -367,18 +370,18 @@ impl Answer<'_> {
     }
 }
 
-/// The metrics that are estimates, with their largest error.
-fn approximate(
+/// Returns the estimated metrics with their largest errors.
+fn approximate_metrics(
     metrics: &[Metric],
-    counted: &Counted,
-    compared: Option<&Counted>,
-) -> Vec<Approximate> {
+    result: &SpanResult,
+    compared: Option<&SpanResult>,
+) -> Vec<ApproximateMetric> {
     let mut approximate = Vec::new();
     for (position, metric) in metrics.iter().enumerate() {
-        let error = |counted: &Counted| counted.errors.get(position).copied().unwrap_or(0.0);
-        let error = error(counted).max(compared.map_or(0.0, error));
+        let error = |result: &SpanResult| result.errors.get(position).copied().unwrap_or(0.0);
+        let error = error(result).max(compared.map_or(0.0, error));
         if error > 0.0 {
-            approximate.push(Approximate {
+            approximate.push(ApproximateMetric {
                 metric: metric.name(),
                 relative_standard_error: (error * 1e6).round() / 1e6,
             });

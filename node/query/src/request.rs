@@ -1,57 +1,58 @@
-//! The body of a query as it came: shape checked, words not yet.
+//! The body of a query request. Its structure is checked here and its values are validated by the plan.
 
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use crate::error::{QueryError, invalid, not_understood};
+use crate::error::{QueryError, invalid, parse_error};
 
-/// A query in the shape of Plausible's Stats API v2, with our additions. Unknown keys are refused.
+/// A query in the format of Plausible's Stats API v2, with Ringtail's additions. Unknown keys are rejected.
 #[derive(Clone, Debug, Deserialize, Serialize)]
 #[serde(deny_unknown_fields)]
 pub struct QueryRequest {
-    /// Domain of the site.
+    /// The domain of the site.
     pub site_id: String,
-    /// What to count; `*` alone for all that goes with the dimensions.
+    /// The metrics to compute. `*` alone selects all metrics that are compatible with the dimensions.
     pub metrics: Vec<String>,
-    /// A named period, or first and last date or instant.
+    /// A named period, or the first and last date or instant.
     pub date_range: Value,
-    /// Stands for today: `2024-01-31`.
+    /// The date to use as today, such as `2024-01-31`.
     #[serde(default)]
     pub date: Option<String>,
-    /// What to break down by.
+    /// The dimensions to group by.
     #[serde(default)]
     pub dimensions: Vec<String>,
-    /// Each has to hold: `[operator, dimension, [values]]`, or a combination of such.
+    /// The filters, all of which must match. Each is `[operator, dimension, [values]]` or a combination of filters.
     #[serde(default)]
     pub filters: Vec<Value>,
-    /// `[metric or dimension, "asc" or "desc"]`, the most important first.
+    /// The sort keys as `[metric or dimension, "asc" or "desc"]`, most significant first.
     #[serde(default)]
     pub order_by: Option<Vec<(String, String)>>,
-    /// What else to answer.
+    /// Optional parts of the response.
     #[serde(default)]
     pub include: Include,
-    /// Which rows to answer.
+    /// The rows to return.
     #[serde(default)]
     pub pagination: Pagination,
-    /// `meta.session` of the last answer about the site: this one does not go behind it.
+    /// The consistency token from `meta.session` of the site's previous response. This response will not be older than
+    /// that one.
     #[serde(default)]
     pub session: Option<String>,
-    /// Another generation of the site's history than the one that is served.
+    /// The generation to query instead of the serving one.
     #[serde(default)]
     pub generation: Option<u32>,
 }
 
-/// What else to answer.
+/// Optional parts of a response.
 #[derive(Clone, Debug, Default, Deserialize, Serialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct Include {
-    /// Accepted for compatibility: imported events are events like all others.
+    /// Accepted for compatibility. Imported events are counted like all other events.
     pub imports: bool,
-    /// `meta.time_labels`: every bucket of the range, also the empty ones.
+    /// Adds `meta.time_labels`, which lists every bucket of the range, including empty ones.
     pub time_labels: bool,
-    /// `meta.total_rows`: the number of rows before pagination.
+    /// Adds `meta.total_rows`, the number of rows before pagination.
     pub total_rows: bool,
-    /// Exact visitors also in ranges so large that they are estimated otherwise.
+    /// Counts visitors exactly even in ranges so large that they would be estimated.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub exact: bool,
     /// `previous_period`, `year_over_year` or `[date, date]`.
@@ -59,13 +60,13 @@ pub struct Include {
     pub compare: Option<Value>,
 }
 
-/// Which rows to answer.
+/// Selects the rows to return.
 #[derive(Clone, Copy, Debug, Deserialize, Serialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct Pagination {
-    /// How many at most, 1 to 10,000.
+    /// The maximum number of rows, from 1 to 10,000.
     pub limit: u64,
-    /// How many to skip.
+    /// The number of rows to skip.
     pub offset: u64,
 }
 
@@ -79,24 +80,25 @@ impl Default for Pagination {
 }
 
 impl QueryRequest {
-    /// As the only metric: all that go with the dimensions.
+    /// When given as the only metric, selects all metrics that are compatible with the dimensions.
     pub const ALL_METRICS: &'static str = "*";
-    /// Most rows of one answer.
+    /// The maximum number of rows in a response.
     pub const ROWS_MAX: u64 = 10_000;
-    /// Most metrics of one query.
+    /// The maximum number of metrics in a query.
     pub const METRICS_MAX: usize = 32;
 
-    /// Reads a body. The server limits its size; the parser limits its depth.
+    /// Parses a request body. The server limits its size and the parser limits its depth.
     ///
     /// # Errors
-    /// When it is no JSON object of this shape; the message names the key or the place.
+    ///
+    /// Fails if the body is not a JSON object of this format. The message names the key or the position.
     pub fn parse(body: &[u8]) -> Result<Self, QueryError> {
         let request = serde_json::from_slice(body);
-        let request: Self = request.map_err(|error| not_understood("the query is", &error))?;
+        let request: Self = request.map_err(|error| parse_error("query", &error))?;
         let limits = 1..=Self::ROWS_MAX;
         if !limits.contains(&request.pagination.limit) {
             return invalid(format!(
-                "pagination.limit is {}, it goes from 1 to {}",
+                "pagination.limit is {}, but must be from 1 to {}",
                 request.pagination.limit,
                 Self::ROWS_MAX
             ));

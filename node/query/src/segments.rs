@@ -1,10 +1,10 @@
-//! Saved filters: a query names them, and what they stand for is put in their place before anything else is asked.
+//! Segments, which are saved filters. References to them are expanded before a query is planned.
 
 use serde_json::{Value, json};
 
 use crate::{
     error::{QueryError, invalid},
-    filter::{CONDITIONS_MAX, DEPTH_MAX, Parser, shortened},
+    filter::{CONDITIONS_MAX, DEPTH_MAX, FilterParser, shortened},
     request::QueryRequest,
     source::GoalInfo,
 };
@@ -13,19 +13,22 @@ use crate::{
 type FindSegment<'a> = &'a dyn Fn(u64) -> Option<Vec<Value>>;
 
 impl QueryRequest {
-    /// Replaces `["is", "segment", [id]]` by the segment's filters, those within segments too. True when there was one.
+    /// Replaces each `["is", "segment", [id]]` with the segment's filters, recursively. Returns true if any was
+    /// replaced.
     ///
     /// # Errors
-    /// When there is no such segment, or segments name each other endlessly.
+    ///
+    /// Fails if a segment does not exist or segments refer to each other in a cycle.
     pub fn resolve_segments(&mut self, find: FindSegment<'_>) -> Result<bool, QueryError> {
         Ok(resolve(&mut self.filters, find)? > 0)
     }
 }
 
-/// Refuses filters that no report of a site with these goals could use, before they are kept as a segment.
+/// Validates filters against a site's goals before they are saved as a segment.
 ///
 /// # Errors
-/// When one is wrong; the message begins with its place: `filters[0][1][2]`.
+///
+/// Fails if a filter is invalid. The message starts with its path, such as `filters[0][1][2]`.
 pub fn check_segment(
     filters: &[Value],
     goals: &[GoalInfo],
@@ -33,21 +36,21 @@ pub fn check_segment(
 ) -> Result<(), QueryError> {
     let mut resolved = filters.to_vec();
     resolve(&mut resolved, find)?;
-    // Whether cells have a property is nothing that could be wrong.
+    // Validity does not depend on whether a property has cells.
     let property_slot = |_: &str| None;
-    let mut parser = Parser::new(goals, &property_slot);
-    match parser.all(&resolved) {
+    let mut parser = FilterParser::new(goals, &property_slot);
+    match parser.parse_all(&resolved) {
         Ok(_) => Ok(()),
-        Err(error) => invalid(format!("{}: {error}", place_in(filters, &parser.place))),
+        Err(error) => invalid(format!("{}: {error}", format_path(filters, &parser.path))),
     }
 }
 
-/// What is wrong within another segment is so where that one is named.
-fn place_in(filters: &[Value], place: &[usize]) -> String {
+/// Formats the path of a filter. An error inside another segment is reported at the reference to that segment.
+fn format_path(filters: &[Value], path: &[usize]) -> String {
     let mut text = "filters".to_owned();
     let mut parts = filters;
-    for position in place {
-        if segments_in(parts).is_some() {
+    for position in path {
+        if segment_arguments(parts).is_some() {
             break;
         }
         text += &format!("[{position}]");
@@ -57,8 +60,8 @@ fn place_in(filters: &[Value], place: &[usize]) -> String {
     text
 }
 
-/// What stands behind `segment` in a filter on segments.
-fn segments_in(parts: &[Value]) -> Option<&[Value]> {
+/// Returns the elements after `segment` if this is a segment filter.
+fn segment_arguments(parts: &[Value]) -> Option<&[Value]> {
     match parts {
         [Value::String(_), Value::String(dimension), rest @ ..] if dimension == "segment" => {
             Some(rest)
@@ -67,43 +70,43 @@ fn segments_in(parts: &[Value]) -> Option<&[Value]> {
     }
 }
 
-/// Puts the filters of segments in their place; how many there were.
+/// Expands segment references in place and returns how many there were.
 fn resolve(filters: &mut [Value], find: FindSegment<'_>) -> Result<usize, QueryError> {
-    let mut resolver = Resolver {
+    let mut resolver = SegmentResolver {
         find,
-        within: Vec::new(),
+        enclosing: Vec::new(),
         resolved: 0,
     };
     resolver.resolve_all(filters)?;
     Ok(resolver.resolved)
 }
 
-struct Resolver<'a> {
+struct SegmentResolver<'a> {
     find: FindSegment<'a>,
-    /// The segments within which the present filter stands.
-    within: Vec<u64>,
+    /// The ids of the segments that enclose the current filter.
+    enclosing: Vec<u64>,
     resolved: usize,
 }
 
-impl Resolver<'_> {
+impl SegmentResolver<'_> {
     fn resolve_all(&mut self, filters: &mut [Value]) -> Result<(), QueryError> {
         filters
             .iter_mut()
             .try_for_each(|filter| self.resolve(filter))
     }
 
-    /// Filters stand in filters, and in lists of them, but not behind a dimension.
+    /// Expands one filter. Descends into nested filters and lists of filters, but not into the values of a dimension.
     fn resolve(&mut self, filter: &mut Value) -> Result<(), QueryError> {
         let Some(parts) = filter.as_array_mut() else {
             return Ok(());
         };
-        if let Some(rest) = segments_in(parts) {
+        if let Some(rest) = segment_arguments(parts) {
             let ids = match rest {
                 [Value::Array(ids)] if !ids.is_empty() => ids,
-                _ => return invalid("a filter on segments is [\"is\", \"segment\", [id, …]]"),
+                _ => return invalid("a segment filter must have the form [\"is\", \"segment\", [id, …]]"),
             };
             let any = ids.iter().map(|id| self.filters_of(id));
-            // Conversion rates leave out an "or" as a whole when it has a goal.
+            // Avoid a needless `or`, because conversion rates exclude an entire `or` if it contains a goal.
             let any = match <[Value; 1]>::try_from(any.collect::<Result<Vec<_>, _>>()?) {
                 Ok([only]) => only,
                 Err(several) => json!(["or", several]),
@@ -111,7 +114,7 @@ impl Resolver<'_> {
             *filter = match parts.first().and_then(Value::as_str) {
                 Some("is") => any,
                 Some("is_not") => json!(["not", any]),
-                _ => return invalid("a segment is chosen with \"is\" or \"is_not\""),
+                _ => return invalid("a segment filter requires the operator \"is\" or \"is_not\""),
             };
             return Ok(());
         }
@@ -121,22 +124,22 @@ impl Resolver<'_> {
         }
     }
 
-    /// All that a segment stands for, as one filter.
+    /// Returns the expanded filters of a segment as a single filter.
     fn filters_of(&mut self, id: &Value) -> Result<Value, QueryError> {
         let found = id.as_u64().and_then(|id| Some((id, (self.find)(id)?)));
         let Some((id, mut filters)) = found else {
-            return invalid(format!("there is no segment {}", shortened(id)));
+            return invalid(format!("unknown segment {}", shortened(id)));
         };
-        if self.within.contains(&id) {
-            return invalid(format!("segment {id} stands within itself"));
+        if self.enclosing.contains(&id) {
+            return invalid(format!("segment {id} refers to itself"));
         }
         self.resolved += 1;
-        if self.within.len() == DEPTH_MAX || self.resolved > CONDITIONS_MAX {
-            return invalid("the filters have too many segments within segments");
+        if self.enclosing.len() == DEPTH_MAX || self.resolved > CONDITIONS_MAX {
+            return invalid("the filters have too many nested segments");
         }
-        self.within.push(id);
+        self.enclosing.push(id);
         self.resolve_all(&mut filters)?;
-        self.within.pop();
+        self.enclosing.pop();
         Ok(json!(["and", filters]))
     }
 }

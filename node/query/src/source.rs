@@ -1,4 +1,4 @@
-//! What a report reads of a site's hot state: a seam, so that tests can feed it without a server.
+//! The interface through which reports read a site's hot state. Tests can implement it without a server.
 
 use ringtail_analytics::{
     CellTable, GoalTrigger, Dimension, Goal, Minute, RangeVersion, ReadHours, RecentCell,
@@ -8,29 +8,31 @@ use ringtail_proto::{
     Generation, HourStart, LogIndex, RowReader, SiteId, Text, UnixMillis, page_name,
 };
 
-use crate::{error::QueryError, standing::Standing};
+use crate::{error::QueryError, replica_position::ReplicaPosition};
 
-/// A site's state at one moment of its log. Hours before [`Self::hot_from`] lie in pages, all later ones here.
+/// A site's state at one log position. Hours before [`Self::hot_from`] are in rollups, and all later hours are read
+/// through this trait.
 pub trait SiteSource: Sync {
-    /// The first log entry with an event that no page shows yet.
+    /// Returns the first log entry with an event that is not in any rollup yet.
     fn incomplete_since(&self) -> Option<LogIndex>;
-    /// Late events that no page shows yet.
+    /// Returns the number of late events that are not in any rollup yet.
     fn pending_late(&self) -> u64;
-    /// The site's zone as the log knows it: pages are keyed by its days and months.
+    /// Returns the site's time zone according to the log. Rollups are keyed by its days and months.
     fn zone(&self) -> &Zone;
-    /// The IANA name of that zone; none when the log holds no settings of the site yet.
+    /// Returns the IANA name of the time zone, or `None` if the log has no settings for the site yet.
     fn timezone(&self) -> Option<&str>;
-    /// The first hour that is not in pages.
+    /// Returns the first hour that is not in rollups.
     fn hot_from(&self) -> HourStart;
-    /// The earliest hour with data, hot or cold.
+    /// Returns the earliest hour with data, hot or stored.
     fn first_hour(&self) -> Option<HourStart>;
     /// Folds the hot hours in `from..to` into cells of a dimension.
     fn fold(&self, from: HourStart, to: HourStart, dimension: Dimension) -> CellTable;
-    /// Folds the visits of an hour that began before an instant in it, whether the hour is hot or not. What such a visit did
-    /// later in the hour is in the sums, too.
+    /// Folds the visits of a hot or stored hour that began before `until`. The sums include the later events of those
+    /// visits in that hour.
     ///
     /// # Errors
-    /// When the rows of the hour cannot be read.
+    ///
+    /// Fails if the rows of the hour cannot be read.
     fn fold_until(
         &self,
         hour: HourStart,
@@ -38,96 +40,98 @@ pub trait SiteSource: Sync {
         dimension: Dimension,
         rows: &dyn RowReader,
     ) -> Result<CellTable, QueryError>;
-    /// The minutes with data in `from..to`, in order, by their start.
+    /// Returns the minutes with data in `from..to` with their start times, in order.
     ///
     /// # Errors
-    /// When the rows of an hour that is not hot cannot be read.
+    ///
+    /// Fails if the rows of a stored hour cannot be read.
     fn minutes(
         &self,
         from: UnixMillis,
         to: UnixMillis,
         rows: &dyn RowReader,
     ) -> Result<Vec<(UnixMillis, Minute)>, QueryError>;
-    /// What the minutes from `since` on say by value; last what was counted together.
+    /// Returns the per-value counts of the minutes from `since` on, and their remainder.
     fn recent(
         &self,
         table: RecentTable,
         since: UnixMillis,
         now: UnixMillis,
     ) -> (Vec<(Text, RecentCell)>, RecentCell);
-    /// The slot of a property that has cells.
+    /// Returns the slot of a property that has cells.
     fn property_slot(&self, key: &str) -> Option<u8>;
-    /// The site's goals.
+    /// Returns the site's goals.
     fn goals(&self) -> Vec<GoalInfo>;
-    /// What meets them.
+    /// Returns the site's goals with their conditions.
     fn goal_conditions(&self) -> &[Goal];
-    /// Key of the site's unique-visitor hashes.
+    /// Returns the key of the site's unique-visitor hashes.
     fn sketch_key(&self) -> u64;
-    /// Another one whenever something may have changed about the visits with an event in a range.
+    /// Returns a version that changes whenever the visits with an event in `from..to` may have changed.
     fn version(&self, from: UnixMillis, to: UnixMillis) -> RangeVersion;
-    /// The visits with an event in a range; none when they take more memory than allowed.
+    /// Returns the visits with an event in `range`, or `None` if they need more than `bytes_max` bytes.
     ///
     /// # Errors
-    /// When the rows of an hour that is not hot cannot be read.
+    ///
+    /// Fails if the rows of a stored hour cannot be read.
     fn visits(
         &self,
         range: (UnixMillis, UnixMillis),
         rows: &dyn RowReader,
-        read: &dyn ReadHours,
+        reader: &dyn ReadHours,
         bytes_max: usize,
     ) -> Result<Option<SiteVisits>, QueryError>;
 }
 
-/// A site as one replica has it at one moment.
+/// A consistent view of a site on one replica.
 #[derive(Clone, Copy)]
-pub struct Replica<'a> {
-    /// Its state in memory.
+pub struct ReplicaView<'a> {
+    /// The site's in-memory state.
     pub source: &'a dyn SiteSource,
-    /// Its rows of the same moment.
+    /// The site's stored rows at the same moment.
     pub rows: &'a dyn RowReader,
-    /// Where the replica stood then.
-    pub standing: Standing,
+    /// The replica's log position at that moment.
+    pub position: ReplicaPosition,
 }
 
-/// A goal as reports name it.
+/// A goal as it appears in reports.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct GoalInfo {
-    /// Its id; as decimal text it is the value in cells.
+    /// The goal's id. Cells use its decimal form as their value.
     pub id: u64,
-    /// Its name.
+    /// The display name.
     pub name: String,
-    /// The pattern of its pages; none where events of a name meet it.
+    /// The page pattern, or `None` for an event goal.
     pub page: Option<String>,
-    /// When it was set.
+    /// The time at which the goal was created.
     pub since: UnixMillis,
 }
 
 impl GoalInfo {
-    /// The name of the goal whose id is the value in cells. One that was removed since is its id.
+    /// Returns the name of the goal whose id is `value`, or the id itself if the goal has been removed.
     pub(crate) fn name_of(goals: &[Self], value: &str) -> String {
         let goal = goals.iter().find(|goal| goal.id.to_string() == value);
         goal.map_or_else(|| value.to_owned(), |goal| goal.name.clone())
     }
 
-    /// True for the name that Plausible gives a goal of these pages: `Visit /register`.
-    pub(crate) fn is_visit(&self, name: &str) -> bool {
+    /// Returns true if `name` is Plausible's name for this page goal, such as `Visit /register`.
+    pub(crate) fn has_plausible_name(&self, name: &str) -> bool {
         let pages = self.page.as_deref().zip(name.strip_prefix("Visit "));
-        pages.is_some_and(|(own, asked)| page_name(own) == page_name(asked))
+        pages.is_some_and(|(own, requested)| page_name(own) == page_name(requested))
     }
 }
 
-/// The site that a query asks about.
+/// The site that a query targets.
 #[derive(Clone, Debug)]
 pub struct SiteInfo {
-    /// Its id: keeps its pages apart from other sites' in the cache.
+    /// The site's id, which separates its cache entries from those of other sites.
     pub id: SiteId,
-    /// The domain as asked for.
+    /// The domain as given in the request.
     pub domain: String,
-    /// IANA name of its zone; empty is UTC. The log's own word counts where it has one.
+    /// The IANA time zone name, or empty for UTC. A time zone in the log takes precedence.
     pub timezone: String,
-    /// The generation of its history that is asked.
+    /// The generation to query.
     pub generation: Generation,
-    /// How often it was switched to another one.
+    /// The number of times that the site has switched generations.
     pub switches: u64,
 }
 
@@ -200,7 +204,7 @@ impl SiteSource for SiteView {
 
     fn goals(&self) -> Vec<GoalInfo> {
         let goals = self.settings().goals.iter();
-        let named = goals.map(|goal| GoalInfo {
+        let infos = goals.map(|goal| GoalInfo {
             id: goal.id,
             name: goal.name.clone(),
             page: match goal.condition() {
@@ -209,7 +213,7 @@ impl SiteSource for SiteView {
             },
             since: goal.since,
         });
-        named.collect()
+        infos.collect()
     }
 
     fn goal_conditions(&self) -> &[Goal] {
@@ -228,9 +232,9 @@ impl SiteSource for SiteView {
         &self,
         range: (UnixMillis, UnixMillis),
         rows: &dyn RowReader,
-        read: &dyn ReadHours,
+        reader: &dyn ReadHours,
         bytes_max: usize,
     ) -> Result<Option<SiteVisits>, QueryError> {
-        Ok(SiteVisits::load(self, range, rows, read, bytes_max)?)
+        Ok(SiteVisits::load(self, range, rows, reader, bytes_max)?)
     }
 }

@@ -1,29 +1,29 @@
-//! Plausible's Stats API v1, which most published readers ask: its parameters become a query of v2, whose answer is put
-//! into the older shapes. It has no numbers and no rules of its own.
+//! An adapter for Plausible's Stats API v1, which most published clients use. It translates v1 parameters into a v2
+//! query and the v2 response into the v1 format, and computes nothing itself.
 
 use std::collections::BTreeMap;
 
 use serde_json::{Map, Value, json};
 
 use crate::{
-    error::{QueryError, invalid, not_understood},
+    error::{QueryError, invalid, parse_error},
     request::QueryRequest,
 };
 
-/// What is asked for.
+/// An endpoint of the Stats API v1.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum StatsV1Endpoint {
     /// `realtime/visitors`: one number.
     RealtimeVisitors,
     /// `aggregate`: an object of metrics.
     Aggregate,
-    /// `timeseries`: a row for each bucket of time, empty ones too.
+    /// `timeseries`: a row for each time bucket, including empty ones.
     Timeseries,
     /// `breakdown`: a row for each value of a property.
     Breakdown,
 }
 
-/// A question of v1, understood as far as v1 goes.
+/// A parsed Stats API v1 request.
 #[derive(Clone, Debug)]
 pub struct StatsV1 {
     endpoint: StatsV1Endpoint,
@@ -35,9 +35,9 @@ pub struct StatsV1 {
 }
 
 const LIMIT_MAX: usize = 1_000;
-const LIMIT_USUAL: usize = 100;
-/// Their rows are only of visits that have a value.
-const WITHOUT_UNKNOWN: [&str; 10] = [
+const LIMIT_DEFAULT: usize = 100;
+/// Breakdowns by these properties omit the row for visits without a value.
+const PROPERTIES_OMITTING_UNKNOWN: [&str; 10] = [
     "visit:country",
     "visit:region",
     "visit:city",
@@ -52,64 +52,65 @@ const WITHOUT_UNKNOWN: [&str; 10] = [
 const UNKNOWN_LABEL: &str = "(not set)";
 
 impl StatsV1 {
-    /// Reads the parameters of a request; empty ones count as absent, and others than these are ignored.
+    /// Parses the parameters of a request. Empty parameters count as absent, and unknown ones are ignored.
     ///
     /// # Errors
-    /// When one is missing or not understood, or asks for what is not built.
+    ///
+    /// Fails if a parameter is missing, invalid or unsupported.
     pub fn parse(
         endpoint: StatsV1Endpoint,
         parameters: &BTreeMap<String, String>,
     ) -> Result<Self, QueryError> {
-        let given = |name: &str| {
+        let parameter = |name: &str| {
             let value = parameters.get(name).map(|value| value.trim());
             value.filter(|value| !value.is_empty())
         };
-        let Some(site) = given("site_id") else {
+        let Some(site) = parameter("site_id") else {
             return invalid("parameter site_id is missing");
         };
         let list = |names: &str| -> Vec<String> {
             let names = names.split(',').map(|name| name.trim().to_owned());
             names.collect()
         };
-        let mut asked = Self {
+        let mut request = Self {
             endpoint,
-            metrics: list(given("metrics").unwrap_or("visitors")),
+            metrics: list(parameter("metrics").unwrap_or("visitors")),
             property: String::new(),
             page: 1,
-            limit: LIMIT_USUAL,
+            limit: LIMIT_DEFAULT,
             query: json!({"site_id": site}),
         };
         if endpoint == StatsV1Endpoint::RealtimeVisitors {
-            asked.metrics = vec!["visitors".to_owned()];
-            asked.set("date_range", json!("realtime"));
+            request.metrics = vec!["visitors".to_owned()];
+            request.set("date_range", json!("realtime"));
         } else {
-            let period = given("period").unwrap_or("30d");
-            let ends = given("from").zip(given("to"));
-            asked.set_period(period, given("date"), ends)?;
-            asked.set("filters", parse_filters(given("filters").unwrap_or(""))?);
+            let period = parameter("period").unwrap_or("30d");
+            let ends = parameter("from").zip(parameter("to"));
+            request.set_period(period, parameter("date"), ends)?;
+            request.set("filters", parse_filters(parameter("filters").unwrap_or(""))?);
             match endpoint {
-                StatsV1Endpoint::Aggregate => asked.set_comparison(given("compare"))?,
-                StatsV1Endpoint::Timeseries => asked.set_interval(period, given("interval"))?,
+                StatsV1Endpoint::Aggregate => request.set_comparison(parameter("compare"))?,
+                StatsV1Endpoint::Timeseries => request.set_interval(period, parameter("interval"))?,
                 _ => {
-                    asked.set_property(given("property"))?;
-                    asked.set_page(given("limit"), given("page"))?;
+                    request.set_property(parameter("property"))?;
+                    request.set_page(parameter("limit"), parameter("page"))?;
                 }
             }
         }
-        asked.set("metrics", json!(asked.metrics));
-        Ok(asked)
+        request.set("metrics", json!(request.metrics));
+        Ok(request)
     }
 
-    /// The body of the same question in v2.
+    /// Returns the body of the equivalent v2 query.
     #[must_use]
     pub fn query(&self) -> String {
         self.query.to_string()
     }
 
-    /// The answer of v2 in the shape of v1.
+    /// Converts a v2 response to the v1 format.
     #[must_use]
-    pub fn answer(&self, answer: &Value) -> Value {
-        let rows = answer.get("results").and_then(Value::as_array);
+    pub fn convert_response(&self, response: &Value) -> Value {
+        let rows = response.get("results").and_then(Value::as_array);
         let rows = rows.map(Vec::as_slice).unwrap_or_default();
         match self.endpoint {
             StatsV1Endpoint::RealtimeVisitors => {
@@ -118,9 +119,9 @@ impl StatsV1 {
             }
             StatsV1Endpoint::Aggregate => json!({"results": self.totals(rows.first())}),
             StatsV1Endpoint::Timeseries => {
-                json!({"results": self.series(answer.pointer("/meta/time_labels"), rows)})
+                json!({"results": self.series(response.pointer("/meta/time_labels"), rows)})
             }
-            StatsV1Endpoint::Breakdown => json!({"results": self.values(rows)}),
+            StatsV1Endpoint::Breakdown => json!({"results": self.breakdown(rows)}),
         }
     }
 
@@ -145,7 +146,7 @@ impl StatsV1 {
         }
         let Some((from, to)) = date.and_then(|date| date.split_once(',')).or(ends) else {
             return invalid(
-                "period=custom needs date=2024-01-01,2024-01-31 or from=2024-01-01&to=2024-01-31",
+                "period=custom requires date=2024-01-01,2024-01-31 or from=2024-01-01&to=2024-01-31",
             );
         };
         self.set("date_range", json!([from.trim(), to.trim()]));
@@ -159,7 +160,7 @@ impl StatsV1 {
                 self.set("include", json!({"compare": "previous_period"}));
                 Ok(())
             }
-            Some(other) => invalid(format!("compare {other:?} is not previous_period")),
+            Some(other) => invalid(format!("compare must be previous_period, not {other:?}")),
         }
     }
 
@@ -168,7 +169,7 @@ impl StatsV1 {
             (Some("date" | "day"), _) => "time:day",
             (Some("month"), _) => "time:month",
             (Some(other), _) => {
-                return invalid(format!("interval {other:?} is not day or month"));
+                return invalid(format!("interval must be day or month, not {other:?}"));
             }
             (None, "day" | "24h") => "time:hour",
             (None, "year") => "time:month",
@@ -182,10 +183,10 @@ impl StatsV1 {
 
     fn set_property(&mut self, property: Option<&str>) -> Result<(), QueryError> {
         let Some(property) = property else {
-            return invalid("parameter property is missing: what to break down by");
+            return invalid("parameter property is missing; it names the dimension to break down by");
         };
         if property.starts_with("time") {
-            return invalid("property is one of visits or events: ask timeseries for time");
+            return invalid("property must be a visit or event property; use the timeseries endpoint for time");
         }
         self.property = property.to_owned();
         self.set("dimensions", json!([property]));
@@ -193,20 +194,20 @@ impl StatsV1 {
     }
 
     fn set_page(&mut self, limit: Option<&str>, page: Option<&str>) -> Result<(), QueryError> {
-        let number = |text: Option<&str>, usual: usize| match text {
-            None => Some(usual),
+        let number = |text: Option<&str>, default: usize| match text {
+            None => Some(default),
             Some(text) => text.parse().ok().filter(|number| *number > 0),
         };
-        let Some(limit) = number(limit, LIMIT_USUAL).filter(|limit| *limit <= LIMIT_MAX) else {
-            return invalid(format!("limit goes from 1 to {LIMIT_MAX}"));
+        let Some(limit) = number(limit, LIMIT_DEFAULT).filter(|limit| *limit <= LIMIT_MAX) else {
+            return invalid(format!("limit must be from 1 to {LIMIT_MAX}"));
         };
-        // One more: a row of the unknown may stand among them.
+        // Request one extra row, because the row for unknown values may be filtered out.
         let rows_max = QueryRequest::ROWS_MAX as usize;
         let Some((page, rows)) = number(page, 1)
             .and_then(|page| Some((page, page.checked_mul(limit)?.checked_add(1)?)))
             .filter(|(_, rows)| *rows <= rows_max)
         else {
-            return invalid(format!("page goes from 1 up to the row {}", rows_max - 1));
+            return invalid(format!("page must be at least 1 and must not go beyond row {}", rows_max - 1));
         };
         (self.page, self.limit) = (page, limit);
         self.set("pagination", json!({"limit": rows}));
@@ -214,12 +215,12 @@ impl StatsV1 {
     }
 
     fn totals(&self, row: Option<&Value>) -> Value {
-        let number = |path: String| row.and_then(|row| row.pointer(&path)).map(as_whole);
-        let metrics = self.metrics.iter().enumerate().map(|(at, metric)| {
+        let number = |path: String| row.and_then(|row| row.pointer(&path)).map(integer_if_whole);
+        let metrics = self.metrics.iter().enumerate().map(|(index, metric)| {
             let mut total = Map::new();
-            let value = number(format!("/metrics/{at}"));
+            let value = number(format!("/metrics/{index}"));
             total.insert("value".to_owned(), value.unwrap_or(Value::Null));
-            if let Some(change) = number(format!("/comparison/change/{at}")) {
+            if let Some(change) = number(format!("/comparison/change/{index}")) {
                 total.insert("change".to_owned(), change);
             }
             (metric.clone(), Value::Object(total))
@@ -227,7 +228,7 @@ impl StatsV1 {
         Value::Object(metrics.collect())
     }
 
-    /// A row for each label; rows of v2 are in the same order and leave empty buckets out.
+    /// Returns a row for each label. The v2 rows are in the same order but omit empty buckets.
     fn series(&self, labels: Option<&Value>, rows: &[Value]) -> Vec<Value> {
         let mut rows = rows.iter().peekable();
         let labels = labels.and_then(Value::as_array).into_iter().flatten();
@@ -240,19 +241,19 @@ impl StatsV1 {
         series.collect()
     }
 
-    fn values(&self, rows: &[Value]) -> Vec<Value> {
-        let leaves_unknown_out = WITHOUT_UNKNOWN.contains(&self.property.as_str());
+    fn breakdown(&self, rows: &[Value]) -> Vec<Value> {
+        let omits_unknown = PROPERTIES_OMITTING_UNKNOWN.contains(&self.property.as_str());
         let label = |row: &Value| {
             let label = row.pointer("/dimensions/0").and_then(Value::as_str);
             label.unwrap_or_default().to_owned()
         };
         let known = rows
             .iter()
-            .filter(|row| !leaves_unknown_out || label(row) != UNKNOWN_LABEL);
+            .filter(|row| !omits_unknown || label(row) != UNKNOWN_LABEL);
         let shown = known.skip((self.page - 1) * self.limit).take(self.limit);
         let values = shown.map(|row| {
             let mut value = self.metrics_of(Some(row));
-            for (name, text) in self.named(&label(row)) {
+            for (name, text) in self.label_fields(&label(row)) {
                 value.insert(name.to_owned(), json!(text));
             }
             Value::Object(value)
@@ -260,8 +261,8 @@ impl StatsV1 {
         values.collect()
     }
 
-    /// A value under the name of its property. Versions stand beside what they are versions of.
-    fn named<'a>(&'a self, label: &'a str) -> Vec<(&'a str, &'a str)> {
+    /// Returns the value keyed by its property name. A version is split into the product and its version number.
+    fn label_fields<'a>(&'a self, label: &'a str) -> Vec<(&'a str, &'a str)> {
         let prefixes = ["event:props:", "event:", "visit:"];
         let mut names = prefixes
             .iter()
@@ -280,9 +281,9 @@ impl StatsV1 {
     }
 
     fn metrics_of(&self, row: Option<&Value>) -> Map<String, Value> {
-        let metrics = self.metrics.iter().enumerate().map(|(at, metric)| {
+        let metrics = self.metrics.iter().enumerate().map(|(index, metric)| {
             let value = match row {
-                Some(row) => row.pointer(&format!("/metrics/{at}")).map(as_whole),
+                Some(row) => row.pointer(&format!("/metrics/{index}")).map(integer_if_whole),
                 None if is_count(metric) => Some(json!(0)),
                 None => None,
             };
@@ -292,7 +293,7 @@ impl StatsV1 {
     }
 }
 
-/// True for what is 0 where nothing happened; rates are unknown there.
+/// Returns true for metrics that are 0 in an empty bucket. The other metrics are null there.
 fn is_count(metric: &str) -> bool {
     matches!(
         metric,
@@ -300,8 +301,8 @@ fn is_count(metric: &str) -> bool {
     )
 }
 
-/// Numbers without a fraction are written without one.
-fn as_whole(number: &Value) -> Value {
+/// Converts a float without a fractional part to an integer.
+fn integer_if_whole(number: &Value) -> Value {
     match number.as_f64() {
         Some(value) if number.is_f64() && value.fract() == 0.0 && value.abs() < 1e15 => {
             json!(value as i64)
@@ -310,12 +311,12 @@ fn as_whole(number: &Value) -> Value {
     }
 }
 
-/// `visit:source==Google|Bing;event:page!=/blog/**` as v2 has it.
+/// Converts filters such as `visit:source==Google|Bing;event:page!=/blog/**` to the v2 format.
 fn parse_filters(text: &str) -> Result<Value, QueryError> {
     if text.starts_with('[') {
-        return serde_json::from_str(text).map_err(|error| not_understood("filters are", &error));
+        return serde_json::from_str(text).map_err(|error| parse_error("filters", &error));
     }
-    let conditions = split(text, ';').into_iter();
+    let conditions = split_unescaped(text, ';').into_iter();
     let conditions = conditions.filter(|condition| !condition.trim().is_empty());
     let filters = conditions.map(|condition| parse_condition(&condition));
     Ok(Value::Array(filters.collect::<Result<_, _>>()?))
@@ -330,11 +331,11 @@ fn parse_condition(text: &str) -> Result<Value, QueryError> {
     let Some((property, values, is_negated)) = found.min_by_key(|(property, ..)| property.len())
     else {
         return invalid(format!(
-            "filter {text:?} is not understood: visit:source==Google or visit:source!=Google"
+            "invalid filter {text:?}; expected a form such as visit:source==Google or visit:source!=Google"
         ));
     };
-    let (property, values) = (property.trim(), split(values, '|'));
-    // A goal is named, with the signs of its pattern.
+    let (property, values) = (property.trim(), split_unescaped(values, '|'));
+    // In a goal name, `*` is literal text.
     let has_wildcard = property != "event:goal" && values.iter().any(|value| value.contains('*'));
     let operator = match (has_wildcard, is_negated) {
         (false, false) => "is",
@@ -344,13 +345,13 @@ fn parse_condition(text: &str) -> Result<Value, QueryError> {
     };
     let values: Vec<String> = match has_wildcard {
         false => values,
-        true => values.iter().map(|value| pattern(value)).collect(),
+        true => values.iter().map(|value| wildcard_to_regex(value)).collect(),
     };
     Ok(json!([operator, property, values]))
 }
 
-/// Parts between separators that have no backslash before them.
-fn split(text: &str, separator: char) -> Vec<String> {
+/// Splits at each separator that is not escaped with a backslash.
+fn split_unescaped(text: &str, separator: char) -> Vec<String> {
     let mut parts = vec![String::new()];
     let mut characters = text.chars().peekable();
     while let Some(character) = characters.next() {
@@ -364,8 +365,8 @@ fn split(text: &str, separator: char) -> Vec<String> {
     parts
 }
 
-/// `*` stands for any run of signs, as in Plausible.
-fn pattern(value: &str) -> String {
+/// Converts a wildcard pattern to a regex. `*` matches any sequence of characters, as in Plausible.
+fn wildcard_to_regex(value: &str) -> String {
     let texts: Vec<String> = value.split('*').map(regex::escape).collect();
     format!("^{}$", texts.join(".*"))
 }

@@ -10,7 +10,7 @@ mod turns;
 use std::time::Duration;
 
 use ringtail_proto::{LogIndex, wire::peer};
-use ringtail_query::{Seen, Standing};
+use ringtail_query::{ReadPosition, ReplicaPosition};
 
 pub use local::LocalReplicas;
 pub(crate) use peers::PeerReplicas;
@@ -48,26 +48,26 @@ pub struct Reading {
 
 impl Reading {
     /// Where the replica stands.
-    pub fn standing(&self) -> Standing {
-        Standing {
+    pub fn standing(&self) -> ReplicaPosition {
+        ReplicaPosition {
             index: self.at.index,
-            stamp: self.at.leader_time,
+            leader_time: self.at.leader_time,
             is_fresh: self.is_fresh,
         }
     }
 }
 
 /// What was seen, for another node.
-pub(crate) fn to_wire(seen: Seen) -> peer::Seen {
+pub(crate) fn to_wire(seen: ReadPosition) -> peer::Seen {
     peer::Seen {
         index: seen.index.0,
         complete: seen.complete.0,
     }
 }
 
-pub(crate) fn from_wire(seen: Option<peer::Seen>) -> Seen {
+pub(crate) fn from_wire(seen: Option<peer::Seen>) -> ReadPosition {
     let seen = seen.unwrap_or_default();
-    Seen {
+    ReadPosition {
         index: LogIndex(seen.index),
         complete: LogIndex(seen.complete),
     }

@@ -9,7 +9,7 @@ use ringtail_membership::NodeLifecycle;
 use ringtail_metadata::{Metadata, Scope, Site, SiteGenerationSet};
 use ringtail_partition::PartitionError;
 use ringtail_proto::{ErrorKind, Generation, SiteGeneration, SiteId, UnixMillis};
-use ringtail_query::{QueryError, QueryRequest, Replica, Seen, Session, SiteInfo};
+use ringtail_query::{QueryError, QueryRequest, ReplicaView, ReadPosition, ConsistencyToken, SiteInfo};
 use ringtail_runtime::Clock;
 use serde_json::{Value, json};
 use tokio::{
@@ -28,7 +28,7 @@ use crate::{
 /// How long a report may take, wherever it is made.
 const REPORT_WAIT_MAX: Duration = Duration::from_secs(30);
 /// Memory for decoded pages.
-const CACHE_BYTES_MAX: u64 = ringtail_query::Reports::CACHE_BYTES_MAX;
+const CACHE_BYTES_MAX: u64 = ringtail_query::ReportEngine::CACHE_BYTES_MAX;
 
 /// Answers reports.
 #[derive(Clone)]
@@ -41,7 +41,7 @@ pub struct Reports {
     pub local: LocalReplicas,
     forwards: Forwards,
     clock: Arc<dyn Clock>,
-    engine: Arc<ringtail_query::Reports>,
+    engine: Arc<ringtail_query::ReportEngine>,
 }
 
 /// A question whose asker may ask it.
@@ -50,7 +50,7 @@ pub(crate) struct Question {
     pub(crate) request: QueryRequest,
     pub(crate) site: SiteInfo,
     /// The answer includes at least this.
-    pub(crate) seen: Seen,
+    pub(crate) seen: ReadPosition,
     /// Decides which day is today.
     pub(crate) now: UnixMillis,
 }
@@ -64,14 +64,14 @@ pub(crate) struct Terms {
 
 /// On which terms replicas are asked, one after the other. Whoever has merged late events already is asked before anybody
 /// does so for the sake of one reader; who has seen nothing needs nothing merged.
-fn terms_for(seen: Seen) -> Vec<Terms> {
+fn terms_for(seen: ReadPosition) -> Vec<Terms> {
     let terms = |freshness, merging| Terms { freshness, merging };
     let mut all = vec![
         terms(Freshness::InTouch, Merging::Never),
         terms(Freshness::InTouch, Merging::IfNeeded),
         terms(Freshness::Any, Merging::IfNeeded),
     ];
-    if seen == Seen::default() {
+    if seen == ReadPosition::default() {
         all.remove(1);
     }
     all
@@ -93,7 +93,7 @@ impl Reports {
             local,
             forwards: Forwards::new(peers),
             clock,
-            engine: Arc::new(ringtail_query::Reports::new(CACHE_BYTES_MAX)),
+            engine: Arc::new(ringtail_query::ReportEngine::new(CACHE_BYTES_MAX)),
         }
     }
 
@@ -131,7 +131,7 @@ impl Reports {
         };
         let session = request.session.as_deref();
         let session = session
-            .map(|token| Session::parse(token, site.id))
+            .map(|token| ConsistencyToken::parse(token, site.id))
             .transpose()?;
         let clock = self.clock.now();
         let switches = session.map_or(0, |session| session.switches);
@@ -139,7 +139,7 @@ impl Reports {
         let question = Question {
             request,
             site,
-            seen: session.map(|session| session.seen).unwrap_or_default(),
+            seen: session.map(|session| session.position).unwrap_or_default(),
             now: session.map_or(clock, |session| session.now(clock)),
         };
         let deadline = Instant::now() + REPORT_WAIT_MAX;
@@ -254,7 +254,7 @@ impl Reports {
         let question = Question {
             request: QueryRequest::parse(request.to_string().as_bytes())?,
             site: self.site_info(site, Some(generation), 0).await?,
-            seen: Seen::default(),
+            seen: ReadPosition::default(),
             now: self.clock.now(),
         };
         let terms = Terms {
@@ -300,10 +300,10 @@ impl Reports {
         let asker = Arc::new(());
         let waiting = Arc::downgrade(&asker);
         let report = spawn_blocking(move || {
-            let replica = Replica {
+            let replica = ReplicaView {
                 source: &reading.at.view,
                 rows: &reading.at.reader,
-                standing: reading.standing(),
+                position: reading.standing(),
             };
             let Question {
                 request, site, now, ..

@@ -51,7 +51,7 @@ pub(super) async fn report_v1(
     let report = reports.query(&caller, asked.query().into());
     let report = while_waited_for(&request, report).await?;
     let report: Value = serde_json::from_slice(&report).map_err(ApiError::internal)?;
-    Ok(HttpResponse::Ok().json(asked.answer(&report)))
+    Ok(HttpResponse::Ok().json(asked.convert_response(&report)))
 }
 
 pub(super) async fn report(

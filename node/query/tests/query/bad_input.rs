@@ -1,44 +1,44 @@
-//! Questions that are refused, each with its reason; none panics.
+//! Invalid queries are rejected with a reason and never cause a panic.
 
 use proptest::prelude::*;
 use ringtail_query::QueryRequest;
 use serde_json::{Value, json};
 
-use crate::site::{Site, hit};
+use crate::site::{TestSite, hit};
 
-fn site() -> Site {
-    let mut site = Site::new("UTC");
+fn site() -> TestSite {
+    let mut site = TestSite::new("UTC");
     site.send(&[hit("2026-11-21T12:00:00Z", 1, "/")]);
     site
 }
 
-/// A good question with some keys replaced is refused for a reason that holds these words.
-fn check(changes: Value, expect: &str) {
-    let mut question =
+/// Replaces keys of a valid query and asserts that it is rejected with a message containing `expected`.
+fn check(changes: Value, expected: &str) {
+    let mut query =
         json!({"site_id": "example.com", "date_range": "day", "metrics": ["visitors"]});
     for (key, value) in changes.as_object().unwrap() {
-        question[key] = value.clone();
+        query[key] = value.clone();
     }
-    let refusal = site().refusal(question);
-    assert!(refusal.contains(expect), "{changes}: {refusal}");
+    let rejection = site().rejection(query);
+    assert!(rejection.contains(expected), "{changes}: {rejection}");
 }
 
 #[test]
-fn unknown_words_are_named() {
+fn errors_name_the_unknown_key_or_value() {
     check(json!({"metric": ["visitors"]}), "unknown field `metric`");
     check(
         json!({"include": {"everything": true}}),
         "unknown field `everything`",
     );
-    check(json!({"metrics": []}), "metrics is empty");
+    check(json!({"metrics": []}), "metrics must not be empty");
     check(json!({"metrics": ["vistors"]}), "\"vistors\"");
-    check(json!({"metrics": ["visitors", "visitors"]}), "named twice");
+    check(json!({"metrics": ["visitors", "visitors"]}), "listed twice");
     check(json!({"metrics": "visitors"}), "expected a sequence");
     check(
         json!({"dimensions": ["visit:shoe_size"]}),
         "visit:shoe_size",
     );
-    check(json!({"dimensions": ["event:props:"]}), "needs a name");
+    check(json!({"dimensions": ["event:props:"]}), "requires a name");
     check(
         json!({"order_by": [["events", "desc"]]}),
         "order_by \"events\"",
@@ -51,15 +51,15 @@ fn unknown_words_are_named() {
 }
 
 #[test]
-fn ranges_that_cannot_be_are_refused() {
+fn invalid_ranges_are_rejected() {
     check(
         json!({"date_range": "yesterday"}),
-        "\"yesterday\" is not known",
+        "unknown date_range \"yesterday\"",
     );
     for range in ["0d", "5001d", "101mo", "99999999999d", "d", "7w", "-7d"] {
-        check(json!({"date_range": range}), "is not known");
+        check(json!({"date_range": range}), "unknown date_range");
     }
-    check(json!({"date_range": 7}), "date_range is a name");
+    check(json!({"date_range": 7}), "date_range must be a name");
     check(json!({"date_range": ["2026-11-21"]}), "two dates");
     check(
         json!({"date_range": ["2026-11-21", "2026-11-20"]}),
@@ -89,7 +89,7 @@ fn ranges_that_cannot_be_are_refused() {
 }
 
 #[test]
-fn what_does_not_go_together_is_refused_as_plausible_does() {
+fn incompatible_combinations_are_rejected_as_in_plausible() {
     for metric in [
         "bounce_rate",
         "views_per_visit",
@@ -103,113 +103,113 @@ fn what_does_not_go_together_is_refused_as_plausible_does() {
     }
     check(
         json!({"metrics": ["scroll_depth"]}),
-        "needs dimension event:page",
+        "requires dimension event:page",
     );
     check(
         json!({"metrics": ["time_on_page"], "dimensions": ["visit:source"]}),
-        "needs dimension event:page",
+        "requires dimension event:page",
     );
     check(
         json!({"metrics": ["conversion_rate"]}),
-        "needs dimension event:goal",
+        "requires dimension event:goal",
     );
-    check(json!({"metrics": ["percentage"]}), "needs a dimension");
+    check(json!({"metrics": ["percentage"]}), "requires a dimension");
     check(
         json!({"dimensions": ["time:day", "time:hour"]}),
-        "only one dimension of time",
+        "only one time dimension",
     );
     check(
         json!({"include": {"compare": "previous_period"}, "date_range": "all"}),
-        "does not go with",
+        "cannot be used with",
     );
 }
 
 #[test]
-fn filters_that_are_none_are_refused() {
-    let refused = |filter: Value, expect: &str| check(json!({"filters": [filter]}), expect);
-    refused(json!("DE"), "is not [operator, dimension, [values]]");
-    refused(json!([]), "is not [operator, dimension, [values]]");
-    refused(json!(["is"]), "is not [\"is\", dimension, [values]]");
-    refused(
+fn malformed_filters_are_rejected() {
+    let assert_rejected = |filter: Value, expected: &str| check(json!({"filters": [filter]}), expected);
+    assert_rejected(json!("DE"), "must have the form [operator, dimension, [values]]");
+    assert_rejected(json!([]), "must have the form [operator, dimension, [values]]");
+    assert_rejected(json!(["is"]), "must have the form [\"is\", dimension, [values]]");
+    assert_rejected(
         json!(["equals", "visit:country", ["DE"]]),
-        "\"equals\" is not known",
+        "unknown filter operator \"equals\"",
     );
-    refused(
+    assert_rejected(
         json!(["is", "visit:country", "DE"]),
-        "is not [\"is\", dimension, [values]]",
+        "must have the form [\"is\", dimension, [values]]",
     );
-    refused(json!(["is", "visit:country", []]), "1 to 5000 values");
-    refused(
+    assert_rejected(json!(["is", "visit:country", []]), "1 to 5000 values");
+    assert_rejected(
         json!(["is", "visit:country", [{"code": "DE"}]]),
-        "is not a text",
+        "is not a string",
     );
-    refused(json!(["is", "visit:shoe_size", ["44"]]), "visit:shoe_size");
-    refused(json!(["is", "time:day", ["2026-11-21"]]), "is a date_range");
-    refused(
+    assert_rejected(json!(["is", "visit:shoe_size", ["44"]]), "visit:shoe_size");
+    assert_rejected(json!(["is", "time:day", ["2026-11-21"]]), "use date_range instead");
+    assert_rejected(
         json!(["is", "visit:country", ["DE"], {"case": false}]),
         "case_sensitive",
     );
-    refused(json!(["and", []]), "needs a list of filters");
-    refused(
+    assert_rejected(json!(["and", []]), "requires a list of filters");
+    assert_rejected(
         json!(["not", ["is", "visit:country", ["DE"]], 1]),
-        "needs one filter",
+        "requires exactly one filter",
     );
-    refused(
+    assert_rejected(
         json!(["has_done", ["is", "visit:country", ["DE"]]]),
-        "needs a filter on events",
+        "requires a filter on events",
     );
-    refused(json!(["is", "segment", [7]]), "\"segment\"");
+    assert_rejected(json!(["is", "segment", [7]]), "\"segment\"");
 }
 
 #[test]
 fn filters_have_limits() {
     let leaf = || json!(["is", "visit:country", ["DE"]]);
-    let refused = |filter: Value, expect: &str| check(json!({"filters": [filter]}), expect);
+    let assert_rejected = |filter: Value, expected: &str| check(json!({"filters": [filter]}), expected);
     let deep = (0..30).fold(leaf(), |inner, _| json!(["not", inner]));
-    refused(deep, "nested more than 16 deep");
-    refused(json!(["or", vec![leaf(); 1_000]]), "more than 200 filters");
+    assert_rejected(deep, "nested more than 16 levels deep");
+    assert_rejected(json!(["or", vec![leaf(); 1_000]]), "more than 200 filters");
     let many: Vec<String> = (0..10_000).map(|n| n.to_string()).collect();
-    refused(json!(["is", "event:page", many]), "1 to 5000 values");
-    refused(
+    assert_rejected(json!(["is", "event:page", many]), "1 to 5000 values");
+    assert_rejected(
         json!(["matches", "event:page", ["(".repeat(10)]]),
-        "a pattern of the filters is refused",
+        "invalid pattern in a filter",
     );
-    refused(
+    assert_rejected(
         json!(["matches", "event:page", ["(a{1000}){1000}"]]),
-        "a pattern of the filters is refused",
+        "invalid pattern in a filter",
     );
-    refused(
+    assert_rejected(
         json!(["matches", "event:page", vec!["a"; 101]]),
         "more than 100 patterns",
     );
 }
 
 #[test]
-fn patterns_take_no_longer_than_their_text() {
+fn patterns_match_in_linear_time() {
     let mut site = site();
     site.send(&[hit("2026-11-21T12:01:00Z", 2, &"a".repeat(2_000))]);
-    let question = json!({
+    let query = json!({
         "site_id": "example.com", "date_range": "day", "metrics": ["visitors"],
         "filters": [["matches", "event:page", ["^(a+)+b$", "^(a|a)*b$"]]],
     });
-    assert_eq!(site.table(question), ": 0\n");
+    assert_eq!(site.table(query), ": 0\n");
 }
 
 #[test]
-fn what_is_not_built_says_so() {
-    check(json!({"metrics": ["exit_rate"]}), "not built yet");
+fn unsupported_metric_is_reported() {
+    check(json!({"metrics": ["exit_rate"]}), "not supported yet");
 }
 
 #[test]
-fn pages_of_listings_have_limits() {
+fn pagination_has_limits() {
     for pagination in [json!({"limit": 0}), json!({"limit": 10_001})] {
         check(json!({"pagination": pagination}), "from 1 to 10000");
     }
-    check(json!({"pagination": {"offset": -1}}), "not understood");
+    check(json!({"pagination": {"offset": -1}}), "invalid query");
 }
 
 #[test]
-fn bodies_that_are_no_questions_are_refused() {
+fn malformed_bodies_are_rejected() {
     let deep = "[".repeat(60_000);
     let bodies: [&[u8]; 6] = [
         b"",
@@ -222,20 +222,20 @@ fn bodies_that_are_no_questions_are_refused() {
     for body in bodies {
         let error = QueryRequest::parse(body).unwrap_err();
         assert!(
-            error.to_string().starts_with("the query is not understood"),
+            error.to_string().starts_with("invalid query"),
             "{error}"
         );
     }
 }
 
 #[test]
-fn filters_a_thousand_deep_are_told_the_limit() {
+fn very_deep_filters_report_the_depth_limit() {
     let filters = "[\"not\",".repeat(1_000);
-    let question = r#"{"site_id": "example.com", "metrics": ["visitors"], "filters": ["#;
-    let error = QueryRequest::parse(format!("{question}{filters}").as_bytes()).unwrap_err();
+    let query = r#"{"site_id": "example.com", "metrics": ["visitors"], "filters": ["#;
+    let error = QueryRequest::parse(format!("{query}{filters}").as_bytes()).unwrap_err();
     assert_eq!(
         error.to_string(),
-        "the query is not understood: filters are nested more than 16 deep"
+        "invalid query: filters are nested more than 16 levels deep"
     );
 }
 
@@ -269,15 +269,15 @@ fn any_json() -> impl Strategy<Value = Value> {
 
 proptest! {
     #[test]
-    fn no_question_panics(keys in prop::collection::vec((0_usize..9, any_json()), 0..4)) {
+    fn no_query_panics(keys in prop::collection::vec((0_usize..9, any_json()), 0..4)) {
         let names = [
             "site_id", "metrics", "date_range", "date", "dimensions", "order_by", "include", "pagination", "filters",
         ];
-        let mut question = json!({"site_id": "example.com", "date_range": "day", "metrics": ["visitors"]});
+        let mut query = json!({"site_id": "example.com", "date_range": "day", "metrics": ["visitors"]});
         for (key, value) in keys {
-            question[names[key]] = value;
+            query[names[key]] = value;
         }
-        if let Err(error) = site().try_ask(&question) {
+        if let Err(error) = site().try_query(&query) {
             prop_assert_eq!(error.kind().http_status(), 400);
         }
     }

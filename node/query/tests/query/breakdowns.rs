@@ -1,11 +1,11 @@
-//! Numbers by value.
+//! Breakdowns by dimension value.
 
 use serde_json::json;
 
-use crate::site::{Site, hit, rows};
+use crate::site::{TestSite, hit, rows};
 
-fn busy_site() -> Site {
-    let mut site = Site::new("UTC");
+fn busy_site() -> TestSite {
+    let mut site = TestSite::new("UTC");
     site.send(&[
         hit("2026-11-21T10:00:00Z", 1, "/").from("Google").at("DE"),
         hit("2026-11-21T10:01:00Z", 1, "/docs/a")
@@ -24,7 +24,7 @@ fn busy_site() -> Site {
     site
 }
 
-fn by(dimension: &str, metrics: &[&str]) -> serde_json::Value {
+fn breakdown_query(dimension: &str, metrics: &[&str]) -> serde_json::Value {
     json!({
         "site_id": "example.com", "date_range": "day", "metrics": metrics, "dimensions": [dimension],
     })
@@ -32,17 +32,17 @@ fn by(dimension: &str, metrics: &[&str]) -> serde_json::Value {
 
 #[test]
 fn every_metric_of_the_whole_site() {
-    let question = json!({
+    let query = json!({
         "site_id": "example.com", "date_range": "day",
         "metrics": ["visitors", "visits", "pageviews", "events", "views_per_visit", "bounce_rate",
                     "visit_duration", "engaged_visits", "total_revenue"],
     });
-    // Bounces are those of 2 and 4; visits lasted 90, 0, 60 and 0 s; 1 is engaged, 3 and 4 met goals.
-    assert_eq!(busy_site().table(question), ": 4 4 5 6 1.25 50 38 3 null\n");
+    // Visitors 2 and 4 bounce. The visits last 90, 0, 60 and 0 s. Visitor 1 is engaged, and 3 and 4 meet goals.
+    assert_eq!(busy_site().table(query), ": 4 4 5 6 1.25 50 38 3 null\n");
 }
 
 #[test]
-fn pages_with_all_that_pages_have() {
+fn page_breakdown_has_all_page_metrics() {
     let metrics = [
         "visitors",
         "visits",
@@ -52,7 +52,7 @@ fn pages_with_all_that_pages_have() {
         "time_on_page",
     ];
     assert_eq!(
-        busy_site().table(by("event:page", &metrics)),
+        busy_site().table(breakdown_query("event:page", &metrics)),
         "/: 2 2 2 50 null null\n/docs/a: 2 2 2 0 80 42\n/docs/b: 1 1 1 100 null null\n"
     );
 }
@@ -61,13 +61,13 @@ fn pages_with_all_that_pages_have() {
 fn ties_are_ordered_by_value() {
     let site = busy_site();
     assert_eq!(
-        site.table(by("visit:source", &["visitors"])),
+        site.table(breakdown_query("visit:source", &["visitors"])),
         "Bing: 2\nDirect / None: 1\nGoogle: 1\n"
     );
-    let mut upward = by("visit:source", &["visitors"]);
-    upward["order_by"] = json!([["visitors", "asc"]]);
-    assert_eq!(site.table(upward), "Direct / None: 1\nGoogle: 1\nBing: 2\n");
-    let mut by_name = by("visit:source", &["visitors"]);
+    let mut ascending = breakdown_query("visit:source", &["visitors"]);
+    ascending["order_by"] = json!([["visitors", "asc"]]);
+    assert_eq!(site.table(ascending), "Direct / None: 1\nGoogle: 1\nBing: 2\n");
+    let mut by_name = breakdown_query("visit:source", &["visitors"]);
     by_name["order_by"] = json!([["visit:source", "desc"]]);
     assert_eq!(
         site.table(by_name),
@@ -79,21 +79,21 @@ fn ties_are_ordered_by_value() {
 fn countries_have_codes_and_names() {
     let site = busy_site();
     assert_eq!(
-        site.table(by("visit:country", &["visitors", "percentage"])),
+        site.table(breakdown_query("visit:country", &["visitors", "percentage"])),
         "DE: 2 50.0\n(not set): 1 25.0\nUS: 1 25.0\n"
     );
     assert_eq!(
-        site.table(by("visit:country_name", &["visitors"])),
+        site.table(breakdown_query("visit:country_name", &["visitors"])),
         "Germany: 2\n(not set): 1\nUnited States: 1\n"
     );
 }
 
 #[test]
-fn goals_have_conversions_and_say_since_when() {
-    let answer = busy_site().ask(by("event:goal", &["visitors", "events", "conversion_rate"]));
-    assert_eq!(rows(&answer), "Docs: 3 3 75.0\nSign up: 1 1 25.0\n");
+fn goals_report_conversions_and_creation_time() {
+    let response = busy_site().query(breakdown_query("event:goal", &["visitors", "events", "conversion_rate"]));
+    assert_eq!(rows(&response), "Docs: 3 3 75.0\nSign up: 1 1 25.0\n");
     assert_eq!(
-        answer["meta"]["goals"],
+        response["meta"]["goals"],
         json!([
             {"name": "Sign up", "since": "2020-01-01T00:00:00+00:00"},
             {"name": "Docs", "since": "2020-01-01T00:00:00+00:00"},
@@ -102,37 +102,37 @@ fn goals_have_conversions_and_say_since_when() {
 }
 
 #[test]
-fn events_and_properties_have_values_of_their_own() {
+fn breakdowns_by_event_and_property() {
     let site = busy_site();
     assert_eq!(
-        site.table(by("event:name", &["events", "visitors"])),
+        site.table(breakdown_query("event:name", &["events", "visitors"])),
         "pageview: 5 4\nsignup: 1 1\n"
     );
     assert_eq!(
-        site.table(by("event:props:plan", &["events"])),
+        site.table(breakdown_query("event:props:plan", &["events"])),
         "(none): 5\nteam: 1\n"
     );
     assert_eq!(
-        site.table(by("event:hostname", &["events"])),
+        site.table(breakdown_query("event:hostname", &["events"])),
         "example.com: 6\n"
     );
     assert_eq!(
-        site.table(by("visit:entry_page", &["visits", "views_per_visit"])),
+        site.table(breakdown_query("visit:entry_page", &["visits", "views_per_visit"])),
         "/: 2 1.5\n/docs/a: 1 1.0\n/docs/b: 1 1.0\n"
     );
     assert_eq!(
-        site.table(by("visit:exit_page", &["visits"])),
+        site.table(breakdown_query("visit:exit_page", &["visits"])),
         "/docs/a: 2\n/: 1\n/docs/b: 1\n"
     );
 }
 
 #[test]
-fn every_dimension_is_answered() {
+fn every_dimension_returns_rows() {
     let mut site = busy_site();
-    for settled in [false, true] {
-        if settled {
+    for is_stored in [false, true] {
+        if is_stored {
             site.send(&[hit("2026-11-24T00:00:00Z", 9, "/")]);
-            site.settle();
+            site.checkpoint_and_roll_up();
             site.at("2026-11-21T12:00:00Z");
         }
         for name in [
@@ -165,44 +165,44 @@ fn every_dimension_is_answered() {
             "visit:screen",
             "visit:language",
         ] {
-            let answer = site.ask(by(name, &["visitors", "events"]));
-            assert!(!answer["results"].as_array().unwrap().is_empty(), "{name}");
+            let response = site.query(breakdown_query(name, &["visitors", "events"]));
+            assert!(!response["results"].as_array().unwrap().is_empty(), "{name}");
         }
     }
 }
 
 #[test]
-fn pages_of_a_listing_fit_together() {
-    let mut site = Site::new("UTC");
+fn paginated_results_add_up_to_the_full_list() {
+    let mut site = TestSite::new("UTC");
     let hits: Vec<_> = (0..25)
         .map(|n| hit("2026-11-21T10:00:00Z", n, &format!("/{n:02}")))
         .collect();
     site.send(&hits);
     let mut listed = String::new();
     for offset in [0, 10, 20, 30] {
-        let mut question = by("event:page", &["visitors"]);
-        question["pagination"] = json!({"limit": 10, "offset": offset});
-        question["include"] = json!({"total_rows": true});
-        let answer = site.ask(question);
-        assert_eq!(answer["meta"]["total_rows"], 25);
-        listed += &rows(&answer);
+        let mut query = breakdown_query("event:page", &["visitors"]);
+        query["pagination"] = json!({"limit": 10, "offset": offset});
+        query["include"] = json!({"total_rows": true});
+        let response = site.query(query);
+        assert_eq!(response["meta"]["total_rows"], 25);
+        listed += &rows(&response);
     }
-    assert_eq!(listed, site.table(by("event:page", &["visitors"])));
+    assert_eq!(listed, site.table(breakdown_query("event:page", &["visitors"])));
 }
 
 #[test]
-fn several_currencies_stay_apart() {
-    let mut site = Site::new("UTC");
+fn currencies_are_reported_separately() {
+    let mut site = TestSite::new("UTC");
     site.send(&[
         hit("2026-11-21T10:00:00Z", 1, "/")
             .named("signup")
-            .worth("EUR", 12_500_000),
+            .with_revenue("EUR", 12_500_000),
         hit("2026-11-21T10:01:00Z", 1, "/")
             .named("signup")
-            .worth("EUR", 7_500_000),
+            .with_revenue("EUR", 7_500_000),
     ]);
-    let question = by("event:goal", &["total_revenue", "average_revenue"]);
-    let one = site.ask(question.clone());
+    let query = breakdown_query("event:goal", &["total_revenue", "average_revenue"]);
+    let one = site.query(query.clone());
     assert_eq!(
         one["results"][0]["metrics"],
         json!([
@@ -212,8 +212,8 @@ fn several_currencies_stay_apart() {
     );
     site.send(&[hit("2026-11-21T10:02:00Z", 2, "/")
         .named("signup")
-        .worth("USD", 1_000_000)]);
-    let two = site.ask(question);
+        .with_revenue("USD", 1_000_000)]);
+    let two = site.query(query);
     let total = &two["results"][0]["metrics"][0];
     assert_eq!(total[0]["currency"], "EUR");
     assert_eq!(
@@ -228,41 +228,41 @@ fn several_currencies_stay_apart() {
     assert!(two["meta"]["notes"].to_string().contains("never converted"));
 }
 
-/// A visitor, the minute, and the amount if there was one.
+/// The visitor, the minute and an optional amount.
 type Sale = (u64, u32, Option<(&'static str, i64)>);
 
 /// Checks the averages by currency.
-fn check_average(sales: &[Sale], expect: &[&str]) {
-    let mut site = Site::new("UTC");
+fn check_average(sales: &[Sale], expected: &[&str]) {
+    let mut site = TestSite::new("UTC");
     let hits: Vec<_> = sales
         .iter()
         .map(|(visitor, minute, amount)| {
             let sale = hit(&format!("2026-11-21T10:{minute:02}:00Z"), *visitor, "/");
             match *amount {
-                Some((currency, units)) => sale.worth(currency, units * 1_000_000),
+                Some((currency, units)) => sale.with_revenue(currency, units * 1_000_000),
                 None => sale,
             }
             .named("signup")
         })
         .collect();
     site.send(&hits);
-    for settled in [false, true] {
-        if settled {
+    for is_stored in [false, true] {
+        if is_stored {
             site.send(&[hit("2026-11-24T00:00:00Z", 99, "/")]);
-            site.settle();
+            site.checkpoint_and_roll_up();
         }
-        let answer = site.ask(json!({
+        let response = site.query(json!({
             "site_id": "example.com", "date_range": ["2026-11-21", "2026-11-21"], "dimensions": ["event:goal"],
             "metrics": ["average_revenue"],
         }));
-        let average = &answer["results"][0]["metrics"][0];
+        let average = &response["results"][0]["metrics"][0];
         let several = average.as_array().cloned();
         let found: Vec<String> = several
             .unwrap_or_else(|| vec![average.clone()])
             .iter()
             .map(|money| money["long"].as_str().unwrap_or("-").to_owned())
             .collect();
-        assert_eq!(found, expect, "{sales:?}, settled: {settled}");
+        assert_eq!(found, expected, "{sales:?}, stored: {is_stored}");
     }
 }
 
@@ -292,40 +292,40 @@ fn an_average_is_over_the_events_that_have_an_amount() {
 }
 
 #[test]
-fn history_from_before_money_was_counted_keeps_its_average() {
-    let mut site = Site::new("UTC");
-    let sale = |time, amount| hit(time, 1, "/").named("signup").worth("EUR", amount);
+fn data_without_sale_counts_keeps_its_average() {
+    let mut site = TestSite::new("UTC");
+    let sale = |time, amount| hit(time, 1, "/").named("signup").with_revenue("EUR", amount);
     site.send(&[
-        sale("2026-11-21T10:00:00Z", 10_000_000).of_older_ring(),
-        sale("2026-11-21T10:01:00Z", 20_000_000).of_older_ring(),
+        sale("2026-11-21T10:00:00Z", 10_000_000).from_older_ring(),
+        sale("2026-11-21T10:01:00Z", 20_000_000).from_older_ring(),
     ]);
-    let question = by("event:goal", &["total_revenue", "average_revenue"]);
-    let longs = |site: &Site| {
-        let metrics = site.ask(question.clone())["results"][0]["metrics"].clone();
-        [0, 1].map(|at| metrics[at]["long"].as_str().unwrap().to_owned())
+    let query = breakdown_query("event:goal", &["total_revenue", "average_revenue"]);
+    let formatted_amounts = |site: &TestSite| {
+        let metrics = site.query(query.clone())["results"][0]["metrics"].clone();
+        [0, 1].map(|index| metrics[index]["long"].as_str().unwrap().to_owned())
     };
-    assert_eq!(longs(&site), ["€30.00", "€15.00"]);
-    // From then on only what is counted makes the average.
+    assert_eq!(formatted_amounts(&site), ["€30.00", "€15.00"]);
+    // Once there are counted sales, only they contribute to the average.
     site.send(&[sale("2026-11-21T10:02:00Z", 50_000_000)]);
-    assert_eq!(longs(&site), ["€80.00", "€50.00"]);
+    assert_eq!(formatted_amounts(&site), ["€80.00", "€50.00"]);
 }
 
 #[test]
-fn estimates_say_how_far_they_may_be_off() {
-    let mut site = Site::new("UTC");
-    // Of events that are not kept one by one.
+fn estimates_report_their_error() {
+    let mut site = TestSite::new("UTC");
+    // These events are not stored individually.
     let few: Vec<_> = (0..200)
-        .map(|n| hit("2026-11-21T10:00:00Z", n, "/").of_older_ring())
+        .map(|n| hit("2026-11-21T10:00:00Z", n, "/").from_older_ring())
         .collect();
     site.send(&few);
-    let exact = site.ask(by("event:page", &["visitors", "events"]));
+    let exact = site.query(breakdown_query("event:page", &["visitors", "events"]));
     assert_eq!(exact["meta"]["is_exact"], true);
     assert_eq!(exact["meta"]["approximate"], json!([]));
     let more: Vec<_> = (200..400)
-        .map(|n| hit("2026-11-21T10:00:00Z", n, "/").of_older_ring())
+        .map(|n| hit("2026-11-21T10:00:00Z", n, "/").from_older_ring())
         .collect();
     site.send(&more);
-    let estimated = site.ask(by("event:page", &["visitors", "events"]));
+    let estimated = site.query(breakdown_query("event:page", &["visitors", "events"]));
     assert_eq!(estimated["meta"]["is_exact"], false);
     assert_eq!(
         estimated["meta"]["approximate"],
@@ -335,61 +335,61 @@ fn estimates_say_how_far_they_may_be_off() {
 }
 
 #[test]
-fn visitors_of_a_large_range_are_exact_when_asked_or_when_visits_are_read_anyway() {
-    let mut site = Site::new("UTC");
+fn large_range_is_exact_on_request_or_when_visits_are_scanned() {
+    let mut site = TestSite::new("UTC");
     site.reports.exact_events_max = 399;
     let hits: Vec<_> = (0..400)
         .map(|n| hit("2026-11-21T10:00:00Z", n, "/"))
         .collect();
     site.send(&hits);
-    let mut asked = by("event:page", &["visitors"]);
-    assert_eq!(site.ask(asked.clone())["meta"]["is_exact"], false);
-    asked["include"] = json!({"exact": true});
-    for question in [asked, by("event:page", &["visitors", "time_on_page"])] {
-        let answer = site.ask(question);
-        assert_eq!(answer["meta"]["is_exact"], true);
-        assert_eq!(answer["results"][0]["metrics"][0], 400);
+    let mut request_body = breakdown_query("event:page", &["visitors"]);
+    assert_eq!(site.query(request_body.clone())["meta"]["is_exact"], false);
+    request_body["include"] = json!({"exact": true});
+    for query in [request_body, breakdown_query("event:page", &["visitors", "time_on_page"])] {
+        let response = site.query(query);
+        assert_eq!(response["meta"]["is_exact"], true);
+        assert_eq!(response["results"][0]["metrics"][0], 400);
     }
 }
 
 #[test]
-fn visitors_of_a_small_site_are_exact_by_any_value() {
-    let mut site = Site::new("UTC");
+fn small_site_has_exact_visitors_in_every_breakdown() {
+    let mut site = TestSite::new("UTC");
     let hits: Vec<_> = (0..3_000)
         .map(|n| hit("2026-11-21T10:00:00Z", n, "/").at("DE"))
         .collect();
     site.send(&hits);
-    for settled in [false, true] {
-        if settled {
+    for is_stored in [false, true] {
+        if is_stored {
             site.send(&[hit("2026-11-24T00:00:00Z", 9, "/")]);
-            site.settle();
+            site.checkpoint_and_roll_up();
             site.at("2026-11-21T12:00:00Z");
         }
         for dimension in ["visit:country", "event:page", "visit:browser"] {
-            let answer = site.ask(by(dimension, &["visitors"]));
-            assert_eq!(answer["results"][0]["metrics"], json!([3_000]));
-            assert_eq!(answer["meta"]["is_exact"], true);
+            let response = site.query(breakdown_query(dimension, &["visitors"]));
+            assert_eq!(response["results"][0]["metrics"], json!([3_000]));
+            assert_eq!(response["meta"]["is_exact"], true);
         }
     }
 }
 
 #[test]
-fn an_estimate_is_never_more_than_what_is_known_exactly() {
-    let mut site = Site::new("UTC");
+fn estimate_never_exceeds_exact_counts() {
+    let mut site = TestSite::new("UTC");
     let mut sent = 0;
     for count in [260, 400, 600, 930, 1_500, 3_000] {
         let hits: Vec<_> = (sent..count)
-            .map(|n| hit("2026-11-21T10:00:00Z", n, "/").at("DE").of_older_ring())
+            .map(|n| hit("2026-11-21T10:00:00Z", n, "/").at("DE").from_older_ring())
             .collect();
         sent = count;
         site.send(&hits);
         let counts = |dimensions: serde_json::Value| {
-            let answer = site.ask(json!({
+            let response = site.query(json!({
                 "site_id": "example.com", "date_range": "day", "metrics": ["visitors", "visits"],
                 "dimensions": dimensions,
             }));
-            let metrics = &answer["results"][0]["metrics"];
-            [0, 1].map(|at| metrics[at].as_u64().unwrap())
+            let metrics = &response["results"][0]["metrics"];
+            [0, 1].map(|index| metrics[index].as_u64().unwrap())
         };
         let [total, visits] = counts(json!([]));
         assert_eq!(visits, count);
@@ -405,20 +405,20 @@ fn an_estimate_is_never_more_than_what_is_known_exactly() {
 }
 
 #[test]
-fn values_beyond_the_cap_are_a_row_that_comes_last() {
-    let mut site = Site::new("UTC");
+fn remainder_row_comes_last() {
+    let mut site = TestSite::new("UTC");
     let hits: Vec<_> = (0..1_200_u64)
         .map(|n| hit("2026-11-18T10:00:00Z", n % 50, &format!("/{n:04}")))
         .collect();
     site.send(&hits);
     site.send(&[hit("2026-11-21T10:00:00Z", 1, "/")]);
-    site.settle();
-    let question = json!({
+    site.checkpoint_and_roll_up();
+    let query = json!({
         "site_id": "example.com", "date_range": ["2026-11-18", "2026-11-18"], "metrics": ["events"],
         "dimensions": ["event:page"], "order_by": [["event:page", "desc"]],
     });
-    let answer = site.ask(question.clone());
-    let last = answer["results"]
+    let response = site.query(query.clone());
+    let last = response["results"]
         .as_array()
         .unwrap()
         .last()
@@ -427,17 +427,17 @@ fn values_beyond_the_cap_are_a_row_that_comes_last() {
     assert_eq!(last["dimensions"], json!(["(other)"]));
     assert_eq!(last["metrics"], json!([200]));
     assert_eq!(
-        answer["meta"]["remainder"],
+        response["meta"]["remainder"],
         json!({"dimension": "event:page", "label": "(other)", "values_max": 200})
     );
-    assert!(site.table(question).starts_with("/0999: 1\n"));
+    assert!(site.table(query).starts_with("/0999: 1\n"));
 }
 
 #[test]
-fn meta_says_what_state_was_read() {
+fn meta_describes_the_state_that_was_read() {
     let site = busy_site();
-    let answer = site.ask(by("event:page", &["visitors"]));
-    let meta = &answer["meta"];
+    let response = site.query(breakdown_query("event:page", &["visitors"]));
+    let meta = &response["meta"];
     assert_eq!(meta["index"], 8);
     assert_eq!(meta["as_of"], "2026-11-21T10:05:00+00:00");
     assert_eq!(meta["pending_late"], 0);
@@ -445,24 +445,24 @@ fn meta_says_what_state_was_read() {
         meta["date_range"],
         json!(["2026-11-21T00:00:00+00:00", "2026-11-22T00:00:00+00:00"])
     );
-    assert_eq!(answer["query"]["order_by"], json!([["visitors", "desc"]]));
+    assert_eq!(response["query"]["order_by"], json!([["visitors", "desc"]]));
     assert!(meta.get("notes").is_none());
-    let mut week = by("event:page", &["visitors"]);
+    let mut week = breakdown_query("event:page", &["visitors"]);
     week["date_range"] = json!("7d");
     assert!(
-        site.ask(week)["meta"]["notes"]
+        site.query(week)["meta"]["notes"]
             .to_string()
             .contains("sum of days")
     );
 }
 
 #[test]
-fn best_sellers_come_first_in_the_currency_that_sells_most() {
-    let mut site = Site::new("UTC");
+fn revenue_is_sorted_by_the_most_used_currency() {
+    let mut site = TestSite::new("UTC");
     let sale = |minute: u32, page: &str, currency, units: i64| {
         hit(&format!("2026-11-21T10:{minute:02}:00Z"), 1, page)
             .named("signup")
-            .worth(currency, units * 1_000_000)
+            .with_revenue(currency, units * 1_000_000)
     };
     site.send(&[
         sale(0, "/lamp", "EUR", 30),
@@ -475,16 +475,16 @@ fn best_sellers_come_first_in_the_currency_that_sells_most() {
         hit("2026-11-21T10:07:00Z", 1, "/about"),
     ]);
     let listed = |limit: u32, direction: &str| -> Vec<String> {
-        let mut question = by("event:page", &["total_revenue"]);
-        question["order_by"] = json!([["total_revenue", direction]]);
-        question["pagination"] = json!({"limit": limit});
-        let answer = site.ask(question);
-        let rows = answer["results"].as_array().unwrap().iter();
+        let mut query = breakdown_query("event:page", &["total_revenue"]);
+        query["order_by"] = json!([["total_revenue", direction]]);
+        query["pagination"] = json!({"limit": limit});
+        let response = site.query(query);
+        let rows = response["results"].as_array().unwrap().iter();
         rows.map(|row| row["dimensions"][0].as_str().unwrap().to_owned())
             .collect()
     };
-    let expect = ["/lamp", "/desk", "/chair", "/poster", "/returned", "/about"];
-    assert_eq!(listed(100, "desc"), expect);
+    let expected = ["/lamp", "/desk", "/chair", "/poster", "/returned", "/about"];
+    assert_eq!(listed(100, "desc"), expected);
     assert_eq!(listed(1, "desc"), ["/lamp"]);
     assert_eq!(listed(2, "asc"), ["/about", "/returned"]);
 }

@@ -1,11 +1,11 @@
-//! A range beside another.
+//! Comparisons between two ranges.
 
 use serde_json::{Value, json};
 
-use crate::site::{Site, hit};
+use crate::site::{TestSite, hit};
 
-fn site() -> Site {
-    let mut site = Site::new("Europe/Berlin");
+fn site() -> TestSite {
+    let mut site = TestSite::new("Europe/Berlin");
     site.send(&[
         hit("2025-11-20T10:00:00Z", 1, "/old"),
         hit("2026-11-18T10:00:00Z", 2, "/a"),
@@ -16,12 +16,12 @@ fn site() -> Site {
         hit("2026-11-20T10:00:00Z", 7, "/a"),
         hit("2026-11-21T10:00:00Z", 8, "/c"),
     ]);
-    site.settle();
+    site.checkpoint_and_roll_up();
     site.at("2026-11-23T00:00:00Z");
     site
 }
 
-fn question(compare: Value, dimensions: Value) -> Value {
+fn query(compare: Value, dimensions: Value) -> Value {
     json!({
         "site_id": "example.com", "date_range": ["2026-11-20", "2026-11-21"], "dimensions": dimensions,
         "metrics": ["visitors", "bounce_rate"], "include": {"compare": compare},
@@ -32,12 +32,12 @@ fn question(compare: Value, dimensions: Value) -> Value {
 fn the_previous_period_has_as_many_days() {
     let site = site();
     assert_eq!(
-        site.table(question(json!("previous_period"), json!([]))),
+        site.table(query(json!("previous_period"), json!([]))),
         ": 4 100 (was 3 100, change 33.0 0.0)\n"
     );
-    let answer = site.ask(question(json!("previous_period"), json!([])));
+    let response = site.query(query(json!("previous_period"), json!([])));
     assert_eq!(
-        answer["meta"]["comparison_date_range"],
+        response["meta"]["comparison_date_range"],
         json!(["2026-11-18T00:00:00+01:00", "2026-11-20T00:00:00+01:00"])
     );
 }
@@ -45,60 +45,60 @@ fn the_previous_period_has_as_many_days() {
 #[test]
 fn rows_are_compared_by_value() {
     assert_eq!(
-        site().table(question(json!("previous_period"), json!(["event:page"]))),
+        site().table(query(json!("previous_period"), json!(["event:page"]))),
         "/a: 3 100 (was 2 100, change 50.0 0.0)\n/c: 1 100 (was 0 0, change 100.0 100.0)\n"
     );
 }
 
 #[test]
 fn buckets_are_compared_by_position() {
-    let answer = site().ask(question(json!("previous_period"), json!(["time:day"])));
+    let response = site().query(query(json!("previous_period"), json!(["time:day"])));
     assert_eq!(
-        crate::site::rows(&answer),
+        crate::site::rows(&response),
         "2026-11-20: 3 100 (was 1 100, change 200.0 0.0)\n2026-11-21: 1 100 (was 2 100, change -50.0 0.0)\n"
     );
     assert_eq!(
-        answer["results"][1]["comparison"]["dimensions"],
+        response["results"][1]["comparison"]["dimensions"],
         json!(["2026-11-19"])
     );
 }
 
 #[test]
-fn the_year_before_and_named_dates_can_be_compared_with() {
+fn compares_with_previous_year_and_explicit_dates() {
     let site = site();
     assert_eq!(
-        site.table(question(json!("year_over_year"), json!([]))),
+        site.table(query(json!("year_over_year"), json!([]))),
         ": 4 100 (was 1 100, change 300.0 0.0)\n"
     );
     assert_eq!(
-        site.table(question(json!(["2026-11-19", "2026-11-19"]), json!([]))),
+        site.table(query(json!(["2026-11-19", "2026-11-19"]), json!([]))),
         ": 4 100 (was 2 100, change 100.0 0.0)\n"
     );
     assert!(
-        site.refusal(question(json!(["2026-11-19", "2026-11-18"]), json!([])))
-            .contains("the earlier first")
+        site.rejection(query(json!(["2026-11-19", "2026-11-18"]), json!([])))
+            .contains("the earlier one first")
     );
     assert!(
-        site.refusal(question(json!("last_week"), json!([])))
+        site.rejection(query(json!("last_week"), json!([])))
             .contains("include.compare")
     );
 }
 
-/// The range that one is compared with at an instant, in Berlin.
-fn check(now: &str, range: Value, compare: Value, expect: [&str; 2]) {
-    let mut site = Site::new("Europe/Berlin");
+/// Checks the comparison range at a given instant in Berlin.
+fn check(now: &str, range: Value, compare: Value, expected: [&str; 2]) {
+    let mut site = TestSite::new("Europe/Berlin");
     site.send(&[hit("2025-01-03T12:00:00Z", 1, "/")]);
     site.at(now);
-    let answer = site.ask(json!({
+    let response = site.query(json!({
         "site_id": "example.com", "date_range": range, "metrics": ["visitors"], "include": {"compare": compare},
     }));
-    let found = &answer["meta"]["comparison_date_range"];
-    assert_eq!(found, &json!(expect), "{range} with {compare} at {now}");
+    let found = &response["meta"]["comparison_date_range"];
+    assert_eq!(found, &json!(expected), "{range} with {compare} at {now}");
 }
 
 #[test]
-fn a_period_under_way_is_compared_as_far_as_it_has_come() {
-    // A Saturday, twenty past one.
+fn current_period_is_compared_up_to_the_same_time() {
+    // A Saturday at 13:20 local time.
     let now = "2026-11-21T12:20:30Z";
     let previous = || json!("previous_period");
     check(
@@ -143,7 +143,7 @@ fn a_period_under_way_is_compared_as_far_as_it_has_come() {
         json!("year_over_year"),
         ["2025-11-21T00:00:00+01:00", "2025-11-21T13:21:00+01:00"],
     );
-    // Dates that are as many, as a dashboard names them.
+    // Explicit dates with the same number of days, as the dashboard sends them.
     check(
         now,
         json!(["2026-11-01", "2026-11-21"]),
@@ -153,7 +153,7 @@ fn a_period_under_way_is_compared_as_far_as_it_has_come() {
 }
 
 #[test]
-fn what_is_over_is_compared_with_whole_days() {
+fn completed_period_is_compared_with_whole_days() {
     let now = "2026-11-21T12:20:30Z";
     let previous = || json!("previous_period");
     check(
@@ -174,14 +174,14 @@ fn what_is_over_is_compared_with_whole_days() {
         json!(["2026-11-09", "2026-11-15"]),
         ["2026-11-09T00:00:00+01:00", "2026-11-16T00:00:00+01:00"],
     );
-    // On the 31st a shorter month has passed, too.
+    // On the 31st, a shorter month is included in full.
     check(
         "2026-03-31T10:00:00Z",
         json!("month"),
         previous(),
         ["2026-02-01T00:00:00+01:00", "2026-03-01T00:00:00+01:00"],
     );
-    // In the last minute of a day all of the other one counts.
+    // In the last minute of a day, the other day is included in full.
     check(
         "2026-11-21T22:59:30Z",
         json!("day"),
@@ -191,13 +191,13 @@ fn what_is_over_is_compared_with_whole_days() {
 }
 
 #[test]
-fn a_day_like_the_one_before_has_not_changed() {
-    let mut site = Site::new("UTC");
+fn identical_days_show_no_change() {
+    let mut site = TestSite::new("UTC");
     let mut hits = Vec::new();
     for visitor in 0..10 {
         hits.extend([
             hit("2026-11-20T13:50:00Z", visitor, "/"),
-            // In the hour that the present cuts, and later.
+            // Hits in the truncated hour and after it.
             hit("2026-11-20T14:10:00Z", visitor + 100, "/a").from("Google"),
             hit("2026-11-20T14:40:00Z", visitor + 200, "/a").from("Google"),
             hit("2026-11-20T20:00:00Z", visitor + 300, "/"),
@@ -207,27 +207,27 @@ fn a_day_like_the_one_before_has_not_changed() {
     }
     site.send(&hits);
     site.at("2026-11-21T14:30:00Z");
-    let question = |dimensions: Value| {
+    let query = |dimensions: Value| {
         json!({
             "site_id": "example.com", "date_range": "day", "dimensions": dimensions,
             "metrics": ["visitors", "visits", "pageviews"], "include": {"compare": "previous_period"},
         })
     };
-    for settled in [false, true] {
-        if settled {
-            site.settle();
+    for is_stored in [false, true] {
+        if is_stored {
+            site.checkpoint_and_roll_up();
         }
         assert_eq!(
-            site.table(question(json!([]))),
+            site.table(query(json!([]))),
             ": 20 20 20 (was 20 20 20, change 0.0 0.0 0.0)\n"
         );
         assert_eq!(
-            site.table(question(json!(["visit:source"]))),
+            site.table(query(json!(["visit:source"]))),
             "Direct / None: 10 10 10 (was 10 10 10, change 0.0 0.0 0.0)\n\
              Google: 10 10 10 (was 10 10 10, change 0.0 0.0 0.0)\n"
         );
         assert_eq!(
-            site.table(question(json!(["time:hour"]))),
+            site.table(query(json!(["time:hour"]))),
             "2026-11-21 13:00:00: 10 10 10 (was 10 10 10, change 0.0 0.0 0.0)\n\
              2026-11-21 14:00:00: 10 10 10 (was 10 10 10, change 0.0 0.0 0.0)\n"
         );
@@ -235,34 +235,34 @@ fn a_day_like_the_one_before_has_not_changed() {
 }
 
 #[test]
-fn page_views_after_the_cut_do_not_count_even_of_somebody_who_came_before() {
-    let mut site = Site::new("UTC");
+fn page_views_after_the_truncation_are_excluded_for_earlier_visits() {
+    let mut site = TestSite::new("UTC");
     site.send(&[
         hit("2026-11-20T14:10:00Z", 1, "/"),
         hit("2026-11-20T14:40:00Z", 1, "/a"),
         hit("2026-11-21T14:10:00Z", 2, "/"),
     ]);
     site.at("2026-11-21T14:30:00Z");
-    let question = json!({
+    let query = json!({
         "site_id": "example.com", "date_range": "day", "metrics": ["visitors", "pageviews"],
         "include": {"compare": "previous_period"},
     });
-    assert_eq!(site.table(question), ": 1 1 (was 1 1, change 0.0 0.0)\n");
+    assert_eq!(site.table(query), ": 1 1 (was 1 1, change 0.0 0.0)\n");
 }
 
 #[test]
-fn money_is_compared_with_money_of_its_currency() {
+fn money_is_only_compared_in_the_same_currency() {
     let change = |before: &'static str, now: &'static str| {
-        let mut site = Site::new("UTC");
+        let mut site = TestSite::new("UTC");
         site.send(&[
-            hit("2026-11-20T10:00:00Z", 1, "/").worth(before, 10_000_000),
-            hit("2026-11-21T10:00:00Z", 1, "/").worth(now, 20_000_000),
+            hit("2026-11-20T10:00:00Z", 1, "/").with_revenue(before, 10_000_000),
+            hit("2026-11-21T10:00:00Z", 1, "/").with_revenue(now, 20_000_000),
         ]);
-        let answer = site.ask(json!({
+        let response = site.query(json!({
             "site_id": "example.com", "date_range": ["2026-11-21", "2026-11-21"], "metrics": ["total_revenue"],
             "include": {"compare": ["2026-11-20", "2026-11-20"]},
         }));
-        answer["results"][0]["comparison"]["change"][0].clone()
+        response["results"][0]["comparison"]["change"][0].clone()
     };
     assert_eq!(change("EUR", "EUR"), json!(100.0));
     assert_eq!(change("EUR", "USD"), Value::Null);

@@ -1,12 +1,12 @@
-//! Whatever the buckets, the values and the moments of checkpoints: sums are the same.
+//! Sums do not depend on buckets, dimensions or the timing of checkpoints.
 
 use jiff::Timestamp;
 use proptest::prelude::*;
 use serde_json::{Value, json};
 
-use crate::site::{Hit, Site, hit, rows};
+use crate::site::{Hit, TestSite, hit, rows};
 
-/// Hits over nine days around a change of clocks.
+/// Generates hits over nine days around a daylight saving change.
 fn any_hits() -> impl Strategy<Value = Vec<Hit>> {
     let one = (0_i64..9 * 24 * 60, 0_u64..20, 0_usize..5);
     prop::collection::vec(one, 1..60).prop_map(|hits| {
@@ -20,13 +20,13 @@ fn any_hits() -> impl Strategy<Value = Vec<Hit>> {
     })
 }
 
-fn sum(answer: &Value, metric: usize) -> u64 {
-    let rows = answer["results"].as_array().unwrap().iter();
+fn sum(response: &Value, metric: usize) -> u64 {
+    let rows = response["results"].as_array().unwrap().iter();
     rows.map(|row| row["metrics"][metric].as_u64().unwrap())
         .sum()
 }
 
-fn question(dimensions: &[&str]) -> Value {
+fn query(dimensions: &[&str]) -> Value {
     json!({
         "site_id": "example.com", "date_range": ["2026-10-19", "2026-10-30"],
         "metrics": ["events", "pageviews", "visits"], "dimensions": dimensions,
@@ -41,15 +41,15 @@ proptest! {
         hits in any_hits(),
         zone in prop::sample::select(vec!["UTC", "Europe/Berlin", "Asia/Kolkata", "Australia/Lord_Howe"]),
     ) {
-        let mut site = Site::new(zone);
+        let mut site = TestSite::new(zone);
         site.send(&hits);
-        let total = site.ask(question(&[]));
+        let total = site.query(query(&[]));
         prop_assert_eq!(sum(&total, 0), hits.len() as u64);
         for dimensions in [
             vec!["time:hour"], vec!["time:day"], vec!["time:week"], vec!["time:month"], vec!["visit:source"],
             vec!["visit:entry_page"], vec!["time:day", "visit:source"],
         ] {
-            let parts = site.ask(question(&dimensions));
+            let parts = site.query(query(&dimensions));
             for metric in 0..3 {
                 prop_assert_eq!(sum(&parts, metric), sum(&total, metric), "{:?}", dimensions);
             }
@@ -57,26 +57,26 @@ proptest! {
     }
 
     #[test]
-    fn no_report_shows_where_its_numbers_rest(
+    fn reports_are_equal_from_memory_and_from_rollups(
         hits in any_hits(),
         zone in prop::sample::select(vec!["UTC", "Europe/Berlin", "Asia/Kolkata", "Australia/Lord_Howe"]),
     ) {
-        let mut in_memory = Site::new(zone);
+        let mut in_memory = TestSite::new(zone);
         in_memory.send(&hits);
-        let mut in_hours = Site::new(zone);
+        let mut in_hours = TestSite::new(zone);
         in_hours.send(&hits);
         in_hours.checkpoint();
-        let mut in_days = Site::new(zone);
+        let mut in_days = TestSite::new(zone);
         in_days.send(&hits);
-        in_days.settle();
+        in_days.checkpoint_and_roll_up();
         for dimensions in [vec![], vec!["time:hour"], vec!["time:day"], vec!["event:page"], vec!["visit:source"]] {
-            let mut asked = question(&dimensions);
-            asked["metrics"] = json!(["visitors", "visits", "events", "bounce_rate", "visit_duration"]);
-            let expect = rows(&in_memory.ask(asked.clone()));
-            prop_assert_eq!(&rows(&in_hours.ask(asked.clone())), &expect);
-            prop_assert_eq!(&rows(&in_days.ask(asked.clone())), &expect);
-            // And once more, from the cache.
-            prop_assert_eq!(&rows(&in_days.ask(asked)), &expect);
+            let mut request_body = query(&dimensions);
+            request_body["metrics"] = json!(["visitors", "visits", "events", "bounce_rate", "visit_duration"]);
+            let expected = rows(&in_memory.query(request_body.clone()));
+            prop_assert_eq!(&rows(&in_hours.query(request_body.clone())), &expected);
+            prop_assert_eq!(&rows(&in_days.query(request_body.clone())), &expected);
+            // Repeat the query to read from the cache.
+            prop_assert_eq!(&rows(&in_days.query(request_body)), &expected);
         }
     }
 }

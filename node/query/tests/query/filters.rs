@@ -1,13 +1,14 @@
-//! Filters and combinations, from the visits event by event.
+//! Filters and dimension combinations, which are computed by scanning visits.
 
 use ringtail_query::{QueryError, QueryRequest, check_segment};
 use serde_json::{Value, json};
 
-use crate::site::{Hit, Site, hit};
+use crate::site::{Hit, TestSite, hit};
 
-/// Two visits: one from Google that looks at prices and signs up, one that reads the documentation.
-fn site() -> Site {
-    let mut site = Site::new("UTC");
+/// Creates a site with two visits: one from Google that views the prices and signs up, and one that reads the
+/// documentation.
+fn site() -> TestSite {
+    let mut site = TestSite::new("UTC");
     site.send(&visits());
     site
 }
@@ -26,21 +27,21 @@ fn visits() -> [Hit; 4] {
     ]
 }
 
-fn question(metrics: &[&str], dimensions: &[&str], filters: Value) -> Value {
+fn query(metrics: &[&str], dimensions: &[&str], filters: Value) -> Value {
     json!({
         "site_id": "example.com", "date_range": ["2026-11-21", "2026-11-21"], "metrics": metrics,
         "dimensions": dimensions, "filters": filters,
     })
 }
 
-/// The same in memory and in the store.
-fn check(metrics: &[&str], dimensions: &[&str], filters: Value, expect: &str) {
+/// Checks the result both from memory and from the store.
+fn check(metrics: &[&str], dimensions: &[&str], filters: Value, expected: &str) {
     let mut site = site();
-    let question = question(metrics, dimensions, filters);
-    assert_eq!(site.table(question.clone()), expect, "hot: {question}");
+    let case = query(metrics, dimensions, filters);
+    assert_eq!(site.table(case.clone()), expected, "hot: {case}");
     site.send(&[hit("2026-11-24T00:00:00Z", 9, "/")]);
-    site.settle();
-    assert_eq!(site.table(question.clone()), expect, "stored: {question}");
+    site.checkpoint_and_roll_up();
+    assert_eq!(site.table(case.clone()), expected, "stored: {case}");
 }
 
 #[test]
@@ -66,48 +67,48 @@ fn all_conditions_hold_for_the_same_event() {
 }
 
 #[test]
-fn an_answer_tells_the_events_that_it_could_not_look_at() {
-    let mut site = Site::new("UTC");
+fn response_reports_overflow_events() {
+    let mut site = TestSite::new("UTC");
     let mut hits = vec![hit("2026-11-21T10:00:00Z", 1, "/docs"); 1_000];
     hits.resize(1_003, hit("2026-11-21T10:01:00Z", 1, "/docs"));
     site.send(&hits);
-    let told = |question: Value| {
-        let answer = site.ask(question);
-        let meta = &answer["meta"];
-        let unlisted = meta
+    let summary = |case: Value| {
+        let response = site.query(case);
+        let meta = &response["meta"];
+        let overflow = meta
             .get("unlisted_events")
             .unwrap_or(&json!("absent"))
             .clone();
         json!([
-            answer["results"][0]["metrics"][0],
-            unlisted,
+            response["results"][0]["metrics"][0],
+            overflow,
             meta["is_exact"]
         ])
     };
-    let all = question(&["events"], &[], json!([]));
-    assert_eq!(told(all), json!([1_003, "absent", true]));
+    let all = query(&["events"], &[], json!([]));
+    assert_eq!(summary(all), json!([1_003, "absent", true]));
     let filters = json!([
         ["is", "event:page", ["/docs"]],
         ["is", "event:name", ["pageview"]]
     ]);
-    let mut filtered = question(&["events"], &[], filters);
-    assert_eq!(told(filtered.clone()), json!([1_000, 3, false]));
+    let mut filtered = query(&["events"], &[], filters);
+    assert_eq!(summary(filtered.clone()), json!([1_000, 3, false]));
     filtered["include"] = json!({"compare": filtered["date_range"]});
     filtered["date_range"] = json!(["2026-11-19", "2026-11-19"]);
-    assert_eq!(told(filtered), json!([0, 3, false]));
+    assert_eq!(summary(filtered), json!([0, 3, false]));
 }
 
 #[test]
-fn a_flood_at_the_stroke_of_an_hour_is_not_taken_for_old_data() {
+fn overflow_at_the_start_of_an_hour_is_not_mistaken_for_old_data() {
     let mut site = site();
     site.send(&vec![hit("2026-11-21T10:00:00Z", 7, "/docs"); 1_003]);
-    let question = question(&["events"], &[], json!([["is", "event:page", ["/docs"]]]));
-    let hot = site.ask(question.clone());
+    let case = query(&["events"], &[], json!([["is", "event:page", ["/docs"]]]));
+    let hot = site.query(case.clone());
     site.send(&[hit("2026-11-24T00:00:00Z", 9, "/")]);
-    site.settle();
-    for answer in [hot, site.ask(question)] {
-        assert_eq!(answer["results"][0]["metrics"][0], 3);
-        assert_eq!(answer["meta"]["unlisted_events"], 1_003);
+    site.checkpoint_and_roll_up();
+    for response in [hot, site.query(case)] {
+        assert_eq!(response["results"][0]["metrics"][0], 3);
+        assert_eq!(response["meta"]["unlisted_events"], 1_003);
     }
 }
 
@@ -116,11 +117,11 @@ fn money_is_filtered_and_broken_down_by_amount_and_currency() {
     let mut site = site();
     let sale = |visitor| hit("2026-11-21T11:00:00Z", visitor, "/cart").named("sale");
     site.send(&[
-        sale(3).worth("EUR", 19_900_000),
-        sale(4).worth("USD", 100_000_000),
-        sale(5).worth("EUR", -500_000),
+        sale(3).with_revenue("EUR", 19_900_000),
+        sale(4).with_revenue("USD", 100_000_000),
+        sale(5).with_revenue("EUR", -500_000),
     ]);
-    let table = |by, filter: Value| site.table(question(&["events"], &[by], json!([filter])));
+    let table = |by, filter: Value| site.table(query(&["events"], &[by], json!([filter])));
     let (amount, currency) = ("event:revenue", "event:currency");
     assert_eq!(
         table(currency, json!(["is_not", amount, ["(none)"]])),
@@ -141,28 +142,28 @@ fn money_is_filtered_and_broken_down_by_amount_and_currency() {
 }
 
 #[test]
-fn a_question_too_large_for_the_fast_lane_is_answered_whole() {
-    let mut site = Site::new("UTC");
+fn query_too_large_for_the_fast_lane_returns_all_rows() {
+    let mut site = TestSite::new("UTC");
     let hits = (0..21_000).map(|number| {
         let time = format!("2026-11-21T{:02}:{:02}:00Z", number / 900, number % 60);
         hit(&time, number / 60, &format!("/{}", number / 60))
     });
     site.send(&hits.collect::<Vec<_>>());
-    let mut question = question(
+    let mut case = query(
         &["events"],
         &["time:minute", "event:page", "event:name"],
         json!([]),
     );
-    question["include"] = json!({"total_rows": true});
-    question["pagination"] = json!({"limit": 1});
+    case["include"] = json!({"total_rows": true});
+    case["pagination"] = json!({"limit": 1});
     assert_eq!(
-        site.at("2026-11-22T00:00:00Z").ask(question)["meta"]["total_rows"],
+        site.at("2026-11-22T00:00:00Z").query(case)["meta"]["total_rows"],
         21_000
     );
 }
 
 #[test]
-fn a_visit_counts_by_its_other_events() {
+fn negated_filter_matches_the_other_events_of_a_visit() {
     let page = json!(["is", "event:page", ["/pricing"]]);
     check(
         &["visitors", "events"],
@@ -179,19 +180,19 @@ fn a_visit_counts_by_its_other_events() {
 }
 
 #[test]
-fn whole_visits_count_where_they_enter() {
+fn bounce_rate_under_a_page_filter_uses_the_entry_page() {
     check(
         &["pageviews", "visits", "visit_duration", "bounce_rate"],
         &[],
         json!([["is", "event:page", ["/docs"]]]),
-        // Both visits were there; only the second one enters there.
+        // Both visits viewed the page, but only the second one entered on it.
         ": 2 2 60 100\n",
     );
 }
 
 #[test]
-fn a_visit_without_a_passing_event_counts_for_nothing() {
-    // It enters by one page and has the property on another.
+fn visit_without_a_matching_event_is_not_counted() {
+    // The visit enters on one page and has the event on another.
     check(
         &["visitors", "visits", "visit_duration"],
         &[],
@@ -205,7 +206,7 @@ fn a_visit_without_a_passing_event_counts_for_nothing() {
 
 #[test]
 fn an_event_may_lack_a_property() {
-    let events = |filter: Value, expect: &str| check(&["events"], &[], json!([filter]), expect);
+    let events = |filter: Value, expected: &str| check(&["events"], &[], json!([filter]), expected);
     events(json!(["is", "event:props:plan", ["pro"]]), ": 2\n");
     events(json!(["is_not", "event:props:plan", ["free"]]), ": 4\n");
     events(
@@ -228,7 +229,7 @@ fn an_event_may_lack_a_property() {
 }
 
 #[test]
-fn conversions_are_shares_of_everybody_or_of_their_group() {
+fn conversion_rates_are_relative_to_all_visitors_or_to_the_group() {
     check(
         &["visitors", "conversion_rate", "group_conversion_rate"],
         &["visit:source"],
@@ -244,8 +245,8 @@ fn conversions_are_shares_of_everybody_or_of_their_group() {
 }
 
 #[test]
-fn texts_are_compared_as_asked() {
-    let visitors = |filter: Value, expect: &str| check(&["visitors"], &[], json!([filter]), expect);
+fn text_operators_and_case_modifiers_match() {
+    let visitors = |filter: Value, expected: &str| check(&["visitors"], &[], json!([filter]), expected);
     visitors(
         json!(["contains", "event:page", ["pric", "nothing"]]),
         ": 1\n",
@@ -298,8 +299,8 @@ fn several_dimensions_are_combined() {
 }
 
 #[test]
-fn a_visit_is_whole_over_hours_and_midnight() {
-    let mut site = Site::new("UTC");
+fn visit_spans_hours_and_midnight() {
+    let mut site = TestSite::new("UTC");
     site.send(&[
         hit("2026-11-20T23:50:00Z", 1, "/a").from("Google"),
         hit("2026-11-21T00:10:00Z", 1, "/b").from("Google"),
@@ -308,51 +309,51 @@ fn a_visit_is_whole_over_hours_and_midnight() {
     ]);
     let metrics = ["visits", "events", "visitors", "visit_duration"];
     let google = json!([["is", "visit:source", ["Google"]]]);
-    let ask = |date: &str, filters: &Value| {
-        let mut question = question(&metrics, &[], filters.clone());
-        question["date_range"] = json!([date, date]);
-        site.table(question)
+    let run = |date: &str, filters: &Value| {
+        let mut case = query(&metrics, &[], filters.clone());
+        case["date_range"] = json!([date, date]);
+        site.table(case)
     };
-    // It counts on the day on which it starts, its events when they happen.
-    assert_eq!(ask("2026-11-20", &google), ": 1 1 1 4260\n");
-    assert_eq!(ask("2026-11-21", &google), ": 0 3 1 0\n");
+    // The visit counts on the day it starts, and its events count when they occur.
+    assert_eq!(run("2026-11-20", &google), ": 1 1 1 4260\n");
+    assert_eq!(run("2026-11-21", &google), ": 0 3 1 0\n");
     let entered = json!([
         ["is", "visit:entry_page", ["/a"]],
         ["is", "event:page", ["/c", "/d"]]
     ]);
-    assert_eq!(ask("2026-11-21", &entered), ": 1 2 1 0\n");
+    assert_eq!(run("2026-11-21", &entered), ": 1 2 1 0\n");
 }
 
 #[test]
 fn ranges_may_begin_anywhere() {
     let site = site();
-    let mut question = question(&["visits", "events"], &[], json!([]));
-    question["date_range"] = json!(["2026-11-21T10:01:00Z", "2026-11-21T10:05:00Z"]);
-    assert_eq!(site.table(question), ": 0 2\n");
+    let mut case = query(&["visits", "events"], &[], json!([]));
+    case["date_range"] = json!(["2026-11-21T10:01:00Z", "2026-11-21T10:05:00Z"]);
+    assert_eq!(site.table(case), ": 0 2\n");
 }
 
 #[test]
-fn what_was_counted_before_events_were_kept_answers_what_it_can() {
-    let mut site = Site::new("UTC");
-    site.send(&visits().map(Hit::of_older_ring));
-    let ask = |site: &Site, filter: Value| {
-        site.try_ask(&question(
+fn data_without_individual_events_supports_only_some_filters() {
+    let mut site = TestSite::new("UTC");
+    site.send(&visits().map(Hit::from_older_ring));
+    let run = |site: &TestSite, filter: Value| {
+        site.try_query(&query(
             &["visitors", "events"],
             &[],
             json!([filter, ["is", "visit:country", ["(not set)"]]]),
         ))
     };
-    let by_source = ask(&site, json!(["is", "visit:source", ["Google"]])).unwrap();
+    let by_source = run(&site, json!(["is", "visit:source", ["Google"]])).unwrap();
     assert_eq!(by_source["results"][0]["metrics"], json!([1, 3]));
-    let by_page = ask(&site, json!(["is", "event:page", ["/docs"]])).unwrap_err();
+    let by_page = run(&site, json!(["is", "event:page", ["/docs"]])).unwrap_err();
     assert!(
         by_page
             .to_string()
             .contains("events before 2026-11-21T11:00:00+00:00"),
         "{by_page}"
     );
-    // A single value by time is in the sums.
-    let single = question(
+    // A filter on a single value can be answered from the sums.
+    let single = query(
         &["visitors", "events"],
         &[],
         json!([["is", "event:page", ["/docs"]]]),
@@ -361,7 +362,7 @@ fn what_was_counted_before_events_were_kept_answers_what_it_can() {
 }
 
 #[test]
-fn a_segment_stands_for_its_filters() {
+fn segment_expands_to_its_filters() {
     let find = |id: u64| match id {
         1 => Some(vec![json!(["is", "visit:source", ["Google"]])]),
         2 => Some(vec![
@@ -371,41 +372,41 @@ fn a_segment_stands_for_its_filters() {
         3 => Some(vec![json!(["is", "segment", [3]])]),
         _ => None,
     };
-    let ask = |filters: Value| {
-        let question = question(&["visitors", "events"], &[], filters);
-        let mut request = QueryRequest::parse(question.to_string().as_bytes()).unwrap();
+    let run = |filters: Value| {
+        let case = query(&["visitors", "events"], &[], filters);
+        let mut request = QueryRequest::parse(case.to_string().as_bytes()).unwrap();
         let has_segments = request.resolve_segments(&find)?;
         let resolved = serde_json::to_value(&request).unwrap();
         Ok::<_, QueryError>((has_segments, site().table(resolved)))
     };
-    let numbers = |filters: Value| ask(filters).unwrap();
+    let resolved_table = |filters: Value| run(filters).unwrap();
     assert_eq!(
-        numbers(json!([["is", "segment", [1]]])),
+        resolved_table(json!([["is", "segment", [1]]])),
         (true, ": 1 3\n".to_owned())
     );
     assert_eq!(
-        numbers(json!([["is", "segment", [2]]])),
+        resolved_table(json!([["is", "segment", [2]]])),
         (true, ": 1 1\n".to_owned())
     );
     assert_eq!(
-        numbers(json!([["is", "segment", [1, 2]]])),
+        resolved_table(json!([["is", "segment", [1, 2]]])),
         (true, ": 2 4\n".to_owned())
     );
-    assert_eq!(numbers(json!([])), (false, ": 2 4\n".to_owned()));
-    let refused = |filters: Value| ask(filters).unwrap_err().to_string();
-    assert!(refused(json!([["is", "segment", [9]]])).contains("no segment 9"));
-    assert!(refused(json!([["is", "segment", [3]]])).contains("3 stands within itself"));
-    assert!(refused(json!([["contains", "segment", [1]]])).contains("chosen with"));
+    assert_eq!(resolved_table(json!([])), (false, ": 2 4\n".to_owned()));
+    let rejected = |filters: Value| run(filters).unwrap_err().to_string();
+    assert!(rejected(json!([["is", "segment", [9]]])).contains("unknown segment 9"));
+    assert!(rejected(json!([["is", "segment", [3]]])).contains("3 refers to itself"));
+    assert!(rejected(json!([["contains", "segment", [1]]])).contains("requires the operator"));
 }
 
 #[test]
-fn a_segment_with_a_goal_converts_among_those_that_its_other_filters_leave() {
+fn segment_conversion_rate_is_relative_to_its_other_filters() {
     let filters = vec![
         json!(["is", "visit:source", ["Google"]]),
         json!(["is", "event:goal", ["Sign up"]]),
     ];
-    let question = question(&["conversion_rate"], &[], json!([["is", "segment", [1]]]));
-    let mut request = QueryRequest::parse(question.to_string().as_bytes()).unwrap();
+    let case = query(&["conversion_rate"], &[], json!([["is", "segment", [1]]]));
+    let mut request = QueryRequest::parse(case.to_string().as_bytes()).unwrap();
     request
         .resolve_segments(&|_| Some(filters.clone()))
         .unwrap();
@@ -418,14 +419,14 @@ fn only_filters_on_segments_are_replaced() {
     let deep = (0..16).fold(json!(["is", "event:name", ["a", "segment"]]), |inner, _| {
         json!(["not", inner])
     });
-    let question = question(&["events"], &[], json!([deep]));
-    let mut request = QueryRequest::parse(question.to_string().as_bytes()).unwrap();
+    let case = query(&["events"], &[], json!([deep]));
+    let mut request = QueryRequest::parse(case.to_string().as_bytes()).unwrap();
     assert!(!request.resolve_segments(&|_| None).unwrap());
-    assert_eq!(site().table(question), ": 0\n");
+    assert_eq!(site().table(case), ": 0\n");
 }
 
 #[test]
-fn a_segment_that_no_report_could_use_is_refused_with_the_place() {
+fn invalid_segment_is_rejected_with_the_filter_path() {
     let find = |id: u64| match id {
         1 => Some(vec![json!(["is", "segment", [2]])]),
         2 => Some(vec![json!(["is", "visit:color", ["red"]])]),
@@ -433,9 +434,9 @@ fn a_segment_that_no_report_could_use_is_refused_with_the_place() {
         _ => None,
     };
     let check = |filters: Value| check_segment(filters.as_array().unwrap(), &[], &find);
-    let refused = |filters: Value, expect: &str| {
+    let rejected = |filters: Value, expected: &str| {
         let error = check(filters.clone()).unwrap_err().to_string();
-        assert!(error.starts_with(expect), "{filters}: {error}");
+        assert!(error.starts_with(expected), "{filters}: {error}");
     };
     let google = json!(["is", "visit:source", ["Google"]]);
     let color = json!(["is", "visit:color", ["red"]]);
@@ -444,37 +445,37 @@ fn a_segment_that_no_report_could_use_is_refused_with_the_place() {
         ["has_done", ["is", "event:props:any", ["x"]]]
     ]))
     .unwrap();
-    refused(
+    rejected(
         json!([google, ["and", [google, ["not", color]]]]),
-        "filters[1][1][1][1]: dimension \"visit:color\" is not known",
+        "filters[1][1][1][1]: dimension \"visit:color\" is unknown",
     );
-    refused(
+    rejected(
         json!([["equals", "visit:source", ["Google"]]]),
-        "filters[0]: filter operator \"equals\" is not known",
+        "filters[0]: unknown filter operator \"equals\"",
     );
-    refused(
+    rejected(
         json!([["is", "event:goal", ["Buy"]]]),
-        "filters[0]: there is no goal \"Buy\"",
+        "filters[0]: unknown goal \"Buy\"",
     );
-    // Wrong within another segment.
-    refused(
+    // The error is inside another segment.
+    rejected(
         json!([["not", ["is", "segment", [1]]]]),
         "filters[0][1]: dimension \"visit:color\"",
     );
-    refused(
+    rejected(
         json!([["is", "segment", [3]]]),
-        "segment 3 stands within itself",
+        "segment 3 refers to itself",
     );
-    refused(json!([["is", "segment", [9]]]), "there is no segment 9");
-    refused(json!([["is", "segment", []]]), "a filter on segments is");
+    rejected(json!([["is", "segment", [9]]]), "unknown segment 9");
+    rejected(json!([["is", "segment", []]]), "a segment filter must have the form");
 }
 
 #[test]
-fn a_goal_goes_by_its_name_or_the_one_that_plausible_gives_it() {
+fn goal_matches_its_name_or_its_plausible_name() {
     let mut site = site();
     site.send(&[hit("2026-11-21T10:10:00Z", 3, "/docs/a")]);
-    let ask = |filter: Value| question(&["visitors"], &[], json!([filter]));
-    for (filter, expect) in [
+    let run = |filter: Value| query(&["visitors"], &[], json!([filter]));
+    for (filter, expected) in [
         (json!(["is", "event:goal", ["Docs"]]), 1),
         (json!(["is", "event:goal", ["Visit /docs/**"]]), 1),
         (json!(["is", "event:goal", ["Docs", "Sign up"]]), 2),
@@ -486,8 +487,8 @@ fn a_goal_goes_by_its_name_or_the_one_that_plausible_gives_it() {
         (json!(["contains", "event:goal", ["Sign", "Buy"]]), 1),
     ] {
         assert_eq!(
-            site.table(ask(filter.clone())),
-            format!(": {expect}\n"),
+            site.table(run(filter.clone())),
+            format!(": {expected}\n"),
             "{filter}"
         );
     }
@@ -496,22 +497,22 @@ fn a_goal_goes_by_its_name_or_the_one_that_plausible_gives_it() {
         json!(["is_not", "event:goal", ["Docs", "Buy"]]),
         json!(["has_not_done", ["is", "event:goal", ["Buy"]]]),
     ] {
-        assert_eq!(site.refusal(ask(filter)), "there is no goal \"Buy\"");
+        assert_eq!(site.rejection(run(filter)), "unknown goal \"Buy\"");
     }
-    let page = site.refusal(ask(json!(["is", "event:goal", ["Visit /docs"]])));
-    assert_eq!(page, "there is no goal \"Visit /docs\"");
+    let page = site.rejection(run(json!(["is", "event:goal", ["Visit /docs"]])));
+    assert_eq!(page, "unknown goal \"Visit /docs\"");
 }
 
 #[test]
-fn pages_are_asked_for_in_any_spelling() {
-    let mut site = Site::new("UTC");
+fn pages_match_in_any_spelling() {
+    let mut site = TestSite::new("UTC");
     site.send(&[
         hit("2026-11-21T10:00:00Z", 1, "/über-uns"),
         hit("2026-11-21T10:00:00Z", 2, "/red shoes"),
         hit("2026-11-21T10:00:00Z", 3, "/redshift"),
         hit("2026-11-21T10:00:00Z", 4, "/a%2Fb"),
     ]);
-    for (operator, dimension, value, expect) in [
+    for (operator, dimension, value, expected) in [
         ("is", "event:page", "/über-uns", 1),
         ("is", "event:page", "/%C3%BCber-uns", 1),
         ("is", "visit:entry_page", "/%c3%bcber-uns", 1),
@@ -521,29 +522,29 @@ fn pages_are_asked_for_in_any_spelling() {
         ("contains", "event:page", "%C3%BC", 1),
         ("matches", "event:page", "^/%C3%BCber.*s$", 1),
         ("matches", "event:page", "^/(%C3%BC|red)", 3),
-        // Sources have no such spelling.
+        // Sources are not normalized.
         ("is", "visit:source", "Direct%20/%20None", 0),
     ] {
         let filters = json!([[operator, dimension, [value]]]);
-        let table = site.table(question(&["visitors"], &[], filters));
+        let table = site.table(query(&["visitors"], &[], filters));
         assert_eq!(
             table,
-            format!(": {expect}\n"),
+            format!(": {expected}\n"),
             "{operator} {dimension} {value}"
         );
     }
 }
 
 #[test]
-fn a_country_goes_by_its_code_and_its_names() {
-    let mut site = Site::new("UTC");
+fn country_matches_its_code_and_its_names() {
+    let mut site = TestSite::new("UTC");
     site.send(&[
         hit("2026-11-21T10:00:00Z", 1, "/").at("US"),
         hit("2026-11-21T10:00:00Z", 2, "/").at("DE"),
         hit("2026-11-21T10:00:00Z", 3, "/"),
     ]);
     for dimension in ["visit:country", "visit:country_name"] {
-        for (value, expect) in [
+        for (value, expected) in [
             ("US", 1),
             ("United States", 1),
             ("United States of America", 1),
@@ -552,8 +553,8 @@ fn a_country_goes_by_its_code_and_its_names() {
             ("Atlantis", 0),
         ] {
             let filters = json!([["is", dimension, [value]]]);
-            let table = site.table(question(&["visitors"], &[], filters));
-            assert_eq!(table, format!(": {expect}\n"), "{dimension} {value}");
+            let table = site.table(query(&["visitors"], &[], filters));
+            assert_eq!(table, format!(": {expected}\n"), "{dimension} {value}");
         }
     }
 }

@@ -1,14 +1,14 @@
-//! Questions that ask too much, and readers that leave.
+//! Queries that exceed limits or are cancelled.
 
 use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
 
 use ringtail_query::QueryError;
 use serde_json::{Value, json};
 
-use crate::site::{Site, hit, rows};
+use crate::site::{TestSite, hit, rows};
 
-fn site() -> Site {
-    let mut site = Site::new("UTC");
+fn site() -> TestSite {
+    let mut site = TestSite::new("UTC");
     site.send(&[
         hit("2026-11-21T08:10:00Z", 1, "/").from("Google"),
         hit("2026-11-21T08:40:00Z", 2, "/docs").from("Bing"),
@@ -25,33 +25,33 @@ fn pages_by_source() -> Value {
 }
 
 #[test]
-fn what_takes_too_much_memory_is_refused_with_advice() {
-    let check = |bytes_max, rows_max, expect: &str| {
+fn oversized_query_is_rejected_with_advice() {
+    let check = |bytes_max, rows_max, expected: &str| {
         let mut site = site();
         site.reports.limit_scans(bytes_max, rows_max);
-        let said = site.refusal(pages_by_source());
-        assert!(said.contains(expect), "{said}");
+        let message = site.rejection(pages_by_source());
+        assert!(message.contains(expected), "{message}");
     };
-    check(usize::MAX, 2, "more than 2 rows: narrow the range");
+    check(usize::MAX, 2, "more than 2 rows; narrow the range");
     check(
         10,
         usize::MAX,
-        "than can be looked at one by one: narrow it",
+        "too many events to scan; narrow the range",
     );
 }
 
 #[test]
-fn a_report_ends_at_whichever_step_its_reader_leaves_and_spoils_no_later_one() {
-    let (expect, site) = (site().table(pages_by_source()), site());
-    for looks_max in 0.. {
-        let looks = AtomicUsize::new(0);
-        let is_over = || looks.fetch_add(1, Relaxed) >= looks_max;
-        match site.try_ask_until(&pages_by_source(), &is_over) {
-            Err(QueryError::TooLong) => {}
-            answer => {
-                assert_eq!(looks.into_inner(), looks_max, "no look was in vain");
-                assert_eq!(rows(&answer.unwrap()), expect);
-                assert!(looks_max > 6, "it looks for each of three rows, twice");
+fn report_can_be_cancelled_at_every_step_without_affecting_later_ones() {
+    let (expected, site) = (site().table(pages_by_source()), site());
+    for polls_max in 0.. {
+        let polls = AtomicUsize::new(0);
+        let is_cancelled = || polls.fetch_add(1, Relaxed) >= polls_max;
+        match site.try_query_cancellable(&pages_by_source(), &is_cancelled) {
+            Err(QueryError::TimedOut) => {}
+            response => {
+                assert_eq!(polls.into_inner(), polls_max, "every poll could cancel the report");
+                assert_eq!(rows(&response.unwrap()), expected);
+                assert!(polls_max > 6, "cancellation is polled twice for each of three rows");
                 break;
             }
         }

@@ -1,4 +1,4 @@
-//! Reports as a reader meets them: these hits, this question, this table.
+//! End-to-end report tests: each sends hits, runs a query and checks the resulting table.
 #![allow(clippy::unwrap_used, clippy::indexing_slicing)]
 
 mod bad_input;
@@ -6,7 +6,7 @@ mod breakdowns;
 mod comparisons;
 mod conservation;
 mod filters;
-mod given_up;
+mod discarded_rollups;
 mod hot_hours;
 mod limits;
 mod periods;

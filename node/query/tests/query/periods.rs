@@ -1,17 +1,17 @@
-//! What the names of ranges mean.
+//! Resolution of named date ranges.
 
 use serde_json::json;
 
-use crate::site::{Site, hit};
+use crate::site::{TestSite, hit};
 
-/// The range that a period means at noon UTC of Saturday, 21 November 2026, in Berlin.
-fn check(period: serde_json::Value, expect: [&str; 2]) {
-    let mut site = Site::new("Europe/Berlin");
+/// Checks the range of a period at noon UTC on Saturday, 21 November 2026, in Berlin.
+fn check(period: serde_json::Value, expected: [&str; 2]) {
+    let mut site = TestSite::new("Europe/Berlin");
     site.send(&[hit("2026-08-03T12:00:00Z", 1, "/")]);
     site.at("2026-11-21T12:20:30Z");
-    let answer =
-        site.ask(json!({"site_id": "example.com", "date_range": period, "metrics": ["visitors"]}));
-    assert_eq!(answer["meta"]["date_range"], json!(expect), "{period}");
+    let response =
+        site.query(json!({"site_id": "example.com", "date_range": period, "metrics": ["visitors"]}));
+    assert_eq!(response["meta"]["date_range"], json!(expected), "{period}");
 }
 
 #[test]
@@ -87,15 +87,15 @@ fn periods_are_spans_of_the_local_calendar() {
 }
 
 #[test]
-fn a_date_stands_for_today() {
-    let mut site = Site::new("UTC");
+fn date_parameter_replaces_today() {
+    let mut site = TestSite::new("UTC");
     site.send(&[hit("2026-11-21T12:00:00Z", 1, "/")]);
-    let question = |period| {
+    let query = |period| {
         json!({
             "site_id": "example.com", "date_range": period, "date": "2026-02-28", "metrics": ["visitors"],
         })
     };
-    let range = |period| site.ask(question(period))["meta"]["date_range"].clone();
+    let range = |period| site.query(query(period))["meta"]["date_range"].clone();
     assert_eq!(
         range("day"),
         json!(["2026-02-28T00:00:00+00:00", "2026-03-01T00:00:00+00:00"])
@@ -104,12 +104,12 @@ fn a_date_stands_for_today() {
         range("month"),
         json!(["2026-02-01T00:00:00+00:00", "2026-03-01T00:00:00+00:00"])
     );
-    assert!(site.refusal(question("24h")).contains("date goes with"));
+    assert!(site.rejection(query("24h")).contains("date can only be used with"));
 }
 
 #[test]
-fn time_means_an_interval_that_suits_the_range() {
-    let mut site = Site::new("UTC");
+fn time_dimension_picks_an_interval_for_the_range() {
+    let mut site = TestSite::new("UTC");
     site.send(&[hit("2026-11-21T12:00:00Z", 1, "/")]);
     for (period, interval) in [
         ("day", "time:hour"),
@@ -120,9 +120,9 @@ fn time_means_an_interval_that_suits_the_range() {
         ("12mo", "time:month"),
         ("realtime_30m", "time:minute"),
     ] {
-        let answer = site.ask(json!({
+        let response = site.query(json!({
             "site_id": "example.com", "date_range": period, "metrics": ["visitors"], "dimensions": ["time"],
         }));
-        assert_eq!(answer["meta"]["interval"], interval, "{period}");
+        assert_eq!(response["meta"]["interval"], interval, "{period}");
     }
 }

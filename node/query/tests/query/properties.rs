@@ -1,8 +1,8 @@
-//! Properties are reported whether anybody has declared them or not.
+//! Properties are reported whether or not they are declared.
 
 use serde_json::json;
 
-use crate::site::{Hit, Site, hit};
+use crate::site::{Hit, TestSite, hit};
 
 fn sale(minute: usize, key: &'static str, value: &'static str) -> Hit {
     hit(
@@ -14,8 +14,8 @@ fn sale(minute: usize, key: &'static str, value: &'static str) -> Hit {
     .with(key, value)
 }
 
-/// Events that have the property.
-fn table(site: &Site, key: &str) -> String {
+/// Returns the breakdown of the events that have the property.
+fn table(site: &TestSite, key: &str) -> String {
     let dimension = format!("event:props:{key}");
     site.table(json!({
         "site_id": "example.com", "date_range": ["2026-11-21", "2026-11-21"], "metrics": ["events"],
@@ -24,8 +24,8 @@ fn table(site: &Site, key: &str) -> String {
 }
 
 #[test]
-fn a_key_counts_from_its_first_event_on_whether_it_is_declared_or_not() {
-    let mut site = Site::new("UTC");
+fn property_counts_from_its_first_event_even_if_undeclared() {
+    let mut site = TestSite::new("UTC");
     site.send(&[
         sale(0, "product", "lamp"),
         sale(1, "plan", "pro"),
@@ -33,16 +33,16 @@ fn a_key_counts_from_its_first_event_on_whether_it_is_declared_or_not() {
     ]);
     let products = "chair: 1\nlamp: 1\n";
     assert_eq!(table(&site, "product"), products);
-    // Another order than the one in which they came, and one that nobody has sent yet.
+    // Declare the keys in a different order than they arrived in, including one that was never sent.
     site.declare(&["size", "product"]);
     assert_eq!(table(&site, "product"), products);
     assert_eq!(table(&site, "plan"), "pro: 1\n");
     assert_eq!(table(&site, "size"), "");
     site.send(&[sale(3, "size", "XL"), sale(4, "product", "lamp")]);
-    for settled in [false, true] {
-        if settled {
+    for is_stored in [false, true] {
+        if is_stored {
             site.send(&[hit("2026-11-24T00:00:00Z", 99, "/")]);
-            site.settle();
+            site.checkpoint_and_roll_up();
         }
         assert_eq!(table(&site, "product"), "lamp: 2\nchair: 1\n");
         assert_eq!(table(&site, "size"), "XL: 1\n");
@@ -50,41 +50,41 @@ fn a_key_counts_from_its_first_event_on_whether_it_is_declared_or_not() {
 }
 
 #[test]
-fn any_number_of_keys_can_be_asked_for() {
-    let mut site = Site::new("UTC");
+fn any_number_of_keys_can_be_queried() {
+    let mut site = TestSite::new("UTC");
     let keys: Vec<&'static str> = "a b c d e f g h i j k l m n o p q r s t u v w x y z"
         .split(' ')
         .collect();
     let sales: Vec<Hit> = keys
         .iter()
         .enumerate()
-        .map(|(at, key)| sale(at, key, "1"))
+        .map(|(index, key)| sale(index, key, "1"))
         .collect();
     site.send(&sales);
-    for settled in [false, true] {
-        if settled {
+    for is_stored in [false, true] {
+        if is_stored {
             site.send(&[hit("2026-11-24T00:00:00Z", 99, "/")]);
-            site.settle();
+            site.checkpoint_and_roll_up();
         }
         for key in &keys {
-            assert_eq!(table(&site, key), "1: 1\n", "{key}, settled: {settled}");
+            assert_eq!(table(&site, key), "1: 1\n", "{key}, stored: {is_stored}");
         }
     }
 }
 
 #[test]
 fn events_of_an_older_ring_need_a_declared_key() {
-    let mut site = Site::new("UTC");
-    let question = |key: &str| {
+    let mut site = TestSite::new("UTC");
+    let query = |key: &str| {
         json!({
             "site_id": "example.com", "date_range": ["2026-11-21", "2026-11-21"], "metrics": ["events"],
             "dimensions": [format!("event:props:{key}")],
         })
     };
     site.send(&[
-        sale(0, "product", "lamp").of_older_ring(),
-        sale(1, "plan", "pro").of_older_ring(),
+        sale(0, "product", "lamp").from_older_ring(),
+        sale(1, "plan", "pro").from_older_ring(),
     ]);
-    assert_eq!(site.table(question("plan")), "pro: 1\n");
-    assert!(site.refusal(question("product")).contains("events before"));
+    assert_eq!(site.table(query("plan")), "pro: 1\n");
+    assert!(site.rejection(query("product")).contains("events before"));
 }

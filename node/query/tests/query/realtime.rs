@@ -1,11 +1,11 @@
-//! The last minutes.
+//! Realtime reports.
 
 use serde_json::json;
 
-use crate::site::{Site, hit};
+use crate::site::{TestSite, hit};
 
-fn site() -> Site {
-    let mut site = Site::new("Asia/Kolkata");
+fn site() -> TestSite {
+    let mut site = TestSite::new("Asia/Kolkata");
     site.send(&[
         hit("2026-11-21T11:20:00Z", 1, "/old"),
         hit("2026-11-21T11:40:00Z", 2, "/a").from("Google").at("IN"),
@@ -17,17 +17,17 @@ fn site() -> Site {
     site
 }
 
-fn question(period: &str, metrics: &[&str], dimensions: &[&str]) -> serde_json::Value {
+fn query(period: &str, metrics: &[&str], dimensions: &[&str]) -> serde_json::Value {
     json!({
         "site_id": "example.com", "date_range": period, "metrics": metrics, "dimensions": dimensions,
     })
 }
 
 #[test]
-fn current_visitors_are_those_of_five_minutes() {
+fn current_visitors_cover_five_minutes() {
     let mut site = site();
     assert_eq!(
-        site.table(question("realtime", &["visitors"], &[])),
+        site.table(query("realtime", &["visitors"], &[])),
         ": 2\n"
     );
     assert_eq!(site.current_visitors(), 2);
@@ -42,15 +42,15 @@ fn half_an_hour_has_pages_sources_and_countries() {
     let site = site();
     let metrics = ["visitors", "events"];
     assert_eq!(
-        site.table(question("realtime_30m", &["visitors", "pageviews"], &[])),
+        site.table(query("realtime_30m", &["visitors", "pageviews"], &[])),
         ": 3 4\n"
     );
     assert_eq!(
-        site.table(question("realtime_30m", &metrics, &["event:page"])),
+        site.table(query("realtime_30m", &metrics, &["event:page"])),
         "/a: 2 2\n/b: 2 2\n"
     );
     assert_eq!(
-        site.table(question(
+        site.table(query(
             "realtime_30m",
             &["visitors"],
             &["visit:country_name"]
@@ -58,15 +58,15 @@ fn half_an_hour_has_pages_sources_and_countries() {
         "India: 2\n(not set): 1\nGermany: 1\n"
     );
     assert_eq!(
-        site.table(question("realtime_30m", &["visitors"], &["time:minute"])),
+        site.table(query("realtime_30m", &["visitors"], &["time:minute"])),
         "2026-11-21 17:10:00: 1\n2026-11-21 17:27:00: 1\n2026-11-21 17:28:00: 1\n2026-11-21 17:29:00: 1\n"
     );
     assert_eq!(
-        site.table(question("realtime_30m", &["visitors"], &["visit:browser"])),
+        site.table(query("realtime_30m", &["visitors"], &["visit:browser"])),
         "Firefox: 3\n"
     );
     assert_eq!(
-        site.table(question("realtime_30m", &["bounce_rate"], &[])),
+        site.table(query("realtime_30m", &["bounce_rate"], &[])),
         ": 67\n"
     );
 }

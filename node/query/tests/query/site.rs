@@ -1,4 +1,4 @@
-//! A site that speaks the domain: hits go in, tables come out.
+//! A test fixture that ingests hits and returns reports as text tables.
 
 use std::{
     collections::BTreeMap,
@@ -22,20 +22,20 @@ use ringtail_proto::{
     },
 };
 use ringtail_query::{
-    QueryError, QueryRequest, Replica, Reports, SiteInfo, Standing, realtime_visitors,
+    QueryError, QueryRequest, ReplicaView, ReportEngine, SiteInfo, ReplicaPosition, realtime_visitors,
 };
 use serde_json::Value;
 
-/// A site with its rows, as one node holds them.
-pub(crate) struct Site {
+/// A site and its rows, as stored on one node.
+pub(crate) struct TestSite {
     state: SiteState,
-    rows: Rows,
+    rows: MemoryRows,
     index: u64,
     pub(crate) is_fresh: bool,
     info: SiteInfo,
-    pub(crate) reports: Reports,
+    pub(crate) reports: ReportEngine,
     settings: SiteSettings,
-    /// What "now" is when a question is asked.
+    /// The current time for queries.
     pub(crate) now: UnixMillis,
 }
 
@@ -55,7 +55,7 @@ pub(crate) struct Hit {
     flags: u32,
 }
 
-/// A page view at an instant in RFC 3339.
+/// Creates a page view at an RFC 3339 instant.
 pub(crate) fn hit(time: &str, visitor: u64, page: &str) -> Hit {
     Hit {
         time: millis(time),
@@ -85,15 +85,15 @@ impl Hit {
         Self { name, ..self }
     }
 
-    pub(crate) fn worth(self, currency: &'static str, amount_micros: i64) -> Self {
+    pub(crate) fn with_revenue(self, currency: &'static str, amount_micros: i64) -> Self {
         Self {
             amount: Some((currency, amount_micros)),
             ..self
         }
     }
 
-    /// As rings below feature level 5 send it.
-    pub(crate) fn of_older_ring(self) -> Self {
+    /// Marks the hit as sent by a ring below feature level 5.
+    pub(crate) fn from_older_ring(self) -> Self {
         Self { flags: 0, ..self }
     }
 
@@ -152,12 +152,12 @@ impl Hit {
     }
 }
 
-impl Site {
-    /// A site with the goals `Sign up` (an event) and `Docs` (a page pattern), and the property `plan`.
+impl TestSite {
+    /// Creates a site with the goals `Sign up` (an event) and `Docs` (a page pattern), and the property `plan`.
     pub(crate) fn new(timezone: &str) -> Self {
         let mut site = Self {
             state: SiteState::new(SiteId(7)),
-            rows: Rows::default(),
+            rows: MemoryRows::default(),
             index: 0,
             is_fresh: true,
             info: SiteInfo {
@@ -167,7 +167,7 @@ impl Site {
                 generation: Generation(0),
                 switches: 0,
             },
-            reports: Reports::new(1 << 20),
+            reports: ReportEngine::new(1 << 20),
             settings: SiteSettings::default(),
             now: UnixMillis(0),
         };
@@ -205,7 +205,7 @@ impl Site {
         site
     }
 
-    /// Somebody sets the property keys.
+    /// Sets the declared property keys.
     pub(crate) fn declare(&mut self, keys: &[&str]) {
         let keys = keys
             .iter()
@@ -221,13 +221,13 @@ impl Site {
             change: Some(Change::Settings(self.settings.clone())),
         };
         self.index += 1;
-        let stamp = UnixMillis(0);
+        let leader_time = UnixMillis(0);
         self.state
-            .apply_command(LogIndex(self.index), stamp, &command, &self.rows)
+            .apply_command(LogIndex(self.index), leader_time, &command, &self.rows)
             .unwrap();
     }
 
-    /// Hits arrive one after the other, each at its own time.
+    /// Applies the hits in time order, each at its own time.
     pub(crate) fn send(&mut self, hits: &[Hit]) {
         let mut hits: Vec<&Hit> = hits.iter().collect();
         hits.sort_by_key(|hit| hit.time);
@@ -237,11 +237,11 @@ impl Site {
             let mut writer = BatchWriter::new();
             writer.add(SiteId(7), &events, None);
             let batch = writer.finish();
-            let stamp = hit.time.max(self.state.view().leader_time());
+            let leader_time = hit.time.max(self.state.view().leader_time());
             self.state
                 .apply_events(
                     LogIndex(self.index),
-                    stamp,
+                    leader_time,
                     &batch,
                     &batch.sites[0],
                     &self.rows,
@@ -251,8 +251,8 @@ impl Site {
         }
     }
 
-    /// Hours that are no longer hot go into pages, days and months that have ended into theirs.
-    pub(crate) fn settle(&mut self) {
+    /// Writes rollups for all hours that are no longer hot and for all completed days and months.
+    pub(crate) fn checkpoint_and_roll_up(&mut self) {
         let writes = self.state.checkpoint(&self.rows).unwrap();
         self.rows.write(writes);
         loop {
@@ -272,27 +272,28 @@ impl Site {
         }
     }
 
-    /// Hours that are no longer hot go into pages; no page of a day or month is made.
+    /// Writes rollups for the hours that are no longer hot, but not for days or months.
     pub(crate) fn checkpoint(&mut self) {
         let writes = self.state.checkpoint(&self.rows).unwrap();
         self.rows.write(writes);
     }
 
-    /// Leaves of the pages of hours what an older version left of those that it gave up; how many there were.
-    pub(crate) fn give_up_pages(&mut self) -> usize {
+    /// Replaces each hourly rollup with the marker that an older version left for a discarded rollup. Returns their
+    /// number.
+    pub(crate) fn discard_rollups(&mut self) -> usize {
         let rows = self.rows.rows.iter_mut();
-        let pages = rows.filter(|(row, _)| matches!(row, SiteRow::HourRollup(_)));
-        let given_up = pages.map(|(_, page)| {
+        let rollups = rows.filter(|(row, _)| matches!(row, SiteRow::HourRollup(_)));
+        let discarded = rollups.map(|(_, page)| {
             let mut hash = DefaultHasher::new();
             page.hash(&mut hash);
             let hash = hash.finish().to_le_bytes();
             let length = (page.len() as u64).to_le_bytes();
             *page = [&[0xff][..], &length, &hash, &hash].concat().into();
         });
-        given_up.count()
+        discarded.count()
     }
 
-    /// How often the visits of a stored hour were read.
+    /// Returns how many times the visits of a stored hour were read.
     pub(crate) fn hours_read(&self) -> usize {
         self.rows.hours_read.load(Ordering::Relaxed)
     }
@@ -302,54 +303,54 @@ impl Site {
         self
     }
 
-    fn standing(&self) -> Standing {
+    fn position(&self) -> ReplicaPosition {
         let view = self.state.view();
-        Standing {
+        ReplicaPosition {
             index: view.index(),
-            stamp: view.leader_time(),
+            leader_time: view.leader_time(),
             is_fresh: self.is_fresh,
         }
     }
 
-    pub(crate) fn try_ask(&self, question: &Value) -> Result<Value, QueryError> {
-        self.try_ask_until(question, &|| false)
+    pub(crate) fn try_query(&self, report_query: &Value) -> Result<Value, QueryError> {
+        self.try_query_cancellable(report_query, &|| false)
     }
 
-    pub(crate) fn try_ask_until(
+    pub(crate) fn try_query_cancellable(
         &self,
-        question: &Value,
-        is_over: &(dyn Fn() -> bool + Sync),
+        report_query: &Value,
+        is_cancelled: &(dyn Fn() -> bool + Sync),
     ) -> Result<Value, QueryError> {
-        let request = QueryRequest::parse(question.to_string().as_bytes())?;
+        let request = QueryRequest::parse(report_query.to_string().as_bytes())?;
         let view = self.state.view();
-        let answer = self.reports.query(
+        let response = self.reports.query(
             &request,
             &self.info,
-            Replica {
+            ReplicaView {
                 source: &view,
                 rows: &self.rows,
-                standing: self.standing(),
+                position: self.position(),
             },
             self.now,
-            is_over,
+            is_cancelled,
         )?;
-        Ok(serde_json::to_value(answer).unwrap())
+        Ok(serde_json::to_value(response).unwrap())
     }
 
-    pub(crate) fn ask(&self, question: Value) -> Value {
-        self.try_ask(&question)
-            .unwrap_or_else(|error| panic!("{question} is refused: {error}"))
+    pub(crate) fn query(&self, report_query: Value) -> Value {
+        self.try_query(&report_query)
+            .unwrap_or_else(|error| panic!("{report_query} was rejected: {error}"))
     }
 
-    /// The rows of the answer, one line each: dimensions, colon, metrics.
-    pub(crate) fn table(&self, question: Value) -> String {
-        rows(&self.ask(question))
+    /// Returns the result rows, one per line, as `dimensions: metrics`.
+    pub(crate) fn table(&self, report_query: Value) -> String {
+        rows(&self.query(report_query))
     }
 
-    /// Why the question is refused.
-    pub(crate) fn refusal(&self, question: Value) -> String {
-        match self.try_ask(&question) {
-            Ok(answer) => panic!("{question} is answered: {answer}"),
+    /// Returns the error message of a rejected query.
+    pub(crate) fn rejection(&self, report_query: Value) -> String {
+        match self.try_query(&report_query) {
+            Ok(response) => panic!("{report_query} unexpectedly succeeded: {response}"),
             Err(error) => {
                 assert_eq!(error.kind().http_status(), 400, "{error}");
                 error.to_string()
@@ -362,7 +363,7 @@ impl Site {
     }
 }
 
-pub(crate) fn rows(answer: &Value) -> String {
+pub(crate) fn rows(response: &Value) -> String {
     let cells = |list: &Value| {
         let cells = list.as_array().unwrap().iter();
         let texts = cells.map(|cell| {
@@ -372,7 +373,7 @@ pub(crate) fn rows(answer: &Value) -> String {
         texts.collect::<Vec<String>>()
     };
     let mut lines = String::new();
-    for row in answer["results"].as_array().unwrap() {
+    for row in response["results"].as_array().unwrap() {
         let dimensions = cells(&row["dimensions"]).join(" | ");
         let metrics = cells(&row["metrics"]).join(" ");
         lines += &format!("{dimensions}: {metrics}");
@@ -390,7 +391,7 @@ pub(crate) fn millis(time: &str) -> UnixMillis {
     UnixMillis(time.parse::<Timestamp>().unwrap().as_millisecond())
 }
 
-/// The zone's transitions of a few years, as a settings command carries them.
+/// Returns a few years of the zone's transitions, in the format of a settings command.
 fn transitions(timezone: &str) -> Vec<ZoneTransition> {
     let zone = TimeZone::get(timezone).unwrap();
     let first = Timestamp::from_second(1_577_836_800).unwrap();
@@ -407,14 +408,14 @@ fn transitions(timezone: &str) -> Vec<ZoneTransition> {
     transitions
 }
 
-/// Rows in memory.
+/// An in-memory row store.
 #[derive(Default)]
-struct Rows {
+struct MemoryRows {
     rows: BTreeMap<SiteRow, Bytes>,
     hours_read: AtomicUsize,
 }
 
-impl Rows {
+impl MemoryRows {
     fn write(&mut self, writes: Vec<RowWrite>) {
         for write in writes {
             match write.value {
@@ -425,7 +426,7 @@ impl Rows {
     }
 }
 
-impl RowReader for Rows {
+impl RowReader for MemoryRows {
     fn get(&self, row: SiteRow) -> Result<Option<Bytes>, RowReadError> {
         if matches!(row, SiteRow::Rows(_)) {
             self.hours_read.fetch_add(1, Ordering::Relaxed);

@@ -1,11 +1,11 @@
-//! The shapes of Plausible's first Stats API, as its documentation shows them.
+//! The response formats of Plausible's Stats API v1, as shown in its documentation.
 
 use std::collections::BTreeMap;
 
 use ringtail_query::{QueryError, StatsV1, StatsV1Endpoint};
 use serde_json::{Value, json};
 
-use crate::site::{Site, hit};
+use crate::site::{TestSite, hit};
 
 fn parameters(text: &str) -> BTreeMap<String, String> {
     let pairs = text.split('&').filter_map(|pair| pair.split_once('='));
@@ -14,20 +14,20 @@ fn parameters(text: &str) -> BTreeMap<String, String> {
         .collect()
 }
 
-fn try_ask(site: &Site, endpoint: StatsV1Endpoint, text: &str) -> Result<Value, QueryError> {
-    let asked = StatsV1::parse(endpoint, &parameters(text))?;
-    let query: Value = serde_json::from_str(&asked.query()).unwrap();
-    Ok(asked.answer(&site.try_ask(&query)?))
+fn try_query_v1(site: &TestSite, endpoint: StatsV1Endpoint, text: &str) -> Result<Value, QueryError> {
+    let request = StatsV1::parse(endpoint, &parameters(text))?;
+    let query: Value = serde_json::from_str(&request.query()).unwrap();
+    Ok(request.convert_response(&site.try_query(&query)?))
 }
 
-fn check(site: &Site, endpoint: StatsV1Endpoint, text: &str, expect: Value) {
+fn check(site: &TestSite, endpoint: StatsV1Endpoint, text: &str, expected: Value) {
     let text = format!("site_id=example.com&{text}");
-    let found = try_ask(site, endpoint, &text).unwrap_or_else(|error| panic!("{text}: {error}"));
-    assert_eq!(found, expect, "{text}");
+    let found = try_query_v1(site, endpoint, &text).unwrap_or_else(|error| panic!("{text}: {error}"));
+    assert_eq!(found, expected, "{text}");
 }
 
-fn site() -> Site {
-    let mut site = Site::new("UTC");
+fn site() -> TestSite {
+    let mut site = TestSite::new("UTC");
     site.send(&[
         hit("2026-11-19T10:00:00Z", 9, "/"),
         hit("2026-11-20T10:00:00Z", 1, "/").from("Google").at("DE"),
@@ -88,8 +88,8 @@ fn a_series_has_every_bucket() {
         ]}),
     );
     let length = |text: &str| {
-        let answer = try_ask(&site, series, &format!("site_id=example.com&{text}")).unwrap();
-        let rows = answer["results"].as_array().unwrap().clone();
+        let response = try_query_v1(&site, series, &format!("site_id=example.com&{text}")).unwrap();
+        let rows = response["results"].as_array().unwrap().clone();
         (rows.len(), rows[0]["date"].as_str().unwrap().to_owned())
     };
     assert_eq!(
@@ -103,14 +103,14 @@ fn a_series_has_every_bucket() {
     );
     assert_eq!(length("period=30d"), (30, "2026-10-22".to_owned()));
     assert_eq!(length("period=custom&date=2019-01-01,2026-11-21").0, 2_882);
-    // Dashboards name both ends, and parameters of their own.
+    // Dashboards pass `from` and `to`, and parameters of their own.
     let dashboard = "period=custom&from=2026-11-18&to=2026-11-20&auth=x&with_imported=true";
     assert_eq!(length(dashboard), (3, "2026-11-18".to_owned()));
     assert_eq!(length("period=3mo"), (3, "2026-08-01".to_owned()));
 }
 
 #[test]
-fn values_stand_under_the_name_of_their_property() {
+fn breakdown_values_are_keyed_by_property_name() {
     let site = site();
     let breakdown = StatsV1Endpoint::Breakdown;
     let day = "period=day&date=2026-11-20";
@@ -123,7 +123,7 @@ fn values_stand_under_the_name_of_their_property() {
             {"source": "Direct / None", "visitors": 1, "bounce_rate": 0},
         ]}),
     );
-    // Visits of unknown countries have no row.
+    // Visits from an unknown country have no row.
     check(
         &site,
         breakdown,
@@ -156,7 +156,7 @@ fn values_stand_under_the_name_of_their_property() {
 }
 
 #[test]
-fn one_value_can_be_filtered_by() {
+fn single_value_filter_is_applied() {
     let site = site();
     let day = "period=day&date=2026-11-20";
     check(
@@ -192,12 +192,12 @@ fn one_value_can_be_filtered_by() {
 #[test]
 fn conditions_may_be_combined() {
     let site = site();
-    let visitors = |filters: &str, expect: u64| {
+    let visitors = |filters: &str, expected: u64| {
         check(
             &site,
             StatsV1Endpoint::Aggregate,
             &format!("period=day&date=2026-11-20&filters={filters}"),
-            json!({"results": {"visitors": {"value": expect}}}),
+            json!({"results": {"visitors": {"value": expected}}}),
         );
     };
     visitors("visit:source!=Google", 1);
@@ -206,7 +206,7 @@ fn conditions_may_be_combined() {
     visitors("event:page==/docs/*", 1);
     visitors("event:page==/*", 3);
     visitors("event:page==/d**", 1);
-    // One star crosses slashes, too.
+    // A single `*` also matches slashes.
     visitors("event:page==/d*", 1);
     visitors("event:goal==Visit /docs/**", 1);
     visitors("event:page!=/**", 0);
@@ -228,39 +228,39 @@ fn current_visitors_are_one_number() {
 }
 
 #[test]
-fn what_is_not_understood_or_not_built_is_refused_by_name() {
+fn invalid_or_unsupported_parameter_is_named_in_the_error() {
     let site = site();
-    let refused = |endpoint, text: &str, expect: &str| {
-        let error = try_ask(&site, endpoint, text).unwrap_err();
+    let assert_rejected = |endpoint, text: &str, expected: &str| {
+        let error = try_query_v1(&site, endpoint, text).unwrap_err();
         assert_eq!(error.kind().http_status(), 400, "{text}");
-        assert!(error.to_string().contains(expect), "{text}: {error}");
+        assert!(error.to_string().contains(expected), "{text}: {error}");
     };
     let aggregate = StatsV1Endpoint::Aggregate;
-    refused(aggregate, "period=day", "site_id is missing");
-    for (text, expect) in [
-        ("period=yesterday", "\"yesterday\" is not known"),
+    assert_rejected(aggregate, "period=day", "site_id is missing");
+    for (text, expected) in [
+        ("period=yesterday", "unknown date_range \"yesterday\""),
         ("period=custom", "date=2024-01-01,2024-01-31"),
         ("date=tomorrow", "is not a date"),
         ("metrics=led_zeppelin", "led_zeppelin"),
         ("compare=next_period", "next_period"),
-        ("filters=visit:source~Google", "not understood"),
-        ("filters=Google", "not understood"),
-        ("filters=event:goal==Buy", "there is no goal \"Buy\""),
-        ("filters=event:goal!=Buy*", "there is no goal \"Buy*\""),
+        ("filters=visit:source~Google", "invalid filter"),
+        ("filters=Google", "invalid filter"),
+        ("filters=event:goal==Buy", "unknown goal \"Buy\""),
+        ("filters=event:goal!=Buy*", "unknown goal \"Buy*\""),
     ] {
-        refused(aggregate, &format!("site_id=example.com&{text}"), expect);
+        assert_rejected(aggregate, &format!("site_id=example.com&{text}"), expected);
     }
     let breakdown = StatsV1Endpoint::Breakdown;
-    for (text, expect) in [
+    for (text, expected) in [
         ("period=day", "property is missing"),
         ("property=badproperty", "badproperty"),
         ("property=event:page&limit=0", "1 to 1000"),
         ("property=event:page&limit=1001", "1 to 1000"),
-        ("property=event:page&page=0", "page goes from 1"),
+        ("property=event:page&page=0", "page must be at least 1"),
     ] {
-        refused(breakdown, &format!("site_id=example.com&{text}"), expect);
+        assert_rejected(breakdown, &format!("site_id=example.com&{text}"), expected);
     }
-    refused(
+    assert_rejected(
         StatsV1Endpoint::Timeseries,
         "site_id=example.com&interval=hourly",
         "day or month",

@@ -6,7 +6,7 @@ use bytes::Bytes;
 use ringtail_gateway::ImportKey;
 use ringtail_metadata::METADATA_GROUP;
 use ringtail_proto::{ErrorKind, ImportPeriod, LogIndex, NodeId, SiteId, wire::peer};
-use ringtail_query::Seen;
+use ringtail_query::ReadPosition;
 use tokio::task::spawn_blocking;
 
 use super::Imports;
@@ -72,9 +72,9 @@ impl Imports {
         source: &str,
         index: LogIndex,
     ) -> Result<(), ApiError> {
-        let seen = Seen {
+        let seen = ReadPosition {
             index,
-            ..Seen::default()
+            ..ReadPosition::default()
         };
         let request = peer::FinishImportRequest {
             site: site.0,
@@ -86,7 +86,7 @@ impl Imports {
     }
 
     /// This node's replica shows all events up to what was seen.
-    pub(crate) async fn finish_here(&self, site: SiteId, seen: Seen) -> Result<(), ApiError> {
+    pub(crate) async fn finish_here(&self, site: SiteId, seen: ReadPosition) -> Result<(), ApiError> {
         match self.local.holds(site) {
             true => self.local.merge_late(site, seen).await,
             false => Ok(()),

@@ -5,7 +5,7 @@ use std::{sync::Arc, time::Duration};
 use ringtail_metadata::MetadataView;
 use ringtail_partition::Partitions;
 use ringtail_proto::{ErrorKind, GroupId, LogIndex, NodeId, SiteGeneration, SiteId};
-use ringtail_query::Seen;
+use ringtail_query::ReadPosition;
 use ringtail_raft::{Group, RaftError, RaftNode};
 use tokio::time::timeout;
 
@@ -71,7 +71,7 @@ impl LocalReplicas {
     pub(crate) async fn view_including(
         &self,
         generation: SiteGeneration,
-        seen: Seen,
+        seen: ReadPosition,
         freshness: Freshness,
         merging: Merging,
     ) -> Result<Reading, ApiError> {
@@ -79,7 +79,7 @@ impl LocalReplicas {
         let (group, is_fresh) = self.in_touch(self.group_of(site), freshness)?;
         self.catch_up(&group, seen.index).await?;
         let mut at: ViewAt = self.partitions.view(generation).await?;
-        if !Seen::of(at.index, &at.view).includes(seen) {
+        if !ReadPosition::new(at.index, &at.view).includes(seen) {
             if merging == Merging::Never {
                 return Err(behind(&group, "has late events to merge first"));
             }
@@ -87,7 +87,7 @@ impl LocalReplicas {
             self.partitions.checkpoint_site(site).await?;
             at = self.partitions.view(generation).await?;
         }
-        if !Seen::of(at.index, &at.view).includes(seen) {
+        if !ReadPosition::new(at.index, &at.view).includes(seen) {
             return Err(behind(&group, "has not seen what the session has seen"));
         }
         Ok(Reading { at, is_fresh })
@@ -121,7 +121,7 @@ impl LocalReplicas {
     }
 
     /// Brings late events into the numbers, all those up to what was seen.
-    pub(crate) async fn merge_late(&self, site: SiteId, seen: Seen) -> Result<(), ApiError> {
+    pub(crate) async fn merge_late(&self, site: SiteId, seen: ReadPosition) -> Result<(), ApiError> {
         let group = self.group(site)?;
         self.catch_up(&group, seen.index).await?;
         self.partitions.checkpoint_site(site).await?;

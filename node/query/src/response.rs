@@ -1,4 +1,4 @@
-//! The answer to a query, in Plausible's shape with our additions in `meta`.
+//! The query response, in Plausible's format with Ringtail's additions in `meta`.
 
 use std::num::NonZeroU64;
 
@@ -10,15 +10,15 @@ use crate::{
     request::{Include, Pagination},
 };
 
-/// The answer to a query; serialises to its JSON.
+/// The response to a query. Serializes to the JSON body.
 #[derive(Clone, Debug, Serialize)]
 pub struct QueryResponse {
     pub(crate) results: Vec<ResultRow>,
-    pub(crate) meta: Meta,
+    pub(crate) meta: ResponseMeta,
     pub(crate) query: QueryEcho,
 }
 
-/// One row.
+/// One row of the result.
 #[derive(Clone, Debug, Serialize)]
 pub(crate) struct ResultRow {
     /// In the order of the query's metrics.
@@ -29,44 +29,45 @@ pub(crate) struct ResultRow {
     pub(crate) comparison: Option<ComparedRow>,
 }
 
-/// What the row was in the range compared with.
+/// The row's values in the comparison range.
 #[derive(Clone, Debug, Serialize)]
 pub(crate) struct ComparedRow {
     pub(crate) metrics: Vec<MetricValue>,
     pub(crate) dimensions: Vec<String>,
-    /// Difference of points for percentages, else percent of the earlier value.
+    /// The change, in percentage points for rates and in percent of the earlier value otherwise.
     pub(crate) change: Vec<MetricValue>,
 }
 
-/// What the numbers are worth.
+/// Describes the freshness and accuracy of the result.
 #[derive(Clone, Debug, Serialize)]
-pub(crate) struct Meta {
-    /// The entry of the partition's log that the numbers stand at.
+pub(crate) struct ResponseMeta {
+    /// The index of the last partition log entry that the result includes.
     pub(crate) index: u64,
-    /// The stamp of that index.
+    /// The leader timestamp of that entry.
     pub(crate) as_of: String,
     pub(crate) as_of_unix_ms: i64,
-    /// The generation of the site's history that answered.
+    /// The site generation that the result was read from.
     pub(crate) generation: u32,
-    /// False when no node was reached that is in touch with the site's partition.
+    /// False if no replica in contact with the partition's leader could be reached.
     pub(crate) is_fresh: bool,
-    /// Sent back as `session`, it keeps later answers from going behind this one.
+    /// The consistency token. A query that passes it as `session` never sees older data than this response.
     pub(crate) session: String,
-    /// Late events that are accepted but not in these numbers yet.
+    /// The number of late events that were accepted but are not in the result yet.
     pub(crate) pending_late: u64,
     /// True when no number is an estimate and no event was left out.
     pub(crate) is_exact: bool,
-    /// Events of huge visits that the question could not look at, with those of the range compared with.
+    /// The number of overflow events of very large visits that the query could not examine, including those in the
+    /// comparison range.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) unlisted_events: Option<NonZeroU64>,
     /// The estimated metrics and their largest relative standard error.
-    pub(crate) approximate: Vec<Approximate>,
-    /// From the first instant up to, but not including, the second.
+    pub(crate) approximate: Vec<ApproximateMetric>,
+    /// The start (inclusive) and end (exclusive) of the range.
     pub(crate) date_range: [String; 2],
     pub(crate) timezone: String,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) comparison_date_range: Option<[String; 2]>,
-    /// The interval that `time` came to mean.
+    /// The interval that was chosen for the `time` dimension.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) interval: Option<&'static str>,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -75,42 +76,42 @@ pub(crate) struct Meta {
     pub(crate) total_rows: Option<usize>,
     /// Values beyond the caps, summed in rows named `(other)`.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub(crate) remainder: Option<RemainderNote>,
-    /// The site's goals, and when each was set.
+    pub(crate) remainder: Option<RemainderMeta>,
+    /// The site's goals and their creation times.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub(crate) goals: Option<Vec<GoalNote>>,
-    /// Imported events are events like all others.
+    pub(crate) goals: Option<Vec<GoalMeta>>,
+    /// Imported events are counted like all other events.
     pub(crate) imports_included: bool,
-    /// What a reader has to know to read the numbers right.
+    /// Caveats for interpreting the result.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub(crate) notes: Vec<&'static str>,
 }
 
 /// An estimated metric.
 #[derive(Clone, Debug, Serialize)]
-pub(crate) struct Approximate {
+pub(crate) struct ApproximateMetric {
     pub(crate) metric: &'static str,
-    /// As a share of the value: two numbers in three are within one of it, nineteen in twenty within two.
+    /// Relative to the value. Two in three estimates are within one standard error, and 19 in 20 are within two.
     pub(crate) relative_standard_error: f64,
 }
 
-/// Values folded together.
+/// Describes the values that were merged into the remainder row.
 #[derive(Clone, Debug, Serialize)]
-pub(crate) struct RemainderNote {
+pub(crate) struct RemainderMeta {
     pub(crate) dimension: String,
     pub(crate) label: &'static str,
-    /// At most so many: a value that was folded in several hours counts in each.
+    /// An upper bound, because a value that was merged in several hours is counted once per hour.
     pub(crate) values_max: u64,
 }
 
-/// A goal.
+/// The name and creation time of a goal.
 #[derive(Clone, Debug, Serialize)]
-pub(crate) struct GoalNote {
+pub(crate) struct GoalMeta {
     pub(crate) name: String,
     pub(crate) since: String,
 }
 
-/// The query as it was understood.
+/// The normalized query, echoed in the response.
 #[derive(Clone, Debug, Serialize)]
 pub(crate) struct QueryEcho {
     pub(crate) site_id: String,

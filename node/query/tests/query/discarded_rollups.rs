@@ -1,12 +1,12 @@
-//! Hours whose pages an older version gave up.
+//! Hours whose rollups were discarded by an older version.
 
 use serde_json::{Value, json};
 
-use crate::site::{Site, hit};
+use crate::site::{TestSite, hit};
 
 #[test]
-fn reports_over_pages_that_were_given_up_are_the_same_and_read_visits_once() {
-    let mut site = Site::new("UTC");
+fn discarded_rollups_give_the_same_reports_and_read_visits_once() {
+    let mut site = TestSite::new("UTC");
     site.send(&[
         hit("2026-11-21T08:10:00Z", 1, "/").from("Google"),
         hit("2026-11-21T08:40:00Z", 2, "/docs").from("Bing"),
@@ -15,26 +15,26 @@ fn reports_over_pages_that_were_given_up_are_the_same_and_read_visits_once() {
         hit("2026-11-21T23:30:00Z", 4, "/"),
     ]);
     site.checkpoint();
-    let ask = |site: &Site| {
-        let questions: [Value; 4] = [
+    let run_queries = |site: &TestSite| {
+        let dimension_sets: [Value; 4] = [
             json!([]),
             json!(["time:hour"]),
             json!(["event:page"]),
             json!(["time:hour", "visit:source"]),
         ];
-        questions.map(|dimensions| {
+        dimension_sets.map(|dimensions| {
             site.table(json!({
                 "site_id": "example.com", "date_range": ["2026-11-21", "2026-11-21"],
                 "metrics": ["visitors", "visits", "pageviews"], "dimensions": dimensions,
             }))
         })
     };
-    let expect = ask(&site);
-    assert_eq!(site.give_up_pages(), 3);
+    let expected = run_queries(&site);
+    assert_eq!(site.discard_rollups(), 3);
     let before = site.hours_read();
-    assert_eq!(ask(&site), expect);
+    assert_eq!(run_queries(&site), expected);
     let read = site.hours_read();
-    assert!(read > before, "they are made of the visits");
-    assert_eq!(ask(&site), expect);
+    assert!(read > before, "the reports are computed from the visits");
+    assert_eq!(run_queries(&site), expected);
     assert_eq!(site.hours_read(), read);
 }
