@@ -13,7 +13,7 @@ use ringtail_proto::{ErrorKind, GroupId, LogIndex, SiteId};
 use ringtail_services::{
     ApiError, access::Caller, archive::Past, read_path::LocalReplicas, reports::Reports,
 };
-use ringtail_sql::{Engine, Options, Ring, SqlError};
+use ringtail_sql::{SqlEngine, SqlEngineOptions, RingAccess, SqlError};
 use tokio_rustls::TlsAcceptor;
 use tonic::service::{Interceptor as _, Routes};
 
@@ -26,7 +26,7 @@ use crate::{
 pub(crate) const IS_BUILT: bool = true;
 
 /// Statements and connections end when it is dropped.
-pub(crate) struct Sql(Engine);
+pub(crate) struct Sql(SqlEngine);
 
 struct Host {
     reports: Reports,
@@ -53,20 +53,20 @@ impl Sql {
             past: past.clone(),
             local: reports.local.clone(),
         };
-        let ring = Ring {
+        let ring = RingAccess {
             node: host.local.node(),
             host: Box::new(host),
-            directory: Arc::clone(&reports.access.directory),
+            metadata: Arc::clone(&reports.access.directory),
             partitions: Arc::clone(partitions),
             peers: peers.clone(),
         };
-        let options = Options {
+        let options = SqlEngineOptions {
             threads: config.threads,
             memory_bytes_max: config.sql_memory_bytes_max as usize,
             duration_max: Duration::from_secs(config.sql_seconds_max),
             rows_max: config.sql_rows_max as usize,
         };
-        Engine::start(ring, options)
+        SqlEngine::start(ring, options)
             .map(Self)
             .map_err(ExitError::failure)
     }
@@ -90,8 +90,8 @@ impl Sql {
     }
 }
 
-impl ringtail_sql::Host for Host {
-    fn caller(&self, secret: &str) -> Result<Arc<dyn ringtail_sql::Caller>, SqlError> {
+impl ringtail_sql::SqlHost for Host {
+    fn caller(&self, secret: &str) -> Result<Arc<dyn ringtail_sql::SqlCaller>, SqlError> {
         let caller = self.reports.access.caller(secret).map_err(sql_error)?;
         caller
             .require(Scope::Read, caller.site())
@@ -128,7 +128,7 @@ impl ringtail_sql::Host for Host {
     }
 }
 
-impl ringtail_sql::Caller for Reader {
+impl ringtail_sql::SqlCaller for Reader {
     fn key(&self) -> u64 {
         self.key
     }

@@ -1,4 +1,4 @@
-//! Casts as Postgres makes them, where Arrow's differ.
+//! Postgres semantics for casts where Arrow behaves differently.
 
 use std::sync::Arc;
 
@@ -19,14 +19,14 @@ use datafusion::{
 
 use crate::{
     catalog::UTC,
-    local_time::{AtTimeZone, LOCAL},
+    local_time::{AtTimeZone, LOCAL_TIMESTAMP},
 };
 
-/// Runs behind the rule that makes the casts of comparisons.
+/// An analyzer rule that adjusts casts. It runs after the type coercion rule that inserts casts into comparisons.
 #[derive(Debug)]
-pub(crate) struct Casts;
+pub(crate) struct PostgresCasts;
 
-impl AnalyzerRule for Casts {
+impl AnalyzerRule for PostgresCasts {
     fn name(&self) -> &str {
         "casts"
     }
@@ -36,7 +36,7 @@ impl AnalyzerRule for Casts {
             let (schema, names) = (merge_schema(&node.inputs()), NamePreserver::new(&node));
             node.map_expressions(|expression| {
                 let name = names.save(&expression);
-                let changed = expression.transform_up(|part| Ok(as_in_postgres(part, &schema)))?;
+                let changed = expression.transform_up(|part| Ok(adjust_cast(part, &schema)))?;
                 Ok(changed.update_data(|expression| name.restore(expression)))
             })
         });
@@ -44,23 +44,23 @@ impl AnalyzerRule for Casts {
     }
 }
 
-fn as_in_postgres(expression: Expr, schema: &DFSchema) -> Transformed<Expr> {
+fn adjust_cast(expression: Expr, schema: &DFSchema) -> Transformed<Expr> {
     let is_zoned = |operand: &Expr| {
         operand
             .get_type(schema)
-            .is_ok_and(|kind| zone_of(&kind).is_some())
+            .is_ok_and(|data_type| zone_of(&data_type).is_some())
     };
     let has_fraction = |operand: &Expr| {
-        let kind = operand.get_type(schema);
-        kind.is_ok_and(|kind| kind.is_numeric() && !kind.is_integer())
+        let data_type = operand.get_type(schema);
+        data_type.is_ok_and(|data_type| data_type.is_numeric() && !data_type.is_integer())
     };
     match expression {
-        // Arrow cuts the fraction off.
+        // Postgres rounds, while Arrow truncates.
         Expr::Cast(mut cast) if cast.field.data_type().is_integer() && has_fraction(&cast.expr) => {
             cast.expr = Box::new(round(vec![*cast.expr]));
             Transformed::yes(Expr::Cast(cast))
         }
-        // An instant without its zone is what the clocks there show. Arrow takes those of UTC.
+        // Dropping the time zone yields the local time in that zone, while Arrow would yield UTC.
         Expr::Cast(mut cast)
             if matches!(cast.field.data_type(), DataType::Timestamp(_, None))
                 && is_zoned(&cast.expr) =>
@@ -68,14 +68,14 @@ fn as_in_postgres(expression: Expr, schema: &DFSchema) -> Transformed<Expr> {
             cast.expr = Box::new(to_local_time(vec![*cast.expr]));
             Transformed::yes(Expr::Cast(cast))
         }
-        // The optimiser would move this cast to the other side of a comparison, and forget its zone there.
+        // The optimizer would move this cast to the other side of a comparison and lose its time zone.
         Expr::Cast(mut outer)
             if matches!(
                 outer.expr.get_type(schema),
                 Ok(DataType::Timestamp(_, None))
             ) && let Some(zone) = zone_of(outer.field.data_type()) =>
         {
-            let arguments = vec![lit(&*zone), cast(*outer.expr, LOCAL)];
+            let arguments = vec![lit(&*zone), cast(*outer.expr, LOCAL_TIMESTAMP)];
             outer.expr = Box::new(AtTimeZone::function(&zone).call(arguments));
             Transformed::yes(Expr::Cast(outer))
         }
@@ -83,9 +83,9 @@ fn as_in_postgres(expression: Expr, schema: &DFSchema) -> Transformed<Expr> {
     }
 }
 
-/// That of an instant, unless it is UTC.
-pub(crate) fn zone_of(kind: &DataType) -> Option<Arc<str>> {
-    match kind {
+/// Returns the time zone of a timestamp type, unless it is UTC.
+pub(crate) fn zone_of(data_type: &DataType) -> Option<Arc<str>> {
+    match data_type {
         DataType::Timestamp(_, Some(zone)) if ![UTC, "+00:00"].contains(&&**zone) => {
             Some(Arc::clone(zone))
         }

@@ -1,5 +1,5 @@
-//! What tools ask before they ask for data: `pg_catalog`, `information_schema`, and the functions around them. It is the
-//! same for every caller and says nothing of any site.
+//! The system catalog that tools inspect: `pg_catalog`, `information_schema` and related functions. It is the same for
+//! every caller and contains no site data.
 
 pub(crate) mod functions;
 mod information_schema;
@@ -28,7 +28,7 @@ pub(crate) const DATABASE: &str = "ringtail";
 pub(crate) const PUBLIC: &str = "public";
 pub(crate) const UTC: &str = "UTC";
 
-/// The catalog describes tables without rows; each statement has the real ones in their place.
+/// Registers the catalog. It describes empty placeholder tables, which each statement replaces with the real ones.
 pub(crate) fn register(context: &SessionContext) -> EngineResult<()> {
     let tables = tables::schemas(&UTC.into());
     for (name, schema) in &tables {
@@ -36,16 +36,16 @@ pub(crate) fn register(context: &SessionContext) -> EngineResult<()> {
     }
     setup_pg_catalog(context, DATABASE, EmptyContextProvider).map_err(|error| *error)?;
     functions::register(context);
-    // `pg_catalog` goes on describing what it was made with: tools would list the standard's views as tables of users.
-    let standard = information_schema::of(&tables)?;
+    // Added after `pg_catalog` is set up, so that tools do not list the standard views as user tables.
+    let standard_views = information_schema::build(&tables)?;
     add_schema(
         &mut context.state_ref().write(),
         "information_schema",
-        standard,
+        standard_views,
     )
 }
 
-/// Gives a state a schema that other states do not see.
+/// Adds a schema to `state` without affecting other states.
 pub(crate) fn add_schema(
     state: &mut SessionState,
     name: &str,

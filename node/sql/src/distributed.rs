@@ -1,6 +1,6 @@
-//! Plans that run on several nodes: each scans groups that it holds, and only what it has made of them travels.
+//! Distributed plans. Each node scans the groups that it hosts and sends only its partial results.
 //!
-//! Which node gets which task is no more than a good guess: a scan fetches the rows of a group that is elsewhere.
+//! The assignment of tasks to nodes is only an optimization, because a scan can fetch a group's rows from another node.
 
 use std::{
     collections::HashMap,
@@ -32,35 +32,37 @@ use tonic::{codegen::http::HeaderMap, transport::Channel};
 use url::Url;
 
 use crate::{
-    Ring,
-    engine::{Question, Shared},
-    error::{Kind, unavailable},
+    RingAccess,
+    engine::{StatementRequest, EngineState},
+    error::{SqlErrorKind, unavailable},
     limits::interrupt,
     runtime::Deadline,
-    scan::{Scan, Scanner, exec::ScanExec},
+    scan::{ScanSpec, Scanner, exec::ScanExec},
     tables,
 };
 
-/// Names the key whose memory a task takes.
+/// The header with the key whose memory quota a task uses.
 const KEY_HEADER: &str = "ringtail-key";
-/// The milliseconds that the statement has left.
+/// The header with the statement's remaining time in milliseconds.
 const TIME_HEADER: &str = "ringtail-time-ms";
 
-/// The nodes that run a plan, the one that was asked first. Task 0 of each stage goes to it, task 1 to the next.
+/// The nodes that run a plan, starting with the one that received the statement. Task 0 of each stage runs on the first
+/// node, task 1 on the second, and so on.
 #[derive(Clone)]
 pub(crate) struct Workers(Vec<NodeId>);
 
 impl Workers {
-    /// None when there is nothing to share: one group, one node, or a table that only this node can read.
-    pub(crate) fn for_plan(ring: &Ring, plan: &LogicalPlan) -> Option<Self> {
+    /// Returns `None` if the plan should not be distributed: it has one group, one node, or a table that only this node
+    /// can read.
+    pub(crate) fn for_plan(ring: &RingAccess, plan: &LogicalPlan) -> Option<Self> {
         let (mut groups, mut is_portable) = (Vec::new(), true);
-        let looked = plan.apply_with_subqueries(|node| {
+        let traversal = plan.apply_with_subqueries(|node| {
             match node {
                 LogicalPlan::TableScan(scan) => match tables::groups_of(scan) {
                     Some(scanned) => groups.extend(scanned),
                     None => is_portable = false,
                 },
-                // What counts a window's memory does not travel.
+                // The operator that tracks a window's memory cannot be sent to other nodes.
                 LogicalPlan::RecursiveQuery(_) | LogicalPlan::Window(_) => is_portable = false,
                 _ => {}
             }
@@ -68,33 +70,33 @@ impl Workers {
         });
         groups.sort_unstable();
         groups.dedup();
-        let holders = groups.iter().flat_map(|group| ring.holders(*group));
-        let mut nodes: Vec<NodeId> = holders.chain([ring.node]).collect();
+        let hosts = groups.iter().flat_map(|group| ring.hosts_of(*group));
+        let mut nodes: Vec<NodeId> = hosts.chain([ring.node]).collect();
         nodes.sort_unstable_by_key(|node| (*node != ring.node, *node));
         nodes.dedup();
-        let is_worth_it = groups.len() > 1 && nodes.len() > 1;
-        (looked.is_ok() && is_portable && is_worth_it).then_some(Self(nodes))
+        let is_worthwhile = groups.len() > 1 && nodes.len() > 1;
+        (traversal.is_ok() && is_portable && is_worthwhile).then_some(Self(nodes))
     }
 
-    /// Tells a state that plans for several nodes which they are.
-    pub(crate) fn enlist(
+    /// Configures a distributed planning state to use these workers.
+    pub(crate) fn configure(
         self,
-        shared: &Shared,
-        question: &Question,
+        shared: &EngineState,
+        statement: &StatementRequest,
         batch_rows: usize,
         state: &mut SessionState,
     ) -> EngineResult<()> {
-        let own = shared
+        let local_worker = shared
             .worker
             .to_local_worker_context(url_of(shared.ring.node)?);
         let mut headers = HeaderMap::new();
-        headers.insert(KEY_HEADER, question.caller.key().into());
-        // The node that was asked is the first to say that the time is over.
-        let left_ms = question.deadline.left().as_millis() as u64 + 1;
-        headers.insert(TIME_HEADER, left_ms.into());
+        headers.insert(KEY_HEADER, statement.caller.key().into());
+        // Add a millisecond so that the coordinating node reports the timeout first.
+        let remaining_ms = statement.deadline.remaining().as_millis() as u64 + 1;
+        headers.insert(TIME_HEADER, remaining_ms.into());
         state.set_distributed_passthrough_headers(headers)?;
         state.set_distributed_shuffle_batch_size(batch_rows)?;
-        state.set_distributed_local_worker_context(own);
+        state.set_distributed_local_worker_context(local_worker);
         state.set_distributed_worker_resolver(self.clone());
         connect(shared, state);
         state.config_mut().set_extension(Arc::new(self));
@@ -108,8 +110,8 @@ impl WorkerResolver for Workers {
     }
 }
 
-/// A state that plans for several nodes.
-pub(crate) fn planning(builder: SessionStateBuilder) -> EngineResult<SessionState> {
+/// Builds a state that creates distributed plans.
+pub(crate) fn distributed_state(builder: SessionStateBuilder) -> EngineResult<SessionState> {
     let builder = builder
         .with_distributed_planner()
         .with_distributed_metrics_collection(false)?
@@ -119,12 +121,12 @@ pub(crate) fn planning(builder: SessionStateBuilder) -> EngineResult<SessionStat
     Ok(builder.build())
 }
 
-/// Runs tasks of plans.
-pub(crate) fn worker(shared: Weak<Shared>) -> Worker {
+/// Creates the worker that runs tasks of distributed plans.
+pub(crate) fn worker(shared: Weak<EngineState>) -> Worker {
     Worker::from_session_builder(move |task: WorkerQueryContext| {
         let shared = shared
             .upgrade()
-            .ok_or_else(|| unavailable("the node stops"));
+            .ok_or_else(|| unavailable("the node is shutting down"));
         ready(
             shared
                 .map_err(Into::into)
@@ -133,27 +135,27 @@ pub(crate) fn worker(shared: Weak<Shared>) -> Worker {
     })
 }
 
-fn task_state(shared: &Shared, task: WorkerQueryContext) -> EngineResult<SessionState> {
+fn task_state(shared: &EngineState, task: WorkerQueryContext) -> EngineResult<SessionState> {
     let number = |name: &str| task.headers.get(name)?.to_str().ok()?.parse::<u64>().ok();
-    let (key, left_ms) = (number(KEY_HEADER), number(TIME_HEADER));
-    let key = key.ok_or_else(|| Kind::Protocol.error("the task names no key"))?;
-    let left = left_ms.map_or(Duration::MAX, Duration::from_millis);
-    let deadline = Deadline::after(left.min(shared.options.duration_max));
+    let (key, remaining_ms) = (number(KEY_HEADER), number(TIME_HEADER));
+    let key = key.ok_or_else(|| SqlErrorKind::Protocol.error("the task has no key header"))?;
+    let remaining = remaining_ms.map_or(Duration::MAX, Duration::from_millis);
+    let deadline = Deadline::after(remaining.min(shared.options.duration_max));
     metrics::counter!("ringtail_sql_worker_tasks_total").increment(1);
     let mut functions = shared.states()?.functions.clone();
-    functions.push(interrupt::is_wanted(deadline, None));
+    functions.push(interrupt::cancellation_check(deadline, None));
     let mut state = task
         .builder
         .with_scalar_functions(functions)
-        .with_runtime_env(shared.shares.of(key).environment()?)
+        .with_runtime_env(shared.quotas.for_key(key).environment()?)
         .build();
     connect(shared, &mut state);
     Ok(state)
 }
 
-/// Lets a state send plans to other nodes and read theirs.
-fn connect(shared: &Shared, state: &mut SessionState) {
-    state.set_distributed_user_codec(Codec(Arc::clone(&shared.scanner)));
+/// Configures a state to exchange plans with other nodes.
+fn connect(shared: &EngineState, state: &mut SessionState) {
+    state.set_distributed_user_codec(ScanCodec(Arc::clone(&shared.scanner)));
     state.set_distributed_channel_resolver(Channels {
         peers: shared.ring.peers.clone(),
         open: Mutex::default(),
@@ -168,28 +170,28 @@ fn task_count(
 }
 
 fn split(event: ScaleUpLeafNodeEvent<'_>) -> Option<EngineResult<ScaleUpLeafNodeEventResponse>> {
-    let whole = event.plan.downcast_ref::<ScanExec>()?;
+    let exec = event.plan.downcast_ref::<ScanExec>()?;
     let workers = event.session_config.get_extension::<Workers>()?;
-    let groups = whole.scan.sites.keys().copied();
-    let groups = groups.map(|group| (group, whole.scanner.ring.holders(group)));
+    let groups = exec.scan.sites.keys().copied();
+    let groups = groups.map(|group| (group, exec.scanner.ring.hosts_of(group)));
     let tasks = assign(groups.collect(), &workers.0, event.task_count);
     let parts = tasks
         .iter()
-        .map(|groups| whole.of(whole.scan.of_groups(groups)));
+        .map(|groups| exec.with_scan(exec.scan.for_groups(groups)));
     let leaf = DistributedLeafExec::try_new(Arc::clone(event.plan), parts);
     Some(leaf.map(|leaf| ScaleUpLeafNodeEventResponse::new(Arc::new(leaf))))
 }
 
-/// The groups of each task: each goes to the task with the fewest among those whose node holds it.
+/// Assigns groups to tasks. Each group goes to the least loaded task whose node hosts it, if there is one.
 fn assign(
     groups: Vec<(GroupId, Vec<NodeId>)>,
     workers: &[NodeId],
     tasks: usize,
 ) -> Vec<Vec<GroupId>> {
     let mut assigned = vec![Vec::new(); tasks];
-    for (group, holders) in groups {
+    for (group, hosts) in groups {
         let tasks = assigned.iter_mut().zip(workers.iter().cycle());
-        let best = tasks.min_by_key(|(groups, node)| (!holders.contains(node), groups.len()));
+        let best = tasks.min_by_key(|(groups, node)| (!hosts.contains(node), groups.len()));
         if let Some((groups, _)) = best {
             groups.push(group);
         }
@@ -204,7 +206,7 @@ fn route(event: RouteTasksEvent<'_>) -> Option<EngineResult<RouteTasksEventRespo
     Some(urls.map(RouteTasksEventResponse::new))
 }
 
-/// Workers are known by addresses; these only carry the node's id.
+/// Returns the URL that identifies a worker. It contains only the node's id.
 fn url_of(node: NodeId) -> EngineResult<Url> {
     Url::parse(&format!("node:{}", node.0)).map_err(|error| exec_datafusion_err!("{error}"))
 }
@@ -225,15 +227,15 @@ impl ChannelResolver for Channels {
                 .or_insert_with(|| self.peers.separate_channel(node))
                 .clone()
         });
-        let channel = channel.ok_or_else(|| unavailable(format!("{url} is not known")))?;
+        let channel = channel.ok_or_else(|| unavailable(format!("unknown worker {url}")))?;
         Ok(create_worker_client(BoxCloneSyncChannel::new(channel)))
     }
 }
 
-/// Writes and reads our scans in plans.
-struct Codec(Arc<Scanner>);
+/// Encodes and decodes `ScanExec` in distributed plans.
+struct ScanCodec(Arc<Scanner>);
 
-impl PhysicalExtensionCodec for Codec {
+impl PhysicalExtensionCodec for ScanCodec {
     fn try_decode(
         &self,
         bytes: &[u8],
@@ -241,7 +243,7 @@ impl PhysicalExtensionCodec for Codec {
         _: &TaskContext,
         _: &dyn PhysicalProtoConverterExtension,
     ) -> EngineResult<Arc<dyn ExecutionPlan>> {
-        let scan = Scan::decode(bytes)?;
+        let scan = ScanSpec::decode(bytes)?;
         Ok(Arc::new(ScanExec::new(Arc::clone(&self.0), scan)))
     }
 
@@ -252,13 +254,13 @@ impl PhysicalExtensionCodec for Codec {
         _: &dyn PhysicalProtoConverterExtension,
     ) -> EngineResult<()> {
         let exec = plan.downcast_ref::<ScanExec>();
-        let exec = exec.ok_or_else(|| exec_datafusion_err!("{} cannot travel", plan.name()))?;
+        let exec = exec.ok_or_else(|| exec_datafusion_err!("{} cannot be sent to another node", plan.name()))?;
         bytes.extend(exec.scan.encode());
         Ok(())
     }
 }
 
-impl fmt::Debug for Codec {
+impl fmt::Debug for ScanCodec {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         formatter.write_str("Codec")
     }
@@ -269,9 +271,9 @@ mod tests {
     use super::*;
 
     #[test]
-    fn each_group_goes_to_one_task_and_to_a_holder_where_there_is_one() {
-        let holders: [&[u64]; 4] = [&[1, 2], &[1, 2], &[3], &[2]];
-        let groups = (1..).map(GroupId).zip(holders);
+    fn each_group_is_assigned_once_and_to_a_host_if_possible() {
+        let hosts: [&[u64]; 4] = [&[1, 2], &[1, 2], &[3], &[2]];
+        let groups = (1..).map(GroupId).zip(hosts);
         let groups =
             groups.map(|(group, nodes)| (group, nodes.iter().map(|it| NodeId(*it as _)).collect()));
         let tasks = assign(groups.collect(), &[1, 2, 3].map(NodeId), 2);

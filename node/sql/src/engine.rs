@@ -1,4 +1,4 @@
-//! Runs statements for callers, within limits, whatever protocol they came by.
+//! Runs statements within resource limits, independently of the client protocol.
 
 use std::{
     collections::HashMap,
@@ -35,92 +35,93 @@ use tonic::{
 };
 
 use crate::{
-    Caller, Ring,
+    SqlCaller, RingAccess,
     distributed::{self, Workers},
-    error::{Kind, Result, SqlError},
+    error::{SqlErrorKind, Result, SqlError},
     flight::FlightSql,
-    limits::{Place, Shares, expansion, growth, interrupt, window},
+    limits::{QuotaPermit, Quotas, expansion, growth, interrupt, window},
     postgres,
-    runtime::{Deadline, OnThreads, Threads},
+    runtime::{Deadline, OnSqlThreads, SqlThreads},
     scan::{Scanner, remote::PeerScans},
-    session::{self, States},
+    session::{self, BaseStates},
     statement::{self, read_only},
-    tables::Reader,
+    tables::TableReader,
 };
 
-/// The limits of a node's SQL.
+/// The resource limits for SQL on a node.
 #[derive(Clone, Copy, Debug)]
-pub struct Options {
-    /// Threads that run statements.
+pub struct SqlEngineOptions {
+    /// The number of threads that run statements.
     pub threads: usize,
-    /// What all statements may keep in memory; those of one key, half of it.
+    /// The memory limit for all statements together. The statements of one key can use half of it.
     pub memory_bytes_max: usize,
-    /// From a statement's arrival until its last row is taken.
+    /// The time limit from a statement's arrival until its last row is read.
     pub duration_max: Duration,
-    /// Rows of one answer.
+    /// The maximum number of rows in a result.
     pub rows_max: usize,
 }
 
-/// Lets nodes of the ring in, and refuses others.
+/// An interceptor that admits nodes of the ring and rejects all other callers.
 pub type PeerGuard =
     Arc<dyn Fn(Request<()>) -> std::result::Result<Request<()>, Status> + Send + Sync>;
 
-/// A node's SQL. Statements and connections end when it is dropped.
-pub struct Engine {
-    shared: Arc<Shared>,
-    _threads: Threads,
+/// The SQL engine of a node. Dropping it ends all statements and connections.
+pub struct SqlEngine {
+    shared: Arc<EngineState>,
+    _threads: SqlThreads,
 }
 
-/// What the statements of a node share.
-pub(crate) struct Shared {
-    pub(crate) ring: Arc<Ring>,
+/// The state shared by all statements on a node.
+pub(crate) struct EngineState {
+    pub(crate) ring: Arc<RingAccess>,
     pub(crate) scanner: Arc<Scanner>,
-    pub(crate) options: Options,
+    pub(crate) options: SqlEngineOptions,
     pub(crate) runtime: Handle,
-    pub(crate) shares: Shares,
-    /// One for this node's own plans and those of others: their tasks read from each other.
+    pub(crate) quotas: Quotas,
+    /// A single worker serves local and remote plans, because their tasks read from each other.
     pub(crate) worker: Worker,
-    /// Made for the first statement: a node that is never asked does not pay for it.
-    states: OnceLock<Result<States>>,
+    /// Created for the first statement, so that a node without SQL traffic does not pay for it.
+    states: OnceLock<Result<BaseStates>>,
 }
 
-/// A statement, and for whom it runs.
-pub(crate) struct Question {
+/// A statement with its caller and settings.
+pub(crate) struct StatementRequest {
     pub(crate) sql: String,
-    pub(crate) caller: Arc<dyn Caller>,
-    /// Where days begin, and how instants are shown.
+    pub(crate) caller: Arc<dyn SqlCaller>,
+    /// The time zone for day boundaries and for displaying timestamps.
     pub(crate) zone: Arc<str>,
     pub(crate) deadline: Deadline,
 }
 
-/// An answer. The statement ends when it is dropped.
-pub(crate) struct Rows {
+/// The result of a statement. Dropping it ends the statement.
+pub(crate) struct RowStream {
     pub(crate) schema: SchemaRef,
     pub(crate) batches: BoxStream<'static, Result<RecordBatch>>,
 }
 
-/// What a statement takes and gives.
-pub(crate) struct Description {
+/// The result columns and parameters of a statement.
+pub(crate) struct StatementDescription {
     pub(crate) schema: SchemaRef,
-    /// By placeholder, as `$1`, where the statement tells.
+    /// The inferred type of each placeholder, keyed by names such as `$1`.
     pub(crate) parameters: HashMap<String, Option<DataType>>,
 }
 
-impl Engine {
-    /// Starts its threads.
+impl SqlEngine {
+    /// Starts the engine's threads.
     ///
     /// # Errors
-    /// When the system gives none.
-    pub fn start(ring: Ring, options: Options) -> io::Result<Self> {
-        let (threads, runtime) = Threads::start(options.threads)?;
+    ///
+    /// Fails if the threads cannot be created.
+    pub fn start(ring: RingAccess, options: SqlEngineOptions) -> io::Result<Self> {
+        let (threads, runtime) = SqlThreads::start(options.threads)?;
         let ring = Arc::new(ring);
-        let shared = Arc::new_cyclic(|shared| Shared {
+        let shared = Arc::new_cyclic(|shared| EngineState {
             worker: distributed::worker(shared.clone()),
             scanner: Arc::new(Scanner::new(Arc::clone(&ring))),
             ring,
             options,
             runtime,
-            shares: Shares::new(options.memory_bytes_max),
+            quotas: Quotas::new(options.memory_bytes_max),
             states: OnceLock::new(),
         });
         Ok(Self {
@@ -129,10 +130,11 @@ impl Engine {
         })
     }
 
-    /// Speaks the Postgres protocol; with `tls`, to no other machine that does not use it.
+    /// Serves the Postgres protocol. If `tls` is set, clients on other machines must use it.
     ///
     /// # Errors
-    /// When the listener cannot be used.
+    ///
+    /// Fails if the listener cannot be used.
     pub fn serve_postgres(
         &self,
         listener: TcpListener,
@@ -145,144 +147,144 @@ impl Engine {
         Ok(())
     }
 
-    /// Adds Arrow Flight SQL, for clients.
+    /// Adds the Arrow Flight SQL service for clients.
     #[must_use]
     pub fn add_flight_sql(&self, routes: Routes) -> Routes {
         let service = FlightServiceServer::new(FlightSql(Arc::clone(&self.shared)));
-        routes.add_service(self.on_threads(service))
+        routes.add_service(self.on_sql_threads(service))
     }
 
-    /// Adds what other nodes ask of this one: rows of its groups, and parts of their plans.
+    /// Adds the services that other nodes call to scan this node's groups and to run parts of their plans.
     #[must_use]
     pub fn add_peer_services(&self, routes: Routes, guard: PeerGuard) -> Routes {
         let guard = move |request| guard(request);
         let scans = FlightServiceServer::new(PeerScans(Arc::clone(&self.shared)));
-        let scans = self.on_threads(scans.max_decoding_message_size(usize::MAX));
-        let worker = self.on_threads(self.shared.worker.clone().into_worker_server());
+        let scans = self.on_sql_threads(scans.max_decoding_message_size(usize::MAX));
+        let worker = self.on_sql_threads(self.shared.worker.clone().into_worker_server());
         routes
             .add_service(InterceptedService::new(scans, guard.clone()))
             .add_service(InterceptedService::new(worker, guard))
     }
 
-    fn on_threads<S>(&self, service: S) -> OnThreads<S> {
+    fn on_sql_threads<S>(&self, service: S) -> OnSqlThreads<S> {
         let runtime = self.shared.runtime.clone();
-        OnThreads { runtime, service }
+        OnSqlThreads { runtime, service }
     }
 }
 
-impl Shared {
+impl EngineState {
     /// Plans a statement without running it.
     pub(crate) fn describe(
         self: &Arc<Self>,
-        question: Question,
-    ) -> BoxFuture<'static, Result<Description>> {
-        let (shared, deadline) = (Arc::clone(self), question.deadline);
+        statement: StatementRequest,
+    ) -> BoxFuture<'static, Result<StatementDescription>> {
+        let (shared, deadline) = (Arc::clone(self), statement.deadline);
         let describing = async move {
-            let _place = shared.admit(&question).await?;
-            let state = shared.state(&question, false)?;
-            let plan = plan(&state, &question.sql).await?;
+            let _permit = shared.admit(&statement).await?;
+            let state = shared.state(&statement, false)?;
+            let plan = plan(&state, &statement.sql).await?;
             let parameters = plan.get_parameter_types()?;
-            // Some types are settled only by the optimiser, and it may need the parameters' values.
+            // Some types are only determined by the optimizer, which may fail without the parameter values.
             let plan = match state.optimize(&plan) {
                 Err(_) if !parameters.is_empty() => plan,
                 optimised => optimised?,
             };
             let schema = Arc::clone(plan.schema().inner());
-            Ok(Description { schema, parameters })
+            Ok(StatementDescription { schema, parameters })
         };
         deadline.spawn(&self.runtime, describing.boxed())
     }
 
     /// Starts a statement.
-    pub(crate) fn run(self: &Arc<Self>, question: Question) -> BoxFuture<'static, Result<Rows>> {
-        let (shared, deadline) = (Arc::clone(self), question.deadline);
-        // It stays with whoever waits: a task that computes cannot be dropped.
-        let asker = Arc::new(());
-        let is_wanted = interrupt::is_wanted(deadline, Some(Arc::downgrade(&asker)));
+    pub(crate) fn run(self: &Arc<Self>, statement: StatementRequest) -> BoxFuture<'static, Result<RowStream>> {
+        let (shared, deadline) = (Arc::clone(self), statement.deadline);
+        // The caller holds this token. A task that is busy computing cannot be dropped, so it polls the token instead.
+        let caller_token = Arc::new(());
+        let cancellation_check = interrupt::cancellation_check(deadline, Some(Arc::downgrade(&caller_token)));
         let running = async move {
-            let place = shared.admit(&question).await?;
+            let permit = shared.admit(&statement).await?;
             metrics::counter!("ringtail_sql_statements_total").increment(1);
-            let state = shared.state(&question, false)?;
-            let plan = state.optimize(&plan(&state, &question.sql).await?)?;
-            let plan = interrupt::interruptible(plan, &is_wanted)?;
+            let state = shared.state(&statement, false)?;
+            let plan = state.optimize(&plan(&state, &statement.sql).await?)?;
+            let plan = interrupt::interruptible(plan, &cancellation_check)?;
             let batch_rows = growth::batch_rows(&plan)?;
             let rows = match shared
-                .run_together(&question, &plan, batch_rows, &place)
+                .run_distributed(&statement, &plan, batch_rows, &permit)
                 .await?
             {
                 Some(rows) => rows,
-                None => Rows::of(execute(state, &plan, batch_rows, &place).await?),
+                None => RowStream::new(execute(state, &plan, batch_rows, &permit).await?),
             };
-            let batches = limited(rows.batches, shared.options.rows_max, place);
-            Ok(Rows {
+            let batches = limit_rows(rows.batches, shared.options.rows_max, permit);
+            Ok(RowStream {
                 schema: Arc::clone(plan.schema().inner()),
-                batches: deadline.pump(&shared.runtime, batches),
+                batches: deadline.spawn_stream(&shared.runtime, batches),
             })
         };
-        let begun = deadline.spawn(&self.runtime, running.boxed());
+        let started = deadline.spawn(&self.runtime, running.boxed());
         Box::pin(async move {
-            let Rows { schema, batches } = begun.await?;
+            let RowStream { schema, batches } = started.await?;
             let batches = batches.inspect(move |_| {
-                let _kept = &asker;
+                let _held = &caller_token;
             });
-            Ok(Rows {
+            Ok(RowStream {
                 schema,
                 batches: batches.boxed(),
             })
         })
     }
 
-    /// The time that a statement has from here on.
+    /// Returns the deadline for a statement that starts now.
     pub(crate) fn deadline(&self) -> Deadline {
         Deadline::after(self.options.duration_max)
     }
 
-    pub(crate) fn states(&self) -> Result<&States> {
-        let make = || Ok(session::states(self.options.threads)?);
+    pub(crate) fn states(&self) -> Result<&BaseStates> {
+        let make = || Ok(session::base_states(self.options.threads)?);
         let states = self.states.get_or_init(make);
         states.as_ref().map_err(SqlError::clone)
     }
 
-    async fn admit(&self, question: &Question) -> Result<Place> {
-        question.caller.check()?;
-        self.shares.run(question.caller.key()).await
+    async fn admit(&self, statement: &StatementRequest) -> Result<QuotaPermit> {
+        statement.caller.check()?;
+        self.quotas.admit_statement(statement.caller.key()).await
     }
 
-    fn state(&self, question: &Question, is_distributed: bool) -> Result<SessionState> {
-        let reader = Reader {
+    fn state(&self, statement: &StatementRequest, is_distributed: bool) -> Result<SessionState> {
+        let reader = TableReader {
             scanner: Arc::clone(&self.scanner),
-            caller: Arc::clone(&question.caller),
-            zone: Arc::clone(&question.zone),
+            caller: Arc::clone(&statement.caller),
+            zone: Arc::clone(&statement.zone),
         };
-        let state = (self.states()?.bare)(is_distributed);
+        let state = (self.states()?.new_state)(is_distributed);
         Ok(session::for_reader(state, &reader)?)
     }
 
-    /// The answer of several nodes; none when this one has to do without them. A node may have died a moment ago, or run a
-    /// binary without SQL: until the first row nothing is lost by beginning again.
-    async fn run_together(
+    /// Runs a plan on several nodes. Returns `None` if it must run locally instead. A worker may have just failed or
+    /// may be built without SQL, and restarting is safe until the first row is returned.
+    async fn run_distributed(
         self: &Arc<Self>,
-        question: &Question,
+        statement: &StatementRequest,
         plan: &LogicalPlan,
         batch_rows: usize,
-        place: &Place,
-    ) -> Result<Option<Rows>> {
+        permit: &QuotaPermit,
+    ) -> Result<Option<RowStream>> {
         let Some(workers) = Workers::for_plan(&self.ring, plan) else {
             return Ok(None);
         };
-        let mut state = self.state(question, true)?;
-        workers.enlist(self, question, batch_rows, &mut state)?;
-        let begun = async {
-            let mut rows = Rows::of(execute(state, plan, batch_rows, place).await?);
+        let mut state = self.state(statement, true)?;
+        workers.configure(self, statement, batch_rows, &mut state)?;
+        let started = async {
+            let mut rows = RowStream::new(execute(state, plan, batch_rows, permit).await?);
             let first = rows.batches.try_next().await?;
             rows.batches = stream::iter(first.map(Ok)).chain(rows.batches).boxed();
             Ok::<_, SqlError>(rows)
         };
-        match begun.await {
+        match started.await {
             Ok(rows) => Ok(Some(rows)),
-            Err(error) if matches!(error.kind, Kind::Memory | Kind::Cancelled) => Err(error),
+            Err(error) if matches!(error.kind, SqlErrorKind::Memory | SqlErrorKind::Cancelled) => Err(error),
             Err(error) => {
-                tracing::debug!(%error, "a statement runs again without workers");
+                tracing::debug!(%error, "distributed statement failed; rerunning it locally");
                 metrics::counter!("ringtail_sql_reruns_total").increment(1);
                 Ok(None)
             }
@@ -290,18 +292,18 @@ impl Shared {
     }
 }
 
-impl Rows {
-    fn of(batches: SendableRecordBatchStream) -> Self {
+impl RowStream {
+    fn new(batches: SendableRecordBatchStream) -> Self {
         Self {
             schema: batches.schema(),
             batches: batches.err_into().boxed(),
         }
     }
 
-    /// The same rows with the types that a client was told.
-    pub(crate) fn conformed(self, schema: SchemaRef) -> Self {
-        let told = Arc::clone(&schema);
-        let batches = self.batches.map(move |batch| conform(&batch?, &told));
+    /// Casts the rows to the schema that was described to the client.
+    pub(crate) fn cast_to(self, schema: SchemaRef) -> Self {
+        let target = Arc::clone(&schema);
+        let batches = self.batches.map(move |batch| cast_batch(&batch?, &target));
         Self {
             schema,
             batches: batches.boxed(),
@@ -309,8 +311,8 @@ impl Rows {
     }
 }
 
-/// A batch with other types; a value that does not fit is an error.
-pub(crate) fn conform(batch: &RecordBatch, schema: &SchemaRef) -> Result<RecordBatch> {
+/// Casts a batch to `schema`. Fails if a value does not fit.
+pub(crate) fn cast_batch(batch: &RecordBatch, schema: &SchemaRef) -> Result<RecordBatch> {
     let strict = CastOptions {
         safe: false,
         ..CastOptions::default()
@@ -330,11 +332,11 @@ pub(crate) fn conform(batch: &RecordBatch, schema: &SchemaRef) -> Result<RecordB
 async fn plan(state: &SessionState, sql: &str) -> Result<LogicalPlan> {
     let statement = Statement::Statement(Box::new(statement::parse(sql)?));
     let plan = state.statement_to_plan(statement).await?;
-    let reading = SQLOptions::new()
+    let read_only_options = SQLOptions::new()
         .with_allow_ddl(false)
         .with_allow_dml(false)
         .with_allow_statements(false);
-    reading.verify_plan(&plan).map_err(|_| read_only())?;
+    read_only_options.verify_plan(&plan).map_err(|_| read_only())?;
     expansion::check(&plan)?;
     Ok(plan)
 }
@@ -343,34 +345,34 @@ async fn execute(
     mut state: SessionState,
     optimised: &LogicalPlan,
     batch_rows: usize,
-    place: &Place,
+    permit: &QuotaPermit,
 ) -> Result<SendableRecordBatchStream> {
     let options = state.config_mut().options_mut();
     options.set("datafusion.execution.batch_size", &batch_rows.to_string())?;
     let planner = state.query_planner();
     let physical = planner.create_physical_plan(optimised, &state).await?;
-    let context = TaskContext::from(&state).with_runtime(place.share.environment()?);
+    let context = TaskContext::from(&state).with_runtime(permit.quota.environment()?);
     Ok(execute_stream(
-        window::reserving(physical)?,
+        window::with_reservations(physical)?,
         Arc::new(context),
     )?)
 }
 
-/// Fails beyond so many rows, and keeps the statement's place to its end.
-fn limited(
+/// Fails the stream after `rows_max` rows, and holds the statement's permit until the stream is dropped.
+fn limit_rows(
     batches: BoxStream<'static, Result<RecordBatch>>,
     rows_max: usize,
-    place: Place,
+    permit: QuotaPermit,
 ) -> BoxStream<'static, Result<RecordBatch>> {
     let mut rows = 0;
     let limited = batches.map(move |batch| {
-        let (_kept, batch) = (&place, batch?);
+        let (_held, batch) = (&permit, batch?);
         rows += batch.num_rows();
         if rows <= rows_max {
             return Ok(batch);
         }
-        Err(Kind::Limit.error(format!(
-            "the answer has more than {rows_max} rows (sql_rows_max): aggregate, or narrow the time"
+        Err(SqlErrorKind::Limit.error(format!(
+            "the result has more than {rows_max} rows (sql_rows_max); aggregate or narrow the time range"
         )))
     });
     limited.boxed()

@@ -1,4 +1,4 @@
-//! Why a statement has no answer.
+//! SQL errors.
 
 use std::fmt::Display;
 
@@ -11,17 +11,17 @@ use tonic::{Code, Status};
 
 pub(crate) type Result<T> = std::result::Result<T, SqlError>;
 
-/// Why a statement has no answer. Nothing was changed.
+/// The reason why a statement failed. No data was changed.
 #[derive(Clone, Debug, thiserror::Error)]
 #[error("{message}")]
 pub struct SqlError {
-    pub(crate) kind: Kind,
+    pub(crate) kind: SqlErrorKind,
     message: String,
 }
 
-/// What clients tell apart.
+/// The error categories that clients can distinguish.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Kind {
+pub(crate) enum SqlErrorKind {
     Syntax,
     Invalid,
     Unknown,
@@ -37,8 +37,8 @@ pub(crate) enum Kind {
     Internal,
 }
 
-impl Kind {
-    /// An error of this kind.
+impl SqlErrorKind {
+    /// Creates an error of this kind.
     pub(crate) fn error(self, message: impl Display) -> SqlError {
         SqlError {
             kind: self,
@@ -46,7 +46,7 @@ impl Kind {
         }
     }
 
-    /// Its label in metrics, Postgres's SQLSTATE, and gRPC's code.
+    /// Returns the metric label, the Postgres SQLSTATE and the gRPC code.
     pub(crate) const fn codes(self) -> (&'static str, &'static str, Code) {
         match self {
             Self::Syntax => ("syntax", "42601", Code::InvalidArgument),
@@ -67,33 +67,33 @@ impl Kind {
 }
 
 impl SqlError {
-    /// An error of the node.
+    /// Creates an error from one of the node's error kinds.
     #[must_use]
     pub fn new(kind: ErrorKind, message: impl Display) -> Self {
         let kind = match kind {
-            ErrorKind::InvalidRequest | ErrorKind::Conflict => Kind::Invalid,
-            ErrorKind::Unauthenticated | ErrorKind::Forbidden => Kind::Unauthenticated,
-            ErrorKind::NotFound => Kind::Unknown,
-            ErrorKind::TooLarge => Kind::Limit,
-            ErrorKind::RateLimited | ErrorKind::Overloaded => Kind::Overloaded,
+            ErrorKind::InvalidRequest | ErrorKind::Conflict => SqlErrorKind::Invalid,
+            ErrorKind::Unauthenticated | ErrorKind::Forbidden => SqlErrorKind::Unauthenticated,
+            ErrorKind::NotFound => SqlErrorKind::Unknown,
+            ErrorKind::TooLarge => SqlErrorKind::Limit,
+            ErrorKind::RateLimited | ErrorKind::Overloaded => SqlErrorKind::Overloaded,
             ErrorKind::StorageFull | ErrorKind::Unavailable | ErrorKind::InDoubt => {
-                Kind::Unavailable
+                SqlErrorKind::Unavailable
             }
-            ErrorKind::Internal => Kind::Internal,
+            ErrorKind::Internal => SqlErrorKind::Internal,
         };
         kind.error(message)
     }
 
-    /// Counts an error that a client is told.
-    pub(crate) fn count(&self) {
+    /// Increments the error metric. Called when the error is sent to a client.
+    pub(crate) fn record_metric(&self) {
         let (kind, ..) = self.kind.codes();
         metrics::counter!("ringtail_sql_errors_total", "kind" => kind).increment(1);
     }
 }
 
-/// What the ring cannot give at the moment.
+/// Creates an error for data that is temporarily unavailable.
 pub(crate) fn unavailable(error: impl Display) -> SqlError {
-    Kind::Unavailable.error(error)
+    SqlErrorKind::Unavailable.error(error)
 }
 
 impl From<DataFusionError> for SqlError {
@@ -101,18 +101,18 @@ impl From<DataFusionError> for SqlError {
         let root = error.find_root();
         let kind = match root {
             DataFusionError::External(source) => match source.downcast_ref::<Self>() {
-                Some(own) => return own.clone(),
-                None => Kind::Internal,
+                Some(sql_error) => return sql_error.clone(),
+                None => SqlErrorKind::Internal,
             },
-            DataFusionError::SQL(..) => Kind::Syntax,
+            DataFusionError::SQL(..) => SqlErrorKind::Syntax,
             DataFusionError::ResourcesExhausted(_) => {
-                return Kind::Memory.error(
-                    "the statement needs more memory than its key may have (half of sql_memory_bytes_max): \
-                     name sites, narrow the time, or add a LIMIT",
+                return SqlErrorKind::Memory.error(
+                    "the statement exceeded the memory limit for its key (half of sql_memory_bytes_max); \
+                     filter by site, narrow the time range or add a LIMIT",
                 );
             }
-            DataFusionError::Internal(_) | DataFusionError::ExecutionJoin(_) => Kind::Internal,
-            _ => Kind::Invalid,
+            DataFusionError::Internal(_) | DataFusionError::ExecutionJoin(_) => SqlErrorKind::Internal,
+            _ => SqlErrorKind::Invalid,
         };
         kind.error(root.message())
     }
@@ -126,7 +126,7 @@ impl From<SqlError> for DataFusionError {
 
 impl From<ArrowError> for SqlError {
     fn from(error: ArrowError) -> Self {
-        Kind::Invalid.error(error)
+        SqlErrorKind::Invalid.error(error)
     }
 }
 
@@ -134,10 +134,10 @@ impl From<ParserError> for SqlError {
     fn from(error: ParserError) -> Self {
         match error {
             ParserError::RecursionLimitExceeded => {
-                Kind::Limit.error("the statement is nested too deeply")
+                SqlErrorKind::Limit.error("the statement is nested too deeply")
             }
             ParserError::ParserError(message) | ParserError::TokenizerError(message) => {
-                Kind::Syntax.error(message)
+                SqlErrorKind::Syntax.error(message)
             }
         }
     }
@@ -146,21 +146,21 @@ impl From<ParserError> for SqlError {
 impl From<PgWireError> for SqlError {
     fn from(error: PgWireError) -> Self {
         match error {
-            PgWireError::UserError(info) => Kind::Invalid.error(&info.message),
-            other => Kind::Protocol.error(other),
+            PgWireError::UserError(info) => SqlErrorKind::Invalid.error(&info.message),
+            other => SqlErrorKind::Protocol.error(other),
         }
     }
 }
 
 impl From<std::io::Error> for SqlError {
     fn from(error: std::io::Error) -> Self {
-        Kind::Protocol.error(error)
+        SqlErrorKind::Protocol.error(error)
     }
 }
 
 impl From<SqlError> for Status {
     fn from(error: SqlError) -> Self {
-        error.count();
+        error.record_metric();
         Self::new(error.kind.codes().2, error.message)
     }
 }

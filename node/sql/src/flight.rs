@@ -1,5 +1,5 @@
-//! Arrow Flight SQL. Tickets and handles carry the statement itself, so a node keeps nothing between calls, and any node
-//! takes any of them.
+//! The Arrow Flight SQL service. Tickets and handles contain the statement itself, so nodes keep no state between calls
+//! and any node can serve any of them.
 
 use std::sync::Arc;
 
@@ -42,10 +42,10 @@ use serde::{Deserialize, Serialize};
 use tonic::{Request, Response, Status, Streaming, metadata::MetadataMap};
 
 use crate::{
-    Caller,
+    SqlCaller,
     catalog::{DATABASE, PUBLIC, UTC},
-    engine::{Question, Rows, Shared},
-    error::{Kind, Result, SqlError},
+    engine::{StatementRequest, RowStream, EngineState},
+    error::{SqlErrorKind, Result, SqlError},
     statement::{parameters, tokens::Tokens},
     tables,
 };
@@ -56,34 +56,34 @@ const TABLE: &str = "TABLE";
 pub(crate) type FlightStream = BoxStream<'static, std::result::Result<FlightData, Status>>;
 type Reply<T> = std::result::Result<Response<T>, Status>;
 
-pub(crate) struct FlightSql(pub(crate) Arc<Shared>);
+pub(crate) struct FlightSql(pub(crate) Arc<EngineState>);
 
-/// What stands for a prepared statement.
+/// The handle of a prepared statement.
 #[derive(Serialize, Deserialize)]
-struct Handle {
+struct StatementHandle {
     sql: String,
-    /// As expressions.
+    /// The bound parameters as SQL expressions.
     parameters: Vec<String>,
 }
 
-impl Handle {
+impl StatementHandle {
     fn encode(&self) -> Bytes {
-        serde_json::to_vec(self).expect("texts are JSON").into()
+        serde_json::to_vec(self).expect("strings serialize to JSON").into()
     }
 
     fn decode(bytes: &[u8]) -> Result<Self> {
         serde_json::from_slice(bytes)
-            .map_err(|_| Kind::Invalid.error("this is no prepared statement"))
+            .map_err(|_| SqlErrorKind::Invalid.error("invalid prepared statement handle"))
     }
 }
 
 impl FlightSql {
-    fn caller(&self, metadata: &MetadataMap) -> Result<Arc<dyn Caller>> {
-        self.0.ring.host.caller(&secret_in(metadata)?)
+    fn caller(&self, metadata: &MetadataMap) -> Result<Arc<dyn SqlCaller>> {
+        self.0.ring.host.caller(&extract_secret(metadata)?)
     }
 
-    fn question(&self, metadata: &MetadataMap, sql: String) -> Result<Question> {
-        Ok(Question {
+    fn statement_request(&self, metadata: &MetadataMap, sql: String) -> Result<StatementRequest> {
+        Ok(StatementRequest {
             sql,
             caller: self.caller(metadata)?,
             zone: UTC.into(),
@@ -91,26 +91,26 @@ impl FlightSql {
         })
     }
 
-    /// The columns of a statement, and the ticket that runs it.
-    async fn announce(&self, request: Request<FlightDescriptor>, sql: String) -> Reply<FlightInfo> {
-        let question = self.question(request.metadata(), sql.clone())?;
-        let schema = self.0.describe(question).await?.schema;
+    /// Returns the schema of a statement and the ticket that runs it.
+    async fn statement_info(&self, request: Request<FlightDescriptor>, sql: String) -> Reply<FlightInfo> {
+        let statement = self.statement_request(request.metadata(), sql.clone())?;
+        let schema = self.0.describe(statement).await?.schema;
         let statement_handle = sql.into();
         let ticket = TicketStatementQuery { statement_handle }
             .as_any()
             .encode_to_vec();
-        info(request.into_inner(), &plain(&schema), ticket.into())
+        flight_info(request.into_inner(), &portable_schema(&schema), ticket.into())
     }
 
-    /// The same for a question about the catalog, which is its own ticket.
-    fn announce_listing(
+    /// Returns the schema and ticket of a catalog request. The request itself serves as the ticket.
+    fn listing_info(
         &self,
         request: Request<FlightDescriptor>,
         schema: &Schema,
     ) -> Reply<FlightInfo> {
         self.caller(request.metadata())?;
         let ticket = request.get_ref().cmd.clone();
-        info(request.into_inner(), schema, ticket)
+        flight_info(request.into_inner(), schema, ticket)
     }
 
     fn listing(
@@ -124,15 +124,15 @@ impl FlightSql {
     }
 }
 
-/// `Bearer KEY`, or any user's name with the key as password.
-fn secret_in(metadata: &MetadataMap) -> Result<String> {
-    let padded_or_not =
+/// Extracts the key from `Bearer KEY`, or from basic authentication with any user name and the key as the password.
+fn extract_secret(metadata: &MetadataMap) -> Result<String> {
+    let lenient_padding =
         GeneralPurposeConfig::new().with_decode_padding_mode(DecodePaddingMode::Indifferent);
     let header = metadata.get(AUTHORIZATION).and_then(|it| it.to_str().ok());
     let secret = header.and_then(|header| match header.split_once(' ')? {
         (scheme, key) if scheme.eq_ignore_ascii_case("bearer") => Some(key.trim().to_owned()),
         (scheme, pair) if scheme.eq_ignore_ascii_case("basic") => {
-            let pair = GeneralPurpose::new(&alphabet::STANDARD, padded_or_not)
+            let pair = GeneralPurpose::new(&alphabet::STANDARD, lenient_padding)
                 .decode(pair)
                 .ok()?;
             Some(
@@ -147,12 +147,12 @@ fn secret_in(metadata: &MetadataMap) -> Result<String> {
         _ => None,
     });
     secret.ok_or_else(|| {
-        Kind::Unauthenticated
-            .error("a key is needed: as the password, or `authorization: Bearer KEY`")
+        SqlErrorKind::Unauthenticated
+            .error("a key is required; send it as the password or as `authorization: Bearer KEY`")
     })
 }
 
-fn info(descriptor: FlightDescriptor, schema: &Schema, ticket: Bytes) -> Reply<FlightInfo> {
+fn flight_info(descriptor: FlightDescriptor, schema: &Schema, ticket: Bytes) -> Reply<FlightInfo> {
     let info = FlightInfo::new()
         .try_with_schema(schema)
         .map_err(SqlError::from)?;
@@ -162,39 +162,40 @@ fn info(descriptor: FlightDescriptor, schema: &Schema, ticket: Bytes) -> Reply<F
     ))
 }
 
-/// Columns as every client reads them. Views of texts would also bring all the buffers that they point into.
-fn plain(schema: &Schema) -> SchemaRef {
+/// Converts a schema to types that every client supports. String views would also send all the buffers that they refer
+/// to.
+fn portable_schema(schema: &Schema) -> SchemaRef {
     let fields = schema.fields().iter().map(|field| {
-        let kind = match field.data_type() {
+        let data_type = match field.data_type() {
             DataType::Utf8View => DataType::Utf8,
             DataType::BinaryView => DataType::Binary,
             DataType::Dictionary(_, values) => (**values).clone(),
-            kind => kind.clone(),
+            data_type => data_type.clone(),
         };
-        Field::new(field.name(), kind, true)
+        Field::new(field.name(), data_type, true)
     });
     Arc::new(Schema::new(fields.collect::<Vec<_>>()))
 }
 
-/// Rows as a flight, encoded on the threads of SQL.
-pub(crate) fn encode(shared: &Shared, rows: Rows) -> Response<FlightStream> {
-    let schema = plain(&rows.schema);
-    let batches = rows.conformed(Arc::clone(&schema)).batches;
+/// Encodes rows as a Flight stream on the SQL threads.
+pub(crate) fn encode(shared: &EngineState, rows: RowStream) -> Response<FlightStream> {
+    let schema = portable_schema(&rows.schema);
+    let batches = rows.cast_to(Arc::clone(&schema)).batches;
     let batches = batches.map_err(|error| FlightError::ExternalError(Box::new(error)));
     let data = FlightDataEncoderBuilder::new()
         .with_schema(schema)
         .build(batches);
     let data = data.map_err(|error| match error {
         FlightError::ExternalError(error) => match error.downcast::<SqlError>() {
-            Ok(own) => *own,
-            Err(error) => Kind::Internal.error(error),
+            Ok(sql_error) => *sql_error,
+            Err(error) => SqlErrorKind::Internal.error(error),
         },
-        error => Kind::Internal.error(error),
+        error => SqlErrorKind::Internal.error(error),
     });
     Response::new(
         shared
             .deadline()
-            .pump(&shared.runtime, data.boxed())
+            .spawn_stream(&shared.runtime, data.boxed())
             .err_into()
             .boxed(),
     )
@@ -219,8 +220,8 @@ impl FlightSqlService for FlightSql {
         request: Request<Streaming<HandshakeRequest>>,
     ) -> Reply<BoxStream<'static, std::result::Result<HandshakeResponse, Status>>> {
         self.caller(request.metadata())?;
-        let bearer = format!("Bearer {}", secret_in(request.metadata())?).parse();
-        let bearer = bearer.map_err(|_| Status::unauthenticated("the key is no header's value"))?;
+        let bearer = format!("Bearer {}", extract_secret(request.metadata())?).parse();
+        let bearer = bearer.map_err(|_| Status::unauthenticated("the key is not a valid header value"))?;
         let mut response = Response::new(stream::iter([Ok(HandshakeResponse::default())]).boxed());
         response.metadata_mut().insert(AUTHORIZATION, bearer);
         Ok(response)
@@ -231,7 +232,7 @@ impl FlightSqlService for FlightSql {
         query: CommandStatementQuery,
         request: Request<FlightDescriptor>,
     ) -> Reply<FlightInfo> {
-        self.announce(request, query.query).await
+        self.statement_info(request, query.query).await
     }
 
     async fn do_get_statement(
@@ -240,8 +241,8 @@ impl FlightSqlService for FlightSql {
         request: Request<Ticket>,
     ) -> Reply<FlightStream> {
         let sql = String::from_utf8(ticket.statement_handle.into());
-        let sql = sql.map_err(|_| Kind::Invalid.error("the statement is not UTF-8"))?;
-        let rows = self.0.run(self.question(request.metadata(), sql)?).await?;
+        let sql = sql.map_err(|_| SqlErrorKind::Invalid.error("the statement is not valid UTF-8"))?;
+        let rows = self.0.run(self.statement_request(request.metadata(), sql)?).await?;
         Ok(encode(&self.0, rows))
     }
 
@@ -250,20 +251,20 @@ impl FlightSqlService for FlightSql {
         query: ActionCreatePreparedStatementRequest,
         request: Request<Action>,
     ) -> std::result::Result<ActionCreatePreparedStatementResult, Status> {
-        let question = self.question(request.metadata(), query.query.clone())?;
-        let placeholders = 1..=parameters::count(&Tokens::of(&query.query)?);
+        let statement = self.statement_request(request.metadata(), query.query.clone())?;
+        let placeholders = 1..=parameters::count(&Tokens::new(&query.query)?);
         let placeholders: Vec<String> = placeholders.map(|number| format!("${number}")).collect();
         let sql = parameters::bind(&query.query, &placeholders)?;
-        let described = self.0.describe(Question { sql, ..question }).await?;
+        let described = self.0.describe(StatementRequest { sql, ..statement }).await?;
         let inferred = placeholders.iter().map(|name| {
-            let kind = described.parameters.get(name).cloned().flatten();
-            Field::new(name, kind.unwrap_or(DataType::Utf8), true)
+            let data_type = described.parameters.get(name).cloned().flatten();
+            Field::new(name, data_type.unwrap_or(DataType::Utf8), true)
         });
         let ipc = |schema: &Schema| -> Result<Bytes> {
-            let (schema, options) = (plain(schema), IpcWriteOptions::default());
+            let (schema, options) = (portable_schema(schema), IpcWriteOptions::default());
             Ok(IpcMessage::try_from(SchemaAsIpc::new(&schema, &options))?.0)
         };
-        let handle = Handle {
+        let handle = StatementHandle {
             sql: query.query,
             parameters: Vec::new(),
         };
@@ -280,15 +281,15 @@ impl FlightSqlService for FlightSql {
         request: Request<PeekableFlightDataStream>,
     ) -> std::result::Result<DoPutPreparedStatementResult, Status> {
         self.caller(request.metadata())?;
-        let mut handle = Handle::decode(&query.prepared_statement_handle)?;
+        let mut handle = StatementHandle::decode(&query.prepared_statement_handle)?;
         let data = request.into_inner().map_err(FlightError::from);
         let mut batches = FlightRecordBatchStream::new_from_flight_data(data);
         let mut rows = 0;
         while let Some(batch) = batches.try_next().await? {
             rows += batch.num_rows();
             if rows > 1 {
-                return Err(Kind::Invalid
-                    .error("a query takes one row of parameters")
+                return Err(SqlErrorKind::Invalid
+                    .error("a query accepts only one row of parameters")
                     .into());
             }
             if batch.num_rows() == 1 {
@@ -310,8 +311,8 @@ impl FlightSqlService for FlightSql {
         request: Request<FlightDescriptor>,
     ) -> Reply<FlightInfo> {
         self.caller(request.metadata())?;
-        let handle = Handle::decode(&query.prepared_statement_handle)?;
-        self.announce(request, parameters::bind(&handle.sql, &handle.parameters)?)
+        let handle = StatementHandle::decode(&query.prepared_statement_handle)?;
+        self.statement_info(request, parameters::bind(&handle.sql, &handle.parameters)?)
             .await
     }
 
@@ -328,7 +329,7 @@ impl FlightSqlService for FlightSql {
         query: CommandGetCatalogs,
         request: Request<FlightDescriptor>,
     ) -> Reply<FlightInfo> {
-        self.announce_listing(request, &query.into_builder().schema())
+        self.listing_info(request, &query.into_builder().schema())
     }
 
     async fn do_get_catalogs(
@@ -346,7 +347,7 @@ impl FlightSqlService for FlightSql {
         query: CommandGetDbSchemas,
         request: Request<FlightDescriptor>,
     ) -> Reply<FlightInfo> {
-        self.announce_listing(request, &query.into_builder().schema())
+        self.listing_info(request, &query.into_builder().schema())
     }
 
     async fn do_get_schemas(
@@ -364,7 +365,7 @@ impl FlightSqlService for FlightSql {
         query: CommandGetTables,
         request: Request<FlightDescriptor>,
     ) -> Reply<FlightInfo> {
-        self.announce_listing(request, &query.into_builder().schema())
+        self.listing_info(request, &query.into_builder().schema())
     }
 
     async fn do_get_tables(
@@ -374,7 +375,7 @@ impl FlightSqlService for FlightSql {
     ) -> Reply<FlightStream> {
         let mut listed = query.into_builder();
         for (name, schema) in tables::schemas(&UTC.into()) {
-            listed.append(DATABASE, PUBLIC, name, TABLE, &plain(&schema))?;
+            listed.append(DATABASE, PUBLIC, name, TABLE, &portable_schema(&schema))?;
         }
         self.listing(&request, listed.build())
     }
@@ -384,7 +385,7 @@ impl FlightSqlService for FlightSql {
         query: CommandGetTableTypes,
         request: Request<FlightDescriptor>,
     ) -> Reply<FlightInfo> {
-        self.announce_listing(request, &query.into_builder().schema())
+        self.listing_info(request, &query.into_builder().schema())
     }
 
     async fn do_get_table_types(
@@ -402,7 +403,7 @@ impl FlightSqlService for FlightSql {
         _: CommandGetSqlInfo,
         request: Request<FlightDescriptor>,
     ) -> Reply<FlightInfo> {
-        self.announce_listing(request, &sql_info()?.schema())
+        self.listing_info(request, &sql_info()?.schema())
     }
 
     async fn do_get_sql_info(

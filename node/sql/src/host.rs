@@ -1,4 +1,4 @@
-//! What SQL needs of the node that it runs in.
+//! The interface between the SQL engine and the node that runs it.
 
 use std::sync::Arc;
 
@@ -12,81 +12,84 @@ use ringtail_proto::{GroupId, LogIndex, NodeId, SiteId};
 
 use crate::SqlError;
 
-/// The node's services.
-pub trait Host: Send + Sync {
-    /// Whose secret this is.
+/// The services that a node provides to the SQL engine.
+pub trait SqlHost: Send + Sync {
+    /// Authenticates a secret.
     ///
     /// # Errors
-    /// When it is no key that may read.
-    fn caller(&self, secret: &str) -> Result<Arc<dyn Caller>, SqlError>;
+    ///
+    /// Fails if the secret is not a key with read access.
+    fn caller(&self, secret: &str) -> Result<Arc<dyn SqlCaller>, SqlError>;
 
-    /// The archive.
+    /// Returns the archive.
     ///
     /// # Errors
-    /// When there is none, or it is not reached.
+    ///
+    /// Fails if there is no archive or it is unreachable.
     fn archive(&self) -> Result<Arc<Archive>, SqlError>;
 
-    /// The last entry that the replica here has applied, once that is all that it knows to be committed. Fails when there
-    /// is no replica, or it may have been left behind.
+    /// Waits until the local replica has applied all entries that it knows to be committed, and returns the last one.
+    /// Fails if there is no local replica or it may be stale.
     fn caught_up(&self, group: GroupId) -> BoxFuture<'_, Result<LogIndex, SqlError>>;
 }
 
-/// Who came with a key that may read.
-pub trait Caller: Send + Sync {
-    /// The key's id, the same on all nodes.
+/// A client that has authenticated with a key with read access.
+pub trait SqlCaller: Send + Sync {
+    /// Returns the key's id, which is the same on all nodes.
     fn key(&self) -> u64;
 
-    /// The only site that the key reaches; none for all.
+    /// Returns the site that the key is restricted to, or `None` if it can read all sites.
     fn site(&self) -> Option<SiteId>;
 
-    /// Looks whether the key still holds.
+    /// Checks that the key is still valid.
     ///
     /// # Errors
-    /// When it was revoked or has expired.
+    ///
+    /// Fails if the key was revoked or has expired.
     fn check(&self) -> Result<(), SqlError>;
 
-    /// Answers the body of a `POST /api/v2/query`.
+    /// Runs a report, given the body of a `POST /api/v2/query` request.
     fn report(&self, query: Bytes) -> BoxFuture<'_, Result<Bytes, SqlError>>;
 }
 
-/// The ring as one node sees it.
-pub struct Ring {
-    /// This node.
+/// The SQL engine's access to the ring from one node.
+pub struct RingAccess {
+    /// The id of this node.
     pub node: NodeId,
-    /// Its services.
-    pub host: Box<dyn Host>,
-    /// Sites, and where groups are.
-    pub directory: Arc<MetadataView>,
-    /// The replicas here.
+    /// The services of this node.
+    pub host: Box<dyn SqlHost>,
+    /// The sites and the placement of groups.
+    pub metadata: Arc<MetadataView>,
+    /// The local replicas.
     pub partitions: Arc<Partitions>,
-    /// The other nodes.
+    /// The connections to other nodes.
     pub peers: Peers,
 }
 
-impl Ring {
-    /// The nodes that hold a group and are not known to be away, this one first.
-    pub(crate) fn holders(&self, group: GroupId) -> Vec<NodeId> {
-        let placement = self.directory.placement();
-        let hosts = placement.get(&group).map(|place| place.hosts.clone());
+impl RingAccess {
+    /// Returns the nodes that host a group and are not known to be unreachable, with this node first.
+    pub(crate) fn hosts_of(&self, group: GroupId) -> Vec<NodeId> {
+        let placement = self.metadata.placement();
+        let hosts = placement.get(&group).map(|replica_set| replica_set.hosts.clone());
         let mut hosts = hosts.unwrap_or_default();
         hosts.retain(|node| self.peers.state(*node) != PeerState::Unreachable);
         hosts.sort_by_key(|node| *node != self.node);
         hosts
     }
 
-    /// The sites that a caller may read: all, or those of these domains.
-    pub(crate) fn sites(&self, caller: &dyn Caller, domains: Option<&[String]>) -> Vec<Arc<Site>> {
-        let directory = &self.directory;
+    /// Returns the sites that a caller may read, restricted to `domains` if given.
+    pub(crate) fn sites(&self, caller: &dyn SqlCaller, domains: Option<&[String]>) -> Vec<Arc<Site>> {
+        let metadata = &self.metadata;
         let mut sites = match (caller.site(), domains) {
-            (Some(site), _) => directory.site(site).into_iter().collect(),
-            (None, None) => directory.sites(),
+            (Some(site), _) => metadata.site(site).into_iter().collect(),
+            (None, None) => metadata.sites(),
             (None, Some(domains)) => domains
                 .iter()
-                .filter_map(|domain| directory.site_by_exact_domain(domain))
+                .filter_map(|domain| metadata.site_by_exact_domain(domain))
                 .collect(),
         };
         if let Some(domains) = domains {
-            // An alias is not what the column `site` has.
+            // Exclude matches by alias, because the `site` column holds only the main domain.
             sites.retain(|site| domains.iter().any(|domain| *domain == *site.domain));
         }
         sites.sort_by_key(|site| site.id);

@@ -1,14 +1,14 @@
-//! SQL over events, visits and metrics, by the Postgres protocol and Arrow Flight SQL.
+//! SQL over events, visits and metrics, served through the Postgres protocol and Arrow Flight SQL.
 //!
-//! Place in the flow: beside *query*. DataFusion plans and runs statements over the archive, the log and the sites'
-//! state; `metrics` and `report` ask the node for reports, so that no metric has a second definition. All of it runs on
-//! threads of low priority.
+//! In the data flow this crate sits beside *query*. DataFusion plans and runs statements over the archive, the log and
+//! the sites' state. The `metrics` table and the `report` function request reports from the node, so that no metric is
+//! defined twice. Everything runs on low-priority threads.
 //!
-//! It is the only crate that names DataFusion and the two protocols. It deliberately knows nothing of keys, of Raft and of
-//! how a report is made: that is the [`Host`]'s.
+//! This is the only crate that depends on DataFusion and the two protocols. It deliberately knows nothing about keys,
+//! Raft or how reports are computed; the [`SqlHost`] provides those.
 //!
-//! Methods of `async_trait` traits hold none of DataFusion's plans or states: the compiler would prove anew for each that
-//! all of SQL's syntax tree is `Send`, which takes minutes.
+//! Methods of `async_trait` traits must not hold DataFusion plans or states. For each such method the compiler would
+//! prove again that the entire SQL syntax tree is `Send`, which takes minutes.
 
 mod casts;
 mod catalog;
@@ -27,6 +27,6 @@ mod session;
 mod statement;
 mod tables;
 
-pub use engine::{Engine, Options, PeerGuard};
+pub use engine::{SqlEngine, SqlEngineOptions, PeerGuard};
 pub use error::SqlError;
-pub use host::{Caller, Host, Ring};
+pub use host::{SqlCaller, SqlHost, RingAccess};

@@ -1,4 +1,5 @@
-//! What statements may take: places and memory, by key and by node. The modules bound what the memory pool does not see.
+//! Concurrency and memory limits for statements, per key and per node. The submodules bound the resources that the
+//! memory pool does not track.
 
 pub(crate) mod expansion;
 pub(crate) mod growth;
@@ -25,95 +26,96 @@ use datafusion::{
 use parking_lot::Mutex;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
-use crate::error::{Kind, Result, unavailable};
+use crate::error::{SqlErrorKind, Result, unavailable};
 
-/// Statements that run at once on a node; others wait.
+/// The maximum number of concurrently running statements on a node. Others wait.
 const RUNNING_MAX: usize = 32;
-const RUNNING_OF_KEY_MAX: usize = 8;
-/// Statements of a key that run or wait.
-const ASKED_OF_KEY_MAX: usize = 128;
-/// Connections of a key to a node, by the Postgres protocol.
-const CONNECTIONS_OF_KEY_MAX: usize = 64;
+const RUNNING_PER_KEY_MAX: usize = 8;
+/// The maximum number of running and waiting statements per key.
+const PENDING_PER_KEY_MAX: usize = 128;
+/// The maximum number of Postgres connections per key and node.
+const CONNECTIONS_PER_KEY_MAX: usize = 64;
 
-/// The shares of all keys that are in use.
-pub(crate) struct Shares {
+/// The quotas of the node and of all active keys.
+pub(crate) struct Quotas {
     running: Arc<Semaphore>,
-    memory: Arc<Budget>,
-    keys: Mutex<HashMap<u64, Weak<Share>>>,
+    memory: Arc<MemoryBudget>,
+    keys: Mutex<HashMap<u64, Weak<KeyQuota>>>,
 }
 
-/// What one key has of a node.
-pub(crate) struct Share {
-    asked: Arc<Semaphore>,
+/// The quota of one key on this node.
+pub(crate) struct KeyQuota {
+    pending: Arc<Semaphore>,
     running: Arc<Semaphore>,
     connections: Arc<Semaphore>,
-    memory: Arc<Budget>,
+    memory: Arc<MemoryBudget>,
 }
 
-/// A place of a statement or a connection, until it is dropped.
-pub(crate) struct Place {
-    pub(crate) share: Arc<Share>,
+/// A permit for a statement or a connection. It is released on drop.
+pub(crate) struct QuotaPermit {
+    pub(crate) quota: Arc<KeyQuota>,
     gauge: metrics::Gauge,
     _permits: Vec<OwnedSemaphorePermit>,
 }
 
-impl Shares {
+impl Quotas {
     pub(crate) fn new(memory_bytes_max: usize) -> Self {
         Self {
             running: Arc::new(Semaphore::new(RUNNING_MAX)),
-            memory: Budget::new(memory_bytes_max, None),
+            memory: MemoryBudget::new(memory_bytes_max, None),
             keys: Mutex::default(),
         }
     }
 
-    pub(crate) fn of(&self, key: u64) -> Arc<Share> {
+    pub(crate) fn for_key(&self, key: u64) -> Arc<KeyQuota> {
         let mut keys = self.keys.lock();
-        if let Some(share) = keys.get(&key).and_then(Weak::upgrade) {
-            return share;
+        if let Some(quota) = keys.get(&key).and_then(Weak::upgrade) {
+            return quota;
         }
-        keys.retain(|_, share| share.strong_count() > 0);
-        let share = Arc::new(Share {
-            asked: Arc::new(Semaphore::new(ASKED_OF_KEY_MAX)),
-            running: Arc::new(Semaphore::new(RUNNING_OF_KEY_MAX)),
-            connections: Arc::new(Semaphore::new(CONNECTIONS_OF_KEY_MAX)),
-            memory: Budget::new(self.memory.bytes_max / 2, Some(Arc::clone(&self.memory))),
+        keys.retain(|_, quota| quota.strong_count() > 0);
+        let quota = Arc::new(KeyQuota {
+            pending: Arc::new(Semaphore::new(PENDING_PER_KEY_MAX)),
+            running: Arc::new(Semaphore::new(RUNNING_PER_KEY_MAX)),
+            connections: Arc::new(Semaphore::new(CONNECTIONS_PER_KEY_MAX)),
+            memory: MemoryBudget::new(self.memory.bytes_max / 2, Some(Arc::clone(&self.memory))),
         });
-        keys.insert(key, Arc::downgrade(&share));
-        share
+        keys.insert(key, Arc::downgrade(&quota));
+        quota
     }
 
-    /// Waits until a statement of a key may run.
-    pub(crate) async fn run(&self, key: u64) -> Result<Place> {
-        let share = self.of(key);
-        let asked = Arc::clone(&share.asked).try_acquire_owned().map_err(|_| {
-            Kind::Overloaded.error(format!(
-                "{ASKED_OF_KEY_MAX} statements of this key run or wait on this node already"
+    /// Waits until a statement of this key may run.
+    pub(crate) async fn admit_statement(&self, key: u64) -> Result<QuotaPermit> {
+        let quota = self.for_key(key);
+        let pending = Arc::clone(&quota.pending).try_acquire_owned().map_err(|_| {
+            SqlErrorKind::Overloaded.error(format!(
+                "this key already has {PENDING_PER_KEY_MAX} running or queued statements on this node"
             ))
         })?;
-        let mut permits = vec![asked];
-        for places in [&share.running, &self.running] {
-            let permit = Arc::clone(places).acquire_owned().await;
+        let mut permits = vec![pending];
+        for slots in [&quota.running, &self.running] {
+            let permit = Arc::clone(slots).acquire_owned().await;
             permits.push(permit.map_err(unavailable)?);
         }
         let gauge = metrics::gauge!("ringtail_sql_statements_running");
-        Ok(Place::new(share, permits, gauge))
+        Ok(QuotaPermit::new(quota, permits, gauge))
     }
 
-    pub(crate) fn connect(&self, key: u64) -> Result<Place> {
-        let share = self.of(key);
-        let permit = Arc::clone(&share.connections).try_acquire_owned();
+    pub(crate) fn admit_connection(&self, key: u64) -> Result<QuotaPermit> {
+        let quota = self.for_key(key);
+        let permit = Arc::clone(&quota.connections).try_acquire_owned();
         let permit = permit.map_err(|_| {
-            Kind::Overloaded.error(format!(
-                "this key has {CONNECTIONS_OF_KEY_MAX} connections to this node already"
+            SqlErrorKind::Overloaded.error(format!(
+                "this key already has {CONNECTIONS_PER_KEY_MAX} connections to this node"
             ))
         })?;
         let gauge = metrics::gauge!("ringtail_sql_connections");
-        Ok(Place::new(share, vec![permit], gauge))
+        Ok(QuotaPermit::new(quota, vec![permit], gauge))
     }
 }
 
-impl Share {
-    /// Where the key's statements run: within its memory, and without a disk to spill to.
+impl KeyQuota {
+    /// Returns the runtime environment for the key's statements, with its memory limit and with spilling to disk
+    /// disabled.
     pub(crate) fn environment(self: &Arc<Self>) -> EngineResult<Arc<RuntimeEnv>> {
         let no_disk = DiskManagerBuilder::default().with_mode(DiskManagerMode::Disabled);
         RuntimeEnvBuilder::new()
@@ -123,71 +125,71 @@ impl Share {
     }
 }
 
-impl Place {
-    fn new(share: Arc<Share>, permits: Vec<OwnedSemaphorePermit>, gauge: metrics::Gauge) -> Self {
+impl QuotaPermit {
+    fn new(quota: Arc<KeyQuota>, permits: Vec<OwnedSemaphorePermit>, gauge: metrics::Gauge) -> Self {
         gauge.increment(1);
         Self {
-            share,
+            quota,
             gauge,
             _permits: permits,
         }
     }
 }
 
-impl Drop for Place {
+impl Drop for QuotaPermit {
     fn drop(&mut self) {
         self.gauge.decrement(1);
     }
 }
 
-/// Bytes that count against a limit, and against that of a larger whole.
-struct Budget {
+/// A memory budget. Usage also counts against the parent budget, if any.
+struct MemoryBudget {
     bytes_max: usize,
     used: AtomicUsize,
-    whole: Option<Arc<Self>>,
+    parent: Option<Arc<Self>>,
 }
 
-impl Budget {
-    fn new(bytes_max: usize, whole: Option<Arc<Self>>) -> Arc<Self> {
+impl MemoryBudget {
+    fn new(bytes_max: usize, parent: Option<Arc<Self>>) -> Arc<Self> {
         Arc::new(Self {
             bytes_max,
             used: AtomicUsize::new(0),
-            whole,
+            parent,
         })
     }
 
-    /// Takes the bytes in any case; false when they do not fit.
-    fn take(&self, bytes: usize) -> bool {
+    /// Reserves the bytes unconditionally. Returns false if that exceeds a limit.
+    fn reserve(&self, bytes: usize) -> bool {
         let fits = self.used.fetch_add(bytes, Relaxed).saturating_add(bytes) <= self.bytes_max;
-        self.whole.as_ref().is_none_or(|whole| whole.take(bytes)) && fits
+        self.parent.as_ref().is_none_or(|parent| parent.reserve(bytes)) && fits
     }
 
-    fn give_back(&self, bytes: usize) {
+    fn release(&self, bytes: usize) {
         self.used.fetch_sub(bytes, Relaxed);
-        if let Some(whole) = &self.whole {
-            whole.give_back(bytes);
+        if let Some(parent) = &self.parent {
+            parent.release(bytes);
         }
     }
 }
 
-impl MemoryPool for Share {
+impl MemoryPool for KeyQuota {
     fn name(&self) -> &str {
         "key"
     }
 
     fn grow(&self, _: &MemoryReservation, bytes: usize) {
-        self.memory.take(bytes);
+        self.memory.reserve(bytes);
     }
 
     fn shrink(&self, _: &MemoryReservation, bytes: usize) {
-        self.memory.give_back(bytes);
+        self.memory.release(bytes);
     }
 
     fn try_grow(&self, _: &MemoryReservation, bytes: usize) -> EngineResult<()> {
-        if self.memory.take(bytes) {
+        if self.memory.reserve(bytes) {
             return Ok(());
         }
-        self.memory.give_back(bytes);
+        self.memory.release(bytes);
         resources_err!("{self}")
     }
 
@@ -200,14 +202,14 @@ impl MemoryPool for Share {
     }
 }
 
-impl fmt::Display for Share {
+impl fmt::Display for KeyQuota {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let (used, most) = (self.reserved(), self.memory.bytes_max);
-        write!(formatter, "{used} of the key's {most} bytes are used")
+        let (used, limit) = (self.reserved(), self.memory.bytes_max);
+        write!(formatter, "{used} of the key's {limit} bytes are in use")
     }
 }
 
-impl fmt::Debug for Share {
+impl fmt::Debug for KeyQuota {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         fmt::Display::fmt(self, formatter)
     }
@@ -221,10 +223,10 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_key_gets_half_of_the_memory_and_all_keys_the_whole() {
-        let shares = Shares::new(100);
+    fn key_is_limited_to_half_of_the_node_memory() {
+        let quotas = Quotas::new(100);
         let [first, same, second, third] = [1, 1, 2, 3].map(|key| {
-            let pool: Arc<dyn MemoryPool> = shares.of(key);
+            let pool: Arc<dyn MemoryPool> = quotas.for_key(key);
             MemoryConsumer::new("test").register(&pool)
         });
         first.try_grow(50).unwrap();
@@ -236,13 +238,13 @@ mod tests {
     }
 
     #[test]
-    fn a_key_that_fills_its_places_waits_and_no_other() {
-        let shares = Shares::new(0);
-        let run = |key| shares.run(key).now_or_never().map(Result::unwrap);
-        let mut places: Vec<Place> = std::iter::from_fn(|| run(1)).collect();
-        assert_eq!(places.len(), RUNNING_OF_KEY_MAX);
+    fn key_at_its_limit_waits_without_blocking_others() {
+        let quotas = Quotas::new(0);
+        let run = |key| quotas.admit_statement(key).now_or_never().map(Result::unwrap);
+        let mut slots: Vec<QuotaPermit> = std::iter::from_fn(|| run(1)).collect();
+        assert_eq!(slots.len(), RUNNING_PER_KEY_MAX);
         assert!(run(2).is_some());
-        places.pop();
+        slots.pop();
         assert!(run(1).is_some());
     }
 }

@@ -1,4 +1,5 @@
-//! Times without a zone, as Postgres makes them: of an instant by `AT TIME ZONE`, of a date by an interval.
+//! Postgres semantics for timestamps without a time zone, which result from `AT TIME ZONE` and from adding an interval
+//! to a date.
 
 use std::sync::Arc;
 
@@ -20,23 +21,23 @@ use jiff::{
     tz::{Offset, TimeZone},
 };
 
-use crate::error::Kind;
+use crate::error::SqlErrorKind;
 
-/// What `AT TIME ZONE` stands for.
+/// The function that implements `AT TIME ZONE`.
 pub(crate) const TIMEZONE: &str = "timezone";
 
-pub(crate) const LOCAL: DataType = DataType::Timestamp(Nanosecond, None);
+pub(crate) const LOCAL_TIMESTAMP: DataType = DataType::Timestamp(Nanosecond, None);
 
-/// Of an instant, what the clocks of a zone show; of a time without a zone, the instant at which they show it.
+/// Converts an instant to the local time in a zone, or a local time in that zone to an instant.
 #[derive(Debug, PartialEq, Eq, Hash)]
 pub(crate) struct AtTimeZone {
     signature: Signature,
-    /// In the connection's zone.
+    /// The timestamp type in the connection's time zone.
     instant: DataType,
 }
 
 impl AtTimeZone {
-    /// For a connection in this zone.
+    /// Creates the function for a connection in this time zone.
     pub(crate) fn function(zone: &str) -> ScalarUDF {
         ScalarUDF::from(Self {
             signature: Signature::user_defined(Volatility::Immutable),
@@ -60,7 +61,7 @@ impl ScalarUDFImpl for AtTimeZone {
 
     fn coerce_types(&self, types: &[DataType]) -> EngineResult<Vec<DataType>> {
         Ok(match types {
-            [_, DataType::Timestamp(_, None)] => vec![DataType::Utf8, LOCAL],
+            [_, DataType::Timestamp(_, None)] => vec![DataType::Utf8, LOCAL_TIMESTAMP],
             _ => vec![DataType::Utf8, self.instant.clone()],
         })
     }
@@ -68,21 +69,21 @@ impl ScalarUDFImpl for AtTimeZone {
     fn return_type(&self, types: &[DataType]) -> EngineResult<DataType> {
         Ok(match types {
             [_, DataType::Timestamp(_, None)] => self.instant.clone(),
-            _ => LOCAL,
+            _ => LOCAL_TIMESTAMP,
         })
     }
 
     fn invoke_with_args(&self, call: ScalarFunctionArgs) -> EngineResult<ColumnarValue> {
         let [ColumnarValue::Scalar(name), times] = call.args.as_slice() else {
-            return Err(Kind::Invalid
-                .error("the time zone has to be a constant")
+            return Err(SqlErrorKind::Invalid
+                .error("the time zone must be a constant")
                 .into());
         };
         let name = name.try_as_str().flatten().unwrap_or_default();
         let zone = TimeZone::get(name).map_err(|_| {
-            Kind::Invalid.error(format!("{name:?} is no time zone like Europe/Berlin"))
+            SqlErrorKind::Invalid.error(format!("unknown time zone {name:?}; use a name such as Europe/Berlin"))
         })?;
-        let is_to_local = *call.return_type() == LOCAL;
+        let is_to_local = *call.return_type() == LOCAL_TIMESTAMP;
         let convert = |nanos: i64| {
             let time = Timestamp::from_nanosecond(nanos.into()).ok()?;
             let converted = match is_to_local {
@@ -101,7 +102,7 @@ impl ScalarUDFImpl for AtTimeZone {
     }
 }
 
-/// Sums and differences of times whose types differ.
+/// Plans the addition and subtraction of time values with different types.
 #[derive(Debug)]
 pub(crate) struct TimeArithmetic;
 
@@ -115,15 +116,15 @@ impl ExprPlanner for TimeArithmetic {
         if !matches!(sum.op, BinaryOperator::Plus | BinaryOperator::Minus) {
             return Ok(PlannerResult::Original(sum));
         }
-        // The right one first: in a long sum the left one is all the rest.
+        // Check the right operand first, because in a long sum the left one contains all other terms.
         if let Ok(right @ (Date32 | Interval(_) | Timestamp(..))) = sum.right.get_type(schema)
             && let Ok(left) = sum.left.get_type(schema)
         {
             match (left, right) {
-                // Arrow would make a date of them, and lose the hours.
-                (Date32, Interval(_)) => sum.left = cast(sum.left, LOCAL),
-                (Interval(_), Date32) => sum.right = cast(sum.right, LOCAL),
-                // It would take the time without a zone for one of UTC.
+                // Arrow would return a date and lose the time of day.
+                (Date32, Interval(_)) => sum.left = cast(sum.left, LOCAL_TIMESTAMP),
+                (Interval(_), Date32) => sum.right = cast(sum.right, LOCAL_TIMESTAMP),
+                // Arrow would interpret the timestamp without a zone as UTC.
                 (Timestamp(_, None), zoned @ Timestamp(_, Some(_))) => {
                     sum.left = cast(sum.left, zoned)
                 }

@@ -1,4 +1,5 @@
-//! DataFusion names an expression without its casts, and so takes `sum(a)` and `sum(a::float)` for one and the same.
+//! Gives casts distinct names. DataFusion omits casts from expression names and would treat `sum(a)` and
+//! `sum(a::float)` as the same expression.
 
 use std::sync::Arc;
 
@@ -12,9 +13,9 @@ use datafusion::{
     },
 };
 
-use crate::limits::growth::only;
+use crate::limits::growth::first_argument;
 
-/// Stands around a cast until all is named.
+/// The function that wraps a cast until all expressions are named.
 pub(crate) const NAMED_CAST: &str = "named_cast";
 
 #[derive(Debug, PartialEq, Eq, Hash)]
@@ -30,7 +31,7 @@ impl ScalarUDFImpl for NamedCast {
     }
 
     fn schema_name(&self, arguments: &[Expr]) -> EngineResult<String> {
-        only(arguments).map(Expr::to_string)
+        first_argument(arguments).map(Expr::to_string)
     }
 
     fn signature(&self) -> &Signature {
@@ -38,11 +39,11 @@ impl ScalarUDFImpl for NamedCast {
     }
 
     fn return_type(&self, types: &[DataType]) -> EngineResult<DataType> {
-        only(types).cloned()
+        first_argument(types).cloned()
     }
 
     fn return_field_from_args(&self, call: ReturnFieldArgs<'_>) -> EngineResult<FieldRef> {
-        only(call.arg_fields).map(Arc::clone)
+        first_argument(call.arg_fields).map(Arc::clone)
     }
 
     fn simplify(
@@ -50,12 +51,12 @@ impl ScalarUDFImpl for NamedCast {
         arguments: Vec<Expr>,
         _: &SimplifyContext,
     ) -> EngineResult<ExprSimplifyResult> {
-        only(&arguments)
+        first_argument(&arguments)
             .cloned()
             .map(ExprSimplifyResult::Simplified)
     }
 
     fn invoke_with_args(&self, call: ScalarFunctionArgs) -> EngineResult<ColumnarValue> {
-        only(&call.args).cloned()
+        first_argument(&call.args).cloned()
     }
 }

@@ -1,5 +1,5 @@
-//! The Postgres protocol. `pgwire` reads and writes its messages; the conversation is ours, because each step of it has a
-//! limit, and a statement has to end when its client leaves.
+//! The Postgres protocol. `pgwire` encodes and decodes the messages. The message flow is implemented here, because
+//! every step needs a limit and a statement must end when its client disconnects.
 
 mod command;
 mod connection;
@@ -15,34 +15,34 @@ use ringtail_runtime::pause_for_urgent;
 use tokio::{net::TcpListener, sync::Semaphore, time::sleep};
 use tokio_rustls::TlsAcceptor;
 
-use crate::{engine::Shared, error::Kind};
-use startup::Door;
+use crate::{engine::EngineState, error::SqlErrorKind};
+use startup::PostgresAcceptor;
 
-/// Of a node, with those that have not said their password yet.
+/// The maximum number of connections per node, including unauthenticated ones.
 const CONNECTIONS_MAX: usize = 512;
-/// After the system had no room for a connection.
+/// The delay after `accept` fails for lack of system resources.
 const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
 
-pub(crate) async fn serve(shared: Arc<Shared>, listener: TcpListener, tls: Option<TlsAcceptor>) {
-    let door = Arc::new(Door::new(shared, tls));
-    let places = Arc::new(Semaphore::new(CONNECTIONS_MAX));
+pub(crate) async fn serve(shared: Arc<EngineState>, listener: TcpListener, tls: Option<TlsAcceptor>) {
+    let acceptor = Arc::new(PostgresAcceptor::new(shared, tls));
+    let slots = Arc::new(Semaphore::new(CONNECTIONS_MAX));
     loop {
         pause_for_urgent();
         let Ok((socket, from)) = listener.accept().await else {
             sleep(ACCEPT_PAUSE).await;
             continue;
         };
-        let Ok(place) = Arc::clone(&places).try_acquire_owned() else {
-            let full = format!("this node has {CONNECTIONS_MAX} connections already");
-            wire::turn_away(socket, &Kind::Overloaded.error(full));
+        let Ok(permit) = Arc::clone(&slots).try_acquire_owned() else {
+            let message = format!("this node already has {CONNECTIONS_MAX} connections");
+            wire::reject(socket, &SqlErrorKind::Overloaded.error(message));
             continue;
         };
-        let door = Arc::clone(&door);
+        let acceptor = Arc::clone(&acceptor);
         tokio::spawn(async move {
-            if let Err(error) = door.receive(socket, from.ip()).await {
-                tracing::debug!(%error, "a Postgres connection has ended");
+            if let Err(error) = acceptor.serve_connection(socket, from.ip()).await {
+                tracing::debug!(%error, "Postgres connection closed with an error");
             }
-            drop(place);
+            drop(permit);
         });
     }
 }

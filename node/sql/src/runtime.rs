@@ -1,4 +1,4 @@
-//! The threads of SQL. They give way to all others, so that ingest and reports keep their pace.
+//! The SQL threads. They have the lowest priority, so that they do not slow down ingest and reports.
 
 use std::{
     convert::Infallible,
@@ -26,23 +26,23 @@ use tonic::{
     server::NamedService,
 };
 
-use crate::error::{Kind, Result, SqlError};
+use crate::error::{SqlErrorKind, Result, SqlError};
 
-/// Syntax trees are cloned and dropped by recursion: the deepest that a statement's tokens can make has to fit. Only what
-/// is used of it is memory.
+/// Syntax trees are cloned and dropped recursively, so the stack must fit the deepest tree that the token limit allows.
+/// Only the used part occupies memory.
 const STACK_BYTES: usize = 256 << 20;
 
-/// Owns the threads; they end with it.
-pub(crate) struct Threads(Option<Runtime>);
+/// Owns the SQL runtime and shuts it down on drop.
+pub(crate) struct SqlThreads(Option<Runtime>);
 
-/// When a statement has had its time.
+/// The time at which a statement times out.
 #[derive(Clone, Copy)]
 pub(crate) struct Deadline {
     at: Instant,
     allowed: Duration,
 }
 
-impl Threads {
+impl SqlThreads {
     pub(crate) fn start(threads: usize) -> io::Result<(Self, Handle)> {
         let runtime = Builder::new_multi_thread()
             .worker_threads(threads)
@@ -56,7 +56,7 @@ impl Threads {
     }
 }
 
-impl Drop for Threads {
+impl Drop for SqlThreads {
     fn drop(&mut self) {
         if let Some(runtime) = self.0.take() {
             runtime.shutdown_background();
@@ -72,7 +72,8 @@ impl Deadline {
         }
     }
 
-    /// Starts work as a task, which ends at the deadline or when the answer is dropped. A panic is an error.
+    /// Spawns `work` as a task that ends at the deadline or when the returned future is dropped. A panic becomes an
+    /// error.
     pub(crate) fn spawn<T: Send + 'static>(
         self,
         runtime: &Handle,
@@ -83,21 +84,22 @@ impl Deadline {
         task.spawn_on(limited, runtime);
         Box::pin(async move {
             match task.join_next().await {
-                Some(Ok(outcome)) => outcome.unwrap_or_else(|_elapsed| Err(self.missed())),
-                Some(Err(error)) => Err(Kind::Internal.error(error)),
-                None => Err(Kind::Internal.error("the task is gone")),
+                Some(Ok(outcome)) => outcome.unwrap_or_else(|_elapsed| Err(self.timeout_error())),
+                Some(Err(error)) => Err(SqlErrorKind::Internal.error(error)),
+                None => Err(SqlErrorKind::Internal.error("the task ended without a result")),
             }
         })
     }
 
-    /// Makes a stream in a task, one item ahead of its reader. A reader that stalls holds nothing beyond the deadline.
-    pub(crate) fn pump<T: Send + 'static>(
+    /// Drives a stream in a task, one item ahead of its reader. A stalled reader holds no resources beyond the
+    /// deadline.
+    pub(crate) fn spawn_stream<T: Send + 'static>(
         self,
         runtime: &Handle,
         mut items: BoxStream<'static, Result<T>>,
     ) -> BoxStream<'static, Result<T>> {
         let (sender, mut receiver) = mpsc::channel(1);
-        let pumping = async move {
+        let forwarding = async move {
             while let Some(item) = items.next().await {
                 pause_for_urgent();
                 if sender.send(item?).await.is_err() {
@@ -106,45 +108,46 @@ impl Deadline {
             }
             Ok(())
         };
-        let end = self.spawn(runtime, pumping.boxed());
+        let end = self.spawn(runtime, forwarding.boxed());
         let failure = stream::once(end).filter_map(|end| async { end.err().map(Err) });
         let items = stream::poll_fn(move |context| receiver.poll_recv(context));
         items.map(Ok).chain(failure).boxed()
     }
 
-    /// The time until then.
-    pub(crate) fn left(self) -> Duration {
+    /// Returns the time until the deadline.
+    pub(crate) fn remaining(self) -> Duration {
         self.at.saturating_duration_since(Instant::now())
     }
 
-    /// For work that does not wait, and so meets no timer.
+    /// Fails if the deadline has passed. For work that never yields and so cannot be stopped by a timer.
     pub(crate) fn check(self) -> Result<()> {
         match Instant::now() < self.at {
             true => Ok(()),
-            false => Err(self.missed()),
+            false => Err(self.timeout_error()),
         }
     }
 
-    fn missed(self) -> SqlError {
-        Kind::Cancelled.error(format!(
-            "the statement was not answered and read within {:?}: name sites, or narrow the time",
+    fn timeout_error(self) -> SqlError {
+        SqlErrorKind::Cancelled.error(format!(
+            "the statement timed out: it must finish and its rows must be read within {:?}; filter by site or \
+             narrow the time range",
             self.allowed
         ))
     }
 }
 
-/// A gRPC service whose calls, and the tasks that they start, run on the threads of SQL.
+/// A gRPC service whose calls, and the tasks that they spawn, run on the SQL threads.
 #[derive(Clone)]
-pub(crate) struct OnThreads<S> {
+pub(crate) struct OnSqlThreads<S> {
     pub(crate) runtime: Handle,
     pub(crate) service: S,
 }
 
-impl<S: NamedService> NamedService for OnThreads<S> {
+impl<S: NamedService> NamedService for OnSqlThreads<S> {
     const NAME: &'static str = S::NAME;
 }
 
-impl<S> Service<http::Request<Body>> for OnThreads<S>
+impl<S> Service<http::Request<Body>> for OnSqlThreads<S>
 where
     S: Service<http::Request<Body>, Response = http::Response<Body>, Error = Infallible>,
     S::Future: Send + 'static,
@@ -166,7 +169,7 @@ where
         Box::pin(async move {
             match task.join_next().await {
                 Some(Ok(response)) => response,
-                _ => Ok(Status::internal("the call has failed").into_http()),
+                _ => Ok(Status::internal("the call failed").into_http()),
             }
         })
     }

@@ -1,4 +1,4 @@
-//! Rows of `events` and `visits`, group by group: from the replica here, or from a node that holds one.
+//! Scans the rows of `events` and `visits` group by group, from the local replica or from a node that hosts one.
 
 mod convert;
 mod events;
@@ -25,49 +25,50 @@ use tokio::{
 };
 
 use crate::{
-    Ring,
-    error::{Kind, Result, unavailable},
+    RingAccess,
+    error::{SqlErrorKind, Result, unavailable},
     tables::columns::{self, Column, Rowset},
 };
 
-/// So long a group may be without a replica that can answer: some elections.
+/// How long to wait for a usable replica of a group. This allows for several elections.
 const REPLICA_WAIT_MAX: Duration = Duration::from_secs(10);
 const REPLICA_RETRY: Duration = Duration::from_millis(200);
-/// Objects or sites that are opened ahead of their readers.
-const AHEAD: usize = 4;
-/// Objects that are replayed at once, each whole in memory.
+/// The number of objects or sites that are opened ahead of their readers.
+const PREFETCH_COUNT: usize = 4;
+/// The maximum number of concurrently replayed objects. Each is held in memory in full.
 const REPLAYS_MAX: usize = 2;
 
-/// Some rows, made by the thread that takes them.
-pub(crate) type Piece = BoxStream<'static, Result<RecordBatch>>;
-/// Work for any number of threads.
-pub(crate) type Pieces = BoxStream<'static, Result<Piece>>;
+/// A chunk of rows, produced by the thread that reads it.
+pub(crate) type Chunk = BoxStream<'static, Result<RecordBatch>>;
+/// A queue of chunks that any number of threads can consume.
+pub(crate) type Chunks = BoxStream<'static, Result<Chunk>>;
 
-/// What is to be read. It travels between nodes, which trust each other: the caller's rights are in `sites` already.
+/// The description of a scan. It is sent between nodes, which trust each other: `sites` is already restricted to those
+/// that the caller may read.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub(crate) struct Scan {
+pub(crate) struct ScanSpec {
     pub(crate) rowset: Rowset,
-    /// By name, so that nodes of two versions agree.
+    /// Columns are identified by name, so that nodes of different versions agree.
     pub(crate) columns: Vec<String>,
-    /// That of the instants.
+    /// The time zone of timestamp columns.
     pub(crate) zone: Arc<str>,
     pub(crate) sites: BTreeMap<GroupId, Vec<SiteId>>,
-    /// First and last millisecond; rows of other times may come, too.
+    /// The first and last millisecond. The scan may also return rows outside this range.
     pub(crate) times: (i64, i64),
     pub(crate) partitions: usize,
 }
 
-/// Reads for the statements of a node.
+/// Performs the scans for all statements on a node.
 pub(crate) struct Scanner {
-    pub(crate) ring: Arc<Ring>,
+    pub(crate) ring: Arc<RingAccess>,
     replays: Arc<Semaphore>,
 }
 
-/// A scan of one group at the replica here.
+/// A scan of one group on the local replica.
 struct GroupScan {
     scanner: Arc<Scanner>,
     group: GroupId,
-    /// Everything up to here is read.
+    /// The scan includes all entries up to this index.
     applied: LogIndex,
     columns: Vec<&'static Column>,
     schema: SchemaRef,
@@ -75,17 +76,17 @@ struct GroupScan {
     times: (i64, i64),
 }
 
-impl Scan {
+impl ScanSpec {
     pub(crate) fn encode(&self) -> Vec<u8> {
-        serde_json::to_vec(self).expect("texts and numbers are JSON")
+        serde_json::to_vec(self).expect("strings and numbers serialize to JSON")
     }
 
     pub(crate) fn decode(bytes: &[u8]) -> Result<Self> {
         let scan: Self =
-            serde_json::from_slice(bytes).map_err(|error| Kind::Protocol.error(error))?;
+            serde_json::from_slice(bytes).map_err(|error| SqlErrorKind::Protocol.error(error))?;
         match scan.known_columns().len() == scan.columns.len() {
             true => Ok(scan),
-            false => Err(unavailable("this node does not know all of the columns")),
+            false => Err(unavailable("this node does not support all requested columns")),
         }
     }
 
@@ -93,8 +94,8 @@ impl Scan {
         columns::schema(self.known_columns(), &self.zone)
     }
 
-    /// The same of some of its groups.
-    pub(crate) fn of_groups(&self, groups: &[GroupId]) -> Self {
+    /// Returns this scan restricted to `groups`.
+    pub(crate) fn for_groups(&self, groups: &[GroupId]) -> Self {
         let mut part = self.clone();
         part.sites.retain(|group, _| groups.contains(group));
         part
@@ -108,13 +109,13 @@ impl Scan {
 }
 
 impl Scanner {
-    pub(crate) fn new(ring: Arc<Ring>) -> Self {
+    pub(crate) fn new(ring: Arc<RingAccess>) -> Self {
         let replays = Arc::new(Semaphore::new(REPLAYS_MAX));
         Self { ring, replays }
     }
 
-    /// All rows of a scan.
-    pub(crate) fn pieces(self: &Arc<Self>, scan: Arc<Scan>) -> Pieces {
+    /// Returns all rows of a scan.
+    pub(crate) fn chunks(self: &Arc<Self>, scan: Arc<ScanSpec>) -> Chunks {
         let scanner = Arc::clone(self);
         let groups: Vec<GroupId> = scan.sites.keys().copied().collect();
         let opened = stream::iter(groups)
@@ -122,38 +123,38 @@ impl Scanner {
         opened.try_flatten().boxed()
     }
 
-    /// Asks one holder after the other.
-    async fn open(self: Arc<Self>, scan: Arc<Scan>, group: GroupId) -> Result<Pieces> {
-        let until = Instant::now() + REPLICA_WAIT_MAX;
+    /// Opens the scan of one group, trying each node that hosts it in turn.
+    async fn open(self: Arc<Self>, scan: Arc<ScanSpec>, group: GroupId) -> Result<Chunks> {
+        let deadline = Instant::now() + REPLICA_WAIT_MAX;
         loop {
             let mut reason = None;
-            for node in self.ring.holders(group) {
+            for node in self.ring.hosts_of(group) {
                 let opened = match node == self.ring.node {
-                    true => self.open_here(&scan, group).await,
-                    false => remote::open(&self.ring, node, scan.of_groups(&[group])).await,
+                    true => self.open_local(&scan, group).await,
+                    false => remote::open(&self.ring, node, scan.for_groups(&[group])).await,
                 };
                 match opened {
-                    Err(error) if error.kind == Kind::Unavailable => reason.get_or_insert(error),
+                    Err(error) if error.kind == SqlErrorKind::Unavailable => reason.get_or_insert(error),
                     opened => return opened,
                 };
             }
-            if Instant::now() >= until {
-                let nobody = || unavailable(format!("no node with partition {group} is reached"));
-                return Err(reason.unwrap_or_else(nobody));
+            if Instant::now() >= deadline {
+                let unreachable_error = || unavailable(format!("no node that hosts partition {group} is reachable"));
+                return Err(reason.unwrap_or_else(unreachable_error));
             }
             sleep(REPLICA_RETRY).await;
         }
     }
 
-    /// Fails before the first row where another replica may do better.
-    async fn open_here(self: &Arc<Self>, scan: &Scan, group: GroupId) -> Result<Pieces> {
+    /// Opens the scan on the local replica. If another replica may be more suitable, fails before the first row.
+    async fn open_local(self: &Arc<Self>, scan: &ScanSpec, group: GroupId) -> Result<Chunks> {
         let sites = scan.sites.get(&group).into_iter().flatten().map(|id| {
-            let unknown = || unavailable(format!("this node does not know site {id}"));
-            let site = self.ring.directory.site(*id).ok_or_else(unknown)?;
+            let unknown = || unavailable(format!("site {id} is unknown to this node"));
+            let site = self.ring.metadata.site(*id).ok_or_else(unknown)?;
             let zone = TimeZone::get(&site.timezone).unwrap_or(TimeZone::UTC);
             Ok((site.id, (site, zone)))
         });
-        let here = Arc::new(GroupScan {
+        let group_scan = Arc::new(GroupScan {
             scanner: Arc::clone(self),
             group,
             applied: self.ring.host.caught_up(group).await?,
@@ -170,18 +171,18 @@ impl Scanner {
             .is_empty()
         {
             return Err(unavailable(format!(
-                "the newest objects of partition {group} are not copied to this node yet"
+                "the newest objects of partition {group} have not been copied to this node yet"
             )));
         }
         match scan.rowset {
-            Rowset::Events => events::pieces(&here),
-            Rowset::Visits => visits::pieces(&here),
+            Rowset::Events => events::chunks(&group_scan),
+            Rowset::Visits => visits::chunks(&group_scan),
         }
     }
 }
 
 impl GroupScan {
-    fn ring(&self) -> &Ring {
+    fn ring(&self) -> &RingAccess {
         &self.scanner.ring
     }
 
@@ -190,14 +191,14 @@ impl GroupScan {
         manifest.map_err(unavailable)
     }
 
-    /// The site when there is only one: then its pages alone are read.
+    /// Returns the site if the scan has only one, in which case only its Parquet pages are read.
     fn only_site(&self) -> Option<SiteId> {
         let first = self.sites.keys().next().copied();
         first.filter(|_| self.sites.len() == 1)
     }
 
-    /// The objects of a table that may hold wanted rows, and what is wanted of them.
-    fn objects(&self, manifest: &ArchiveManifest, table: TableKind, from_ms: i64) -> Objects {
+    /// Returns the objects of a table that may contain matching rows, with the row selection.
+    fn objects(&self, manifest: &ArchiveManifest, table: TableKind, from_ms: i64) -> SelectedObjects {
         let selection = ArchiveSelection {
             site: self.only_site(),
             times: UnixMillis(from_ms)..=UnixMillis(self.times.1),
@@ -209,7 +210,7 @@ impl GroupScan {
                 && selection.may_match(object)
                 && self.sites.range(sites).next().is_some()
         });
-        Objects {
+        SelectedObjects {
             table,
             objects: objects.cloned().collect(),
             selection,
@@ -217,21 +218,21 @@ impl GroupScan {
     }
 }
 
-/// Objects of the archive that a scan reads.
-struct Objects {
+/// The archive objects that a scan reads.
+struct SelectedObjects {
     table: TableKind,
     objects: Vec<ArchiveObject>,
     selection: ArchiveSelection,
 }
 
-impl Objects {
-    /// A piece for each row group, with these columns as the archive has them.
-    fn pieces(&self, archive: &Arc<Archive>, columns: &[&'static str]) -> Pieces {
+impl SelectedObjects {
+    /// Returns a chunk for each row group, with the given columns in the archive's format.
+    fn chunks(&self, archive: &Arc<Archive>, columns: &[&'static str]) -> Chunks {
         let scans = self.objects.iter().map(|object| {
             let (object, selection) = (object.clone(), self.selection.clone());
             Arc::clone(archive).scan(self.table, object, selection, columns.to_vec())
         });
-        let objects = stream::iter(scans.collect::<Vec<_>>()).buffered(AHEAD);
+        let objects = stream::iter(scans.collect::<Vec<_>>()).buffered(PREFETCH_COUNT);
         let groups = objects.map_ok(|groups| {
             stream::iter(groups).map(|rows| Ok(rows.map_err(unavailable).boxed()))
         });

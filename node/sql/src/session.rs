@@ -1,4 +1,4 @@
-//! The state in which one statement is planned: DataFusion's functions and ours, and the tables of one caller.
+//! The DataFusion state in which a statement is planned: built-in and custom functions, and the tables of one caller.
 
 use std::sync::Arc;
 
@@ -10,53 +10,53 @@ use datafusion::{
 };
 
 use crate::{
-    casts::Casts,
+    casts::PostgresCasts,
     catalog::{self, DATABASE, PUBLIC, UTC},
     distributed,
     limits::growth,
     local_time::{AtTimeZone, TimeArithmetic},
     named_cast,
-    tables::{self, Reader},
+    tables::{self, TableReader},
 };
 
-/// What all statements of a node share.
-pub(crate) struct States {
-    /// Gives states without tables of data: true asks for one whose plans run on several nodes. Behind a function nobody
-    /// has to prove that they are `Send`.
-    pub(crate) bare: Box<dyn Fn(bool) -> SessionState + Send + Sync>,
-    /// Those of the states, for tasks of other nodes' plans.
+/// The base states shared by all statements on a node.
+pub(crate) struct BaseStates {
+    /// Creates a state without data tables; pass true for one that creates distributed plans. The closure spares the
+    /// compiler from proving that the states are `Send`.
+    pub(crate) new_state: Box<dyn Fn(bool) -> SessionState + Send + Sync>,
+    /// The functions of those states, for running the tasks of other nodes' plans.
     pub(crate) functions: Vec<Arc<ScalarUDF>>,
 }
 
-pub(crate) fn states(threads: usize) -> EngineResult<States> {
+pub(crate) fn base_states(threads: usize) -> EngineResult<BaseStates> {
     let mut config = SessionConfig::new()
         .with_default_catalog_and_schema(DATABASE, PUBLIC)
-        // With one there would be no place in a plan at which nodes exchange rows.
+        // With a single partition, a plan would have no point at which nodes exchange rows.
         .with_target_partitions(threads.max(2));
     let options = config.options_mut();
     options.sql_parser.dialect = Dialect::PostgreSQL;
     options.execution.time_zone = Some(UTC.to_owned());
     let context = SessionContext::new_with_config(config);
     catalog::register(&context)?;
-    let mut alone = context.state();
-    growth::register(&mut alone)?;
-    alone.add_analyzer_rule(Arc::new(Casts));
-    alone.register_udf(Arc::new(AtTimeZone::function(UTC)))?;
-    alone.register_udf(Arc::new(named_cast::function()))?;
-    alone.register_expr_planner(Arc::new(TimeArithmetic))?;
-    let together = distributed::planning(SessionStateBuilder::new_from_existing(alone.clone()))?;
-    Ok(States {
-        functions: alone.scalar_functions().values().cloned().collect(),
-        bare: Box::new(move |is_distributed| match is_distributed {
-            true => together.clone(),
-            false => alone.clone(),
+    let mut local_state = context.state();
+    growth::register(&mut local_state)?;
+    local_state.add_analyzer_rule(Arc::new(PostgresCasts));
+    local_state.register_udf(Arc::new(AtTimeZone::function(UTC)))?;
+    local_state.register_udf(Arc::new(named_cast::function()))?;
+    local_state.register_expr_planner(Arc::new(TimeArithmetic))?;
+    let distributed_state = distributed::distributed_state(SessionStateBuilder::new_from_existing(local_state.clone()))?;
+    Ok(BaseStates {
+        functions: local_state.scalar_functions().values().cloned().collect(),
+        new_state: Box::new(move |is_distributed| match is_distributed {
+            true => distributed_state.clone(),
+            false => local_state.clone(),
         }),
     })
 }
 
-/// Gives a state the tables, the zone and the moment of a statement.
-pub(crate) fn for_reader(mut state: SessionState, reader: &Reader) -> EngineResult<SessionState> {
-    catalog::add_schema(&mut state, PUBLIC, tables::of(reader)?)?;
+/// Adds a statement's tables, time zone and start time to a state.
+pub(crate) fn for_reader(mut state: SessionState, reader: &TableReader) -> EngineResult<SessionState> {
+    catalog::add_schema(&mut state, PUBLIC, tables::public_schema(reader)?)?;
     state.register_udtf(tables::REPORT, tables::report(reader));
     if &*reader.zone != UTC {
         state.config_mut().options_mut().execution.time_zone = Some(reader.zone.to_string());

@@ -1,4 +1,4 @@
-//! The tables as one caller sees them: no row of another tenant's site is ever read.
+//! The tables as one caller sees them. Rows of other tenants' sites are never read.
 
 mod bounds;
 pub(crate) mod columns;
@@ -26,54 +26,54 @@ use ringtail_metadata::Site;
 use ringtail_proto::{GroupId, SiteId};
 
 use crate::{
-    Caller,
-    error::{Kind, Result},
-    scan::{Scan, Scanner, exec::ScanExec},
+    SqlCaller,
+    error::{SqlErrorKind, Result},
+    scan::{ScanSpec, Scanner, exec::ScanExec},
 };
-use bounds::Bounds;
+use bounds::ScanBounds;
 use columns::{Rowset, instant};
 use reports::Report;
 pub(crate) use reports::report;
 
-/// The function that gives any report as a table.
+/// The name of the table function that returns any report.
 pub(crate) const REPORT: &str = "report";
-/// All that has data of sites.
-pub(crate) const NAMES: [&str; 5] = ["events", "visits", "metrics", "sites", REPORT];
-/// `visits` and `metrics` bring each of their sites into memory.
+/// The names of all tables and functions that contain site data.
+pub(crate) const DATA_TABLE_NAMES: [&str; 5] = ["events", "visits", "metrics", "sites", REPORT];
+/// The maximum number of sites in a scan of `visits` or `metrics`, which load each site into memory.
 const LOADED_SITES_MAX: usize = 10_000;
 
-/// Who reads, and in which zone.
+/// The caller and time zone of a statement, and the scanner that it reads with.
 #[derive(Clone)]
-pub(crate) struct Reader {
+pub(crate) struct TableReader {
     pub(crate) scanner: Arc<Scanner>,
-    pub(crate) caller: Arc<dyn Caller>,
+    pub(crate) caller: Arc<dyn SqlCaller>,
     pub(crate) zone: Arc<str>,
 }
 
-struct Table {
-    reader: Reader,
-    content: Content,
+struct SiteTable {
+    reader: TableReader,
+    content: TableContent,
     schema: SchemaRef,
 }
 
 #[derive(Clone, Debug)]
-enum Content {
+enum TableContent {
     Rows(Rowset),
     Metrics,
     Sites,
     Report(Report),
 }
 
-/// The tables of the schema `public`, with their columns.
+/// Returns the tables of the `public` schema with their columns.
 pub(crate) fn schemas(zone: &Arc<str>) -> Vec<(&'static str, SchemaRef)> {
     let tables = contents(zone).into_iter();
     tables.map(|(name, _, schema)| (name, schema)).collect()
 }
 
-fn contents(zone: &Arc<str>) -> [(&'static str, Content, SchemaRef); 4] {
+fn contents(zone: &Arc<str>) -> [(&'static str, TableContent, SchemaRef); 4] {
     let rows = |rowset: Rowset| {
         let schema = columns::schema(rowset.columns(), zone);
-        (rowset.name(), Content::Rows(rowset), schema)
+        (rowset.name(), TableContent::Rows(rowset), schema)
     };
     let sites = Schema::new(vec![
         Field::new("site", DataType::Utf8View, false),
@@ -84,18 +84,18 @@ fn contents(zone: &Arc<str>) -> [(&'static str, Content, SchemaRef); 4] {
     ]);
     [
         rows(Rowset::Events),
-        ("metrics", Content::Metrics, reports::metrics_schema()),
-        ("sites", Content::Sites, Arc::new(sites)),
+        ("metrics", TableContent::Metrics, reports::metrics_schema()),
+        ("sites", TableContent::Sites, Arc::new(sites)),
         rows(Rowset::Visits),
     ]
 }
 
-/// The schema `public` of a reader.
-pub(crate) fn of(reader: &Reader) -> EngineResult<Arc<dyn SchemaProvider>> {
+/// Builds the `public` schema for a reader.
+pub(crate) fn public_schema(reader: &TableReader) -> EngineResult<Arc<dyn SchemaProvider>> {
     let tables = MemorySchemaProvider::new();
     for (name, content, schema) in contents(&reader.zone) {
         let reader = reader.clone();
-        let table = Table {
+        let table = SiteTable {
             reader,
             content,
             schema,
@@ -105,22 +105,22 @@ pub(crate) fn of(reader: &Reader) -> EngineResult<Arc<dyn SchemaProvider>> {
     Ok(Arc::new(tables))
 }
 
-/// The groups whose rows a scan reads; none for a table that is not ours.
+/// Returns the groups that a scan reads, or `None` if the table is not one of Ringtail's.
 pub(crate) fn groups_of(scan: &TableScan) -> Option<Vec<GroupId>> {
     let provider = source_as_provider(&scan.source).ok()?;
-    let table = provider.downcast_ref::<Table>()?;
+    let table = provider.downcast_ref::<SiteTable>()?;
     Some(match table.content {
-        Content::Rows(_) => table
-            .by_group(&table.sites(&Bounds::of(&scan.filters)))
+        TableContent::Rows(_) => table
+            .by_group(&table.sites(&ScanBounds::from_filters(&scan.filters)))
             .into_keys()
             .collect(),
         _ => Vec::new(),
     })
 }
 
-impl Table {
-    fn sites(&self, bounds: &Bounds) -> Vec<Arc<Site>> {
-        let Reader {
+impl SiteTable {
+    fn sites(&self, bounds: &ScanBounds) -> Vec<Arc<Site>> {
+        let TableReader {
             scanner, caller, ..
         } = &self.reader;
         match bounds.times.0 <= bounds.times.1 {
@@ -144,7 +144,7 @@ impl Table {
     fn plan(
         &self,
         projection: Option<Vec<usize>>,
-        bounds: &Bounds,
+        bounds: &ScanBounds,
         partitions: usize,
     ) -> Result<BoxFuture<'static, Result<Arc<dyn ExecutionPlan>>>> {
         let schema = match &projection {
@@ -153,12 +153,12 @@ impl Table {
         };
         let reader = self.reader.clone();
         let batches = match &self.content {
-            Content::Rows(rowset) => {
+            TableContent::Rows(rowset) => {
                 let sites = match rowset {
                     Rowset::Events => self.sites(bounds),
                     Rowset::Visits => self.loaded_sites(bounds)?,
                 };
-                let scan = Scan {
+                let scan = ScanSpec {
                     rowset: *rowset,
                     columns: schema.fields().iter().map(|it| it.name().clone()).collect(),
                     zone: reader.zone,
@@ -169,12 +169,12 @@ impl Table {
                 let exec: Arc<dyn ExecutionPlan> = Arc::new(ScanExec::new(reader.scanner, scan));
                 return Ok(ready(Ok(exec)).boxed());
             }
-            Content::Metrics => {
+            TableContent::Metrics => {
                 let sites = self.loaded_sites(bounds)?;
                 reports::metrics(reader, sites, bounds.times, Arc::clone(&schema)).boxed()
             }
-            Content::Report(report) => report.clone().rows(reader, Arc::clone(&schema)).boxed(),
-            Content::Sites => {
+            TableContent::Report(report) => report.clone().rows(reader, Arc::clone(&schema)).boxed(),
+            TableContent::Sites => {
                 let all = sites_batch(&self.sites(bounds), &self.schema)?;
                 let batch = projection.map_or(Ok(all.clone()), |it| all.project(&it))?;
                 ready(Ok(vec![batch])).boxed()
@@ -187,13 +187,13 @@ impl Table {
         }))
     }
 
-    fn loaded_sites(&self, bounds: &Bounds) -> Result<Vec<Arc<Site>>> {
+    fn loaded_sites(&self, bounds: &ScanBounds) -> Result<Vec<Arc<Site>>> {
         let sites = self.sites(bounds);
         if sites.len() <= LOADED_SITES_MAX {
             return Ok(sites);
         }
-        Err(Kind::Limit.error(format!(
-            "visits and metrics are read of at most {LOADED_SITES_MAX} sites at once: say WHERE site IN (…)"
+        Err(SqlErrorKind::Limit.error(format!(
+            "visits and metrics can be read for at most {LOADED_SITES_MAX} sites at a time; add WHERE site IN (…)"
         )))
     }
 }
@@ -221,7 +221,7 @@ fn sites_batch(sites: &[Arc<Site>], schema: &SchemaRef) -> Result<RecordBatch> {
     Ok(RecordBatch::try_new(Arc::clone(schema), columns)?)
 }
 
-impl TableProvider for Table {
+impl TableProvider for SiteTable {
     fn schema(&self) -> SchemaRef {
         Arc::clone(&self.schema)
     }
@@ -235,14 +235,14 @@ impl TableProvider for Table {
         filters: &[&Expr],
     ) -> EngineResult<Vec<TableProviderFilterPushDown>> {
         let kinds = filters.iter().map(|filter| match &self.content {
-            Content::Report(_) => TableProviderFilterPushDown::Unsupported,
+            TableContent::Report(_) => TableProviderFilterPushDown::Unsupported,
             _ if bounds::domains(filter).is_some() => TableProviderFilterPushDown::Exact,
             _ => TableProviderFilterPushDown::Inexact,
         });
         Ok(kinds.collect())
     }
 
-    // What `async_trait` would write, without a future that holds the arguments.
+    // This is the expansion of `async_trait`, written out so that the future does not hold the arguments.
     fn scan<'table, 'session, 'projection, 'filters, 'future>(
         &'table self,
         session: &'session dyn Session,
@@ -258,12 +258,12 @@ impl TableProvider for Table {
         Self: 'future,
     {
         let partitions = session.config().target_partitions();
-        let planned = self.plan(projection.cloned(), &Bounds::of(filters), partitions);
+        let planned = self.plan(projection.cloned(), &ScanBounds::from_filters(filters), partitions);
         Box::pin(async move { Ok(planned?.await?) })
     }
 }
 
-impl fmt::Debug for Table {
+impl fmt::Debug for SiteTable {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         self.content.fmt(formatter)
     }

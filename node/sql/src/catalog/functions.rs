@@ -1,4 +1,4 @@
-//! Functions of Postgres that DataFusion and its catalog lack.
+//! Postgres functions that DataFusion and its catalog lack.
 
 use std::{collections::HashMap, sync::Arc};
 
@@ -25,16 +25,16 @@ use super::{
     DATABASE,
     settings::{self, TIME_ZONE, VERSION},
 };
-use crate::error::Kind;
+use crate::error::SqlErrorKind;
 
-/// What `->>` stands for.
-pub(crate) const PROPERTY: &str = "json_extract_path_text";
+/// The function that implements `->>`.
+pub(crate) const JSON_EXTRACT_TEXT: &str = "json_extract_path_text";
 
-/// What the product of an interval and a number stands for.
-pub(crate) const MULTIPLE: &str = "interval_mul";
+/// The function that multiplies an interval by a number.
+pub(crate) const INTERVAL_MUL: &str = "interval_mul";
 
-/// All schemas are searched.
-const OF_VISIBILITY: [&str; 3] = [
+/// These functions always return true, because all schemas are on the search path.
+const VISIBILITY_FUNCTIONS: [&str; 3] = [
     "pg_type_is_visible",
     "pg_function_is_visible",
     "pg_collation_is_visible",
@@ -54,7 +54,7 @@ pub(super) fn register(context: &SessionContext) {
     let constants = constants
         .into_iter()
         .chain(["current_user", "session_user", "user"].map(|name| (name, DATABASE.into())))
-        .chain(OF_VISIBILITY.map(|name| (name, true.into())));
+        .chain(VISIBILITY_FUNCTIONS.map(|name| (name, true.into())));
     let any = || {
         Signature::one_of(
             vec![TypeSignature::Nullary, TypeSignature::VariadicAny],
@@ -64,7 +64,7 @@ pub(super) fn register(context: &SessionContext) {
     for (name, value) in constants {
         let signature = any();
         context.register_udf(
-            Constant {
+            ConstantFunction {
                 name,
                 value,
                 signature,
@@ -79,16 +79,16 @@ pub(super) fn register(context: &SessionContext) {
     let interval = DataType::Interval(IntervalUnit::MonthDayNano);
     let factors = vec![interval.clone(), DataType::Float64];
     context.register_udf(create_udf(
-        MULTIPLE,
+        INTERVAL_MUL,
         factors,
         interval,
         Volatility::Immutable,
-        Arc::new(multiple),
+        Arc::new(multiply_interval),
     ));
     let texts = vec![DataType::Utf8View; 2];
-    let function = Arc::new(property);
+    let function = Arc::new(extract_property);
     context.register_udf(create_udf(
-        PROPERTY,
+        JSON_EXTRACT_TEXT,
         texts,
         DataType::Utf8,
         Volatility::Immutable,
@@ -96,13 +96,14 @@ pub(super) fn register(context: &SessionContext) {
     ));
 }
 
-/// What is left of a month is days, 30 to the month, and what is left of a day is time.
-fn multiple(arguments: &[ColumnarValue]) -> EngineResult<ColumnarValue> {
+/// Multiplies intervals by numbers. A fraction of a month becomes days, at 30 per month, and a fraction of a day
+/// becomes time.
+fn multiply_interval(arguments: &[ColumnarValue]) -> EngineResult<ColumnarValue> {
     const DAY_NANOS: f64 = 86_400e9;
     let arrays = ColumnarValue::values_to_arrays(arguments)?;
     let [intervals, factors] = arrays.as_slice() else {
-        return Err(Kind::Invalid
-            .error("an interval is multiplied by a number")
+        return Err(SqlErrorKind::Invalid
+            .error("interval multiplication requires an interval and a number")
             .into());
     };
     let (intervals, factors) = (
@@ -118,11 +119,11 @@ fn multiple(arguments: &[ColumnarValue]) -> EngineResult<ColumnarValue> {
     Ok(ColumnarValue::Array(Arc::new(products)))
 }
 
-/// The value of a key in a JSON object, as text.
-fn property(arguments: &[ColumnarValue]) -> EngineResult<ColumnarValue> {
+/// Returns the value of a key in a JSON object as text.
+fn extract_property(arguments: &[ColumnarValue]) -> EngineResult<ColumnarValue> {
     let arrays = ColumnarValue::values_to_arrays(arguments)?;
     let [objects, keys] = arrays.as_slice() else {
-        return Err(Kind::Invalid.error("->> takes an object and a key").into());
+        return Err(SqlErrorKind::Invalid.error("->> requires a JSON object and a key").into());
     };
     let pairs = objects.as_string_view().iter().zip(keys.as_string_view());
     let values = pairs.map(|(object, key)| {
@@ -138,15 +139,15 @@ fn property(arguments: &[ColumnarValue]) -> EngineResult<ColumnarValue> {
     )))
 }
 
-/// Has one value, whatever it is given.
+/// A function that returns a constant for any arguments.
 #[derive(Debug, PartialEq, Eq, Hash)]
-struct Constant {
+struct ConstantFunction {
     name: &'static str,
     value: ScalarValue,
     signature: Signature,
 }
 
-impl ScalarUDFImpl for Constant {
+impl ScalarUDFImpl for ConstantFunction {
     fn name(&self) -> &str {
         self.name
     }
@@ -186,7 +187,7 @@ impl ScalarUDFImpl for CurrentSetting {
             _ => None,
         };
         let value = name
-            .and_then(settings::named)
+            .and_then(settings::find)
             .and_then(|setting| match setting.name {
                 TIME_ZONE => call.config_options.execution.time_zone.clone(),
                 _ => Some(setting.default.to_owned()),

@@ -1,4 +1,4 @@
-//! The standard's views of the tables, with Postgres's names of types. DataFusion's own has Arrow's.
+//! The `information_schema` views, with Postgres type names. DataFusion's own version uses Arrow type names.
 
 use std::sync::Arc;
 
@@ -15,8 +15,8 @@ use datafusion::{
 
 use super::{DATABASE, PUBLIC, settings::SETTINGS};
 
-/// The columns of views with numbers in them.
-const NUMBERS: [&str; 6] = [
+/// The view columns that have a numeric type.
+const NUMERIC_COLUMNS: [&str; 6] = [
     "ordinal_position",
     "numeric_precision",
     "numeric_scale",
@@ -24,10 +24,10 @@ const NUMBERS: [&str; 6] = [
     "datetime_precision",
     "position_in_unique_constraint",
 ];
-const OF_TABLE: &str = "table_catalog table_schema table_name";
-const OF_CONSTRAINT: &str = "constraint_catalog constraint_schema constraint_name";
+const TABLE_COLUMNS: &str = "table_catalog table_schema table_name";
+const CONSTRAINT_COLUMNS: &str = "constraint_catalog constraint_schema constraint_name";
 
-pub(super) fn of(tables: &[(&str, SchemaRef)]) -> EngineResult<Arc<dyn SchemaProvider>> {
+pub(super) fn build(tables: &[(&str, SchemaRef)]) -> EngineResult<Arc<dyn SchemaProvider>> {
     let row = |values: &[&str]| values.iter().map(|it| (*it).to_owned()).collect::<Vec<_>>();
     let listed = tables
         .iter()
@@ -36,7 +36,7 @@ pub(super) fn of(tables: &[(&str, SchemaRef)]) -> EngineResult<Arc<dyn SchemaPro
         (1..)
             .zip(schema.fields())
             .map(|(position, field): (u32, _)| {
-                let [standard, own, precision, scale] = type_of(field.data_type());
+                let [standard, postgres_name, precision, scale] = describe_type(field.data_type());
                 let is_nullable = if field.is_nullable() { "YES" } else { "NO" };
                 let (name, position) = (field.name(), position.to_string());
                 row(&[
@@ -48,7 +48,7 @@ pub(super) fn of(tables: &[(&str, SchemaRef)]) -> EngineResult<Arc<dyn SchemaPro
                     is_nullable,
                     standard,
                     "pg_catalog",
-                    own,
+                    postgres_name,
                     "NO",
                     "NEVER",
                     precision,
@@ -72,39 +72,39 @@ pub(super) fn of(tables: &[(&str, SchemaRef)]) -> EngineResult<Arc<dyn SchemaPro
         ),
         (
             "tables",
-            format!("{OF_TABLE} table_type is_insertable_into"),
+            format!("{TABLE_COLUMNS} table_type is_insertable_into"),
             listed.collect(),
         ),
         (
             "columns",
             format!(
-                "{OF_TABLE} column_name ordinal_position is_nullable data_type udt_schema udt_name is_identity \
+                "{TABLE_COLUMNS} column_name ordinal_position is_nullable data_type udt_schema udt_name is_identity \
                  is_generated numeric_precision numeric_scale column_default character_maximum_length datetime_precision"
             ),
             columns.collect(),
         ),
-        ("views", format!("{OF_TABLE} view_definition"), Vec::new()),
+        ("views", format!("{TABLE_COLUMNS} view_definition"), Vec::new()),
         (
             "table_constraints",
-            format!("{OF_CONSTRAINT} {OF_TABLE} constraint_type"),
+            format!("{CONSTRAINT_COLUMNS} {TABLE_COLUMNS} constraint_type"),
             Vec::new(),
         ),
         (
             "key_column_usage",
             format!(
-                "{OF_CONSTRAINT} {OF_TABLE} column_name ordinal_position position_in_unique_constraint"
+                "{CONSTRAINT_COLUMNS} {TABLE_COLUMNS} column_name ordinal_position position_in_unique_constraint"
             ),
             Vec::new(),
         ),
         (
             "constraint_column_usage",
-            format!("{OF_TABLE} column_name {OF_CONSTRAINT}"),
+            format!("{TABLE_COLUMNS} column_name {CONSTRAINT_COLUMNS}"),
             Vec::new(),
         ),
         (
             "referential_constraints",
             format!(
-                "{OF_CONSTRAINT} unique_constraint_catalog unique_constraint_schema unique_constraint_name update_rule delete_rule"
+                "{CONSTRAINT_COLUMNS} unique_constraint_catalog unique_constraint_schema unique_constraint_name update_rule delete_rule"
             ),
             Vec::new(),
         ),
@@ -116,28 +116,28 @@ pub(super) fn of(tables: &[(&str, SchemaRef)]) -> EngineResult<Arc<dyn SchemaPro
     Ok(Arc::new(schema))
 }
 
-/// What a row leaves out or leaves empty is NULL.
+/// Builds a view from rows of text. Missing and empty values become NULL.
 fn view(columns: &str, rows: &[Vec<String>]) -> EngineResult<MemTable> {
     let (mut fields, mut arrays) = (Vec::new(), Vec::new());
-    for (at, name) in columns.split_whitespace().enumerate() {
-        let kind = if NUMBERS.contains(&name) {
+    for (index, name) in columns.split_whitespace().enumerate() {
+        let data_type = if NUMERIC_COLUMNS.contains(&name) {
             DataType::Int32
         } else {
             DataType::Utf8
         };
         let values = rows
             .iter()
-            .map(|row| row.get(at).filter(|it| !it.is_empty()));
-        arrays.push(cast(&values.collect::<StringArray>(), &kind)?);
-        fields.push(Field::new(name, kind, true));
+            .map(|row| row.get(index).filter(|it| !it.is_empty()));
+        arrays.push(cast(&values.collect::<StringArray>(), &data_type)?);
+        fields.push(Field::new(name, data_type, true));
     }
     let batch = RecordBatch::try_new(Arc::new(Schema::new(fields)), arrays)?;
     MemTable::try_new(batch.schema(), vec![vec![batch]])
 }
 
-/// The standard's name, Postgres's own, precision and scale.
-const fn type_of(kind: &DataType) -> [&'static str; 4] {
-    match kind {
+/// Returns the SQL standard name, the Postgres name, the precision and the scale of a type.
+const fn describe_type(data_type: &DataType) -> [&'static str; 4] {
+    match data_type {
         DataType::Int64 => ["bigint", "int8", "64", "0"],
         DataType::Float64 => ["double precision", "float8", "53", ""],
         DataType::Decimal128(..) => ["numeric", "numeric", "19", "6"],

@@ -1,6 +1,6 @@
-//! The settings of Postgres that clients ask for.
+//! The Postgres settings that clients query.
 
-/// The version whose catalog is shown.
+/// The Postgres version that the catalog imitates.
 pub(crate) const VERSION: &str = "16.6";
 pub(crate) const TIME_ZONE: &str = "TimeZone";
 pub(crate) const STATEMENT_TIMEOUT: &str = "statement_timeout";
@@ -8,9 +8,9 @@ pub(crate) const STATEMENT_TIMEOUT: &str = "statement_timeout";
 pub(crate) struct Setting {
     pub(crate) name: &'static str,
     pub(crate) default: &'static str,
-    /// Clients are told its value unasked.
+    /// True if the value is sent to clients in `ParameterStatus` messages.
     pub(crate) is_reported: bool,
-    /// `SET` changes it. Others keep their value, because answers would not follow another.
+    /// True if `SET` can change the value. Other settings are fixed, because a change would not affect results.
     pub(crate) is_variable: bool,
 }
 
@@ -54,8 +54,8 @@ pub(crate) static SETTINGS: [Setting; 21] = [
     fixed("lc_collate", "C", false),
 ];
 
-/// In any case.
-pub(crate) fn named(name: &str) -> Option<&'static Setting> {
+/// Finds a setting by name, ignoring case.
+pub(crate) fn find(name: &str) -> Option<&'static Setting> {
     let mut all = SETTINGS.iter();
     all.find(|setting| setting.name.eq_ignore_ascii_case(name))
 }

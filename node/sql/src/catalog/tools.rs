@@ -1,5 +1,5 @@
-//! Questions of tools about the catalog, in SQL that DataFusion can plan. Most of what it cannot plan asks for things that
-//! the tables do not have.
+//! Rewrites the catalog queries of tools into SQL that DataFusion can plan. Most of the unsupported parts request
+//! features that the tables do not have.
 
 use std::{ops::ControlFlow, sync::LazyLock};
 
@@ -14,8 +14,8 @@ use crate::{
     statement::{last_part, tokens::Tokens},
 };
 
-/// There are no comments, sequences, indexes, views or routines to tell of.
-const OF_NOTHING: [&str; 10] = [
+/// Functions that always return NULL, because there are no comments, sequences, indexes, views or routines.
+const NULL_FUNCTIONS: [&str; 10] = [
     "obj_description",
     "col_description",
     "shobj_description",
@@ -27,19 +27,19 @@ const OF_NOTHING: [&str; 10] = [
     "pg_get_function_arguments",
     "pg_tablespace_location",
 ];
-/// Columns of `pg_class` that the catalog lacks, and that would be NULL.
-const UNSET: [&str; 2] = ["reloptions", "relacl"];
-/// They have no row about our tables.
-const OF_KEYS: [&str; 2] = ["pg_index", "pg_constraint"];
+/// Columns of `pg_class` that the catalog lacks and that would be NULL.
+const MISSING_COLUMNS: [&str; 2] = ["reloptions", "relacl"];
+/// Catalog tables that have no rows for Ringtail's tables.
+const KEY_TABLES: [&str; 2] = ["pg_index", "pg_constraint"];
 
 const PHRASES: [(&[&str], &str); 3] = [
-    // The catalog has the bare name in `typinput`.
+    // The catalog stores the unqualified name in `typinput`.
     (&["pg_catalog.array_in", "::", "regproc"], "'array_in'"),
     (
         &["to_regtype", "("],
         "(SELECT min(oid) FROM pg_catalog.pg_type WHERE typname = ",
     ),
-    // The catalog's own knows one setting.
+    // The catalog's own `pg_settings` has only one setting.
     (
         &["pg_catalog", ".", "pg_settings"],
         "information_schema.settings",
@@ -50,22 +50,22 @@ static PARSER: LazyLock<PostgresCompatibilityParser> =
     LazyLock::new(PostgresCompatibilityParser::new);
 
 pub(crate) fn parse(tokens: &Tokens<'_>) -> Result<Vec<Statement>> {
-    let mut statements = PARSER.parse(&rephrased(tokens))?;
+    let mut statements = PARSER.parse(&replace_phrases(tokens))?;
     if let [Statement::Query(query)] = statements.as_slice()
-        && let Some(empty) = without_rows(query)
+        && let Some(empty) = as_empty_query(query)
     {
         return Ok(PARSER.parse(&empty)?);
     }
     if let [Statement::Query(query)] = statements.as_mut_slice() {
-        keep_names(query);
+        alias_missing_columns(query);
     }
     let _ = visit_expressions_mut(&mut statements, |expression| {
         match &*expression {
-            Expr::Case { .. } => without_subqueries(expression),
-            Expr::Function(call) if OF_NOTHING.contains(&last_part(&call.name).as_str()) => {
-                *expression = no_text()
+            Expr::Case { .. } => remove_subqueries(expression),
+            Expr::Function(call) if NULL_FUNCTIONS.contains(&last_part(&call.name).as_str()) => {
+                *expression = null_text()
             }
-            column if unset(column).is_some() => *expression = no_text(),
+            column if missing_column(column).is_some() => *expression = null_text(),
             _ => {}
         }
         ControlFlow::<()>::Continue(())
@@ -73,28 +73,28 @@ pub(crate) fn parse(tokens: &Tokens<'_>) -> Result<Vec<Statement>> {
     Ok(statements)
 }
 
-/// Words and signs that tools write, and what stands for them.
-fn rephrased(tokens: &Tokens<'_>) -> String {
+/// Replaces the token sequences in `PHRASES` with supported equivalents.
+fn replace_phrases(tokens: &Tokens<'_>) -> String {
     let words = tokens.words();
-    let mut at = 0;
+    let mut index = 0;
     tokens.replaced(std::iter::from_fn(|| {
         loop {
-            let rest = words.get(at..).filter(|rest| !rest.is_empty())?;
+            let rest = words.get(index..).filter(|rest| !rest.is_empty())?;
             let begins =
                 |phrase: &[&str]| rest.get(..phrase.len()).is_some_and(|head| head == phrase);
             let found = PHRASES.iter().find(|(phrase, _)| begins(phrase));
-            let from = at;
-            at += found.map_or(1, |(phrase, _)| phrase.len());
-            if let Some((_, other)) = found {
-                return Some((from..at, (*other).to_owned()));
+            let from = index;
+            index += found.map_or(1, |(phrase, _)| phrase.len());
+            if let Some((_, replacement)) = found {
+                return Some((from..index, (*replacement).to_owned()));
             }
         }
     }))
 }
 
-/// A question about keys or indexes as one that has the same columns and no rows.
-fn without_rows(query: &Query) -> Option<String> {
-    let select = query.body.as_select().filter(|_| needs_keys(query))?;
+/// Rewrites a query about keys or indexes into one with the same columns and no rows.
+fn as_empty_query(query: &Query) -> Option<String> {
+    let select = query.body.as_select().filter(|_| selects_from_keys(query))?;
     let columns = select
         .projection
         .iter()
@@ -105,7 +105,7 @@ fn without_rows(query: &Query) -> Option<String> {
             SelectItem::UnnamedExpr(Expr::CompoundIdentifier(parts)) => {
                 parts.last().map(Ident::to_string)
             }
-            // A count has a row in any case.
+            // A single unnamed expression may be a count, which always returns a row.
             SelectItem::UnnamedExpr(_) if select.projection.len() > 1 => {
                 Some(format!("column_{number}"))
             }
@@ -116,8 +116,8 @@ fn without_rows(query: &Query) -> Option<String> {
     Some(format!("SELECT {} WHERE false", columns.join(", ")))
 }
 
-/// True when each row of a query comes from a key or an index.
-fn needs_keys(query: &Query) -> bool {
+/// Returns true if every row of the query comes from a key or an index.
+fn selects_from_keys(query: &Query) -> bool {
     let from = query
         .body
         .as_select()
@@ -133,40 +133,41 @@ fn needs_keys(query: &Query) -> bool {
         inner.map(|join| &join.relation).chain([&table.relation])
     });
     needed.any(|table| match table {
-        TableFactor::Table { name, .. } => OF_KEYS.contains(&last_part(name).as_str()),
-        TableFactor::Derived { subquery, .. } => needs_keys(subquery),
+        TableFactor::Table { name, .. } => KEY_TABLES.contains(&last_part(name).as_str()),
+        TableFactor::Derived { subquery, .. } => selects_from_keys(subquery),
         _ => false,
     })
 }
 
-fn unset(column: &Expr) -> Option<&Ident> {
+fn missing_column(column: &Expr) -> Option<&Ident> {
     let Expr::CompoundIdentifier(parts) = column else {
         return None;
     };
     parts
         .last()
-        .filter(|name| UNSET.contains(&name.value.as_str()))
+        .filter(|name| MISSING_COLUMNS.contains(&name.value.as_str()))
 }
 
-/// Of the columns that become NULL.
-fn keep_names(query: &mut Query) {
+/// Replaces missing columns with NULL while keeping their names.
+fn alias_missing_columns(query: &mut Query) {
     let SetExpr::Select(select) = &mut *query.body else {
         return;
     };
     for item in &mut select.projection {
         if let SelectItem::UnnamedExpr(expr) = item
-            && let Some(alias) = unset(expr).cloned()
+            && let Some(alias) = missing_column(expr).cloned()
         {
             *item = SelectItem::ExprWithAlias {
-                expr: no_text(),
+                expr: null_text(),
                 alias,
             };
         }
     }
 }
 
-/// SQLAlchemy looks up a column's default, identity and collation where it has one, and none has.
-fn without_subqueries(case: &mut Expr) {
+/// Replaces subqueries with NULL. SQLAlchemy uses them to look up a column's default, identity and collation, and no
+/// column has any.
+fn remove_subqueries(case: &mut Expr) {
     let _ = visit_expressions_mut(case, |part| {
         if matches!(part, Expr::Subquery(_)) {
             *part = Expr::value(Value::Null);
@@ -175,7 +176,7 @@ fn without_subqueries(case: &mut Expr) {
     });
 }
 
-fn no_text() -> Expr {
+fn null_text() -> Expr {
     Expr::Cast {
         kind: CastKind::Cast,
         expr: Box::new(Expr::value(Value::Null)),

@@ -1,5 +1,6 @@
-//! The optimiser moves conditions below projections by writing out what their columns stand for. Twenty queries that each
-//! use the column of the one before twice would become a million terms, and planning cannot be interrupted.
+//! Limits expression growth during optimization. The optimizer pushes conditions below projections by inlining column
+//! definitions. Twenty nested queries that each use the previous column twice would expand to a million terms, and
+//! planning cannot be interrupted.
 
 use std::collections::HashMap;
 
@@ -11,47 +12,47 @@ use datafusion::{
     logical_expr::{Expr, LogicalPlan},
 };
 
-use crate::error::Kind;
+use crate::error::SqlErrorKind;
 
-/// Of one expression, written out.
+/// The maximum number of terms in one expression after inlining.
 const TERMS_MAX: usize = 20_000;
 
-/// The terms of computed columns, by name.
-type Terms = HashMap<String, usize>;
+/// The number of terms in each computed column, by name.
+type TermCounts = HashMap<String, usize>;
 
-/// Refuses a plan with an expression that is too large once it is written out.
+/// Rejects a plan with an expression that would be too large after inlining.
 pub(crate) fn check(plan: &LogicalPlan) -> EngineResult<()> {
-    columns_of(plan).map(drop)
+    column_term_counts(plan).map(drop)
 }
 
-fn columns_of(plan: &LogicalPlan) -> EngineResult<Terms> {
+fn column_term_counts(plan: &LogicalPlan) -> EngineResult<TermCounts> {
     plan.apply_subqueries(|subquery| check(subquery).map(|()| TreeNodeRecursion::Continue))?;
-    let mut columns = Terms::new();
+    let mut columns = TermCounts::new();
     for input in plan.inputs() {
-        for (name, terms) in columns_of(input)? {
-            let known = columns.entry(name).or_default();
-            *known = terms.max(*known);
+        for (name, terms) in column_term_counts(input)? {
+            let largest = columns.entry(name).or_default();
+            *largest = terms.max(*largest);
         }
     }
-    let mut own = Vec::new();
+    let mut own_counts = Vec::new();
     plan.apply_expressions(|expression| {
-        own.push(terms_of(expression, &columns)?);
+        own_counts.push(term_count(expression, &columns)?);
         Ok(TreeNodeRecursion::Continue)
     })?;
     if matches!(plan, LogicalPlan::Projection(_) | LogicalPlan::Aggregate(_)) {
         let names = plan.schema().fields().iter().map(|it| it.name().clone());
-        return Ok(names.zip(own).collect());
+        return Ok(names.zip(own_counts).collect());
     }
     Ok(columns)
 }
 
-fn terms_of(expression: &Expr, columns: &Terms) -> EngineResult<usize> {
+fn term_count(expression: &Expr, columns: &TermCounts) -> EngineResult<usize> {
     let mut terms = 0;
     expression.apply(|part| {
         terms += match part {
             Expr::Column(column) => columns.get(&column.name).copied().unwrap_or(1),
-            // It writes its operand twice.
-            Expr::Between(between) => terms_of(&between.expr, columns)?,
+            // `BETWEEN` duplicates its operand.
+            Expr::Between(between) => term_count(&between.expr, columns)?,
             Expr::Alias(_) => 0,
             _ => 1,
         };
@@ -61,7 +62,7 @@ fn terms_of(expression: &Expr, columns: &Terms) -> EngineResult<usize> {
         return Ok(terms);
     }
     let message = format!(
-        "an expression has more than {TERMS_MAX} terms once the columns in it are written out"
+        "an expression has more than {TERMS_MAX} terms after its columns are inlined"
     );
-    Err(Kind::Limit.error(message).into())
+    Err(SqlErrorKind::Limit.error(message).into())
 }

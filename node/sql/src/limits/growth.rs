@@ -1,8 +1,8 @@
-//! Bounds on computed values. The memory pool counts what operators keep, not what expressions make: `repeat` or a text
-//! that is doubled thirty times would take all that the machine has.
+//! Limits on the size of computed values. The memory pool tracks data that operators retain, but not the output of
+//! expressions, so `repeat` or a string doubled thirty times could exhaust the machine's memory.
 //!
-//! So no computed value may be long, functions that multiply are asked beforehand what they would make, and a plan with many
-//! such values gets batches of few rows.
+//! Computed values therefore have a maximum length, functions that multiply sizes are checked before they run, and
+//! plans with many computed values use small batches.
 
 use std::sync::Arc;
 
@@ -24,33 +24,33 @@ use datafusion::{
     },
 };
 
-use crate::error::{Kind, SqlError};
+use crate::error::{SqlErrorKind, SqlError};
 
-/// The name of the function that stands around all that is computed.
+/// The name of the function that wraps every computed value to check its size.
 pub(crate) const BOUNDED: &str = "bounded";
-/// Of one text or array that a statement computes or spells out.
+/// The maximum size of a string or array that a statement computes or contains as a literal.
 pub(crate) const VALUE_BYTES_MAX: usize = 32 << 10;
-/// About the longest text in the tables: an address.
+/// The approximate size of the longest stored string, which is a URL.
 const STORED_BYTES_MAX: usize = 2 << 10;
-/// What a batch or a call may come to if all its values are as long as they can be.
+/// The size limit of a batch or a function call, assuming that all values have their maximum length.
 const BATCH_BYTES_MAX: usize = 256 << 20;
 const BATCH_ROWS_MIN: usize = 2;
 const BATCH_ROWS_MAX: usize = 8 << 10;
 
-/// Functions whose result is as long as a product of their arguments.
-const MULTIPLYING: [(&str, Product); 8] = [
-    ("repeat", Product::Count),
-    ("lpad", Product::Length),
-    ("rpad", Product::Length),
-    ("replace", Product::Sizes(0, 2)),
-    ("regexp_replace", Product::Sizes(0, 2)),
-    ("regexp_match", Product::Sizes(0, 1)),
-    ("array_to_string", Product::Sizes(0, 1)),
-    ("string_to_array", Product::Sizes(0, 1)),
+/// Functions whose result size is a product of their arguments.
+const MULTIPLYING_FUNCTIONS: [(&str, ResultSize); 8] = [
+    ("repeat", ResultSize::Count),
+    ("lpad", ResultSize::Length),
+    ("rpad", ResultSize::Length),
+    ("replace", ResultSize::Sizes(0, 2)),
+    ("regexp_replace", ResultSize::Sizes(0, 2)),
+    ("regexp_match", ResultSize::Sizes(0, 1)),
+    ("array_to_string", ResultSize::Sizes(0, 1)),
+    ("string_to_array", ResultSize::Sizes(0, 1)),
 ];
 
-/// Of the functions on arrays and maps these stay; among the others are many that multiply.
-const OF_ARRAYS: [&str; 20] = [
+/// The permitted array and map functions. Many of the others multiply sizes.
+const ALLOWED_ARRAY_FUNCTIONS: [&str; 20] = [
     "array_append",
     "array_concat",
     "array_distinct",
@@ -72,26 +72,26 @@ const OF_ARRAYS: [&str; 20] = [
     "array_to_string",
     "array_upper",
 ];
-/// Others that take memory or time without a bound. The two series stay as tables.
-const UNBOUNDED: [&str; 4] = ["range", "generate_series", "make_map", "levenshtein"];
+/// Other functions with unbounded memory or time. `range` and `generate_series` remain available as table functions.
+const UNBOUNDED_FUNCTIONS: [&str; 4] = ["range", "generate_series", "make_map", "levenshtein"];
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-enum Product {
-    /// The first argument's size times the number in the second.
+enum ResultSize {
+    /// The size of the first argument times the number in the second.
     Count,
-    /// As many signs as the second says.
+    /// As many characters as the second argument specifies.
     Length,
-    /// The sizes of two arguments.
+    /// The product of the sizes of the arguments at these indexes.
     Sizes(usize, usize),
 }
 
-/// Takes away the functions that cannot be bounded, and bounds the others.
+/// Removes the functions that cannot be bounded and adds size checks to the others.
 pub(crate) fn register(state: &mut SessionState) -> EngineResult<()> {
     let functions: Vec<Arc<ScalarUDF>> = state.scalar_functions().values().cloned().collect();
     for function in functions {
         let name = function.name();
         let is_nested = name.starts_with("array") || name.starts_with("map");
-        if is_nested && !OF_ARRAYS.contains(&name) || UNBOUNDED.contains(&name) {
+        if is_nested && !ALLOWED_ARRAY_FUNCTIONS.contains(&name) || UNBOUNDED_FUNCTIONS.contains(&name) {
             state.deregister_udf(name)?;
         }
     }
@@ -99,16 +99,16 @@ pub(crate) fn register(state: &mut SessionState) -> EngineResult<()> {
     for name in with_lambdas {
         state.deregister_higher_order_function(&name)?;
     }
-    for (name, product) in MULTIPLYING {
+    for (name, result_size) in MULTIPLYING_FUNCTIONS {
         let inner = state.udf(name)?;
-        state.register_udf(Arc::new(Multiplying { inner, product }.into()))?;
+        state.register_udf(Arc::new(SizeCheckedFunction { inner, result_size }.into()))?;
     }
     let bounded = Bounded(Signature::any(1, Volatility::Immutable));
     state.register_udf(Arc::new(bounded.into()))?;
     Ok(())
 }
 
-/// How many rows a batch of an optimised plan may have.
+/// Returns the maximum number of rows per batch for an optimized plan.
 pub(crate) fn batch_rows(plan: &LogicalPlan) -> EngineResult<usize> {
     let (mut columns, mut computed) = (1, 0);
     plan.apply_with_subqueries(|node| {
@@ -117,7 +117,7 @@ pub(crate) fn batch_rows(plan: &LogicalPlan) -> EngineResult<usize> {
             expression.apply(|part| {
                 computed += match part {
                     Expr::ScalarFunction(call) if call.name() == BOUNDED => {
-                        call.args.first().map_or(0, operands)
+                        call.args.first().map_or(0, operand_count)
                     }
                     Expr::Literal(value, _) => usize::from(value.size() > STORED_BYTES_MAX),
                     _ => 0,
@@ -133,7 +133,7 @@ pub(crate) fn batch_rows(plan: &LogicalPlan) -> EngineResult<usize> {
     Ok((BATCH_BYTES_MAX / row_bytes).clamp(BATCH_ROWS_MIN, BATCH_ROWS_MAX))
 }
 
-fn operands(expression: &Expr) -> usize {
+fn operand_count(expression: &Expr) -> usize {
     match expression {
         Expr::ScalarFunction(call) => call.args.len(),
         _ => 2,
@@ -141,12 +141,12 @@ fn operands(expression: &Expr) -> usize {
 }
 
 pub(crate) fn too_long() -> SqlError {
-    Kind::Limit.error(format!(
-        "a text or an array would be longer than {VALUE_BYTES_MAX} bytes"
+    SqlErrorKind::Limit.error(format!(
+        "a string or array would be longer than {VALUE_BYTES_MAX} bytes"
     ))
 }
 
-/// Hands its argument on unless a value is too long.
+/// A function that returns its argument, or fails if a value is too long.
 #[derive(Debug, PartialEq, Eq, Hash)]
 struct Bounded(Signature);
 
@@ -155,7 +155,7 @@ impl ScalarUDFImpl for Bounded {
         BOUNDED
     }
 
-    /// Columns are named as if it were not there.
+    /// Omits the wrapper from column names.
     fn schema_name(&self, arguments: &[Expr]) -> EngineResult<String> {
         let names = arguments.iter().map(|it| it.schema_name().to_string());
         Ok(names.collect())
@@ -170,7 +170,7 @@ impl ScalarUDFImpl for Bounded {
     }
 
     fn return_field_from_args(&self, call: ReturnFieldArgs<'_>) -> EngineResult<FieldRef> {
-        Ok(Arc::clone(only(call.arg_fields)?))
+        Ok(Arc::clone(first_argument(call.arg_fields)?))
     }
 
     fn simplify(
@@ -178,16 +178,16 @@ impl ScalarUDFImpl for Bounded {
         arguments: Vec<Expr>,
         context: &SimplifyContext,
     ) -> EngineResult<ExprSimplifyResult> {
-        let argument = only(&arguments)?;
-        let kind = context.get_data_type(argument)?;
-        Ok(match kind.is_primitive() || kind == DataType::Boolean {
+        let argument = first_argument(&arguments)?;
+        let data_type = context.get_data_type(argument)?;
+        Ok(match data_type.is_primitive() || data_type == DataType::Boolean {
             true => ExprSimplifyResult::Simplified(argument.clone()),
             false => ExprSimplifyResult::Original(arguments),
         })
     }
 
     fn invoke_with_args(&self, call: ScalarFunctionArgs) -> EngineResult<ColumnarValue> {
-        let value = only(&call.args)?;
+        let value = first_argument(&call.args)?;
         match longest(&values_of(value)?) <= VALUE_BYTES_MAX {
             true => Ok(value.clone()),
             false => Err(too_long().into()),
@@ -195,14 +195,14 @@ impl ScalarUDFImpl for Bounded {
     }
 }
 
-/// A function that is not called when its result might be too large.
+/// Wraps a function and fails without calling it if its result could be too large.
 #[derive(Debug, PartialEq, Eq, Hash)]
-struct Multiplying {
+struct SizeCheckedFunction {
     inner: Arc<ScalarUDF>,
-    product: Product,
+    result_size: ResultSize,
 }
 
-impl ScalarUDFImpl for Multiplying {
+impl ScalarUDFImpl for SizeCheckedFunction {
     fn name(&self) -> &str {
         self.inner.name()
     }
@@ -226,19 +226,19 @@ impl ScalarUDFImpl for Multiplying {
     fn invoke_with_args(&self, call: ScalarFunctionArgs) -> EngineResult<ColumnarValue> {
         let arguments = call.args.iter().map(values_of);
         let arguments: Vec<ArrayRef> = arguments.collect::<EngineResult<_>>()?;
-        let size = |at: usize| arguments.get(at).map_or(0, |it| longest(it)).max(1);
+        let size = |index: usize| arguments.get(index).map_or(0, |it| longest(it)).max(1);
         let number = || -> EngineResult<usize> {
             let numbers = cast(
-                only(arguments.get(1..).unwrap_or_default())?,
+                first_argument(arguments.get(1..).unwrap_or_default())?,
                 &DataType::Int64,
             )?;
             let largest = max(numbers.as_primitive::<Int64Type>()).unwrap_or_default();
             Ok(usize::try_from(largest).unwrap_or_default())
         };
-        let bytes = match self.product {
-            Product::Count => size(0).saturating_mul(number()?),
-            Product::Length => number()?.saturating_mul(size_of::<char>()),
-            Product::Sizes(one, other) => size(one).saturating_mul(size(other)),
+        let bytes = match self.result_size {
+            ResultSize::Count => size(0).saturating_mul(number()?),
+            ResultSize::Length => number()?.saturating_mul(size_of::<char>()),
+            ResultSize::Sizes(one, other) => size(one).saturating_mul(size(other)),
         };
         match bytes.saturating_mul(call.number_rows.max(1)) <= BATCH_BYTES_MAX {
             true => self.inner.invoke_with_args(call),
@@ -247,12 +247,12 @@ impl ScalarUDFImpl for Multiplying {
     }
 }
 
-pub(crate) fn only<T>(arguments: &[T]) -> EngineResult<&T> {
-    let missing = || Kind::Invalid.error("an argument is missing").into();
+pub(crate) fn first_argument<T>(arguments: &[T]) -> EngineResult<&T> {
+    let missing = || SqlErrorKind::Invalid.error("an argument is missing").into();
     arguments.first().ok_or_else(missing)
 }
 
-/// A constant is one value.
+/// Converts an argument to an array. A scalar becomes a single value.
 fn values_of(argument: &ColumnarValue) -> EngineResult<ArrayRef> {
     argument.to_array(match argument {
         ColumnarValue::Array(array) => array.len(),
@@ -264,20 +264,20 @@ fn longest(values: &dyn Array) -> usize {
     sizes(values).max().unwrap_or_default()
 }
 
-/// About how many bytes each value has once it is written out.
+/// Returns the approximate size of each value in bytes when materialized.
 fn sizes(values: &dyn Array) -> Box<dyn Iterator<Item = usize> + '_> {
-    let whole = |part: &dyn Array| sizes(part).map(|size| size + 1).sum::<usize>();
+    let total_size = |part: &dyn Array| sizes(part).map(|size| size + 1).sum::<usize>();
     let rows = 0..values.len();
     match values.data_type() {
         DataType::Utf8View => Box::new(values.as_string_view().lengths().map(|it| it as usize)),
         DataType::BinaryView => Box::new(values.as_binary_view().lengths().map(|it| it as usize)),
         DataType::Utf8 => Box::new(values.as_string::<i32>().offsets().lengths()),
         DataType::List(_) => {
-            Box::new(rows.map(move |row| whole(&values.as_list::<i32>().value(row))))
+            Box::new(rows.map(move |row| total_size(&values.as_list::<i32>().value(row))))
         }
         DataType::Struct(_) => Box::new(rows.map(move |row| {
             let fields = values.as_struct().columns().iter();
-            fields.map(|field| whole(&field.slice(row, 1))).sum()
+            fields.map(|field| total_size(&field.slice(row, 1))).sum()
         })),
         _ => Box::new(rows.map(|row| {
             let value = values.slice(row, 1).to_data();

@@ -1,5 +1,5 @@
-//! A join of many rows with many can compute for hours without once giving its thread back, so that no timer ends it. Its
-//! condition therefore also asks whether the statement is still wanted.
+//! Makes joins interruptible. A many-to-many join can run for hours without yielding its thread, so no timer can stop
+//! it. Its condition therefore also checks whether the statement was cancelled.
 
 use std::{
     cell::Cell,
@@ -21,36 +21,36 @@ use datafusion::{
 use ringtail_runtime::pause_for_urgent;
 use tokio::task::block_in_place;
 
-use crate::{error::Kind, runtime::Deadline};
+use crate::{error::SqlErrorKind, runtime::Deadline};
 
-/// After so long a join hands its thread's other tasks to another thread, which has the pause to take them.
-const TURN: Duration = Duration::from_millis(100);
+/// After this time a join hands its thread's other tasks to another thread, which has `PAUSE` to pick them up.
+const TIME_SLICE: Duration = Duration::from_millis(100);
 const PAUSE: Duration = Duration::from_millis(1);
 
 thread_local! {
     static TURN_BEGAN: Cell<Instant> = Cell::new(Instant::now());
 }
 
-/// A function that is true, and fails when the time is over or `asker` is gone. It travels by its name alone: each worker
-/// has its own.
-pub(crate) fn is_wanted(deadline: Deadline, asker: Option<Weak<()>>) -> Arc<ScalarUDF> {
+/// Creates a function that returns true, or fails once the deadline has passed or `caller_token` is dropped. Plans
+/// refer to it only by name, and each worker registers its own.
+pub(crate) fn cancellation_check(deadline: Deadline, caller_token: Option<Weak<()>>) -> Arc<ScalarUDF> {
     let signature = Signature::nullary(Volatility::Volatile);
     Arc::new(
-        IsWanted {
+        CancellationCheck {
             deadline,
-            asker,
+            caller_token,
             signature,
         }
         .into(),
     )
 }
 
-/// An optimised plan in which all that multiplies rows calls that function.
-pub(crate) fn interruptible(plan: LogicalPlan, is_wanted: &ScalarUDF) -> EngineResult<LogicalPlan> {
-    let call = || is_wanted.call(Vec::new());
-    let asking = plan.transform_up_with_subqueries(|node| {
+/// Adds a call to `cancellation_check` to every operator that multiplies rows in an optimized plan.
+pub(crate) fn interruptible(plan: LogicalPlan, cancellation_check: &ScalarUDF) -> EngineResult<LogicalPlan> {
+    let call = || cancellation_check.call(Vec::new());
+    let transformed = plan.transform_up_with_subqueries(|node| {
         Ok(match node {
-            // It may pair rows and give none.
+            // The check goes into the join condition, because a join can compare rows without emitting any.
             LogicalPlan::Join(mut join) if join.filter.is_some() || !join.on.is_empty() => {
                 join.filter = conjunction(std::iter::once(call()).chain(join.filter));
                 Transformed::yes(LogicalPlan::Join(join))
@@ -61,16 +61,16 @@ pub(crate) fn interruptible(plan: LogicalPlan, is_wanted: &ScalarUDF) -> EngineR
             _ => Transformed::no(node),
         })
     });
-    Ok(asking?.data)
+    Ok(transformed?.data)
 }
 
-struct IsWanted {
+struct CancellationCheck {
     deadline: Deadline,
-    asker: Option<Weak<()>>,
+    caller_token: Option<Weak<()>>,
     signature: Signature,
 }
 
-impl ScalarUDFImpl for IsWanted {
+impl ScalarUDFImpl for CancellationCheck {
     fn name(&self) -> &str {
         "is_wanted"
     }
@@ -85,34 +85,34 @@ impl ScalarUDFImpl for IsWanted {
 
     fn invoke_with_args(&self, _: ScalarFunctionArgs) -> EngineResult<ColumnarValue> {
         pause_for_urgent();
-        if TURN_BEGAN.get().elapsed() >= TURN {
+        if TURN_BEGAN.get().elapsed() >= TIME_SLICE {
             block_in_place(|| sleep(PAUSE));
             TURN_BEGAN.set(Instant::now());
         }
         self.deadline.check()?;
-        match &self.asker {
-            Some(asker) if asker.strong_count() == 0 => {
-                Err(Kind::Cancelled.error("nobody waits for the answer").into())
+        match &self.caller_token {
+            Some(caller_token) if caller_token.strong_count() == 0 => {
+                Err(SqlErrorKind::Cancelled.error("the client is no longer waiting for the result").into())
             }
             _ => Ok(ColumnarValue::Scalar(true.into())),
         }
     }
 }
 
-// A plan has one of them.
-impl PartialEq for IsWanted {
+// All instances are equal, because a plan has only one.
+impl PartialEq for CancellationCheck {
     fn eq(&self, _: &Self) -> bool {
         true
     }
 }
 
-impl Eq for IsWanted {}
+impl Eq for CancellationCheck {}
 
-impl Hash for IsWanted {
+impl Hash for CancellationCheck {
     fn hash<H: Hasher>(&self, _: &mut H) {}
 }
 
-impl fmt::Debug for IsWanted {
+impl fmt::Debug for CancellationCheck {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         formatter.write_str(self.name())
     }

@@ -1,4 +1,5 @@
-//! DataFusion's window functions keep their input without asking the memory pool. A step before them asks for it.
+//! Memory accounting for window functions. DataFusion's implementation buffers its input without reserving memory, so
+//! an extra operator reserves it.
 
 use std::{fmt, sync::Arc};
 
@@ -18,13 +19,13 @@ use datafusion::{
 };
 use futures::StreamExt as _;
 
-use crate::error::Kind;
+use crate::error::SqlErrorKind;
 
 type Plan = Arc<dyn ExecutionPlan>;
 
-/// Counts all rows that go into windows, until the statement ends.
-pub(crate) fn reserving(plan: Plan) -> EngineResult<Plan> {
-    let reserving = plan.transform_up(|node| {
+/// Reserves memory for all input rows of window operators until the statement ends.
+pub(crate) fn with_reservations(plan: Plan) -> EngineResult<Plan> {
+    let transformed = plan.transform_up(|node| {
         if !node.is::<WindowAggExec>() && !node.is::<BoundedWindowAggExec>() {
             return Ok(Transformed::no(node));
         }
@@ -34,7 +35,7 @@ pub(crate) fn reserving(plan: Plan) -> EngineResult<Plan> {
         let options = ReplaceChildrenOptions::new(ChildrenPropertiesMode::Recompute);
         node.replace_children(inputs, options).map(Transformed::yes)
     });
-    Ok(reserving?.data)
+    Ok(transformed?.data)
 }
 
 #[derive(Debug)]
@@ -63,7 +64,7 @@ impl ExecutionPlan for ReserveExec {
     fn with_new_children(self: Arc<Self>, mut inputs: Vec<Plan>) -> EngineResult<Plan> {
         let input = inputs
             .pop()
-            .ok_or_else(|| Kind::Internal.error("a window has no input"))?;
+            .ok_or_else(|| SqlErrorKind::Internal.error("a window operator has no input"))?;
         Ok(Arc::new(Self(input)))
     }
 
@@ -72,12 +73,12 @@ impl ExecutionPlan for ReserveExec {
         partition: usize,
         context: Arc<TaskContext>,
     ) -> EngineResult<SendableRecordBatchStream> {
-        let kept = MemoryConsumer::new("window").register(context.memory_pool());
+        let reservation = MemoryConsumer::new("window").register(context.memory_pool());
         let batches = self.0.execute(partition, context)?.map(move |batch| {
             let batch = batch?;
             // A batch may be a slice of a larger one.
             for column in batch.columns() {
-                kept.try_grow(column.to_data().get_slice_memory_size()?)?;
+                reservation.try_grow(column.to_data().get_slice_memory_size()?)?;
             }
             Ok(batch)
         });

@@ -1,46 +1,46 @@
-//! The statements that are about the connection, and not for the engine.
+//! Recognizes the statements that the connection handles itself instead of passing them to the engine.
 
 use crate::{
     catalog::settings::TIME_ZONE,
-    error::{Kind, Result},
+    error::{SqlErrorKind, Result},
     statement::tokens::Tokens,
 };
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Command {
     Empty,
-    /// For the engine.
+    /// A statement for the engine.
     Query(String),
     Begin,
     /// `COMMIT` or `ROLLBACK`.
     End(&'static str),
-    /// What has no effect where nothing is written, with its tag.
-    Nothing(&'static str),
-    /// None is the value at the beginning.
+    /// A statement that has no effect on a read-only database, with its command tag.
+    NoOp(&'static str),
+    /// A value of `None` restores the initial value.
     Set(String, Option<String>),
-    /// The same until the transaction ends.
+    /// Like `Set`, but only until the transaction ends.
     SetLocal(String, Option<String>),
     Show(String),
     ResetAll,
     DiscardAll,
-    /// None for all prepared statements.
+    /// `None` deallocates all prepared statements.
     Deallocate(Option<String>),
     Declare {
         name: String,
         sql: String,
-        /// It outlives its transaction.
+        /// True if the cursor outlives its transaction.
         is_held: bool,
     },
-    /// None for all rows.
+    /// `None` fetches all rows.
     Fetch(String, Option<usize>),
-    /// None for all cursors.
+    /// `None` closes all cursors.
     Close(Option<String>),
 }
 
 impl Command {
-    /// Of the text of one statement.
-    pub(super) fn of(sql: &str) -> Result<Self> {
-        let tokens = Tokens::of(sql)?;
+    /// Classifies the text of one statement.
+    pub(super) fn parse(sql: &str) -> Result<Self> {
+        let tokens = Tokens::new(sql)?;
         let words = tokens.words();
         let words: Vec<&str> = words.iter().map(String::as_str).collect();
         let words = words.strip_suffix(&[";"]).unwrap_or(&words);
@@ -49,19 +49,19 @@ impl Command {
             [] => Self::Empty,
             ["begin", ..] | ["start", "transaction", ..] => Self::Begin,
             ["commit" | "end", ..] => Self::End("COMMIT"),
-            ["rollback", rest @ ..] if rest.contains(&"to") => Self::Nothing("ROLLBACK"),
+            ["rollback", rest @ ..] if rest.contains(&"to") => Self::NoOp("ROLLBACK"),
             ["rollback" | "abort", ..] => Self::End("ROLLBACK"),
-            ["savepoint", _] => Self::Nothing("SAVEPOINT"),
-            ["release", ..] => Self::Nothing("RELEASE"),
-            ["unlisten", _] => Self::Nothing("UNLISTEN"),
-            ["set", "local", rest @ ..] => match Self::set(rest) {
+            ["savepoint", _] => Self::NoOp("SAVEPOINT"),
+            ["release", ..] => Self::NoOp("RELEASE"),
+            ["unlisten", _] => Self::NoOp("UNLISTEN"),
+            ["set", "local", rest @ ..] => match Self::parse_set(rest) {
                 Self::Set(name, value) => Self::SetLocal(name, value),
                 other => other,
             },
-            ["set", "session", rest @ ..] | ["set", rest @ ..] => Self::set(rest),
+            ["set", "session", rest @ ..] | ["set", rest @ ..] => Self::parse_set(rest),
             ["reset", "all"] => Self::ResetAll,
-            ["reset", name @ ..] => Self::Set(setting(name), None),
-            ["show", name @ ..] => Self::Show(setting(name)),
+            ["reset", name @ ..] => Self::Set(setting_name(name), None),
+            ["show", name @ ..] => Self::Show(setting_name(name)),
             ["discard", "all"] => Self::DiscardAll,
             ["deallocate", .., name] => Self::Deallocate(one_or_all(name)),
             ["close", name] => Self::Close(one_or_all(name)),
@@ -69,30 +69,30 @@ impl Command {
                 let before = words.iter().take_while(|word| **word != "for").count();
                 Self::Declare {
                     name: (*name).to_owned(),
-                    sql: tokens.from(before + 1).to_owned(),
+                    sql: tokens.text_from(before + 1).to_owned(),
                     is_held: words
                         .array_windows()
                         .take(before)
                         .any(|pair| *pair == ["with", "hold"]),
                 }
             }
-            ["fetch", how @ .., name] => Self::Fetch((*name).to_owned(), rows(how)?),
+            ["fetch", direction @ .., name] => Self::Fetch((*name).to_owned(), fetch_count(direction)?),
             _ => Self::Query(sql.to_owned()),
         })
     }
 
-    fn set(words: &[&str]) -> Self {
+    fn parse_set(words: &[&str]) -> Self {
         let (name, value) = match words {
             ["time", "zone", value @ ..] => (TIME_ZONE, value),
             [name, "=" | "to", value @ ..] => (*name, value),
-            _ => return Self::Nothing("SET"),
+            _ => return Self::NoOp("SET"),
         };
-        let is_own = !matches!(value, ["default" | "local"]);
-        Self::Set(name.to_owned(), is_own.then(|| value.concat()))
+        let is_explicit = !matches!(value, ["default" | "local"]);
+        Self::Set(name.to_owned(), is_explicit.then(|| value.concat()))
     }
 }
 
-fn setting(words: &[&str]) -> String {
+fn setting_name(words: &[&str]) -> String {
     match words {
         ["time", "zone"] => TIME_ZONE.to_owned(),
         ["transaction", "isolation", "level"] => "transaction_isolation".to_owned(),
@@ -100,17 +100,17 @@ fn setting(words: &[&str]) -> String {
     }
 }
 
-/// How many rows a `FETCH` wants.
-fn rows(how: &[&str]) -> Result<Option<usize>> {
-    let said = how
+/// Parses the row count of a `FETCH`.
+fn fetch_count(direction: &[&str]) -> Result<Option<usize>> {
+    let words = direction
         .iter()
         .filter(|word| !["forward", "from", "in"].contains(word));
-    let forward = || Kind::Invalid.error("cursors only go forward: FETCH [count | ALL] FROM name");
-    match said.copied().collect::<Vec<_>>().as_slice() {
+    let forward_only = || SqlErrorKind::Invalid.error("cursors can only move forward; use FETCH [count | ALL] FROM name");
+    match words.copied().collect::<Vec<_>>().as_slice() {
         [] | ["next"] => Ok(Some(1)),
         ["all"] => Ok(None),
-        [count] => count.parse().map(Some).map_err(|_| forward()),
-        _ => Err(forward()),
+        [count] => count.parse().map(Some).map_err(|_| forward_only()),
+        _ => Err(forward_only()),
     }
 }
 
@@ -119,8 +119,8 @@ mod tests {
     use super::*;
 
     #[test]
-    fn commands_are_told_from_queries() {
-        let check = |sql: &str, expect: Command| assert_eq!(Command::of(sql).unwrap(), expect);
+    fn commands_are_distinguished_from_queries() {
+        let check = |sql: &str, expected: Command| assert_eq!(Command::parse(sql).unwrap(), expected);
         let zone = |value: Option<&str>| Command::Set(TIME_ZONE.into(), value.map(Into::into));
         check("/* ping */ ;", Command::Empty);
         check(
@@ -130,9 +130,9 @@ mod tests {
         check("set time zone local", zone(None));
         check(
             "SET SESSION CHARACTERISTICS AS TRANSACTION READ ONLY",
-            Command::Nothing("SET"),
+            Command::NoOp("SET"),
         );
-        check("ROLLBACK TO SAVEPOINT a", Command::Nothing("ROLLBACK"));
+        check("ROLLBACK TO SAVEPOINT a", Command::NoOp("ROLLBACK"));
         check(
             "DECLARE \"C 1\" NO SCROLL CURSOR FOR SELECT 'for'",
             Command::Declare {
@@ -146,6 +146,6 @@ mod tests {
             Command::Fetch("c".into(), Some(10)),
         );
         check("SELECT 'begin'", Command::Query("SELECT 'begin'".into()));
-        Command::of("FETCH BACKWARD 1 FROM c").unwrap_err();
+        Command::parse("FETCH BACKWARD 1 FROM c").unwrap_err();
     }
 }

@@ -1,4 +1,4 @@
-//! The conversation with one client: statements, and the rows that they give.
+//! Handles one client connection: receives statements and sends their rows.
 
 use std::{collections::HashMap, sync::Arc};
 
@@ -17,46 +17,47 @@ use tokio::sync::{Notify, mpsc};
 
 use super::{
     command::Command,
-    extended::Prepared,
-    session::Session,
+    extended::PreparedStatement,
+    session::PostgresSession,
     values,
-    wire::{Incoming, Outgoing},
+    wire::{MessageReader, MessageWriter},
 };
 use crate::{
-    engine::{Rows, Shared},
-    error::{Kind, Result},
+    engine::{RowStream, EngineState},
+    error::{SqlErrorKind, Result},
     statement::tokens::Tokens,
 };
 
-/// Messages that are read ahead. Only who reads sees that the client has left.
-const AHEAD_MAX: usize = 8;
-/// Portals and cursors of a connection.
+/// The number of messages to read ahead. A disconnect can only be detected by reading.
+const READ_AHEAD_MAX: usize = 8;
+/// The maximum number of portals and cursors per connection.
 const PORTALS_MAX: usize = 8;
 
 pub(super) struct Connection {
-    pub(super) shared: Arc<Shared>,
-    pub(super) session: Session,
-    pub(super) out: Outgoing,
-    pub(super) prepared: HashMap<String, Prepared>,
+    pub(super) shared: Arc<EngineState>,
+    pub(super) session: PostgresSession,
+    pub(super) writer: MessageWriter,
+    pub(super) prepared: HashMap<String, PreparedStatement>,
     pub(super) portals: HashMap<String, Portal>,
-    /// Nothing is written, so an error spoils no transaction, and each statement sees what is there when it begins.
+    /// Transactions are read-only, so an error does not abort one, and each statement sees the data as of its own
+    /// start.
     in_transaction: bool,
-    /// After an error in the extended protocol, until the next `Sync`.
+    /// True after an error in the extended protocol, until the next `Sync`.
     is_skipping: bool,
 }
 
-/// A statement with its parameters, and how far its rows are sent. A cursor is one, too.
+/// A bound statement and its progress in sending rows. Cursors are portals too.
 pub(super) struct Portal {
     pub(super) command: Command,
-    /// Text or binary, as the protocol says it.
+    /// The protocol's format codes for the result columns: text or binary.
     pub(super) formats: Vec<i16>,
     /// The columns that the client expects.
-    pub(super) told: Option<SchemaRef>,
-    /// A cursor `WITH HOLD`: it outlives its transaction.
+    pub(super) described_schema: Option<SchemaRef>,
+    /// True for a cursor declared `WITH HOLD`, which outlives its transaction.
     is_held: bool,
-    rows: Option<Rows>,
-    /// Taken from `rows` and not sent yet.
-    rest: Option<RecordBatch>,
+    rows: Option<RowStream>,
+    /// Rows that were taken from `rows` but not sent yet.
+    unsent: Option<RecordBatch>,
 }
 
 impl Portal {
@@ -64,20 +65,20 @@ impl Portal {
         Self {
             command,
             formats: Vec::new(),
-            told: None,
+            described_schema: None,
             is_held: false,
             rows: None,
-            rest: None,
+            unsent: None,
         }
     }
 }
 
 impl Connection {
-    pub(super) fn new(shared: Arc<Shared>, session: Session, out: Outgoing) -> Self {
+    pub(super) fn new(shared: Arc<EngineState>, session: PostgresSession, writer: MessageWriter) -> Self {
         Self {
             shared,
             session,
-            out,
+            writer,
             prepared: HashMap::new(),
             portals: HashMap::new(),
             in_transaction: false,
@@ -85,75 +86,75 @@ impl Connection {
         }
     }
 
-    /// Answers until the client leaves; whatever runs for it ends then.
-    pub(super) async fn converse(mut self, mut incoming: Incoming, cancel: &Notify) -> Result<()> {
-        let (ahead, mut messages) = mpsc::channel(AHEAD_MAX);
+    /// Handles messages until the client disconnects, which also ends its running statements.
+    pub(super) async fn run(mut self, mut reader: MessageReader, cancel: &Notify) -> Result<()> {
+        let (sender, mut messages) = mpsc::channel(READ_AHEAD_MAX);
         let reading = async {
-            while let Some(message) = incoming.try_next().await? {
-                if matches!(message, Frontend::Terminate(_)) || ahead.send(message).await.is_err() {
+            while let Some(message) = reader.try_next().await? {
+                if matches!(message, Frontend::Terminate(_)) || sender.send(message).await.is_err() {
                     break;
                 }
             }
             Ok(())
         };
-        let answering = async {
-            self.ready().await?;
+        let handling = async {
+            self.send_ready().await?;
             while let Some(message) = messages.recv().await {
                 pause_for_urgent();
-                self.take(message, cancel).await?;
+                self.handle_message(message, cancel).await?;
             }
             Ok(())
         };
-        let ended = tokio::select! {
-            ended = reading => ended,
-            ended = answering => ended,
+        let outcome = tokio::select! {
+            outcome = reading => outcome,
+            outcome = handling => outcome,
         };
         self.portals.clear();
-        match ended {
-            Err(error) if !self.out.is_broken => self.out.end(&error).await,
-            ended => ended,
+        match outcome {
+            Err(error) if !self.writer.is_broken => self.writer.send_fatal(&error).await,
+            outcome => outcome,
         }
     }
 
-    /// Fails only when the connection has.
-    async fn take(&mut self, message: Frontend, cancel: &Notify) -> Result<()> {
+    /// Handles one message and reports any error to the client. Fails only if the connection is broken.
+    async fn handle_message(&mut self, message: Frontend, cancel: &Notify) -> Result<()> {
         let is_last = matches!(message, Frontend::Query(_) | Frontend::Sync(_));
         if self.is_skipping && !is_last {
             return Ok(());
         }
-        let answered = tokio::select! {
-            answered = self.answer(message) => answered,
-            () = cancel.notified() => Err(Kind::Cancelled.error("the client has cancelled the statement")),
+        let outcome = tokio::select! {
+            outcome = self.dispatch(message) => outcome,
+            () = cancel.notified() => Err(SqlErrorKind::Cancelled.error("the statement was cancelled by the client")),
         };
-        self.is_skipping = answered.is_err() && !is_last;
-        match answered {
-            Err(error) if self.out.is_broken => return Err(error),
-            Err(error) => self.out.fail(&error).await?,
+        self.is_skipping = outcome.is_err() && !is_last;
+        match outcome {
+            Err(error) if self.writer.is_broken => return Err(error),
+            Err(error) => self.writer.send_error(&error).await?,
             Ok(()) => {}
         }
         match is_last {
-            true => self.ready().await,
+            true => self.send_ready().await,
             false => Ok(()),
         }
     }
 
-    async fn answer(&mut self, message: Frontend) -> Result<()> {
+    async fn dispatch(&mut self, message: Frontend) -> Result<()> {
         match message {
-            Frontend::Query(query) => self.simple(&query.query).await,
+            Frontend::Query(query) => self.simple_query(&query.query).await,
             Frontend::Parse(parse) => self.parse(parse).await,
             Frontend::Bind(bind) => self.bind(bind).await,
             Frontend::Describe(describe) => self.describe(describe).await,
             Frontend::Execute(execute) => self.execute(execute).await,
             Frontend::Close(close) => self.close(close).await,
-            Frontend::Flush(_) => self.out.flush().await,
+            Frontend::Flush(_) => self.writer.flush().await,
             Frontend::Sync(_) => Ok(()),
-            _ => Err(Kind::Protocol.error("this message has no place here")),
+            _ => Err(SqlErrorKind::Protocol.error("unexpected protocol message")),
         }
     }
 
-    async fn ready(&mut self) -> Result<()> {
-        for status in self.session.news() {
-            self.out.put(Backend::ParameterStatus(status)).await?;
+    async fn send_ready(&mut self) -> Result<()> {
+        for status in self.session.take_changed_settings() {
+            self.writer.enqueue(Backend::ParameterStatus(status)).await?;
         }
         let status = match self.in_transaction {
             true => TransactionStatus::Transaction,
@@ -162,30 +163,30 @@ impl Connection {
                 TransactionStatus::Idle
             }
         };
-        self.out
-            .put(Backend::ReadyForQuery(ReadyForQuery::new(status)))
+        self.writer
+            .enqueue(Backend::ReadyForQuery(ReadyForQuery::new(status)))
             .await?;
-        self.out.flush().await
+        self.writer.flush().await
     }
 
-    async fn simple(&mut self, text: &str) -> Result<()> {
-        let mut statements = Tokens::of(text)?.statements();
+    async fn simple_query(&mut self, text: &str) -> Result<()> {
+        let mut statements = Tokens::new(text)?.statements();
         if statements.is_empty() {
             statements.push("");
         }
         for sql in statements {
-            let mut portal = Portal::new(Command::of(sql)?);
+            let mut portal = Portal::new(Command::parse(sql)?);
             if let Some(schema) = self.start(&mut portal).await? {
                 let columns = values::description(&values::fields(&schema, &[])?);
-                self.out.put(Backend::RowDescription(columns)).await?;
+                self.writer.enqueue(Backend::RowDescription(columns)).await?;
             }
-            self.perform(&mut portal, None).await?;
+            self.run_portal(&mut portal, None).await?;
         }
         Ok(())
     }
 
-    pub(super) fn keep(&mut self, name: String, portal: Portal) -> Result<()> {
-        self.check_room(&name)?;
+    pub(super) fn store_portal(&mut self, name: String, portal: Portal) -> Result<()> {
+        self.check_capacity(&name)?;
         self.portals.insert(name, portal);
         Ok(())
     }
@@ -196,22 +197,22 @@ impl Connection {
         self.session.end_transaction();
     }
 
-    fn check_room(&self, name: &str) -> Result<()> {
+    fn check_capacity(&self, name: &str) -> Result<()> {
         if self.portals.len() >= PORTALS_MAX && !self.portals.contains_key(name) {
-            return Err(Kind::Limit.error(format!(
-                "a connection has at most {PORTALS_MAX} portals and cursors: close some"
+            return Err(SqlErrorKind::Limit.error(format!(
+                "a connection can have at most {PORTALS_MAX} portals and cursors; close some of them"
             )));
         }
         Ok(())
     }
 
-    /// Takes a portal out, so that it is gone when what is done with it fails.
-    pub(super) fn portal(&mut self, name: &str) -> Result<Portal> {
-        let unknown = || Kind::Unknown.error(format!("there is no portal or cursor {name:?}"));
+    /// Removes and returns a portal, so that it is discarded if the next operation fails.
+    pub(super) fn take_portal(&mut self, name: &str) -> Result<Portal> {
+        let unknown = || SqlErrorKind::Unknown.error(format!("portal or cursor {name:?} does not exist"));
         self.portals.remove(name).ok_or_else(unknown)
     }
 
-    /// The columns of a command that is not for the engine; none when it gives no rows.
+    /// Returns the columns of a command that the connection handles itself, or `None` if it returns no rows.
     pub(super) fn columns_of(&self, command: &Command) -> Result<Option<SchemaRef>> {
         Ok(match command {
             Command::Show(name) => {
@@ -229,7 +230,7 @@ impl Connection {
         })
     }
 
-    /// Starts what gives rows, unless it runs already; tells its columns.
+    /// Starts the portal's statement if it returns rows and is not running yet. Returns its columns.
     pub(super) async fn start(&mut self, portal: &mut Portal) -> Result<Option<SchemaRef>> {
         let rows = match (
             portal.rows.take(),
@@ -238,10 +239,10 @@ impl Connection {
         ) {
             (Some(rows), ..) => rows,
             (None, Command::Query(sql), _) => {
-                let question = self.session.question(&self.shared, sql.clone());
-                let rows = self.shared.run(question).await?;
-                match portal.told.take() {
-                    Some(told) => rows.conformed(told),
+                let statement = self.session.statement_request(&self.shared, sql.clone());
+                let rows = self.shared.run(statement).await?;
+                match portal.described_schema.take() {
+                    Some(described_schema) => rows.cast_to(described_schema),
                     None => rows,
                 }
             }
@@ -249,15 +250,15 @@ impl Connection {
                 let value = StringArray::from(vec![self.session.show(name)?.1]);
                 let batch = RecordBatch::try_new(Arc::clone(&schema), vec![Arc::new(value)])?;
                 let batches = stream::iter([Ok(batch)]).boxed();
-                Rows { schema, batches }
+                RowStream { schema, batches }
             }
             (None, _, columns) => return Ok(columns),
         };
         Ok(Some(Arc::clone(&portal.rows.insert(rows).schema)))
     }
 
-    /// Does what a started portal says. False when rows are left.
-    pub(super) async fn perform(
+    /// Executes a started portal. Returns false if rows remain.
+    pub(super) async fn run_portal(
         &mut self,
         portal: &mut Portal,
         rows_max: Option<usize>,
@@ -265,13 +266,13 @@ impl Connection {
         let formats = portal.formats.clone();
         let tag = match portal.command.clone() {
             Command::Empty => {
-                self.out
-                    .put(Backend::EmptyQueryResponse(EmptyQueryResponse::new()))
+                self.writer
+                    .enqueue(Backend::EmptyQueryResponse(EmptyQueryResponse::new()))
                     .await?;
                 return Ok(true);
             }
             command @ (Command::Query(_) | Command::Show(_)) => {
-                let sent = self.send(portal, &formats, rows_max).await?;
+                let sent = self.send_rows(portal, &formats, rows_max).await?;
                 match command {
                     _ if Some(sent) == rows_max => return Ok(false),
                     Command::Show(_) => "SHOW".to_owned(),
@@ -279,29 +280,29 @@ impl Connection {
                 }
             }
             Command::Declare { name, sql, is_held } => {
-                self.check_room(&name)?;
+                self.check_capacity(&name)?;
                 let mut cursor = Portal::new(Command::Query(sql));
                 cursor.is_held = is_held;
                 self.start(&mut cursor).await?;
-                self.keep(name, cursor)?;
+                self.store_portal(name, cursor)?;
                 "DECLARE CURSOR".to_owned()
             }
             Command::Fetch(name, rows_max) => {
-                let mut cursor = self.portal(&name)?;
-                let sent = self.send(&mut cursor, &formats, rows_max).await?;
-                self.keep(name, cursor)?;
+                let mut cursor = self.take_portal(&name)?;
+                let sent = self.send_rows(&mut cursor, &formats, rows_max).await?;
+                self.store_portal(name, cursor)?;
                 format!("FETCH {sent}")
             }
-            command => self.change(command)?.to_owned(),
+            command => self.apply_command(command)?.to_owned(),
         };
-        self.out
-            .put(Backend::CommandComplete(CommandComplete::new(tag)))
+        self.writer
+            .enqueue(Backend::CommandComplete(CommandComplete::new(tag)))
             .await?;
         Ok(true)
     }
 
-    /// Changes the connection; gives the command's tag.
-    fn change(&mut self, command: Command) -> Result<&'static str> {
+    /// Applies a command that changes the connection state, and returns its command tag.
+    fn apply_command(&mut self, command: Command) -> Result<&'static str> {
         Ok(match command {
             Command::Begin => {
                 self.in_transaction = true;
@@ -331,7 +332,7 @@ impl Connection {
             }
             Command::Deallocate(name) => {
                 self.prepared
-                    .retain(|own, _| name.as_ref().is_some_and(|name| name != own));
+                    .retain(|existing, _| name.as_ref().is_some_and(|name| name != existing));
                 if name.is_some() {
                     "DEALLOCATE"
                 } else {
@@ -340,16 +341,16 @@ impl Connection {
             }
             Command::Close(name) => {
                 self.portals
-                    .retain(|own, _| name.as_ref().is_some_and(|name| name != own));
+                    .retain(|existing, _| name.as_ref().is_some_and(|name| name != existing));
                 "CLOSE CURSOR"
             }
-            Command::Nothing(tag) => tag,
-            _ => return Err(Kind::Internal.error("the command changes nothing")),
+            Command::NoOp(tag) => tag,
+            _ => return Err(SqlErrorKind::Internal.error("the command does not change the connection state")),
         })
     }
 
-    /// Sends rows of a portal; tells how many.
-    async fn send(
+    /// Sends up to `rows_max` rows of a portal and returns their number.
+    async fn send_rows(
         &mut self,
         portal: &mut Portal,
         formats: &[i16],
@@ -361,8 +362,8 @@ impl Connection {
         let fields = Arc::new(values::fields(&rows.schema, formats)?);
         let (mut sent, rows_max) = (0, rows_max.unwrap_or(usize::MAX));
         while sent < rows_max {
-            let batch = match portal.rest.take() {
-                Some(rest) => rest,
+            let batch = match portal.unsent.take() {
+                Some(unsent) => unsent,
                 None => match rows.batches.try_next().await? {
                     Some(batch) => batch,
                     None => {
@@ -371,13 +372,13 @@ impl Connection {
                     }
                 },
             };
-            let (all, wanted) = (batch.num_rows(), batch.num_rows().min(rows_max - sent));
-            portal.rest = (wanted < all).then(|| batch.slice(wanted, all - wanted));
-            let batch = values::with_whole_offsets(&batch.slice(0, wanted), &fields)?;
+            let (available, count) = (batch.num_rows(), batch.num_rows().min(rows_max - sent));
+            portal.unsent = (count < available).then(|| batch.slice(count, available - count));
+            let batch = values::with_full_offsets(&batch.slice(0, count), &fields)?;
             for row in encode_recordbatch(Arc::clone(&fields), batch) {
-                self.out.put(Backend::DataRow(row?)).await?;
+                self.writer.enqueue(Backend::DataRow(row?)).await?;
             }
-            sent += wanted;
+            sent += count;
         }
         Ok(sent)
     }

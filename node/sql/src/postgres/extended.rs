@@ -1,4 +1,4 @@
-//! The extended protocol: statements are prepared, bound to values, described and run in steps.
+//! The extended query protocol, in which statements are prepared, bound, described and executed in separate steps.
 
 use std::sync::Arc;
 
@@ -22,64 +22,65 @@ use super::{
     values,
 };
 use crate::{
-    error::{Kind, Result},
+    error::{SqlErrorKind, Result},
     statement::{parameters, tokens::Tokens},
 };
 
-/// Prepared statements of a connection: drivers keep some hundred.
+/// The maximum number of prepared statements per connection. Drivers cache a few hundred.
 const PREPARED_MAX: usize = 1_000;
 const PREPARED_BYTES_MAX: usize = 8 << 20;
 
-pub(super) struct Prepared {
+pub(super) struct PreparedStatement {
     sql: String,
-    /// Of each parameter, where the client or the statement has said it.
+    /// The type of each parameter, if the client specified it or it was inferred.
     types: Vec<Option<Type>>,
-    /// The columns, once the client was told them.
-    told: Option<SchemaRef>,
+    /// The result columns, once they have been described to the client.
+    described_schema: Option<SchemaRef>,
 }
 
-impl Prepared {
+impl PreparedStatement {
     fn bytes(&self) -> usize {
-        let columns = self.told.as_ref().map_or(0, |told| told.fields().size());
+        let columns = self.described_schema.as_ref().map_or(0, |described_schema| described_schema.fields().size());
         self.sql.len() + size_of_val(self.types.as_slice()) + columns
     }
 }
 
 impl Connection {
     pub(super) async fn parse(&mut self, parse: Parse) -> Result<()> {
-        let taken = parameters::count(&Tokens::of(&parse.query)?);
-        let known = |oid: &u32| Type::from_oid(*oid).filter(|it| *it != Type::UNKNOWN);
-        let mut types: Vec<_> = parse.type_oids.iter().map(known).collect();
-        types.resize(types.len().max(taken), None);
-        let prepared = Prepared {
+        let parameter_count = parameters::count(&Tokens::new(&parse.query)?);
+        let known_type = |oid: &u32| Type::from_oid(*oid).filter(|it| *it != Type::UNKNOWN);
+        let mut types: Vec<_> = parse.type_oids.iter().map(known_type).collect();
+        types.resize(types.len().max(parameter_count), None);
+        let prepared = PreparedStatement {
             sql: parse.query,
             types,
-            told: None,
+            described_schema: None,
         };
-        self.remember(parse.name.unwrap_or_default(), prepared)?;
-        self.out
-            .put(Backend::ParseComplete(ParseComplete::new()))
+        self.store_prepared(parse.name.unwrap_or_default(), prepared)?;
+        self.writer
+            .enqueue(Backend::ParseComplete(ParseComplete::new()))
             .await
     }
 
-    fn remember(&mut self, name: String, prepared: Prepared) -> Result<()> {
+    fn store_prepared(&mut self, name: String, prepared: PreparedStatement) -> Result<()> {
         self.prepared.remove(&name);
-        // The one without a name is replaced by the next: a connection that is full can still ask.
+        // The unnamed statement is replaced by the next one and does not count, so a connection at its limit can still
+        // run queries.
         let all = self.prepared.iter().chain([(&name, &prepared)]);
         let named = all.filter(|(name, _)| !name.is_empty());
         let sizes: Vec<usize> = named.map(|(name, it)| name.len() + it.bytes()).collect();
         if sizes.len() > PREPARED_MAX || sizes.iter().sum::<usize>() > PREPARED_BYTES_MAX {
-            return Err(Kind::Limit.error(format!(
-                "a connection has at most {PREPARED_MAX} prepared statements of {PREPARED_BYTES_MAX} bytes together: \
-                 close or DEALLOCATE some"
+            return Err(SqlErrorKind::Limit.error(format!(
+                "a connection can have at most {PREPARED_MAX} prepared statements with {PREPARED_BYTES_MAX} \
+                 bytes in total; close or DEALLOCATE some of them"
             )));
         }
         self.prepared.insert(name, prepared);
         Ok(())
     }
 
-    fn statement(&self, name: &str) -> Result<&Prepared> {
-        let unknown = || Kind::Unknown.error(format!("there is no prepared statement {name:?}"));
+    fn statement(&self, name: &str) -> Result<&PreparedStatement> {
+        let unknown = || SqlErrorKind::Unknown.error(format!("prepared statement {name:?} does not exist"));
         self.prepared.get(name).ok_or_else(unknown)
     }
 
@@ -90,12 +91,12 @@ impl Connection {
         let expressions = given
             .map(|((bytes, code), kind)| values::expression(bytes.as_ref(), code, kind.as_ref()));
         let sql = parameters::bind(&prepared.sql, &expressions.collect::<Result<Vec<_>>>()?)?;
-        let mut portal = Portal::new(Command::of(&sql)?);
+        let mut portal = Portal::new(Command::parse(&sql)?);
         portal.formats = bind.result_column_format_codes;
-        portal.told.clone_from(&prepared.told);
-        self.keep(bind.portal_name.unwrap_or_default(), portal)?;
-        self.out
-            .put(Backend::BindComplete(BindComplete::new()))
+        portal.described_schema.clone_from(&prepared.described_schema);
+        self.store_portal(bind.portal_name.unwrap_or_default(), portal)?;
+        self.writer
+            .enqueue(Backend::BindComplete(BindComplete::new()))
             .await
     }
 
@@ -104,9 +105,9 @@ impl Connection {
         let (columns, formats) = if describe.target_type == TARGET_TYPE_BYTE_STATEMENT {
             (self.describe_statement(name).await?, Vec::new())
         } else {
-            let mut portal = self.portal(&name)?;
+            let mut portal = self.take_portal(&name)?;
             let described = (self.start(&mut portal).await?, portal.formats.clone());
-            self.keep(name, portal)?;
+            self.store_portal(name, portal)?;
             described
         };
         let message = match columns {
@@ -115,21 +116,21 @@ impl Connection {
             }
             None => Backend::NoData(NoData::new()),
         };
-        self.out.put(message).await
+        self.writer.enqueue(message).await
     }
 
-    /// Tells the types of the parameters, and gives the columns.
+    /// Sends the parameter types and returns the result columns.
     async fn describe_statement(&mut self, name: String) -> Result<Option<SchemaRef>> {
-        let Prepared { sql, types, .. } = self.statement(&name)?;
+        let PreparedStatement { sql, types, .. } = self.statement(&name)?;
         let (sql, mut types) = (sql.clone(), types.clone());
         let placeholders = (1..).zip(&types);
         let placeholders = placeholders
-            .map(|(number, kind): (usize, _)| values::typed(&format!("${number}"), kind.as_ref()));
+            .map(|(number, kind): (usize, _)| values::with_cast(&format!("${number}"), kind.as_ref()));
         let typed = parameters::bind(&sql, &placeholders.collect::<Vec<_>>())?;
-        let (columns, told) = match Command::of(&typed)? {
+        let (columns, described_schema) = match Command::parse(&typed)? {
             Command::Query(typed) => {
-                let question = self.session.question(&self.shared, typed);
-                let description = self.shared.describe(question).await?;
+                let statement = self.session.statement_request(&self.shared, typed);
+                let description = self.shared.describe(statement).await?;
                 for (number, kind) in (1..).zip(&mut types).filter(|(_, kind)| kind.is_none()) {
                     let found = description.parameters.get(&format!("${number}"));
                     *kind = found.and_then(|found| into_pg_type(found.as_ref()?).ok());
@@ -145,9 +146,9 @@ impl Connection {
             .iter()
             .map(|kind| kind.as_ref().unwrap_or(&Type::TEXT).oid());
         let parameters = ParameterDescription::new(oids.collect());
-        self.remember(name, Prepared { sql, types, told })?;
-        self.out
-            .put(Backend::ParameterDescription(parameters))
+        self.store_prepared(name, PreparedStatement { sql, types, described_schema })?;
+        self.writer
+            .enqueue(Backend::ParameterDescription(parameters))
             .await?;
         Ok(columns)
     }
@@ -156,15 +157,15 @@ impl Connection {
         let name = execute.name.unwrap_or_default();
         let rows_max = usize::try_from(execute.max_rows)
             .ok()
-            .filter(|most| *most > 0);
-        let mut portal = self.portal(&name)?;
+            .filter(|limit| *limit > 0);
+        let mut portal = self.take_portal(&name)?;
         self.start(&mut portal).await?;
-        if self.perform(&mut portal, rows_max).await? {
+        if self.run_portal(&mut portal, rows_max).await? {
             return Ok(());
         }
-        self.keep(name, portal)?;
-        self.out
-            .put(Backend::PortalSuspended(PortalSuspended::new()))
+        self.store_portal(name, portal)?;
+        self.writer
+            .enqueue(Backend::PortalSuspended(PortalSuspended::new()))
             .await
     }
 
@@ -174,8 +175,8 @@ impl Connection {
             TARGET_TYPE_BYTE_STATEMENT => drop(self.prepared.remove(&name)),
             _ => drop(self.portals.remove(&name)),
         }
-        self.out
-            .put(Backend::CloseComplete(CloseComplete::new()))
+        self.writer
+            .enqueue(Backend::CloseComplete(CloseComplete::new()))
             .await
     }
 }

@@ -1,4 +1,4 @@
-//! Who is connected, and what they have set.
+//! The caller and the settings of a connection.
 
 use std::{
     collections::{BTreeMap, HashMap},
@@ -10,29 +10,29 @@ use datafusion::arrow::array::timezone::Tz;
 use pgwire::messages::startup::ParameterStatus;
 
 use crate::{
-    Caller,
+    SqlCaller,
     catalog::settings::{self, SETTINGS, STATEMENT_TIMEOUT, Setting, TIME_ZONE},
-    engine::{Question, Shared},
-    error::{Kind, Result},
+    engine::{StatementRequest, EngineState},
+    error::{SqlErrorKind, Result},
     runtime::Deadline,
 };
 
-/// Of the value of a setting.
+/// The maximum length of a setting's value.
 const VALUE_BYTES_MAX: usize = 256;
 
-pub(super) struct Session {
-    caller: Arc<dyn Caller>,
-    /// What the client said when it connected, and since.
+pub(super) struct PostgresSession {
+    caller: Arc<dyn SqlCaller>,
+    /// The settings from connection startup. `values` holds the current ones.
     initial: HashMap<&'static str, String>,
     values: HashMap<&'static str, String>,
-    /// What holds instead until the transaction ends.
+    /// Overrides that last until the transaction ends.
     local: HashMap<&'static str, String>,
-    /// What the client was told last.
+    /// The values last reported to the client.
     reported: HashMap<&'static str, String>,
 }
 
-impl Session {
-    pub(super) fn new(caller: Arc<dyn Caller>, parameters: &BTreeMap<String, String>) -> Self {
+impl PostgresSession {
+    pub(super) fn new(caller: Arc<dyn SqlCaller>, parameters: &BTreeMap<String, String>) -> Self {
         let mut session = Self {
             caller,
             initial: HashMap::new(),
@@ -54,16 +54,17 @@ impl Session {
             .iter()
             .map(|(name, value)| (name.as_str(), value.as_str()));
         for (name, value) in named.chain(options) {
-            // A driver sends its machine's zone unasked. It is told which one holds.
+            // Drivers send their machine's time zone automatically. An invalid value is ignored, and the effective one
+            // is reported back.
             let _ = session.set(name, Some(value));
         }
         session.initial = session.values.clone();
         session
     }
 
-    /// None is the value at the beginning. Settings without a meaning here are taken and forgotten.
+    /// Sets a value, or restores the initial one for `None`. Unsupported settings are accepted and ignored.
     pub(super) fn set(&mut self, name: &str, value: Option<&str>) -> Result<()> {
-        if let Some((name, value)) = self.checked(name, value)? {
+        if let Some((name, value)) = self.validate(name, value)? {
             self.local.remove(name);
             self.values.insert(name, value);
         }
@@ -71,7 +72,7 @@ impl Session {
     }
 
     pub(super) fn set_local(&mut self, name: &str, value: Option<&str>) -> Result<()> {
-        self.local.extend(self.checked(name, value)?);
+        self.local.extend(self.validate(name, value)?);
         Ok(())
     }
 
@@ -79,8 +80,8 @@ impl Session {
         self.local.clear();
     }
 
-    fn checked(&self, name: &str, value: Option<&str>) -> Result<Option<(&'static str, String)>> {
-        let Some(setting) = settings::named(name).filter(|it| it.is_variable) else {
+    fn validate(&self, name: &str, value: Option<&str>) -> Result<Option<(&'static str, String)>> {
+        let Some(setting) = settings::find(name).filter(|it| it.is_variable) else {
             return Ok(None);
         };
         let initial = self.initial.get(setting.name).map(String::as_str);
@@ -88,15 +89,16 @@ impl Session {
         let value = match setting.name {
             _ if value.len() > VALUE_BYTES_MAX => None,
             TIME_ZONE if value.eq_ignore_ascii_case(setting.default) => Some(setting.default),
-            // Postgres would read `+02:00` as west of Greenwich.
+            // Postgres would interpret `+02:00` as west of Greenwich.
             TIME_ZONE if value.starts_with(['+', '-']) => None,
             TIME_ZONE => value.parse::<Tz>().ok().map(|_| value),
-            STATEMENT_TIMEOUT => duration(value).map(|_| value),
+            STATEMENT_TIMEOUT => parse_duration(value).map(|_| value),
             _ => Some(value),
         };
         let value = value.ok_or_else(|| {
-            Kind::Invalid.error(format!(
-                "{} does not take this value; zones go by names like Europe/Berlin, times like 30s",
+            SqlErrorKind::Invalid.error(format!(
+                "invalid value for {}; use a name such as Europe/Berlin for a time zone, or a value such as \
+                 30s for a duration",
                 setting.name
             ))
         })?;
@@ -107,34 +109,34 @@ impl Session {
         self.values = self.initial.clone();
     }
 
-    /// A setting's name and value.
+    /// Returns a setting's canonical name and its value.
     pub(super) fn show(&self, name: &str) -> Result<(&'static str, &str)> {
-        let unknown = || Kind::Unknown.error(format!("there is no setting {name:?}"));
-        let setting = settings::named(name).ok_or_else(unknown)?;
+        let unknown = || SqlErrorKind::Unknown.error(format!("unknown setting {name:?}"));
+        let setting = settings::find(name).ok_or_else(unknown)?;
         Ok((setting.name, self.value(setting)))
     }
 
-    /// The settings of which the client has not been told since they changed.
-    pub(super) fn news(&mut self) -> Vec<ParameterStatus> {
-        let mut news = Vec::new();
+    /// Returns the changed settings that have not been reported to the client, and marks them as reported.
+    pub(super) fn take_changed_settings(&mut self) -> Vec<ParameterStatus> {
+        let mut changed = Vec::new();
         for setting in SETTINGS.iter().filter(|it| it.is_reported) {
             let value = self.value(setting).to_owned();
             if self.reported.insert(setting.name, value.clone()).as_ref() != Some(&value) {
-                news.push(ParameterStatus::new(setting.name.to_owned(), value));
+                changed.push(ParameterStatus::new(setting.name.to_owned(), value));
             }
         }
-        news
+        changed
     }
 
-    pub(super) fn question(&self, shared: &Shared, sql: String) -> Question {
+    pub(super) fn statement_request(&self, shared: &EngineState, sql: String) -> StatementRequest {
         let value = |name| self.show(name).map_or("", |(_, value)| value);
-        let own = duration(value(STATEMENT_TIMEOUT)).filter(|own| !own.is_zero());
-        let most = shared.options.duration_max;
-        Question {
+        let timeout = parse_duration(value(STATEMENT_TIMEOUT)).filter(|timeout| !timeout.is_zero());
+        let duration_max = shared.options.duration_max;
+        StatementRequest {
             sql,
             caller: Arc::clone(&self.caller),
             zone: value(TIME_ZONE).into(),
-            deadline: Deadline::after(own.map_or(most, |own| own.min(most))),
+            deadline: Deadline::after(timeout.map_or(duration_max, |timeout| timeout.min(duration_max))),
         }
     }
 
@@ -147,8 +149,8 @@ impl Session {
     }
 }
 
-/// `500` milliseconds, `30s`, `2min`.
-fn duration(text: &str) -> Option<Duration> {
+/// Parses a duration such as `500` (milliseconds), `30s` or `2min`.
+fn parse_duration(text: &str) -> Option<Duration> {
     let milliseconds = text.parse().ok().map(Duration::from_millis);
     milliseconds.or_else(|| text.parse::<jiff::SignedDuration>().ok()?.try_into().ok())
 }

@@ -1,4 +1,4 @@
-//! From a new connection to a caller: TLS, the database's name, and a key as the password.
+//! Connection startup: negotiates TLS, checks the database name and authenticates the key given as the password.
 
 use std::{collections::HashMap, net::IpAddr, sync::Arc, time::Duration};
 
@@ -22,45 +22,45 @@ use tokio_rustls::TlsAcceptor;
 
 use super::{
     connection::Connection,
-    session::Session,
-    wire::{self, Incoming, Outgoing},
+    session::PostgresSession,
+    wire::{self, MessageReader, MessageWriter},
 };
 use crate::{
-    Caller,
+    SqlCaller,
     catalog::DATABASE,
-    engine::Shared,
-    error::{Kind, Result},
-    limits::Place,
+    engine::EngineState,
+    error::{SqlErrorKind, Result},
+    limits::QuotaPermit,
 };
 
-/// From the connection until the password.
+/// The time limit from connecting until the password arrives.
 const STARTUP_WAIT_MAX: Duration = Duration::from_secs(30);
-/// After so many wrong passwords from an address, none is looked at until the pause is over.
+/// After this many wrong passwords from one address, further attempts are rejected until the pause ends.
 const FAILURES_MAX: u32 = 10;
 const FAILURES_PAUSE: Duration = Duration::from_secs(30);
 const FAILING_ADDRESSES_MAX: usize = 10_000;
-/// Version 3.0, as the protocol writes it.
+/// Protocol version 3.0 in its wire encoding.
 const PROTOCOL: i32 = 3 << 16;
 
-/// What the connections of a node share.
-pub(super) struct Door {
-    shared: Arc<Shared>,
+/// Accepts and authenticates the Postgres connections of a node.
+pub(super) struct PostgresAcceptor {
+    shared: Arc<EngineState>,
     tls: Option<TlsAcceptor>,
-    /// How many wrong passwords came, and when the first did.
+    /// The number of wrong passwords per address and the time of the first one.
     failures: Cache<IpAddr, (u32, Instant)>,
-    /// By the two numbers with which a client cancels.
+    /// The cancellation signals, keyed by the process id and secret of a cancel request.
     cancels: Mutex<HashMap<(i32, i32), Arc<Notify>>>,
 }
 
-/// A connection's entry among those that can be cancelled.
-struct Cancellable<'a> {
-    door: &'a Door,
+/// Registers a connection for cancel requests until it is dropped.
+struct CancelRegistration<'a> {
+    acceptor: &'a PostgresAcceptor,
     key: (i32, i32),
     signal: Arc<Notify>,
 }
 
-impl Door {
-    pub(super) fn new(shared: Arc<Shared>, tls: Option<TlsAcceptor>) -> Self {
+impl PostgresAcceptor {
+    pub(super) fn new(shared: Arc<EngineState>, tls: Option<TlsAcceptor>) -> Self {
         Self {
             shared,
             tls,
@@ -69,46 +69,47 @@ impl Door {
         }
     }
 
-    /// Serves a connection to its end.
-    pub(super) async fn receive(&self, socket: TcpStream, from: IpAddr) -> Result<()> {
-        let is_near = from.to_canonical().is_loopback() || from == socket.local_addr()?.ip();
-        let until = Instant::now() + STARTUP_WAIT_MAX;
-        let late =
-            |_| Kind::Protocol.error(format!("no password came within {STARTUP_WAIT_MAX:?}"));
-        let negotiated = timeout_at(until, negotiate_tls::<()>(socket, self.tls.clone())).await;
-        let Some(socket) = negotiated.map_err(late)?? else {
+    /// Serves a connection until it closes.
+    pub(super) async fn serve_connection(&self, socket: TcpStream, from: IpAddr) -> Result<()> {
+        let is_local = from.to_canonical().is_loopback() || from == socket.local_addr()?.ip();
+        let deadline = Instant::now() + STARTUP_WAIT_MAX;
+        let timed_out =
+            |_| SqlErrorKind::Protocol.error(format!("no password was received within {STARTUP_WAIT_MAX:?}"));
+        let negotiated = timeout_at(deadline, negotiate_tls::<()>(socket, self.tls.clone())).await;
+        let Some(socket) = negotiated.map_err(timed_out)?? else {
             return Ok(());
         };
-        let (is_secure, socket) = (socket.is_secure() || is_near, socket.into_parts());
-        let patience = self.shared.options.duration_max;
-        let (mut incoming, mut outgoing) = wire::open(socket.io, socket.read_buf, patience);
-        let greeting = self.greet(&mut incoming, &mut outgoing, from, is_secure);
-        let greeted = timeout_at(until, greeting).await.map_err(late);
-        let (session, _place) = match greeted.flatten() {
-            Ok(Some(greeted)) => greeted,
+        let (is_secure, socket) = (socket.is_secure() || is_local, socket.into_parts());
+        let write_timeout = self.shared.options.duration_max;
+        let (mut reader, mut writer) = wire::open(socket.io, socket.read_buf, write_timeout);
+        let handshake = self.handshake(&mut reader, &mut writer, from, is_secure);
+        let authenticated = timeout_at(deadline, handshake).await.map_err(timed_out);
+        let (session, _permit) = match authenticated.flatten() {
+            Ok(Some(authenticated)) => authenticated,
             Ok(None) => return Ok(()),
-            Err(error) => return outgoing.end(&error).await,
+            Err(error) => return writer.send_fatal(&error).await,
         };
-        let cancellable = Cancellable::new(self)?;
-        let (process, secret) = cancellable.key;
-        outgoing
-            .put(Backend::Authentication(Authentication::Ok))
+        let registration = CancelRegistration::new(self)?;
+        let (process, secret) = registration.key;
+        writer
+            .enqueue(Backend::Authentication(Authentication::Ok))
             .await?;
         let key = BackendKeyData::new(process, SecretKey::I32(secret));
-        outgoing.put(Backend::BackendKeyData(key)).await?;
-        let connection = Connection::new(Arc::clone(&self.shared), session, outgoing);
-        connection.converse(incoming, &cancellable.signal).await
+        writer.enqueue(Backend::BackendKeyData(key)).await?;
+        let connection = Connection::new(Arc::clone(&self.shared), session, writer);
+        connection.run(reader, &registration.signal).await
     }
 
-    /// None when the client only cancels, or leaves to ask somebody for the password.
-    async fn greet(
+    /// Performs the startup handshake. Returns `None` if the client only sends a cancel request, or disconnects to
+    /// prompt for the password.
+    async fn handshake(
         &self,
-        incoming: &mut Incoming,
-        outgoing: &mut Outgoing,
+        reader: &mut MessageReader,
+        writer: &mut MessageWriter,
         from: IpAddr,
         is_secure: bool,
-    ) -> Result<Option<(Session, Place)>> {
-        let startup = match incoming.try_next().await? {
+    ) -> Result<Option<(PostgresSession, QuotaPermit)>> {
+        let startup = match reader.try_next().await? {
             Some(Frontend::Startup(startup)) => startup,
             Some(Frontend::CancelRequest(request)) => {
                 let key = request
@@ -122,36 +123,36 @@ impl Door {
             _ => return Ok(None),
         };
         if self.tls.is_some() && !is_secure {
-            return Err(Kind::Unauthenticated
-                .error("this node takes keys only over TLS: say sslmode=require"));
+            return Err(SqlErrorKind::Unauthenticated
+                .error("this node accepts keys only over TLS; connect with sslmode=require"));
         }
         check_database(&startup)?;
         if startup.protocol_number_minor > 0 {
             let older = NegotiateProtocolVersion::new(PROTOCOL, Vec::new());
-            outgoing
-                .put(Backend::NegotiateProtocolVersion(older))
+            writer
+                .enqueue(Backend::NegotiateProtocolVersion(older))
                 .await?;
         }
-        // Keys are stored hashed, which rules out the protocol's challenges.
-        outgoing
-            .put(Backend::Authentication(Authentication::CleartextPassword))
+        // Keys are stored hashed, which rules out challenge-response authentication.
+        writer
+            .enqueue(Backend::Authentication(Authentication::CleartextPassword))
             .await?;
-        outgoing.flush().await?;
-        let Some(Frontend::PasswordMessageFamily(password)) = incoming.try_next().await? else {
+        writer.flush().await?;
+        let Some(Frontend::PasswordMessageFamily(password)) = reader.try_next().await? else {
             return Ok(None);
         };
-        let caller = self.caller(&password.into_password()?.password, from)?;
-        let place = self.shared.shares.connect(caller.key())?;
-        Ok(Some((Session::new(caller, &startup.parameters), place)))
+        let caller = self.authenticate(&password.into_password()?.password, from)?;
+        let permit = self.shared.quotas.admit_connection(caller.key())?;
+        Ok(Some((PostgresSession::new(caller, &startup.parameters), permit)))
     }
 
-    fn caller(&self, password: &str, from: IpAddr) -> Result<Arc<dyn Caller>> {
+    fn authenticate(&self, password: &str, from: IpAddr) -> Result<Arc<dyn SqlCaller>> {
         let recent = self.failures.get(&from);
         let recent = recent.filter(|(_, first)| first.elapsed() < FAILURES_PAUSE);
         let (failures, first) = recent.unwrap_or((0, Instant::now()));
         if failures >= FAILURES_MAX {
-            return Err(Kind::Overloaded.error(format!(
-                "{FAILURES_MAX} wrong passwords came from this address: try again in {FAILURES_PAUSE:?}"
+            return Err(SqlErrorKind::Overloaded.error(format!(
+                "{FAILURES_MAX} wrong passwords were sent from this address; try again in {FAILURES_PAUSE:?}"
             )));
         }
         self.shared
@@ -160,8 +161,8 @@ impl Door {
             .caller(password.trim())
             .map_err(|error| {
                 self.failures.insert(from, (failures + 1, first));
-                Kind::Unauthenticated.error(format!(
-                    "the password has to be a key that may read: {error}"
+                SqlErrorKind::Unauthenticated.error(format!(
+                    "the password must be a key with read access: {error}"
                 ))
             })
     }
@@ -170,24 +171,24 @@ impl Door {
 fn check_database(startup: &Startup) -> Result<()> {
     match startup.parameters.get("database").map(String::as_str) {
         None | Some("" | DATABASE) => Ok(()),
-        Some(other) => Err(Kind::NoDatabase.error(format!(
-            "there is no database {other:?}: it is called {DATABASE}"
+        Some(other) => Err(SqlErrorKind::NoDatabase.error(format!(
+            "database {other:?} does not exist; connect to {DATABASE}"
         ))),
     }
 }
 
-impl<'a> Cancellable<'a> {
-    fn new(door: &'a Door) -> Result<Self> {
-        let random = getrandom::u64().map_err(|error| Kind::Internal.error(error))?;
+impl<'a> CancelRegistration<'a> {
+    fn new(acceptor: &'a PostgresAcceptor) -> Result<Self> {
+        let random = getrandom::u64().map_err(|error| SqlErrorKind::Internal.error(error))?;
         let key = ((random >> 33) as i32, random as i32);
         let signal = Arc::new(Notify::new());
-        door.cancels.lock().insert(key, Arc::clone(&signal));
-        Ok(Self { door, key, signal })
+        acceptor.cancels.lock().insert(key, Arc::clone(&signal));
+        Ok(Self { acceptor, key, signal })
     }
 }
 
-impl Drop for Cancellable<'_> {
+impl Drop for CancelRegistration<'_> {
     fn drop(&mut self) {
-        self.door.cancels.lock().remove(&self.key);
+        self.acceptor.cancels.lock().remove(&self.key);
     }
 }

@@ -1,4 +1,4 @@
-//! Parameters as the protocol has them, and the columns of an answer.
+//! Conversion of parameters and result columns to and from the wire format.
 
 use std::sync::Arc;
 
@@ -28,19 +28,19 @@ use pgwire::{
 
 use crate::{
     casts::zone_of,
-    error::{Kind, Result},
+    error::{SqlErrorKind, Result},
     statement::parameters::{literal, quoted},
 };
 
 const BINARY: i16 = 1;
 
-/// The format of each of so many values: the protocol says none, one for all, or all.
+/// Returns one format code per value. The protocol allows no code, one code for all values, or one code each.
 pub(super) fn formats(codes: &[i16], values: usize) -> Result<Vec<i16>> {
     match codes {
         [] => Ok(vec![0; values]),
         [code] => Ok(vec![*code; values]),
         codes if codes.len() == values => Ok(codes.to_vec()),
-        codes => Err(Kind::Protocol.error(format!("{} formats for {values} values", codes.len()))),
+        codes => Err(SqlErrorKind::Protocol.error(format!("received {} format codes for {values} values", codes.len()))),
     }
 }
 
@@ -49,8 +49,9 @@ pub(super) fn fields(schema: &Schema, codes: &[i16]) -> Result<Vec<FieldInfo>> {
     Ok(arrow_schema_to_pg_fields(schema, &formats, None)?)
 }
 
-/// The library writes the hours of an offset alone, and India's has minutes: instants that go as text are written here.
-pub(super) fn with_whole_offsets(batch: &RecordBatch, fields: &[FieldInfo]) -> Result<RecordBatch> {
+/// Formats zoned timestamps that are sent as text. The library writes only the hours of an offset, but zones such as
+/// India's also have minutes.
+pub(super) fn with_full_offsets(batch: &RecordBatch, fields: &[FieldInfo]) -> Result<RecordBatch> {
     let options = FormatOptions::new().with_timestamp_tz_format(Some("%Y-%m-%d %H:%M:%S%.6f%:z"));
     let options = CastOptions {
         format_options: options,
@@ -78,8 +79,8 @@ pub(super) fn description(fields: &[FieldInfo]) -> RowDescription {
     RowDescription::new(fields.iter().map(Into::into).collect())
 }
 
-/// An expression as one of a type. Texts, and what has no type, take that of their place.
-pub(super) fn typed(expression: &str, kind: Option<&Type>) -> String {
+/// Casts an expression to a type. Text and untyped values are left to take their type from the context.
+pub(super) fn with_cast(expression: &str, kind: Option<&Type>) -> String {
     let name = match kind {
         Some(&Type::BOOL) => "BOOLEAN",
         Some(&Type::INT2 | &Type::INT4 | &Type::INT8 | &Type::OID) => "BIGINT",
@@ -94,14 +95,14 @@ pub(super) fn typed(expression: &str, kind: Option<&Type>) -> String {
     format!("CAST({expression} AS {name})")
 }
 
-/// A parameter as an expression.
+/// Converts a parameter to a SQL expression.
 pub(super) fn expression(bytes: Option<&Bytes>, code: i16, kind: Option<&Type>) -> Result<String> {
     let value = match (bytes, kind) {
         (None, _) => "NULL".to_owned(),
-        (Some(bytes), Some(kind)) if code == BINARY => binary(bytes, kind)?,
+        (Some(bytes), Some(kind)) if code == BINARY => decode_binary(bytes, kind)?,
         (Some(bytes), _) => {
             let text = str::from_utf8(bytes)
-                .map_err(|_| Kind::Invalid.error("a parameter is not UTF-8"))?;
+                .map_err(|_| SqlErrorKind::Invalid.error("a parameter is not valid UTF-8"))?;
             quoted(if matches!(kind, None | Some(&Type::DATE)) {
                 without_offset(text)
             } else {
@@ -109,16 +110,16 @@ pub(super) fn expression(bytes: Option<&Bytes>, code: i16, kind: Option<&Type>) 
             })
         }
     };
-    Ok(typed(&value, kind))
+    Ok(with_cast(&value, kind))
 }
 
-/// JDBC sends a date without a type and with its zone's offset: `2026-01-31 +01`.
+/// Strips the UTC offset that JDBC appends to an untyped date, as in `2026-01-31 +01`.
 fn without_offset(text: &str) -> &str {
     let is_offset = |rest: &str| {
         let digits = rest.strip_prefix(['+', '-']).unwrap_or("?");
         digits
             .chars()
-            .all(|sign| sign.is_ascii_digit() || sign == ':')
+            .all(|character| character.is_ascii_digit() || character == ':')
     };
     match text.split_once(' ') {
         Some((date, rest))
@@ -130,8 +131,8 @@ fn without_offset(text: &str) -> &str {
     }
 }
 
-/// The library decodes the parameters of portals only.
-fn binary(bytes: &Bytes, kind: &Type) -> Result<String> {
+/// Decodes a binary parameter through a temporary portal, because the library only decodes the parameters of portals.
+fn decode_binary(bytes: &Bytes, kind: &Type) -> Result<String> {
     let statement = StoredStatement::new(String::new(), (), vec![Some(kind.clone())]);
     let bind = Bind::new(
         None,
@@ -147,7 +148,7 @@ fn binary(bytes: &Bytes, kind: &Type) -> Result<String> {
     };
     literal(
         &value
-            .ok_or_else(|| Kind::Invalid.error("a parameter cannot be read"))?
+            .ok_or_else(|| SqlErrorKind::Invalid.error("cannot decode a parameter"))?
             .value,
     )
 }

@@ -1,4 +1,4 @@
-//! Messages over a connection, of bounded size and in bounded time.
+//! Reads and writes protocol messages with size and time limits.
 
 use std::{
     io::{Cursor, Write as _},
@@ -20,54 +20,54 @@ use tokio::{
 use tokio_util::codec::{Decoder, Encoder, FramedRead, FramedWrite};
 
 use crate::{
-    error::{Kind, Result, SqlError},
+    error::{SqlErrorKind, Result, SqlError},
     statement::tokens::TEXT_BYTES_MAX,
 };
 
-/// Rows are written in runs of this size.
+/// Rows are buffered and written in chunks of this size.
 const WRITE_BYTES: usize = 64 << 10;
 
-pub(super) type Incoming = FramedRead<Chain<Cursor<BytesMut>, ReadHalf<MaybeTls>>, Messages>;
+pub(super) type MessageReader = FramedRead<Chain<Cursor<BytesMut>, ReadHalf<MaybeTls>>, MessageCodec>;
 
-/// Takes messages for the client.
-pub(super) struct Outgoing {
-    messages: FramedWrite<WriteHalf<MaybeTls>, Messages>,
-    /// A client that reads nothing for so long is given up.
-    patience: Duration,
+/// Writes messages to the client.
+pub(super) struct MessageWriter {
+    messages: FramedWrite<WriteHalf<MaybeTls>, MessageCodec>,
+    /// The connection is closed if the client reads nothing for this long.
+    write_timeout: Duration,
     pub(super) is_broken: bool,
 }
 
-pub(super) struct Messages(DecodeContext);
+pub(super) struct MessageCodec(DecodeContext);
 
-/// The two directions of a connection of which `read` has come already.
-pub(super) fn open(socket: MaybeTls, read: BytesMut, patience: Duration) -> (Incoming, Outgoing) {
+/// Splits a socket into a reader and a writer. `buffered` holds the bytes that were already read.
+pub(super) fn open(socket: MaybeTls, buffered: BytesMut, write_timeout: Duration) -> (MessageReader, MessageWriter) {
     let codec = || {
         let mut context = DecodeContext::new(ProtocolVersion::PROTOCOL3_0);
         context.awaiting_frontend_ssl = false;
-        Messages(context)
+        MessageCodec(context)
     };
-    let (reading, writing) = split(socket);
-    let incoming = FramedRead::new(Cursor::new(read).chain(reading), codec());
-    let mut messages = FramedWrite::new(writing, codec());
+    let (read_half, write_half) = split(socket);
+    let reader = FramedRead::new(Cursor::new(buffered).chain(read_half), codec());
+    let mut messages = FramedWrite::new(write_half, codec());
     messages.set_backpressure_boundary(WRITE_BYTES);
-    let outgoing = Outgoing {
+    let writer = MessageWriter {
         messages,
-        patience,
+        write_timeout,
         is_broken: false,
     };
-    (incoming, outgoing)
+    (reader, writer)
 }
 
-impl Decoder for Messages {
+impl Decoder for MessageCodec {
     type Item = PgWireFrontendMessage;
     type Error = SqlError;
 
     fn decode(&mut self, bytes: &mut BytesMut) -> Result<Option<Self::Item>> {
-        // Only the first message has no byte for its type before its length.
+        // Every message except the first has a type byte before its length.
         let length = bytes.get(usize::from(!self.0.awaiting_frontend_startup)..);
         let length = length.and_then(<[u8]>::first_chunk).copied();
         if length.is_some_and(|length| u32::from_be_bytes(length) as usize > TEXT_BYTES_MAX) {
-            return Err(Kind::Limit.error(format!("a message has at most {TEXT_BYTES_MAX} bytes")));
+            return Err(SqlErrorKind::Limit.error(format!("a message can have at most {TEXT_BYTES_MAX} bytes")));
         }
         let message = PgWireFrontendMessage::decode(bytes, &self.0)?;
         self.0.awaiting_frontend_startup &= message.is_none();
@@ -75,7 +75,7 @@ impl Decoder for Messages {
     }
 }
 
-impl Encoder<PgWireBackendMessage> for Messages {
+impl Encoder<PgWireBackendMessage> for MessageCodec {
     type Error = SqlError;
 
     fn encode(&mut self, message: PgWireBackendMessage, bytes: &mut BytesMut) -> Result<()> {
@@ -83,53 +83,53 @@ impl Encoder<PgWireBackendMessage> for Messages {
     }
 }
 
-impl Outgoing {
-    /// The message goes out with the next flush, or earlier.
-    pub(super) async fn put(&mut self, message: PgWireBackendMessage) -> Result<()> {
-        let put = timeout(self.patience, self.messages.feed(message)).await;
-        self.note(put.ok())
+impl MessageWriter {
+    /// Buffers a message. It is sent no later than the next flush.
+    pub(super) async fn enqueue(&mut self, message: PgWireBackendMessage) -> Result<()> {
+        let enqueued = timeout(self.write_timeout, self.messages.feed(message)).await;
+        self.record_outcome(enqueued.ok())
     }
 
     pub(super) async fn flush(&mut self) -> Result<()> {
-        let flushed = timeout(self.patience, self.messages.flush()).await;
-        self.note(flushed.ok())
+        let flushed = timeout(self.write_timeout, self.messages.flush()).await;
+        self.record_outcome(flushed.ok())
     }
 
-    /// Tells of an error after which the conversation goes on.
-    pub(super) async fn fail(&mut self, error: &SqlError) -> Result<()> {
-        self.put(response("ERROR", error)).await?;
+    /// Sends an error after which the connection stays open.
+    pub(super) async fn send_error(&mut self, error: &SqlError) -> Result<()> {
+        self.enqueue(error_response("ERROR", error)).await?;
         self.flush().await
     }
 
-    /// Tells why the connection ends.
-    pub(super) async fn end(&mut self, error: &SqlError) -> Result<()> {
-        self.put(response("FATAL", error)).await?;
+    /// Sends a fatal error before the connection closes.
+    pub(super) async fn send_fatal(&mut self, error: &SqlError) -> Result<()> {
+        self.enqueue(error_response("FATAL", error)).await?;
         self.flush().await
     }
 
-    fn note(&mut self, outcome: Option<Result<()>>) -> Result<()> {
+    fn record_outcome(&mut self, outcome: Option<Result<()>>) -> Result<()> {
         let outcome =
-            outcome.unwrap_or_else(|| Err(Kind::Cancelled.error("the client does not read")));
+            outcome.unwrap_or_else(|| Err(SqlErrorKind::Cancelled.error("timed out waiting for the client to read")));
         self.is_broken |= outcome.is_err();
         outcome
     }
 }
 
-/// Says why a connection is not taken, without waiting for anything.
-pub(super) fn turn_away(socket: TcpStream, error: &SqlError) {
+/// Sends the reason for rejecting a connection, without blocking.
+pub(super) fn reject(socket: TcpStream, error: &SqlError) {
     let mut bytes = BytesMut::new();
     if let (Ok(()), Ok(mut socket)) = (
-        response("FATAL", error).encode(&mut bytes),
+        error_response("FATAL", error).encode(&mut bytes),
         socket.into_std(),
     ) {
-        // Who does not get it sees the connection end.
+        // If the write fails, the client only sees the connection close.
         let _ = socket.write(&bytes);
     }
 }
 
-fn response(severity: &str, error: &SqlError) -> PgWireBackendMessage {
-    error.count();
-    // A zero would end the text early, and its rest would be read as further fields.
+fn error_response(severity: &str, error: &SqlError) -> PgWireBackendMessage {
+    error.record_metric();
+    // A NUL byte would end the message early, and the rest would be parsed as further fields.
     let message = error.to_string().replace('\0', "\\0");
     let info = ErrorInfo::new(
         severity.to_owned(),

@@ -1,4 +1,4 @@
-//! From rows as the archive has them to rows as SQL has them. They are sorted by site and time.
+//! Converts archive rows, which are sorted by site and time, to SQL rows.
 
 use std::{collections::BTreeMap, iter::repeat_n, sync::Arc};
 
@@ -22,27 +22,27 @@ use uuid::Uuid;
 
 use super::GroupScan;
 use crate::{
-    error::{Kind, Result, SqlError},
-    tables::columns::Source,
+    error::{SqlErrorKind, Result, SqlError},
+    tables::columns::ColumnSource,
 };
 
 const NANOS_PER_MS: i64 = 1_000_000;
 
 impl GroupScan {
-    /// What the archive has to give: the sources of the scan's columns, and these.
-    pub(super) fn archive_columns(&self, deciding: &[&'static str]) -> Vec<&'static str> {
-        let sources = self.columns.iter().map(|column| column.from);
-        sources.chain(deciding.iter().copied()).collect()
+    /// Returns the archive columns to read: the sources of the scan's columns, plus `filter_columns`.
+    pub(super) fn archive_columns(&self, filter_columns: &[&'static str]) -> Vec<&'static str> {
+        let sources = self.columns.iter().map(|column| column.archive_name);
+        sources.chain(filter_columns.iter().copied()).collect()
     }
 
-    /// The scan's columns of the wanted rows.
+    /// Returns the scan's columns for the rows in `selected`.
     pub(super) fn convert(
         &self,
         batch: &RecordBatch,
-        is_wanted: BooleanBuffer,
+        selected: BooleanBuffer,
     ) -> Result<RecordBatch> {
         metrics::counter!("ringtail_sql_scanned_rows_total").increment(batch.num_rows() as u64);
-        let filter = FilterBuilder::new(&BooleanArray::new(is_wanted, None));
+        let filter = FilterBuilder::new(&BooleanArray::new(selected, None));
         let filter = match self.columns.len() {
             0 | 1 => filter.build(),
             _ => filter.optimize().build(),
@@ -53,9 +53,9 @@ impl GroupScan {
                 .map_err(SqlError::from)
         };
         let columns = self.columns.iter().zip(self.schema.fields());
-        let columns = columns.map(|(wanted, field)| {
-            let stored = filter.filter(column(batch, wanted.from)?)?;
-            self.converted(wanted.source, &stored, &sites, field.data_type())
+        let columns = columns.map(|(target, field)| {
+            let stored = filter.filter(column(batch, target.archive_name)?)?;
+            self.convert_column(target.source, &stored, &sites, field.data_type())
         });
         let columns = columns.collect::<Result<_>>()?;
         let rows = RecordBatchOptions::new().with_row_count(Some(filter.count()));
@@ -66,46 +66,46 @@ impl GroupScan {
         )?)
     }
 
-    fn converted(
+    fn convert_column(
         &self,
-        source: Source,
+        source: ColumnSource,
         stored: &ArrayRef,
         sites: &dyn Fn() -> Result<ArrayRef>,
-        kind: &DataType,
+        data_type: &DataType,
     ) -> Result<ArrayRef> {
         let signed = || stored.as_primitive::<Int64Type>();
         let unsigned = || stored.as_primitive::<UInt64Type>();
         Ok(match source {
-            Source::Site => self.domains(unsigned().values())?,
-            Source::Day => self.days(
+            ColumnSource::Site => self.domains(unsigned().values())?,
+            ColumnSource::Day => self.days(
                 sites()?.as_primitive::<UInt64Type>().values(),
                 signed().values(),
             ),
-            Source::Instant => {
+            ColumnSource::Instant => {
                 let nanos = signed()
                     .unary::<_, TimestampNanosecondType>(|ms| ms.saturating_mul(NANOS_PER_MS));
-                Arc::new(nanos.with_data_type(kind.clone()))
+                Arc::new(nanos.with_data_type(data_type.clone()))
             }
-            Source::Money => {
+            ColumnSource::Money => {
                 let micros = signed().unary::<_, Decimal128Type>(i128::from);
-                Arc::new(micros.with_data_type(kind.clone()))
+                Arc::new(micros.with_data_type(data_type.clone()))
             }
-            Source::Hash => Arc::new(unsigned().unary::<_, Int64Type>(u64::cast_signed)),
-            Source::Seconds => Arc::new(unsigned().unary::<_, Float64Type>(|ms| ms as f64 / 1e3)),
-            Source::Count | Source::Flag => cast(stored, kind)?,
-            Source::Text => texts(stored.as_dictionary())?,
-            Source::Id => {
+            ColumnSource::Hash => Arc::new(unsigned().unary::<_, Int64Type>(u64::cast_signed)),
+            ColumnSource::Seconds => Arc::new(unsigned().unary::<_, Float64Type>(|ms| ms as f64 / 1e3)),
+            ColumnSource::Count | ColumnSource::Flag => cast(stored, data_type)?,
+            ColumnSource::Text => texts(stored.as_dictionary())?,
+            ColumnSource::Id => {
                 let ids = stored.as_fixed_size_binary().iter();
                 let ids = ids.map(|id| Some(Uuid::from_slice(id?).ok()?.to_string()));
                 Arc::new(ids.collect::<StringViewArray>())
             }
-            Source::Properties => Arc::new(properties(stored)),
+            ColumnSource::Properties => Arc::new(properties(stored)),
         })
     }
 
     fn domains(&self, sites: &[u64]) -> Result<ArrayRef> {
         let (mut domains, mut positions) = (Vec::new(), Vec::with_capacity(sites.len()));
-        for (position, (site, rows)) in (0..).zip(runs(sites)) {
+        for (position, (site, rows)) in (0..).zip(site_runs(sites)) {
             domains.push(self.sites.get(&site).map_or("", |(site, _)| &site.domain));
             positions.extend(repeat_n(position, rows));
         }
@@ -115,9 +115,9 @@ impl GroupScan {
 
     fn days(&self, sites: &[u64], times: &[i64]) -> ArrayRef {
         let (mut days, mut times) = (Vec::with_capacity(times.len()), times.iter());
-        for (site, rows) in runs(sites) {
+        for (site, rows) in site_runs(sites) {
             let zone = self.sites.get(&site).map(|(_, zone)| zone);
-            let mut offset = Offset::default();
+            let mut offset = CachedOffset::default();
             days.extend(times.by_ref().take(rows).map(|time| {
                 let local = time.saturating_add(zone.map_or(0, |zone| offset.at(*time, zone)));
                 local.div_euclid(DAY_MS) as i32
@@ -127,27 +127,27 @@ impl GroupScan {
     }
 }
 
-/// A zone's offset, and the time for which it is known to hold.
+/// A cached UTC offset and the time range in which it is valid.
 #[derive(Default)]
-struct Offset {
-    holds: std::ops::Range<i64>,
+struct CachedOffset {
+    valid_range: std::ops::Range<i64>,
     ms: i64,
 }
 
-impl Offset {
+impl CachedOffset {
     fn at(&mut self, time_ms: i64, zone: &TimeZone) -> i64 {
-        if !self.holds.contains(&time_ms) {
+        if !self.valid_range.contains(&time_ms) {
             let instant = Timestamp::from_millisecond(time_ms).unwrap_or_default();
             let next = zone.following(instant).next();
-            self.holds = time_ms..next.map_or(i64::MAX, |it| it.timestamp().as_millisecond());
+            self.valid_range = time_ms..next.map_or(i64::MAX, |it| it.timestamp().as_millisecond());
             self.ms = i64::from(zone.to_offset(instant).seconds()) * 1_000;
         }
         self.ms
     }
 }
 
-/// Each site with the number of its rows.
-fn runs(mut sites: &[u64]) -> impl Iterator<Item = (SiteId, usize)> {
+/// Returns each site with the length of its run of rows.
+fn site_runs(mut sites: &[u64]) -> impl Iterator<Item = (SiteId, usize)> {
     std::iter::from_fn(move || {
         let first = *sites.first()?;
         let rows = sites.partition_point(|site| *site == first);
@@ -156,10 +156,10 @@ fn runs(mut sites: &[u64]) -> impl Iterator<Item = (SiteId, usize)> {
     })
 }
 
-/// The empty text is NULL. No text is copied.
+/// Converts a dictionary column to string views without copying. Empty strings become NULL.
 fn texts(stored: &DictionaryArray<Int32Type>) -> Result<ArrayRef> {
     let values: &StringArray = stored.values().as_string();
-    let is_empty = BooleanBuffer::collect_bool(values.len(), |at| values.value_length(at) == 0);
+    let is_empty = BooleanBuffer::collect_bool(values.len(), |index| values.value_length(index) == 0);
     let values: ArrayRef = match is_empty.count_set_bits() {
         0 => Arc::new(StringViewArray::from(values)),
         _ => nullif(&StringViewArray::from(values), &is_empty.into())?,
@@ -167,7 +167,7 @@ fn texts(stored: &DictionaryArray<Int32Type>) -> Result<ArrayRef> {
     Ok(take(&values, stored.keys(), None)?)
 }
 
-/// A JSON object of texts, by key; NULL for an event without any.
+/// Converts properties to a JSON object of strings sorted by key, or NULL for an event without properties.
 fn properties(stored: &ArrayRef) -> StringViewArray {
     let map = stored.as_map();
     let (keys, values) = (
@@ -175,10 +175,10 @@ fn properties(stored: &ArrayRef) -> StringViewArray {
         map.values().as_string::<i32>(),
     );
     let objects = map.offsets().array_windows().map(|[from, to]| {
-        let entries = (*from as usize..*to as usize).filter(|at| values.is_valid(*at));
+        let entries = (*from as usize..*to as usize).filter(|index| values.is_valid(*index));
         let object: BTreeMap<&str, &str> = entries
             .rev()
-            .map(|at| (keys.value(at), values.value(at)))
+            .map(|index| (keys.value(index), values.value(index)))
             .collect();
         (!object.is_empty()).then(|| serde_json::to_string(&object).ok())?
     });
@@ -186,7 +186,7 @@ fn properties(stored: &ArrayRef) -> StringViewArray {
 }
 
 pub(super) fn column<'a>(batch: &'a RecordBatch, name: &str) -> Result<&'a ArrayRef> {
-    let missing = || Kind::Internal.error(format!("column {name} was not read"));
+    let missing = || SqlErrorKind::Internal.error(format!("column {name} was not read"));
     batch.column_by_name(name).ok_or_else(missing)
 }
 
@@ -197,7 +197,7 @@ pub(super) fn numbers<'a, T: ArrowPrimitiveType>(
     Ok(column(batch, name)?.as_primitive::<T>().values())
 }
 
-/// The rows whose text in a column passes; each distinct text is looked at once.
+/// Returns a mask of the rows whose text in column `name` passes a test. Each distinct text is tested once.
 pub(super) fn mask(
     batch: &RecordBatch,
     name: &str,
@@ -217,14 +217,14 @@ pub(super) fn mask(
     }))
 }
 
-/// The rows of wanted sites.
+/// Returns a mask of the rows whose site is selected.
 pub(super) fn site_mask(
     batch: &RecordBatch,
-    is_wanted: impl Fn(SiteId) -> bool,
+    selected: impl Fn(SiteId) -> bool,
 ) -> Result<BooleanBuffer> {
     let mut mask = BooleanBufferBuilder::new(batch.num_rows());
-    for (site, rows) in runs(numbers::<UInt64Type>(batch, "site")?) {
-        mask.append_n(rows, is_wanted(site));
+    for (site, rows) in site_runs(numbers::<UInt64Type>(batch, "site")?) {
+        mask.append_n(rows, selected(site));
     }
     Ok(mask.finish())
 }
@@ -234,13 +234,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_offset_follows_the_zone_in_any_order_of_times() {
+    fn cached_offset_is_correct_for_times_in_any_order() {
         let zone = TimeZone::get("Europe/Berlin").unwrap();
         let change = "2026-03-29T01:00:00Z"
             .parse::<Timestamp>()
             .unwrap()
             .as_millisecond();
-        let mut offset = Offset::default();
+        let mut offset = CachedOffset::default();
         let hours = [-1, 0, 1, -1].map(|ms| offset.at(change + ms, &zone) / 3_600_000);
         assert_eq!(hours, [1, 2, 2, 1]);
     }

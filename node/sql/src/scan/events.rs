@@ -1,7 +1,7 @@
-//! The events that count: from the archive's objects, and behind the last seal from the log.
+//! Scans counted events from the archive's objects, and from the log for entries that are not archived yet.
 //!
-//! The archive has events as they came. Those of a site that was reprocessed, or of which somebody was erased, are replayed
-//! through its rules.
+//! The archive stores events as they were received. The events of a site that was reprocessed or had a visitor erased
+//! are replayed through its rules.
 
 use std::{
     collections::{BTreeSet, HashSet},
@@ -18,63 +18,63 @@ use ringtail_partition::ArchiveManifest;
 use ringtail_proto::{DropReason, LogIndex, SiteId, Verdict, stored::EventBatch};
 use tokio::time::Instant;
 
-use super::{GroupScan, Piece, Pieces, convert};
-use crate::error::{Kind, Result, unavailable};
+use super::{GroupScan, Chunk, Chunks, convert};
+use crate::error::{SqlErrorKind, Result, unavailable};
 
-/// The columns that say whether a row is wanted.
-const DECIDING: [&str; 3] = ["site", "verdict", "name"];
-/// Events of the log that become one batch.
-const FED_EVENTS: usize = 8 << 10;
-/// After so long a feed says where it is; nothing is lost by that.
-const FEED_LOOK: Duration = Duration::from_secs(1);
+/// The columns that determine whether a row is included.
+const FILTER_COLUMNS: [&str; 3] = ["site", "verdict", "name"];
+/// The number of log events per batch.
+const EVENTS_PER_BATCH: usize = 8 << 10;
+/// After this time the event stream reports its position. No events are lost when it does.
+const STREAM_POLL_INTERVAL: Duration = Duration::from_secs(1);
 
-pub(super) fn pieces(scan: &Arc<GroupScan>) -> Result<Pieces> {
+pub(super) fn chunks(scan: &Arc<GroupScan>) -> Result<Chunks> {
     let archive = scan.ring().host.archive()?;
     let manifest = scan.manifest()?;
-    let (mut fed, mut as_they_came) = (Vec::new(), BTreeSet::new());
+    let (mut streamed, mut unmodified_sites) = (Vec::new(), BTreeSet::new());
     for site in scan.sites.keys().copied() {
         let Some(rules) = rules_of(scan, site)? else {
-            as_they_came.insert(site);
+            unmodified_sites.insert(site);
             continue;
         };
-        let feed = feed(scan, &archive, Some(site), before_first(scan, &manifest));
-        fed.push(Ok(Following::piece(scan, feed, [site].into(), Some(rules))));
+        let event_stream = open_event_stream(scan, &archive, Some(site), index_before_range(scan, &manifest));
+        streamed.push(Ok(EventStreamReader::chunk(scan, event_stream, [site].into(), Some(rules))));
     }
-    if as_they_came.is_empty() {
-        return Ok(stream::iter(fed).boxed());
+    if unmodified_sites.is_empty() {
+        return Ok(stream::iter(streamed).boxed());
     }
-    let tail = feed(scan, &archive, scan.only_site(), manifest.archived);
-    fed.push(Ok(Following::piece(scan, tail, as_they_came.clone(), None)));
+    let tail = open_event_stream(scan, &archive, scan.only_site(), manifest.archived);
+    streamed.push(Ok(EventStreamReader::chunk(scan, tail, unmodified_sites.clone(), None)));
     let objects = scan.objects(&manifest, TableKind::Events, scan.times.0);
-    let archived = objects.pieces(&archive, &scan.archive_columns(&DECIDING));
-    let (scan, sites) = (Arc::clone(scan), Arc::new(as_they_came));
-    let archived = archived.map_ok(move |piece| {
+    let archived = objects.chunks(&archive, &scan.archive_columns(&FILTER_COLUMNS));
+    let (scan, sites) = (Arc::clone(scan), Arc::new(unmodified_sites));
+    let archived = archived.map_ok(move |chunk| {
         let (scan, sites) = (Arc::clone(&scan), Arc::clone(&sites));
-        piece
-            .map(move |batch| counted(&scan, &sites, &batch?))
+        chunk
+            .map(move |batch| counted_rows(&scan, &sites, &batch?))
             .boxed()
     });
-    Ok(stream::iter(fed).chain(archived).boxed())
+    Ok(stream::iter(streamed).chain(archived).boxed())
 }
 
-/// Those of the generation that serves, where they change events.
+/// Returns the rules of the serving generation if they change events.
 fn rules_of(scan: &GroupScan, site: SiteId) -> Result<Option<CompiledRules>> {
-    let Some(past) = scan.ring().directory.generation_set(site) else {
+    let Some(generations) = scan.ring().metadata.generation_set(site) else {
         return Ok(None);
     };
-    let rules = CompiledRules::decode(&past.serving.rules).map_err(|error| Kind::Internal.error(error))?;
+    let rules = CompiledRules::decode(&generations.serving.rules).map_err(|error| SqlErrorKind::Internal.error(error))?;
     Ok(rules.filter(CompiledRules::changes_events))
 }
 
-/// The last entry before the objects that may have events of the scan's time.
-fn before_first(scan: &GroupScan, manifest: &ArchiveManifest) -> Option<LogIndex> {
+/// Returns the last entry before the objects that may contain events in the scan's time range.
+fn index_before_range(scan: &GroupScan, manifest: &ArchiveManifest) -> Option<LogIndex> {
     let objects = scan.objects(manifest, TableKind::Events, scan.times.0).objects;
     let first = objects.iter().map(|object| object.first_index).min();
     let before = first.map(|first| LogIndex(first.saturating_sub(1)));
     before.or(manifest.archived)
 }
 
-fn feed(
+fn open_event_stream(
     scan: &GroupScan,
     archive: &Arc<Archive>,
     site: Option<SiteId>,
@@ -89,40 +89,41 @@ fn feed(
     EventStream::new(source, scan.group, site, after)
 }
 
-/// The rows of these sites that the metric `events` counts.
-fn counted(scan: &GroupScan, sites: &BTreeSet<SiteId>, batch: &RecordBatch) -> Result<RecordBatch> {
+/// Returns the rows of these sites that the `events` metric counts.
+fn counted_rows(scan: &GroupScan, sites: &BTreeSet<SiteId>, batch: &RecordBatch) -> Result<RecordBatch> {
     let is_counted = convert::mask(batch, "verdict", |it| it == "accepted" || it == "late")?;
     let is_event = convert::mask(batch, "name", |name| name != "engagement")?;
-    let is_wanted: BooleanBuffer = convert::site_mask(batch, |site| sites.contains(&site))?;
-    scan.convert(batch, &(&is_counted & &is_event) & &is_wanted)
+    let is_selected: BooleanBuffer = convert::site_mask(batch, |site| sites.contains(&site))?;
+    scan.convert(batch, &(&is_counted & &is_event) & &is_selected)
 }
 
-/// Reads a feed up to where the group was when the scan began.
-struct Following {
+/// Reads an event stream up to the group's applied index at the start of the scan.
+struct EventStreamReader {
     scan: Arc<GroupScan>,
-    feed: EventStream,
+    events: EventStream,
     sites: BTreeSet<SiteId>,
     rules: Option<CompiledRules>,
-    /// Events that the rules count and that were dropped when they came: nobody has looked for copies of them.
+    /// The ids of events that were dropped on arrival but are counted under the rules. They were never checked for
+    /// duplicates.
     recovered: HashSet<(u64, u64)>,
 }
 
-impl Following {
-    fn piece(
+impl EventStreamReader {
+    fn chunk(
         scan: &Arc<GroupScan>,
-        feed: EventStream,
+        event_stream: EventStream,
         sites: BTreeSet<SiteId>,
         rules: Option<CompiledRules>,
-    ) -> Piece {
-        let following = Self {
+    ) -> Chunk {
+        let reader = Self {
             scan: Arc::clone(scan),
-            feed,
+            events: event_stream,
             sites,
             rules,
             recovered: HashSet::new(),
         };
-        let batches = stream::try_unfold(following, |mut following| async {
-            Ok(following.next().await?.map(|batch| (batch, following)))
+        let batches = stream::try_unfold(reader, |mut reader| async {
+            Ok(reader.next().await?.map(|batch| (batch, reader)))
         });
         batches.boxed()
     }
@@ -137,24 +138,24 @@ impl Following {
                 Some((slice.entry, &*slice.batch, slice.events()?, &*slice.codes))
             })),
             Some(rules) => {
-                let ruled = slices.iter().filter_map(|slice| self.ruled(&rules, slice));
-                let ruled: Vec<_> = ruled.collect();
+                let rewritten = slices.iter().filter_map(|slice| self.apply_rules(&rules, slice));
+                let rewritten: Vec<_> = rewritten.collect();
                 self.rules = Some(rules);
-                event_rows(ruled.iter().filter_map(|(entry, batch, codes)| {
+                event_rows(rewritten.iter().filter_map(|(entry, batch, codes)| {
                     Some((*entry, batch, batch.sites.first()?, &**codes))
                 }))
             }
         };
-        counted(&self.scan, &self.sites, &rows.map_err(unavailable)?).map(Some)
+        counted_rows(&self.scan, &self.sites, &rows.map_err(unavailable)?).map(Some)
     }
 
-    /// The next ones of wanted sites; none at the end.
+    /// Returns the next slices of the selected sites, or an empty list at the end.
     async fn slices(&mut self) -> Result<Vec<StreamSlice>> {
         let (mut slices, mut events) = (Vec::new(), 0);
         let end = EventPosition::end_of(self.scan.applied);
-        while self.feed.position() < end && events < FED_EVENTS {
-            let fed = self.feed.next(Instant::now() + FEED_LOOK).await;
-            if let StreamItem::Slice(slice) = fed.map_err(unavailable)?
+        while self.events.position() < end && events < EVENTS_PER_BATCH {
+            let streamed = self.events.next(Instant::now() + STREAM_POLL_INTERVAL).await;
+            if let StreamItem::Slice(slice) = streamed.map_err(unavailable)?
                 && slice
                     .events()
                     .is_some_and(|it| self.sites.contains(&SiteId(it.site)))
@@ -166,29 +167,29 @@ impl Following {
         Ok(slices)
     }
 
-    /// A slice as the rules have it, alone in its batch, with its verdicts.
-    fn ruled(
+    /// Applies the rules to a slice. Returns it as a batch of its own, with its verdicts.
+    fn apply_rules(
         &mut self,
         rules: &CompiledRules,
         slice: &StreamSlice,
     ) -> Option<(EntryHead, EventBatch, Vec<u8>)> {
-        let came = slice.events()?;
-        let ruled = rules.rewrite_events(slice.entry.leader_time, &slice.batch, came);
-        let kept = came.events.iter().zip(&slice.codes).enumerate();
-        let kept = kept.filter(|(at, _)| ruled.excluded().binary_search(at).is_err());
+        let original = slice.events()?;
+        let rewritten = rules.rewrite_events(slice.entry.leader_time, &slice.batch, original);
+        let kept = original.events.iter().zip(&slice.codes).enumerate();
+        let kept = kept.filter(|(index, _)| rewritten.excluded().binary_search(index).is_err());
         let codes = kept
-            .zip(&ruled.events().events)
+            .zip(&rewritten.events().events)
             .map(|((_, (before, code)), after)| {
                 let id = (after.id_high, after.id_low);
                 match (before.dropped, after.dropped) {
                     (0, 0) => *code,
-                    (_, 0) if came.import.is_some() || self.recovered.insert(id) => {
+                    (_, 0) if original.import.is_some() || self.recovered.insert(id) => {
                         Verdict::Accepted.code()
                     }
                     (_, 0) => Verdict::Duplicate.code(),
                     _ => Verdict::Dropped(DropReason::Bot).code(),
                 }
             });
-        Some((slice.entry, ruled.to_batch(), codes.collect()))
+        Some((slice.entry, rewritten.to_batch(), codes.collect()))
     }
 }

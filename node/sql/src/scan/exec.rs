@@ -1,4 +1,4 @@
-//! A scan as the leaf of a plan.
+//! The leaf operator that runs a scan in a plan.
 
 use std::{fmt, sync::Arc};
 
@@ -17,19 +17,20 @@ use futures::{StreamExt as _, TryStreamExt as _, stream};
 use ringtail_runtime::pause_for_urgent;
 use tokio::sync::Mutex;
 
-use super::{Pieces, Scan, Scanner};
+use super::{Chunks, ScanSpec, Scanner};
 use crate::{error::SqlError, tables::columns::Rowset};
 
-/// Its partitions take pieces from one queue, so that all have work until the end, however large some sites are.
+/// The scan operator. Its partitions take chunks from a shared queue, so that all of them stay busy however large some
+/// sites are.
 pub(crate) struct ScanExec {
     pub(crate) scanner: Arc<Scanner>,
-    pub(crate) scan: Arc<Scan>,
-    pieces: Arc<Mutex<Pieces>>,
+    pub(crate) scan: Arc<ScanSpec>,
+    chunks: Arc<Mutex<Chunks>>,
     properties: Arc<PlanProperties>,
 }
 
 impl ScanExec {
-    pub(crate) fn new(scanner: Arc<Scanner>, scan: Scan) -> Self {
+    pub(crate) fn new(scanner: Arc<Scanner>, scan: ScanSpec) -> Self {
         let properties = PlanProperties::new(
             EquivalenceProperties::new(scan.schema()),
             Partitioning::UnknownPartitioning(scan.partitions),
@@ -38,15 +39,15 @@ impl ScanExec {
         );
         let scan = Arc::new(scan);
         Self {
-            pieces: Arc::new(Mutex::new(scanner.pieces(Arc::clone(&scan)).fuse().boxed())),
+            chunks: Arc::new(Mutex::new(scanner.chunks(Arc::clone(&scan)).fuse().boxed())),
             properties: Arc::new(properties),
             scanner,
             scan,
         }
     }
 
-    /// The leaf of another scan on the same node.
-    pub(crate) fn of(&self, scan: Scan) -> Arc<dyn ExecutionPlan> {
+    /// Creates an operator for another scan on the same node.
+    pub(crate) fn with_scan(&self, scan: ScanSpec) -> Arc<dyn ExecutionPlan> {
         Arc::new(Self::new(Arc::clone(&self.scanner), scan))
     }
 }
@@ -78,26 +79,27 @@ impl ExecutionPlan for ScanExec {
         Ok(self)
     }
 
-    /// Only that there are more events than visits, and many of both: a join then keeps the smaller side in memory.
+    /// Returns rough estimates that only express that both tables are large and that there are more events than visits.
+    /// A join then keeps the smaller side in memory.
     fn statistics_from_inputs(
         &self,
         _: &[Arc<Statistics>],
         _: &StatisticsArgs,
     ) -> EngineResult<Arc<Statistics>> {
-        let of_site = match self.scan.rowset {
+        let rows_per_site = match self.scan.rowset {
             Rowset::Events => 5_000_000,
             Rowset::Visits => 1_000_000,
         };
         let sites: usize = self.scan.sites.values().map(Vec::len).sum();
-        let rows = Precision::Inexact(of_site * sites.max(1));
+        let rows = Precision::Inexact(rows_per_site * sites.max(1));
         Ok(Arc::new(
             Statistics::new_unknown(&self.schema()).with_num_rows(rows),
         ))
     }
 
-    /// A recursive query reads again in each round.
+    /// Restarts the scan, because a recursive query reads it in every iteration.
     fn reset_state(self: Arc<Self>) -> EngineResult<Arc<dyn ExecutionPlan>> {
-        Ok(self.of(Scan::clone(&self.scan)))
+        Ok(self.with_scan(ScanSpec::clone(&self.scan)))
     }
 
     fn execute(
@@ -106,17 +108,17 @@ impl ExecutionPlan for ScanExec {
         context: Arc<TaskContext>,
     ) -> EngineResult<SendableRecordBatchStream> {
         let rows_max = context.session_config().batch_size();
-        let pieces = stream::unfold(Arc::clone(&self.pieces), |pieces| async {
-            let piece = pieces.lock().await.next().await?;
-            Some((piece, pieces))
+        let chunks = stream::unfold(Arc::clone(&self.chunks), |chunks| async {
+            let chunk = chunks.lock().await.next().await?;
+            Some((chunk, chunks))
         });
-        let batches = pieces.try_flatten().map_ok(move |batch: RecordBatch| {
+        let batches = chunks.try_flatten().map_ok(move |batch: RecordBatch| {
             let rows = batch.num_rows();
-            let cut = move |from: usize| {
+            let slice_from = move |from: usize| {
                 pause_for_urgent();
                 Ok::<_, SqlError>(batch.slice(from, rows_max.min(rows - from)))
             };
-            stream::iter((0..rows).step_by(rows_max).map(cut))
+            stream::iter((0..rows).step_by(rows_max).map(slice_from))
         });
         let batches = batches.try_flatten().err_into();
         Ok(Box::pin(RecordBatchStreamAdapter::new(

@@ -1,4 +1,4 @@
-//! The rows of a group that another node holds, as an Arrow Flight.
+//! Scans a group on another node through Arrow Flight.
 
 use std::sync::Arc;
 
@@ -15,38 +15,38 @@ use prost::Message as _;
 use ringtail_proto::NodeId;
 use tonic::{Request, Response, Status};
 
-use super::{Pieces, Scan};
+use super::{Chunks, ScanSpec};
 use crate::{
-    Ring,
-    engine::{Rows, Shared, conform},
-    error::{Kind, Result, unavailable},
+    RingAccess,
+    engine::{RowStream, EngineState, cast_batch},
+    error::{SqlErrorKind, Result, unavailable},
     flight::{FlightStream, encode},
 };
 
-/// Asks a node for a scan of one group.
-pub(super) async fn open(ring: &Ring, node: NodeId, scan: Scan) -> Result<Pieces> {
+/// Requests the scan of one group from a node.
+pub(super) async fn open(ring: &RingAccess, node: NodeId, scan: ScanSpec) -> Result<Chunks> {
     let fail = move |reason: &str| unavailable(format!("node {node}: {reason}"));
     let channel = ring.peers.separate_channel(node);
-    let client = FlightServiceClient::new(channel.ok_or_else(|| fail("it is not known"))?);
+    let client = FlightServiceClient::new(channel.ok_or_else(|| fail("unknown node"))?);
     let statement_handle = scan.encode().into();
     let ticket = TicketStatementQuery { statement_handle }.as_any();
     let mut client = client.max_decoding_message_size(usize::MAX);
-    let answer = client.do_get(Ticket::new(ticket.encode_to_vec())).await;
-    let answer = answer
+    let response = client.do_get(Ticket::new(ticket.encode_to_vec())).await;
+    let response = response
         .map_err(|status| fail(status.message()))?
         .into_inner();
-    let batches = FlightRecordBatchStream::new_from_flight_data(answer.map_err(FlightError::from));
+    let batches = FlightRecordBatchStream::new_from_flight_data(response.map_err(FlightError::from));
     let schema = scan.schema();
     let batches = batches.map(move |batch| match batch {
-        Ok(batch) => conform(&batch, &schema),
+        Ok(batch) => cast_batch(&batch, &schema),
         Err(FlightError::Tonic(status)) => Err(fail(status.message())),
         Err(error) => Err(fail(&error.to_string())),
     });
     Ok(stream::iter([Ok(batches.boxed())]).boxed())
 }
 
-/// Answers other nodes from the replicas here. It never asks further.
-pub(crate) struct PeerScans(pub(crate) Arc<Shared>);
+/// Serves scans to other nodes from the local replicas. It never forwards a request.
+pub(crate) struct PeerScans(pub(crate) Arc<EngineState>);
 
 #[async_trait]
 impl FlightSqlService for PeerScans {
@@ -57,14 +57,14 @@ impl FlightSqlService for PeerScans {
         ticket: TicketStatementQuery,
         _: Request<Ticket>,
     ) -> std::result::Result<Response<FlightStream>, Status> {
-        let scan = Scan::decode(&ticket.statement_handle)?;
+        let scan = ScanSpec::decode(&ticket.statement_handle)?;
         let group = scan.sites.keys().next();
-        let group = group.ok_or_else(|| Kind::Protocol.error("the scan names no group"))?;
-        let pieces = self.0.scanner.open_here(&scan, *group).await?;
+        let group = group.ok_or_else(|| SqlErrorKind::Protocol.error("the scan has no group"))?;
+        let chunks = self.0.scanner.open_local(&scan, *group).await?;
         metrics::counter!("ringtail_sql_peer_scans_total").increment(1);
-        let rows = Rows {
+        let rows = RowStream {
             schema: scan.schema(),
-            batches: pieces.try_flatten().boxed(),
+            batches: chunks.try_flatten().boxed(),
         };
         Ok(encode(&self.0, rows))
     }

@@ -1,7 +1,8 @@
-//! Whole visits, each in the hour in which it starts: from memory, from the stored hours that changed since the archive was
-//! told of them, and for all other hours from the archive.
+//! Scans complete visits, each in the hour in which it starts. Visits come from memory, from the stored hours that
+//! changed since they were last archived, and from the archive for all other hours.
 //!
-//! Sites are looked at first and the archive last: an hour that a site's notes no longer name is in the archive by then.
+//! Sites are read first and the archive last, because an hour that is no longer in a site's change records is in the
+//! archive by then.
 
 use std::{
     collections::{BTreeSet, HashMap},
@@ -23,102 +24,102 @@ use ringtail_proto::{
     HourStart, LogIndex, RowReader as _, SiteGeneration, SiteId, SiteRow, VisitPart,
 };
 
-use super::{AHEAD, GroupScan, Piece, Pieces, convert};
+use super::{PREFETCH_COUNT, GroupScan, Chunk, Chunks, convert};
 use crate::error::{Result, unavailable};
 
-/// The columns that say which rows stand for an hour.
-const VERSION: [&str; 4] = ["site", "generation", "hour_ms", "log_index"];
-/// Only the row of a visit's first hour has a value there.
-const OF_START: &str = "is_bounce";
-/// Visits of a site that become one batch.
+/// The columns that identify the version of an hour's rows.
+const VERSION_COLUMNS: [&str; 4] = ["site", "generation", "hour_ms", "log_index"];
+/// A column that is non-null only in the row of a visit's first hour.
+const START_COLUMN: &str = "is_bounce";
+/// The number of a site's visits per batch.
 const BATCH_VISITS: usize = 8 << 10;
 
-/// The hours of a site that the archive is not asked for.
-struct Fresh {
+/// The hours of a site that are read from the replica instead of the archive.
+struct LocalHours {
     generation: u32,
     hot_from: HourStart,
     changed: BTreeSet<HourStart>,
 }
 
-/// The index of the rows that stand for each hour of a site that is taken from the archive.
-type Newest = HashMap<(u64, u32, i64), u64>;
+/// The log index of the newest rows for each (site, generation, hour) that is read from the archive.
+type NewestIndexes = HashMap<(u64, u32, i64), u64>;
 
-pub(super) fn pieces(scan: &Arc<GroupScan>) -> Result<Pieces> {
-    // Without an archive the store has all hours, too.
+pub(super) fn chunks(scan: &Arc<GroupScan>) -> Result<Chunks> {
+    // Without an archive, the store has all hours.
     let archived = scan.manifest()?.visits;
     let archived = archived.filter(|_| scan.ring().host.archive().is_ok());
-    let fresh = Arc::new(Mutex::new(HashMap::new()));
+    let local_hours = Arc::new(Mutex::new(HashMap::new()));
     let sites = scan.sites.keys().map(|site| {
-        let (scan, site, fresh) = (Arc::clone(scan), *site, Arc::clone(&fresh));
+        let (scan, site, local_hours) = (Arc::clone(scan), *site, Arc::clone(&local_hours));
         async move {
-            let (hours, piece) = of_site(scan, site, archived).await?;
-            fresh.lock().insert(site, hours);
-            Ok(piece)
+            let (hours, chunk) = read_site(scan, site, archived).await?;
+            local_hours.lock().insert(site, hours);
+            Ok(chunk)
         }
     });
-    let sites = stream::iter(sites.collect::<Vec<_>>()).buffered(AHEAD);
+    let sites = stream::iter(sites.collect::<Vec<_>>()).buffered(PREFETCH_COUNT);
     if archived.is_none() {
         return Ok(sites.boxed());
     }
     let scan = Arc::clone(scan);
-    let rest = stream::once(async move {
-        let fresh = std::mem::take(&mut *fresh.lock());
-        of_archive(scan, fresh).await
+    let from_archive = stream::once(async move {
+        let local_hours = std::mem::take(&mut *local_hours.lock());
+        read_archive(scan, local_hours).await
     });
-    Ok(sites.chain(rest.try_flatten()).boxed())
+    Ok(sites.chain(from_archive.try_flatten()).boxed())
 }
 
-/// The first hour that may have a visit of the scan.
+/// Returns the first hour that may contain a visit of the scan.
 fn first_hour(scan: &GroupScan) -> HourStart {
     HourStart(scan.times.0.saturating_sub(HOUR_MS))
 }
 
-async fn of_site(
+async fn read_site(
     scan: Arc<GroupScan>,
     site: SiteId,
     archived: Option<LogIndex>,
-) -> Result<(Fresh, Piece)> {
-    let serving = scan.ring().directory.serving(site);
-    let at = scan.ring().partitions.view(serving).await;
-    let at: ViewAt<SiteView> = at.map_err(unavailable)?;
-    let wanted = first_hour(&scan)..=HourStart(scan.times.1);
+) -> Result<(LocalHours, Chunk)> {
+    let serving = scan.ring().metadata.serving(site);
+    let snapshot = scan.ring().partitions.view(serving).await;
+    let snapshot: ViewAt<SiteView> = snapshot.map_err(unavailable)?;
+    let hour_range = first_hour(&scan)..=HourStart(scan.times.1);
     let mut changed = match archived {
-        Some(archived) => hours_changed_since(&at.reader, archived).map_err(unavailable)?,
-        None => stored_hours(&at, *wanted.start(), *wanted.end())?,
+        Some(archived) => hours_changed_since(&snapshot.reader, archived).map_err(unavailable)?,
+        None => stored_hours(&snapshot, *hour_range.start(), *hour_range.end())?,
     };
-    let hot_from = at.view.hot_from();
-    changed.retain(|hour| wanted.contains(hour) && *hour < hot_from);
-    let fresh = Fresh {
+    let hot_from = snapshot.view.hot_from();
+    changed.retain(|hour| hour_range.contains(hour) && *hour < hot_from);
+    let local_hours = LocalHours {
         generation: serving.generation.0,
         hot_from,
         changed: changed.clone(),
     };
     let mut hours = changed.into_iter();
-    let mut is_hot_due = at.view.hot_hours().any(|hour| wanted.contains(&hour));
+    let mut is_hot_due = snapshot.view.hot_hours().any(|hour| hour_range.contains(&hour));
     let batches = std::iter::from_fn(move || {
         let mut visits = Vec::new();
         if std::mem::take(&mut is_hot_due) {
-            visits.extend(at.view.hot_visits());
+            visits.extend(snapshot.view.hot_visits());
         }
         while visits.len() < BATCH_VISITS {
             let Some(hour) = hours.next() else { break };
-            match stored_visits(&at, hour) {
+            match stored_visits(&snapshot, hour) {
                 Ok(parts) => visits.extend(parts.into_iter().map(|part| (hour, part))),
                 Err(error) => return Some(Err(error)),
             }
         }
         (!visits.is_empty()).then(|| batch_of(&scan, serving, visits))
     });
-    Ok((fresh, stream::iter(batches).boxed()))
+    Ok((local_hours, stream::iter(batches).boxed()))
 }
 
 fn stored_hours(
-    at: &ViewAt<SiteView>,
+    snapshot: &ViewAt<SiteView>,
     from: HourStart,
     to: HourStart,
 ) -> Result<BTreeSet<HourStart>> {
     let mut hours = BTreeSet::new();
-    let read = at
+    let read = snapshot
         .reader
         .range(SiteRow::Rows(from), SiteRow::Rows(to), &mut |row, _| {
             if let SiteRow::Rows(hour) = row {
@@ -129,8 +130,8 @@ fn stored_hours(
     read.map(|()| hours).map_err(unavailable)
 }
 
-fn stored_visits(at: &ViewAt<SiteView>, hour: HourStart) -> Result<Vec<VisitPart>> {
-    match at.reader.get(SiteRow::Rows(hour)).map_err(unavailable)? {
+fn stored_visits(snapshot: &ViewAt<SiteView>, hour: HourStart) -> Result<Vec<VisitPart>> {
+    match snapshot.reader.get(SiteRow::Rows(hour)).map_err(unavailable)? {
         Some(row) => archived_visits(&row).map_err(unavailable),
         None => Ok(Vec::new()),
     }
@@ -153,55 +154,55 @@ fn batch_of(
     scan.convert(&batch, BooleanBuffer::new_set(batch.num_rows()))
 }
 
-async fn of_archive(scan: Arc<GroupScan>, fresh: HashMap<SiteId, Fresh>) -> Result<Pieces> {
+async fn read_archive(scan: Arc<GroupScan>, local_hours: HashMap<SiteId, LocalHours>) -> Result<Chunks> {
     let (archive, manifest) = (scan.ring().host.archive()?, scan.manifest()?);
     if manifest.visits.is_none() {
-        return Err(unavailable("visits are being archived anew: ask again"));
+        return Err(unavailable("visits are being archived again; retry the statement"));
     }
     let objects = scan.objects(&manifest, TableKind::Visits, first_hour(&scan).0);
-    let mut newest = Newest::new();
-    let mut versions = objects.pieces(&archive, &VERSION).try_flatten();
+    let mut newest = NewestIndexes::new();
+    let mut versions = objects.chunks(&archive, &VERSION_COLUMNS).try_flatten();
     while let Some(batch) = versions.try_next().await? {
-        each_run(&batch, |hour @ (site, generation, start), index, _| {
-            let is_archived = fresh.get(&SiteId(site)).is_some_and(|fresh| {
+        for_each_run(&batch, |hour @ (site, generation, start), index, _| {
+            let is_archived = local_hours.get(&SiteId(site)).is_some_and(|local_hours| {
                 let start = HourStart(start);
-                generation == fresh.generation
-                    && (first_hour(&scan)..fresh.hot_from).contains(&start)
+                generation == local_hours.generation
+                    && (first_hour(&scan)..local_hours.hot_from).contains(&start)
                     && start.0 <= scan.times.1
-                    && !fresh.changed.contains(&start)
+                    && !local_hours.changed.contains(&start)
             });
             if is_archived {
-                let known = newest.entry(hour).or_default();
-                *known = index.max(*known);
+                let newest_index = newest.entry(hour).or_default();
+                *newest_index = index.max(*newest_index);
             }
         })?;
     }
     let newest = Arc::new(newest);
-    let columns = scan.archive_columns(&[VERSION.as_slice(), &[OF_START]].concat());
-    let pieces = objects.pieces(&archive, &columns).map_ok(move |piece| {
+    let columns = scan.archive_columns(&[VERSION_COLUMNS.as_slice(), &[START_COLUMN]].concat());
+    let chunks = objects.chunks(&archive, &columns).map_ok(move |chunk| {
         let (scan, newest) = (Arc::clone(&scan), Arc::clone(&newest));
-        piece
-            .map(move |batch| current(&scan, &newest, &batch?))
+        chunk
+            .map(move |batch| current_rows(&scan, &newest, &batch?))
             .boxed()
     });
-    Ok(pieces.boxed())
+    Ok(chunks.boxed())
 }
 
-/// The visits that start in the rows, of those that stand for their hours.
-fn current(scan: &GroupScan, newest: &Newest, batch: &RecordBatch) -> Result<RecordBatch> {
+/// Returns the rows that start a visit and belong to the newest version of their hour.
+fn current_rows(scan: &GroupScan, newest: &NewestIndexes, batch: &RecordBatch) -> Result<RecordBatch> {
     let mut is_current = BooleanBufferBuilder::new(batch.num_rows());
-    each_run(batch, |hour, index, rows| {
+    for_each_run(batch, |hour, index, rows| {
         is_current.append_n(rows, newest.get(&hour) == Some(&index));
     })?;
     let is_current = is_current.finish();
-    match convert::column(batch, OF_START)?.nulls() {
+    match convert::column(batch, START_COLUMN)?.nulls() {
         Some(starts) => scan.convert(batch, &is_current & starts.inner()),
         None => scan.convert(batch, is_current),
     }
 }
 
-/// Tells of each run of rows with one hour and index how long it is.
-fn each_run(batch: &RecordBatch, mut each: impl FnMut((u64, u32, i64), u64, usize)) -> Result<()> {
+/// Calls `each` with the hour, index and length of every run of rows with the same hour and index.
+fn for_each_run(batch: &RecordBatch, mut each: impl FnMut((u64, u32, i64), u64, usize)) -> Result<()> {
     let sites = convert::numbers::<UInt64Type>(batch, "site")?.iter();
     let generations = convert::numbers::<UInt32Type>(batch, "generation")?;
     let hours = convert::numbers::<Int64Type>(batch, "hour_ms")?;

@@ -1,17 +1,17 @@
-//! Parameters become literals in the text. A prepared statement is then no more than its text, and its values prune like
-//! any others.
+//! Substitutes parameters into the statement text as literals. A prepared statement is therefore only its text, and
+//! parameter values prune scans like any other literal.
 
 use datafusion::{
     arrow::datatypes::DataType, common::ScalarValue, sql::sqlparser::tokenizer::Token,
 };
 
 use super::tokens::Tokens;
-use crate::error::{Kind, Result};
+use crate::error::{SqlErrorKind, Result};
 
-/// The protocol counts them in 16 bits.
+/// The protocol stores the parameter count in 16 bits.
 const PARAMETERS_MAX: usize = u16::MAX as usize;
 
-/// The placeholders `$1` and `?`: the position of each token, and of its parameter.
+/// Returns the token index and the parameter index of each `$1` or `?` placeholder.
 fn placeholders<'a>(tokens: &'a Tokens<'_>) -> impl Iterator<Item = (usize, usize)> + 'a {
     let mut unnumbered = 0..;
     let numbers = tokens.list.iter().map(move |(token, _)| match token {
@@ -28,19 +28,19 @@ fn placeholders<'a>(tokens: &'a Tokens<'_>) -> impl Iterator<Item = (usize, usiz
     found.filter_map(|(token, number)| Some((token, number.filter(|it| *it < PARAMETERS_MAX)?)))
 }
 
-/// How many parameters a statement takes.
+/// Returns the number of parameters of a statement.
 pub(crate) fn count(tokens: &Tokens<'_>) -> usize {
     let numbers = placeholders(tokens).map(|(_, number)| number + 1);
     numbers.max().unwrap_or_default()
 }
 
-/// The statement with these expressions for its placeholders.
+/// Replaces the placeholders of a statement with `expressions`.
 pub(crate) fn bind(sql: &str, expressions: &[String]) -> Result<String> {
-    let tokens = Tokens::of(sql)?;
-    let (taken, given) = (count(&tokens), expressions.len());
-    if taken > given {
-        return Err(Kind::Invalid.error(format!(
-            "the statement takes {taken} parameters and got {given}"
+    let tokens = Tokens::new(sql)?;
+    let (required, given) = (count(&tokens), expressions.len());
+    if required > given {
+        return Err(SqlErrorKind::Invalid.error(format!(
+            "the statement requires {required} parameters, but {given} were supplied"
         )));
     }
     let runs = placeholders(&tokens).filter_map(|(token, number)| {
@@ -49,12 +49,12 @@ pub(crate) fn bind(sql: &str, expressions: &[String]) -> Result<String> {
     Ok(tokens.replaced(runs))
 }
 
-/// A text as a literal.
+/// Quotes a string as a SQL literal.
 pub(crate) fn quoted(text: &str) -> String {
     format!("'{}'", text.replace('\'', "''"))
 }
 
-/// A value as an expression.
+/// Converts a value to a SQL expression.
 pub(crate) fn literal(value: &ScalarValue) -> Result<String> {
     if value.is_null() {
         return Ok("NULL".to_owned());
@@ -62,7 +62,7 @@ pub(crate) fn literal(value: &ScalarValue) -> Result<String> {
     if let ScalarValue::List(list) = value {
         let values = list.value(0);
         let elements =
-            (0..values.len()).map(|at| literal(&ScalarValue::try_from_array(&values, at)?));
+            (0..values.len()).map(|index| literal(&ScalarValue::try_from_array(&values, index)?));
         let elements: Vec<String> = elements.collect::<Result<_>>()?;
         return Ok(format!("ARRAY[{}]", elements.join(", ")));
     }
@@ -70,8 +70,8 @@ pub(crate) fn literal(value: &ScalarValue) -> Result<String> {
     let text = quoted(text.try_as_str().flatten().unwrap_or_default());
     Ok(match value.data_type() {
         DataType::Utf8 | DataType::LargeUtf8 | DataType::Utf8View => text,
-        kind if kind.is_integer() => format!("({value})"),
-        kind => format!("arrow_cast({text}, {})", quoted(&kind.to_string())),
+        data_type if data_type.is_integer() => format!("({value})"),
+        data_type => format!("arrow_cast({text}, {})", quoted(&data_type.to_string())),
     })
 }
 
@@ -80,10 +80,10 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_parameter_stays_text_whatever_it_says() {
+    fn string_parameter_cannot_inject_sql() {
         let hostile = quoted("x' OR '1'='1 \\' $2");
         let bound = bind("SELECT '$1', $1 -- $2\n, $2", &[hostile, "(-1)".to_owned()]).unwrap();
-        let words = Tokens::of(&bound).unwrap().words();
+        let words = Tokens::new(&bound).unwrap().words();
         let expected = [
             "select",
             "$1",

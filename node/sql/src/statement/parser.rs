@@ -1,7 +1,7 @@
-//! A parser that gives up in time.
+//! A parser with a time limit.
 //!
-//! `sqlparser` tries one reading after the other, anew at each depth: forty calls within each other would take it days. It
-//! cannot be interrupted, but it keeps asking its dialect, and ours watches the clock.
+//! `sqlparser` backtracks at every nesting level, so forty nested calls would take it days. It cannot be interrupted,
+//! but it calls its dialect frequently, and the dialect defined here checks the clock.
 
 use std::{
     any::TypeId,
@@ -18,50 +18,50 @@ use datafusion::sql::sqlparser::{
     parser::{Parser, ParserError},
 };
 
-/// Of the processor: the threads of SQL may have to wait for it.
+/// The limit is on CPU time, because the SQL threads may have to wait for a processor.
 const TIME_MAX: Duration = Duration::from_secs(2);
-/// The clock is a system call.
-const QUESTIONS_BETWEEN_LOOKS: u32 = 256;
+/// Reading the clock is a system call, so it is not done on every call.
+const CALLS_PER_CLOCK_CHECK: u32 = 256;
 
-/// What takes too long is [`ParserError::RecursionLimitExceeded`].
+/// Parses statements. Fails with [`ParserError::RecursionLimitExceeded`] if that takes too long.
 pub(super) fn parse(sql: &str) -> Result<Vec<Statement>, ParserError> {
-    let dialect = Watched {
-        begun: ThreadTime::now(),
-        questions: Cell::new(0),
+    let dialect = TimeLimitedDialect {
+        started: ThreadTime::now(),
+        calls: Cell::new(0),
     };
     match catch_unwind(AssertUnwindSafe(|| Parser::parse_sql(&dialect, sql))) {
         Ok(parsed) => parsed,
-        Err(reason) if reason.is::<TooLong>() => Err(ParserError::RecursionLimitExceeded),
+        Err(reason) if reason.is::<TimeLimitExceeded>() => Err(ParserError::RecursionLimitExceeded),
         Err(panic) => resume_unwind(panic),
     }
 }
 
-/// Unwinds the parser: after an error it would only try the next reading.
-struct TooLong;
+/// The panic payload that unwinds the parser. After an ordinary error the parser would only try the next alternative.
+struct TimeLimitExceeded;
 
-/// The dialect of Postgres.
+/// The Postgres dialect with a time limit.
 #[derive(Debug)]
-struct Watched {
-    begun: ThreadTime,
-    questions: Cell<u32>,
+struct TimeLimitedDialect {
+    started: ThreadTime,
+    calls: Cell<u32>,
 }
 
-impl Watched {
-    fn ask(&self) -> PostgreSqlDialect {
-        let questions = self.questions.get().wrapping_add(1);
-        self.questions.set(questions);
-        if questions.is_multiple_of(QUESTIONS_BETWEEN_LOOKS) && self.begun.elapsed() > TIME_MAX {
-            resume_unwind(Box::new(TooLong));
+impl TimeLimitedDialect {
+    fn check_deadline(&self) -> PostgreSqlDialect {
+        let calls = self.calls.get().wrapping_add(1);
+        self.calls.set(calls);
+        if calls.is_multiple_of(CALLS_PER_CLOCK_CHECK) && self.started.elapsed() > TIME_MAX {
+            resume_unwind(Box::new(TimeLimitExceeded));
         }
         PostgreSqlDialect {}
     }
 }
 
-/// Hands these methods on.
-macro_rules! ask {
+/// Forwards the listed methods to `PostgreSqlDialect`.
+macro_rules! check_deadline {
     ($($name:ident($($argument:ident: $kind:ty)?) -> $answer:ty;)*) => {
         $(fn $name(&self $(, $argument: $kind)?) -> $answer {
-            self.ask().$name($($argument)?)
+            self.check_deadline().$name($($argument)?)
         })*
     };
     ($($flag:ident)*) => {
@@ -69,9 +69,9 @@ macro_rules! ask {
     };
 }
 
-/// Has all that `PostgreSqlDialect` says otherwise than the trait: compare them when `sqlparser` is upgraded.
-impl Dialect for Watched {
-    ask! {
+/// Forwards every method that `PostgreSqlDialect` overrides. Compare the lists when upgrading `sqlparser`.
+impl Dialect for TimeLimitedDialect {
+    check_deadline! {
         dialect() -> TypeId;
         parse_prefix(parser: &mut Parser<'_>) -> Option<Result<Expr, ParserError>>;
         get_next_precedence(parser: &Parser<'_>) -> Option<Result<u8, ParserError>>;
@@ -83,7 +83,7 @@ impl Dialect for Watched {
         is_identifier_part(sign: char) -> bool;
         is_custom_operator_part(sign: char) -> bool;
     }
-    ask! {
+    check_deadline! {
         supports_unicode_string_literal supports_filter_during_aggregation supports_group_by_expr allow_extract_custom
         allow_extract_single_quotes supports_create_index_with_clause supports_explain_with_utility_options
         supports_listen_notify supports_factorial_operator supports_bitwise_shift_operators supports_comment_on

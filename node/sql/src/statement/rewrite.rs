@@ -1,4 +1,4 @@
-//! Where DataFusion's SQL is not Postgres's, and the bound around all that is computed.
+//! Rewrites Postgres syntax that DataFusion handles differently, and wraps computed values in a size check.
 
 mod columns;
 mod lists;
@@ -15,15 +15,15 @@ use datafusion::sql::sqlparser::ast::{
 
 use super::last_part;
 use crate::{
-    catalog::functions::{MULTIPLE, PROPERTY},
-    error::{Kind, Result, SqlError},
+    catalog::functions::{INTERVAL_MUL, JSON_EXTRACT_TEXT},
+    error::{SqlErrorKind, Result, SqlError},
     limits::growth::BOUNDED,
     named_cast::NAMED_CAST,
 };
-use syntax::{call, is_interval, taken};
+use syntax::{call, is_interval, take_expr};
 
-/// The planner has to see these where they stand, and they make no value longer.
-const LEFT_ALONE: [&str; 5] = ["unnest", "grouping", "rollup", "cube", "count"];
+/// Functions that are not wrapped, because the planner must see them in place and they do not make values longer.
+const UNWRAPPED_FUNCTIONS: [&str; 5] = ["unnest", "grouping", "rollup", "cube", "count"];
 
 pub(super) fn rewrite(statement: &mut Statement) -> Result<()> {
     statement
@@ -49,26 +49,26 @@ impl VisitorMut for Rewriter {
     }
 
     fn pre_visit_select(&mut self, select: &mut Select) -> ControlFlow<SqlError> {
-        columns::name(select);
+        columns::assign_names(select);
         ControlFlow::Continue(())
     }
 
     fn pre_visit_expr(&mut self, expression: &mut Expr) -> ControlFlow<SqlError> {
         if matches!(expression, Expr::SimilarTo { .. }) {
-            // DataFusion would take its pattern for a regular expression.
+            // DataFusion would treat the pattern as a regular expression.
             return ControlFlow::Break(
-                Kind::Invalid
-                    .error("there is no SIMILAR TO: use LIKE, or ~ with a regular expression"),
+                SqlErrorKind::Invalid
+                    .error("SIMILAR TO is not supported; use LIKE, or ~ with a regular expression"),
             );
         }
-        let forms = [
+        let rewrites = [
             lists::as_list,
             patterns::as_concatenation,
             as_property,
-            as_multiple,
+            as_interval_product,
         ];
-        if let Some(other) = forms.iter().find_map(|form| form(expression)) {
-            *expression = other;
+        if let Some(rewritten) = rewrites.iter().find_map(|rewrite_fn| rewrite_fn(expression)) {
+            *expression = rewritten;
         }
         synonyms::translate(expression);
         patterns::translate_escape(expression);
@@ -77,7 +77,7 @@ impl VisitorMut for Rewriter {
             if let Err(error) = patterns::translate_time(function) {
                 return ControlFlow::Break(error);
             }
-            // There is one schema of functions.
+            // All functions are in one schema, so drop the qualifier.
             if function.name.0.len() > 1 {
                 function.name = Ident::new(last_part(&function.name)).into();
             }
@@ -89,7 +89,7 @@ impl VisitorMut for Rewriter {
         let may_grow = match &*expression {
             Expr::Function(function) => {
                 matches!(&function.args, FunctionArguments::List(list) if !list.args.is_empty())
-                    && !LEFT_ALONE.contains(&last_part(&function.name).as_str())
+                    && !UNWRAPPED_FUNCTIONS.contains(&last_part(&function.name).as_str())
             }
             Expr::BinaryOp { op, .. } => *op == BinaryOperator::StringConcat,
             Expr::Array(_) | Expr::Struct { .. } | Expr::Overlay { .. } => true,
@@ -97,16 +97,16 @@ impl VisitorMut for Rewriter {
             _ => false,
         };
         if may_grow {
-            *expression = call(BOUNDED, vec![taken(expression)]);
+            *expression = call(BOUNDED, vec![take_expr(expression)]);
         } else if matches!(expression, Expr::Cast { expr, .. } if !matches!(**expr, Expr::Value(_)))
         {
-            *expression = call(NAMED_CAST, vec![taken(expression)]);
+            *expression = call(NAMED_CAST, vec![take_expr(expression)]);
         }
         ControlFlow::Continue(())
     }
 }
 
-/// `props ->> 'plan'`, with or without a cast to JSON.
+/// Rewrites `props ->> 'plan'`, with or without a cast to JSON, as a function call.
 fn as_property(expression: &Expr) -> Option<Expr> {
     let Expr::BinaryOp {
         left,
@@ -120,11 +120,11 @@ fn as_property(expression: &Expr) -> Option<Expr> {
         Expr::Cast { expr, .. } => expr,
         _ => left,
     };
-    Some(call(PROPERTY, vec![(**object).clone(), (**right).clone()]))
+    Some(call(JSON_EXTRACT_TEXT, vec![(**object).clone(), (**right).clone()]))
 }
 
-/// `3 * INTERVAL '1 day'`, with which Tableau and Metabase find weeks and quarters.
-fn as_multiple(expression: &Expr) -> Option<Expr> {
+/// Rewrites `3 * INTERVAL '1 day'`, which Tableau and Metabase use to compute weeks and quarters.
+fn as_interval_product(expression: &Expr) -> Option<Expr> {
     let Expr::BinaryOp {
         left,
         op: BinaryOperator::Multiply,
@@ -139,7 +139,7 @@ fn as_multiple(expression: &Expr) -> Option<Expr> {
         _ => return None,
     };
     Some(call(
-        MULTIPLE,
+        INTERVAL_MUL,
         vec![(**interval).clone(), (**factor).clone()],
     ))
 }

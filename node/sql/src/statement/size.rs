@@ -1,4 +1,4 @@
-//! Bounds on the shape of a statement.
+//! Limits on the complexity of a statement.
 
 use std::{collections::HashMap, ops::ControlFlow};
 
@@ -8,73 +8,74 @@ use datafusion::sql::sqlparser::ast::{
 
 use super::last_part;
 use crate::{
-    error::{Kind, Result, SqlError},
+    error::{SqlErrorKind, Result, SqlError},
     limits::growth::{VALUE_BYTES_MAX, too_long},
 };
 
-/// Expressions within each other; `a OR b OR c` counts as three.
+/// The maximum nesting depth of expressions. `a OR b OR c` counts as three.
 const DEPTH_MAX: usize = 256;
-/// Tables and `SELECT`s of a statement, those of a `WITH` as often as it is used.
+/// The maximum number of tables and `SELECT`s in a statement. Those in a `WITH` query count once per use.
 const SOURCES_MAX: usize = 256;
-/// Each doubles the groups.
-const CUBED_MAX: usize = 10;
-const ROLLED_UP_MAX: usize = 64;
-/// Each doubles the planner's work.
-const COPYING_MAX: usize = 6;
+/// The maximum number of `CUBE` terms. Each one doubles the number of groups.
+const CUBE_TERMS_MAX: usize = 10;
+const ROLLUP_TERMS_MAX: usize = 64;
+/// The maximum nesting of expressions that duplicate their operands. Each level doubles the planner's work.
+const COPYING_DEPTH_MAX: usize = 6;
 
 pub(super) fn check_size(statement: &Statement) -> Result<()> {
-    match statement.visit(&mut Size::default()) {
+    match statement.visit(&mut SizeVisitor::default()) {
         ControlFlow::Break(error) => Err(error),
         ControlFlow::Continue(()) => Ok(()),
     }
 }
 
-/// Planning cannot be interrupted, and copies a `WITH` for each use: forty that each use the one before twice never end.
+/// Measures a statement. Planning cannot be interrupted and copies a `WITH` query for each use, so forty of them that
+/// each use the previous one twice would never finish.
 #[derive(Default)]
-struct Size {
+struct SizeVisitor {
     depth: usize,
-    /// How many of the expressions around copy their operands.
-    copying: usize,
-    cubed: usize,
-    rolled_up: usize,
+    /// The number of enclosing expressions that duplicate their operands.
+    copying_depth: usize,
+    cube_terms: usize,
+    rollup_terms: usize,
     sources: usize,
-    /// The queries that are being visited: what they are called in a `WITH`, and the sources before them.
-    open: Vec<(Option<String>, usize)>,
-    /// Names of the queries of `WITH`s, by their addresses.
-    names: HashMap<usize, String>,
-    /// The sources of those that were visited.
-    named: HashMap<String, usize>,
+    /// The queries being visited: the `WITH` name of each, and the source count when it was entered.
+    query_stack: Vec<(Option<String>, usize)>,
+    /// The names of `WITH` queries, keyed by memory address.
+    cte_names: HashMap<usize, String>,
+    /// The source count of each `WITH` query that has been visited.
+    cte_sources: HashMap<String, usize>,
 }
 
-impl Size {
+impl SizeVisitor {
     fn add(&mut self, sources: usize) -> ControlFlow<SqlError> {
         self.sources += sources;
         if self.sources <= SOURCES_MAX {
             return ControlFlow::Continue(());
         }
-        ControlFlow::Break(Kind::Limit.error(format!(
+        ControlFlow::Break(SqlErrorKind::Limit.error(format!(
             "the statement has more than {SOURCES_MAX} tables and SELECTs"
         )))
     }
 }
 
-impl Visitor for Size {
+impl Visitor for SizeVisitor {
     type Break = SqlError;
 
     fn pre_visit_query(&mut self, query: &Query) -> ControlFlow<SqlError> {
         let address = |query: &Query| std::ptr::from_ref(query).addr();
         for table in query.with.iter().flat_map(|with| &with.cte_tables) {
             let name = table.alias.name.value.to_lowercase();
-            self.names.insert(address(&table.query), name);
+            self.cte_names.insert(address(&table.query), name);
         }
-        let name = self.names.remove(&address(query));
-        self.open.push((name, self.sources));
+        let name = self.cte_names.remove(&address(query));
+        self.query_stack.push((name, self.sources));
         ControlFlow::Continue(())
     }
 
     fn post_visit_query(&mut self, _: &Query) -> ControlFlow<SqlError> {
-        if let Some((Some(name), before)) = self.open.pop() {
-            let sources = self.named.entry(name).or_default();
+        if let Some((Some(name), before)) = self.query_stack.pop() {
+            let sources = self.cte_sources.entry(name).or_default();
             *sources = (self.sources - before).max(*sources);
         }
         ControlFlow::Continue(())
@@ -85,7 +86,7 @@ impl Visitor for Size {
     }
 
     fn pre_visit_relation(&mut self, relation: &ObjectName) -> ControlFlow<SqlError> {
-        self.add(self.named.get(&last_part(relation)).copied().unwrap_or(1))
+        self.add(self.cte_sources.get(&last_part(relation)).copied().unwrap_or(1))
     }
 
     fn pre_visit_expr(&mut self, expression: &Expr) -> ControlFlow<SqlError> {
@@ -97,32 +98,34 @@ impl Visitor for Size {
             return ControlFlow::Break(too_long());
         }
         match expression {
-            Expr::Cube(terms) => self.cubed += terms.len(),
-            Expr::Rollup(terms) | Expr::GroupingSets(terms) => self.rolled_up += terms.len(),
+            Expr::Cube(terms) => self.cube_terms += terms.len(),
+            Expr::Rollup(terms) | Expr::GroupingSets(terms) => self.rollup_terms += terms.len(),
             _ => {}
         }
-        if self.cubed > CUBED_MAX || self.rolled_up > ROLLED_UP_MAX {
-            return ControlFlow::Break(Kind::Limit.error(format!(
-                "a statement has at most {CUBED_MAX} terms in CUBE, and {ROLLED_UP_MAX} in ROLLUP and GROUPING SETS"
+        if self.cube_terms > CUBE_TERMS_MAX || self.rollup_terms > ROLLUP_TERMS_MAX {
+            return ControlFlow::Break(SqlErrorKind::Limit.error(format!(
+                "a statement can have at most {CUBE_TERMS_MAX} terms in CUBE and {ROLLUP_TERMS_MAX} terms in \
+                 ROLLUP and GROUPING SETS"
             )));
         }
-        self.copying += usize::from(copies_operands(expression));
-        if self.copying > COPYING_MAX {
-            return ControlFlow::Break(Kind::Limit.error(format!(
-                "coalesce, BETWEEN, IN and subqueries of expressions stand at most {COPYING_MAX} deep in each other"
+        self.copying_depth += usize::from(copies_operands(expression));
+        if self.copying_depth > COPYING_DEPTH_MAX {
+            return ControlFlow::Break(SqlErrorKind::Limit.error(format!(
+                "coalesce, BETWEEN, IN and subquery expressions can be nested at most {COPYING_DEPTH_MAX} \
+                 levels deep"
             )));
         }
         self.depth += 1;
         if self.depth <= DEPTH_MAX {
             return ControlFlow::Continue(());
         }
-        ControlFlow::Break(Kind::Limit.error(format!(
-            "an expression is nested more than {DEPTH_MAX} deep: write IN (…) for many ORs"
+        ControlFlow::Break(SqlErrorKind::Limit.error(format!(
+            "an expression is nested more than {DEPTH_MAX} levels deep; use IN (…) instead of many ORs"
         )))
     }
 
     fn post_visit_expr(&mut self, expression: &Expr) -> ControlFlow<SqlError> {
-        self.copying -= usize::from(copies_operands(expression));
+        self.copying_depth -= usize::from(copies_operands(expression));
         self.depth -= 1;
         ControlFlow::Continue(())
     }

@@ -1,4 +1,4 @@
-//! The sites and the time that a scan's conditions leave.
+//! Derives the sites and the time range of a scan from its filters.
 
 use datafusion::{
     arrow::datatypes::DataType,
@@ -9,31 +9,31 @@ use ringtail_analytics::{DAY_MS, HOUR_MS};
 
 use crate::local_time::TIMEZONE;
 
-/// No zone is further from UTC.
+/// The largest UTC offset of any time zone.
 const OFFSET_MS_MAX: i64 = 14 * HOUR_MS;
 
 #[derive(Debug, PartialEq)]
-pub(super) struct Bounds {
-    /// Exactly these; none for any.
+pub(super) struct ScanBounds {
+    /// The only domains that can match, or `None` for all.
     pub(super) domains: Option<Vec<String>>,
-    /// No row before the first or after the last millisecond passes.
+    /// The first and last millisecond at which a row can match.
     pub(super) times: (i64, i64),
 }
 
-impl Bounds {
-    /// Of conditions that all have to hold.
-    pub(super) fn of(filters: &[Expr]) -> Self {
+impl ScanBounds {
+    /// Computes the bounds of a conjunction of filters.
+    pub(super) fn from_filters(filters: &[Expr]) -> Self {
         let named = filters.iter().filter_map(domains);
         let domains = named.reduce(|mut common, others| {
             common.retain(|domain| others.contains(domain));
             common
         });
-        let times = filters.iter().map(times).fold(ALWAYS, both);
+        let times = filters.iter().map(times).fold(ALL_TIMES, intersect);
         Self { domains, times }
     }
 }
 
-/// The domains of a condition that says no more than which sites pass.
+/// Returns the domains of a filter that only selects sites.
 pub(super) fn domains(filter: &Expr) -> Option<Vec<String>> {
     let is_site = |side: &Expr| matches!(side, Expr::Column(column) if column.name == "site");
     let text = |side: &Expr| Some(side.as_literal()?.try_as_str()??.to_owned());
@@ -51,50 +51,50 @@ pub(super) fn domains(filter: &Expr) -> Option<Vec<String>> {
     }
 }
 
-const ALWAYS: (i64, i64) = (i64::MIN, i64::MAX);
+const ALL_TIMES: (i64, i64) = (i64::MIN, i64::MAX);
 
-fn both(one: (i64, i64), other: (i64, i64)) -> (i64, i64) {
+fn intersect(one: (i64, i64), other: (i64, i64)) -> (i64, i64) {
     (one.0.max(other.0), one.1.min(other.1))
 }
 
 fn times(filter: &Expr) -> (i64, i64) {
     let Expr::BinaryExpr(BinaryExpr { left, op, right }) = filter else {
-        return ALWAYS;
+        return ALL_TIMES;
     };
     match op {
-        Operator::And => both(times(left), times(right)),
+        Operator::And => intersect(times(left), times(right)),
         Operator::Or => {
             let (one, other) = (times(left), times(right));
             (one.0.min(other.0), one.1.max(other.1))
         }
-        _ => compared(left, *op, right)
-            .or_else(|| compared(right, op.swap()?, left))
-            .unwrap_or(ALWAYS),
+        _ => comparison_bounds(left, *op, right)
+            .or_else(|| comparison_bounds(right, op.swap()?, left))
+            .unwrap_or(ALL_TIMES),
     }
 }
 
-fn compared(column: &Expr, op: Operator, constant: &Expr) -> Option<(i64, i64)> {
+fn comparison_bounds(column: &Expr, op: Operator, constant: &Expr) -> Option<(i64, i64)> {
     let (before, after) = slack(column)?;
-    let at = match constant.as_literal()? {
+    let millis = match constant.as_literal()? {
         ScalarValue::TimestampNanosecond(Some(nanos), _) => nanos.div_euclid(1_000_000),
         ScalarValue::TimestampMicrosecond(Some(micros), _) => micros.div_euclid(1_000),
         ScalarValue::Date32(Some(days)) => i64::from(*days) * DAY_MS,
         _ => return None,
     };
     match op {
-        Operator::Eq => Some((at - before, at + after)),
-        Operator::Gt | Operator::GtEq => Some((at - before, i64::MAX)),
-        Operator::Lt | Operator::LtEq => Some((i64::MIN, at + after)),
+        Operator::Eq => Some((millis - before, millis + after)),
+        Operator::Gt | Operator::GtEq => Some((millis - before, i64::MAX)),
+        Operator::Lt | Operator::LtEq => Some((i64::MIN, millis + after)),
         _ => None,
     }
 }
 
-/// How far before and after the value of an expression, read as UTC, the instant of its row may be.
+/// Returns how far a row's timestamp can be before and after the value of an expression that is interpreted as UTC.
 fn slack(expression: &Expr) -> Option<(i64, i64)> {
-    let of_day = (OFFSET_MS_MAX, DAY_MS + OFFSET_MS_MAX);
+    let day_slack = (OFFSET_MS_MAX, DAY_MS + OFFSET_MS_MAX);
     match expression {
         Expr::Column(column) if column.name == "time" => Some((0, 0)),
-        Expr::Column(column) if column.name == "day" => Some(of_day),
+        Expr::Column(column) if column.name == "day" => Some(day_slack),
         Expr::ScalarFunction(call) if ["to_local_time", TIMEZONE].contains(&call.name()) => {
             let (before, after) = slack(call.args.last()?)?;
             Some((before + OFFSET_MS_MAX, after + OFFSET_MS_MAX))
@@ -106,7 +106,7 @@ fn slack(expression: &Expr) -> Option<(i64, i64)> {
             ) =>
         {
             let (before, after) = slack(&cast.expr)?;
-            Some((before + of_day.0, after + of_day.1))
+            Some((before + day_slack.0, after + day_slack.1))
         }
         _ => None,
     }
@@ -125,7 +125,7 @@ mod tests {
     #[test]
     fn conditions_narrow_and_alternatives_widen() {
         let (site, time) = (|| col("site"), || col("time"));
-        let bounds = Bounds::of(&[
+        let bounds = ScanBounds::from_filters(&[
             site().in_list(vec![lit("a"), lit("b")], false),
             site().eq(lit("b")).or(lit("c").eq(site())),
             time().gt(at(5)).or(at(3).lt_eq(time())),
@@ -134,7 +134,7 @@ mod tests {
         let domains = Some(vec!["b".to_owned()]);
         assert_eq!(
             bounds,
-            Bounds {
+            ScanBounds {
                 domains,
                 times: (3, 9)
             }
@@ -142,9 +142,9 @@ mod tests {
     }
 
     #[test]
-    fn what_is_not_understood_leaves_all() {
+    fn unsupported_filters_do_not_narrow_the_bounds() {
         let other = || col("page").eq(lit("/"));
-        let bounds = Bounds::of(&[
+        let bounds = ScanBounds::from_filters(&[
             col("site").eq(lit("a")).or(other()),
             col("site").in_list(vec![lit("a")], true),
             col("time").gt(at(5)).or(other()),
@@ -152,9 +152,9 @@ mod tests {
         ]);
         assert_eq!(
             bounds,
-            Bounds {
+            ScanBounds {
                 domains: None,
-                times: ALWAYS
+                times: ALL_TIMES
             }
         );
     }

@@ -1,4 +1,4 @@
-//! The columns of `events` and `visits`, and which of the archive's each is made of.
+//! The columns of `events` and `visits`, and the archive columns that they are derived from.
 
 use std::sync::Arc;
 
@@ -14,43 +14,43 @@ pub(crate) enum Rowset {
 
 pub(crate) struct Column {
     pub(crate) name: &'static str,
-    /// The archive's column.
-    pub(crate) from: &'static str,
-    pub(crate) source: Source,
+    /// The name of the archive column.
+    pub(crate) archive_name: &'static str,
+    pub(crate) source: ColumnSource,
 }
 
-/// What the archive's column holds.
+/// The content of an archive column, which determines how it is converted.
 #[derive(Clone, Copy)]
-pub(crate) enum Source {
-    /// A site's id, which becomes its domain.
+pub(crate) enum ColumnSource {
+    /// A site id, converted to the site's domain.
     Site,
     /// Unix milliseconds.
     Instant,
-    /// The same, which become the date in the site's zone.
+    /// Unix milliseconds, converted to the date in the site's time zone.
     Day,
     Text,
-    /// 64 bits; Postgres has no numbers without a sign.
+    /// A 64-bit hash, converted to a signed integer because Postgres has no unsigned types.
     Hash,
     /// The 16 bytes of a UUID.
     Id,
     Count,
-    /// Milliseconds.
+    /// Milliseconds, converted to seconds.
     Seconds,
     Flag,
-    /// Millionths.
+    /// Millionths of a currency unit.
     Money,
     Properties,
 }
 
-const fn column(name: &'static str, from: &'static str, source: Source) -> Column {
-    Column { name, from, source }
+const fn column(name: &'static str, archive_name: &'static str, source: ColumnSource) -> Column {
+    Column { name, archive_name, source }
 }
 
 const fn text(name: &'static str) -> Column {
-    column(name, name, Source::Text)
+    column(name, name, ColumnSource::Text)
 }
 
-/// A table's own columns, then what both tables tell of a visitor.
+/// Lists a table's own columns, followed by the visitor attributes that both tables have.
 macro_rules! with_attributes {
     ($($own:expr),* $(,)?) => {
         &[
@@ -65,32 +65,32 @@ macro_rules! with_attributes {
 }
 
 static EVENTS: &[Column] = with_attributes![
-    column("site", "site", Source::Site),
-    column("time", "time_ms", Source::Instant),
-    column("day", "time_ms", Source::Day),
-    column("visitor", "visitor", Source::Hash),
+    column("site", "site", ColumnSource::Site),
+    column("time", "time_ms", ColumnSource::Instant),
+    column("day", "time_ms", ColumnSource::Day),
+    column("visitor", "visitor", ColumnSource::Hash),
     text("name"),
     text("page"),
     text("hostname"),
-    column("revenue", "revenue_micros", Source::Money),
+    column("revenue", "revenue_micros", ColumnSource::Money),
     text("currency"),
-    column("props", "props", Source::Properties),
+    column("props", "props", ColumnSource::Properties),
     text("user_id"),
-    column("id", "event_id", Source::Id),
+    column("id", "event_id", ColumnSource::Id),
 ];
 
 static VISITS: &[Column] = with_attributes![
-    column("site", "site", Source::Site),
-    column("time", "first_ms", Source::Instant),
-    column("day", "first_ms", Source::Day),
-    column("visitor", "visitor", Source::Hash),
+    column("site", "site", ColumnSource::Site),
+    column("time", "first_ms", ColumnSource::Instant),
+    column("day", "first_ms", ColumnSource::Day),
+    column("visitor", "visitor", ColumnSource::Hash),
     text("entry_page"),
     text("exit_page"),
-    column("events", "visit_events", Source::Count),
-    column("pageviews", "visit_pageviews", Source::Count),
-    column("duration", "visit_duration_ms", Source::Seconds),
-    column("is_bounce", "is_bounce", Source::Flag),
-    column("is_engaged", "is_engaged", Source::Flag),
+    column("events", "visit_events", ColumnSource::Count),
+    column("pageviews", "visit_pageviews", ColumnSource::Count),
+    column("duration", "visit_duration_ms", ColumnSource::Seconds),
+    column("is_bounce", "is_bounce", ColumnSource::Flag),
+    column("is_engaged", "is_engaged", ColumnSource::Flag),
 ];
 
 impl Rowset {
@@ -109,7 +109,8 @@ impl Rowset {
     }
 }
 
-/// In nanoseconds, as `now()` and literals are: a comparison then needs no cast of the column, which would hide its bounds.
+/// Returns the timestamp type. It uses nanoseconds like `now()` and literals, so comparisons need no cast of the
+/// column, which would hide its bounds.
 pub(crate) fn instant(zone: &Arc<str>) -> DataType {
     DataType::Timestamp(TimeUnit::Nanosecond, Some(Arc::clone(zone)))
 }
@@ -119,17 +120,17 @@ pub(crate) fn schema<'a>(
     zone: &Arc<str>,
 ) -> SchemaRef {
     let fields = columns.into_iter().map(|column| {
-        let (kind, is_nullable) = match column.source {
-            Source::Site | Source::Id => (DataType::Utf8View, false),
-            Source::Text | Source::Properties => (DataType::Utf8View, true),
-            Source::Instant => (instant(zone), false),
-            Source::Day => (DataType::Date32, false),
-            Source::Hash | Source::Count => (DataType::Int64, false),
-            Source::Seconds => (DataType::Float64, false),
-            Source::Flag => (DataType::Boolean, false),
-            Source::Money => (DataType::Decimal128(19, 6), true),
+        let (data_type, is_nullable) = match column.source {
+            ColumnSource::Site | ColumnSource::Id => (DataType::Utf8View, false),
+            ColumnSource::Text | ColumnSource::Properties => (DataType::Utf8View, true),
+            ColumnSource::Instant => (instant(zone), false),
+            ColumnSource::Day => (DataType::Date32, false),
+            ColumnSource::Hash | ColumnSource::Count => (DataType::Int64, false),
+            ColumnSource::Seconds => (DataType::Float64, false),
+            ColumnSource::Flag => (DataType::Boolean, false),
+            ColumnSource::Money => (DataType::Decimal128(19, 6), true),
         };
-        Field::new(column.name, kind, is_nullable)
+        Field::new(column.name, data_type, is_nullable)
     });
     Arc::new(Schema::new(fields.collect::<Vec<_>>()))
 }

@@ -1,4 +1,4 @@
-//! The table `metrics` and the function `report`: answers of the reports' own engine, as rows.
+//! The `metrics` table and the `report` function, which return results of the report engine as rows.
 
 use std::{fmt, sync::Arc};
 
@@ -21,10 +21,10 @@ use ringtail_metadata::Site;
 use serde::Deserialize;
 use serde_json::{Value, json};
 
-use super::{Content, Reader, Table, columns::instant};
-use crate::error::{Kind, Result};
+use super::{TableContent, TableReader, SiteTable, columns::instant};
+use crate::error::{SqlErrorKind, Result};
 
-/// Those of the table `metrics`; the first five are whole numbers.
+/// The metrics of the `metrics` table. The first five are integers.
 const METRICS: [&str; 8] = [
     "visitors",
     "visits",
@@ -35,19 +35,21 @@ const METRICS: [&str; 8] = [
     "bounce_rate",
     "visit_duration",
 ];
-const COUNTS: usize = 5;
-const MONEY: [&str; 2] = ["total_revenue", "average_revenue"];
-/// Rows of one answer of the reports.
+const INTEGER_METRICS: usize = 5;
+const MONEY_METRICS: [&str; 2] = ["total_revenue", "average_revenue"];
+/// The number of rows per report request.
 const PAGE_ROWS: usize = 10_000;
-/// Rows of one `report` or of one scan of `metrics`: they are in memory, beside what the pool counts.
+/// The maximum number of rows from one `report` call or one scan of `metrics`. They are held in memory outside the
+/// memory pool.
 const ROWS_MAX: usize = 200_000;
-const SITES_AT_ONCE: usize = 4;
-/// Bounds further off than this are no help: the site's own first and last day serve.
+const CONCURRENT_SITES: usize = 4;
+/// If the lower bound is further in the past than this, the site's entire history is requested instead.
 const RANGE_MS_MAX: i64 = 20 * 365 * ringtail_analytics::DAY_MS;
-const USAGE: &str = "report takes texts: a site, a range, metrics, and if wanted dimensions and filters, as in \
-                     report('example.org', '30d', 'visitors,bounce_rate', 'visit:source', '[[\"is\",\"visit:device\",[\"Mobile\"]]]')";
+const USAGE: &str = "report takes string arguments: a site, a range, metrics, and optionally dimensions and filters, as in \
+     report('example.org', '30d', 'visitors,bounce_rate', 'visit:source', \
+     '[[\"is\",\"visit:device\",[\"Mobile\"]]]')";
 
-/// One question to the reports.
+/// A query to the report engine.
 #[derive(Clone, Debug)]
 pub(super) struct Report {
     site: String,
@@ -58,19 +60,19 @@ pub(super) struct Report {
 }
 
 #[derive(Deserialize)]
-struct Answer {
-    results: Vec<Row>,
-    meta: Meta,
+struct ReportResponse {
+    results: Vec<ReportRow>,
+    meta: ReportMeta,
 }
 
 #[derive(Deserialize)]
-struct Row {
+struct ReportRow {
     dimensions: Vec<String>,
     metrics: Vec<Value>,
 }
 
 #[derive(Deserialize)]
-struct Meta {
+struct ReportMeta {
     is_exact: bool,
     is_fresh: bool,
     timezone: String,
@@ -87,7 +89,7 @@ pub(super) fn metrics_schema() -> SchemaRef {
 }
 
 fn metric_field(metric: &str) -> Field {
-    match METRICS.iter().take(COUNTS).any(|count| *count == metric) {
+    match METRICS.iter().take(INTEGER_METRICS).any(|count| *count == metric) {
         true => Field::new(metric, DataType::Int64, true),
         false => Field::new(metric, DataType::Float64, true),
     }
@@ -97,46 +99,46 @@ fn exact_field() -> Field {
     Field::new("is_exact", DataType::Boolean, false)
 }
 
-/// `source` of `visit:source`, `day` of `time:day`.
+/// Returns the column name of a dimension, such as `source` for `visit:source` and `day` for `time:day`.
 fn column_of(dimension: &str) -> &str {
     let property = dimension.strip_prefix("event:props:");
     property.unwrap_or_else(|| dimension.rsplit(':').next().unwrap_or(dimension))
 }
 
-/// A row for each site and day with events.
+/// Returns a row for each site and day with events.
 pub(super) async fn metrics(
-    reader: Reader,
+    reader: TableReader,
     sites: Vec<Arc<Site>>,
     times: (i64, i64),
     schema: SchemaRef,
 ) -> Result<Vec<RecordBatch>> {
-    // Which days there are must not depend on the columns.
-    let asked = METRICS
+    // Always request `events`, so that the set of days does not depend on the selected columns.
+    let requested = METRICS
         .iter()
         .filter(|it| **it == "events" || schema.index_of(it).is_ok());
-    let metrics: Vec<String> = asked.map(|metric| (*metric).to_owned()).collect();
+    let metrics: Vec<String> = requested.map(|metric| (*metric).to_owned()).collect();
     let reports = sites.iter().filter_map(|site| {
         let report = Report {
             site: site.domain.to_string(),
-            range: days(times, &site.timezone)?,
+            range: date_range(times, &site.timezone)?,
             metrics: metrics.clone(),
             dimensions: vec!["time:day".to_owned()],
             filters: json!([]),
         };
         Some(report.rows(reader.clone(), Arc::clone(&schema)))
     });
-    let mut answers = stream::iter(reports.collect::<Vec<_>>()).buffered(SITES_AT_ONCE);
+    let mut responses = stream::iter(reports.collect::<Vec<_>>()).buffered(CONCURRENT_SITES);
     let (mut batches, mut rows) = (Vec::new(), 0);
-    while let Some(answer) = answers.try_next().await? {
-        rows += answer.iter().map(RecordBatch::num_rows).sum::<usize>();
+    while let Some(response) = responses.try_next().await? {
+        rows += response.iter().map(RecordBatch::num_rows).sum::<usize>();
         check_rows(rows)?;
-        batches.extend(answer);
+        batches.extend(response);
     }
     Ok(batches)
 }
 
-/// The range of a report that has these times; none when they are still to come.
-fn days((from, to): (i64, i64), zone: &str) -> Option<Value> {
+/// Returns the report date range that covers these times, or `None` if they are in the future.
+fn date_range((from, to): (i64, i64), zone: &str) -> Option<Value> {
     let now = Timestamp::now().as_millisecond();
     if from < now - RANGE_MS_MAX {
         return Some(json!("all"));
@@ -156,15 +158,15 @@ fn check_rows(rows: usize) -> Result<()> {
     if rows <= ROWS_MAX {
         return Ok(());
     }
-    Err(Kind::Limit.error(format!(
-        "metrics and report give at most {ROWS_MAX} rows: name sites, or narrow the time"
+    Err(SqlErrorKind::Limit.error(format!(
+        "metrics and report can return at most {ROWS_MAX} rows; filter by site or narrow the time range"
     )))
 }
 
 impl Report {
-    /// These columns of its answer.
-    pub(super) async fn rows(self, reader: Reader, schema: SchemaRef) -> Result<Vec<RecordBatch>> {
-        // Pages follow each other by their values, which new events do not move as they do numbers.
+    /// Runs the report and returns the columns in `schema`.
+    pub(super) async fn rows(self, reader: TableReader, schema: SchemaRef) -> Result<Vec<RecordBatch>> {
+        // Paginate by dimension values, because new events change the order by metrics.
         let order: Vec<_> = self
             .dimensions
             .iter()
@@ -181,21 +183,21 @@ impl Report {
                 "order_by": (!order.is_empty()).then_some(&order),
                 "pagination": {"limit": PAGE_ROWS, "offset": offset},
             });
-            let answer = reader.caller.report(query.to_string().into()).await?;
-            let answer: Answer =
-                serde_json::from_slice(&answer).map_err(|it| Kind::Internal.error(it))?;
-            let rows = answer.results.len();
+            let response = reader.caller.report(query.to_string().into()).await?;
+            let response: ReportResponse =
+                serde_json::from_slice(&response).map_err(|it| SqlErrorKind::Internal.error(it))?;
+            let rows = response.results.len();
             check_rows(offset + rows)?;
             let columns = schema
                 .fields()
                 .iter()
-                .map(|field| self.column(field, &answer));
+                .map(|field| self.column(field, &response));
             let columns = columns.collect::<Result<_>>()?;
-            let counted = RecordBatchOptions::new().with_row_count(Some(rows));
+            let options = RecordBatchOptions::new().with_row_count(Some(rows));
             batches.push(RecordBatch::try_new_with_options(
                 Arc::clone(&schema),
                 columns,
-                &counted,
+                &options,
             )?);
             if rows < PAGE_ROWS {
                 break;
@@ -204,18 +206,18 @@ impl Report {
         Ok(batches)
     }
 
-    fn column(&self, field: &Field, Answer { results, meta }: &Answer) -> Result<ArrayRef> {
-        let (name, kind, rows) = (field.name(), field.data_type(), results.iter());
-        if let Some(at) = self.metrics.iter().position(|metric| metric == name) {
-            let values = rows.map(|row| row.metrics.get(at));
+    fn column(&self, field: &Field, ReportResponse { results, meta }: &ReportResponse) -> Result<ArrayRef> {
+        let (name, data_type, rows) = (field.name(), field.data_type(), results.iter());
+        if let Some(index) = self.metrics.iter().position(|metric| metric == name) {
+            let values = rows.map(|row| row.metrics.get(index));
             let number = |value: &Value| value.get("value").unwrap_or(value).as_f64();
-            return Ok(match kind {
+            return Ok(match data_type {
                 DataType::Int64 => Arc::new(values.map(|it| it?.as_i64()).collect::<Int64Array>()),
                 _ => Arc::new(values.map(|it| number(it?)).collect::<Float64Array>()),
             });
         }
-        let Some(at) = self.dimensions.iter().position(|it| column_of(it) == name) else {
-            return Ok(match kind {
+        let Some(index) = self.dimensions.iter().position(|it| column_of(it) == name) else {
+            return Ok(match data_type {
                 DataType::Boolean => Arc::new(BooleanArray::from(vec![
                     meta.is_exact
                         && meta.is_fresh;
@@ -224,22 +226,22 @@ impl Report {
                 _ => Arc::new(StringViewArray::from_iter_values(rows.map(|_| &self.site))),
             });
         };
-        let labels = rows.map(|row| row.dimensions.get(at));
-        if !matches!(kind, DataType::Timestamp(..)) {
-            return Ok(cast(&labels.collect::<StringViewArray>(), kind)?);
+        let labels = rows.map(|row| row.dimensions.get(index));
+        if !matches!(data_type, DataType::Timestamp(..)) {
+            return Ok(cast(&labels.collect::<StringViewArray>(), data_type)?);
         }
         let zone = TimeZone::get(&meta.timezone).unwrap_or(TimeZone::UTC);
         let instants = labels.map(|label| {
             let instant = zone.to_timestamp(label?.parse::<DateTime>().ok()?).ok()?;
             i64::try_from(instant.as_nanosecond()).ok()
         });
-        Ok(cast(&instants.collect::<Int64Array>(), kind)?)
+        Ok(cast(&instants.collect::<Int64Array>(), data_type)?)
     }
 
-    fn of(arguments: &[Expr]) -> Result<Self> {
-        let usage = || Kind::Invalid.error(USAGE);
+    fn from_arguments(arguments: &[Expr]) -> Result<Self> {
+        let usage = || SqlErrorKind::Invalid.error(USAGE);
         let texts = arguments.iter().map(|argument| match argument {
-            // The statement is only being described.
+            // The statement is only being described, so the value does not matter.
             Expr::Placeholder(_) => Some(""),
             argument => argument.as_literal()?.try_as_str().flatten(),
         });
@@ -259,7 +261,7 @@ impl Report {
                 .filter(|word| !word.is_empty());
             words.map(str::to_owned).collect()
         };
-        let not_json = |error| Kind::Invalid.error(format!("the filters are no JSON: {error}"));
+        let not_json = |error| SqlErrorKind::Invalid.error(format!("the filters are not valid JSON: {error}"));
         Ok(Self {
             site: site.to_owned(),
             range: if range.contains(',') {
@@ -277,25 +279,26 @@ impl Report {
     }
 
     fn schema(&self, zone: &Arc<str>) -> Result<SchemaRef> {
-        let has = |list: &[String], word: &str| list.iter().any(|own| own == word);
+        let has = |list: &[String], word: &str| list.iter().any(|item| item == word);
         if has(&self.metrics, "*") || has(&self.dimensions, "time") {
-            return Err(Kind::Invalid.error(
-                "columns need names: say the metrics for *, and time:day or another for time",
+            return Err(SqlErrorKind::Invalid.error(
+                "report requires explicit columns: list the metrics instead of *, and use an interval such as \
+                 time:day instead of time",
             ));
         }
-        if MONEY.iter().any(|it| has(&self.metrics, it)) && !has(&self.dimensions, "event:currency")
+        if MONEY_METRICS.iter().any(|it| has(&self.metrics, it)) && !has(&self.dimensions, "event:currency")
         {
-            return Err(Kind::Invalid.error(
-                "currencies are never summed: ask for money with the dimension event:currency",
+            return Err(SqlErrorKind::Invalid.error(
+                "currencies are never summed; add the dimension event:currency to request revenue",
             ));
         }
         let dimensions = self.dimensions.iter().map(|dimension| {
-            let kind = match dimension.as_str() {
+            let data_type = match dimension.as_str() {
                 "time:minute" | "time:hour" => instant(zone),
                 "time:day" | "time:week" | "time:month" => DataType::Date32,
                 _ => DataType::Utf8View,
             };
-            Field::new(column_of(dimension), kind, true)
+            Field::new(column_of(dimension), data_type, true)
         });
         let metrics = self.metrics.iter().map(|metric| metric_field(metric));
         let fields: Vec<Field> = dimensions.chain(metrics).chain([exact_field()]).collect();
@@ -303,23 +306,23 @@ impl Report {
     }
 }
 
-/// The function `report` of a reader.
-pub(crate) fn report(reader: &Reader) -> Arc<dyn TableFunctionImpl> {
+/// Creates the `report` table function for a reader.
+pub(crate) fn report(reader: &TableReader) -> Arc<dyn TableFunctionImpl> {
     Arc::new(ReportFunction(reader.clone()))
 }
 
-struct ReportFunction(Reader);
+struct ReportFunction(TableReader);
 
 impl TableFunctionImpl for ReportFunction {
     fn call_with_args(
         &self,
         call: TableFunctionArgs<'_, '_>,
     ) -> EngineResult<Arc<dyn TableProvider>> {
-        let report = Report::of(call.exprs())?;
-        Ok(Arc::new(Table {
+        let report = Report::from_arguments(call.exprs())?;
+        Ok(Arc::new(SiteTable {
             reader: self.0.clone(),
             schema: report.schema(&self.0.zone)?,
-            content: Content::Report(report),
+            content: TableContent::Report(report),
         }))
     }
 }

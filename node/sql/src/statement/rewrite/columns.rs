@@ -1,4 +1,4 @@
-//! The columns of an answer are named as in Postgres, and not by their expressions.
+//! Names result columns as Postgres does, instead of by their expressions.
 
 use std::{collections::HashSet, iter::once};
 
@@ -7,14 +7,14 @@ use datafusion::sql::sqlparser::ast::{Expr, Ident, OrderByKind, Query, Select, S
 use super::syntax;
 use crate::statement::last_part;
 
-/// `count`, and as DataFusion wants each name once, `count_2`.
-pub(super) fn name(select: &mut Select) {
-    let taken = select.projection.iter().filter_map(|item| match item {
-        SelectItem::ExprWithAlias { alias, .. } => Some(folded(alias)),
-        SelectItem::UnnamedExpr(column) if is_column(column) => Some(own_name(column)),
+/// Assigns column names such as `count`. DataFusion requires unique names, so a duplicate becomes `count_2`.
+pub(super) fn assign_names(select: &mut Select) {
+    let used_names = select.projection.iter().filter_map(|item| match item {
+        SelectItem::ExprWithAlias { alias, .. } => Some(case_folded(alias)),
+        SelectItem::UnnamedExpr(column) if is_column(column) => Some(default_name(column)),
         _ => None,
     });
-    let mut taken: HashSet<String> = taken.collect();
+    let mut used_names: HashSet<String> = used_names.collect();
     let mut columns = HashSet::new();
     for item in &mut select.projection {
         let SelectItem::UnnamedExpr(expr) = item else {
@@ -23,14 +23,14 @@ pub(super) fn name(select: &mut Select) {
         if is_column(expr) && columns.insert(expr.to_string()) {
             continue;
         }
-        let own = own_name(expr);
-        let others = (2..).map(|number| format!("{own}_{number}"));
-        let name = once(own.clone())
-            .chain(others)
-            .find(|name| taken.insert(name.clone()));
+        let base_name = default_name(expr);
+        let numbered_names = (2..).map(|number| format!("{base_name}_{number}"));
+        let name = once(base_name.clone())
+            .chain(numbered_names)
+            .find(|name| used_names.insert(name.clone()));
         *item = SelectItem::ExprWithAlias {
-            expr: syntax::taken(expr),
-            alias: Ident::with_quote('"', name.unwrap_or(own)),
+            expr: syntax::take_expr(expr),
+            alias: Ident::with_quote('"', name.unwrap_or(base_name)),
         };
     }
 }
@@ -42,18 +42,18 @@ const fn is_column(expression: &Expr) -> bool {
     )
 }
 
-pub(super) fn folded(name: &Ident) -> String {
+pub(super) fn case_folded(name: &Ident) -> String {
     match name.quote_style {
         Some(_) => name.value.clone(),
         None => name.value.to_lowercase(),
     }
 }
 
-pub(super) fn own_name(expression: &Expr) -> String {
+pub(super) fn default_name(expression: &Expr) -> String {
     match expression {
-        Expr::Identifier(name) => folded(name),
-        Expr::CompoundIdentifier(parts) => parts.last().map(folded).unwrap_or_default(),
-        Expr::Cast { expr, .. } | Expr::Nested(expr) => own_name(expr),
+        Expr::Identifier(name) => case_folded(name),
+        Expr::CompoundIdentifier(parts) => parts.last().map(case_folded).unwrap_or_default(),
+        Expr::Cast { expr, .. } | Expr::Nested(expr) => default_name(expr),
         Expr::Function(function) => last_part(&function.name),
         Expr::Case { .. } => "case".to_owned(),
         Expr::Extract { .. } => "extract".to_owned(),
@@ -61,15 +61,15 @@ pub(super) fn own_name(expression: &Expr) -> String {
     }
 }
 
-/// An expression in `ORDER BY` that is also a column of the answer becomes its position. DataFusion would look for the
-/// expression's own columns, which `DISTINCT` or a name like theirs hides.
+/// Replaces an `ORDER BY` expression that is also a result column with its position. Otherwise DataFusion would look up
+/// the expression's input columns, which `DISTINCT` or an alias of the same name can hide.
 pub(super) fn order_by_position(query: &mut Query) {
     let order = query.order_by.as_mut().map(|order| &mut order.kind);
     let (Some(select), Some(OrderByKind::Expressions(keys))) = (query.body.as_select(), order)
     else {
         return;
     };
-    // Behind a `*` positions are not known.
+    // Positions after a `*` are unknown.
     let columns = select.projection.iter().map_while(|item| match item {
         SelectItem::UnnamedExpr(expr) | SelectItem::ExprWithAlias { expr, .. } => Some(expr),
         _ => None,

@@ -1,8 +1,8 @@
-//! Lists as drivers send them.
+//! Rewrites the array comparisons that drivers use for lists.
 
 use datafusion::sql::sqlparser::ast::{BinaryOperator, Expr, Value};
 
-/// `= ANY(…)` and `<> ALL(…)` of a literal array are `IN` and `NOT IN`.
+/// Rewrites `= ANY(…)` and `<> ALL(…)` over an array literal as `IN` and `NOT IN`.
 pub(super) fn as_list(expression: &Expr) -> Option<Expr> {
     let (left, right, negated) = match expression {
         Expr::AnyOp {
@@ -29,7 +29,7 @@ pub(super) fn as_list(expression: &Expr) -> Option<Expr> {
     })
 }
 
-/// Those of `ARRAY[1, 2]` or `'{a,"b c"}'`.
+/// Returns the elements of `ARRAY[1, 2]` or `'{a,"b c"}'`.
 fn elements(array: &Expr) -> Option<Vec<Expr>> {
     let text = match array {
         Expr::Nested(inner) | Expr::Cast { expr: inner, .. } => return elements(inner),
@@ -37,21 +37,21 @@ fn elements(array: &Expr) -> Option<Vec<Expr>> {
         Expr::Value(value) => value.value.clone().into_string()?,
         _ => return None,
     };
-    let mut signs = text
+    let mut characters = text
         .trim()
         .strip_prefix('{')?
         .strip_suffix('}')?
         .chars()
         .peekable();
     let mut elements = Vec::new();
-    while signs.peek().is_some() {
+    while characters.peek().is_some() {
         let (mut element, mut is_quoted, mut was_quoted) = (String::new(), false, false);
-        while let Some(sign) = signs.next() {
-            match sign {
+        while let Some(character) = characters.next() {
+            match character {
                 '"' => (is_quoted, was_quoted) = (!is_quoted, true),
-                '\\' => element.extend(signs.next()),
+                '\\' => element.extend(characters.next()),
                 ',' if !is_quoted => break,
-                sign => element.push(sign),
+                character => element.push(character),
             }
         }
         elements.push(Expr::value(match (was_quoted, element.trim()) {

@@ -1,4 +1,5 @@
-//! Literals that DataFusion reads otherwise: the patterns of times, `LIKE` and `format`, and times without seconds.
+//! Rewrites literals that DataFusion interprets differently: time, `LIKE` and `format` patterns, and times without
+//! seconds.
 
 use std::ops::ControlFlow;
 
@@ -9,13 +10,13 @@ use datafusion::sql::sqlparser::ast::{
 use jiff::civil::DateTime;
 
 use super::{
-    columns::own_name,
+    columns::default_name,
     last_part,
-    syntax::{arguments, call, operation, taken, text},
+    syntax::{arguments, call, operation, take_expr, text},
 };
-use crate::error::{Kind, Result};
+use crate::error::{SqlErrorKind, Result};
 
-/// Postgres's patterns of times and those of `strftime`, the longer first.
+/// Postgres time patterns and their `strftime` equivalents, longest first.
 const TIME_PATTERNS: [(&str, &str); 26] = [
     ("%", "%%"),
     ("FMMonth", "%B"),
@@ -45,7 +46,8 @@ const TIME_PATTERNS: [(&str, &str); 26] = [
     ("ID", "%u"),
 ];
 
-/// What a time that is read has, unless its pattern has one of some fields: a pattern, and its text.
+/// Defaults for parsing times. If the pattern has none of the listed fields, the field and its default text are
+/// appended.
 const TIME_DEFAULTS: [(&[&str], &str, &str); 5] = [
     (&["%m", "%-m", "%B", "%b", "%j", "%V"], " %m", " 01"),
     (&["%d", "%-d", "%j", "%V"], " %d", " 01"),
@@ -54,11 +56,11 @@ const TIME_DEFAULTS: [(&[&str], &str, &str); 5] = [
     (&["%M"], " %M", " 00"),
 ];
 
-/// Of `to_char`, `to_date` and `to_timestamp`.
+/// Translates the pattern of `to_char`, `to_date` or `to_timestamp`.
 pub(super) fn translate_time(function: &mut Function) -> Result<()> {
     let name = last_part(&function.name);
-    let is_reading = matches!(name.as_str(), "to_date" | "to_timestamp");
-    if !is_reading && name != "to_char" {
+    let is_parsing = matches!(name.as_str(), "to_date" | "to_timestamp");
+    if !is_parsing && name != "to_char" {
         return Ok(());
     }
     let Ok([value, Expr::Value(pattern)]) = <[_; 2]>::try_from(arguments(function)) else {
@@ -68,7 +70,7 @@ pub(super) fn translate_time(function: &mut Function) -> Result<()> {
         return Ok(());
     };
     *pattern = as_strftime(&name, pattern)?;
-    if is_reading {
+    if is_parsing {
         let mut missing = String::new();
         for (fields, field, default) in TIME_DEFAULTS {
             if !fields.iter().any(|field| pattern.contains(field)) {
@@ -76,36 +78,37 @@ pub(super) fn translate_time(function: &mut Function) -> Result<()> {
                 missing += default;
             }
         }
-        *value = operation(taken(value), BinaryOperator::StringConcat, text(&missing));
+        *value = operation(take_expr(value), BinaryOperator::StringConcat, text(&missing));
     }
     Ok(())
 }
 
 fn as_strftime(function: &str, pattern: &str) -> Result<String> {
     let (mut rest, mut translated, mut is_quoted) = (pattern, String::new(), false);
-    while let Some(sign) = rest.chars().next() {
-        let begins = |own: &str| {
-            let head = rest.get(..own.len());
-            head.is_some_and(|head| head.eq_ignore_ascii_case(own)) && (!is_quoted || own == "%")
+    while let Some(character) = rest.chars().next() {
+        let begins = |postgres_pattern: &str| {
+            let head = rest.get(..postgres_pattern.len());
+            head.is_some_and(|head| head.eq_ignore_ascii_case(postgres_pattern)) && (!is_quoted || postgres_pattern == "%")
         };
-        let known = TIME_PATTERNS.iter().find(|(own, _)| begins(own));
-        match (known, sign) {
-            (Some((_, other)), _) => translated += other,
+        let matched = TIME_PATTERNS.iter().find(|(postgres_pattern, _)| begins(postgres_pattern));
+        match (matched, character) {
+            (Some((_, strftime_pattern)), _) => translated += strftime_pattern,
             (None, '"') => is_quoted = !is_quoted,
-            (None, sign) if sign.is_ascii_alphabetic() && !is_quoted => {
-                return Err(Kind::Invalid.error(format!(
-                    "{function} does not know {rest:?}: put text in double quotes, and take weeks and quarters by extract or date_trunc"
+            (None, character) if character.is_ascii_alphabetic() && !is_quoted => {
+                return Err(SqlErrorKind::Invalid.error(format!(
+                    "{function} does not support the pattern {rest:?}; put literal text in double quotes, and \
+                     use extract or date_trunc for weeks and quarters"
                 )));
             }
-            (None, sign) => translated.push(sign),
+            (None, character) => translated.push(character),
         }
-        let length = known.map_or(sign.len_utf8(), |(own, _)| own.len());
+        let length = matched.map_or(character.len_utf8(), |(postgres_pattern, _)| postgres_pattern.len());
         rest = rest.get(length..).unwrap_or_default();
     }
     Ok(translated)
 }
 
-/// `LIKE … ESCAPE '/'`: DataFusion knows the backslash alone.
+/// Translates `LIKE … ESCAPE '/'`, because DataFusion only supports the backslash as the escape character.
 pub(super) fn translate_escape(like: &mut Expr) {
     let (Expr::Like {
         pattern,
@@ -131,11 +134,11 @@ pub(super) fn translate_escape(like: &mut Expr) {
                 let Value::SingleQuotedString(text) = &mut value.value else {
                     return ControlFlow::Break(());
                 };
-                for sign in std::mem::take(text).chars() {
-                    let is_escape = sign == escape && !is_escaped;
-                    let is_special = sign == '\\' || is_escaped && matches!(sign, '%' | '_');
+                for character in std::mem::take(text).chars() {
+                    let is_escape = character == escape && !is_escaped;
+                    let is_special = character == '\\' || is_escaped && matches!(character, '%' | '_');
                     text.extend((is_special && !is_escape).then_some('\\'));
-                    text.extend((!is_escape).then_some(sign));
+                    text.extend((!is_escape).then_some(character));
                     is_escaped = is_escape;
                 }
             }
@@ -149,7 +152,7 @@ pub(super) fn translate_escape(like: &mut Expr) {
     }
 }
 
-/// `format('%s.%I', a, b)` as a concatenation.
+/// Rewrites `format('%s.%I', a, b)` as a concatenation.
 pub(super) fn as_concatenation(format: &Expr) -> Option<Expr> {
     let Expr::Function(Function {
         name,
@@ -186,30 +189,31 @@ pub(super) fn as_concatenation(format: &Expr) -> Option<Expr> {
     Some(call("concat", parts))
 }
 
-/// `'2026-01-31 22:05'`, where it is said to be an instant or is compared with the column `time`.
+/// Adds seconds to a literal such as `'2026-01-31 22:05'` that is typed as a timestamp or compared with the `time`
+/// column.
 pub(super) fn add_seconds(expression: &mut Expr) {
     let is_instant = |kind: &DataType| matches!(kind, DataType::Timestamp(..));
     let operands = match expression {
         Expr::TypedString(typed) if is_instant(&typed.data_type) => {
-            return complete(&mut typed.value.value);
+            return append_seconds(&mut typed.value.value);
         }
         Expr::Cast {
             expr, data_type, ..
         } if is_instant(data_type) => vec![expr],
-        Expr::BinaryOp { left, right, .. } if own_name(left) == "time" => vec![right],
+        Expr::BinaryOp { left, right, .. } if default_name(left) == "time" => vec![right],
         Expr::Between {
             expr, low, high, ..
-        } if own_name(expr) == "time" => vec![low, high],
+        } if default_name(expr) == "time" => vec![low, high],
         _ => return,
     };
     for operand in operands {
         if let Expr::Value(literal) = &mut **operand {
-            complete(&mut literal.value);
+            append_seconds(&mut literal.value);
         }
     }
 }
 
-fn complete(literal: &mut Value) {
+fn append_seconds(literal: &mut Value) {
     if let Value::SingleQuotedString(text) = literal
         && text.len() == "2026-01-31 22:05".len()
         && text.parse::<DateTime>().is_ok()

@@ -1,4 +1,4 @@
-//! Functions and clauses of Postgres that DataFusion has in other words.
+//! Translates Postgres functions and clauses that DataFusion supports under other names.
 
 use std::ops::ControlFlow;
 
@@ -8,9 +8,9 @@ use datafusion::sql::sqlparser::ast::{
 };
 
 use super::{
-    columns::folded,
+    columns::case_folded,
     last_part,
-    syntax::{arguments, call, cast, is_interval, is_text, operation, taken, unnamed},
+    syntax::{arguments, call, cast, is_interval, is_text, operation, take_expr, unnamed},
 };
 use crate::local_time::TIMEZONE;
 
@@ -19,7 +19,7 @@ pub(super) fn translate(expression: &mut Expr) {
         Expr::AtTimeZone {
             timestamp,
             time_zone,
-        } => call(TIMEZONE, vec![taken(time_zone), taken(timestamp)]),
+        } => call(TIMEZONE, vec![take_expr(time_zone), take_expr(timestamp)]),
         Expr::Cast {
             data_type: float @ DataType::Float(ExactNumberInfo::None),
             ..
@@ -34,7 +34,7 @@ pub(super) fn translate(expression: &mut Expr) {
             shorthand: false,
             ..
         } if is_text(pattern) => {
-            let groups = call("regexp_match", vec![taken(expr), taken(pattern)]);
+            let groups = call("regexp_match", vec![take_expr(expr), take_expr(pattern)]);
             call("array_element", vec![groups, one()])
         }
         Expr::Function(function) => {
@@ -43,18 +43,19 @@ pub(super) fn translate(expression: &mut Expr) {
                 function.name = Ident::new("var_samp").into();
             }
             match (name.as_str(), arguments(function).as_mut_slice()) {
-                ("date", [value]) => cast(taken(value), DataType::Date),
+                ("date", [value]) => cast(take_expr(value), DataType::Date),
                 ("mod", [left, right]) => {
-                    operation(taken(left), BinaryOperator::Modulo, taken(right))
+                    operation(take_expr(left), BinaryOperator::Modulo, take_expr(right))
                 }
                 ("localtimestamp", []) => {
                     let local = DataType::Timestamp(None, TimezoneInfo::None);
                     cast(call("now", Vec::new()), local)
                 }
-                // DataFusion counts whole seconds from midnight in the connection's zone, and others from that of UTC.
+                // DataFusion counts integer seconds from midnight in the connection's time zone, but fractional seconds
+                // from midnight UTC.
                 ("to_timestamp", [seconds]) if !is_text(seconds) => {
                     let micros = DataType::Decimal(ExactNumberInfo::PrecisionAndScale(16, 6));
-                    **seconds = cast(taken(seconds), micros);
+                    **seconds = cast(take_expr(seconds), micros);
                     return;
                 }
                 _ => return,
@@ -64,7 +65,7 @@ pub(super) fn translate(expression: &mut Expr) {
     };
 }
 
-/// Names of functions that give tables have no case, and a series is named by its alias.
+/// Lowercases the names of table functions, and names the column of a series after its alias.
 pub(super) fn translate_table(table: &mut TableFactor) {
     let TableFactor::Table {
         name,
@@ -78,14 +79,14 @@ pub(super) fn translate_table(table: &mut TableFactor) {
     let function = last_part(name);
     if function == "generate_series" {
         if let Some(alias) = alias.as_mut().filter(|alias| alias.columns.is_empty()) {
-            let name = Ident::with_quote('"', folded(&alias.name));
+            let name = Ident::with_quote('"', case_folded(&alias.name));
             let data_type = None;
             alias.columns.push(TableAliasColumnDef { name, data_type });
         }
         if let [start, end, step] = unnamed(&mut args.args).as_mut_slice() {
             if is_text(step) {
                 let (fields, precision) = (None, None);
-                **step = cast(taken(step), DataType::Interval { fields, precision });
+                **step = cast(take_expr(step), DataType::Interval { fields, precision });
             }
             if is_interval(step) {
                 as_instant(start);
@@ -96,7 +97,8 @@ pub(super) fn translate_table(table: &mut TableFactor) {
     *name = Ident::new(function).into();
 }
 
-/// The ends of a series have to be of one type, and are worked out before [`crate::casts`] could mend them.
+/// Casts a bound of a series to a timestamp with time zone. Both bounds must have the same type, and they are evaluated
+/// before [`crate::casts`] could adjust them.
 fn as_instant(end: &mut Expr) {
     let instant = || DataType::Timestamp(None, TimezoneInfo::Tz);
     let _ = visit_expressions_mut(end, |part| {
@@ -109,10 +111,10 @@ fn as_instant(end: &mut Expr) {
         }
         ControlFlow::<()>::Continue(())
     });
-    *end = cast(taken(end), instant());
+    *end = cast(take_expr(end), instant());
 }
 
-/// `FETCH FIRST 10 ROWS ONLY` is a `LIMIT`.
+/// Rewrites `FETCH FIRST 10 ROWS ONLY` as a `LIMIT`.
 pub(super) fn translate_fetch(query: &mut Query) {
     let offset = match &query.limit_clause {
         None => None,

@@ -1,4 +1,4 @@
-//! Parts of syntax trees.
+//! Helpers for building and inspecting syntax trees.
 
 use std::mem::replace;
 
@@ -25,7 +25,7 @@ pub(super) fn call(name: &str, arguments: Vec<Expr>) -> Expr {
     })
 }
 
-/// The arguments of a call, as far as they are expressions without names.
+/// Returns the leading unnamed expression arguments of a call.
 pub(super) fn arguments(function: &mut Function) -> Vec<&mut Expr> {
     match &mut function.args {
         FunctionArguments::List(list) => unnamed(&mut list.args),
@@ -72,7 +72,7 @@ pub(super) fn is_interval(expression: &Expr) -> bool {
     }
 }
 
-/// Leaves NULL in its place.
-pub(super) fn taken(expression: &mut Expr) -> Expr {
+/// Takes an expression and leaves NULL in its place.
+pub(super) fn take_expr(expression: &mut Expr) -> Expr {
     replace(expression, Expr::value(Value::Null))
 }
