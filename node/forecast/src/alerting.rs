@@ -1,4 +1,4 @@
-//! When an alert begins and ends, and what it says then.
+//! Decides when an alert fires and resolves, and builds its notifications.
 
 use async_trait::async_trait;
 use jiff::{SignedDuration, civil::DateTime};
@@ -8,100 +8,100 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
 use crate::{
-    Block, ForecastError, Forecaster, Letter, Line, Outgoing, Source,
-    answer::Odd,
-    forecaster::{Question, in_time},
+    EmailBlock, ForecastError, Forecaster, Email, EmailLine, Notification, ReportSource,
+    response::Anomaly,
+    forecaster::{ForecastQuery, with_timeout},
     grid::Grid,
     measure::Measure,
-    model::Direction,
-    words,
+    model::BandSide,
+    format,
 };
 
-/// A bucket is judged so long after its end: late events are merged by then.
+/// A bucket is evaluated this long after its end, when late events have been merged.
 const GRACE: SignedDuration = SignedDuration::from_mins(15);
-/// After a pause of the sender, older buckets are no news any more.
+/// After the sender was paused, buckets older than this are not evaluated.
 const CATCH_UP_DAYS: i64 = 2;
-/// Who sent nothing for so long is not missed.
-const REMEMBERED: SignedDuration = SignedDuration::from_hours(30 * 24);
+/// A site without events for this long does not trigger a silence alert.
+const SILENCE_LOOKBACK: SignedDuration = SignedDuration::from_hours(30 * 24);
 
-/// What a notice of an alert holds; a webhook gets it as it is.
+/// The content of an alert's notice. Webhooks receive it unchanged.
 #[derive(Serialize, Deserialize)]
-struct Content {
+struct AlertContent {
     on: Trigger,
     is_firing: bool,
     metric: String,
     currency: Option<String>,
-    /// The bucket that set it off.
-    odd: Option<Odd>,
+    /// The bucket that triggered the alert.
+    odd: Option<Anomaly>,
 }
 
-type Found = Option<(String, Value)>;
+type Finding = Option<(String, Value)>;
 
 #[async_trait]
-impl Outgoing for Alert {
-    async fn check_reports(&self, source: &Source) -> Result<(), ForecastError> {
+impl Notification for Alert {
+    async fn check_reports(&self, source: &ReportSource) -> Result<(), ForecastError> {
         let query = measure(self)?.query(&json!("day"), "time:day", 1);
-        source.ask(query).await.map(drop)
+        source.run_query(query).await.map(drop)
     }
 
-    async fn look(
+    async fn evaluate(
         &self,
-        source: &Source,
+        source: &ReportSource,
         forecaster: &Forecaster,
         outbox: &mut Outbox,
-    ) -> Result<Found, ForecastError> {
+    ) -> Result<Finding, ForecastError> {
         match self.on {
             Trigger::Drop => {
-                look_at_buckets(self, Direction::Drop, source, forecaster, outbox).await
+                evaluate_buckets(self, BandSide::Drop, source, forecaster, outbox).await
             }
             Trigger::Spike => {
-                look_at_buckets(self, Direction::Spike, source, forecaster, outbox).await
+                evaluate_buckets(self, BandSide::Spike, source, forecaster, outbox).await
             }
-            Trigger::Silence => listen(self, source, outbox).await,
+            Trigger::Silence => evaluate_silence(self, source, outbox).await,
         }
     }
 
-    fn skip(&self, source: &Source, outbox: &mut Outbox) -> Result<(), ForecastError> {
+    fn skip(&self, source: &ReportSource, outbox: &mut Outbox) -> Result<(), ForecastError> {
         outbox.is_firing = false;
         if self.on != Trigger::Silence {
-            outbox.covered_until = Some(judged_until(Grid(self.interval), source)?);
+            outbox.covered_until = Some(evaluable_until(Grid(self.interval), source)?);
         }
         Ok(())
     }
 
-    async fn letter(
+    async fn email(
         &self,
-        source: &Source,
+        source: &ReportSource,
         _: &Forecaster,
         notice: &Notice,
-    ) -> Result<Letter, ForecastError> {
-        let content = Content::deserialize(&notice.content).map_err(ForecastError::internal)?;
+    ) -> Result<Email, ForecastError> {
+        let content = AlertContent::deserialize(&notice.content).map_err(ForecastError::internal)?;
         let measure = Measure::new(&content.metric, &[], content.currency.as_deref())?;
-        let mut blocks = vec![Block::Text(notice.reason.clone())];
-        let rows = content.odd.iter().flat_map(|odd| odd.rows.iter().flatten());
-        let lines: Vec<Line> = rows
-            .map(|cause| Line {
-                name: format!("{} {}", words::dimension(&cause.dimension), cause.name),
-                value: words::instead(&measure, cause),
+        let mut blocks = vec![EmailBlock::Text(notice.reason.clone())];
+        let rows = content.odd.iter().flat_map(|anomaly| anomaly.rows.iter().flatten());
+        let lines: Vec<EmailLine> = rows
+            .map(|cause| EmailLine {
+                name: format!("{} {}", format::dimension(&cause.dimension), cause.name),
+                value: format::versus_usual(&measure, cause),
                 bar: cause.share,
             })
             .collect();
-        blocks.push(Block::List("Where it comes from".to_owned(), lines));
+        blocks.push(EmailBlock::List("Main contributors".to_owned(), lines));
         let state = match (content.is_firing, content.on) {
             (false, _) => "over",
-            (true, Trigger::Drop) => "a drop",
-            (true, Trigger::Spike) => "a spike",
+            (true, Trigger::Drop) => "drop detected",
+            (true, Trigger::Spike) => "spike detected",
             (true, Trigger::Silence) => "silence",
         };
         let (site, name) = (&source.site.domain, &self.name);
-        Ok(Letter {
+        Ok(Email {
             subject: format!("{site}: {name} ({state})"),
             site: site.to_string(),
             title: format!("{name}: {state}"),
             blocks,
             footer: format!(
-                "You get this from the alert “{name}”. An administrator of {site} can mute or remove it under Alerts on the \
-                 dashboard. Times are those of {}.",
+                "You are receiving this email because of the alert “{name}”. An administrator of {site} can \
+                 mute or remove it under Alerts on the dashboard. Times are in the {} time zone.",
                 source.site.timezone
             ),
         })
@@ -116,21 +116,21 @@ fn measure(alert: &Alert) -> Result<Measure, ForecastError> {
     Measure::new(metric, &alert.filters, alert.currency.as_deref())
 }
 
-/// The end of the last bucket that can be judged.
-fn judged_until(grid: Grid, source: &Source) -> Result<DateTime, ForecastError> {
+/// Returns the end of the last bucket that is ready to be evaluated.
+fn evaluable_until(grid: Grid, source: &ReportSource) -> Result<DateTime, ForecastError> {
     Ok(grid.floor(source.local(source.now.checked_sub(GRACE)?)))
 }
 
-/// Judges the buckets that are new, up to the first at which the alert begins or ends.
-async fn look_at_buckets(
+/// Evaluates new buckets, stopping at the first one in which the alert fires or resolves.
+async fn evaluate_buckets(
     alert: &Alert,
-    direction: Direction,
-    source: &Source,
+    direction: BandSide,
+    source: &ReportSource,
     forecaster: &Forecaster,
     outbox: &mut Outbox,
-) -> Result<Found, ForecastError> {
+) -> Result<Finding, ForecastError> {
     let grid = Grid(alert.interval);
-    let end = judged_until(grid, source)?;
+    let end = evaluable_until(grid, source)?;
     let first = outbox.covered_until.unwrap_or_else(|| grid.shift(end, -1));
     let first = grid
         .floor(first)
@@ -138,107 +138,108 @@ async fn look_at_buckets(
     if first >= end {
         return Ok(None);
     }
-    let question = Question {
+    let forecast_query = ForecastQuery {
         measure: measure(alert)?,
         grid,
         first,
         end,
         horizon: 0,
     };
-    let outlook = forecaster.outlook(source, question).await?;
-    let (answer, measure) = (outlook.answer(source), &outlook.question.measure);
-    require_fresh(answer.is_fresh)?;
+    let fitted = forecaster.fit(source, forecast_query).await?;
+    let (response, measure) = (fitted.to_response(source), &fitted.resolve_query.measure);
+    require_fresh(response.is_fresh)?;
     outbox.covered_until = Some(end);
-    outbox.problem = answer.unavailable.map(|lack| lack.message);
-    let is_large = |odd: &&Odd| {
-        let change = (odd.value - odd.band.expected).abs() * 100.0;
-        odd.direction == direction
-            && change >= f64::from(alert.change_percent_min) * odd.band.expected.abs()
+    outbox.problem = response.unavailable.map(|unavailable| unavailable.message);
+    let is_large = |anomaly: &&Anomaly| {
+        let change = (anomaly.value - anomaly.band.expected).abs() * 100.0;
+        anomaly.direction == direction
+            && change >= f64::from(alert.change_percent_min) * anomaly.band.expected.abs()
     };
-    for bucket in &answer.past {
+    for bucket in &response.past {
         let Some(value) = bucket.value else {
             continue;
         };
-        let mut odd = answer
+        let mut anomaly = response
             .odd
             .iter()
             .filter(is_large)
-            .find(|odd| odd.time == bucket.time)
+            .find(|anomaly| anomaly.time == bucket.time)
             .cloned();
-        if odd.is_some() == outbox.is_firing {
+        if anomaly.is_some() == outbox.is_firing {
             continue;
         }
         let time: DateTime = bucket.time.parse()?;
-        let reason = match &mut odd {
-            Some(odd) => {
-                // The news matters more than its explanation.
-                if let Err(error) = in_time(outlook.explain(source, odd)).await {
-                    tracing::warn!(site = %source.site.id, %error, "an alert goes without its rows");
+        let reason = match &mut anomaly {
+            Some(anomaly) => {
+                // Send the alert even if the explanation fails.
+                if let Err(error) = with_timeout(fitted.explain(source, anomaly)).await {
+                    tracing::warn!(site = %source.site.id, %error, "cannot explain the anomaly; sending the alert without contributors");
                 }
-                odd.reason.clone()
+                anomaly.reason.clone()
             }
             None => format!(
-                "It is over. {}",
-                words::bucket(measure, grid, time, value, bucket.band)
+                "The alert has ended. {}",
+                format::bucket(measure, grid, time, value, bucket.band)
             ),
         };
         outbox.covered_until = Some(grid.shift(time, 1));
-        outbox.is_firing = odd.is_some();
-        return Ok(found(alert, measure, outbox, odd, reason));
+        outbox.is_firing = anomaly.is_some();
+        return Ok(finding(alert, measure, outbox, anomaly, reason));
     }
     Ok(None)
 }
 
-/// Finds the beginning and the end of silence.
-async fn listen(
+/// Detects the start and the end of a period without events.
+async fn evaluate_silence(
     alert: &Alert,
-    source: &Source,
+    source: &ReportSource,
     outbox: &mut Outbox,
-) -> Result<Found, ForecastError> {
+) -> Result<Finding, ForecastError> {
     let (measure, hours) = (measure(alert)?, Grid(Interval::Hour));
     let since = source
         .now
         .checked_sub(SignedDuration::from_mins(alert.silence_minutes.into()))?;
     let query =
         json!({"metrics": ["events"], "date_range": [since, source.now], "filters": alert.filters});
-    let report = source.ask(query).await?;
+    let report = source.run_query(query).await?;
     require_fresh(report.meta.is_fresh)?;
     let is_silent = report.results.iter().all(|row| row.number(0) == 0.0);
     if !is_silent || outbox.is_firing {
         outbox.problem = None;
     }
     let this_hour = hours.floor(source.local(source.now));
-    // The long look back is taken once an hour while it finds nothing.
-    let was_never_heard = outbox.problem.is_some() && outbox.covered_until == Some(this_hour);
-    if is_silent == outbox.is_firing || was_never_heard {
+    // While the 30-day lookback finds no events, repeat it only once per hour.
+    let lookback_was_empty = outbox.problem.is_some() && outbox.covered_until == Some(this_hour);
+    if is_silent == outbox.is_firing || lookback_was_empty {
         return Ok(None);
     }
-    let which = if alert.filters.is_empty() {
+    let filter_suffix = if alert.filters.is_empty() {
         ""
     } else {
-        " under the alert's filters"
+        " matching the alert's filters"
     };
     let reason = if is_silent {
-        let Some(last) = last_hour(alert, source).await? else {
+        let Some(last) = last_hour_with_events(alert, source).await? else {
             outbox.covered_until = Some(this_hour);
             outbox.problem =
-                Some("no event came in the last 30 days, so none is missed".to_owned());
+                Some("no events were received in the last 30 days, so the alert cannot fire".to_owned());
             return Ok(None);
         };
         format!(
-            "No event has come{which} for {} minutes or more. The last hour with one was {}.",
+            "No events{filter_suffix} have been received for at least {} minutes. The last hour with an event \
+             was {}.",
             alert.silence_minutes,
-            words::time(hours, last)
+            format::time(hours, last)
         )
     } else {
-        format!("It is over. Events come again{which}.")
+        format!("The alert has ended. Events{filter_suffix} are being received again.")
     };
     (outbox.is_firing, outbox.problem) = (is_silent, None);
-    Ok(found(alert, &measure, outbox, None, reason))
+    Ok(finding(alert, &measure, outbox, None, reason))
 }
 
-async fn last_hour(alert: &Alert, source: &Source) -> Result<Option<DateTime>, ForecastError> {
-    let days = [source.now.checked_sub(REMEMBERED)?, source.now].map(|at| source.local(at).date());
+async fn last_hour_with_events(alert: &Alert, source: &ReportSource) -> Result<Option<DateTime>, ForecastError> {
+    let days = [source.now.checked_sub(SILENCE_LOOKBACK)?, source.now].map(|at| source.local(at).date());
     let query = json!({
         "metrics": ["events"],
         "date_range": days,
@@ -246,32 +247,32 @@ async fn last_hour(alert: &Alert, source: &Source) -> Result<Option<DateTime>, F
         "filters": alert.filters,
         "order_by": [["time:hour", "desc"]],
     });
-    let report = source.ask(query).await?;
+    let report = source.run_query(query).await?;
     let last = report.results.iter().find(|row| row.number(0) > 0.0);
     Ok(last.map(|row| row.label().parse()).transpose()?)
 }
 
-/// A replica that was left behind sees a drop that is none.
+/// Fails for a stale report, in which missing events would look like a drop.
 fn require_fresh(is_fresh: bool) -> Result<(), ForecastError> {
-    let message = "no replica with the latest events answers";
+    let message = "no replica with the latest events is reachable";
     is_fresh
         .then_some(())
         .ok_or_else(|| ForecastError::new(ErrorKind::Unavailable, message))
 }
 
-fn found(
+fn finding(
     alert: &Alert,
     measure: &Measure,
     outbox: &Outbox,
-    odd: Option<Odd>,
+    anomaly: Option<Anomaly>,
     reason: String,
-) -> Found {
-    let content = Content {
+) -> Finding {
+    let content = AlertContent {
         on: alert.on,
         is_firing: outbox.is_firing,
         metric: measure.metric.clone(),
-        currency: measure.currency.as_deref().map(words::plain),
-        odd,
+        currency: measure.currency.as_deref().map(format::sanitize),
+        odd: anomaly,
     };
     Some((reason, json!(content)))
 }

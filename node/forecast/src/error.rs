@@ -1,22 +1,22 @@
-//! Why there is no answer.
+//! Forecast errors.
 
 use std::fmt::Display;
 
 use ringtail_metadata::MetadataError;
 use ringtail_proto::ErrorKind;
 
-/// A refusal of this crate, or one of the reports that it asked for. Asking again is always safe.
+/// An error from this crate or from a report that it requested. Retrying is always safe.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{message}")]
 pub struct ForecastError {
-    /// Decides the status.
+    /// The error kind, which determines the response status.
     pub kind: ErrorKind,
-    /// What went wrong, with the values.
+    /// A description of the error, including the relevant values.
     pub message: String,
 }
 
 impl ForecastError {
-    /// An error of this kind.
+    /// Creates an error of this kind.
     pub fn new(kind: ErrorKind, message: impl Display) -> Self {
         let message = message.to_string();
         Self { kind, message }
@@ -31,7 +31,7 @@ impl ForecastError {
     }
 }
 
-/// Only a date at the end of the calendar leads to one.
+/// Time arithmetic only fails for dates at the limits of the calendar.
 impl From<jiff::Error> for ForecastError {
     fn from(error: jiff::Error) -> Self {
         Self::invalid(error)

@@ -1,4 +1,4 @@
-//! Answers questions for bands, forecasts and odd buckets.
+//! Computes expected ranges, forecasts and anomalies on request.
 
 use std::{sync::Arc, time::Duration};
 
@@ -11,29 +11,29 @@ use serde_json::{Value, json};
 use tokio::{sync::Semaphore, time::timeout};
 
 use crate::{
-    Forecast, ForecastError, Source,
-    answer::{Bucket, Odd, Unavailable},
+    Forecast, ForecastError, ReportSource,
+    response::{ForecastBucket, Anomaly, Unavailable},
     explain::causes,
     grid::Grid,
     measure::{Measure, Series},
-    model::{self, Fit, Lack},
-    slots::Slots,
-    words,
+    model::{self, ModelFit, UnavailableReason},
+    admission::ForecastLimiter,
+    format,
 };
 
-/// Models that are fitted at once.
+/// The maximum number of models that are fitted concurrently.
 const FITS_MAX: usize = 2;
 const WAIT_MAX: Duration = Duration::from_secs(30);
-/// Odd buckets that one answer explains.
+/// The maximum number of anomalies that one response explains.
 const EXPLAINED_MAX: usize = 3;
-/// Earlier buckets that an odd one is compared with.
+/// The number of earlier buckets that an anomaly is compared with.
 const COMPARED_MAX: usize = 4;
 
 /// The body of `POST /api/v1/forecast`.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct Request {
-    /// Domain of the site.
+pub struct ForecastRequest {
+    /// The domain of the site.
     pub site_id: String,
     metric: String,
     date_range: Value,
@@ -42,17 +42,17 @@ pub struct Request {
     #[serde(default)]
     filters: Vec<Value>,
     currency: Option<String>,
-    /// Buckets to forecast.
+    /// The number of buckets to forecast.
     horizon: Option<u32>,
     #[serde(default)]
     explain: Explain,
 }
 
-/// Which odd buckets get their rows.
+/// Selects the anomalies to explain.
 #[derive(Clone, Debug, Default, Deserialize)]
 #[serde(
     untagged,
-    expecting = "explain is true, false, or the time of a bucket"
+    expecting = "explain must be true, false or the time of a bucket"
 )]
 enum Explain {
     #[default]
@@ -61,41 +61,41 @@ enum Explain {
     At(String),
 }
 
-/// A question whose range is known.
-pub(crate) struct Question {
+/// A forecast query with a resolved range.
+pub(crate) struct ForecastQuery {
     pub(crate) measure: Measure,
     pub(crate) grid: Grid,
-    /// The first bucket that is judged.
+    /// The first bucket to evaluate.
     pub(crate) first: DateTime,
-    /// The first one that is forecast.
+    /// The first bucket to forecast.
     pub(crate) end: DateTime,
     pub(crate) horizon: usize,
 }
 
-/// A question with its model.
-pub(crate) struct Outlook {
-    pub(crate) question: Question,
+/// A query with its fitted model.
+pub(crate) struct FittedQuery {
+    pub(crate) resolve_query: ForecastQuery,
     series: Series,
-    fit: Result<Fit, Lack>,
+    fit: Result<ModelFit, UnavailableReason>,
 }
 
-/// Makes forecasts within the node's limits; clones share them.
+/// Computes forecasts within the node's limits. Clones share these limits.
 #[derive(Clone)]
 pub struct Forecaster {
-    slots: Slots,
+    limiter: ForecastLimiter,
     fits: Arc<Semaphore>,
 }
 
 impl Default for Forecaster {
     fn default() -> Self {
         Self {
-            slots: Slots::default(),
+            limiter: ForecastLimiter::default(),
             fits: Arc::new(Semaphore::new(FITS_MAX)),
         }
     }
 }
 
-/// In days: the history that a model sees at least, the longest range, the longest and the usual horizon.
+/// Returns, in days: the minimum history for a model, the maximum range, the maximum horizon and the default horizon.
 const fn limits(interval: Interval) -> [i64; 4] {
     match interval {
         Interval::Hour => [35, 31, 7, 1],
@@ -104,85 +104,87 @@ const fn limits(interval: Interval) -> [i64; 4] {
 }
 
 impl Forecaster {
-    /// Answers one request.
+    /// Computes the forecast for a request.
     ///
     /// # Errors
-    /// When it is wrong or beyond a limit, or a report fails. Too little history is an answer, not an error.
+    ///
+    /// Fails if the request is invalid or exceeds a limit, or if a report fails. Insufficient history is reported in
+    /// the response and is not an error.
     #[boxed]
-    pub async fn answer(
+    pub async fn forecast(
         &self,
-        source: &Source,
-        request: Request,
+        source: &ReportSource,
+        request: ForecastRequest,
     ) -> Result<Forecast, ForecastError> {
-        let _slot = self.slots.take(source.site.id)?;
-        let answer = async {
-            let outlook = self
-                .outlook(source, question(source, &request).await?)
+        let _admission = self.limiter.acquire(source.site.id)?;
+        let response = async {
+            let fitted = self
+                .fit(source, resolve_query(source, &request).await?)
                 .await?;
-            let mut answer = outlook.answer(source);
-            let wanted = answer
+            let mut response = fitted.to_response(source);
+            let selected = response
                 .odd
                 .iter_mut()
                 .rev()
-                .filter(|odd| match &request.explain {
+                .filter(|anomaly| match &request.explain {
                     Explain::None => false,
-                    Explain::Latest(is_wanted) => *is_wanted,
-                    Explain::At(time) => *time == odd.time,
+                    Explain::Latest(is_enabled) => *is_enabled,
+                    Explain::At(time) => *time == anomaly.time,
                 });
-            let wanted: Vec<&mut Odd> = wanted.take(EXPLAINED_MAX).collect();
-            for odd in wanted {
-                outlook.explain(source, odd).await?;
+            let selected: Vec<&mut Anomaly> = selected.take(EXPLAINED_MAX).collect();
+            for anomaly in selected {
+                fitted.explain(source, anomaly).await?;
             }
-            Ok(answer)
+            Ok(response)
         };
-        in_time(answer).await
+        with_timeout(response).await
     }
 
-    /// Counts the history of a question, and fits it on a thread that may take its time.
-    pub(crate) async fn outlook(
+    /// Loads the history of a query and fits a model to it on a blocking thread.
+    pub(crate) async fn fit(
         &self,
-        source: &Source,
-        mut question: Question,
-    ) -> Result<Outlook, ForecastError> {
-        let Question {
+        source: &ReportSource,
+        mut query: ForecastQuery,
+    ) -> Result<FittedQuery, ForecastError> {
+        let ForecastQuery {
             grid,
             first,
             end,
             horizon,
             ..
-        } = question;
+        } = query;
         let [history_days, ..] = limits(grid.0);
         let since = first.min(grid.shift(end, -history_days * grid.per_day()));
-        let series = question.measure.series(source, grid, since, end).await?;
-        let (kind, per_day) = (question.measure.kind(), grid.per_day() as usize);
-        let turn = Arc::clone(&self.fits).acquire_owned().await;
+        let series = query.measure.series(source, grid, since, end).await?;
+        let (kind, per_day) = (query.measure.kind(), grid.per_day() as usize);
+        let permit = Arc::clone(&self.fits).acquire_owned().await;
         let fitting = spawn_blocking(move || {
-            // Kept to the end, also when nobody waits any more.
-            let _turn = turn;
+            // Hold the permit until the fit ends, even if the caller has stopped waiting.
+            let _permit = permit;
             let fit = model::fit(&series.observations, kind, per_day, horizon);
             (series, fit)
         });
         let (series, fit) = fitting.await.map_err(ForecastError::internal)?;
         metrics::counter!("ringtail_forecast_fits_total").increment(1);
-        Ok(Outlook {
-            question,
+        Ok(FittedQuery {
+            resolve_query: query,
             series,
             fit,
         })
     }
 }
 
-/// Gives up work of many reports when it takes longer than one may.
-pub(crate) async fn in_time<T>(
+/// Runs work that consists of many reports, and fails if it exceeds the time limit for one report.
+pub(crate) async fn with_timeout<T>(
     work: impl Future<Output = Result<T, ForecastError>>,
 ) -> Result<T, ForecastError> {
     timeout(WAIT_MAX, work).await.unwrap_or_else(|_elapsed| {
-        let message = format!("the forecast was not made within {WAIT_MAX:?}: ask again later");
+        let message = format!("the forecast did not finish within {WAIT_MAX:?}; try again later");
         Err(ForecastError::new(ErrorKind::Unavailable, message))
     })
 }
 
-async fn question(source: &Source, request: &Request) -> Result<Question, ForecastError> {
+async fn resolve_query(source: &ReportSource, request: &ForecastRequest) -> Result<ForecastQuery, ForecastError> {
     let measure = Measure::new(
         &request.metric,
         &request.filters,
@@ -193,13 +195,13 @@ async fn question(source: &Source, request: &Request) -> Result<Question, Foreca
     let horizon = request.horizon.map_or(horizon, i64::from);
     let unit = grid.name();
     if horizon > horizon_max {
-        let message = format!("horizon is {horizon}, it goes up to {horizon_max} {unit}s");
+        let message = format!("horizon is {horizon}, but the maximum is {horizon_max} {unit}s");
         return Err(ForecastError::invalid(message));
     }
-    // What the words of a range mean is known to reports alone.
+    // Only the report engine can resolve a date range.
     let range = json!({"metrics": ["events"], "date_range": request.date_range});
     let [first, end] = source
-        .ask(range)
+        .run_query(range)
         .await?
         .meta
         .date_range
@@ -207,10 +209,10 @@ async fn question(source: &Source, request: &Request) -> Result<Question, Foreca
     let end = grid.ceiling(end).min(grid.floor(source.local(source.now)));
     let first = grid.floor(first).min(end);
     if grid.between(first, end) > range_max {
-        let message = format!("the range has more than {range_max} {unit}s: narrow it");
+        let message = format!("the range has more than {range_max} {unit}s; narrow the range");
         return Err(ForecastError::invalid(message));
     }
-    Ok(Question {
+    Ok(ForecastQuery {
         measure,
         grid,
         first,
@@ -219,91 +221,91 @@ async fn question(source: &Source, request: &Request) -> Result<Question, Foreca
     })
 }
 
-impl Outlook {
-    /// All but the explanations.
-    pub(crate) fn answer(&self, source: &Source) -> Forecast {
-        let Question {
+impl FittedQuery {
+    /// Builds the response, without explanations.
+    pub(crate) fn to_response(&self, source: &ReportSource) -> Forecast {
+        let ForecastQuery {
             measure,
             grid,
             first,
             end,
             ..
-        } = &self.question;
+        } = &self.resolve_query;
         let fit = self.fit.as_ref();
-        let mut answer = Forecast {
+        let mut response = Forecast {
             metric: measure.metric.clone(),
             interval: grid.0,
             currency: measure.currency.clone(),
             level: model::LEVEL,
             is_fresh: self.series.is_fresh,
-            unavailable: fit.err().map(|lack| Unavailable {
-                lack: *lack,
-                message: words::lack(*lack, *grid),
+            unavailable: fit.err().map(|reason| Unavailable {
+                reason: *reason,
+                message: format::unavailable_reason(*reason, *grid),
             }),
             season: fit.ok().map(|fit| fit.season),
-            error: fit.ok().map(|fit| fit.error),
+            error: fit.ok().map(|fit| fit.accuracy),
             past: Vec::new(),
             forecast: Vec::new(),
             odd: Vec::new(),
         };
         let Ok(fit) = fit else {
-            return answer;
+            return response;
         };
         let is_shown =
-            |bucket: DateTime| bucket >= *first && grid.times_shown(bucket, &source.zone) > 0;
+            |bucket: DateTime| bucket >= *first && grid.occurrences(bucket, &source.zone) > 0;
         let observed = (0..).zip(&self.series.observations).skip(fit.skipped);
-        for ((place, observation), (band, direction)) in observed.zip(fit.past.iter().copied()) {
-            let bucket = grid.shift(self.series.first, place);
+        for ((index, observation), (band, direction)) in observed.zip(fit.history.iter().copied()) {
+            let bucket = grid.shift(self.series.first, index);
             if !is_shown(bucket) {
                 continue;
             }
             let (time, value) = (grid.label(bucket), observation.value);
             if let (Some(direction), Some(value)) = (direction, value) {
-                answer.odd.push(Odd {
+                response.odd.push(Anomaly {
                     time: time.clone(),
                     direction,
                     value,
                     band,
-                    reason: words::bucket(measure, *grid, bucket, value, band),
+                    reason: format::bucket(measure, *grid, bucket, value, band),
                     rows: None,
                 });
             }
-            answer.past.push(Bucket { time, value, band });
+            response.past.push(ForecastBucket { time, value, band });
         }
-        for (place, band) in (0..).zip(fit.ahead.iter().copied()) {
-            let bucket = grid.shift(*end, place);
+        for (index, band) in (0..).zip(fit.future.iter().copied()) {
+            let bucket = grid.shift(*end, index);
             if is_shown(bucket) {
                 let (time, value) = (grid.label(bucket), None);
-                answer.forecast.push(Bucket { time, value, band });
+                response.forecast.push(ForecastBucket { time, value, band });
             }
         }
-        answer
+        response
     }
 
-    /// Gives an odd bucket its rows, from the like buckets before it that were not odd.
+    /// Adds the causes to an anomaly by comparing it with comparable earlier buckets that were normal.
     pub(crate) async fn explain(
         &self,
-        source: &Source,
-        odd: &mut Odd,
+        source: &ReportSource,
+        anomaly: &mut Anomaly,
     ) -> Result<(), ForecastError> {
-        let (Question { measure, grid, .. }, Ok(fit)) = (&self.question, &self.fit) else {
+        let (ForecastQuery { measure, grid, .. }, Ok(fit)) = (&self.resolve_query, &self.fit) else {
             return Ok(());
         };
-        let bucket: DateTime = odd.time.parse()?;
+        let bucket: DateTime = anomaly.time.parse()?;
         let step = grid.per_day().max(fit.season as i64);
-        let judged = (fit.skipped as i64..).zip(&fit.past);
-        let usual = judged.filter(|(_, (_, direction))| direction.is_none());
-        let alike = usual
-            .map(|(place, _)| grid.shift(self.series.first, place))
+        let evaluated = (fit.skipped as i64..).zip(&fit.history);
+        let usual = evaluated.filter(|(_, (_, direction))| direction.is_none());
+        let comparable = usual
+            .map(|(index, _)| grid.shift(self.series.first, index))
             .filter(|other| *other != bucket && grid.between(*other, bucket) % step == 0)
-            .filter(|other| grid.times_shown(*other, &source.zone) == 1);
-        // Later ones only for a bucket of the first weeks.
-        let mut alike: Vec<DateTime> = alike.collect();
-        alike.sort_by_key(|other| (*other > bucket, grid.between(*other, bucket).abs()));
-        alike.truncate(COMPARED_MAX);
-        let rows = causes(source, measure, *grid, (bucket, odd), &alike).await?;
-        odd.reason = format!("{} {}", odd.reason, words::cause(measure, rows.first()));
-        odd.rows = Some(rows);
+            .filter(|other| grid.occurrences(*other, &source.zone) == 1);
+        // Prefer earlier buckets. Later ones are only needed for a bucket in the first weeks.
+        let mut comparable: Vec<DateTime> = comparable.collect();
+        comparable.sort_by_key(|other| (*other > bucket, grid.between(*other, bucket).abs()));
+        comparable.truncate(COMPARED_MAX);
+        let rows = causes(source, measure, *grid, (bucket, anomaly), &comparable).await?;
+        anomaly.reason = format!("{} {}", anomaly.reason, format::cause(measure, rows.first()));
+        anomaly.rows = Some(rows);
         Ok(())
     }
 }

@@ -1,5 +1,5 @@
-//! Hours and days on the clock of a site's zone. Every day has 24 hours here, so that 9 o'clock stays 9 o'clock when
-//! clocks change.
+//! Hour and day buckets in a site's local time. Every day has 24 hours here, so that 9:00 stays aligned with 9:00
+//! across daylight saving changes.
 
 use jiff::{
     SignedDuration,
@@ -11,7 +11,7 @@ use serde_json::{Value, json};
 
 use crate::ForecastError;
 
-/// Buckets of one width, each known by its start.
+/// Buckets of equal width, identified by their start times.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Grid(pub(crate) Interval);
 
@@ -23,7 +23,7 @@ impl Grid {
         }
     }
 
-    /// `hour` or `day`.
+    /// Returns `hour` or `day`.
     pub(crate) const fn name(self) -> &'static str {
         match self.0 {
             Interval::Hour => "hour",
@@ -31,7 +31,7 @@ impl Grid {
         }
     }
 
-    /// The bucket that holds a time.
+    /// Returns the bucket that contains `time`.
     pub(crate) fn floor(self, time: DateTime) -> DateTime {
         match self.0 {
             Interval::Hour => time.date().at(time.hour(), 0, 0, 0),
@@ -39,23 +39,23 @@ impl Grid {
         }
     }
 
-    /// The first bucket that does not begin before a time.
+    /// Returns the first bucket that starts at or after `time`.
     pub(crate) fn ceiling(self, time: DateTime) -> DateTime {
         let floor = self.floor(time);
         self.shift(floor, i64::from(floor < time))
     }
 
-    /// So many buckets later; the calendar's end at most.
+    /// Adds a number of buckets, saturating at the limits of the calendar.
     pub(crate) fn shift(self, time: DateTime, buckets: i64) -> DateTime {
         time.saturating_add(SignedDuration::from_hours(buckets * 24 / self.per_day()))
     }
 
-    /// The number of buckets from one up to another.
+    /// Returns the number of buckets from `first` up to `end`.
     pub(crate) fn between(self, first: DateTime, end: DateTime) -> i64 {
         end.duration_since(first).as_hours() * self.per_day() / 24
     }
 
-    /// As reports write it.
+    /// Formats a bucket as reports label it.
     pub(crate) fn label(self, bucket: DateTime) -> String {
         match self.0 {
             Interval::Hour => format!("{} {:02}:00:00", bucket.date(), bucket.hour()),
@@ -63,8 +63,9 @@ impl Grid {
         }
     }
 
-    /// How often clocks show a bucket: once, but for the hours at which they change.
-    pub(crate) fn times_shown(self, bucket: DateTime, zone: &TimeZone) -> usize {
+    /// Returns how often a bucket occurs in local time: once, except for hours that are skipped or repeated when clocks
+    /// change.
+    pub(crate) fn occurrences(self, bucket: DateTime, zone: &TimeZone) -> usize {
         match (self.0, zone.to_ambiguous_timestamp(bucket).offset()) {
             (Interval::Hour, AmbiguousOffset::Gap { .. }) => 0,
             (Interval::Hour, AmbiguousOffset::Fold { .. }) => 2,
@@ -72,7 +73,7 @@ impl Grid {
         }
     }
 
-    /// The `date_range` of one bucket.
+    /// Returns the `date_range` of one bucket.
     pub(crate) fn range(self, bucket: DateTime, zone: &TimeZone) -> Result<Value, ForecastError> {
         Ok(match self.0 {
             Interval::Hour => {

@@ -1,38 +1,38 @@
-//! What comes next, and what is odd: expected bands, forecasts, alerts and mailed reports.
+//! Expected ranges, forecasts, anomaly alerts and email reports.
 //!
-//! Place in the flow: behind *query*. Every number comes from a report ([`Reports`]), so whatever can be counted can be
-//! forecast. [`Forecaster`] answers questions; [`Sender`] runs on the leader of the metadata and keeps in each record's
-//! outbox what it has found and sent.
+//! In the data flow this crate comes after *query*. Every number comes from a report ([`ReportProvider`]), so anything
+//! that can be counted can be forecast. [`Forecaster`] serves forecast requests. [`NotificationSender`] runs on the
+//! leader of the metadata group and records its findings and deliveries in each record's outbox.
 //!
-//! It deliberately knows nothing of HTTP routes, keys, cells or replicas.
+//! The crate deliberately knows nothing about HTTP routes, keys, cells or replicas.
 
 mod alerting;
-mod answer;
+mod response;
 mod digest;
 mod error;
 mod explain;
 mod forecaster;
 mod grid;
-mod letter;
+mod email;
 mod mail;
 mod measure;
 pub mod model;
-mod outgoing;
-mod post;
+mod notification;
+mod transport;
 mod schedule;
 mod sender;
-mod slots;
+mod admission;
 mod source;
 mod webhook;
-mod words;
+mod format;
 
-pub use answer::Forecast;
+pub use response::Forecast;
 pub use error::ForecastError;
-pub use forecaster::{Forecaster, Request};
-pub use letter::{Block, Figure, Letter, Line};
-pub use mail::{MailOptions, Mailer, Security};
-pub use outgoing::Outgoing;
-pub use post::Post;
-pub use sender::{Sender, SenderOptions};
-pub use source::{Reports, Source};
-pub use webhook::{Targets, Webhooks};
+pub use forecaster::{Forecaster, ForecastRequest};
+pub use email::{EmailBlock, EmailFigure, Email, EmailLine};
+pub use mail::{MailOptions, Mailer, SmtpSecurity};
+pub use notification::Notification;
+pub use transport::NotificationTransport;
+pub use sender::{NotificationSender, SenderOptions};
+pub use source::{ReportProvider, ReportSource};
+pub use webhook::{WebhookTargets, WebhookClient};

@@ -1,4 +1,4 @@
-//! Mail through the operator's SMTP server: the only code that knows lettre.
+//! Sends email through the operator's SMTP server. This is the only module that uses lettre.
 
 use lettre::{
     Address, AsyncSmtpTransport, AsyncTransport as _, Message, Tokio1Executor,
@@ -12,62 +12,64 @@ use lettre::{
     },
 };
 
-use crate::{ForecastError, Letter, post::Failure, words::one_line};
+use crate::{ForecastError, Email, transport::DeliveryError, format::one_line};
 
-/// How the connection to the server is protected.
+/// The encryption of the connection to the SMTP server.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Security {
-    /// It begins in the clear and has to be upgraded.
+pub enum SmtpSecurity {
+    /// Starts in plain text and requires an upgrade with STARTTLS.
     StartTls,
-    /// TLS from its first byte.
+    /// Uses TLS from the start.
     Tls,
-    /// Not at all: for a relay on the same machine.
+    /// No encryption, for a relay on the same machine.
     None,
 }
 
-/// Where mail goes.
+/// The SMTP server and sender settings.
 #[derive(Clone)]
 pub struct MailOptions {
-    /// Name or address of the server.
+    /// The host name or address of the server.
     pub host: String,
-    /// Its port.
+    /// The port of the server.
     pub port: u16,
-    /// How the connection is protected.
-    pub security: Security,
-    /// User and password.
+    /// The encryption of the connection.
+    pub security: SmtpSecurity,
+    /// The user name and password.
     pub login: Option<(String, String)>,
-    /// Certificates (PEM) by which the server is known, in place of the system's.
+    /// CA certificates (PEM) to verify the server with, instead of the system's.
     pub authorities: Option<Vec<u8>>,
-    /// `stats@example.org`, or `Name <stats@example.org>`.
+    /// The sender, as `stats@example.org` or `Name <stats@example.org>`.
     pub from: String,
 }
 
-/// Sends letters, each over a connection of its own.
+/// Sends emails, using a new connection for each.
 pub struct Mailer {
     transport: AsyncSmtpTransport<Tokio1Executor>,
     from: Mailbox,
 }
 
 impl Mailer {
-    /// Nothing is connected yet.
+    /// Creates a mailer without connecting to the server.
     ///
     /// # Errors
-    /// When the sender is no address, the certificates are none, or a password would travel in the clear.
+    ///
+    /// Fails if the sender address or the certificates are invalid, or if a password would be sent unencrypted.
     pub fn new(options: MailOptions) -> Result<Self, ForecastError> {
         let from = options.from.parse().map_err(|error| {
             ForecastError::invalid(format!(
-                "mail_from {:?} is no sender: {error}",
+                "mail_from {:?} is not a valid sender address: {error}",
                 options.from
             ))
         })?;
         let tls = match options.security {
-            Security::StartTls => Tls::Required(tls(&options)?),
-            Security::Tls => Tls::Wrapper(tls(&options)?),
-            Security::None if options.login.is_some() => {
-                let message = "smtp_user needs smtp_security starttls or tls: its password would be read on the way";
+            SmtpSecurity::StartTls => Tls::Required(tls(&options)?),
+            SmtpSecurity::Tls => Tls::Wrapper(tls(&options)?),
+            SmtpSecurity::None if options.login.is_some() => {
+                let message = "smtp_user requires smtp_security starttls or tls; otherwise the password would be sent \
+                     unencrypted";
                 return Err(ForecastError::invalid(message));
             }
-            Security::None => Tls::None,
+            SmtpSecurity::None => Tls::None,
         };
         let transport = AsyncSmtpTransport::<Tokio1Executor>::builder_dangerous(options.host);
         let mut transport = transport.port(options.port).tls(tls);
@@ -80,75 +82,75 @@ impl Mailer {
         })
     }
 
-    /// `id` is the same in each attempt: mail programs show a repetition once.
+    /// Sends an email. `id` is the same for every attempt, so that mail clients show duplicates only once.
     pub(crate) async fn send(
         &self,
-        letter: &Letter,
+        email: &Email,
         link: Option<&str>,
         to: &str,
         id: &str,
-    ) -> Result<(), Failure> {
+    ) -> Result<(), DeliveryError> {
         let message = self
-            .message(letter, link, to, id)
-            .map_err(Failure::lasting)?;
+            .message(email, link, to, id)
+            .map_err(DeliveryError::permanent)?;
         let sent = self.transport.send(message).await;
         sent.map(drop).map_err(|error| {
-            // A refused login is the operator's to mend; a refused mailbox will not come to be.
+            // A rejected login is temporary because the operator can fix it. A rejected mailbox is permanent.
             let code = error.status().map(|code| code.to_string());
             match code.is_some_and(|code| code.starts_with("55")) {
-                true => Failure::lasting(error),
-                false => Failure::passing(error),
+                true => DeliveryError::permanent(error),
+                false => DeliveryError::temporary(error),
             }
         })
     }
 
     fn message(
         &self,
-        letter: &Letter,
+        email: &Email,
         link: Option<&str>,
         to: &str,
         id: &str,
     ) -> Result<Message, ForecastError> {
-        // RFC 3834: nobody answers it with a note of absence.
+        // This header suppresses out-of-office replies (RFC 3834).
         let automatic = HeaderName::new_from_ascii_str("Auto-Submitted");
         Message::builder()
             .from(self.from.clone())
-            .to(address(to)?.into())
-            .subject(one_line(&letter.subject))
+            .to(parse_address(to)?.into())
+            .subject(one_line(&email.subject))
             .message_id(Some(format!("<{id}@{}>", self.from.email.domain())))
             .raw_header(HeaderValue::new(automatic, "auto-generated".to_owned()))
             .multipart(MultiPart::alternative_plain_html(
-                letter.text(link),
-                letter.html(link),
+                email.text(link),
+                email.html(link),
             ))
             .map_err(ForecastError::internal)
     }
 }
 
-/// One bare address, without the quoted forms in which anything may stand.
-pub(crate) fn address(text: &str) -> Result<Address, ForecastError> {
-    let is_odd =
-        |sign: char| sign.is_whitespace() || sign.is_control() || "\"<>[],;:".contains(sign);
-    let address = text.parse().ok().filter(|_| !text.contains(is_odd));
+/// Parses one bare address. Rejects the quoted forms, which can contain arbitrary text.
+pub(crate) fn parse_address(text: &str) -> Result<Address, ForecastError> {
+    let is_forbidden =
+        |character: char| character.is_whitespace() || character.is_control() || "\"<>[],;:".contains(character);
+    let address = text.parse().ok().filter(|_| !text.contains(is_forbidden));
     address.ok_or_else(|| {
-        ForecastError::invalid(format!("{text:?} is no mail address like name@example.org"))
+        ForecastError::invalid(format!("{text:?} is not a valid email address such as name@example.org"))
     })
 }
 
 fn tls(options: &MailOptions) -> Result<TlsParameters, ForecastError> {
-    let wrong =
+    let ca_error =
         |error: &dyn std::fmt::Display| ForecastError::invalid(format!("smtp_ca_file: {error}"));
     let mut tls = TlsParameters::builder(options.host.clone());
     if let Some(pem) = &options.authorities {
         if !String::from_utf8_lossy(pem).contains("BEGIN CERTIFICATE") {
-            return Err(wrong(&"it holds no certificate"));
+            return Err(ca_error(&"the file contains no certificate"));
         }
-        let authorities = Certificate::from_pem(pem).map_err(|error| wrong(&error))?;
+        let authorities = Certificate::from_pem(pem).map_err(|error| ca_error(&error))?;
         tls = tls
             .certificate_store(CertificateStore::None)
             .add_root_certificate(authorities);
     }
-    tls.build_rustls().map_err(|error| wrong(&error))
+    tls.build_rustls().map_err(|error| ca_error(&error))
 }
 
 #[cfg(test)]
@@ -156,8 +158,8 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_address_is_one_address() {
-        assert!(address("a.b+c@example.org").is_ok());
+    fn only_a_single_bare_address_is_accepted() {
+        assert!(parse_address("a.b+c@example.org").is_ok());
         for text in [
             "",
             "example.org",
@@ -167,21 +169,21 @@ mod tests {
             "\"a> b\"@example.org",
             "a@[127.0.0.1]",
         ] {
-            assert!(address(text).is_err(), "{text:?}");
+            assert!(parse_address(text).is_err(), "{text:?}");
         }
     }
 
     #[test]
-    fn a_subject_adds_no_header() {
+    fn subject_cannot_inject_a_header() {
         let mailer = Mailer::new(MailOptions {
             host: "127.0.0.1".to_owned(),
             port: 0,
-            security: Security::None,
+            security: SmtpSecurity::None,
             login: None,
             authorities: None,
             from: "Stats <stats@example.org>".to_owned(),
         });
-        let letter = Letter {
+        let email = Email {
             subject: "a\r\nBcc: b@example.org\r\n\r\nbody".to_owned(),
             site: String::new(),
             title: String::new(),
@@ -190,12 +192,12 @@ mod tests {
         };
         let message = mailer
             .unwrap()
-            .message(&letter, None, "a@example.org", "1")
+            .message(&email, None, "a@example.org", "1")
             .unwrap();
-        let head = message.headers().to_string();
+        let headers = message.headers().to_string();
         assert!(
-            head.contains("Subject: a  Bcc: b@example.org    body\r\n"),
-            "{head}"
+            headers.contains("Subject: a  Bcc: b@example.org    body\r\n"),
+            "{headers}"
         );
         assert_eq!(message.envelope().to().len(), 1);
     }

@@ -1,4 +1,4 @@
-//! One metric under filters, as a series of numbers.
+//! Loads a filtered metric as a time series.
 
 use std::collections::BTreeMap;
 
@@ -6,22 +6,22 @@ use jiff::civil::DateTime;
 use serde_json::{Value, json};
 
 use crate::{
-    ForecastError, Source,
+    ForecastError, ReportSource,
     grid::Grid,
-    model::{Kind, Observation},
-    source::{Report, Row},
+    model::{MetricKind, Observation},
+    source::{ReportResponse, ReportRow},
 };
 
-/// What is counted.
+/// A metric with its filters.
 #[derive(Clone, Debug)]
 pub(crate) struct Measure {
     pub(crate) metric: String,
     pub(crate) filters: Vec<Value>,
-    /// Amounts in others are left out: they have no sum.
+    /// Amounts in other currencies are ignored, because currencies cannot be summed.
     pub(crate) currency: Option<String>,
 }
 
-/// A measure in each bucket of a span.
+/// The values of a measure in consecutive buckets.
 pub(crate) struct Series {
     pub(crate) first: DateTime,
     pub(crate) observations: Vec<Observation>,
@@ -29,7 +29,7 @@ pub(crate) struct Series {
 }
 
 impl Measure {
-    /// Whether there is such a metric is for reports to say.
+    /// Creates a measure. The report engine validates the metric name later.
     pub(crate) fn new(
         metric: &str,
         filters: &[Value],
@@ -37,10 +37,10 @@ impl Measure {
     ) -> Result<Self, ForecastError> {
         let metric = match metric {
             "*" | "percentage" => {
-                let message = format!("metric {metric:?} has no forecast: take visitors");
+                let message = format!("metric {metric:?} cannot be forecast; use a metric such as visitors");
                 return Err(ForecastError::invalid(message));
             }
-            // Of the visitors of each bucket, not of those of the whole history.
+            // The rate must be relative to the visitors of each bucket, not to those of the whole history.
             "conversion_rate" => "group_conversion_rate",
             other => other,
         };
@@ -52,16 +52,16 @@ impl Measure {
         })
     }
 
-    pub(crate) fn kind(&self) -> Kind {
+    pub(crate) fn kind(&self) -> MetricKind {
         match self.metric.as_str() {
-            "visitors" | "visits" | "pageviews" | "events" | "engaged_visits" => Kind::Count,
-            "total_revenue" => Kind::Amount,
-            "bounce_rate" | "scroll_depth" | "group_conversion_rate" => Kind::Percent,
-            _ => Kind::Mean,
+            "visitors" | "visits" | "pageviews" | "events" | "engaged_visits" => MetricKind::Count,
+            "total_revenue" => MetricKind::Amount,
+            "bounce_rate" | "scroll_depth" | "group_conversion_rate" => MetricKind::Percent,
+            _ => MetricKind::Mean,
         }
     }
 
-    /// The metric and its visitors, by one dimension.
+    /// Builds the query for the metric and its visitors, grouped by one dimension.
     pub(crate) fn query(&self, range: &Value, dimension: &str, rows_max: usize) -> Value {
         let mut metrics = vec!["visitors", self.metric.as_str()];
         metrics.dedup();
@@ -74,19 +74,19 @@ impl Measure {
         })
     }
 
-    fn cell<'a>(&self, row: &'a Row) -> &'a Value {
+    fn cell<'a>(&self, row: &'a ReportRow) -> &'a Value {
         row.metric(usize::from(self.metric != "visitors"))
     }
 
-    /// What a row of [`Self::query`] says; without a row nobody came.
-    pub(crate) fn read(&self, row: Option<&Row>) -> Observation {
+    /// Converts a row of [`Self::query`] to an observation. A missing row means that there were no visitors.
+    pub(crate) fn observation(&self, row: Option<&ReportRow>) -> Observation {
         let cell = row.map_or(&Value::Null, |row| self.cell(row));
-        let wanted = |(currency, _): &(&str, f64)| Some(*currency) == self.currency.as_deref();
-        let amount = amounts(cell).find(wanted).map(|(_, amount)| amount);
+        let is_selected = |(currency, _): &(&str, f64)| Some(*currency) == self.currency.as_deref();
+        let amount = amounts(cell).find(is_selected).map(|(_, amount)| amount);
         let value = cell.as_f64().or(amount);
         let visitors = row.map_or(0.0, |row| row.number(0));
         if self.metric == "group_conversion_rate" {
-            // The row's visitors are those who converted; the rate rests on all.
+            // The row only counts the visitors who converted, while the rate is based on all visitors.
             let rate = value.filter(|rate| *rate > 0.0);
             return Observation {
                 value: rate.or(Some(0.0)),
@@ -99,26 +99,27 @@ impl Measure {
         }
     }
 
-    /// The buckets from `first` up to `end`. Without a currency, that with the largest sum becomes this measure's.
+    /// Loads the buckets from `first` up to `end`. If the measure has no currency, it is set to the one with the
+    /// largest total.
     pub(crate) async fn series(
         &mut self,
-        source: &Source,
+        source: &ReportSource,
         grid: Grid,
         first: DateTime,
         end: DateTime,
     ) -> Result<Series, ForecastError> {
         let days = json!([first.date(), grid.shift(end, -1).date()]);
         let query = self.query(&days, &format!("time:{}", grid.name()), 10_000);
-        let report = source.ask(query).await?;
+        let report = source.run_query(query).await?;
         if self.currency.is_none() {
             self.currency = self.main_currency(&report);
         }
         let rows = report.results.iter().map(|row| (row.label(), row));
-        let rows: BTreeMap<&str, &Row> = rows.collect();
-        let observe = |place| {
-            let bucket = grid.shift(first, place);
-            match grid.times_shown(bucket, &source.zone) {
-                1 => self.read(rows.get(grid.label(bucket).as_str()).copied()),
+        let rows: BTreeMap<&str, &ReportRow> = rows.collect();
+        let observe = |index| {
+            let bucket = grid.shift(first, index);
+            match grid.occurrences(bucket, &source.zone) {
+                1 => self.observation(rows.get(grid.label(bucket).as_str()).copied()),
                 _ => Observation::default(),
             }
         };
@@ -129,7 +130,7 @@ impl Measure {
         })
     }
 
-    fn main_currency(&self, report: &Report) -> Option<String> {
+    fn main_currency(&self, report: &ReportResponse) -> Option<String> {
         let mut sums: BTreeMap<&str, f64> = BTreeMap::new();
         for row in &report.results {
             for (currency, amount) in amounts(self.cell(row)) {
@@ -141,7 +142,7 @@ impl Measure {
     }
 }
 
-/// Currency and amount of money as reports write it: one object, or a list of them.
+/// Returns the currencies and amounts of a report's money value, which is one object or a list of them.
 pub(crate) fn amounts(cell: &Value) -> impl Iterator<Item = (&str, f64)> {
     let all = cell
         .as_array()

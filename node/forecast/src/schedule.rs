@@ -1,4 +1,4 @@
-//! Which week or month a mailed report is about.
+//! Determines the week or month that an email report covers.
 
 use jiff::{
     ToSpan as _,
@@ -7,33 +7,33 @@ use jiff::{
 use ringtail_metadata::Period;
 use serde::{Deserialize, Serialize};
 
-/// Reports go out at this hour of the site's clock.
-const HOUR: i64 = 7;
+/// The local hour at which reports are sent.
+const SEND_HOUR: i64 = 7;
 
-/// A whole week or month.
+/// A calendar week or month.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Days {
+pub(crate) struct ReportPeriod {
     pub(crate) every: Period,
     pub(crate) first: Date,
     pub(crate) last: Date,
 }
 
-impl Days {
-    /// The latest one whose report is due.
+impl ReportPeriod {
+    /// Returns the latest period whose report is due.
     pub(crate) fn due(every: Period, now: DateTime) -> Self {
-        Self::around(every, now.saturating_sub(HOUR.hours()).date()).before()
+        Self::containing(every, now.saturating_sub(SEND_HOUR.hours()).date()).previous()
     }
 
-    pub(crate) fn before(self) -> Self {
-        Self::around(self.every, self.first.saturating_sub(1.day()))
+    pub(crate) fn previous(self) -> Self {
+        Self::containing(self.every, self.first.saturating_sub(1.day()))
     }
 
-    /// The midnight after its last day.
+    /// Returns the midnight after the last day.
     pub(crate) fn end(self) -> DateTime {
         self.last.saturating_add(1.day()).into()
     }
 
-    /// `14 to 20 December 2026`, `November 2026`.
+    /// Formats the period, such as `14 to 20 December 2026` or `November 2026`.
     pub(crate) fn name(self) -> String {
         let first = match self.every {
             Period::Month => return self.first.strftime("%B %Y").to_string(),
@@ -43,7 +43,7 @@ impl Days {
         format!("{first} to {}", self.last.strftime("%-d %B %Y"))
     }
 
-    fn around(every: Period, day: Date) -> Self {
+    fn containing(every: Period, day: Date) -> Self {
         let monday = day.saturating_sub(day.weekday().to_monday_zero_offset().days());
         let (first, last) = match every {
             Period::Week => (monday, monday.saturating_add(6.days())),
@@ -59,7 +59,7 @@ mod tests {
 
     #[test]
     fn a_report_is_due_at_seven_after_its_last_day() {
-        for (every, now, expect) in [
+        for (every, now, expected) in [
             (Period::Week, "2026-12-21 06:59", "7 to 13 December 2026"),
             (Period::Week, "2026-12-21 07:00", "14 to 20 December 2026"),
             (Period::Week, "2026-12-27 23:59", "14 to 20 December 2026"),
@@ -73,8 +73,8 @@ mod tests {
             (Period::Month, "2028-03-31 12:00", "February 2028"),
         ] {
             assert_eq!(
-                Days::due(every, now.parse().unwrap()).name(),
-                expect,
+                ReportPeriod::due(every, now.parse().unwrap()).name(),
+                expected,
                 "{now}"
             );
         }

@@ -1,11 +1,11 @@
-//! The duty that looks at alerts and mailed reports, and sends what is due.
+//! The background job that evaluates alerts and email reports and sends the notices that are due.
 //!
-//! Only the leader of the metadata does it, but that merely saves work. What keeps two nodes from sending the same is the
-//! outbox: each step replaces it in the log, if it is still as it was seen.
+//! Only the leader of the metadata group runs it, but that is only an optimization. The outbox prevents duplicate
+//! deliveries: each step replaces it in the log with a compare-and-swap.
 
-mod allowance;
+mod quota;
 mod deliveries;
-mod turn;
+mod round;
 
 use std::{collections::HashMap, sync::Arc, time::Duration};
 
@@ -17,46 +17,46 @@ use tokio::{
     task::{Id, JoinSet},
 };
 
-use self::{allowance::Allowances, turn::Turn};
-use crate::{ForecastError, Forecaster, Outgoing, Post, Reports, Source};
+use self::{quota::SendQuota, round::RecordRound};
+use crate::{ForecastError, Forecaster, Notification, NotificationTransport, ReportProvider, ReportSource};
 
-/// Sites that are dealt with at once; most of them wait for a receiver.
+/// The maximum number of sites processed concurrently. Most of them are waiting for a recipient.
 const SITES_MAX: usize = 64;
-/// Records whose numbers are counted at once.
-const LOOKS_MAX: usize = 2;
+/// The maximum number of records evaluated concurrently.
+const EVALUATIONS_MAX: usize = 2;
 
-/// What a [`Sender`] works with.
+/// The dependencies and settings of a [`NotificationSender`].
 pub struct SenderOptions {
-    /// Has the records, and takes their outboxes.
+    /// Stores the records and their outboxes.
     pub metadata: Metadata,
-    /// This node.
+    /// This node, as the author of changes.
     pub actor: Actor,
-    /// Where numbers come from.
-    pub reports: Arc<dyn Reports>,
-    /// Shared with the API, so that few models are fitted at once.
+    /// Runs the report queries.
+    pub reports: Arc<dyn ReportProvider>,
+    /// Shared with the API, so that both observe one limit on concurrent model fits.
     pub forecaster: Forecaster,
-    /// The ways out.
-    pub post: Arc<Post>,
-    /// Between two rounds, and before the first repetition of a delivery.
+    /// Delivers emails and webhooks.
+    pub transport: Arc<NotificationTransport>,
+    /// The time between rounds, which is also the delay before the first retry of a delivery.
     pub interval: Duration,
 }
 
-/// Looks after the alerts and mailed reports of all sites.
-pub struct Sender {
+/// Evaluates and delivers the alerts and email reports of all sites.
+pub struct NotificationSender {
     options: SenderOptions,
-    looks: Semaphore,
-    allowances: Allowances,
+    evaluations: Semaphore,
+    send_quota: SendQuota,
 }
 
-impl Sender {
-    /// Runs until it is dropped. A site has one task at most, so a slow receiver holds up its own site alone.
+impl NotificationSender {
+    /// Runs until the future is dropped. Each site has at most one task, so a slow recipient only delays its own site.
     #[boxed]
     pub async fn run(options: SenderOptions) {
         let mut rounds = ticker(options.interval);
         let sender = Arc::new(Self {
             options,
-            looks: Semaphore::new(LOOKS_MAX),
-            allowances: Allowances::default(),
+            evaluations: Semaphore::new(EVALUATIONS_MAX),
+            send_quota: SendQuota::default(),
         });
         let (mut tasks, mut busy) = (JoinSet::new(), HashMap::<Id, SiteId>::new());
         loop {
@@ -72,23 +72,23 @@ impl Sender {
                 }
                 if !busy.values().any(|other| *other == site.id) {
                     let id = site.id;
-                    busy.insert(tasks.spawn(Arc::clone(&sender).serve(site)).id(), id);
+                    busy.insert(tasks.spawn(Arc::clone(&sender).process_site(site)).id(), id);
                 }
             }
         }
     }
 
-    /// Those that have something to be looked at; none unless this node leads.
+    /// Returns the sites with alerts or email reports, or none if this node is not the leader.
     async fn sites(&self) -> Vec<Arc<Site>> {
         if !self.options.metadata.is_leader() {
             return Vec::new();
         }
-        let directory = self.options.metadata.view();
-        // With a million sites that takes a while.
+        let metadata = self.options.metadata.view();
+        // This takes a while with a million sites.
         let sites = spawn_blocking(move || {
-            let mut sites = directory.sites();
+            let mut sites = metadata.sites();
             sites.retain(|site| {
-                let records = directory.records(site.id);
+                let records = metadata.records(site.id);
                 records.has::<Alert>() || records.has::<MailedReport>()
             });
             sites
@@ -96,38 +96,38 @@ impl Sender {
         sites.await.unwrap_or_default()
     }
 
-    async fn serve(self: Arc<Self>, site: Arc<Site>) {
-        self.serve_all::<Alert>(&site).await;
-        self.serve_all::<MailedReport>(&site).await;
+    async fn process_site(self: Arc<Self>, site: Arc<Site>) {
+        self.process_records::<Alert>(&site).await;
+        self.process_records::<MailedReport>(&site).await;
     }
 
-    async fn serve_all<T: Outgoing>(&self, site: &Arc<Site>) {
+    async fn process_records<T: Notification>(&self, site: &Arc<Site>) {
         let records = self.options.metadata.view().records(site.id);
         let owners = records.all::<T>().unwrap_or_else(|error| {
-            failed(site, &error.into());
+            record_failure(site, &error.into());
             Vec::new()
         });
         for owner in owners {
-            let turn = async {
-                let source = Source::new(&self.options.reports, Arc::clone(site))?;
+            let round = async {
+                let source = ReportSource::new(&self.options.reports, Arc::clone(site))?;
                 let outbox = records.outbox(owner.id)?;
-                Turn {
+                RecordRound {
                     sender: self,
                     source,
                     owner,
                     outbox,
                 }
-                .take()
+                .run()
                 .await
             };
-            if let Err(error) = turn.await {
-                failed(site, &error);
+            if let Err(error) = round.await {
+                record_failure(site, &error);
             }
         }
     }
 }
 
-fn failed(site: &Site, error: &ForecastError) {
+fn record_failure(site: &Site, error: &ForecastError) {
     metrics::counter!("ringtail_notice_failures_total").increment(1);
-    tracing::warn!(site = %site.id, %error, "an alert or a mailed report will be looked at again");
+    tracing::warn!(site = %site.id, %error, "cannot process an alert or email report; it will be retried");
 }

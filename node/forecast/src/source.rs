@@ -1,4 +1,4 @@
-//! Where numbers come from.
+//! Access to the reports that forecasts are computed from.
 
 use std::sync::Arc;
 
@@ -11,51 +11,53 @@ use serde_json::{Value, json};
 
 use crate::ForecastError;
 
-/// The node's reports, and its clock.
+/// The node's report engine and clock.
 #[async_trait]
-pub trait Reports: Send + Sync + 'static {
-    /// Answers a body of `POST /api/v2/query`, as JSON. Whether the site may be read was decided before.
+pub trait ReportProvider: Send + Sync + 'static {
+    /// Runs the body of a `POST /api/v2/query` request and returns the JSON response. The caller has already authorized
+    /// access to the site.
     async fn report(&self, site: &Site, query: Vec<u8>) -> Result<Vec<u8>, ForecastError>;
 
-    /// The wall clock.
+    /// Returns the wall-clock time.
     fn now(&self) -> UnixMillis;
 }
 
-/// The numbers of one site, at one instant.
+/// Runs reports for one site at a fixed current time.
 #[derive(Clone)]
-pub struct Source {
-    reports: Arc<dyn Reports>,
+pub struct ReportSource {
+    reports: Arc<dyn ReportProvider>,
     pub(crate) site: Arc<Site>,
     pub(crate) zone: TimeZone,
     pub(crate) now: Timestamp,
 }
 
-/// An answer, as far as it is read here.
+/// The parts of a query response that this crate uses.
 #[derive(Debug, Deserialize)]
-pub(crate) struct Report {
-    pub(crate) results: Vec<Row>,
-    pub(crate) meta: Meta,
+pub(crate) struct ReportResponse {
+    pub(crate) results: Vec<ReportRow>,
+    pub(crate) meta: ReportMeta,
 }
 
 #[derive(Debug, Deserialize)]
-pub(crate) struct Row {
+pub(crate) struct ReportRow {
     metrics: Vec<Value>,
     dimensions: Vec<String>,
 }
 
 #[derive(Debug, Deserialize)]
-pub(crate) struct Meta {
+pub(crate) struct ReportMeta {
     pub(crate) is_fresh: bool,
-    /// The first instant, and the first one after.
+    /// The start (inclusive) and end (exclusive) of the range.
     pub(crate) date_range: [Timestamp; 2],
 }
 
-impl Source {
-    /// The site as it is now.
+impl ReportSource {
+    /// Creates a source for the site at the current time.
     ///
     /// # Errors
-    /// When its zone is not known.
-    pub fn new(reports: &Arc<dyn Reports>, site: Arc<Site>) -> Result<Self, ForecastError> {
+    ///
+    /// Fails if the site's time zone is unknown.
+    pub fn new(reports: &Arc<dyn ReportProvider>, site: Arc<Site>) -> Result<Self, ForecastError> {
         Ok(Self {
             reports: Arc::clone(reports),
             zone: TimeZone::get(&site.timezone)?,
@@ -64,13 +66,13 @@ impl Source {
         })
     }
 
-    /// What the site's clock shows at an instant.
+    /// Returns the site's local time at an instant.
     pub(crate) fn local(&self, at: Timestamp) -> DateTime {
         self.zone.to_datetime(at)
     }
 
-    /// Asks a query that lacks only its site.
-    pub(crate) async fn ask(&self, mut query: Value) -> Result<Report, ForecastError> {
+    /// Adds the site to a query and runs it.
+    pub(crate) async fn run_query(&self, mut query: Value) -> Result<ReportResponse, ForecastError> {
         if let Some(fields) = query.as_object_mut() {
             fields.insert("site_id".to_owned(), json!(self.site.domain.to_string()));
         }
@@ -80,19 +82,19 @@ impl Source {
     }
 }
 
-impl Row {
-    /// Its value of the first dimension.
+impl ReportRow {
+    /// Returns the value of the first dimension.
     pub(crate) fn label(&self) -> &str {
         self.dimensions.first().map_or("", String::as_str)
     }
 
-    /// Its metric at this place; null when there is none.
-    pub(crate) fn metric(&self, place: usize) -> &Value {
-        self.metrics.get(place).unwrap_or(&Value::Null)
+    /// Returns the metric at `index`, or null if there is none.
+    pub(crate) fn metric(&self, index: usize) -> &Value {
+        self.metrics.get(index).unwrap_or(&Value::Null)
     }
 
-    /// The same as a number.
-    pub(crate) fn number(&self, place: usize) -> f64 {
-        self.metric(place).as_f64().unwrap_or_default()
+    /// Returns the metric at `index` as a number.
+    pub(crate) fn number(&self, index: usize) -> f64 {
+        self.metric(index).as_f64().unwrap_or_default()
     }
 }

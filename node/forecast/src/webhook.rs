@@ -1,4 +1,4 @@
-//! Posts to addresses that tenants name. None of them may lead into the operator's network.
+//! Posts to URLs that tenants provide, while preventing requests into the operator's network.
 
 use std::{
     error::Error,
@@ -14,46 +14,46 @@ use reqwest::{
 use ringtail_access_log::is_public;
 use serde_json::Value;
 
-use crate::{ForecastError, post::Failure};
+use crate::{ForecastError, transport::DeliveryError};
 
 const NOT_PUBLIC: &str =
-    "is not of the public internet, and the node's webhook_networks do not allow it";
+    "is not on the public internet and is not allowed by the node's webhook_networks";
 
-/// Where webhooks may go: the public internet, and what the operator allows.
+/// The addresses that webhooks may reach: the public internet and any that the operator allows.
 #[derive(Clone)]
-pub struct Targets(Arc<dyn Fn(IpAddr) -> bool + Send + Sync>);
+pub struct WebhookTargets(Arc<dyn Fn(IpAddr) -> bool + Send + Sync>);
 
-/// Posts JSON.
-pub struct Webhooks {
-    /// Made at its first use: it reads the system's certificates.
-    client: OnceLock<Result<Client, Failure>>,
-    targets: Targets,
+/// A client that posts JSON to webhooks.
+pub struct WebhookClient {
+    /// Created on first use, because it loads the system's certificates.
+    client: OnceLock<Result<Client, DeliveryError>>,
+    targets: WebhookTargets,
 }
 
-impl Targets {
-    /// The internet, and the addresses for which this is true.
+impl WebhookTargets {
+    /// Allows the public internet and the addresses for which `is_allowed` returns true.
     pub fn new(is_allowed: impl Fn(IpAddr) -> bool + Send + Sync + 'static) -> Self {
         Self(Arc::new(is_allowed))
     }
 
-    fn allow(&self, address: IpAddr) -> bool {
-        is_of_internet(address) || (self.0)(address)
+    fn allows(&self, address: IpAddr) -> bool {
+        is_internet_address(address) || (self.0)(address)
     }
 
-    /// Refuses what can be seen without asking anybody. Names are judged when they are resolved.
+    /// Validates a URL without network access. Host names are checked when they are resolved.
     fn check(&self, address: &str) -> Result<Url, ForecastError> {
         let url = Url::parse(address)
             .ok()
             .filter(|url| matches!(url.scheme(), "http" | "https"));
         let url = url.ok_or_else(|| {
             ForecastError::invalid(
-                "webhook has to be an address that begins with https:// or http://",
+                "webhook must be a URL that starts with https:// or http://",
             )
         })?;
-        // Every spelling of a number has become the usual one by now.
+        // The URL parser has already normalized all spellings of an IP address.
         let host = url.host_str().unwrap_or_default().trim_matches(['[', ']']);
         match host.parse() {
-            Ok(address) if !self.allow(address) => Err(ForecastError::invalid(format!(
+            Ok(address) if !self.allows(address) => Err(ForecastError::invalid(format!(
                 "webhook: {address} {NOT_PUBLIC}"
             ))),
             _ => Ok(url),
@@ -61,14 +61,14 @@ impl Targets {
     }
 }
 
-/// The connection goes to the very addresses that were judged, so a name cannot change its mind in between.
-impl Resolve for Targets {
+/// Connections use exactly the addresses that were checked, which prevents DNS rebinding.
+impl Resolve for WebhookTargets {
     fn resolve(&self, name: Name) -> Resolving {
         let targets = self.clone();
         Box::pin(async move {
             let found = tokio::net::lookup_host((name.as_str(), 0)).await?;
             let allowed: Vec<SocketAddr> =
-                found.filter(|found| targets.allow(found.ip())).collect();
+                found.filter(|found| targets.allows(found.ip())).collect();
             if allowed.is_empty() {
                 return Err(format!("the host {NOT_PUBLIC}").into());
             }
@@ -77,16 +77,16 @@ impl Resolve for Targets {
     }
 }
 
-impl Webhooks {
-    /// For these targets alone.
+impl WebhookClient {
+    /// Creates a client that only reaches `targets`.
     #[must_use]
-    pub const fn new(targets: Targets) -> Self {
+    pub const fn new(targets: WebhookTargets) -> Self {
         let client = OnceLock::new();
         Self { client, targets }
     }
 
-    /// Redirects are not followed and proxies not asked: either would choose another target.
-    fn new_client(&self) -> Result<Client, Failure> {
+    /// Builds the client. Redirects and proxies are disabled, because either could change the target.
+    fn new_client(&self) -> Result<Client, DeliveryError> {
         Client::builder()
             .no_proxy()
             .redirect(Policy::none())
@@ -94,31 +94,31 @@ impl Webhooks {
             .pool_max_idle_per_host(0)
             .user_agent(concat!("ringtail/", env!("CARGO_PKG_VERSION")))
             .build()
-            .map_err(|error| Failure::passing(root_cause(&error)))
+            .map_err(|error| DeliveryError::temporary(root_cause(&error)))
     }
 
     pub(crate) fn check(&self, address: &str) -> Result<Url, ForecastError> {
         self.targets.check(address)
     }
 
-    /// The answer's body is never read, and no error repeats the address, which often is a secret.
-    pub(crate) async fn post(&self, address: &str, body: &Value) -> Result<(), Failure> {
-        let url = self.check(address).map_err(Failure::lasting)?;
+    /// Posts `body`. The response body is never read, and errors omit the URL, which is often a secret.
+    pub(crate) async fn send(&self, address: &str, body: &Value) -> Result<(), DeliveryError> {
+        let url = self.check(address).map_err(DeliveryError::permanent)?;
         let client = self.client.get_or_init(|| self.new_client()).clone()?;
-        let answer = client.post(url).json(body).send().await;
-        let answer = answer.map_err(|error| Failure::passing(root_cause(&error.without_url())))?;
-        match answer.status() {
+        let response = client.post(url).json(body).send().await;
+        let response = response.map_err(|error| DeliveryError::temporary(root_cause(&error.without_url())))?;
+        match response.status() {
             status if status.is_success() => Ok(()),
-            status if status.is_redirection() => Err(Failure::lasting(format!(
-                "it answered {status}, and redirects are not followed"
+            status if status.is_redirection() => Err(DeliveryError::permanent(format!(
+                "the webhook responded with {status}; redirects are not followed"
             ))),
             status @ (StatusCode::REQUEST_TIMEOUT | StatusCode::TOO_MANY_REQUESTS) => {
-                Err(Failure::passing(format!("it answered {status}")))
+                Err(DeliveryError::temporary(format!("the webhook responded with {status}")))
             }
             status if status.is_client_error() => {
-                Err(Failure::lasting(format!("it answered {status}")))
+                Err(DeliveryError::permanent(format!("the webhook responded with {status}")))
             }
-            status => Err(Failure::passing(format!("it answered {status}"))),
+            status => Err(DeliveryError::temporary(format!("the webhook responded with {status}"))),
         }
     }
 }
@@ -127,8 +127,8 @@ fn root_cause(error: &dyn Error) -> String {
     error.source().map_or_else(|| error.to_string(), root_cause)
 }
 
-/// By IANA's registries of addresses for special purposes.
-fn is_of_internet(address: IpAddr) -> bool {
+/// Returns true for public addresses, according to IANA's special-purpose address registries.
+fn is_internet_address(address: IpAddr) -> bool {
     match address.to_canonical() {
         IpAddr::V4(address) => {
             let is_special = matches!(
@@ -138,11 +138,11 @@ fn is_of_internet(address: IpAddr) -> bool {
             is_public(address.into()) && !is_special && !address.is_documentation()
         }
         IpAddr::V6(address) => match address.segments() {
-            // NAT64 leads to the address in its last bits.
+            // NAT64 forwards to the IPv4 address in the last 32 bits.
             [0x64, 0xff9b, 0, 0, 0, 0, ..] => {
-                is_of_internet(Ipv4Addr::from_bits(address.to_bits() as u32).into())
+                is_internet_address(Ipv4Addr::from_bits(address.to_bits() as u32).into())
             }
-            // Tunnels (Teredo, 6to4), and examples.
+            // Tunnels (Teredo, 6to4) and documentation addresses.
             [0x2001, ..0x200 | 0xdb8, ..] | [0x2002, ..] => false,
             [first, ..] => (0x2000..0x4000).contains(&first),
         },
@@ -153,10 +153,10 @@ fn is_of_internet(address: IpAddr) -> bool {
 mod tests {
     use super::*;
 
-    /// Only texts are judged here: nothing is resolved or connected.
+    /// This test only validates strings. It does not resolve names or open connections.
     #[test]
-    fn no_spelling_leads_into_a_private_network() {
-        let targets = Targets::new(|address| address == Ipv4Addr::new(10, 1, 2, 3));
+    fn private_addresses_are_rejected_in_any_spelling() {
+        let targets = WebhookTargets::new(|address| address == Ipv4Addr::new(10, 1, 2, 3));
         let check = |host: &str| targets.check(&format!("http://{host}/hook")).map(drop);
         for host in [
             "127.0.0.1",
@@ -185,8 +185,8 @@ mod tests {
             "[64:ff9b::a00:1]",
             "[2002:a00:1::]",
         ] {
-            let refusal = check(host).unwrap_err().message;
-            assert!(refusal.ends_with(NOT_PUBLIC), "{host}: {refusal}");
+            let rejection = check(host).unwrap_err().message;
+            assert!(rejection.ends_with(NOT_PUBLIC), "{host}: {rejection}");
         }
         for host in [
             "example.org",

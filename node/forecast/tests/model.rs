@@ -1,22 +1,22 @@
-//! The model on series whose truth is known.
+//! Tests the model on synthetic series with known properties.
 
 #![allow(clippy::unwrap_used, clippy::indexing_slicing)]
 
 use rand::{Rng as _, SeedableRng as _};
 use rand_chacha::ChaCha8Rng;
-use ringtail_forecast::model::{Direction, Fit, Kind, Lack, Observation, fit};
+use ringtail_forecast::model::{BandSide, ModelFit, MetricKind, UnavailableReason, Observation, fit};
 
 const WEEK: [f64; 7] = [1.1, 1.15, 1.1, 1.05, 1.0, 0.7, 0.9];
 
-/// Counts around these means, with noise of 6% and that of chance.
+/// Generates counts around these means, with 6% noise plus Poisson noise.
 fn counts(seed: u64, means: impl Iterator<Item = f64>) -> Vec<f64> {
     let mut random = ChaCha8Rng::seed_from_u64(seed);
     let count = |mean: f64| {
         let normal = (0..12).map(|_| random.random::<f64>()).sum::<f64>() - 6.0;
-        let mut left = mean * (1.0 + 0.06 * normal);
+        let mut remaining = mean * (1.0 + 0.06 * normal);
         let arrivals = std::iter::from_fn(|| {
-            left += random.random::<f64>().ln();
-            (left > 0.0).then_some(())
+            remaining += random.random::<f64>().ln();
+            (remaining > 0.0).then_some(())
         });
         arrivals.count() as f64
     };
@@ -28,15 +28,15 @@ fn days(seed: u64, mean: f64, length: usize) -> Vec<f64> {
 }
 
 fn hours(seed: u64, mean: f64, length: usize) -> Vec<f64> {
-    let of_day =
+    let daily_factor =
         |hour: usize| 1.0 - 0.85 * ((hour as f64 - 3.0) * std::f64::consts::TAU / 24.0).cos();
     counts(
         seed,
-        (0..length).map(|hour| mean * of_day(hour % 24) * WEEK[hour / 24 % 7]),
+        (0..length).map(|hour| mean * daily_factor(hour % 24) * WEEK[hour / 24 % 7]),
     )
 }
 
-fn try_fit(values: &[f64], kind: Kind, per_day: usize, horizon: usize) -> Result<Fit, Lack> {
+fn try_fit(values: &[f64], kind: MetricKind, per_day: usize, horizon: usize) -> Result<ModelFit, UnavailableReason> {
     let observe = |value: &f64| Observation {
         value: Some(*value),
         visitors: Some(100.0),
@@ -49,15 +49,15 @@ fn try_fit(values: &[f64], kind: Kind, per_day: usize, horizon: usize) -> Result
     )
 }
 
-fn odd(fit: &Fit) -> Vec<(usize, Direction)> {
-    let buckets = (fit.skipped..).zip(&fit.past);
+fn anomalies(fit: &ModelFit) -> Vec<(usize, BandSide)> {
+    let buckets = (fit.skipped..).zip(&fit.history);
     buckets
-        .filter_map(|(place, (_, odd))| Some((place, (*odd)?)))
+        .filter_map(|(index, (_, detected))| Some((index, (*detected)?)))
         .collect()
 }
 
 #[test]
-fn bands_hold_what_they_promise_and_chance_is_seldom_odd() {
+fn bands_have_the_stated_coverage_and_few_false_anomalies() {
     for (per_day, mean, length, seeds) in [
         (1, 3.0, 112, 12),
         (1, 500.0, 14, 60),
@@ -68,140 +68,140 @@ fn bands_hold_what_they_promise_and_chance_is_seldom_odd() {
         (24, 300.0, 840, 3),
     ] {
         let horizon = if per_day == 1 { 7 } else { 48 };
-        let (mut past, mut ahead, mut odd_ones) = (Vec::new(), Vec::new(), 0);
+        let (mut history, mut future, mut anomaly_count) = (Vec::new(), Vec::new(), 0);
         for seed in 0..seeds {
             let values = if per_day == 1 { days } else { hours }(seed, mean, length + horizon);
-            let fit = try_fit(&values[..length], Kind::Count, per_day, horizon).unwrap();
-            let bands = fit.past.iter().map(|(band, _)| band).chain(&fit.ahead);
-            for (place, band) in (fit.skipped..).zip(bands) {
-                let is_held = (band.lower..=band.upper).contains(&values[place]);
-                if place < length {
-                    &mut past
+            let fit = try_fit(&values[..length], MetricKind::Count, per_day, horizon).unwrap();
+            let bands = fit.history.iter().map(|(band, _)| band).chain(&fit.future);
+            for (index, band) in (fit.skipped..).zip(bands) {
+                let is_covered = (band.lower..=band.upper).contains(&values[index]);
+                if index < length {
+                    &mut history
                 } else {
-                    &mut ahead
+                    &mut future
                 }
-                .push(is_held);
+                .push(is_covered);
             }
-            odd_ones += odd(&fit).len();
+            anomaly_count += anomalies(&fit).len();
         }
-        let share = |held: &[bool]| {
-            held.iter().filter(|is_held| **is_held).count() as f64 / held.len() as f64
+        let share = |covered: &[bool]| {
+            covered.iter().filter(|is_covered| **is_covered).count() as f64 / covered.len() as f64
         };
-        let (odd_share, past, ahead) = (
-            odd_ones as f64 / past.len() as f64,
-            share(&past),
-            share(&ahead),
+        let (anomaly_share, history, future) = (
+            anomaly_count as f64 / history.len() as f64,
+            share(&history),
+            share(&future),
         );
         let case = format!(
-            "{length} buckets of {mean}, seeds 0..{seeds}: {past:.3} {ahead:.3} {odd_share:.4}"
+            "{length} buckets of {mean}, seeds 0..{seeds}: {history:.3} {future:.3} {anomaly_share:.4}"
         );
-        // A band from none to two holds nearly all of such small counts.
-        let most = if mean < 1.0 { 1.0 } else { 0.995 };
+        // A band from 0 to 2 contains nearly all such small counts.
+        let upper_limit = if mean < 1.0 { 1.0 } else { 0.995 };
         assert!(
-            (0.92..=most).contains(&past) && ahead >= 0.88 && odd_share < 0.005,
+            (0.92..=upper_limit).contains(&history) && future >= 0.88 && anomaly_share < 0.005,
             "{case}"
         );
     }
 }
 
 #[test]
-fn a_spike_and_a_drop_are_odd_and_bend_nothing() {
+fn spike_and_drop_are_anomalies_and_do_not_distort_the_forecast() {
     let mut values = days(1, 500.0, 70);
-    let calm = try_fit(&values, Kind::Count, 1, 7).unwrap();
+    let baseline = try_fit(&values, MetricKind::Count, 1, 7).unwrap();
     (values[40], values[69]) = (values[40] * 20.0, values[69] * 0.6);
-    let fit = try_fit(&values, Kind::Count, 1, 7).unwrap();
-    assert_eq!(odd(&fit), [(40, Direction::Spike), (69, Direction::Drop)]);
+    let fit = try_fit(&values, MetricKind::Count, 1, 7).unwrap();
+    assert_eq!(anomalies(&fit), [(40, BandSide::Spike), (69, BandSide::Drop)]);
     assert_eq!(fit.season, 7);
-    for (calm, band) in calm.ahead.iter().zip(&fit.ahead) {
+    for (baseline, band) in baseline.future.iter().zip(&fit.future) {
         assert!(
-            (band.expected / calm.expected - 1.0).abs() < 0.05,
-            "{calm:?} {band:?}"
+            (band.expected / baseline.expected - 1.0).abs() < 0.05,
+            "{baseline:?} {band:?}"
         );
         assert!(
-            (band.upper / calm.upper - 1.0).abs() < 0.05,
-            "{calm:?} {band:?}"
+            (band.upper / baseline.upper - 1.0).abs() < 0.05,
+            "{baseline:?} {band:?}"
         );
     }
 }
 
 #[test]
-fn a_day_with_half_the_visitors_of_a_small_site_is_odd() {
+fn halved_visitors_on_a_small_site_are_an_anomaly() {
     let is_found = |seed: &u64| {
         let mut values = days(*seed, 200.0, 35);
         values[34] /= 2.0;
-        let fit = try_fit(&values, Kind::Count, 1, 0).unwrap();
-        odd(&fit).contains(&(34, Direction::Drop))
+        let fit = try_fit(&values, MetricKind::Count, 1, 0).unwrap();
+        anomalies(&fit).contains(&(34, BandSide::Drop))
     };
     let found = (0..50).filter(is_found).count();
     assert!(found >= 45, "{found} of the seeds 0..50");
 }
 
 #[test]
-fn an_outage_is_odd_while_it_lasts_and_its_end_is_no_spike() {
+fn outage_is_an_anomaly_and_its_end_is_not_a_spike() {
     let mut values = hours(2, 100.0, 24 * 14);
     let outage = 24 * 13 + 9..24 * 13 + 19;
     values[outage.clone()].fill(0.0);
-    let fit = try_fit(&values, Kind::Count, 24, 0).unwrap();
-    let expect: Vec<_> = outage.map(|hour| (hour, Direction::Drop)).collect();
-    assert_eq!(odd(&fit), expect);
+    let fit = try_fit(&values, MetricKind::Count, 24, 0).unwrap();
+    let expected: Vec<_> = outage.map(|hour| (hour, BandSide::Drop)).collect();
+    assert_eq!(anomalies(&fit), expected);
 }
 
 #[test]
-fn a_lasting_step_is_odd_at_first_and_then_the_new_normal() {
+fn lasting_step_is_an_anomaly_and_then_the_new_level() {
     let mut values = days(3, 500.0, 84);
     values[70..].iter_mut().for_each(|value| *value *= 2.0);
-    let fit = try_fit(&values, Kind::Count, 1, 7).unwrap();
-    let odd = odd(&fit);
-    assert_eq!(odd[0], (70, Direction::Spike));
-    assert!(odd.iter().all(|(day, _)| *day < 74), "{odd:?}");
+    let fit = try_fit(&values, MetricKind::Count, 1, 7).unwrap();
+    let detected = anomalies(&fit);
+    assert_eq!(detected[0], (70, BandSide::Spike));
+    assert!(detected.iter().all(|(day, _)| *day < 74), "{detected:?}");
     assert!(
-        (950.0..1250.0).contains(&fit.ahead[0].expected),
+        (950.0..1250.0).contains(&fit.future[0].expected),
         "{:?}",
-        fit.ahead
+        fit.future
     );
 }
 
 #[test]
-fn too_little_is_said_and_not_guessed() {
+fn insufficient_data_is_reported() {
     let young = [vec![0.0; 99], days(4, 500.0, 13)].concat();
-    let lack = Lack::TooLittleHistory {
+    let reason = UnavailableReason::TooLittleHistory {
         buckets: 13,
         buckets_min: 14,
     };
-    assert_eq!(try_fit(&young, Kind::Count, 1, 7).unwrap_err(), lack);
+    assert_eq!(try_fit(&young, MetricKind::Count, 1, 7).unwrap_err(), reason);
     let rare_sales = [80.0, 0.0, 0.0].repeat(20);
     assert_eq!(
-        try_fit(&rare_sales, Kind::Amount, 1, 7).unwrap_err(),
-        Lack::TooSparse
+        try_fit(&rare_sales, MetricKind::Amount, 1, 7).unwrap_err(),
+        UnavailableReason::TooSparse
     );
 }
 
 #[test]
-fn no_series_gives_a_band_that_cannot_be() {
+fn bands_are_valid_for_degenerate_series() {
     let cases = [
-        (vec![7.0; 30], Kind::Count),
-        (vec![100.0; 30], Kind::Percent),
-        (vec![0.0; 30], Kind::Percent),
-        (WEEK.repeat(4), Kind::Mean),
-        ([vec![1.0], vec![0.0; 40]].concat(), Kind::Count),
-        ([50.0, -20.0, 35.0].repeat(9), Kind::Amount),
-        ((0..40).map(|day| 2_f64.powi(day)).collect(), Kind::Amount),
+        (vec![7.0; 30], MetricKind::Count),
+        (vec![100.0; 30], MetricKind::Percent),
+        (vec![0.0; 30], MetricKind::Percent),
+        (WEEK.repeat(4), MetricKind::Mean),
+        ([vec![1.0], vec![0.0; 40]].concat(), MetricKind::Count),
+        ([50.0, -20.0, 35.0].repeat(9), MetricKind::Amount),
+        ((0..40).map(|day| 2_f64.powi(day)).collect(), MetricKind::Amount),
     ];
     for (values, kind) in cases {
         let fit = try_fit(&values, kind, 1, 35).unwrap();
-        assert_eq!((fit.past.len(), fit.ahead.len()), (values.len(), 35));
-        for band in fit.past.iter().map(|(band, _)| band).chain(&fit.ahead) {
+        assert_eq!((fit.history.len(), fit.future.len()), (values.len(), 35));
+        for band in fit.history.iter().map(|(band, _)| band).chain(&fit.future) {
             let is_ordered = band.lower <= band.expected && band.expected <= band.upper;
-            let most = if kind == Kind::Percent {
+            let upper_limit = if kind == MetricKind::Percent {
                 100.0
             } else {
                 f64::MAX
             };
-            assert!(is_ordered && band.upper <= most, "{values:?}: {band:?}");
+            assert!(is_ordered && band.upper <= upper_limit, "{values:?}: {band:?}");
             assert!(band.lower >= 0.0 || values.iter().any(|value| *value < 0.0));
         }
         if values.iter().all(|value| *value == values[0]) {
-            assert_eq!((odd(&fit), fit.ahead[34].expected), (Vec::new(), values[0]));
+            assert_eq!((anomalies(&fit), fit.future[34].expected), (Vec::new(), values[0]));
         }
     }
 }
@@ -221,7 +221,7 @@ fn a_rate_of_few_visitors_has_a_wider_band() {
     series[30] = Observation::default();
     series[40].value = Some(100.0);
     assert_eq!(
-        odd(&fit(&series, Kind::Percent, 1, 0).unwrap()),
-        [(40, Direction::Spike)]
+        anomalies(&fit(&series, MetricKind::Percent, 1, 0).unwrap()),
+        [(40, BandSide::Spike)]
     );
 }

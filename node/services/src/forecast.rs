@@ -4,7 +4,7 @@ use std::{sync::Arc, time::Duration};
 
 use async_trait::async_trait;
 use ringtail_api_model::NodeFeature;
-use ringtail_forecast::{ForecastError, Forecaster, Post, Sender, SenderOptions, Source};
+use ringtail_forecast::{ForecastError, Forecaster, NotificationTransport, NotificationSender, SenderOptions, ReportSource};
 use ringtail_metadata::Site;
 use ringtail_proto::{ErrorKind, UnixMillis};
 use ringtail_runtime::{Clock, JobRunner};
@@ -17,7 +17,7 @@ pub struct Forecasting {
     /// Fits and caches forecasts.
     pub forecaster: Forecaster,
     /// Delivers mail and webhooks.
-    pub post: Arc<Post>,
+    pub post: Arc<NotificationTransport>,
     interval: Duration,
 }
 
@@ -29,7 +29,7 @@ struct Numbers {
 
 impl Forecasting {
     /// Creates the service. Alerts are checked once per `interval`.
-    pub fn new(post: Post, interval: Duration) -> Self {
+    pub fn new(post: NotificationTransport, interval: Duration) -> Self {
         Self {
             forecaster: Forecaster::default(),
             post: Arc::new(post),
@@ -47,30 +47,30 @@ impl Forecasting {
     pub fn start(&self, jobs: &mut JobRunner, services: &Services) {
         jobs.spawn(
             "alerts and email reports",
-            Sender::run(SenderOptions {
+            NotificationSender::run(SenderOptions {
                 metadata: services.deps.metadata.clone(),
                 actor: services.deps.actor.clone(),
                 reports: numbers(&services.reports, &services.admin),
                 forecaster: self.forecaster.clone(),
-                post: Arc::clone(&self.post),
+                transport: Arc::clone(&self.post),
                 interval: self.interval,
             }),
         );
     }
 }
 
-fn numbers(reports: &Reports, admin: &Admin) -> Arc<dyn ringtail_forecast::Reports> {
+fn numbers(reports: &Reports, admin: &Admin) -> Arc<dyn ringtail_forecast::ReportProvider> {
     let (reports, clock) = (reports.clone(), Arc::clone(&admin.clock));
     Arc::new(Numbers { reports, clock })
 }
 
 /// The numbers of a site that the caller may read.
-pub fn source(reports: &Reports, admin: &Admin, site: Arc<Site>) -> Result<Source, ApiError> {
-    Ok(Source::new(&numbers(reports, admin), site)?)
+pub fn source(reports: &Reports, admin: &Admin, site: Arc<Site>) -> Result<ReportSource, ApiError> {
+    Ok(ReportSource::new(&numbers(reports, admin), site)?)
 }
 
 #[async_trait]
-impl ringtail_forecast::Reports for Numbers {
+impl ringtail_forecast::ReportProvider for Numbers {
     async fn report(&self, site: &Site, query: Vec<u8>) -> Result<Vec<u8>, ForecastError> {
         let report = self.reports.query_unasked(site, query.into()).await;
         report

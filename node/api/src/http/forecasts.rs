@@ -8,7 +8,7 @@ use ringtail_api_model::{
     ApiRoute, DeliveryDocument, DeliveryOutcome, NotificationDocument, NotifierActivity,
     NotifierState,
 };
-use ringtail_forecast::{Outgoing, Request};
+use ringtail_forecast::{Notification, ForecastRequest};
 use ringtail_metadata::{Alert, DeliveryState, MailedReport, Muted, Stored, Scope, Site};
 use ringtail_services::{
     ApiError,
@@ -70,7 +70,7 @@ async fn forecast(
     admin: web::Data<Admin>,
     caller: web::ReqData<Caller>,
     request: HttpRequest,
-    asked: web::Json<Request>,
+    asked: web::Json<ForecastRequest>,
 ) -> Result<HttpResponse, HttpError> {
     let source = source(
         &reports,
@@ -80,13 +80,13 @@ async fn forecast(
     let answer = async {
         Ok(forecasting
             .forecaster
-            .answer(&source, asked.into_inner())
+            .forecast(&source, asked.into_inner())
             .await?)
     };
     Ok(HttpResponse::Ok().json(while_waited_for(&request, answer).await?))
 }
 
-async fn list<T: Outgoing>(
+async fn list<T: Notification>(
     admin: web::Data<Admin>,
     caller: web::ReqData<Caller>,
     place: web::Path<Place>,
@@ -103,7 +103,7 @@ async fn list<T: Outgoing>(
 }
 
 /// Adds a record, or replaces the one of this id.
-async fn put<T: Outgoing>(
+async fn put<T: Notification>(
     forecasting: web::Data<Forecasting>,
     reports: web::Data<Reports>,
     admin: web::Data<Admin>,
@@ -134,7 +134,7 @@ async fn put<T: Outgoing>(
 }
 
 /// Nothing else is checked: one that has gone wrong can be muted, too.
-async fn mute<T: Outgoing>(
+async fn mute<T: Notification>(
     admin: web::Data<Admin>,
     caller: web::ReqData<Caller>,
     place: web::Path<Place>,
@@ -157,7 +157,7 @@ async fn mute<T: Outgoing>(
 }
 
 /// A record with what has come of it.
-fn document<T: Outgoing>(
+fn document<T: Notification>(
     admin: &Admin,
     site: &Site,
     record: Stored<T>,

@@ -1,4 +1,4 @@
-//! MSTL and AutoETS: the only code that knows augurs.
+//! MSTL and AutoETS. This is the only module that uses augurs.
 
 use augurs::{
     Fit as _, Forecast, Predict,
@@ -9,16 +9,16 @@ use augurs::{
     },
 };
 
-use super::{BAND_DEVIATIONS, LEVEL, cleaning::Cleaned};
+use super::{BAND_DEVIATIONS, LEVEL, outliers::CleanedSeries};
 
-/// Expected values, on the scale of the series.
-pub(super) struct Smooth {
-    pub(super) past: Vec<f64>,
-    /// Each with the deviation that its distance adds to that of one step.
-    pub(super) ahead: Vec<(f64, f64)>,
+/// The expected values, on the scale of the series.
+pub(super) struct Smoothed {
+    pub(super) history: Vec<f64>,
+    /// Each future value with the deviation that its distance adds to the one-step deviation.
+    pub(super) future: Vec<(f64, f64)>,
 }
 
-pub(super) fn smooth(cleaned: &Cleaned, horizon: usize) -> Smooth {
+pub(super) fn smooth(cleaned: &CleanedSeries, horizon: usize) -> Smoothed {
     let Some((fitted, forecast)) = predictions(cleaned, horizon) else {
         return last_season(cleaned, horizon);
     };
@@ -27,40 +27,40 @@ pub(super) fn smooth(cleaned: &Cleaned, horizon: usize) -> Smooth {
         .point
         .iter()
         .zip(&cleaned.values)
-        .zip(&cleaned.is_real);
-    let past = buckets
+        .zip(&cleaned.is_observed);
+    let history = buckets
         .enumerate()
-        .map(|(place, ((fitted, value), is_real))| {
-            if season == 1 || !is_real {
+        .map(|(index, ((fitted, value), is_observed))| {
+            if season == 1 || !is_observed {
                 return *fitted;
             }
-            // The season is a mean that has this very value in it; that share is taken out again.
-            let cycles = (count - place % season).div_ceil(season) as f64;
+            // The seasonal component is a mean that includes this value, so remove its contribution.
+            let cycles = (count - index % season).div_ceil(season) as f64;
             fitted - (value - fitted) / (cycles - 1.0)
         });
     let uppers = forecast.intervals.iter().flat_map(|band| &band.upper);
-    let ahead = forecast.point.iter().zip(uppers);
-    let ahead: Vec<(f64, f64)> = ahead
+    let future = forecast.point.iter().zip(uppers);
+    let future: Vec<(f64, f64)> = future
         .map(|(point, upper)| (*point, (upper - point) / BAND_DEVIATIONS))
         .collect();
-    let first = ahead.first().map_or(0.0, |(_, deviation)| *deviation);
+    let first = future.first().map_or(0.0, |(_, deviation)| *deviation);
     let drift = |(point, deviation): (f64, f64)| {
         (point, (deviation.powi(2) - first.powi(2)).max(0.0).sqrt())
     };
-    Smooth {
-        past: past.collect(),
-        ahead: ahead.into_iter().map(drift).collect(),
+    Smoothed {
+        history: history.collect(),
+        future: future.into_iter().map(drift).collect(),
     }
 }
 
-/// One step ahead for each bucket, and the forecast. None when no model fits.
-fn predictions(cleaned: &Cleaned, horizon: usize) -> Option<(Forecast, Forecast)> {
-    // Errors add up on this scale; whether there is a trend, and whether it lasts, is left to the data.
+/// Returns the one-step predictions for each bucket and the forecast, or `None` if no model fits.
+fn predictions(cleaned: &CleanedSeries, horizon: usize) -> Option<(Forecast, Forecast)> {
+    // Errors are additive on this scale. The trend and its damping are selected from the data.
     let level = AutoETS::new(1, "AZN").ok()?;
     if cleaned.season == 1 {
         return predict(&level.fit(&cleaned.values).ok()?, horizon);
     }
-    // A window this long makes the season the same in all cycles.
+    // A window this long makes the seasonal component identical in all cycles.
     let mut periodic = StlParams::new();
     periodic.seasonal_degree(0);
     let mut params = MstlParams::new();
@@ -78,18 +78,18 @@ fn predict(model: &impl Predict, horizon: usize) -> Option<(Forecast, Forecast)>
     let fitted = model.predict_in_sample(None).ok()?;
     let forecast = model.predict(horizon, LEVEL).ok()?;
     let mut points = fitted.point.iter().chain(&forecast.point);
-    let is_sound = points.all(|point| point.is_finite());
-    is_sound.then_some((fitted, forecast))
+    let is_finite = points.all(|point| point.is_finite());
+    is_finite.then_some((fitted, forecast))
 }
 
-/// No model fits a series without any noise, which goes on as it was.
-fn last_season(cleaned: &Cleaned, horizon: usize) -> Smooth {
-    let Cleaned { values, season, .. } = cleaned;
+/// Repeats the last season. This is the fallback for a series without noise, which no model fits.
+fn last_season(cleaned: &CleanedSeries, horizon: usize) -> Smoothed {
+    let CleanedSeries { values, season, .. } = cleaned;
     let earlier = values.iter().take(*season).chain(values).take(values.len());
     let last = values.iter().skip(values.len().saturating_sub(*season));
-    Smooth {
-        past: earlier.copied().collect(),
-        ahead: last
+    Smoothed {
+        history: earlier.copied().collect(),
+        future: last
             .cycle()
             .take(horizon)
             .map(|value| (*value, 0.0))

@@ -1,4 +1,4 @@
-//! The life of a delivery, as pure steps.
+//! The state transitions of a delivery, as pure functions.
 
 use std::time::Duration;
 
@@ -6,17 +6,17 @@ use jiff::Timestamp;
 use ringtail_metadata::{Delivery, DeliveryState, Notice, Outbox, RECORD_BYTES_MAX};
 use ringtail_runtime::Backoff;
 
-use crate::post::{ATTEMPT_MAX, Failure};
+use crate::transport::{ATTEMPT_MAX, DeliveryError};
 
-/// With a round each minute, the last one is some eight and a half hours after the first.
+/// With one round per minute, the last attempt is about eight and a half hours after the first.
 const ATTEMPTS_MAX: u32 = 10;
 const NOTICES_MAX: usize = 5;
-/// Room for the error that a delivery may come to have, escaped as JSON.
+/// The space reserved for a delivery's error message, escaped as JSON.
 const ERROR_BYTES_MAX: usize = 450;
-/// Room for all of an outbox's row but its notices.
+/// The space reserved for the parts of an outbox row other than its notices.
 const HEAD_BYTES_MAX: usize = 1_000;
 
-/// Puts a notice first. The oldest give way, so that the outbox stays a small record.
+/// Inserts a notice at the front, and evicts the oldest ones to keep the outbox record small.
 pub(super) fn add(outbox: &mut Outbox, mut notice: Notice, recipients: &[String]) {
     let waiting = |to: &String| Delivery {
         to: to.clone(),
@@ -28,21 +28,21 @@ pub(super) fn add(outbox: &mut Outbox, mut notice: Notice, recipients: &[String]
     notice.deliveries = recipients.iter().map(waiting).collect();
     outbox.notices.insert(0, notice);
     let bytes = |notice: &Notice| {
-        let written = serde_json::to_vec(notice).map_or(0, |json| json.len());
-        written + notice.deliveries.len() * ERROR_BYTES_MAX
+        let json_bytes = serde_json::to_vec(notice).map_or(0, |json| json.len());
+        json_bytes + notice.deliveries.len() * ERROR_BYTES_MAX
     };
     let is_full = |notices: &[Notice]| {
         notices.len() > NOTICES_MAX
             || HEAD_BYTES_MAX + notices.iter().map(bytes).sum::<usize>() > RECORD_BYTES_MAX
     };
     while outbox.notices.len() > 1 && is_full(&outbox.notices) {
-        let gone = outbox
+        let evicted = outbox
             .notices
             .pop()
             .into_iter()
             .flat_map(|notice| notice.deliveries);
-        for waiting in gone.filter(is_waiting) {
-            count(&Delivery {
+        for waiting in evicted.filter(is_waiting) {
+            record_metric(&Delivery {
                 state: DeliveryState::Failed,
                 ..waiting
             });
@@ -50,7 +50,7 @@ pub(super) fn add(outbox: &mut Outbox, mut notice: Notice, recipients: &[String]
     }
 }
 
-/// Ends the deliveries to all but these.
+/// Cancels waiting deliveries to anyone who is not in `recipients`.
 pub(super) fn cancel_others(outbox: &mut Outbox, recipients: &[String]) {
     for delivery in outbox
         .notices
@@ -63,24 +63,25 @@ pub(super) fn cancel_others(outbox: &mut Outbox, recipients: &[String]) {
     }
 }
 
-/// True when its time has come, and no older notice waits for the same recipient.
-pub(super) fn is_due(outbox: &Outbox, place: usize, delivery: &Delivery, now: Timestamp) -> bool {
+/// Returns true if the delivery is due and no older notice is waiting for the same recipient.
+pub(super) fn is_due(outbox: &Outbox, index: usize, delivery: &Delivery, now: Timestamp) -> bool {
     let mut older = outbox
         .notices
         .iter()
-        .skip(place + 1)
+        .skip(index + 1)
         .flat_map(|notice| &notice.deliveries);
     is_waiting(delivery)
         && delivery.due <= now
         && !older.any(|other| is_waiting(other) && other.to == delivery.to)
 }
 
-/// What is written before an attempt. If no outcome follows, its node has gone, and another one tries after a while.
-pub(super) fn begun(delivery: &Delivery, now: Timestamp) -> Delivery {
+/// Returns the state to store before an attempt. If the node fails before storing the outcome, another node retries
+/// after a delay.
+pub(super) fn before_attempt(delivery: &Delivery, now: Timestamp) -> Delivery {
     let mut next = delivery.clone();
     if next.attempts >= ATTEMPTS_MAX {
         next.state = DeliveryState::Failed;
-        next.error = Some("the last attempt was broken off".to_owned());
+        next.error = Some("the last attempt was interrupted".to_owned());
     } else {
         next.attempts += 1;
         next.due = later(now, 2 * ATTEMPT_MAX);
@@ -88,16 +89,16 @@ pub(super) fn begun(delivery: &Delivery, now: Timestamp) -> Delivery {
     next
 }
 
-/// What is written after an attempt. Waits begin with `first_wait`, and double.
-pub(super) fn ended(
+/// Returns the state to store after an attempt. Retry delays start at `first_wait` and double each time.
+pub(super) fn after_attempt(
     mut delivery: Delivery,
-    outcome: Result<(), Failure>,
+    outcome: Result<(), DeliveryError>,
     now: Timestamp,
     first_wait: Duration,
 ) -> Delivery {
     delivery.state = match &outcome {
         Ok(()) => DeliveryState::Sent,
-        Err(failure) if failure.is_lasting || delivery.attempts >= ATTEMPTS_MAX => {
+        Err(failure) if failure.is_permanent || delivery.attempts >= ATTEMPTS_MAX => {
             DeliveryState::Failed
         }
         Err(_) => DeliveryState::Waiting,
@@ -110,9 +111,9 @@ pub(super) fn ended(
     delivery
 }
 
-/// Counts what an attempt has come to.
-pub(super) fn count(delivery: &Delivery) {
-    let by = if delivery.to == Delivery::WEBHOOK {
+/// Records the outcome of an attempt in the metrics.
+pub(super) fn record_metric(delivery: &Delivery) {
+    let channel = if delivery.to == Delivery::WEBHOOK {
         "webhook"
     } else {
         "mail"
@@ -122,7 +123,7 @@ pub(super) fn count(delivery: &Delivery) {
         DeliveryState::Waiting => "retried",
         DeliveryState::Failed | DeliveryState::Cancelled => "failed",
     };
-    metrics::counter!("ringtail_notice_deliveries_total", "by" => by, "outcome" => outcome)
+    metrics::counter!("ringtail_notice_deliveries_total", "by" => channel, "outcome" => outcome)
         .increment(1);
 }
 
@@ -158,20 +159,20 @@ mod tests {
         outbox
     }
 
-    fn first(outbox: &Outbox, place: usize) -> Delivery {
-        outbox.notices[place].deliveries[0].clone()
+    fn first(outbox: &Outbox, index: usize) -> Delivery {
+        outbox.notices[index].deliveries[0].clone()
     }
 
     #[test]
-    fn attempts_grow_rarer_and_end() {
+    fn retries_back_off_and_stop() {
         let mut delivery = first(&outbox(1, &["a".to_owned()]), 0);
         let mut minutes = Vec::new();
         while is_waiting(&delivery) {
             let now = delivery.due;
             minutes.push(now.as_second() / 60);
-            delivery = ended(
-                begun(&delivery, now),
-                Err(Failure::passing("away")),
+            delivery = after_attempt(
+                before_attempt(&delivery, now),
+                Err(DeliveryError::temporary("away")),
                 now,
                 MINUTE,
             );
@@ -184,12 +185,12 @@ mod tests {
     }
 
     #[test]
-    fn an_attempt_of_a_node_that_died_is_repeated_after_its_time_and_not_for_ever() {
+    fn interrupted_attempt_is_retried_after_a_delay_up_to_the_limit() {
         let outbox = outbox(1, &["a".to_owned()]);
-        let mut delivery = begun(&first(&outbox, 0), START);
+        let mut delivery = before_attempt(&first(&outbox, 0), START);
         assert!(!is_due(&outbox, 0, &delivery, later(START, ATTEMPT_MAX)));
         while is_due(&outbox, 0, &delivery, delivery.due) {
-            delivery = begun(&delivery, delivery.due);
+            delivery = before_attempt(&delivery, delivery.due);
         }
         assert_eq!(
             (delivery.state, delivery.attempts),
@@ -198,16 +199,16 @@ mod tests {
     }
 
     #[test]
-    fn a_newer_notice_does_not_overtake() {
+    fn newer_notice_does_not_overtake_an_older_one() {
         let outbox = outbox(2, &["a".to_owned()]);
         assert_eq!(
-            [0, 1].map(|place| is_due(&outbox, place, &first(&outbox, place), START)),
+            [0, 1].map(|index| is_due(&outbox, index, &first(&outbox, index), START)),
             [false, true]
         );
     }
 
     #[test]
-    fn an_outbox_fits_its_row_whatever_fails() {
+    fn outbox_fits_its_row_even_if_all_deliveries_fail() {
         assert_eq!(outbox(9, &["a".to_owned()]).notices.len(), NOTICES_MAX);
         let mut outbox = outbox(9, &vec!["a".repeat(254); 11]);
         assert_eq!(outbox.notices[0].id, "8");
@@ -216,9 +217,9 @@ mod tests {
             .iter_mut()
             .flat_map(|notice| &mut notice.deliveries)
         {
-            *delivery = ended(
+            *delivery = after_attempt(
                 delivery.clone(),
-                Err(Failure::passing("\"".repeat(999))),
+                Err(DeliveryError::temporary("\"".repeat(999))),
                 START,
                 MINUTE,
             );

@@ -2,7 +2,7 @@
 
 use std::{fs, path::Path, time::Duration};
 
-use ringtail_forecast::{MailOptions, Mailer, Post, Security, Targets, Webhooks};
+use ringtail_forecast::{MailOptions, Mailer, NotificationTransport, SmtpSecurity, WebhookTargets, WebhookClient};
 use ringtail_gateway::Network;
 use ringtail_services::forecast::Forecasting;
 
@@ -19,7 +19,7 @@ pub(crate) fn open(config: &Config) -> Result<Forecasting, ExitError> {
     ))
 }
 
-fn post(config: &Config) -> Result<Post, String> {
+fn post(config: &Config) -> Result<NotificationTransport, String> {
     let networks = config
         .webhook_networks
         .iter()
@@ -27,16 +27,16 @@ fn post(config: &Config) -> Result<Post, String> {
     let networks: Result<Vec<Network>, String> = networks.collect();
     let networks = networks.map_err(|error| format!("webhook_networks: {error}"))?;
     let targets =
-        Targets::new(move |address| networks.iter().any(|network| network.contains(address)));
+        WebhookTargets::new(move |address| networks.iter().any(|network| network.contains(address)));
     let public_url = Some(config.public_url.clone()).filter(|url| !url.is_empty());
     let is_web = |url: &String| url.starts_with("https://") || url.starts_with("http://");
     if !public_url.as_ref().is_none_or(is_web) {
         return Err("public_url has to begin with https:// or http://".to_owned());
     }
     let mailer = mail_options(config)?.map(Mailer::new).transpose();
-    Ok(Post {
+    Ok(NotificationTransport {
         mailer: mailer.map_err(|error| error.message)?,
-        webhooks: Webhooks::new(targets),
+        webhooks: WebhookClient::new(targets),
         public_url,
     })
 }
@@ -55,9 +55,9 @@ fn mail_options(config: &Config) -> Result<Option<MailOptions>, String> {
             format!("smtp_server is {server:?}, and has to be HOST:PORT, as mail.example.org:587")
         })?;
     let security = match config.smtp_security.as_str() {
-        "starttls" => Security::StartTls,
-        "tls" => Security::Tls,
-        "none" => Security::None,
+        "starttls" => SmtpSecurity::StartTls,
+        "tls" => SmtpSecurity::Tls,
+        "none" => SmtpSecurity::None,
         other => {
             return Err(format!(
                 "smtp_security is {other:?}, and has to be starttls, tls or none"

@@ -1,33 +1,33 @@
-//! One look at one record, and the deliveries that are due.
+//! One round for one record: evaluates it and makes the deliveries that are due.
 
 use jiff::Timestamp;
 use ringtail_metadata::{Delivery, DeliveryState, Notice, Outbox, Stored};
 use ringtail_proto::{ErrorKind, UnixMillis};
 
-use super::{Sender, deliveries, failed};
-use crate::{ForecastError, Letter, Outgoing, Source, post::Failure, words};
+use super::{NotificationSender, deliveries, record_failure};
+use crate::{ForecastError, Email, Notification, ReportSource, transport::DeliveryError, format};
 
-pub(super) struct Turn<'a, T> {
-    pub(super) sender: &'a Sender,
-    pub(super) source: Source,
+pub(super) struct RecordRound<'a, T> {
+    pub(super) sender: &'a NotificationSender,
+    pub(super) source: ReportSource,
     pub(super) owner: Stored<T>,
-    /// As the log has it.
+    /// The outbox as stored in the log.
     pub(super) outbox: Outbox,
 }
 
-impl<T: Outgoing> Turn<'_, T> {
-    pub(super) async fn take(mut self) -> Result<(), ForecastError> {
-        let next = self.look().await?;
+impl<T: Notification> RecordRound<'_, T> {
+    pub(super) async fn run(mut self) -> Result<(), ForecastError> {
+        let next = self.evaluate().await?;
         self.write(next).await?;
-        // The oldest first: the end of an alert comes after its beginning.
-        for place in (0..self.outbox.notices.len()).rev() {
-            self.deliver(place).await?;
+        // Deliver the oldest first, so that an alert's end arrives after its start.
+        for notice_index in (0..self.outbox.notices.len()).rev() {
+            self.deliver(notice_index).await?;
         }
         Ok(())
     }
 
-    /// The outbox with what has happened since.
-    async fn look(&self) -> Result<Outbox, ForecastError> {
+    /// Evaluates the record and returns the updated outbox.
+    async fn evaluate(&self) -> Result<Outbox, ForecastError> {
         let (record, source) = (&self.owner.record, &self.source);
         let mut next = self.outbox.clone();
         let now = UnixMillis(source.now.as_millisecond());
@@ -41,9 +41,9 @@ impl<T: Outgoing> Turn<'_, T> {
             .into_iter()
             .chain(record.mail().iter().cloned())
             .collect();
-        let _turn = self.sender.looks.acquire().await;
+        let _permit = self.sender.evaluations.acquire().await;
         match record
-            .look(source, &self.sender.options.forecaster, &mut next)
+            .evaluate(source, &self.sender.options.forecaster, &mut next)
             .await
         {
             Ok(None) => {}
@@ -57,12 +57,12 @@ impl<T: Outgoing> Turn<'_, T> {
                 };
                 deliveries::add(&mut next, notice, &recipients);
             }
-            // What waits is sent all the same.
+            // Waiting deliveries are still sent.
             Err(error) => {
                 next = self.outbox.clone();
                 match error.kind {
-                    ErrorKind::InvalidRequest => next.problem = Some(words::plain(&error.message)),
-                    _ => failed(&source.site, &error),
+                    ErrorKind::InvalidRequest => next.problem = Some(format::sanitize(&error.message)),
+                    _ => record_failure(&source.site, &error),
                 }
             }
         }
@@ -70,49 +70,49 @@ impl<T: Outgoing> Turn<'_, T> {
         Ok(next)
     }
 
-    /// Makes one attempt for each recipient of a notice whose time has come.
-    async fn deliver(&mut self, place: usize) -> Result<(), ForecastError> {
-        let Some(notice) = self.outbox.notices.get(place).cloned() else {
+    /// Makes one attempt for each recipient of a notice whose delivery is due.
+    async fn deliver(&mut self, notice_index: usize) -> Result<(), ForecastError> {
+        let Some(notice) = self.outbox.notices.get(notice_index).cloned() else {
             return Ok(());
         };
-        let (post, site) = (
-            &self.sender.options.post,
+        let (transport, site) = (
+            &self.sender.options.transport,
             self.source.site.domain.to_string(),
         );
-        let mut letter = None;
-        for (number, delivery) in notice.deliveries.iter().enumerate() {
+        let mut email = None;
+        for (delivery_index, delivery) in notice.deliveries.iter().enumerate() {
             let now = self.now()?;
-            if !deliveries::is_due(&self.outbox, place, delivery, now)
-                || !self.sender.allowances.take(self.source.site.id, now)
+            if !deliveries::is_due(&self.outbox, notice_index, delivery, now)
+                || !self.sender.send_quota.try_acquire(self.source.site.id, now)
             {
                 continue;
             }
             let is_mail = delivery.to != Delivery::WEBHOOK;
-            if is_mail && letter.is_none() {
-                letter = Some(self.letter(&notice).await);
+            if is_mail && email.is_none() {
+                email = Some(self.email(&notice).await);
             }
             let now = self.now()?;
-            let begun = deliveries::begun(delivery, now);
-            self.write_delivery((place, number), &begun).await?;
-            let outcome = match letter.as_ref().filter(|_| is_mail) {
-                _ if begun.state == DeliveryState::Failed => {
-                    deliveries::count(&begun);
+            let started = deliveries::before_attempt(delivery, now);
+            self.write_delivery((notice_index, delivery_index), &started).await?;
+            let outcome = match email.as_ref().filter(|_| is_mail) {
+                _ if started.state == DeliveryState::Failed => {
+                    deliveries::record_metric(&started);
                     continue;
                 }
-                Some(Ok(letter)) => {
-                    post.mail(letter, &delivery.to, &format!("{}.{number}", notice.id))
+                Some(Ok(email)) => {
+                    transport.send_email(email, &delivery.to, &format!("{}.{delivery_index}", notice.id))
                         .await
                 }
                 Some(Err(failure)) => Err(failure.clone()),
-                None => post.hook(&site, &self.owner, &notice).await,
+                None => transport.send_webhook(&site, &self.owner, &notice).await,
             };
             let ended =
-                deliveries::ended(begun, outcome, self.now()?, self.sender.options.interval);
-            deliveries::count(&ended);
+                deliveries::after_attempt(started, outcome, self.now()?, self.sender.options.interval);
+            deliveries::record_metric(&ended);
             if let Some(error) = &ended.error {
-                tracing::warn!(site = %self.source.site.id, record = self.owner.id, error, "a delivery failed");
+                tracing::warn!(site = %self.source.site.id, record = self.owner.id, error, "delivery failed");
             }
-            // Whoever has changed the record meanwhile does not make this untrue.
+            // Store the outcome even if the record was changed in the meantime.
             let records = self
                 .sender
                 .options
@@ -127,41 +127,41 @@ impl<T: Outgoing> Turn<'_, T> {
             if let Some(owner) = changed {
                 self.owner = owner;
             }
-            self.write_delivery((place, number), &ended).await?;
+            self.write_delivery((notice_index, delivery_index), &ended).await?;
             if is_changed {
                 return Err(ForecastError::new(
                     ErrorKind::Conflict,
-                    "it was changed during a delivery",
+                    "the record was changed during a delivery",
                 ));
             }
         }
         Ok(())
     }
 
-    async fn letter(&self, notice: &Notice) -> Result<Letter, Failure> {
-        let _turn = self.sender.looks.acquire().await;
-        let letter =
+    async fn email(&self, notice: &Notice) -> Result<Email, DeliveryError> {
+        let _permit = self.sender.evaluations.acquire().await;
+        let email =
             self.owner
                 .record
-                .letter(&self.source, &self.sender.options.forecaster, notice);
-        letter.await.map_err(|error| match error.kind {
-            ErrorKind::InvalidRequest => Failure::lasting(error),
-            _ => Failure::passing(error),
+                .email(&self.source, &self.sender.options.forecaster, notice);
+        email.await.map_err(|error| match error.kind {
+            ErrorKind::InvalidRequest => DeliveryError::permanent(error),
+            _ => DeliveryError::temporary(error),
         })
     }
 
     async fn write_delivery(
         &mut self,
-        (place, number): (usize, usize),
+        (notice_index, delivery_index): (usize, usize),
         delivery: &Delivery,
     ) -> Result<(), ForecastError> {
         let mut next = self.outbox.clone();
-        if let Some(kept) = next
+        if let Some(stored) = next
             .notices
-            .get_mut(place)
-            .and_then(|notice| notice.deliveries.get_mut(number))
+            .get_mut(notice_index)
+            .and_then(|notice| notice.deliveries.get_mut(delivery_index))
         {
-            kept.clone_from(delivery);
+            stored.clone_from(delivery);
         }
         self.write(next).await
     }

@@ -1,66 +1,66 @@
-//! A mail's content, as text and as HTML. All of its texts may be of strangers: here they are made harmless, in one place.
+//! Renders an email as plain text and HTML. All of its text may be untrusted and is escaped here, in one place.
 
-use crate::words::{escaped, one_line};
+use crate::format::{escape_html, one_line};
 
 const MUTED: &str = "color:#6b6a65;font-size:13px";
 const HEADING: &str = "margin:26px 0 8px;font-size:15px";
-/// Mail programs know tables and inline styles, and little else.
+/// Mail clients support little besides tables and inline styles.
 const TABLE: &str = r#"<table role="presentation" width="100%" cellpadding="0" cellspacing="0" style="font-size:14px">"#;
-/// Figures side by side: as many as a phone takes.
-const FIGURES_ACROSS: usize = 3;
+/// The number of figures per row that fit on a phone.
+const FIGURES_PER_ROW: usize = 3;
 
-/// What a mail says.
+/// The content of an email.
 #[derive(Clone, Debug)]
-pub struct Letter {
-    /// For the list of mails.
+pub struct Email {
+    /// The subject line.
     pub subject: String,
-    /// The domain of the site that it is about.
+    /// The domain of the site that the email is about.
     pub site: String,
-    /// Its first line.
+    /// The headline.
     pub title: String,
-    /// Its body.
-    pub blocks: Vec<Block>,
-    /// Why it comes, and how to stop it.
+    /// The body.
+    pub blocks: Vec<EmailBlock>,
+    /// Explains why the email was sent and how to stop it.
     pub footer: String,
 }
 
-/// A part of a letter.
+/// A section of an email's body.
 #[derive(Clone, Debug)]
-pub enum Block {
-    /// Over the paragraphs that follow.
+pub enum EmailBlock {
+    /// A heading for the paragraphs that follow.
     Heading(String),
     /// A paragraph.
     Text(String),
-    /// Large numbers.
-    Figures(Vec<Figure>),
-    /// Lines under a heading; without lines it is left out.
-    List(String, Vec<Line>),
+    /// A group of prominent numbers.
+    Figures(Vec<EmailFigure>),
+    /// A heading with lines. It is omitted if there are no lines.
+    List(String, Vec<EmailLine>),
 }
 
-/// A large number.
+/// A prominent number in an email.
 #[derive(Clone, Debug)]
-pub struct Figure {
-    /// What is counted.
+pub struct EmailFigure {
+    /// The name of the metric.
     pub name: String,
-    /// With its unit.
+    /// The formatted value, with its unit.
     pub value: String,
-    /// Since the period before, and whether that is good.
+    /// The change from the previous period, and whether it is an improvement.
     pub change: Option<(String, bool)>,
 }
 
-/// A line of a list.
+/// A line of a list in an email.
 #[derive(Clone, Debug)]
-pub struct Line {
-    /// At the left.
+pub struct EmailLine {
+    /// The label, shown on the left.
     pub name: String,
-    /// At the right.
+    /// The value, shown on the right.
     pub value: String,
-    /// The length of its bar, 0 to 1.
+    /// The relative length of the bar, from 0 to 1.
     pub bar: f64,
 }
 
-impl Letter {
-    /// As plain text; `link` leads to the site's page.
+impl Email {
+    /// Renders the email as plain text. `link` is the URL of the site's dashboard.
     #[must_use]
     pub fn text(&self, link: Option<&str>) -> String {
         let mut parts = vec![format!(
@@ -68,19 +68,19 @@ impl Letter {
             one_line(&self.site),
             one_line(&self.title)
         )];
-        parts.extend(self.blocks.iter().filter_map(Block::text));
-        parts.extend(link.map(|link| format!("The dashboard: {}", one_line(link))));
+        parts.extend(self.blocks.iter().filter_map(EmailBlock::text));
+        parts.extend(link.map(|link| format!("Open the dashboard: {}", one_line(link))));
         parts.push(format!("-- \n{}\n", one_line(&self.footer)));
         parts.join("\n\n")
     }
 
-    /// As a page that loads nothing.
+    /// Renders the email as HTML that loads no external resources.
     #[must_use]
     pub fn html(&self, link: Option<&str>) -> String {
         let [subject, site, title, footer] =
-            [&self.subject, &self.site, &self.title, &self.footer].map(|text| escaped(text));
-        let blocks: String = self.blocks.iter().filter_map(Block::html).collect();
-        let button = link.map(escaped).map_or_else(String::new, |link| {
+            [&self.subject, &self.site, &self.title, &self.footer].map(|text| escape_html(text));
+        let blocks: String = self.blocks.iter().filter_map(EmailBlock::html).collect();
+        let button = link.map(escape_html).map_or_else(String::new, |link| {
             format!(
                 r#"<p style="margin:28px 0 8px"><a href="{link}" style="padding:10px 16px;border-radius:8px;background:#a8500b;color:#ffffff;text-decoration:none">Open the dashboard</a></p>"#
             )
@@ -101,7 +101,7 @@ impl Letter {
     }
 }
 
-impl Block {
+impl EmailBlock {
     fn text(&self) -> Option<String> {
         Some(match self {
             Self::Heading(text) => one_line(text).to_uppercase(),
@@ -125,37 +125,37 @@ impl Block {
     }
 
     fn html(&self) -> Option<String> {
-        let heading = |text: &str| format!("<h2 style=\"{HEADING}\">{}</h2>\n", escaped(text));
+        let heading = |text: &str| format!("<h2 style=\"{HEADING}\">{}</h2>\n", escape_html(text));
         Some(match self {
             Self::Heading(text) => heading(text),
-            Self::Text(text) => format!("<p style=\"margin:0 0 10px\">{}</p>\n", escaped(text)),
+            Self::Text(text) => format!("<p style=\"margin:0 0 10px\">{}</p>\n", escape_html(text)),
             Self::Figures(figures) => {
-                let across = if figures.len() == 4 {
+                let per_row = if figures.len() == 4 {
                     2
                 } else {
-                    FIGURES_ACROSS
+                    FIGURES_PER_ROW
                 };
-                let row = |row: &[Figure]| {
+                let row = |row: &[EmailFigure]| {
                     format!(
                         "<tr>{}</tr>\n",
-                        row.iter().map(Figure::html).collect::<String>()
+                        row.iter().map(EmailFigure::html).collect::<String>()
                     )
                 };
                 format!(
                     "{TABLE}{}</table>\n",
-                    figures.chunks(across).map(row).collect::<String>()
+                    figures.chunks(per_row).map(row).collect::<String>()
                 )
             }
             Self::List(_, lines) if lines.is_empty() => return None,
             Self::List(title, lines) => {
-                let lines: String = lines.iter().map(Line::html).collect();
+                let lines: String = lines.iter().map(EmailLine::html).collect();
                 format!("{}{TABLE}{lines}</table>\n", heading(title))
             }
         })
     }
 }
 
-impl Figure {
+impl EmailFigure {
     fn html(&self) -> String {
         let change = self
             .change
@@ -164,20 +164,20 @@ impl Figure {
                 let colour = if *is_good { "#28734a" } else { "#b3372f" };
                 format!(
                     r#"<div style="color:{colour};font-size:13px">{}</div>"#,
-                    escaped(change)
+                    escape_html(change)
                 )
             });
         format!(
             r#"<td width="33%" valign="top" style="padding:10px 8px 0 0"><div style="{MUTED}">{}</div><div style="font-size:21px;font-weight:600;line-height:1.3">{}</div>{change}</td>"#,
-            escaped(&self.name),
-            escaped(&self.value),
+            escape_html(&self.name),
+            escape_html(&self.value),
         )
     }
 }
 
-impl Line {
+impl EmailLine {
     fn html(&self) -> String {
-        let (name, value) = (escaped(&self.name), escaped(&self.value));
+        let (name, value) = (escape_html(&self.name), escape_html(&self.value));
         let width = self.bar.clamp(0.0, 1.0) * 100.0;
         format!(
             r#"<tr><td width="100%" style="padding:4px 16px 4px 0">{name}<div style="width:{width:.0}%;height:3px;border-radius:2px;background:#eeb584"></div></td><td align="right" style="white-space:nowrap">{value}</td></tr>
@@ -186,7 +186,7 @@ impl Line {
     }
 }
 
-/// Values flush right, and their names behind them.
+/// Formats lines as right-aligned values followed by their names.
 fn columns<'a>(lines: impl Iterator<Item = (&'a String, String)> + Clone) -> String {
     let width = lines
         .clone()
@@ -201,40 +201,40 @@ fn columns<'a>(lines: impl Iterator<Item = (&'a String, String)> + Clone) -> Str
 mod tests {
     use super::*;
 
-    fn letter(text: &str) -> Letter {
+    fn email(text: &str) -> Email {
         let text = || text.to_owned();
-        let figure = Figure {
+        let figure = EmailFigure {
             name: text(),
             value: text(),
             change: Some((text(), true)),
         };
-        let line = Line {
+        let line = EmailLine {
             name: text(),
             value: text(),
             bar: 0.5,
         };
-        Letter {
+        Email {
             subject: text(),
             site: text(),
             title: text(),
             blocks: vec![
-                Block::Heading(text()),
-                Block::Text(text()),
-                Block::Figures(vec![figure]),
-                Block::List(text(), vec![line]),
+                EmailBlock::Heading(text()),
+                EmailBlock::Text(text()),
+                EmailBlock::Figures(vec![figure]),
+                EmailBlock::List(text(), vec![line]),
             ],
             footer: text(),
         }
     }
 
     #[test]
-    fn no_text_becomes_markup_or_a_line_of_its_own() {
+    fn text_cannot_inject_markup_or_line_breaks() {
         let hostile = "\"><img src=x onerror=alert(1)>\r\n&lt;";
-        let [plain, html] = ["word", hostile].map(|text| letter(text).html(Some(text)));
+        let [plain, html] = ["word", hostile].map(|text| email(text).html(Some(text)));
         let escaped = "&quot;&gt;&lt;img src=x onerror=alert(1)&gt;  &amp;lt;";
         assert_eq!(html.matches(escaped).count(), 13);
         assert_eq!(html.replace(escaped, "word"), plain);
-        let [plain, text] = ["word", hostile].map(|text| letter(text).text(Some(text)));
+        let [plain, text] = ["word", hostile].map(|text| email(text).text(Some(text)));
         assert_eq!(text.lines().count(), plain.lines().count());
     }
 }

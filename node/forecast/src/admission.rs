@@ -1,0 +1,65 @@
+//! Limits the number of concurrent forecasts, per site and in total.
+
+use std::sync::Arc;
+
+use parking_lot::Mutex;
+use ringtail_proto::{ErrorKind, SiteId};
+
+use crate::ForecastError;
+
+const PER_SITE_MAX: usize = 8;
+const TOTAL_MAX: usize = 128;
+
+/// The site of each running forecast. Clones share the list.
+#[derive(Clone, Default)]
+pub(crate) struct ForecastLimiter(Arc<Mutex<Vec<SiteId>>>);
+
+/// A permit for one forecast. It is released on drop.
+pub(crate) struct ForecastPermit(ForecastLimiter, SiteId);
+
+impl ForecastLimiter {
+    pub(crate) fn acquire(&self, site: SiteId) -> Result<ForecastPermit, ForecastError> {
+        let mut taken = self.0.lock();
+        let (kind, scope) = if taken.iter().filter(|other| **other == site).count() >= PER_SITE_MAX {
+            (ErrorKind::RateLimited, " for this site")
+        } else if taken.len() >= TOTAL_MAX {
+            (ErrorKind::Overloaded, "")
+        } else {
+            taken.push(site);
+            return Ok(ForecastPermit(self.clone(), site));
+        };
+        metrics::counter!("ringtail_forecast_refused_total").increment(1);
+        let message = format!("too many concurrent forecasts{scope}; try again later");
+        Err(ForecastError::new(kind, message))
+    }
+}
+
+impl Drop for ForecastPermit {
+    fn drop(&mut self) {
+        let mut taken = self.0.0.lock();
+        if let Some(index) = taken.iter().position(|site| *site == self.1) {
+            taken.swap_remove(index);
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn limits_apply_per_site_and_in_total() {
+        let limiter = ForecastLimiter::default();
+        let rejection = |site| limiter.acquire(SiteId(site)).err().map(|error| error.kind);
+        let take = |site| limiter.acquire(SiteId(site)).unwrap();
+        let mut taken: Vec<ForecastPermit> = (0..PER_SITE_MAX).map(|_| take(1)).collect();
+        assert_eq!(
+            (rejection(1), rejection(2)),
+            (Some(ErrorKind::RateLimited), None)
+        );
+        taken.extend((PER_SITE_MAX..TOTAL_MAX).map(|site| take(site as u64)));
+        assert_eq!(rejection(2), Some(ErrorKind::Overloaded));
+        taken.swap_remove(0);
+        assert_eq!(rejection(1), None);
+    }
+}

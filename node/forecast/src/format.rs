@@ -1,0 +1,172 @@
+//! Formats numbers and findings for people.
+
+use jiff::civil::DateTime;
+use ringtail_metadata::Interval;
+
+use crate::{
+    response::AnomalyCause,
+    grid::Grid,
+    measure::Measure,
+    model::{PredictionBand, MetricKind, UnavailableReason},
+};
+
+/// The maximum length of untrusted text that is quoted in a message.
+const QUOTED_BYTES_MAX: usize = 200;
+
+/// Truncates untrusted text to one short line without control characters.
+pub(crate) fn sanitize(text: &str) -> String {
+    let kept = text.get(..text.floor_char_boundary(QUOTED_BYTES_MAX));
+    let ellipsis = if text.len() > QUOTED_BYTES_MAX {
+        "…"
+    } else {
+        ""
+    };
+    one_line(kept.unwrap_or_default()) + ellipsis
+}
+
+/// Replaces control and text direction characters with spaces.
+pub(crate) fn one_line(text: &str) -> String {
+    let is_control = |character: char| {
+        character.is_control() || matches!(character, '\u{2028}'..='\u{202e}' | '\u{2066}'..='\u{2069}')
+    };
+    text.replace(is_control, " ")
+}
+
+/// Escapes text for HTML content and quoted attributes.
+pub(crate) fn escape_html(text: &str) -> String {
+    let text = one_line(text).replace('&', "&amp;").replace('"', "&quot;");
+    text.replace('<', "&lt;").replace('>', "&gt;")
+}
+
+/// Formats an integer with thousands separators, such as `12,345`.
+pub(crate) fn integer(number: f64) -> String {
+    let mut digits = format!("{:.0}", number.abs());
+    for index in (1..digits.len()).rev().skip(2).step_by(3) {
+        digits.insert(index, ',');
+    }
+    let character = if number <= -0.5 { "-" } else { "" };
+    format!("{character}{digits}")
+}
+
+/// Formats a duration, such as `1m 05s`.
+pub(crate) fn duration(seconds: f64) -> String {
+    match seconds.round() as u64 {
+        seconds @ ..60 => format!("{seconds}s"),
+        seconds => format!("{}m {:02}s", seconds / 60, seconds % 60),
+    }
+}
+
+/// Formats money, such as `1,234 EUR`. Small amounts include cents.
+pub(crate) fn money(amount: f64, currency: &str) -> String {
+    match amount.abs() < 100.0 {
+        true => format!("{amount:.2} {currency}"),
+        false => format!("{} {currency}", integer(amount)),
+    }
+}
+
+/// Formats a value of a measure with its unit.
+pub(crate) fn number(measure: &Measure, value: f64) -> String {
+    match (measure.kind(), &measure.currency) {
+        (_, Some(currency)) => money(value, &sanitize(currency)),
+        (MetricKind::Percent, _) if value < 10.0 => format!("{value:.1}%"),
+        (MetricKind::Percent, _) => format!("{value:.0}%"),
+        (MetricKind::Mean, _) if measure.metric == "views_per_visit" => format!("{value:.2}"),
+        (MetricKind::Mean, _) => duration(value),
+        _ => integer(value),
+    }
+}
+
+/// Formats a bucket, such as `Tuesday, 22 December`. An hour also gets its time, such as `, 14:00`.
+pub(crate) fn time(grid: Grid, bucket: DateTime) -> String {
+    match grid.0 {
+        Interval::Hour => bucket.strftime("%A, %-d %B, %H:00").to_string(),
+        Interval::Day => bucket.strftime("%A, %-d %B").to_string(),
+    }
+}
+
+/// Describes a bucket, such as `Visitors on Tuesday, 22 December: 412 (expected 830 to 1,120).`
+pub(crate) fn bucket(
+    measure: &Measure,
+    grid: Grid,
+    bucket: DateTime,
+    value: f64,
+    band: PredictionBand,
+) -> String {
+    let mut metric = match measure.metric.as_str() {
+        "group_conversion_rate" => "conversion rate".to_owned(),
+        "total_revenue" => "revenue".to_owned(),
+        other => other.replace('_', " "),
+    };
+    if let Some(initial) = metric.get_mut(..1) {
+        initial.make_ascii_uppercase();
+    }
+    let [value, lower, upper] = [value, band.lower, band.upper].map(|value| number(measure, value));
+    let time = time(grid, bucket);
+    format!("{metric} on {time}: {value} (expected {lower} to {upper}).")
+}
+
+/// Returns the display name of a dimension, such as `Source` for `visit:source`.
+pub(crate) fn dimension(name: &str) -> &'static str {
+    match name {
+        "visit:source" => "Source",
+        "visit:entry_page" => "Entry page",
+        "visit:country" => "Country",
+        "visit:device" => "Device",
+        "visit:browser" => "Browser",
+        _ => "Page",
+    }
+}
+
+/// Compares a cause with its usual value, such as `12 instead of 430`.
+pub(crate) fn versus_usual(measure: &Measure, cause: &AnomalyCause) -> String {
+    let value = number(measure, cause.value);
+    match cause.usual {
+        Some(usual) => format!("{value} instead of {}", number(measure, usual)),
+        None => format!("{value} (new)"),
+    }
+}
+
+/// Describes the best explanation, or states that there is none.
+pub(crate) fn cause(measure: &Measure, best: Option<&AnomalyCause>) -> String {
+    let Some(cause) = best else {
+        return "No single source, page, country, device or browser explains the difference.".to_owned();
+    };
+    format!(
+        "{} “{}” explains {:.0}% of the difference: {}.",
+        dimension(&cause.dimension),
+        cause.name,
+        cause.share * 100.0,
+        versus_usual(measure, cause),
+    )
+}
+
+pub(crate) fn unavailable_reason(reason: UnavailableReason, grid: Grid) -> String {
+    let unit = grid.name();
+    match reason {
+        UnavailableReason::TooLittleHistory {
+            buckets,
+            buckets_min,
+        } => {
+            format!(
+                "too little history: {buckets} of the required {buckets_min} completed {unit}s"
+            )
+        }
+        UnavailableReason::TooSparse => {
+            format!("most {unit}s have no value; use a wider interval or fewer filters")
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn numbers_and_quotes_are_readable() {
+        let formatted = [0.2, 999.0, 1000.0, -123_456.7, 1_234_567.0].map(integer);
+        assert_eq!(formatted, ["0", "999", "1,000", "-123,457", "1,234,567"]);
+        assert_eq!([59.4, 65.0].map(duration), ["59s", "1m 05s"]);
+        assert_eq!(sanitize("a\r\nb\u{202e}c"), "a  b c");
+        assert_eq!(sanitize(&"€".repeat(99)), "€".repeat(66) + "…");
+    }
+}
