@@ -1,4 +1,4 @@
-//! What the server can rely on.
+//! Tests of the dashboard properties that the server relies on.
 #![allow(clippy::unwrap_used)]
 
 use ringtail_dashboard::{CONTENT_SECURITY_POLICY, Dashboard, INDEX, content_type, is_immutable};
@@ -9,7 +9,7 @@ fn page() -> String {
 }
 
 #[test]
-fn unknown_and_escaping_paths_are_nothing() {
+fn unknown_and_traversing_paths_are_not_found() {
     for path in [
         "nothing.js",
         "assets/",
@@ -37,7 +37,7 @@ fn the_page_needs_no_inline_script_and_no_other_host() {
 }
 
 #[test]
-fn every_file_the_page_names_is_embedded_and_cached_for_ever() {
+fn referenced_assets_are_embedded_and_immutable() {
     let page = page();
     let named = page.split('"').filter_map(|part| part.strip_prefix('/'));
     let mut seen = 0;
@@ -46,19 +46,19 @@ fn every_file_the_page_names_is_embedded_and_cached_for_ever() {
         assert!(is_immutable(path), "{path}");
         seen += 1;
     }
-    assert!(seen >= 2, "the page names a script and a style sheet");
+    assert!(seen >= 2, "the page should reference a script and a style sheet");
     assert!(
         !is_immutable(INDEX),
-        "a new build must be seen at the next load"
+        "the index page must not be cached forever"
     );
 }
 
 #[test]
-fn every_file_has_a_type_or_is_the_compressed_variant_of_one_that_has() {
+fn every_file_has_a_content_type_or_is_a_compressed_variant() {
     for path in Dashboard::iter() {
         let plain = path.strip_suffix(".br").or(path.strip_suffix(".gz"));
         match plain {
-            Some(plain) => assert!(Dashboard::get(plain).is_some(), "{path} is of nothing"),
+            Some(plain) => assert!(Dashboard::get(plain).is_some(), "{path} has no uncompressed original"),
             None => assert!(content_type(&path).is_some(), "{path} has no type"),
         }
     }
