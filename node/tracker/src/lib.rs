@@ -1,28 +1,29 @@
-//! The tracker: the script that a site's pages load and that sends their beacons, carried inside the binary.
+//! The tracker: the script that a site's pages load to send beacons, embedded in the binary.
 //!
-//! Place in the flow: before *collect*, in the visitor's browser. It is served as `/js/ringtail.js`, and as a second
-//! script under the names of Plausible's; both post to `/api/event`.
+//! It runs in the visitor's browser. It is served as `/js/ringtail.js`, and a compatible variant is served under
+//! Plausible's script names. Both post to `/api/event`. This crate does not depend on a web framework or routes.
 //!
-//! It deliberately knows no web framework and no route. The script itself is TypeScript in `web/`; what esbuild makes
-//! of it is kept in `dist/`, so that a build of the node needs no Node, and held to a byte budget by its tests.
+//! The TypeScript source is in `web/`, where tests enforce a size budget. The output of esbuild is checked in under
+//! `dist/`, so building the server does not require Node.js.
 
-#![allow(missing_docs, reason = "the derive adds functions without any")]
+#![allow(missing_docs, reason = "the derive macro generates undocumented functions")]
 
 use rust_embed::RustEmbed;
 
-/// Value of `Content-Type` for the script.
+/// The `Content-Type` of the scripts.
 pub const CONTENT_TYPE: &str = "text/javascript; charset=utf-8";
 
-/// Name of the script.
+/// The file name of the tracker script.
 pub const SCRIPT: &str = "ringtail.js";
 
-/// Name of the script that does what Plausible's does.
+/// The file name of the Plausible-compatible script.
 pub const PLAUSIBLE_SCRIPT: &str = "plausible.js";
 
-/// Stands once in that script, for no options of `plausible.init`. Whoever serves it may put a JSON object in its place.
+/// The placeholder for the options of `plausible.init`. It occurs once in the Plausible-compatible script, and the
+/// server may replace it with a JSON object.
 pub const PLAUSIBLE_OPTIONS: &str = r#"JSON.parse("{}")"#;
 
-/// The built scripts, and their compressed variants beside them, `….br` and `….gz`.
+/// The built scripts and their compressed variants (`.br` and `.gz`).
 #[derive(RustEmbed)]
 #[folder = "dist"]
 pub struct Tracker;

@@ -1,10 +1,10 @@
-//! What the server can rely on.
+//! Tests of the tracker properties that the server relies on.
 #![allow(clippy::unwrap_used)]
 
 use ringtail_tracker::{PLAUSIBLE_OPTIONS, PLAUSIBLE_SCRIPT, SCRIPT, Tracker};
 
 #[test]
-fn the_scripts_post_beacons_and_are_there_compressed() {
+fn scripts_post_beacons_and_have_compressed_variants() {
     for script in [SCRIPT, PLAUSIBLE_SCRIPT] {
         let text = text_of(script);
         assert!(text.contains("/api/event"), "{text}");
@@ -16,7 +16,7 @@ fn the_scripts_post_beacons_and_are_there_compressed() {
 }
 
 #[test]
-fn the_place_for_options_is_there_once() {
+fn options_placeholder_occurs_once() {
     let text = text_of(PLAUSIBLE_SCRIPT);
     assert_eq!(text.matches(PLAUSIBLE_OPTIONS).count(), 1, "{text}");
 }
