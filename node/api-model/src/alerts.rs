@@ -252,6 +252,6 @@ pub struct DeliveryDocument {
     pub attempts: u32,
     /// The earliest time of the next attempt (RFC 3339), while the delivery is waiting.
     pub due: Option<String>,
-    /// Why the last attempt failed.
+    /// The error of the last attempt.
     pub error: Option<String>,
 }

@@ -97,7 +97,7 @@ pub struct AnnotationList {
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 #[serde(deny_unknown_fields)]
-pub struct NewLink {
+pub struct NewSharedLink {
     /// A name that is unique within the site.
     pub name: String,
     /// Days until the link expires, 1 to 3,653. Without it, the link never expires.

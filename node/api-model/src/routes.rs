@@ -238,7 +238,7 @@ routes! {
         /// Lists the shared links of a site.
         ListLinks: GET "/api/v1/sites/{domain}/links", AdminSite { json::<LinkList>(200) }
         /// Creates a shared link. A site holds up to 100 links.
-        AddLink: POST "/api/v1/sites/{domain}/links", AdminSite { body::<NewLink>(), json::<LinkDocument>(201) }
+        AddLink: POST "/api/v1/sites/{domain}/links", AdminSite { body::<NewSharedLink>(), json::<LinkDocument>(201) }
         /// Revokes a shared link.
         RemoveLink: DELETE "/api/v1/sites/{domain}/links/{id}", AdminSite { json::<RemovedRecord>(200) }
         /// Creates a link that signs a browser in once with the caller's key.

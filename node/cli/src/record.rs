@@ -2,7 +2,7 @@
 
 use clap::{Args, Subcommand};
 use ringtail_api_model::{
-    AnnotationDocument, AnnotationList, LinkDocument, LinkList, NewAnnotation, NewLink, NewSegment,
+    AnnotationDocument, AnnotationList, LinkDocument, LinkList, NewAnnotation, NewSharedLink, NewSegment,
     RemovedRecord, SegmentDocument, SegmentList,
 };
 use serde::{Serialize, de::DeserializeOwned};
@@ -152,7 +152,7 @@ impl Record for Link {
 
     fn into_request(self) -> impl Serialize {
         let Self { name, expires_days } = self;
-        NewLink { name, expires_days }
+        NewSharedLink { name, expires_days }
     }
 
     fn render_added(document: &LinkDocument) -> String {

@@ -1,7 +1,7 @@
 //! `/api/v1/sites/DOMAIN/links`: links that show a site's page to others.
 
 use actix_web::{HttpRequest, HttpResponse, http::header, web};
-use ringtail_api_model::{LinkList, NewLink};
+use ringtail_api_model::{LinkList, NewSharedLink};
 use ringtail_services::{access::Caller, admin::Admin};
 
 use super::{HttpError, session::address};
@@ -22,7 +22,7 @@ pub(super) async fn add(
     caller: web::ReqData<Caller>,
     request: HttpRequest,
     domain: web::Path<String>,
-    link: web::Json<NewLink>,
+    link: web::Json<NewSharedLink>,
 ) -> Result<HttpResponse, HttpError> {
     let (mut link, secret) = admin.add_link(&caller, &domain, link.into_inner()).await?;
     let site = admin.site_document(&caller, &domain)?;

@@ -1,6 +1,6 @@
 //! What people keep for a site: segments, annotations, and links that show its page to others.
 
-use ringtail_api_model::{ApiTime, LinkDocument, NewLink, RecordOrigin};
+use ringtail_api_model::{ApiTime, LinkDocument, NewSharedLink, RecordOrigin};
 use ringtail_metadata::{
     Annotation, GoalCondition, SharedLinkRef, Record, Stored, Scope, Segment, SharedLink, Site,
     SiteRecords,
@@ -134,7 +134,7 @@ impl Admin {
         &self,
         caller: &Caller,
         domain: &str,
-        link: NewLink,
+        link: NewSharedLink,
     ) -> Result<(LinkDocument, String), ApiError> {
         let site = self.access.site(caller, Scope::Admin, domain)?.id;
         let expires = expiry(&link, self.clock.now())?;
@@ -146,7 +146,7 @@ impl Admin {
     }
 }
 
-fn expiry(link: &NewLink, now: UnixMillis) -> Result<Option<UnixMillis>, ApiError> {
+fn expiry(link: &NewSharedLink, now: UnixMillis) -> Result<Option<UnixMillis>, ApiError> {
     match link.expires_days {
         None => Ok(None),
         Some(days @ 1..=LINK_DAYS_MAX) => Ok(Some(UnixMillis(now.0 + i64::from(days) * DAY_MS))),
