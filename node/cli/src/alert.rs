@@ -1,4 +1,4 @@
-//! `ringtail alert …` and `report …`: records that send something, and so can be muted.
+//! `ringtail alert …` and `ringtail report …`: records that send notifications and can be muted.
 
 use clap::{Args, Subcommand};
 use jiff::{SignedDuration, Timestamp};
@@ -16,88 +16,88 @@ use super::{
     output::{Output, cell, field_table},
     record::{self, Record, path_of},
 };
-use crate::exit::{Exit, ExitError};
+use crate::exit::{ExitKind, ExitError};
 
 #[derive(Args)]
-pub struct Arguments<R: Args> {
+pub struct NotifierArguments<R: Args> {
     #[command(subcommand)]
-    command: Command<R>,
+    command: NotifierCommand<R>,
 }
 
 #[derive(Subcommand)]
-enum Command<R: Args> {
+enum NotifierCommand<R: Args> {
     #[command(flatten)]
-    Record(record::Command<R>),
-    /// Let one send nothing.
+    Record(record::RecordCommand<R>),
+    /// Stop it from sending notifications.
     Mute {
         #[command(flatten)]
-        one: One,
-        /// For so long; without it, until it is unmuted.
+        one: RecordSelector,
+        /// Mute for this many hours instead of until it is unmuted.
         #[arg(long, value_name = "N")]
         hours: Option<u16>,
     },
-    /// Let one send again.
-    Unmute(One),
-    /// Tell what one has sent lately, and what has failed.
-    Log(One),
+    /// Let it send notifications again.
+    Unmute(RecordSelector),
+    /// Show its recent notifications and failed deliveries.
+    Log(RecordSelector),
 }
 
 #[derive(Args)]
-struct One {
+struct RecordSelector {
     /// The site's domain.
     #[arg(long, value_name = "DOMAIN")]
     site: String,
-    /// Its id, as the list shows it.
+    /// The id, as shown by the list command.
     id: u64,
 }
 
 #[derive(Args)]
-pub struct Alert {
-    /// A name to know it by.
+pub struct AlertArguments {
+    /// The name of the alert.
     name: String,
-    /// What sets it off.
+    /// The condition that triggers the alert.
     #[arg(long, value_parser = choice::<AlertTrigger>(&["drop", "spike", "silence"]))]
     on: AlertTrigger,
-    /// The metric that drops or spikes.
+    /// The metric to watch for drops or spikes.
     #[arg(long, default_value = "visitors")]
     metric: String,
-    /// The buckets that are judged.
+    /// The interval over which the metric is evaluated.
     #[arg(long, default_value = "day", value_parser = choice::<BucketInterval>(&["day", "hour"]))]
     interval: BucketInterval,
     #[command(flatten)]
     filters: Filters,
-    /// Of a metric of money; without it, the one with the largest sum.
+    /// The currency of a revenue metric. Defaults to the currency with the largest total.
     #[arg(long, value_name = "CODE")]
     currency: Option<String>,
-    /// A smaller difference from the expected value is not told.
+    /// The minimum deviation from the expected value that triggers the alert.
     #[arg(long, value_name = "PERCENT", default_value_t = 20)]
     change_percent_min: u32,
-    /// So long without an event is silence.
+    /// The time without events that counts as silence.
     #[arg(long, value_name = "MINUTES", default_value_t = 60)]
     silence_minutes: u32,
-    /// Where notices are posted.
+    /// The URL to which notifications are posted.
     #[arg(long, value_name = "URL")]
     webhook: Option<String>,
-    /// To whom they are mailed; may be given several times.
+    /// An email address to notify. Can be repeated.
     #[arg(long, value_name = "ADDRESS", required_unless_present = "webhook")]
     mail: Vec<String>,
 }
 
 #[derive(Args)]
-pub struct Report {
-    /// A name to know it by.
+pub struct EmailReportArguments {
+    /// The name of the alert.
     name: String,
-    /// What one mail is about. The latest is sent at once.
+    /// The period that each email covers. The report for the latest period is sent at once.
     #[arg(long, value_parser = choice::<EmailPeriod>(&["week", "month"]))]
     every: EmailPeriod,
     #[command(flatten)]
     filters: Filters,
-    /// To whom it is mailed; may be given several times.
+    /// An email address to send the report to. Can be repeated.
     #[arg(long, value_name = "ADDRESS", required = true)]
     mail: Vec<String>,
 }
 
-impl Record for Alert {
+impl Record for AlertArguments {
     const KIND: &'static str = "alert";
     type Document = AlertDocument;
     type List = AlertList;
@@ -131,7 +131,7 @@ impl Record for Alert {
     }
 }
 
-impl Record for Report {
+impl Record for EmailReportArguments {
     const KIND: &'static str = "report";
     type Document = EmailReportDocument;
     type List = EmailReportList;
@@ -160,60 +160,60 @@ impl Record for Report {
 }
 
 pub(super) async fn run<R: Record>(
-    arguments: Arguments<R>,
+    arguments: NotifierArguments<R>,
     client: &Client,
     output: Output,
 ) -> Result<(), ExitError> {
     let kind = R::KIND;
-    let (one, muted) = match arguments.command {
-        Command::Record(command) => {
-            return record::run(record::Arguments { command }, client, output).await;
+    let (selector, muted) = match arguments.command {
+        NotifierCommand::Record(command) => {
+            return record::run(record::RecordArguments { command }, client, output).await;
         }
-        Command::Log(one) => {
-            let all = client.get::<R::List>(&path_of::<R>(&one.site)).await?.json;
+        NotifierCommand::Log(selector) => {
+            let all = client.get::<R::List>(&path_of::<R>(&selector.site)).await?.json;
             let records = all.get(format!("{kind}s")).and_then(Value::as_array);
             let found = records
                 .into_iter()
                 .flatten()
-                .find(|record| record["id"] == one.id);
+                .find(|record| record["id"] == selector.id);
             let found = found.ok_or_else(|| {
                 ExitError::new(
-                    Exit::Usage,
-                    format!("{} has no {kind} {}", one.site, one.id),
+                    ExitKind::Usage,
+                    format!("{} has no {kind} {}", selector.site, selector.id),
                 )
             })?;
-            return output.show(&Reply::parse(found.clone())?, log);
+            return output.show(&Reply::parse(found.clone())?, render_log);
         }
-        Command::Mute { one, hours: None } => (one, MuteSetting::Fixed(true)),
-        Command::Mute {
-            one,
+        NotifierCommand::Mute { one: selector, hours: None } => (selector, MuteSetting::Fixed(true)),
+        NotifierCommand::Mute {
+            one: selector,
             hours: Some(hours),
         } => (
-            one,
+            selector,
             MuteSetting::Until(
                 (Timestamp::now() + SignedDuration::from_hours(hours.into())).to_string(),
             ),
         ),
-        Command::Unmute(one) => (one, MuteSetting::Fixed(false)),
+        NotifierCommand::Unmute(selector) => (selector, MuteSetting::Fixed(false)),
     };
-    let path = format!("{}/{}", path_of::<R>(&one.site), one.id);
+    let path = format!("{}/{}", path_of::<R>(&selector.site), selector.id);
     let record = client
         .patch::<NotifierActivity>(&path, &MuteChange { muted })
         .await?;
     output.show(&record, |record| {
-        format!("{kind} {} is {}", one.id, cell(&record.state))
+        format!("{kind} {} is {}", selector.id, cell(&record.state))
     })
 }
 
-/// Each notice with its deliveries, the newest first.
-fn log(activity: &NotifierActivity) -> String {
+/// Renders each notification with its deliveries, newest first.
+fn render_log(activity: &NotifierActivity) -> String {
     let notices = activity.notices.iter().map(|notice| {
         let deliveries = field_table!(notice.deliveries; to, state, attempts, due, error);
         format!("{}  {}\n{deliveries}", notice.at, notice.reason)
     });
     let notices: Vec<String> = notices.collect();
     match notices.is_empty() {
-        true => "nothing was sent yet".to_owned(),
+        true => "no notifications have been sent yet".to_owned(),
         false => notices.join("\n"),
     }
 }

@@ -1,4 +1,4 @@
-//! `ringtail archive`: what the archive holds, and whether it is what it should be.
+//! `ringtail archive`: lists, verifies and writes archive objects.
 
 use clap::{Args, Subcommand};
 use ringtail_api_model::{ArchiveCheckDocument, ArchiveDocument, ArchiveRunDocument};
@@ -6,32 +6,32 @@ use serde_json::json;
 
 use super::{
     client::Client,
-    output::{Output, field_table, remark},
+    output::{Output, field_table, print_note},
 };
 use crate::exit::ExitError;
 
 #[derive(Args)]
-pub struct Arguments {
+pub struct ArchiveArguments {
     #[command(subcommand)]
     command: Command,
 }
 
 #[derive(Subcommand)]
 enum Command {
-    /// List the objects of the groups that the node has.
+    /// List the archive objects of the groups on this node.
     Ls {
-        /// Print only where they are, one a line: what SQL should read.
+        /// Print only the object locations, one per line, for use in SQL tools.
         #[arg(long)]
         paths: bool,
     },
-    /// Read all of them and say what is wrong.
+    /// Read all archive objects and report any that are damaged or missing.
     Verify,
-    /// Seal what is settled of the groups that the node leads, little as it may be.
+    /// Archive all checkpointed events now, for the groups this node leads.
     Seal,
 }
 
 pub(super) async fn run(
-    arguments: Arguments,
+    arguments: ArchiveArguments,
     client: &Client,
     output: Output,
 ) -> Result<(), ExitError> {
@@ -45,9 +45,9 @@ pub(super) async fn run(
             output.show(
                 &round,
                 |ArchiveRunDocument {
-                     seals, failures, ..
+                     seals: archived, failures, ..
                  }| {
-                    format!("seals: {seals}, groups that could not be sealed: {failures}")
+                    format!("log ranges archived: {archived}, groups that could not be archived: {failures}")
                 },
             )
         }
@@ -57,7 +57,7 @@ pub(super) async fn run(
 async fn list(client: &Client, output: Output, paths: bool) -> Result<(), ExitError> {
     let archive = client.get::<ArchiveDocument>("/api/v1/archive").await?;
     if !archive.body.is_reached {
-        remark("the archive is not reached, or there is none");
+        print_note("the archive is unreachable or not configured");
     }
     let groups = archive.body.groups.iter();
     let objects: Vec<_> = groups.flat_map(|group| &group.objects).collect();
@@ -82,8 +82,8 @@ async fn verify(client: &Client, output: Output) -> Result<(), ExitError> {
     output.show(&verified, |verified| field_table!(verified.objects; error, is_replaced, object.rows, object.bytes, object.path))?;
     match verified.body.wrong {
         0 => Ok(()),
-        wrong => {
-            let message = format!("{} objects are not what they should be", wrong);
+        failed => {
+            let message = format!("{} objects failed verification", failed);
             Err(ExitError::failure(message))
         }
     }

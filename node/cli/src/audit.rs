@@ -1,4 +1,4 @@
-//! `ringtail audit`: who changed what.
+//! `ringtail audit`: prints the audit log.
 
 use clap::Args;
 use ringtail_api_model::AuditLogDocument;
@@ -10,14 +10,14 @@ use super::{
 use crate::exit::ExitError;
 
 #[derive(Args)]
-pub struct Arguments {
-    /// How many of the newest changes.
+pub struct AuditArguments {
+    /// The number of most recent changes to show.
     #[arg(long, default_value_t = 50)]
     limit: usize,
 }
 
 pub(super) async fn run(
-    arguments: Arguments,
+    arguments: AuditArguments,
     client: &Client,
     output: Output,
 ) -> Result<(), ExitError> {

@@ -1,4 +1,4 @@
-//! `ringtail backup`: the ring into an object store, and what lies there.
+//! `ringtail backup`: backs up the ring to an object store and manages existing backups.
 
 use clap::{Args, Subcommand};
 use indicatif::ProgressBar;
@@ -10,64 +10,65 @@ use serde_json::{Value, json};
 use super::{
     client::Client,
     documents::{group_document, groups_table, time_text},
-    output::{Output, cell, field, listing, remark},
+    output::{Output, cell, field, listing, print_note},
     progress,
 };
-use crate::exit::{Exit, ExitError};
+use crate::exit::{ExitKind, ExitError};
 
 #[derive(Args)]
 #[command(args_conflicts_with_subcommands = true)]
-pub struct Arguments {
+pub struct BackupArguments {
     #[command(subcommand)]
     command: Option<Command>,
     #[command(flatten)]
-    begin: Option<Begin>,
+    begin: Option<StartArguments>,
 }
 
 #[derive(Args)]
-struct Begin {
-    /// Where it goes: `s3://BUCKET/PREFIX?…`, or `file:///DIRECTORY` that all nodes share. Keys are the nodes' own.
+struct StartArguments {
+    /// The destination: `s3://BUCKET/PREFIX?…`, or a `file:///DIRECTORY` that all nodes share. The nodes use their own
+    /// credentials.
     #[arg(long, value_name = "URL", required = true)]
     to: String,
-    /// Do not wait until it is finished.
+    /// Return without waiting for the backup to finish.
     #[arg(long)]
     detach: bool,
 }
 
 #[derive(Args)]
-struct Place {
-    /// Where the backups are; no node is asked, keys are those of this process.
+struct StoreArguments {
+    /// The location of the backups. It is accessed directly, with the credentials of this process, not through a node.
     #[arg(long, value_name = "URL")]
     from: String,
 }
 
 #[derive(Subcommand)]
 enum Command {
-    /// Tell how far the last backup is that the node was asked for.
+    /// Show the progress of the last backup that was started on this node.
     Status,
-    /// List the backups of a place.
-    Ls(Place),
-    /// Read every part of a backup and say what is wrong.
+    /// List the backups at a location.
+    Ls(StoreArguments),
+    /// Read every part of a backup and report any damage.
     Verify {
         #[command(flatten)]
-        place: Place,
-        /// Its name; all of them without it.
+        place: StoreArguments,
+        /// The name of the backup. Defaults to all backups.
         name: Option<String>,
         /// Remove damaged parts, so that the next backup writes them again.
         #[arg(long)]
         repair: bool,
     },
-    /// Delete a backup and the parts that no other one needs.
+    /// Delete a backup and the parts that no other backup uses.
     Delete {
         #[command(flatten)]
-        place: Place,
-        /// Its name.
+        place: StoreArguments,
+        /// The name of the backup.
         name: String,
     },
 }
 
 pub(super) async fn run(
-    arguments: Arguments,
+    arguments: BackupArguments,
     client: &Client,
     output: Output,
 ) -> Result<(), ExitError> {
@@ -76,48 +77,48 @@ pub(super) async fn run(
             let document = client.get("/api/v1/backups").await?;
             output.show(&document, render)
         }
-        (Some(Command::Ls(place)), _) => list(&open(&place).await?, output).await,
+        (Some(Command::Ls(store)), _) => list(&open(&store).await?, output).await,
         (
             Some(Command::Verify {
-                place,
+                place: store,
                 name,
                 repair,
             }),
             _,
-        ) => verify(&open(&place).await?, name, repair, output).await,
-        (Some(Command::Delete { place, name }), _) => {
-            let deleted = open(&place).await?.delete_backup(&name).await?;
+        ) => verify(&open(&store).await?, name, repair, output).await,
+        (Some(Command::Delete { place: store, name }), _) => {
+            let deleted = open(&store).await?.delete_backup(&name).await?;
             let done = json!({"name": name, "parts": deleted.parts, "bytes": deleted.bytes});
             output.print(&done, |done| {
                 let (parts, bytes) = (field(done, "parts"), field(done, "bytes"));
-                format!("{name} is deleted, and {parts} parts with {bytes} bytes")
+                format!("deleted {name} and {parts} parts ({bytes} bytes)")
             })
         }
-        (None, Some(begin)) => make(begin, client, output).await,
+        (None, Some(start_arguments)) => start(start_arguments, client, output).await,
         (None, None) => {
-            let message = "`--to URL` or a command is needed: see `ringtail backup --help`";
-            Err(ExitError::new(Exit::Usage, message))
+            let message = "`--to URL` or a subcommand is required; see `ringtail backup --help`";
+            Err(ExitError::new(ExitKind::Usage, message))
         }
     }
 }
 
-async fn open(place: &Place) -> Result<BackupStore, ExitError> {
-    let location = StoreLocation::parse(&place.from)?;
+async fn open(store: &StoreArguments) -> Result<BackupStore, ExitError> {
+    let location = StoreLocation::parse(&store.from)?;
     Ok(BackupStore::open(location).await?)
 }
 
-async fn make(wanted: Begin, client: &Client, output: Output) -> Result<(), ExitError> {
-    let body = NewBackup { to: wanted.to };
-    let begun = client
+async fn start(requested: StartArguments, client: &Client, output: Output) -> Result<(), ExitError> {
+    let body = NewBackup { to: requested.to };
+    let started = client
         .post::<LatestBackup>("/api/v1/backups", &body)
         .await?;
-    let name = cell(&begun.body.backup.as_ref().map(|backup| &backup.name));
-    if wanted.detach {
-        return output.show(&begun, |_| name);
+    let name = cell(&started.body.backup.as_ref().map(|backup| &backup.name));
+    if requested.detach {
+        return output.show(&started, |_| name);
     }
-    let finished = progress::until_over(&name, async |bar| {
+    let finished = progress::poll_until_done(&name, async |bar| {
         let document = client
-            .get_patiently::<LatestBackup>("/api/v1/backups")
+            .get_with_retries::<LatestBackup>("/api/v1/backups")
             .await?;
         let Some(backup) = document
             .body
@@ -125,10 +126,10 @@ async fn make(wanted: Begin, client: &Client, output: Output) -> Result<(), Exit
             .as_ref()
             .filter(|backup| backup.name == name)
         else {
-            let message = format!("{name} is not known to the node any more: it was restarted");
+            let message = format!("the node was restarted and no longer knows the backup {name}");
             return Err(ExitError::failure(message));
         };
-        show(bar, backup);
+        update_progress(bar, backup);
         match backup.state {
             BackupPhase::Running => Ok(None),
             BackupPhase::Finished => Ok(Some(document)),
@@ -138,24 +139,24 @@ async fn make(wanted: Begin, client: &Client, output: Output) -> Result<(), Exit
     output.show(&finished.await?, render)
 }
 
-fn show(bar: &ProgressBar, backup: &BackupDocument) {
+fn update_progress(bar: &ProgressBar, backup: &BackupDocument) {
     let groups = backup.groups.len() as u64;
-    let wanted = backup.groups_wanted.max(1) as u64;
-    bar.set_length(wanted);
+    let requested = backup.groups_wanted.max(1) as u64;
+    bar.set_length(requested);
     bar.set_position(groups);
     let (bytes, new) = (backup.bytes, backup.new_bytes);
     bar.set_message(format!(
-        "{groups}/{wanted} groups, {bytes} bytes, {new} new"
+        "{groups}/{requested} groups, {bytes} bytes, {new} new"
     ));
 }
 
 fn render(latest: &LatestBackup) -> String {
     let Some(backup) = &latest.backup else {
-        return "no backup was asked for here since the node was started".to_owned();
+        return "no backup has been started on this node since it last started".to_owned();
     };
     let groups = groups_table(&json!(backup));
     format!(
-        "{groups}\n{} {} at {}: {} bytes in {} parts, {} bytes in {} of them were new",
+        "{groups}\n{} {} at {}: {} bytes in {} parts ({} new bytes in {} new parts)",
         backup.name,
         cell(&backup.state),
         backup.to,
@@ -166,15 +167,15 @@ fn render(latest: &LatestBackup) -> String {
     )
 }
 
-async fn list(place: &BackupStore, output: Output) -> Result<(), ExitError> {
+async fn list(store: &BackupStore, output: Output) -> Result<(), ExitError> {
     let mut backups = Vec::new();
-    for name in place.names().await? {
-        backups.push(match place.manifest(&name).await {
-            Ok(catalogue) => document(&catalogue),
+    for name in store.names().await? {
+        backups.push(match store.manifest(&name).await {
+            Ok(manifest) => manifest_document(&manifest),
             Err(error) => json!({"name": name, "error": error.to_string()}),
         });
     }
-    let document = json!({"cluster": place.cluster(), "backups": backups});
+    let document = json!({"cluster": store.cluster(), "backups": backups});
     output.print(&document, |document| {
         listing(
             document,
@@ -184,74 +185,75 @@ async fn list(place: &BackupStore, output: Output) -> Result<(), ExitError> {
     })
 }
 
-fn document(catalogue: &BackupManifest) -> Value {
+fn manifest_document(manifest: &BackupManifest) -> Value {
     json!({
-        "name": catalogue.name,
-        "began": time_text(UnixMillis(catalogue.began_ms)),
-        "finished": time_text(UnixMillis(catalogue.finished_ms)),
-        "bytes": catalogue.groups.iter().map(|group| group.bytes).sum::<u64>(),
-        "groups": catalogue.groups.iter().map(group_document).collect::<Vec<_>>(),
+        "name": manifest.name,
+        "began": time_text(UnixMillis(manifest.began_ms)),
+        "finished": time_text(UnixMillis(manifest.finished_ms)),
+        "bytes": manifest.groups.iter().map(|group| group.bytes).sum::<u64>(),
+        "groups": manifest.groups.iter().map(group_document).collect::<Vec<_>>(),
         "error": null,
     })
 }
 
 async fn verify(
-    place: &BackupStore,
+    store: &BackupStore,
     name: Option<String>,
     repairs: bool,
     output: Output,
 ) -> Result<(), ExitError> {
     let names = match name {
         Some(name) => vec![name],
-        None => place.names().await?,
+        None => store.names().await?,
     };
-    let (mut wrong, mut damaged) = (Vec::new(), Vec::new());
+    let (mut failures, mut damaged) = (Vec::new(), Vec::new());
     let mut parts = 0;
     for name in &names {
-        let verified = place.verify(name).await?;
+        let verified = store.verify(name).await?;
         parts += verified.parts;
         for (part, error) in verified.errors {
-            wrong.push(json!({"backup": name, "error": error.to_string()}));
+            failures.push(json!({"backup": name, "error": error.to_string()}));
             damaged.push(part);
         }
     }
     if repairs && !damaged.is_empty() {
-        place.remove_damaged(&damaged).await?;
+        store.remove_damaged(&damaged).await?;
     }
-    let document = json!({"backups": names, "parts": parts, "wrong": wrong});
-    output.print(&document, |document| match wrong.is_empty() {
+    let document = json!({"backups": names, "parts": parts, "wrong": failures});
+    output.print(&document, |document| match failures.is_empty() {
         true => format!(
-            "{parts} parts of {} backups are as they were written",
+            "verified {parts} parts of {} backups; all are intact",
             names.len()
         ),
         false => listing(document, "wrong", &["backup", "error"]),
     })?;
-    match wrong.len() {
+    match failures.len() {
         0 => Ok(()),
         count => {
-            remark(
-                "such a backup cannot be restored; with --repair the next one writes these parts again",
+            print_note(
+                "a damaged backup cannot be restored; run with --repair so that the next backup rewrites \
+                 these parts",
             );
-            let message = format!("{count} parts are not what they should be");
-            Err(ExitError::new(Exit::Input, message))
+            let message = format!("{count} parts failed verification");
+            Err(ExitError::new(ExitKind::Input, message))
         }
     }
 }
 
-/// What an error of the object store, or of what lies there, means for a command.
+/// Maps an error of the object store or its contents to an exit code.
 impl From<ArchiveError> for ExitError {
     fn from(error: ArchiveError) -> Self {
         let exit = match &error {
-            ArchiveError::Location { .. } | ArchiveError::NoKeys { .. } => Exit::Usage,
+            ArchiveError::Location { .. } | ArchiveError::NoKeys { .. } => ExitKind::Usage,
             ArchiveError::Rejected { .. }
             | ArchiveError::Claimed { .. }
-            | ArchiveError::Busy { .. } => Exit::Refused,
+            | ArchiveError::Busy { .. } => ExitKind::Rejected,
             ArchiveError::NoBackups { .. }
             | ArchiveError::Missing { .. }
             | ArchiveError::Damaged { .. }
-            | ArchiveError::Newer { .. } => Exit::Input,
-            error if error.kind() == ErrorKind::Unavailable => Exit::Unreachable,
-            _ => Exit::Failure,
+            | ArchiveError::Newer { .. } => ExitKind::Input,
+            error if error.kind() == ErrorKind::Unavailable => ExitKind::Unreachable,
+            _ => ExitKind::Failure,
         };
         Self::new(exit, error)
     }

@@ -19,23 +19,23 @@ use tokio::time::{Instant, sleep};
 
 use super::{
     command::ServerArguments,
-    output::{harmless_csv, harmless_json, remark},
+    output::{escape_csv, escape_json, print_note},
 };
-use crate::exit::{Exit, ExitError};
+use crate::exit::{ExitKind, ExitError};
 
-/// Who follows what a node does bears it that the node is away for so long: it may be starting again.
-const PATIENCE: Duration = Duration::from_secs(60);
+/// How long polling tolerates an unavailable node, which may be restarting.
+const RETRY_TIMEOUT: Duration = Duration::from_secs(60);
 const RETRY_INTERVAL: Duration = Duration::from_secs(1);
 
-/// What a data directory tells the commands on its node's machine.
+/// The means by which commands find a node on the same machine through its data directory.
 pub struct LocalNode {
-    /// The directory that the environment names.
-    pub named: Option<PathBuf>,
-    /// The directory where none is named.
-    pub usual: PathBuf,
-    /// Where its node serves HTTP, or did last; none before the first time.
+    /// The data directory set in the environment.
+    pub configured_directory: Option<PathBuf>,
+    /// The default data directory.
+    pub default_directory: PathBuf,
+    /// Reads the node's current or last HTTP address. Returns `None` if the node has never served.
     pub address: fn(&Path) -> Result<Option<String>, ExitError>,
-    /// Its admin token; none before the node wrote one.
+    /// Reads the node's admin token. Returns `None` if the node has not written one yet.
     pub token: fn(&Path) -> Result<Option<String>, ExitError>,
 }
 
@@ -62,7 +62,7 @@ impl<T: DeserializeOwned> Reply<T> {
     }
 }
 
-/// Talks to one server.
+/// An HTTP client for one server.
 pub(super) struct Client {
     http: reqwest::Client,
     base: String,
@@ -70,17 +70,17 @@ pub(super) struct Client {
 }
 
 impl Client {
-    /// Finds the server and the token: flags first, then the data directory. The token in it is shown to another server only
-    /// when a flag names both.
+    /// Finds the server and the token, from the flags first and then from the data directory. The directory's token is
+    /// sent to another server only if flags specify both.
     pub(super) fn connect(
         arguments: &ServerArguments,
         local: &LocalNode,
     ) -> Result<Self, ExitError> {
-        let is_named = arguments.server.is_some() || arguments.token.is_some();
-        let usual = Some(&local.usual).filter(|usual| !is_named && usual.is_dir());
-        let named = local.named.as_ref();
-        let named = named.filter(|_| arguments.server.is_none());
-        let directory = arguments.data_dir.as_ref().or(named).or(usual);
+        let is_explicit = arguments.server.is_some() || arguments.token.is_some();
+        let default_directory = Some(&local.default_directory).filter(|default_directory| !is_explicit && default_directory.is_dir());
+        let configured = local.configured_directory.as_ref();
+        let configured = configured.filter(|_| arguments.server.is_none());
+        let directory = arguments.data_dir.as_ref().or(configured).or(default_directory);
         let base = match (&arguments.server, directory) {
             (Some(server), _) => server.clone(),
             (None, Some(directory)) => address_of(directory, local)?,
@@ -92,38 +92,38 @@ impl Client {
             (None, None) => None,
         };
         let mut http = reqwest::Client::builder().no_proxy();
-        for authority in authorities(arguments.ca.as_deref())? {
+        for authority in load_ca_certificates(arguments.ca.as_deref())? {
             http = http.add_root_certificate(authority);
         }
         let http = http.build().map_err(ExitError::failure)?;
         Ok(Self { http, base, token })
     }
 
-    /// Asks for a document.
+    /// Fetches a JSON document.
     pub(super) async fn get<T: DeserializeOwned>(&self, path: &str) -> Result<Reply<T>, ExitError> {
         self.send(Method::GET, path, None).await
     }
 
-    /// Asks for a document, again and again while the server is away.
-    pub(super) async fn get_patiently<T: DeserializeOwned>(
+    /// Fetches a JSON document, retrying while the server is unavailable.
+    pub(super) async fn get_with_retries<T: DeserializeOwned>(
         &self,
         path: &str,
     ) -> Result<Reply<T>, ExitError> {
-        let begun = Instant::now();
+        let started = Instant::now();
         loop {
-            let answer = self.exchange(Method::GET, path, None).await;
-            let is_away = match &answer {
+            let response = self.exchange(Method::GET, path, None).await;
+            let is_unavailable = match &response {
                 Ok((status, _)) => *status == StatusCode::SERVICE_UNAVAILABLE,
                 Err(_) => true,
             };
-            if !is_away || begun.elapsed() >= PATIENCE {
-                return Reply::parse(self.document(answer?)?);
+            if !is_unavailable || started.elapsed() >= RETRY_TIMEOUT {
+                return Reply::parse(self.parse_response(response?)?);
             }
             sleep(RETRY_INTERVAL).await;
         }
     }
 
-    /// Sends a document, and reads the answer.
+    /// Posts a JSON document and returns the response.
     pub(super) async fn post<T: DeserializeOwned>(
         &self,
         path: &str,
@@ -141,7 +141,7 @@ impl Client {
         self.send(Method::POST, path, None).await
     }
 
-    /// Changes a document.
+    /// Patches a resource and returns the response.
     pub(super) async fn patch<T: DeserializeOwned>(
         &self,
         path: &str,
@@ -151,7 +151,7 @@ impl Client {
         self.send(Method::PATCH, path, Some(body)).await
     }
 
-    /// Removes a document.
+    /// Deletes a resource and returns the response.
     pub(super) async fn delete<T: DeserializeOwned>(
         &self,
         path: &str,
@@ -159,7 +159,7 @@ impl Client {
         self.send(Method::DELETE, path, None).await
     }
 
-    /// Sends bytes, and reads the answer.
+    /// Posts raw bytes and returns the response.
     pub(super) async fn post_bytes<T: DeserializeOwned>(
         &self,
         path: &str,
@@ -169,7 +169,7 @@ impl Client {
         self.send(Method::POST, path, Some(body)).await
     }
 
-    /// A request with the caller's token.
+    /// Builds a request with the caller's token.
     pub(super) fn request(&self, method: Method, path: &str) -> RequestBuilder {
         let request = self.http.request(method, format!("{}{path}", self.base));
         match &self.token {
@@ -178,7 +178,7 @@ impl Client {
         }
     }
 
-    /// Writes to stdout the lines of JSON or the table that comes, as it comes. A last line that tells of an error is one.
+    /// Streams a JSON Lines or CSV response to stdout. Fails if the last line is an error object.
     pub(super) async fn print(&self, request: RequestBuilder) -> Result<(), ExitError> {
         let sent = request.send().await;
         let mut response = sent.map_err(|error| self.unreachable(&error))?;
@@ -186,37 +186,37 @@ impl Client {
         if !status.is_success() {
             let bytes = response.bytes().await;
             let bytes = bytes.map_err(|error| self.unreachable(&error))?;
-            return Err(self.refusal(status, &bytes));
+            return Err(self.rejection(status, &bytes));
         }
         let kind = response.headers().get(CONTENT_TYPE);
         let is_csv = kind.is_some_and(|kind| kind.as_bytes().starts_with(b"text/csv"));
         let warning = response.headers().get(WARNING);
         let warning = warning.and_then(|warning| warning.to_str().ok()?.split('"').nth(1));
         if let Some(warning) = warning {
-            remark(&format!("warning: {warning}"));
+            print_note(&format!("warning: {warning}"));
         }
         let mut out = std::io::stdout().lock();
         let mut lines = LastLine::default();
         let mut open = Vec::new();
-        while let Some(piece) = response
+        while let Some(chunk) = response
             .chunk()
             .await
             .map_err(|error| self.unreachable(&error))?
         {
-            open.extend_from_slice(&piece);
-            let ended = open.iter().rposition(|byte| *byte == b'\n');
-            let whole: Vec<u8> = open.drain(..ended.map_or(0, |at| at + 1)).collect();
-            let text = String::from_utf8_lossy(&whole);
+            open.extend_from_slice(&chunk);
+            let last_newline = open.iter().rposition(|byte| *byte == b'\n');
+            let complete_lines: Vec<u8> = open.drain(..last_newline.map_or(0, |at| at + 1)).collect();
+            let text = String::from_utf8_lossy(&complete_lines);
             let shown = match is_csv {
-                true => harmless_csv(&text),
-                false => harmless_json(&text),
+                true => escape_csv(&text),
+                false => escape_json(&text),
             };
             let written = out.write_all(shown.as_bytes()).and_then(|()| out.flush());
-            // Whoever reads has gone.
+            // The reader has closed stdout.
             if written.is_err() {
                 return Ok(());
             }
-            lines.take(&piece);
+            lines.push(&chunk);
         }
         lines
             .error()
@@ -229,7 +229,7 @@ impl Client {
         path: &str,
         body: Option<(Vec<u8>, &str)>,
     ) -> Result<Reply<T>, ExitError> {
-        Reply::parse(self.document(self.exchange(method, path, body).await?)?)
+        Reply::parse(self.parse_response(self.exchange(method, path, body).await?)?)
     }
 
     async fn exchange(
@@ -254,36 +254,37 @@ impl Client {
         Ok((status, bytes))
     }
 
-    fn document(&self, (status, bytes): (StatusCode, Bytes)) -> Result<Value, ExitError> {
+    fn parse_response(&self, (status, bytes): (StatusCode, Bytes)) -> Result<Value, ExitError> {
         if status.is_success() {
             return serde_json::from_slice(&bytes).map_err(|error| {
-                let message = format!("the answer of {} is not JSON: {error}", self.base);
+                let message = format!("the response from {} is not JSON: {error}", self.base);
                 ExitError::failure(message)
             });
         }
-        Err(self.refusal(status, &bytes))
+        Err(self.rejection(status, &bytes))
     }
 
-    fn refusal(&self, status: StatusCode, body: &[u8]) -> ExitError {
-        let mut refusal = refusal(status, body);
+    fn rejection(&self, status: StatusCode, body: &[u8]) -> ExitError {
+        let mut rejection = rejection(status, body);
         if status == StatusCode::UNAUTHORIZED && self.token.as_deref().is_none_or(str::is_empty) {
-            refusal.message += ". Give one in --token or RINGTAIL_TOKEN: the ring's first node has it in `admin.token` in \
-                                its data directory, and commands on that machine find it there";
+            rejection.message += ". Pass a key or the admin token with --token or RINGTAIL_TOKEN. The admin token is in \
+                 `admin.token` in the data directory of the ring's first node, where commands on that machine \
+                 find it automatically";
         }
-        refusal
+        rejection
     }
 
     fn unreachable(&self, error: &reqwest::Error) -> ExitError {
         let reason = if error.is_connect() {
-            not_connected(error)
+            describe_connect_error(error)
         } else if error.is_body() || error.is_decode() {
-            "it broke off, and what came is not all".to_owned()
+            "the connection was lost and the output is incomplete".to_owned()
         } else {
             error.to_string()
         };
         ExitError::new(
-            Exit::Unreachable,
-            format!("no answer from {}: {reason}", self.base),
+            ExitKind::Unreachable,
+            format!("no response from {}: {reason}", self.base),
         )
     }
 }
@@ -293,78 +294,78 @@ fn json_body(body: &impl Serialize) -> Result<(Vec<u8>, &'static str), ExitError
     Ok((bytes, "application/json"))
 }
 
-/// Reads where a server is; one that is named without a scheme does without TLS, as nodes do by default.
+/// Parses a server address. An address without a scheme uses plain HTTP, as nodes do by default.
 pub(super) fn server_address(text: &str) -> Result<String, String> {
     let text = text.trim();
     let address = match text.contains("://") {
         true => text.to_owned(),
         false => format!("http://{text}"),
     };
-    let is_one = reqwest::Url::parse(&address)
+    let is_valid = reqwest::Url::parse(&address)
         .is_ok_and(|url| ["http", "https"].contains(&url.scheme()) && url.has_host());
-    match is_one {
+    match is_valid {
         true => Ok(address.trim_end_matches('/').to_owned()),
-        false => Err("write https://stats.example.org or http://127.0.0.1:8080".to_owned()),
+        false => Err("expected an address like https://stats.example.org or http://127.0.0.1:8080".to_owned()),
     }
 }
 
-fn authorities(file: Option<&Path>) -> Result<Vec<Certificate>, ExitError> {
+fn load_ca_certificates(file: Option<&Path>) -> Result<Vec<Certificate>, ExitError> {
     let Some(file) = file else {
         return Ok(Vec::new());
     };
     let unreadable = |error: &dyn std::fmt::Display| {
-        ExitError::new(Exit::Input, format!("{}: {error}", file.display()))
+        ExitError::new(ExitKind::Input, format!("{}: {error}", file.display()))
     };
     let text = std::fs::read(file).map_err(|error| unreadable(&error))?;
     let found = Certificate::from_pem_bundle(&text).map_err(|error| unreadable(&error))?;
     match found.is_empty() {
-        true => Err(unreadable(&"it holds no certificate (PEM)")),
+        true => Err(unreadable(&"the file contains no PEM certificate")),
         false => Ok(found),
     }
 }
 
-/// Why no connection came about: the innermost cause tells it.
-fn not_connected(error: &reqwest::Error) -> String {
+/// Describes a connection failure by its innermost cause.
+fn describe_connect_error(error: &reqwest::Error) -> String {
     let mut cause: &dyn std::error::Error = error;
     while let Some(inner) = cause.source() {
         cause = inner;
     }
     let cause = cause.to_string();
     if cause.contains("certificate") {
-        format!("{cause}; `--ca FILE` names an authority to trust")
+        format!("{cause}; use `--ca FILE` to trust a certificate authority")
     } else if cause.contains("corrupt message") {
-        "it speaks no TLS: name it with http://".to_owned()
+        "the server does not use TLS; use an http:// address".to_owned()
     } else {
-        "nothing listens there, or it does not answer".to_owned()
+        "the connection was refused or timed out".to_owned()
     }
 }
 
-/// The last line of what comes piece by piece.
+/// Tracks the last line of a chunked response.
 #[derive(Default)]
 struct LastLine {
-    /// The last one that has ended.
-    ended: Vec<u8>,
-    open: Vec<u8>,
+    /// The last complete line.
+    complete: Vec<u8>,
+    partial: Vec<u8>,
 }
 
 impl LastLine {
-    fn take(&mut self, piece: &[u8]) {
-        for part in piece.split_inclusive(|byte| *byte == b'\n') {
-            self.open.extend_from_slice(part);
+    fn push(&mut self, chunk: &[u8]) {
+        for part in chunk.split_inclusive(|byte| *byte == b'\n') {
+            self.partial.extend_from_slice(part);
             if part.ends_with(b"\n") {
-                self.ended = std::mem::take(&mut self.open);
+                self.complete = std::mem::take(&mut self.partial);
             }
         }
     }
 
-    /// What it says has gone wrong.
+    /// Returns the error message in the last line, if it has one.
     fn error(&self) -> Option<String> {
-        let line: ErrorBody = serde_json::from_slice(&self.ended).ok()?;
+        let line: ErrorBody = serde_json::from_slice(&self.complete).ok()?;
         Some(line.error)
     }
 }
 
-/// Makes text safe as one segment of a path or one value of a query.
+/// Percent-encodes text for use as a path segment or a query value.
 pub(super) fn encoded(text: &str) -> String {
     /// Everything but the unreserved characters of RFC 3986.
     const RESERVED: &AsciiSet = &NON_ALPHANUMERIC
@@ -379,20 +380,20 @@ fn address_of(directory: &Path, local: &LocalNode) -> Result<String, ExitError> 
     match (local.address)(directory)? {
         Some(address) => Ok(format!("http://{address}")),
         None => Err(ExitError::damaged(format!(
-            "no node has served from {} yet",
+            "no node has been started with the data directory {} yet",
             directory.display()
         ))),
     }
 }
 
-fn refusal(status: StatusCode, body: &[u8]) -> ExitError {
+fn rejection(status: StatusCode, body: &[u8]) -> ExitError {
     let message = serde_json::from_slice::<ErrorBody>(body)
         .map(|body| body.error)
         .unwrap_or_else(|_| String::from_utf8_lossy(body).chars().take(300).collect());
     let exit = if status.is_client_error() {
-        Exit::Refused
+        ExitKind::Rejected
     } else {
-        Exit::Failure
+        ExitKind::Failure
     };
     ExitError::new(exit, format!("{message} ({})", status.as_u16()))
 }
@@ -420,9 +421,9 @@ mod tests {
     }
 
     #[test]
-    fn a_server_is_understood_or_refused_with_an_example() {
-        let check = |text: &str, expect: Option<&str>| {
-            assert_eq!(server_address(text).ok().as_deref(), expect, "{text}");
+    fn server_address_is_parsed_or_rejected() {
+        let check = |text: &str, expected: Option<&str>| {
+            assert_eq!(server_address(text).ok().as_deref(), expected, "{text}");
         };
         check("127.0.0.1:8080", Some("http://127.0.0.1:8080"));
         check("localhost:8080/", Some("http://localhost:8080"));
@@ -434,8 +435,8 @@ mod tests {
     }
 
     #[test]
-    fn a_stream_has_failed_when_its_last_line_says_so() {
-        for (pieces, expect) in [
+    fn stream_fails_if_its_last_line_is_an_error() {
+        for (chunks, expected) in [
             (&["{\"cursor\":\"00\"}\n"][..], None),
             (&["{\"error\":\"early\"}\n{\"cursor\":\"00\"}\n"], None),
             (
@@ -446,19 +447,19 @@ mod tests {
             (&[], None),
         ] {
             let mut lines = LastLine::default();
-            for piece in pieces {
-                lines.take(piece.as_bytes());
+            for chunk in chunks {
+                lines.push(chunk.as_bytes());
             }
-            assert_eq!(lines.error().as_deref(), expect, "{pieces:?}");
+            assert_eq!(lines.error().as_deref(), expected, "{chunks:?}");
         }
     }
 
     #[test]
-    fn a_refusal_carries_the_servers_words() {
-        let error = refusal(StatusCode::CONFLICT, br#"{"error":"site exists"}"#);
-        assert_eq!(error.exit, Exit::Refused);
+    fn rejection_includes_the_server_message() {
+        let error = rejection(StatusCode::CONFLICT, br#"{"error":"site exists"}"#);
+        assert_eq!(error.exit, ExitKind::Rejected);
         assert_eq!(error.message, "site exists (409)");
-        let error = refusal(StatusCode::BAD_GATEWAY, b"upstream");
-        assert_eq!(error.exit, Exit::Failure);
+        let error = rejection(StatusCode::BAD_GATEWAY, b"upstream");
+        assert_eq!(error.exit, ExitKind::Failure);
     }
 }

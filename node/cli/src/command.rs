@@ -1,4 +1,4 @@
-//! What can be asked of a node, and of which one.
+//! The commands that call a node, and the options that select the node.
 
 use std::path::PathBuf;
 
@@ -16,85 +16,85 @@ use crate::exit::ExitError;
 
 /// A command that talks to a server.
 #[derive(Subcommand)]
-pub enum Command {
+pub enum ClientCommand {
     /// Add, list, show, configure, rename, pause and delete sites.
-    Site(Remote<site::Arguments>),
+    Site(RemoteArguments<site::SiteArguments>),
     /// Add, list and remove goals.
-    Goal(Remote<goal::Arguments>),
-    /// Add, list and remove segments: filters that a site keeps under a name.
-    Segment(Remote<record::Arguments<record::Segment>>),
-    /// Add, list and remove annotations: what happened at a site, and when.
-    Annotation(Remote<record::Arguments<record::Annotation>>),
-    /// Add, list and remove links that show a site's page to others.
-    Link(Remote<record::Arguments<record::Link>>),
+    Goal(RemoteArguments<goal::GoalArguments>),
+    /// Add, list and remove segments (named filters of a site).
+    Segment(RemoteArguments<record::RecordArguments<record::SegmentArguments>>),
+    /// Add, list and remove annotations (dated notes on a site).
+    Annotation(RemoteArguments<record::RecordArguments<record::AnnotationArguments>>),
+    /// Add, list and remove links that share a site's dashboard.
+    Link(RemoteArguments<record::RecordArguments<record::LinkArguments>>),
     /// Add, list, mute and remove alerts for drops, spikes and silence.
-    Alert(Remote<alert::Arguments<alert::Alert>>),
-    /// Add, list, mute and remove reports that are mailed each week or month.
+    Alert(RemoteArguments<alert::NotifierArguments<alert::AlertArguments>>),
+    /// Add, list, mute and remove weekly or monthly email reports.
     #[command(name = "email-report", alias = "report")]
-    Report(Remote<alert::Arguments<alert::Report>>),
+    Report(RemoteArguments<alert::NotifierArguments<alert::EmailReportArguments>>),
     /// Add, list and revoke keys.
-    Key(Remote<key::Arguments>),
-    /// Print a link that opens the dashboard signed in, once and within five minutes.
-    Dashboard(Remote<dashboard::Arguments>),
-    /// Import history.
-    Import(Remote<import::Arguments>),
-    /// Print the events of a site as a table for spreadsheets, or as lines of JSON.
-    Export(Remote<export::Arguments>),
-    /// Ask for a report.
-    Query(Remote<query::Arguments>),
-    /// Tell what was and is to be expected of a metric, and what was odd.
-    Forecast(Remote<forecast::Arguments>),
-    /// Tell what became of one event.
-    Event(Remote<event::Arguments>),
+    Key(RemoteArguments<key::KeyArguments>),
+    /// Print a sign-in link for the dashboard, valid once within five minutes.
+    Dashboard(RemoteArguments<dashboard::DashboardArguments>),
+    /// Import historical data.
+    Import(RemoteArguments<import::ImportArguments>),
+    /// Export the events of a site as CSV or JSON Lines.
+    Export(RemoteArguments<export::ExportArguments>),
+    /// Run a report query.
+    Query(RemoteArguments<query::QueryArguments>),
+    /// Forecast a metric and list anomalies.
+    Forecast(RemoteArguments<forecast::ForecastArguments>),
+    /// Show whether an event was counted or dropped.
+    Event(RemoteArguments<event::EventArguments>),
     /// Show the health of the ring and the state of one node.
-    Status(Remote<status::Arguments>),
-    /// Make tokens for new nodes.
-    Token(Remote<token::Arguments>),
+    Status(RemoteArguments<status::StatusArguments>),
+    /// Create join tokens for new nodes.
+    Token(RemoteArguments<token::TokenArguments>),
     /// Move leaders and replicas away from a node, so that it can be stopped.
-    Drain(Remote<ring::Drain>),
-    /// Let a node that was drained take groups again.
-    Activate(Remote<ring::Activate>),
-    /// Take a node out of the ring for good.
-    Remove(Remote<ring::Remove>),
-    /// Show where groups would move.
-    Rebalance(Remote<ring::Rebalance>),
-    /// Set how many replicas a group has at most.
-    Replicas(Remote<ring::Replicas>),
-    /// List, verify and seal objects of the archive.
-    Archive(Remote<archive::Arguments>),
-    /// Back up the whole ring while it serves; list, verify and delete backups.
-    Backup(Remote<backup::Arguments>),
-    /// Follow events as they are counted; prints lines of JSON.
-    // Help lists commands of one number by name; `ringtail restore` stands between these two.
+    Drain(RemoteArguments<ring::DrainArguments>),
+    /// Let a drained node host groups again.
+    Activate(RemoteArguments<ring::ActivateArguments>),
+    /// Remove a node from the ring permanently.
+    Remove(RemoteArguments<ring::RemoveArguments>),
+    /// Show which groups a rebalance would move.
+    Rebalance(RemoteArguments<ring::RebalanceArguments>),
+    /// Set the maximum number of replicas per group.
+    Replicas(RemoteArguments<ring::ReplicasArguments>),
+    /// List, verify and write archive objects.
+    Archive(RemoteArguments<archive::ArchiveArguments>),
+    /// Back up the running ring; list, verify and delete backups.
+    Backup(RemoteArguments<backup::BackupArguments>),
+    /// Stream events as JSON Lines as they are counted.
+    // The help sorts commands with equal order by name; `ringtail restore` goes between these two.
     #[command(display_order = 23)]
-    Subscribe(Remote<subscribe::Arguments>),
-    /// Derive a site's history anew under other rules.
-    Reprocess(Remote<reprocess::Arguments>),
-    /// Erase a visitor or a user from a site, its past, and every disk of the ring.
-    Erase(Remote<erase::Arguments>),
-    /// Tell who changed what, when and why.
-    Audit(Remote<audit::Arguments>),
+    Subscribe(RemoteArguments<subscribe::SubscribeArguments>),
+    /// Rebuild a site's history with different rules.
+    Reprocess(RemoteArguments<reprocess::ReprocessArguments>),
+    /// Erase a visitor or a user from a site, its archive and every disk of the ring.
+    Erase(RemoteArguments<erase::EraseArguments>),
+    /// Show the audit log of changes, with their author, time and reason.
+    Audit(RemoteArguments<audit::AuditArguments>),
 }
 
-/// What one command is told, and which server does it.
+/// A command's own arguments together with the server options.
 #[derive(Args)]
-pub struct Remote<A: Args> {
+pub struct RemoteArguments<A: Args> {
     #[command(flatten)]
     server: ServerArguments,
     #[command(flatten)]
     arguments: A,
 }
 
-/// Which server, and with which right.
+/// The server to call and the credentials to use.
 #[derive(Args)]
 pub(super) struct ServerArguments {
     /// Address of the server, for example `https://stats.example.org` or `127.0.0.1:8080`.
     #[arg(long, global = true, value_name = "URL", value_parser = server_address)]
     pub(super) server: Option<String>,
-    /// Authorities (PEM) whose certificates are trusted beside those that the system trusts.
+    /// A PEM file of certificate authorities to trust in addition to the system's.
     #[arg(long, global = true, value_name = "FILE")]
     pub(super) ca: Option<PathBuf>,
-    /// Key, or the admin token.
+    /// An API key or the admin token.
     #[arg(
         long = "key",
         alias = "token",
@@ -104,28 +104,30 @@ pub(super) struct ServerArguments {
         hide_env_values = true
     )]
     pub(super) token: Option<String>,
-    /// Data directory of a node on this machine: finds its address and its admin token [env: RINGTAIL_DATA_DIRECTORY].
+    /// The data directory of a node on this machine, from which its address and admin token are read [env:
+    /// RINGTAIL_DATA_DIRECTORY].
     #[arg(long, global = true, value_name = "DIR")]
     pub(super) data_dir: Option<PathBuf>,
-    /// Print JSON.
+    /// Print the result as JSON.
     #[arg(long, global = true)]
     json: bool,
 }
 
-impl Command {
-    /// Asks the server, and prints what it says.
+impl ClientCommand {
+    /// Calls the server and prints the result.
     ///
     /// # Errors
-    /// When it is not reached, refuses, or fails; each with the exit code of its kind.
+    ///
+    /// Fails if the server is unreachable, rejects the request or fails. Each case has its own exit code.
     pub fn run(self, local: &LocalNode) -> Result<(), ExitError> {
         match self {
             Self::Site(command) => command.run(local, site::run),
             Self::Goal(command) => command.run(local, goal::run),
-            Self::Segment(command) => command.run(local, record::run::<record::Segment>),
-            Self::Annotation(command) => command.run(local, record::run::<record::Annotation>),
-            Self::Link(command) => command.run(local, record::run::<record::Link>),
-            Self::Alert(command) => command.run(local, alert::run::<alert::Alert>),
-            Self::Report(command) => command.run(local, alert::run::<alert::Report>),
+            Self::Segment(command) => command.run(local, record::run::<record::SegmentArguments>),
+            Self::Annotation(command) => command.run(local, record::run::<record::AnnotationArguments>),
+            Self::Link(command) => command.run(local, record::run::<record::LinkArguments>),
+            Self::Alert(command) => command.run(local, alert::run::<alert::AlertArguments>),
+            Self::Report(command) => command.run(local, alert::run::<alert::EmailReportArguments>),
             Self::Key(command) => command.run(local, key::run),
             Self::Dashboard(command) => command.run(local, dashboard::run),
             Self::Import(command) => command.run(local, import::run),
@@ -150,7 +152,7 @@ impl Command {
     }
 }
 
-impl<A: Args> Remote<A> {
+impl<A: Args> RemoteArguments<A> {
     fn run(
         self,
         local: &LocalNode,
@@ -179,10 +181,10 @@ mod tests {
     #[derive(Parser)]
     struct TestCommandLine {
         #[command(subcommand)]
-        command: Command,
+        command: ClientCommand,
     }
 
-    fn parse(line: &str) -> Command {
+    fn parse(line: &str) -> ClientCommand {
         TestCommandLine::try_parse_from(line.split(' '))
             .unwrap()
             .command
@@ -191,7 +193,7 @@ mod tests {
     #[test]
     fn help_shows_key_and_token_still_works() {
         for flag in ["--key", "--token"] {
-            let Command::Site(site) = parse(&format!("ringtail site list {flag} secret")) else {
+            let ClientCommand::Site(site) = parse(&format!("ringtail site list {flag} secret")) else {
                 panic!("{flag} changed the command");
             };
             assert_eq!(site.server.token.as_deref(), Some("secret"));
@@ -212,7 +214,7 @@ mod tests {
     fn help_shows_email_report_and_report_still_works() {
         for name in ["email-report", "report"] {
             let command = parse(&format!("ringtail {name} list --site example.org"));
-            assert!(matches!(command, Command::Report(_)), "{name}");
+            assert!(matches!(command, ClientCommand::Report(_)), "{name}");
         }
         let help = TestCommandLine::command().render_help().to_string();
         assert!(

@@ -5,19 +5,19 @@ use ringtail_api_model::{NewSignInLink, SignInLinkDocument};
 
 use super::{
     client::Client,
-    output::{Output, remark},
+    output::{Output, print_note},
 };
 use crate::exit::ExitError;
 
 #[derive(Args)]
-pub struct Arguments {
-    /// The site to open; otherwise the page picks one.
+pub struct DashboardArguments {
+    /// The site to open. By default, the dashboard chooses one.
     #[arg(long, value_name = "DOMAIN")]
     site: Option<String>,
 }
 
 pub(super) async fn run(
-    arguments: Arguments,
+    arguments: DashboardArguments,
     client: &Client,
     output: Output,
 ) -> Result<(), ExitError> {
@@ -29,7 +29,7 @@ pub(super) async fn run(
         .await?;
     output.show(&link, |link| link.url.clone())?;
     if !output.is_json {
-        remark("It works once, within five minutes.");
+        print_note("The link works once, within five minutes.");
     }
     Ok(())
 }

@@ -1,4 +1,4 @@
-//! What the API writes as the commands do that ask no node.
+//! JSON documents and tables that are shared by the API and the commands that do not call a node.
 
 use ringtail_archive::GroupBackup;
 use ringtail_proto::UnixMillis;
@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 
 use super::output::{field, table};
 
-/// Where a backup has a group.
+/// Returns the JSON description of one group in a backup.
 #[must_use]
 pub fn group_document(group: &GroupBackup) -> Value {
     json!({
@@ -18,7 +18,7 @@ pub fn group_document(group: &GroupBackup) -> Value {
     })
 }
 
-/// The groups of a backup as a table. One without events is as of no time.
+/// Formats the groups of a backup as a table. A group without events has no time.
 #[must_use]
 pub fn groups_table(document: &Value) -> String {
     let columns = ["group", "index", "as_of", "parts", "bytes"];
@@ -33,7 +33,7 @@ pub fn groups_table(document: &Value) -> String {
     table(&columns, &rows)
 }
 
-/// RFC 3339 in UTC; the number itself when it is beyond the calendar.
+/// Formats a time as RFC 3339 in UTC, or as a plain number if it is out of range.
 #[must_use]
 pub fn time_text(time: UnixMillis) -> String {
     jiff::Timestamp::from_millisecond(time.0)
@@ -46,7 +46,7 @@ mod tests {
 
     #[test]
     fn a_group_without_events_has_no_time() {
-        let group = |group: u32, stamp: i64| json!({"group": group, "index": 10, "as_of": time_text(UnixMillis(stamp))});
+        let group = |group: u32, time_ms: i64| json!({"group": group, "index": 10, "as_of": time_text(UnixMillis(time_ms))});
         let table = groups_table(&json!({"groups": [group(1, 0), group(2, 1_797_781_437_015)]}));
         assert_eq!(
             table,

@@ -1,4 +1,4 @@
-//! `ringtail erase`: somebody is forgotten.
+//! `ringtail erase`: erases the data of a visitor or a user.
 
 use clap::{Args, Subcommand};
 use ringtail_api_model::{
@@ -7,49 +7,49 @@ use ringtail_api_model::{
 
 use super::{
     client::{Client, Reply, encoded},
-    output::{Output, cell, cells, remark, table},
+    output::{Output, cell, cells, print_note, table},
     progress,
 };
-use crate::exit::{Exit, ExitError};
+use crate::exit::{ExitKind, ExitError};
 
-const PLACES: [&str; 6] = ["spool", "state", "archive", "mirror", "log", "store"];
+const LOCATIONS: [&str; 6] = ["spool", "state", "archive", "mirror", "log", "store"];
 
 #[derive(Args)]
 #[command(args_conflicts_with_subcommands = true)]
-pub struct Arguments {
+pub struct EraseArguments {
     #[command(subcommand)]
     command: Option<Command>,
     #[command(flatten)]
-    begin: Option<Begin>,
+    begin: Option<StartArguments>,
 }
 
 #[derive(Args)]
-struct Begin {
+struct StartArguments {
     /// The site's domain.
     #[arg(long, value_name = "DOMAIN", required = true)]
     site: String,
-    /// The visitor: the id that the client sent, or the number that subscriptions and the archive show.
+    /// The visitor to erase: the id that the client sent, or the number shown in subscriptions and the archive.
     #[arg(long, value_name = "ID", conflicts_with = "user")]
     visitor: Option<String>,
-    /// The user id that the client sent. Events without any user id of the same visitors go, too.
+    /// The user id to erase, as the client sent it. Events of the same visitors that have no user id are erased too.
     #[arg(long, value_name = "ID")]
     user: Option<String>,
-    /// Do not wait until it is done.
+    /// Return without waiting for the erasure to finish.
     #[arg(long)]
     detach: bool,
 }
 
 #[derive(Subcommand)]
 enum Command {
-    /// Tell how far erasures and deletions of sites are.
+    /// Show the progress of erasures and site deletions.
     Status {
-        /// One of them, with all nodes and places.
+        /// The id of one erasure, to show its progress on each node and in each storage location.
         id: Option<String>,
     },
 }
 
 pub(super) async fn run(
-    arguments: Arguments,
+    arguments: EraseArguments,
     client: &Client,
     output: Output,
 ) -> Result<(), ExitError> {
@@ -62,50 +62,50 @@ pub(super) async fn run(
             let erasure = client.get(&path_of(&id)).await?;
             output.show(&erasure, render)
         }
-        (None, Some(wanted)) => {
-            let path = format!("/api/v1/sites/{}/erasures", encoded(&wanted.site));
+        (None, Some(requested)) => {
+            let path = format!("/api/v1/sites/{}/erasures", encoded(&requested.site));
             let body = NewErasure {
-                visitor: wanted.visitor,
-                user: wanted.user,
+                visitor: requested.visitor,
+                user: requested.user,
             };
-            let begun = client.post(&path, &body).await?;
-            follow(begun, wanted.detach, client, output).await
+            let started = client.post(&path, &body).await?;
+            follow(started, requested.detach, client, output).await
         }
         (None, None) => {
-            let message = "`--site DOMAIN` with `--visitor ID` or `--user ID` is needed: see `ringtail erase --help`";
-            Err(ExitError::new(Exit::Usage, message))
+            let message = "`--site DOMAIN` and either `--visitor ID` or `--user ID` are required; see `ringtail erase --help`";
+            Err(ExitError::new(ExitKind::Usage, message))
         }
     }
 }
 
-/// Shows what happens on stderr until an erasure is done, then its report.
+/// Shows the progress on stderr until an erasure is finished, and then prints its report.
 pub(super) async fn follow(
-    begun: Reply<ErasureDocument>,
+    started: Reply<ErasureDocument>,
     is_detached: bool,
     client: &Client,
     output: Output,
 ) -> Result<(), ExitError> {
-    let id = begun.body.id.clone();
-    let mut erasure = begun;
+    let id = started.body.id.clone();
+    let mut erasure = started;
     if !is_detached {
-        let over = progress::until_over(&id, async |bar| {
+        let finished = progress::poll_until_done(&id, async |bar| {
             let erasure = client
-                .get_patiently::<ErasureDocument>(&path_of(&id))
+                .get_with_retries::<ErasureDocument>(&path_of(&id))
                 .await?;
-            let (done, all) = cleared(&erasure.body);
-            bar.set_length(all);
+            let (done, total) = purge_progress(&erasure.body);
+            bar.set_length(total);
             bar.set_position(done);
-            bar.set_message(said(&erasure.body));
-            Ok(is_over(&erasure.body).then_some(erasure))
+            bar.set_message(progress_message(&erasure.body));
+            Ok(is_finished(&erasure.body).then_some(erasure))
         });
-        erasure = over.await?;
+        erasure = finished.await?;
     }
     output.show(&erasure, render)?;
     if let Some(reason) = erasure.body.reason {
-        return Err(ExitError::new(Exit::Refused, reason));
+        return Err(ExitError::new(ExitKind::Rejected, reason));
     }
     if is_detached && !output.is_json {
-        remark(&format!("`ringtail erase status {id}` tells how far it is"));
+        print_note(&format!("run `ringtail erase status {id}` to see the progress"));
     }
     Ok(())
 }
@@ -114,26 +114,26 @@ fn path_of(id: &str) -> String {
     format!("/api/v1/erasures/{}", encoded(id))
 }
 
-fn is_over(erasure: &ErasureDocument) -> bool {
+fn is_finished(erasure: &ErasureDocument) -> bool {
     matches!(erasure.state, ErasurePhase::Done | ErasurePhase::Refused)
 }
 
-fn said(erasure: &ErasureDocument) -> String {
+fn progress_message(erasure: &ErasureDocument) -> String {
     match erasure.state {
-        ErasurePhase::Looking => "looking who is meant".to_owned(),
+        ErasurePhase::Looking => "finding the affected visitors".to_owned(),
         ErasurePhase::Building => {
             let percent = erasure.built.unwrap_or_default() * 100.0;
-            format!("deriving the site without them, {percent:.0} %")
+            format!("rebuilding the site without the erased events, {percent:.0} %")
         }
-        ErasurePhase::Clearing => waiting(erasure)
+        ErasurePhase::Clearing => space_warnings(erasure)
             .next()
-            .unwrap_or("clearing disks".to_owned()),
+            .unwrap_or("purging disks".to_owned()),
         other => cell(&other),
     }
 }
 
-/// Returns the purge times in the order of [`PLACES`].
-const fn purge_times(node: &NodePurgeDocument) -> [Option<ApiTime>; PLACES.len()] {
+/// Returns the purge times in the order of [`LOCATIONS`].
+const fn purge_times(node: &NodePurgeDocument) -> [Option<ApiTime>; LOCATIONS.len()] {
     [
         node.spool,
         node.state,
@@ -144,42 +144,42 @@ const fn purge_times(node: &NodePurgeDocument) -> [Option<ApiTime>; PLACES.len()
     ]
 }
 
-/// Nodes whose disks have no room for what clearing their store writes.
-fn waiting(erasure: &ErasureDocument) -> impl Iterator<Item = String> {
+/// Returns a message for each node that lacks the free space to purge its store.
+fn space_warnings(erasure: &ErasureDocument) -> impl Iterator<Item = String> {
     erasure.nodes.iter().filter_map(|node| {
-        let wanted = node.waits_for_free_bytes?.div_ceil(1 << 20);
+        let requested = node.waits_for_free_bytes?.div_ceil(1 << 20);
         let node = node.node;
         Some(format!(
-            "node {node} waits until {wanted} MiB are free on its disk"
+            "node {node} is waiting for {requested} MiB of free disk space"
         ))
     })
 }
 
-/// Places of nodes that are cleared, and all of them.
-fn cleared(erasure: &ErasureDocument) -> (u64, u64) {
-    let places = erasure.nodes.iter().flat_map(purge_times);
-    places.fold((0, 0), |(done, all), place| {
-        (done + u64::from(place.is_some()), all + 1)
+/// Returns the number of purged storage locations on all nodes, and the total number.
+fn purge_progress(erasure: &ErasureDocument) -> (u64, u64) {
+    let locations = erasure.nodes.iter().flat_map(purge_times);
+    locations.fold((0, 0), |(done, total), location| {
+        (done + u64::from(location.is_some()), total + 1)
     })
 }
 
 fn render_all(list: &ErasureList) -> String {
     let columns = ["id", "site", "what", "asked", "state", "places"];
     let rows = list.erasures.iter().map(|erasure| {
-        let (done, all) = cleared(erasure);
+        let (done, total) = purge_progress(erasure);
         cells![
             erasure.id,
             erasure.site,
             erasure.what,
             erasure.asked,
             erasure.state,
-            format!("{done}/{all}")
+            format!("{done}/{total}")
         ]
     });
     table(&columns, &rows.collect::<Vec<_>>())
 }
 
-/// The report: what was asked, what each node cleared and when, and what is left to people.
+/// Renders the report: the request, when each node purged each location, and the remaining manual steps.
 fn render(erasure: &ErasureDocument) -> String {
     let mut text = format!(
         "erasure {} of a {} of {}: {}\n",
@@ -200,25 +200,25 @@ fn render(erasure: &ErasureDocument) -> String {
         text.push_str(&format!("{reason}\n"));
     } else if let Some(until) = erasure.until {
         let visitors = erasure.linked_visitors;
-        text.push_str(&format!("events up to {} are gone", until));
+        text.push_str(&format!("events up to {} are erased", until));
         text.push_str(&match erasure.what {
             ErasureKind::User => {
-                format!(", those without user id of {visitors} visitors with them\n")
+                format!(", including events without a user id from {visitors} linked visitors\n")
             }
             _ => "\n".to_owned(),
         });
     }
-    let header: Vec<&str> = std::iter::once("node").chain(PLACES).collect();
+    let header: Vec<&str> = std::iter::once("node").chain(LOCATIONS).collect();
     let rows = erasure.nodes.iter().map(|node| {
         let times = purge_times(node).map(|time| cell(&time));
         std::iter::once(cell(&node.node)).chain(times).collect()
     });
     text.push_str(&table(&header, &rows.collect::<Vec<_>>()));
-    for waiting in waiting(erasure) {
+    for waiting in space_warnings(erasure) {
         text.push_str(&format!("{waiting}\n"));
     }
-    for left in &erasure.left_to_you {
-        text.push_str(&format!("left to you: {left}\n"));
+    for manual_steps in &erasure.left_to_you {
+        text.push_str(&format!("manual action needed: {manual_steps}\n"));
     }
     text
 }

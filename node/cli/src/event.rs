@@ -10,19 +10,19 @@ use super::{
 use crate::exit::ExitError;
 
 #[derive(Args)]
-pub struct Arguments {
-    /// The event's id, a UUID, or what was sent in place of one.
+pub struct EventArguments {
+    /// The event's id: a UUID, or the custom id that was sent instead.
     id: String,
     /// The site's domain.
     #[arg(long, value_name = "DOMAIN")]
     site: String,
-    /// The event's name; needed where its id is no UUID.
+    /// The event's name. Required if the id is not a UUID.
     #[arg(long)]
     name: Option<String>,
 }
 
 pub(super) async fn run(
-    arguments: Arguments,
+    arguments: EventArguments,
     client: &Client,
     output: Output,
 ) -> Result<(), ExitError> {

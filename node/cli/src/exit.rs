@@ -1,18 +1,18 @@
-//! Exit codes, and the error that carries one to the end of the process.
+//! Exit codes, and the error type that carries one.
 
 use std::{fmt, process::ExitCode};
 
 /// Why the process ends; the number is part of the command line's contract (`ops/docs/troubleshooting.md`).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Exit {
-    /// Something failed that has no code of its own.
+pub enum ExitKind {
+    /// A failure that has no specific code.
     Failure = 1,
-    /// The command line or the configuration is wrong.
+    /// The command line or the configuration is invalid.
     Usage = 2,
-    /// No answer from the server.
+    /// The server did not respond.
     Unreachable = 3,
-    /// The server refused the request.
-    Refused = 4,
+    /// The server rejected the request.
+    Rejected = 4,
     /// The data directory cannot be used: damaged, newer, another cluster's, or in use.
     DataDirectory = 5,
     /// An address cannot be bound.
@@ -22,45 +22,45 @@ pub enum Exit {
     /// A file named on the command line cannot be read.
     Input = 8,
     /// The node was removed from its ring.
-    Left = 9,
-    /// The ring is settling: wait before a node is stopped.
-    Settling = 10,
-    /// The ring serves everything, and somebody should do something.
+    Removed = 9,
+    /// The ring is still converging; wait before stopping a node.
+    Converging = 10,
+    /// The ring serves all requests, but needs an operator's attention.
     AtRisk = 11,
-    /// The ring refuses events, or counts them later.
+    /// The ring rejects events or delays counting them.
     Stopped = 12,
 }
 
-/// An error with the exit code that it leads to and a message of one line.
+/// An error with an exit code and a one-line message.
 #[derive(Debug)]
 pub struct ExitError {
-    /// The code.
-    pub exit: Exit,
-    /// What went wrong, with the values.
+    /// The exit code.
+    pub exit: ExitKind,
+    /// A description of the failure, including the relevant values.
     pub message: String,
 }
 
 impl ExitError {
-    /// An error that ends the process with this code.
-    pub fn new(exit: Exit, message: impl fmt::Display) -> Self {
+    /// Creates an error that ends the process with this code.
+    pub fn new(exit: ExitKind, message: impl fmt::Display) -> Self {
         let message = message.to_string().replace('\n', " ");
         Self { exit, message }
     }
 
-    /// What the data directory holds cannot be used.
+    /// Creates an error for an unusable data directory.
     pub fn damaged(message: impl fmt::Display) -> Self {
-        Self::new(Exit::DataDirectory, message)
+        Self::new(ExitKind::DataDirectory, message)
     }
 
-    /// An end with this code, of a command that has said everything.
-    pub const fn silent(exit: Exit) -> Self {
+    /// Creates an error without a message, for a command that has already printed its result.
+    pub const fn silent(exit: ExitKind) -> Self {
         let message = String::new();
         Self { exit, message }
     }
 
-    /// Something failed that has no code of its own.
+    /// Creates an error with the generic failure code.
     pub fn failure(message: impl fmt::Display) -> Self {
-        Self::new(Exit::Failure, message)
+        Self::new(ExitKind::Failure, message)
     }
 }
 
@@ -72,8 +72,8 @@ impl fmt::Display for ExitError {
 
 impl std::error::Error for ExitError {}
 
-impl From<Exit> for ExitCode {
-    fn from(exit: Exit) -> Self {
+impl From<ExitKind> for ExitCode {
+    fn from(exit: ExitKind) -> Self {
         Self::from(exit as u8)
     }
 }

@@ -1,4 +1,4 @@
-//! `ringtail export`: the events of a range of time.
+//! `ringtail export`: prints the events of a time range.
 
 use clap::Args;
 use reqwest::{Method, header::ACCEPT};
@@ -10,30 +10,30 @@ use super::{
 use crate::exit::ExitError;
 
 #[derive(Args)]
-pub struct Arguments {
+pub struct ExportArguments {
     /// The site's domain.
     #[arg(long, value_name = "DOMAIN")]
     site: String,
-    /// `day`, `7d`, `month`, `all`, …, or two dates with a comma between.
+    /// The time range: `day`, `7d`, `month`, `all`, …, or two dates separated by a comma.
     #[arg(long, value_name = "RANGE", default_value = "all")]
     range: String,
 }
 
 pub(super) async fn run(
-    arguments: Arguments,
+    arguments: ExportArguments,
     client: &Client,
     output: Output,
 ) -> Result<(), ExitError> {
-    let Arguments { site, range } = arguments;
+    let ExportArguments { site, range } = arguments;
     let path = format!(
         "/api/v1/sites/{}/events?range={}",
         encoded(&site),
         encoded(&range)
     );
-    let kind = match output.is_json {
+    let media_type = match output.is_json {
         true => "application/x-ndjson",
         false => "text/csv",
     };
-    let request = client.request(Method::GET, &path).header(ACCEPT, kind);
+    let request = client.request(Method::GET, &path).header(ACCEPT, media_type);
     client.print(request).await
 }

@@ -12,26 +12,26 @@ const OPERATORS: [&str; 6] = [
     "matches",
     "matches_not",
 ];
-const FORM: &str = "write 'DIMENSION OPERATOR VALUE,…', for example 'visit:source is Google,Bing'; operators are is, \
-                    is-not, contains, contains-not, matches and matches-not, with has-done or has-not-done before the \
-                    dimension to judge whole visits";
+const SYNTAX_HELP: &str = "use 'DIMENSION OPERATOR VALUE,…', for example 'visit:source is Google,Bing'; the operators are is, is-not, \
+     contains, contains-not, matches and matches-not; put has-done or has-not-done before the dimension to filter \
+     whole visits";
 
-/// Filters that all have to hold.
+/// Filters that must all match.
 #[derive(Args, Serialize)]
 pub(super) struct Filters {
-    /// What has to hold, for example `visit:source is Google,Bing`; may be given several times. JSON as in the API is taken,
-    /// too.
+    /// A filter, for example `visit:source is Google,Bing`, or in the API's JSON syntax. Can be repeated; all filters
+    /// must match.
     #[arg(long = "filter", value_name = "FILTER", value_parser = parse)]
     pub(super) filters: Vec<Value>,
 }
 
-/// A filter in words or JSON, as the API has it.
+/// Parses a filter in text or JSON syntax into the API's format.
 fn parse(text: &str) -> Result<Value, String> {
     let text = text.trim();
     if text.starts_with('[') {
         let filter: Value =
-            serde_json::from_str(text).map_err(|error| format!("it is not JSON: {error}"))?;
-        // Segments have lists of filters.
+            serde_json::from_str(text).map_err(|error| format!("the filter is not JSON: {error}"))?;
+        // A segment stores a list of filters.
         let is_list = filter.get(0).is_some_and(Value::is_array);
         return Ok(if is_list {
             json!(["and", filter])
@@ -42,38 +42,39 @@ fn parse(text: &str) -> Result<Value, String> {
     let (first, rest) = first_word(text);
     match first.replace('-', "_") {
         behaviour if matches!(behaviour.as_str(), "has_done" | "has_not_done") => {
-            Ok(json!([behaviour, condition(rest)?]))
+            Ok(json!([behaviour, parse_condition(rest)?]))
         }
-        _ => condition(text),
+        _ => parse_condition(text),
     }
 }
 
-fn condition(text: &str) -> Result<Value, String> {
+fn parse_condition(text: &str) -> Result<Value, String> {
     let (dimension, rest) = first_word(text);
     let (operator, rest) = first_word(rest);
-    let known = operator.replace('-', "_");
-    if !OPERATORS.contains(&known.as_str()) {
-        return Err(format!("{operator:?} is no operator: {FORM}"));
+    let normalized = operator.replace('-', "_");
+    if !OPERATORS.contains(&normalized.as_str()) {
+        return Err(format!("{operator:?} is not an operator; {SYNTAX_HELP}"));
     }
-    Ok(json!([known, dimension, values(rest)?]))
+    Ok(json!([normalized, dimension, parse_values(rest)?]))
 }
 
-/// With what is behind it.
+/// Returns the first word and the rest.
 fn first_word(text: &str) -> (&str, &str) {
     let (word, rest) = text.split_once(char::is_whitespace).unwrap_or((text, ""));
     (word, rest.trim_start())
 }
 
-/// Values with commas between. One in quotation marks may have commas, spaces at its ends, and quotation marks as two.
-fn values(mut text: &str) -> Result<Vec<String>, String> {
+/// Parses comma-separated values. A quoted value may contain commas, leading and trailing spaces, and doubled quotation
+/// marks.
+fn parse_values(mut text: &str) -> Result<Vec<String>, String> {
     let mut values = Vec::new();
     loop {
         let (value, rest) = match text.strip_prefix('"') {
-            Some(quoted) => unquoted(quoted)?,
+            Some(quoted) => parse_quoted(quoted)?,
             None => {
                 let (value, rest) = text.split_at(text.find(',').unwrap_or(text.len()));
                 if value.trim().is_empty() {
-                    return Err(format!("a value is missing (\"\" is an empty one): {FORM}"));
+                    return Err(format!("a value is missing (write \"\" for an empty one); {SYNTAX_HELP}"));
                 }
                 (value.trim_end().to_owned(), rest)
             }
@@ -85,15 +86,15 @@ fn values(mut text: &str) -> Result<Vec<String>, String> {
         }
         let Some(next) = rest.strip_prefix(',') else {
             return Err(format!(
-                "{rest:?} stands behind a quotation mark without a comma"
+                "{rest:?} follows a closing quotation mark without a comma"
             ));
         };
         text = next.trim_start();
     }
 }
 
-/// The text up to the quotation mark that ends it, and what is behind.
-fn unquoted(mut text: &str) -> Result<(String, &str), String> {
+/// Returns the text up to the closing quotation mark, and the rest.
+fn parse_quoted(mut text: &str) -> Result<(String, &str), String> {
     let mut value = String::new();
     while let Some((part, rest)) = text.split_once('"') {
         value.push_str(part);
@@ -103,7 +104,7 @@ fn unquoted(mut text: &str) -> Result<(String, &str), String> {
         value.push('"');
         text = more;
     }
-    Err("a quotation mark has no end".to_owned())
+    Err("the closing quotation mark is missing".to_owned())
 }
 
 #[cfg(test)]
@@ -111,8 +112,8 @@ mod tests {
     use super::*;
 
     #[test]
-    fn words_say_what_the_api_reads() {
-        let check = |text: &str, expect: Value| assert_eq!(parse(text), Ok(expect), "{text}");
+    fn text_syntax_is_converted_to_the_api_format() {
+        let check = |text: &str, expected: Value| assert_eq!(parse(text), Ok(expected), "{text}");
         check(
             "visit:source is Google, Bing",
             json!(["is", "visit:source", ["Google", "Bing"]]),
@@ -150,21 +151,21 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_filter_is_told_the_right_form() {
-        let check = |text: &str, expect: &str| {
+    fn invalid_filter_error_explains_the_syntax() {
+        let check = |text: &str, expected: &str| {
             let error = parse(text).unwrap_err();
-            assert!(error.contains(expect), "{text}: {error}");
+            assert!(error.contains(expected), "{text}: {error}");
         };
-        let form = "'visit:source is Google,Bing'";
-        check("visit:source equals Google", "\"equals\" is no operator");
-        check("visit:source equals Google", form);
-        check("visit:source=Google", form);
-        check("", form);
-        check("has-done", form);
-        check("has-done has-done event:goal is x", form);
+        let example = "'visit:source is Google,Bing'";
+        check("visit:source equals Google", "\"equals\" is not an operator");
+        check("visit:source equals Google", example);
+        check("visit:source=Google", example);
+        check("", example);
+        check("has-done", example);
+        check("has-done has-done event:goal is x", example);
         check("visit:source is", "a value is missing");
         check("visit:source is Google,", "a value is missing");
-        check("visit:source is \"Google", "no end");
+        check("visit:source is \"Google", "closing quotation mark is missing");
         check("visit:source is \"Google\" Bing", "without a comma");
         check("[\"is\"", "not JSON");
     }

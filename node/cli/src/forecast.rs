@@ -11,28 +11,29 @@ use super::{
     client::Client,
     filter::Filters,
     output::{Output, cells, table},
-    query::name_segments,
+    query::resolve_segment_names,
 };
 use crate::exit::ExitError;
 
 #[derive(Args)]
-pub struct Arguments {
+pub struct ForecastArguments {
     /// The site's domain.
     #[arg(long, value_name = "DOMAIN")]
     site: String,
-    /// A metric of reports.
+    /// The metric to forecast.
     #[arg(long, default_value = "visitors")]
     metric: String,
-    /// The past that is judged: `7d`, `month`, …, or two dates with a comma between. The forecast begins behind it.
+    /// The past range to check for anomalies: `7d`, `month`, …, or two dates separated by a comma. The forecast starts
+    /// at its end.
     #[arg(long, value_name = "RANGE", default_value = "14d")]
     range: String,
-    /// The width of buckets.
+    /// The length of each interval.
     #[arg(long, default_value = "day", value_parser = choice::<BucketInterval>(&["day", "hour"]))]
     interval: BucketInterval,
-    /// Buckets to forecast; without it, 7 days or 24 hours.
+    /// The number of intervals to forecast. Defaults to 7 days or 24 hours.
     #[arg(long, value_name = "N")]
     horizon: Option<u32>,
-    /// Of a metric of money; without it, the one with the largest sum.
+    /// The currency of a revenue metric. Defaults to the currency with the largest total.
     #[arg(long, value_name = "CODE")]
     currency: Option<String>,
     #[command(flatten)]
@@ -40,11 +41,11 @@ pub struct Arguments {
 }
 
 pub(super) async fn run(
-    mut arguments: Arguments,
+    mut arguments: ForecastArguments,
     client: &Client,
     output: Output,
 ) -> Result<(), ExitError> {
-    name_segments(&mut arguments.filters.filters, &arguments.site, client).await?;
+    resolve_segment_names(&mut arguments.filters.filters, &arguments.site, client).await?;
     let request = ForecastRequestBody {
         site_id: arguments.site,
         metric: arguments.metric,
@@ -58,12 +59,12 @@ pub(super) async fn run(
     output.show(&client.post("/api/v1/forecast", &request).await?, render)
 }
 
-/// A line for each bucket, then the odd ones in words.
-fn render(answer: &ForecastDocument) -> String {
+/// Renders one line per interval, followed by a description of each anomaly.
+fn render(response: &ForecastDocument) -> String {
     if let Some(
         ForecastObstacle::TooLittleHistory { message, .. }
         | ForecastObstacle::TooSparse { message },
-    ) = &answer.unavailable
+    ) = &response.unavailable
     {
         return message.clone();
     }
@@ -81,17 +82,17 @@ fn render(answer: &ForecastDocument) -> String {
             .map(|cell| cell.trim_end_matches(".0").to_owned())
             .collect()
     };
-    let rows: Vec<Vec<String>> = answer
+    let rows: Vec<Vec<String>> = response
         .past
         .iter()
-        .chain(&answer.forecast)
+        .chain(&response.forecast)
         .map(row)
         .collect();
-    let error = answer.error.as_ref();
+    let error = response.error.as_ref();
     let mut lines = vec![table(&columns, &rows)];
-    lines.extend(answer.odd.iter().map(|odd| odd.reason.clone()));
+    lines.extend(response.odd.iter().map(|anomaly| anomaly.reason.clone()));
     lines.push(format!(
-        "Expected values were off by {:.1}%; the value one season earlier by {:.1}%.",
+        "Forecast error: {:.1}% (using the value one season earlier: {:.1}%).",
         error.map_or(0.0, |error| error.relative * 100.0),
         error.map_or(0.0, |error| error.naive_relative * 100.0)
     ));

@@ -10,21 +10,21 @@ use super::{
 use crate::exit::ExitError;
 
 #[derive(Args)]
-pub struct Arguments {
+pub struct GoalArguments {
     #[command(subcommand)]
     command: Command,
 }
 
 #[derive(Subcommand)]
 enum Command {
-    /// Add a goal; it counts over all of the past, too.
+    /// Add a goal. It also applies to past events.
     Add {
         /// The site's domain.
         #[arg(long, value_name = "DOMAIN")]
         site: String,
-        /// Name of the goal.
+        /// The name of the goal.
         name: String,
-        /// Events of this name meet the goal.
+        /// The name of the events that complete the goal.
         #[arg(
             long,
             value_name = "NAME",
@@ -32,7 +32,8 @@ enum Command {
             required_unless_present = "page"
         )]
         event: Option<String>,
-        /// Views of pages of this pattern meet the goal; `*` stands for a run without `/`, `**` for any run.
+        /// The pattern of the pages whose views complete the goal. `*` matches any characters except `/`, and `**`
+        /// matches any characters.
         #[arg(long, value_name = "PATTERN")]
         page: Option<String>,
     },
@@ -42,18 +43,18 @@ enum Command {
         #[arg(long, value_name = "DOMAIN")]
         site: String,
     },
-    /// Remove a goal; its events stay.
+    /// Remove a goal. Its events are not deleted.
     Remove {
         /// The site's domain.
         #[arg(long, value_name = "DOMAIN")]
         site: String,
-        /// Its id, as the list shows it.
+        /// The goal's id, as shown by `ringtail goal list`.
         id: u64,
     },
 }
 
 pub(super) async fn run(
-    arguments: Arguments,
+    arguments: GoalArguments,
     client: &Client,
     output: Output,
 ) -> Result<(), ExitError> {

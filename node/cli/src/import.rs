@@ -1,4 +1,5 @@
-//! `ringtail import …`: reads a file in chunks of whole lines and hands them to a node, from where it stands.
+//! `ringtail import …`: reads files in chunks of complete lines and sends them to a node, resuming where the last
+//! import stopped.
 
 mod chunks;
 mod counts;
@@ -6,7 +7,7 @@ mod encoding;
 mod last_line;
 mod log;
 mod objects;
-mod packing;
+mod compression;
 mod recent;
 mod source_file;
 
@@ -16,23 +17,24 @@ use clap::{Args, Subcommand};
 use indicatif::{ProgressBar, ProgressStyle};
 
 use self::{
-    counts::Counts,
-    log::{Log, Reading},
+    counts::ImportCounts,
+    log::{Log, LogImporter},
     source_file::SourceFile,
 };
 use super::{client::Client, output::Output};
-use crate::exit::{Exit, ExitError};
+use crate::exit::{ExitKind, ExitError};
 
 #[derive(Args)]
-pub struct Arguments {
+pub struct ImportArguments {
     #[command(subcommand)]
     command: Command,
 }
 
 #[derive(Subcommand)]
 enum Command {
-    /// Import access logs with their original times, each line once. The form is recognised: common and combined, JSON,
-    /// W3C extended (IIS, CloudFront), load balancers, buckets; plain or packed with gzip, bzip2, xz or zstd.
+    /// Import access logs with their original times, counting each line once. The format is detected automatically:
+    /// common, combined, JSON, W3C extended (IIS, CloudFront), load balancers or storage buckets. Files may be
+    /// compressed with gzip, bzip2, xz or zstd.
     AccessLog(AccessLog),
 }
 
@@ -41,26 +43,26 @@ struct AccessLog {
     /// The site's domain.
     #[arg(long, value_name = "DOMAIN")]
     site: String,
-    /// Name under which the import goes on later; default: a hash of the first line. With it, several
-    /// files are read as one.
+    /// The name under which the import can be resumed. Defaults to a hash of the first line. If it is set, all files
+    /// are read as one log.
     #[arg(long, value_name = "NAME")]
     source: Option<String>,
-    /// The form of the lines in the words of Apache's LogFormat or nginx's log_format.
+    /// A custom line format, in the syntax of Apache's LogFormat or nginx's log_format.
     #[arg(long, value_name = "FORMAT")]
     format: Option<String>,
-    /// Count lines of all hosts for this site. Without it, those of other hosts are left out.
+    /// Count the lines of all hosts for this site. By default, lines of other hosts are skipped.
     #[arg(long)]
     all_hosts: bool,
-    /// Show what would be counted, and store nothing.
+    /// Show the counts without storing anything.
     #[arg(long)]
     dry_run: bool,
-    /// The files; `-` is standard input.
+    /// The files to import; `-` is standard input.
     #[arg(required = true, value_name = "FILE")]
     files: Vec<PathBuf>,
 }
 
 pub(super) async fn run(
-    arguments: Arguments,
+    arguments: ImportArguments,
     client: &Client,
     output: Output,
 ) -> Result<(), ExitError> {
@@ -70,27 +72,27 @@ pub(super) async fn run(
         .map(|path| SourceFile::open(path))
         .collect::<Result<Vec<_>, _>>()?;
     let progress = progress_bar(&files);
-    let reading = Reading {
+    let importer = LogImporter {
         client,
         progress: &progress,
         format: arguments.format.as_deref(),
         all_hosts: arguments.all_hosts,
-        is_trial: arguments.dry_run,
+        is_dry_run: arguments.dry_run,
     };
     let logs: Vec<Vec<SourceFile>> = match arguments.source {
         Some(_) => vec![files],
         None => files.into_iter().map(|file| vec![file]).collect(),
     };
-    let mut counts = Counts::default();
+    let mut counts = ImportCounts::default();
     for files in logs {
         let mut log = Log::new(arguments.source.as_deref(), files);
-        counts.add(reading.import(&arguments.site, &mut log).await?);
+        counts.add(importer.import(&arguments.site, &mut log).await?);
     }
     progress.finish_and_clear();
     counts.print(output, arguments.dry_run)?;
-    let complaint = counts.complaint(&arguments.site);
-    complaint.map_or(Ok(()), |complaint| {
-        Err(ExitError::new(Exit::Refused, complaint))
+    let failure = counts.failure_message(&arguments.site);
+    failure.map_or(Ok(()), |failure| {
+        Err(ExitError::new(ExitKind::Rejected, failure))
     })
 }
 

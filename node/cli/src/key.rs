@@ -10,49 +10,49 @@ use super::{
 };
 use crate::exit::ExitError;
 
-/// Keys asked for at once.
+/// The number of keys requested per page.
 const PAGE_KEYS: usize = 10_000;
 
 #[derive(Args)]
-pub struct Arguments {
+pub struct KeyArguments {
     #[command(subcommand)]
     command: Command,
 }
 
 #[derive(Clone, Copy, ValueEnum)]
 enum Scope {
-    /// Ask for reports.
+    /// Run report queries.
     Read,
-    /// Send events with their own visitor, address and user agent; import.
+    /// Send events with their own visitor id, address and user agent, and run imports.
     Write,
-    /// Everything.
+    /// Perform all operations.
     Admin,
 }
 
 #[derive(Subcommand)]
 enum Command {
-    /// Add a key; its secret is shown this once.
+    /// Add a key. Its secret is shown only once.
     Add {
-        /// The site's domain; without it the key reaches all sites.
+        /// The domain of the site that the key is limited to. By default, the key applies to all sites.
         #[arg(long, value_name = "DOMAIN")]
         site: Option<String>,
-        /// What the key may do.
+        /// The key's permissions.
         #[arg(long)]
         scope: Scope,
-        /// A name to know it by.
+        /// A descriptive name for the key.
         #[arg(long, default_value = "")]
         name: String,
-        /// Days until it expires; without it, it does not.
+        /// The number of days until the key expires. By default, it never expires.
         #[arg(long, value_name = "DAYS")]
         expires_days: Option<u32>,
     },
     /// List keys.
     List {
-        /// Those of one site only.
+        /// List only the keys of this site.
         #[arg(long, value_name = "DOMAIN")]
         site: Option<String>,
     },
-    /// Make a key useless.
+    /// Revoke a key.
     Revoke {
         /// The key's id, not its secret.
         id: String,
@@ -60,7 +60,7 @@ enum Command {
 }
 
 pub(super) async fn run(
-    arguments: Arguments,
+    arguments: KeyArguments,
     client: &Client,
     output: Output,
 ) -> Result<(), ExitError> {
@@ -87,7 +87,7 @@ pub(super) async fn run(
             output.show(&key, |key| key.secret.clone())
         }
         Command::List { site } => {
-            let keys = all(client, site.as_deref()).await?;
+            let keys = fetch_all(client, site.as_deref()).await?;
             output.show(
                 &keys,
                 |page| field_table!(page.keys; id, name, scope, site, last_used, expires, revoked),
@@ -101,14 +101,14 @@ pub(super) async fn run(
     }
 }
 
-/// One page after the other.
-async fn all(client: &Client, site: Option<&str>) -> Result<Reply<KeyPage>, ExitError> {
-    let of_site = site.map(|site| format!("&site={}", encoded(site)));
+/// Fetches all pages of the key list.
+async fn fetch_all(client: &Client, site: Option<&str>) -> Result<Reply<KeyPage>, ExitError> {
+    let site_parameter = site.map(|site| format!("&site={}", encoded(site)));
     let mut path = format!(
         "/api/v1/keys?limit={PAGE_KEYS}{}",
-        of_site.unwrap_or_default()
+        site_parameter.unwrap_or_default()
     );
-    let first = path.len();
+    let base_length = path.len();
     let mut keys = Vec::new();
     loop {
         let mut page = client.get::<KeyPage>(&path).await?;
@@ -118,7 +118,7 @@ async fn all(client: &Client, site: Option<&str>) -> Result<Reply<KeyPage>, Exit
         let Some(next) = &page.body.next else {
             return Reply::parse(json!({"keys": keys}));
         };
-        path.truncate(first);
+        path.truncate(base_length);
         path.push_str(&format!("&after={}", encoded(next)));
     }
 }

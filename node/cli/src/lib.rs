@@ -1,8 +1,8 @@
-//! The command line that talks to a running node, and what all commands have in common: errors with exit codes, and how
-//! results are printed.
+//! The CLI commands that call a running node, and the parts that all commands share: errors with exit codes, and output
+//! formatting.
 //!
-//! Place in the flow: outside of it, in front of the HTTP API. What it deliberately does not know: how a node works. So
-//! it is compiled beside the cluster, and commands that open a node's data directory are in `node/server`.
+//! The crate is a client of the HTTP API and does not depend on a node's internals, so it compiles in parallel with the
+//! cluster crates. Commands that open a node's data directory are in `node/server`.
 
 mod alert;
 mod archive;
@@ -35,7 +35,7 @@ mod subscribe;
 mod token;
 
 pub use client::LocalNode;
-pub use command::Command;
+pub use command::ClientCommand;
 pub use documents::{group_document, groups_table, time_text};
-pub use output::{Output, complain, field, remark};
+pub use output::{Output, print_error, field, print_note};
 pub use query::date_range;

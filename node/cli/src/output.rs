@@ -1,5 +1,5 @@
-//! What the command line prints: tables for people, JSON for programs. Names and pages come from whoever sends a beacon:
-//! no sign of theirs reaches a terminal as a command.
+//! The CLI's output: tables for people and JSON for programs. Names and pages come from untrusted beacons, so control
+//! characters are escaped before they reach a terminal.
 
 use std::{
     borrow::Cow,
@@ -11,10 +11,10 @@ use serde_json::Value;
 
 use crate::{client::Reply, exit::ExitError};
 
-/// How to print.
+/// The output format of a command.
 #[derive(Clone, Copy)]
 pub struct Output {
-    /// `--json`
+    /// True if `--json` was given.
     pub is_json: bool,
 }
 
@@ -28,15 +28,15 @@ impl Output {
         self.print(&reply.json, |_| render(&reply.body))
     }
 
-    /// Prints a document: as JSON, or as the text that `render` makes of it.
+    /// Prints a document as JSON, or as the text that `render` produces.
     pub fn print(
         self,
         document: &Value,
         render: impl FnOnce(&Value) -> String,
     ) -> Result<(), ExitError> {
         let text = match self.is_json {
-            true => harmless_json(&document.to_string()).into_owned(),
-            false => harmless_lines(&render(document)).into_owned(),
+            true => escape_json(&document.to_string()).into_owned(),
+            false => escape_lines(&render(document)).into_owned(),
         };
         let mut stdout = io::stdout().lock();
         writeln!(stdout, "{}", text.trim_end())
@@ -45,92 +45,93 @@ impl Output {
     }
 }
 
-/// Prints an error, in one line, on stderr; one without words was told on stdout.
-pub fn complain(error: &ExitError) {
+/// Prints an error as one line on stderr. An error without a message was already reported on stdout.
+pub fn print_error(error: &ExitError) {
     if error.message.is_empty() {
         return;
     }
-    // Nothing is left to tell when stderr is gone.
+    // If stderr is closed, there is nowhere to report the error.
     let _ = writeln!(
         io::stderr(),
         "ringtail: {}",
-        harmless_lines(&error.to_string())
+        escape_lines(&error.to_string())
     );
 }
 
-/// Prints a remark on stderr.
-pub fn remark(text: &str) {
-    // A remark that nobody can read is no reason to fail.
-    let _ = writeln!(io::stderr(), "{}", harmless_lines(text));
+/// Prints a note on stderr.
+pub fn print_note(text: &str) {
+    // Failing to print a note is not an error.
+    let _ = writeln!(io::stderr(), "{}", escape_lines(text));
 }
 
-/// True for what a terminal obeys instead of showing it: control signs, and those that turn the direction of text.
-fn steers(sign: char) -> bool {
-    sign.is_control()
-        || matches!(sign, '\u{61c}' | '\u{200e}' | '\u{200f}' | '\u{2028}'..='\u{202e}' | '\u{2066}'..='\u{2069}')
+/// Returns true for characters that a terminal interprets instead of showing: control characters and text direction
+/// marks.
+fn is_terminal_control(character: char) -> bool {
+    character.is_control()
+        || matches!(character, '\u{61c}' | '\u{200e}' | '\u{200f}' | '\u{2028}'..='\u{202e}' | '\u{2066}'..='\u{2069}')
 }
 
-fn replaced(
+fn replace_chars(
     text: &str,
     is_replaced: impl Fn(char) -> bool,
-    shown: impl Fn(char) -> String,
+    escape: impl Fn(char) -> String,
 ) -> Cow<'_, str> {
     if !text.contains(&is_replaced) {
         return Cow::Borrowed(text);
     }
     let mut result = String::with_capacity(text.len() + 16);
-    for sign in text.chars() {
-        match is_replaced(sign) {
-            true => result.push_str(&shown(sign)),
-            false => result.push(sign),
+    for character in text.chars() {
+        match is_replaced(character) {
+            true => result.push_str(&escape(character)),
+            false => result.push(character),
         }
     }
     result.into()
 }
 
-/// Text of one line; a steering sign is shown as `\u{1b}`.
-fn harmless(text: &str) -> Cow<'_, str> {
-    replaced(text, steers, |sign| sign.escape_default().to_string())
+/// Escapes all control characters, for example as `\u{1b}`, so that the text stays on one line.
+fn escape_line(text: &str) -> Cow<'_, str> {
+    replace_chars(text, is_terminal_control, |character| character.escape_default().to_string())
 }
 
-/// Lines of ours with what they quote.
-fn harmless_lines(text: &str) -> Cow<'_, str> {
-    let is_replaced = |sign| steers(sign) && !matches!(sign, '\n' | '\t');
-    replaced(text, is_replaced, |sign| sign.escape_default().to_string())
+/// Escapes control characters except line breaks and tabs.
+fn escape_lines(text: &str) -> Cow<'_, str> {
+    let is_replaced = |character| is_terminal_control(character) && !matches!(character, '\n' | '\t');
+    replace_chars(text, is_replaced, |character| character.escape_default().to_string())
 }
 
-/// The same JSON: what JSON does not escape by itself stands in its texts alone.
-pub(super) fn harmless_json(json: &str) -> Cow<'_, str> {
-    let is_replaced = |sign: char| steers(sign) && (sign == '\u{7f}' || !sign.is_ascii());
-    replaced(json, is_replaced, |sign| {
-        format!("\\u{:04x}", u32::from(sign))
+/// Escapes the control characters that JSON allows unescaped. They occur only in strings, so the value is unchanged.
+pub(super) fn escape_json(json: &str) -> Cow<'_, str> {
+    let is_replaced = |character: char| is_terminal_control(character) && (character == '\u{7f}' || !character.is_ascii());
+    replace_chars(json, is_replaced, |character| {
+        format!("\\u{:04x}", u32::from(character))
     })
 }
 
-/// The same table for spreadsheets, whose lines end as they did.
-pub(super) fn harmless_csv(table: &str) -> Cow<'_, str> {
-    let lines: Vec<Cow<'_, str>> = table.split("\r\n").map(harmless_lines).collect();
+/// Escapes control characters in CSV and preserves its CRLF line endings.
+pub(super) fn escape_csv(table: &str) -> Cow<'_, str> {
+    let lines: Vec<Cow<'_, str>> = table.split("\r\n").map(escape_lines).collect();
     lines.join("\r\n").into()
 }
 
-/// A table with aligned columns.
+/// Formats a table with aligned columns.
 pub(super) fn table(header: &[&str], rows: &[Vec<String>]) -> String {
-    // A line end within a cell would begin a row.
-    let shown = |cell: &str| harmless(cell).into_owned();
+    // A line break within a cell would start a new row.
+    let escape = |cell: &str| escape_line(cell).into_owned();
     let rows: Vec<Vec<String>> = rows
         .iter()
-        .map(|row| row.iter().map(|cell| shown(cell)).collect())
+        .map(|row| row.iter().map(|cell| escape(cell)).collect())
         .collect();
     let mut widths: Vec<usize> = header
         .iter()
-        .map(|cell| shown(cell).chars().count())
+        .map(|cell| escape(cell).chars().count())
         .collect();
     for row in &rows {
         for (width, cell) in widths.iter_mut().zip(row) {
             *width = (*width).max(cell.chars().count());
         }
     }
-    let head = header.iter().map(|cell| shown(cell)).collect();
+    let head = header.iter().map(|cell| escape(cell)).collect();
     let mut text = String::new();
     for row in std::iter::once(&head).chain(&rows) {
         let line: Vec<String> = row
@@ -144,12 +145,12 @@ pub(super) fn table(header: &[&str], rows: &[Vec<String>]) -> String {
     text
 }
 
-/// Reads a field as text; a dash when it is not there.
+/// Returns a field as text, or a dash if it is missing.
 pub fn field(value: &Value, name: &str) -> String {
     text_of(value.get(name).unwrap_or(&Value::Null))
 }
 
-/// Numbers and booleans as they are written, lists with commas between, lists of lists as JSON, and a dash for nothing.
+/// Formats a value as text: lists separated by commas, nested lists as JSON, and a dash for null or an empty list.
 pub(super) fn text_of(value: &Value) -> String {
     match value {
         Value::Null => "-".to_owned(),
@@ -192,7 +193,7 @@ pub(super) fn field_rows(object: &Value) -> Vec<Vec<String>> {
         .collect()
 }
 
-/// A table of the documents in a list field.
+/// Formats the documents in a list field as a table.
 pub(super) fn listing(document: &Value, list: &str, columns: &[&str]) -> String {
     let rows: Vec<Vec<String>> = document
         .get(list)
@@ -209,10 +210,10 @@ mod tests {
     use super::*;
 
     #[test]
-    fn no_text_of_a_visitor_steers_a_terminal() {
-        let check = |text: &str, expect: &str| {
+    fn control_characters_are_escaped() {
+        let check = |text: &str, expected: &str| {
             let table = table(&["name"], &[vec![text.to_owned()]]);
-            assert_eq!(table, format!("name\n{expect}\n"), "{text:?}");
+            assert_eq!(table, format!("name\n{expected}\n"), "{text:?}");
         };
         check("\x1b[2J\x1b[31mred", r"\u{1b}[2J\u{1b}[31mred");
         check(
@@ -221,18 +222,18 @@ mod tests {
         );
         check("exe.\u{202e}gpj", r"exe.\u{202e}gpj");
         check("Grüße, 世界 🎉", "Grüße, 世界 🎉");
-        assert_eq!(harmless_lines("two\nlines\x1bc"), "two\nlines\\u{1b}c");
+        assert_eq!(escape_lines("two\nlines\x1bc"), "two\nlines\\u{1b}c");
         assert_eq!(
-            harmless_csv("a,b\r\n\x1bc\rd\r\n"),
+            escape_csv("a,b\r\n\x1bc\rd\r\n"),
             "a,b\r\n\\u{1b}c\\rd\r\n"
         );
     }
 
     #[test]
-    fn json_stays_the_same_json() {
+    fn escaping_does_not_change_the_json_value() {
         let document = serde_json::json!({"name": "\u{9b}2J\x1b[2J\u{202e}\x7f 世界"});
-        let printed = harmless_json(&document.to_string()).into_owned();
-        assert!(printed.chars().all(|sign| !steers(sign)), "{printed:?}");
+        let printed = escape_json(&document.to_string()).into_owned();
+        assert!(printed.chars().all(|character| !is_terminal_control(character)), "{printed:?}");
         let read: Value = serde_json::from_str(&printed).expect("it is JSON");
         assert_eq!(read, document);
     }

@@ -1,4 +1,4 @@
-//! A bar on stderr for work that a node does while a command waits for it.
+//! A progress bar on stderr for commands that wait for a node.
 
 use std::time::Duration;
 
@@ -6,14 +6,14 @@ use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
 
 use crate::exit::ExitError;
 
-/// Time between two looks at how far it is.
-const LOOK_INTERVAL: Duration = Duration::from_millis(500);
+/// The interval between two polls.
+const POLL_INTERVAL: Duration = Duration::from_millis(500);
 const TEMPLATE: &str = "{prefix} {bar:40} {percent:>3}% {msg}";
 
-/// Calls `look` until it has a result; until then it moves the bar.
-pub(super) async fn until_over<T>(
+/// Calls `poll`, which updates the bar, until it returns a result.
+pub(super) async fn poll_until_done<T>(
     name: &str,
-    mut look: impl AsyncFnMut(&ProgressBar) -> Result<Option<T>, ExitError>,
+    mut poll: impl AsyncFnMut(&ProgressBar) -> Result<Option<T>, ExitError>,
 ) -> Result<T, ExitError> {
     let bar = ProgressBar::with_draw_target(Some(1), ProgressDrawTarget::stderr());
     if let Ok(style) = ProgressStyle::with_template(TEMPLATE) {
@@ -21,10 +21,10 @@ pub(super) async fn until_over<T>(
     }
     bar.set_prefix(name.to_owned());
     loop {
-        if let Some(result) = look(&bar).await? {
+        if let Some(result) = poll(&bar).await? {
             bar.finish_and_clear();
             return Ok(result);
         }
-        tokio::time::sleep(LOOK_INTERVAL).await;
+        tokio::time::sleep(POLL_INTERVAL).await;
     }
 }

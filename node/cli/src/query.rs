@@ -11,91 +11,91 @@ use serde_json::{Value, json};
 use super::{
     client::{Client, encoded},
     filter::Filters,
-    output::{Output, remark, table},
+    output::{Output, print_note, table},
 };
-use crate::exit::{Exit, ExitError};
+use crate::exit::{ExitKind, ExitError};
 
 #[derive(Args)]
-pub struct Arguments {
+pub struct QueryArguments {
     /// The site's domain.
     #[arg(long, value_name = "DOMAIN", required_unless_present = "body")]
     site: Option<String>,
-    /// Metrics, with commas between.
+    /// The metrics to report, separated by commas.
     #[arg(
         long,
         value_delimiter = ',',
         default_value = "visitors,visits,pageviews"
     )]
     metrics: Vec<String>,
-    /// `day`, `7d`, `month`, `all`, …, or two dates with a comma between.
+    /// The time range: `day`, `7d`, `month`, `all`, …, or two dates separated by a comma.
     #[arg(long, value_name = "RANGE", default_value = "7d")]
     range: String,
-    /// `time:day`, `event:page`, `visit:source`, …, with commas between.
+    /// The dimensions to group by, separated by commas: `time:day`, `event:page`, `visit:source`, ….
     #[arg(long, value_delimiter = ',')]
     by: Vec<String>,
     #[command(flatten)]
     filters: Filters,
-    /// A segment of the site, by name or id; may be given several times.
+    /// Filter by a segment of the site, given by name or id. Can be repeated.
     #[arg(long = "segment", value_name = "NAME|ID")]
     segments: Vec<String>,
-    /// What to compare with: `previous_period`, `year_over_year`, or two dates with a comma between.
+    /// The range to compare with: `previous_period`, `year_over_year`, or two dates separated by a comma.
     #[arg(long, value_name = "RANGE")]
     compare: Option<String>,
-    /// Metrics and dimensions to order by, with commas between; `asc` or `desc` may stand behind each.
+    /// The metrics and dimensions to sort by, separated by commas. Each may be followed by `asc` or `desc`.
     #[arg(long, value_name = "NAMES", value_delimiter = ',')]
     order_by: Vec<String>,
-    /// Rows at most.
+    /// The maximum number of rows.
     #[arg(long, value_name = "N")]
     limit: Option<u32>,
-    /// Rows to skip.
+    /// The number of rows to skip.
     #[arg(long, value_name = "N")]
     offset: Option<u32>,
-    /// The whole body of `POST /api/v2/query` instead.
+    /// The complete JSON body of `POST /api/v2/query`, used instead of the other options.
     #[arg(long, value_name = "JSON", conflicts_with_all = [
         "site", "by", "filters", "segments", "compare", "order_by", "limit", "offset",
     ])]
     body: Option<String>,
-    /// Print a table for spreadsheets.
+    /// Print the result as CSV.
     #[arg(long, conflicts_with = "json")]
     csv: bool,
 }
 
 pub(super) async fn run(
-    arguments: Arguments,
+    arguments: QueryArguments,
     client: &Client,
     output: Output,
 ) -> Result<(), ExitError> {
     let is_csv = arguments.csv;
-    let request = request_of(arguments, client).await?;
+    let request = build_request(arguments, client).await?;
     let path = "/api/v2/query";
     if is_csv {
         let request = client.request(Method::POST, path).json(&request);
         return client.print(request.header(ACCEPT, "text/csv")).await;
     }
     let report = client.post::<StatsResponse>(path, &request).await?;
-    warn_of_age(&report.body.meta);
+    warn_if_stale(&report.body.meta);
     output.show(&report, |StatsResponse { query, results, .. }| {
         render(&query.dimensions, &query.metrics, results)
     })
 }
 
-fn warn_of_age(meta: &StatsMetadata) {
+fn warn_if_stale(meta: &StatsMetadata) {
     if !meta.is_fresh {
         let as_of = &meta.as_of;
-        remark(&format!("warning: old numbers, they stand at {as_of}"));
+        print_note(&format!("warning: the results may be stale; they are as of {as_of}"));
     }
 }
 
-async fn request_of(arguments: Arguments, client: &Client) -> Result<Value, ExitError> {
+async fn build_request(arguments: QueryArguments, client: &Client) -> Result<Value, ExitError> {
     if let Some(body) = arguments.body {
         return serde_json::from_str(&body)
-            .map_err(|error| ExitError::new(Exit::Usage, format!("--body is not JSON: {error}")));
+            .map_err(|error| ExitError::new(ExitKind::Usage, format!("--body is not JSON: {error}")));
     }
     let site = arguments.site.unwrap_or_default();
     let mut filters = arguments.filters.filters;
     let segments = arguments.segments.iter();
     filters.extend(segments.map(|segment| json!(["is", "segment", [segment]])));
-    name_segments(&mut filters, &site, client).await?;
+    resolve_segment_names(&mut filters, &site, client).await?;
     let order_by = arguments.order_by.iter().map(|text| order_key(text));
     let order_by: Vec<_> = order_by.collect();
     Ok(json!(StatsRequest {
@@ -119,13 +119,13 @@ async fn request_of(arguments: Arguments, client: &Client) -> Result<Value, Exit
     }))
 }
 
-/// A range as reports take it: a name, or two dates with a comma between.
+/// Converts a range name, or two dates separated by a comma, to the API's format.
 #[must_use]
 pub fn date_range(text: &str) -> Value {
     json!(DateRangeSpec::parse(text))
 }
 
-/// Most first, but times and names from the first on, unless it is said.
+/// Parses a sort key. By default, metrics are descending, and times and dimensions are ascending.
 fn order_key(text: &str) -> [String; 2] {
     let text = text.trim();
     let key = match text.rsplit_once(' ') {
@@ -136,15 +136,15 @@ fn order_key(text: &str) -> [String; 2] {
     key.map(str::to_owned)
 }
 
-/// Puts ids in place of the names of segments.
-pub(super) async fn name_segments(
+/// Replaces segment names in filters with segment ids.
+pub(super) async fn resolve_segment_names(
     filters: &mut [Value],
     site: &str,
     client: &Client,
 ) -> Result<(), ExitError> {
-    let is_of_segments = |filter: &&mut Value| filter.get(1).is_some_and(|name| name == "segment");
-    let of_segments = filters.iter_mut().filter(is_of_segments);
-    let values = of_segments.filter_map(|filter| filter.get_mut(2)?.as_array_mut());
+    let is_segment_filter = |filter: &&mut Value| filter.get(1).is_some_and(|name| name == "segment");
+    let segment_filters = filters.iter_mut().filter(is_segment_filter);
+    let values = segment_filters.filter_map(|filter| filter.get_mut(2)?.as_array_mut());
     let named = values.flatten().filter(|segment| segment.is_string());
     let named: Vec<&mut Value> = named.collect();
     if named.is_empty() {
@@ -154,27 +154,27 @@ pub(super) async fn name_segments(
     let segments = client.get::<SegmentList>(&path).await?.body.segments;
     for segment in named {
         *segment = segment_id(&segments, segment).ok_or_else(|| {
-            let message = format!("{site} has no segment {segment}: `ringtail segment list`");
-            ExitError::new(Exit::Usage, message)
+            let message = format!("{site} has no segment {segment}; see `ringtail segment list`");
+            ExitError::new(ExitKind::Usage, message)
         })?;
     }
     Ok(())
 }
 
-/// A name goes before an id: it may be a number.
-fn segment_id(segments: &[SegmentDocument], wanted: &Value) -> Option<Value> {
-    let by_name = segments.iter().find(|segment| *wanted == segment.name);
+/// Finds a segment's id. Names take precedence over ids, because a name may be a number.
+fn segment_id(segments: &[SegmentDocument], name_or_id: &Value) -> Option<Value> {
+    let by_name = segments.iter().find(|segment| *name_or_id == segment.name);
     let by_id = || {
         segments
             .iter()
-            .find(|segment| wanted.as_str() == Some(&segment.origin.id.to_string()))
+            .find(|segment| name_or_id.as_str() == Some(&segment.origin.id.to_string()))
     };
     by_name
         .or_else(by_id)
         .map(|segment| segment.origin.id.into())
 }
 
-/// A column for each dimension and metric; beside a metric that is compared, what it was and by how much it changed.
+/// Renders a column for each dimension and metric. A compared metric also gets its previous value and the change.
 fn render(dimensions: &[String], metrics: &[String], rows: &[StatsRow]) -> String {
     let is_compared = rows.iter().any(|row| row.comparison.is_some());
     let mut header = dimensions.to_vec();
@@ -188,14 +188,14 @@ fn render(dimensions: &[String], metrics: &[String], rows: &[StatsRow]) -> Strin
         .iter()
         .map(|row| {
             let mut cells = row.dimensions.clone();
-            for (at, metric) in row.metrics.iter().enumerate() {
-                cells.push(text(metric.as_ref()));
+            for (index, metric) in row.metrics.iter().enumerate() {
+                cells.push(format_cell(metric.as_ref()));
                 if is_compared {
                     let before = row.comparison.as_ref();
-                    cells.push(text(
-                        before.and_then(|before| before.metrics.get(at)?.as_ref()),
+                    cells.push(format_cell(
+                        before.and_then(|before| before.metrics.get(index)?.as_ref()),
                     ));
-                    cells.push(change(before.and_then(|before| *before.change.get(at)?)));
+                    cells.push(format_change(before.and_then(|before| *before.change.get(index)?)));
                 }
             }
             cells
@@ -205,13 +205,13 @@ fn render(dimensions: &[String], metrics: &[String], rows: &[StatsRow]) -> Strin
     table(&header, &rows)
 }
 
-/// With its sign; percent, or points of what is a percentage itself.
-fn change(value: Option<f64>) -> String {
+/// Formats a change with its sign. It is in percent, or in percentage points if the metric is a percentage.
+fn format_change(value: Option<f64>) -> String {
     value.map_or_else(|| "-".to_owned(), |value| format!("{value:+}"))
 }
 
 /// Formats a metric. Money in several currencies is written as `€116.27 + $9.80`.
-pub(super) fn text(value: Option<&MetricCell>) -> String {
+pub(super) fn format_cell(value: Option<&MetricCell>) -> String {
     match value {
         None => "-".to_owned(),
         Some(MetricCell::Number(number)) => number.to_string(),
@@ -236,39 +236,39 @@ mod tests {
     }
 
     #[test]
-    fn segments_are_known_by_name_and_by_id() {
+    fn segments_are_found_by_name_and_by_id() {
         let segments = [(1, "Buyers"), (2, "1")].map(|(id, name)| {
             from_value(json!({"id": id, "name": name, "filters": [], "made_at": "0"})).unwrap()
         });
-        for (wanted, expect) in [
+        for (name_or_id, expected) in [
             ("Buyers", Some(json!(1))),
             ("2", Some(json!(2))),
             ("1", Some(json!(2))),
             ("buyers", None),
         ] {
-            assert_eq!(segment_id(&segments, &json!(wanted)), expect, "{wanted}");
+            assert_eq!(segment_id(&segments, &json!(name_or_id)), expected, "{name_or_id}");
         }
     }
 
     #[test]
-    fn money_is_told_in_each_currency() {
+    fn revenue_is_shown_in_each_currency() {
         let money = |long: &str| json!({"value": 1, "currency": "-", "short": "-", "long": long});
         let query = json!({"dimensions": ["event:goal"], "metrics": ["total_revenue"]});
         let report = json!({"query": query, "results": [
             {"dimensions": ["Purchase"], "metrics": [[money("€116.27"), money("$9.80")]]},
             {"dimensions": ["Gift"], "metrics": [money("€5.00")]},
         ]});
-        let expect = "\
+        let expected = "\
 event:goal  total_revenue
 Purchase    €116.27 + $9.80
 Gift        €5.00
 ";
-        assert_eq!(render_json(&report), expect);
+        assert_eq!(render_json(&report), expected);
     }
 
     #[test]
-    fn rows_are_ordered_as_people_expect() {
-        for (text, expect) in [
+    fn default_sort_direction_depends_on_the_key() {
+        for (text, expected) in [
             ("visitors", json!(["visitors", "desc"])),
             (" visitors asc", json!(["visitors", "asc"])),
             ("time", json!(["time", "asc"])),
@@ -278,23 +278,23 @@ Gift        €5.00
             ),
             ("visit:source  desc", json!(["visit:source", "desc"])),
         ] {
-            assert_eq!(json!(order_key(text)), expect, "{text}");
+            assert_eq!(json!(order_key(text)), expected, "{text}");
         }
     }
 
     #[test]
-    fn a_comparison_stands_beside_each_metric() {
+    fn comparison_columns_follow_each_metric() {
         let query = json!({"dimensions": ["visit:source"], "metrics": ["visitors", "bounce_rate"]});
         let report = json!({"query": query, "results": [
             {"dimensions": ["Google"], "metrics": [7, 50],
              "comparison": {"dimensions": ["Google"], "metrics": [14, 45], "change": [-50.0, 5.0]}},
             {"dimensions": ["Bing"], "metrics": [1, null]},
         ]});
-        let expect = "\
+        let expected = "\
 visit:source  visitors  before  change  bounce_rate  before  change
 Google        7         14      -50     50           45      +5
 Bing          1         -       -       -            -       -
 ";
-        assert_eq!(render_json(&report), expect);
+        assert_eq!(render_json(&report), expected);
     }
 }

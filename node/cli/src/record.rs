@@ -1,4 +1,4 @@
-//! `ringtail segment …`, `annotation …` and `link …`: what people keep for a site.
+//! `ringtail segment …`, `annotation …` and `link …`: the records that users store for a site.
 
 use clap::{Args, Subcommand};
 use ringtail_api_model::{
@@ -12,13 +12,13 @@ use super::{
     client::{Client, encoded},
     filter::Filters,
     output::{Output, field_table},
-    query::name_segments,
+    query::resolve_segment_names,
 };
 use crate::exit::ExitError;
 
-/// A kind of record; its fields are those of the API.
+/// A kind of record, whose fields match those of the API.
 pub(super) trait Record: Args {
-    /// In addresses, with an `s`.
+    /// The singular name of the kind. API paths append an `s`.
     const KIND: &'static str;
     /// The response to adding a record.
     type Document: DeserializeOwned;
@@ -41,14 +41,14 @@ pub(super) trait Record: Args {
 }
 
 #[derive(Args)]
-pub struct Arguments<R: Args> {
+pub struct RecordArguments<R: Args> {
     #[command(subcommand)]
-    pub(super) command: Command<R>,
+    pub(super) command: RecordCommand<R>,
 }
 
 #[derive(Subcommand)]
-pub(super) enum Command<R: Args> {
-    /// Add one.
+pub(super) enum RecordCommand<R: Args> {
+    /// Add one to a site.
     Add {
         /// The site's domain.
         #[arg(long, value_name = "DOMAIN")]
@@ -56,52 +56,52 @@ pub(super) enum Command<R: Args> {
         #[command(flatten)]
         record: R,
     },
-    /// List those of a site.
+    /// List all that a site has.
     List {
         /// The site's domain.
         #[arg(long, value_name = "DOMAIN")]
         site: String,
     },
-    /// Remove one.
+    /// Remove one from a site.
     Remove {
         /// The site's domain.
         #[arg(long, value_name = "DOMAIN")]
         site: String,
-        /// Its id, as the list shows it.
+        /// The id, as shown by the list command.
         id: u64,
     },
 }
 
 #[derive(Args)]
-pub struct Segment {
-    /// The name by which `ringtail query --segment` and the dashboard know it.
+pub struct SegmentArguments {
+    /// The name of the segment, used by `ringtail query --segment` and the dashboard.
     name: String,
     #[command(flatten)]
     filters: Filters,
 }
 
 #[derive(Args)]
-pub struct Annotation {
-    /// What happened.
+pub struct AnnotationArguments {
+    /// The text of the annotation.
     text: String,
-    /// A date of the site's zone (`2026-12-21`), or an instant (RFC 3339).
+    /// A date in the site's time zone (`2026-12-21`), or an RFC 3339 timestamp.
     #[arg(long, value_name = "TIME")]
     at: String,
-    /// A page on the web that tells more.
+    /// The URL of a page with more details.
     #[arg(long, value_name = "URL")]
     link: Option<String>,
 }
 
 #[derive(Args)]
-pub struct Link {
-    /// A name to know it by.
+pub struct LinkArguments {
+    /// A descriptive name for the link.
     name: String,
-    /// Days until it ends; without it, it does not.
+    /// The number of days until the link expires. By default, it never expires.
     #[arg(long, value_name = "DAYS")]
     expires_days: Option<u32>,
 }
 
-impl Record for Segment {
+impl Record for SegmentArguments {
     const KIND: &'static str = "segment";
     type Document = SegmentDocument;
     type List = SegmentList;
@@ -126,7 +126,7 @@ impl Record for Segment {
     }
 }
 
-impl Record for Annotation {
+impl Record for AnnotationArguments {
     const KIND: &'static str = "annotation";
     type Document = AnnotationDocument;
     type List = AnnotationList;
@@ -145,7 +145,7 @@ impl Record for Annotation {
     }
 }
 
-impl Record for Link {
+impl Record for LinkArguments {
     const KIND: &'static str = "link";
     type Document = LinkDocument;
     type List = LinkList;
@@ -156,7 +156,7 @@ impl Record for Link {
     }
 
     fn render_added(document: &LinkDocument) -> String {
-        // A link's address is shown this once.
+        // A link's URL is shown only once.
         document.url.clone().unwrap_or_default()
     }
 
@@ -165,30 +165,30 @@ impl Record for Link {
     }
 }
 
-/// Where a site's records of a kind are.
+/// Returns the API path of a site's records of one kind.
 pub(super) fn path_of<R: Record>(site: &str) -> String {
     format!("/api/v1/sites/{}/{}s", encoded(site), R::KIND)
 }
 
 pub(super) async fn run<R: Record>(
-    arguments: Arguments<R>,
+    arguments: RecordArguments<R>,
     client: &Client,
     output: Output,
 ) -> Result<(), ExitError> {
     let kind = R::KIND;
     match arguments.command {
-        Command::Add { site, mut record } => {
-            name_segments(record.filters_mut(), &site, client).await?;
+        RecordCommand::Add { site, mut record } => {
+            resolve_segment_names(record.filters_mut(), &site, client).await?;
             let added = client
                 .post(&path_of::<R>(&site), &record.into_request())
                 .await?;
             output.show(&added, R::render_added)
         }
-        Command::List { site } => {
+        RecordCommand::List { site } => {
             let records = client.get(&path_of::<R>(&site)).await?;
             output.show(&records, R::render_list)
         }
-        Command::Remove { site, id } => {
+        RecordCommand::Remove { site, id } => {
             let path = format!("{}/{id}", path_of::<R>(&site));
             let removed = client.delete::<RemovedRecord>(&path).await?;
             output.show(&removed, |_| format!("removed {kind} {id}"))

@@ -1,4 +1,4 @@
-//! `ringtail reprocess`: history under other rules.
+//! `ringtail reprocess`: rebuilds a site's history with different rules.
 
 use std::path::PathBuf;
 
@@ -9,28 +9,28 @@ use ringtail_api_model::{
 
 use super::{
     client::{Client, encoded},
-    output::{Output, cells, remark, table},
+    output::{Output, cells, print_note, table},
     progress,
-    query::text,
-    status::drops_not_kept,
+    query::format_cell,
+    status::drops_not_stored,
 };
-use crate::exit::{Exit, ExitError};
+use crate::exit::{ExitKind, ExitError};
 
-/// Steps of the bar.
+/// The resolution of the progress bar.
 const BAR_STEPS: u64 = 1_000;
 
 #[derive(Args)]
 #[command(args_conflicts_with_subcommands = true)]
-pub struct Arguments {
+pub struct ReprocessArguments {
     #[command(subcommand)]
     command: Option<Command>,
     #[command(flatten)]
-    begin: Option<Begin>,
+    begin: Option<StartArguments>,
 }
 
 #[derive(Args)]
-struct Begin {
-    /// The sites' domains, with commas between.
+struct StartArguments {
+    /// The domains of the sites, separated by commas.
     #[arg(
         long = "site",
         value_name = "DOMAIN",
@@ -38,23 +38,23 @@ struct Begin {
         required = true
     )]
     sites: Vec<String>,
-    /// Rule file (TOML); without it, history is derived anew under the rules that it has.
+    /// A TOML file with the new rules. By default, the history is rebuilt with its current rules.
     #[arg(long, value_name = "FILE")]
     rules: Option<PathBuf>,
-    /// Rules about events hold for those of this date (in the site's zone) or instant and later.
+    /// Apply the event rules only from this date (in the site's time zone) or timestamp on.
     #[arg(long, value_name = "DATE", requires = "rules")]
     from: Option<String>,
-    /// What the rules are called; the file's name by default.
+    /// A label for the rules. Defaults to the file name.
     #[arg(long, value_name = "TEXT")]
     label: Option<String>,
-    /// Do not wait until it is built.
+    /// Return without waiting for the rebuild to finish.
     #[arg(long)]
     detach: bool,
 }
 
 #[derive(Args)]
-struct Sites {
-    /// The sites' domains, with commas between.
+struct SitesArguments {
+    /// The domains of the sites, separated by commas.
     #[arg(
         long = "site",
         value_name = "DOMAIN",
@@ -66,24 +66,24 @@ struct Sites {
 
 #[derive(Subcommand)]
 enum Command {
-    /// Tell the generations of a site, and how far the next one is.
-    Status(Sites),
+    /// Show a site's generations and the progress of the next one.
+    Status(SitesArguments),
     /// Wait until the next generation is built.
-    Wait(Sites),
-    /// Show every metric before and after.
+    Wait(SitesArguments),
+    /// Compare all metrics before and after reprocessing.
     Diff(Diff),
-    /// Serve the next generation from now on.
-    Switch(Sites),
-    /// Serve the former generation again.
-    Undo(Sites),
-    /// Give the former generation up: nobody goes back to it.
-    Accept(Sites),
-    /// Build no further for now.
-    Pause(Sites),
-    /// Build on.
-    Resume(Sites),
-    /// Give the next generation up.
-    Cancel(Sites),
+    /// Start serving reports from the next generation.
+    Switch(SitesArguments),
+    /// Switch back to the previous generation.
+    Undo(SitesArguments),
+    /// Delete the previous generation; this cannot be undone.
+    Accept(SitesArguments),
+    /// Pause building the next generation.
+    Pause(SitesArguments),
+    /// Resume building the next generation.
+    Resume(SitesArguments),
+    /// Stop building the next generation and delete it.
+    Cancel(SitesArguments),
 }
 
 #[derive(Args)]
@@ -91,36 +91,37 @@ struct Diff {
     /// The site's domain.
     #[arg(long, value_name = "DOMAIN")]
     site: String,
-    /// `day`, `7d`, `month`, `all`, …, or two dates with a comma between.
+    /// The time range: `day`, `7d`, `month`, `all`, …, or two dates separated by a comma.
     #[arg(long, value_name = "RANGE", default_value = "all")]
     range: String,
-    /// `time:month`, `visit:channel`, …, with commas between; without it, totals.
+    /// The dimensions to group by, separated by commas: `time:month`, `visit:channel`, …. By default, only totals are
+    /// shown.
     #[arg(long, value_name = "DIMENSIONS", default_value = "")]
     by: String,
-    /// Show rows that are the same, too.
+    /// Also show unchanged rows.
     #[arg(long)]
     all: bool,
 }
 
 pub(super) async fn run(
-    arguments: Arguments,
+    arguments: ReprocessArguments,
     client: &Client,
     output: Output,
 ) -> Result<(), ExitError> {
     let (step, sites) = match (arguments.command, arguments.begin) {
         (Some(Command::Status(sites)), _) => return status(&sites, client, output).await,
         (Some(Command::Wait(sites)), _) => return wait(&sites.sites, client, output).await,
-        (Some(Command::Diff(wanted)), _) => return diff(&wanted, client, output).await,
+        (Some(Command::Diff(requested)), _) => return diff(&requested, client, output).await,
         (Some(Command::Switch(sites)), _) => ("switch", sites),
         (Some(Command::Undo(sites)), _) => ("undo", sites),
         (Some(Command::Accept(sites)), _) => ("accept", sites),
         (Some(Command::Pause(sites)), _) => ("pause", sites),
         (Some(Command::Resume(sites)), _) => ("resume", sites),
         (Some(Command::Cancel(sites)), _) => ("cancel", sites),
-        (None, Some(wanted)) => return begin(wanted, client, output).await,
+        (None, Some(requested)) => return start(requested, client, output).await,
         (None, None) => {
-            let message = "`--site DOMAIN` or a command is needed: see `ringtail reprocess --help`";
-            return Err(ExitError::new(Exit::Usage, message));
+            let message = "`--site DOMAIN` or a subcommand is required; see `ringtail reprocess --help`";
+            return Err(ExitError::new(ExitKind::Usage, message));
         }
     };
     for site in &sites.sites {
@@ -131,38 +132,38 @@ pub(super) async fn run(
     Ok(())
 }
 
-async fn begin(wanted: Begin, client: &Client, output: Output) -> Result<(), ExitError> {
-    let rules = wanted.rules.as_ref().map(std::fs::read_to_string);
+async fn start(requested: StartArguments, client: &Client, output: Output) -> Result<(), ExitError> {
+    let rules = requested.rules.as_ref().map(std::fs::read_to_string);
     let rules = rules.transpose().map_err(|error| {
-        let path = wanted.rules.clone().unwrap_or_default();
-        ExitError::new(Exit::Usage, format!("{}: {error}", path.display()))
+        let path = requested.rules.clone().unwrap_or_default();
+        ExitError::new(ExitKind::Usage, format!("{}: {error}", path.display()))
     })?;
-    let name = wanted.rules.as_ref().and_then(|path| path.file_name());
+    let name = requested.rules.as_ref().and_then(|path| path.file_name());
     let name = name.map(|name| name.to_string_lossy().into_owned());
-    let label = wanted.label.or(name).unwrap_or_default();
+    let label = requested.label.or(name).unwrap_or_default();
     let body = NewReprocess {
         rules,
-        from: wanted.from,
+        from: requested.from,
         label,
     };
-    for site in &wanted.sites {
-        let begun = client.post(&path_of(site), &body).await?;
-        if wanted.detach {
-            output.show(&begun, render)?;
+    for site in &requested.sites {
+        let started = client.post(&path_of(site), &body).await?;
+        if requested.detach {
+            output.show(&started, render)?;
         }
     }
-    match wanted.detach {
+    match requested.detach {
         true => Ok(()),
-        false => wait(&wanted.sites, client, output).await,
+        false => wait(&requested.sites, client, output).await,
     }
 }
 
-/// Shows a bar on stderr until all sites are built.
+/// Shows a progress bar on stderr until all sites are rebuilt.
 async fn wait(sites: &[String], client: &Client, output: Output) -> Result<(), ExitError> {
     for site in sites {
-        let built = progress::until_over(site, async |bar| {
+        let built = progress::poll_until_done(site, async |bar| {
             let document = client
-                .get_patiently::<GenerationsDocument>(&path_of(site))
+                .get_with_retries::<GenerationsDocument>(&path_of(site))
                 .await?;
             let Some(next) = &document.body.next else {
                 let message = format!("{site} is not being reprocessed");
@@ -182,12 +183,13 @@ async fn wait(sites: &[String], client: &Client, output: Output) -> Result<(), E
         output.show(&built.await?, render)?;
     }
     if !output.is_json {
-        remark("built; `ringtail reprocess diff` compares, `ringtail reprocess switch` serves it");
+        print_note("the new generation is built; compare it with `ringtail reprocess diff` and serve it with `ringtail \
+             reprocess switch`");
     }
     Ok(())
 }
 
-async fn status(sites: &Sites, client: &Client, output: Output) -> Result<(), ExitError> {
+async fn status(sites: &SitesArguments, client: &Client, output: Output) -> Result<(), ExitError> {
     for site in &sites.sites {
         let document = client.get(&path_of(site)).await?;
         output.show(&document, render)?;
@@ -195,12 +197,12 @@ async fn status(sites: &Sites, client: &Client, output: Output) -> Result<(), Ex
     Ok(())
 }
 
-async fn diff(wanted: &Diff, client: &Client, output: Output) -> Result<(), ExitError> {
-    let (range, by) = (encoded(&wanted.range), encoded(&wanted.by));
-    let path = format!("{}/diff?range={range}&by={by}", path_of(&wanted.site));
+async fn diff(requested: &Diff, client: &Client, output: Output) -> Result<(), ExitError> {
+    let (range, by) = (encoded(&requested.range), encoded(&requested.by));
+    let path = format!("{}/diff?range={range}&by={by}", path_of(&requested.site));
     let difference = client.get(&path).await?;
     output.show(&difference, |difference| {
-        render_diff(difference, wanted.all)
+        render_diff(difference, requested.all)
     })
 }
 
@@ -210,11 +212,11 @@ fn path_of(site: &str) -> String {
 
 fn render(document: &GenerationsDocument) -> String {
     let columns = ["site", "role", "generation", "state", "label", "created"];
-    let fed = |record| (record, "fed".to_owned());
+    let active = |record| (record, "fed".to_owned());
     let next = document.next.as_ref();
     let generations = [
-        ("serving", Some(fed(&document.serving))),
-        ("former", document.former.as_ref().map(fed)),
+        ("serving", Some(active(&document.serving))),
+        ("former", document.former.as_ref().map(active)),
         ("next", next.map(|next| (&next.generation, state_of(next)))),
     ];
     let rows = generations.into_iter().filter_map(|(role, generation)| {
@@ -236,11 +238,11 @@ fn state_of(next: &NextGenerationDocument) -> String {
     match (next.build.is_complete, next.is_paused) {
         (true, _) => "built".to_owned(),
         (false, true) => format!("paused at {:.0} %", share * 100.0),
-        (false, false) => format!("built to {:.0} %", share * 100.0),
+        (false, false) => format!("building, {:.0} %", share * 100.0),
     }
 }
 
-/// A line for each metric of each row.
+/// Renders one line for each metric of each row.
 fn render_diff(difference: &DiffDocument, shows_all: bool) -> String {
     let mut lines = Vec::new();
     for row in &difference.rows {
@@ -253,17 +255,17 @@ fn render_diff(difference: &DiffDocument, shows_all: bool) -> String {
             lines.push(vec![
                 row.dimensions.join(", "),
                 metric.clone(),
-                text(before),
-                text(after),
+                format_cell(before),
+                format_cell(after),
                 change(before, after),
             ]);
         }
     }
     let lines = match lines.is_empty() {
-        true => "nothing differs\n".to_owned(),
+        true => "no differences\n".to_owned(),
         false => table(&["of", "metric", "before", "after", "change"], &lines),
     };
-    lines + &drops_not_kept(difference.drops_not_kept, "the nodes were started")
+    lines + &drops_not_stored(difference.drops_not_kept, "the nodes were started")
 }
 
 fn change(before: Option<&MetricCell>, after: Option<&MetricCell>) -> String {

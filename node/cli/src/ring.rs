@@ -1,4 +1,4 @@
-//! `ringtail drain`, `remove` and `rebalance`: nodes out of the ring, and what is on its way.
+//! `ringtail drain`, `activate`, `remove`, `rebalance` and `replicas`: the commands that manage nodes and placement.
 
 use std::time::Duration;
 
@@ -11,57 +11,57 @@ use ringtail_api_model::{
 
 use super::{
     client::{Client, Reply},
-    output::{Output, cell, remark},
+    output::{Output, cell, print_note},
 };
-use crate::exit::{Exit, ExitError};
+use crate::exit::{ExitKind, ExitError};
 
-/// How often a drain is looked at.
-const LOOK_INTERVAL: Duration = Duration::from_millis(500);
-/// So many looks in a row may fail.
-const LOOK_FAILURES_MAX: u32 = 20;
+/// The interval at which a drain is polled.
+const POLL_INTERVAL: Duration = Duration::from_millis(500);
+/// The maximum number of consecutive failed polls.
+const POLL_FAILURES_MAX: u32 = 20;
 
 #[derive(Args)]
-pub struct Drain {
-    /// Id of the node.
+pub struct DrainArguments {
+    /// The id of the node to drain.
     node: u64,
-    /// Do not wait until the node can be stopped.
+    /// Return without waiting until the node can be stopped.
     #[arg(long)]
     no_wait: bool,
-    /// Also where groups are left with fewer replicas than they should have.
+    /// Drain even if some groups are left with fewer replicas than they should have.
     #[arg(long)]
     force: bool,
 }
 
 #[derive(Args)]
-pub struct Activate {
-    /// Id of the node.
+pub struct ActivateArguments {
+    /// The id of the node to drain.
     node: u64,
 }
 
 #[derive(Args)]
-pub struct Remove {
-    /// Id of the node.
+pub struct RemoveArguments {
+    /// The id of the node to drain.
     node: u64,
-    /// Also a node that holds replicas, where the others can do without.
+    /// Remove the node even if it has replicas, provided that the other nodes can continue without them.
     #[arg(long)]
     force: bool,
 }
 
 #[derive(Args)]
-pub struct Rebalance {
-    /// Show what would move; the ring moves groups by itself.
+pub struct RebalanceArguments {
+    /// Only show the planned moves. The ring rebalances automatically.
     #[arg(long, required = true)]
     dry_run: bool,
 }
 
 #[derive(Args)]
-pub struct Replicas {
-    /// 1, 3 or 5; a group has as many as there are nodes for, at most this.
+pub struct ReplicasArguments {
+    /// The maximum number of replicas per group: 1, 3 or 5. A group has fewer if there are not enough nodes.
     count: u8,
 }
 
 pub(super) async fn replicas(
-    arguments: Replicas,
+    arguments: ReplicasArguments,
     client: &Client,
     output: Output,
 ) -> Result<(), ExitError> {
@@ -72,13 +72,13 @@ pub(super) async fn replicas(
         .patch::<RingSettingsDocument>("/api/v1/ring", &change)
         .await?;
     output.show(&ring, |ring| {
-        format!("replicas of a group: up to {}", ring.replicas_max)
+        format!("replicas per group: up to {}", ring.replicas_max)
     })
 }
 
-/// Moves everything away from a node; it is safe to stop afterwards.
+/// Moves all leaders and replicas away from a node, so that it can be stopped safely.
 pub(super) async fn drain(
-    arguments: Drain,
+    arguments: DrainArguments,
     client: &Client,
     output: Output,
 ) -> Result<(), ExitError> {
@@ -92,15 +92,15 @@ pub(super) async fn drain(
         let (id, replicas) = (node.id, node.replicas);
         let files = cell(&node.spool_files);
         format!(
-            "node {id}: {}, replicas left: {replicas}, files of waiting events: {files}",
+            "node {id}: {}, replicas left: {replicas}, spool files left: {files}",
             cell(&node.state)
         )
     })
 }
 
-/// Takes a drain back.
+/// Cancels a drain.
 pub(super) async fn activate(
-    arguments: Activate,
+    arguments: ActivateArguments,
     client: &Client,
     output: Output,
 ) -> Result<(), ExitError> {
@@ -115,31 +115,31 @@ fn print_state(node: &Reply<RingNodeDocument>, output: Output) -> Result<(), Exi
     })
 }
 
-/// Looks until nothing is left on the node, for as long as it is being drained. A look that fails is made again: the node
-/// that is asked may be the one that restarts.
+/// Polls until the node is empty, as long as it is being drained. Failed polls are retried, because the node that
+/// serves them may be the one that restarts.
 async fn until_empty(
     client: &Client,
     id: u64,
     mut node: Reply<RingNodeDocument>,
 ) -> Result<Reply<RingNodeDocument>, ExitError> {
-    let left = |Reply { body: node, .. }: &Reply<RingNodeDocument>| {
+    let remaining = |Reply { body: node, .. }: &Reply<RingNodeDocument>| {
         (node.replicas + node.leads) as u64 + node.spool_files.unwrap_or(0)
     };
-    let is_silent = |node: &Reply<RingNodeDocument>| !node.body.heard;
+    let is_unresponsive = |node: &Reply<RingNodeDocument>| !node.body.heard;
     let style = ProgressStyle::with_template("{bar:40} {pos}/{len} moved {elapsed} {msg}")
         .map_err(ExitError::failure)?;
-    let bar = ProgressBar::new(left(&node)).with_style(style);
-    let (mut failures, mut silent) = (0, 0);
+    let bar = ProgressBar::new(remaining(&node)).with_style(style);
+    let (mut failures, mut unresponsive_polls) = (0, 0);
     loop {
-        // One that is slow for a moment says nothing of its spool.
-        silent = if is_silent(&node) { silent + 1 } else { 0 };
-        if left(&node) == 0 && (silent == 0 || silent > LOOK_FAILURES_MAX) {
+        // A node that is briefly unresponsive does not report its spool.
+        unresponsive_polls = if is_unresponsive(&node) { unresponsive_polls + 1 } else { 0 };
+        if remaining(&node) == 0 && (unresponsive_polls == 0 || unresponsive_polls > POLL_FAILURES_MAX) {
             break;
         }
-        tokio::time::sleep(LOOK_INTERVAL).await;
+        tokio::time::sleep(POLL_INTERVAL).await;
         let ring = match client.get("/api/v1/ring").await {
             Ok(ring) => ring,
-            Err(error) if failures >= LOOK_FAILURES_MAX => return Err(error),
+            Err(error) if failures >= POLL_FAILURES_MAX => return Err(error),
             Err(error) => {
                 failures += 1;
                 bar.set_message(error.to_string());
@@ -147,24 +147,24 @@ async fn until_empty(
             }
         };
         failures = 0;
-        node = find(&ring, id)?;
+        node = find_draining_node(&ring, id)?;
         if let Some(length) = bar.length() {
-            bar.set_length(length.max(left(&node)));
-            bar.set_position(length.saturating_sub(left(&node)));
+            bar.set_length(length.max(remaining(&node)));
+            bar.set_position(length.saturating_sub(remaining(&node)));
         }
-        bar.set_message(waits_for(&ring.body.plan));
+        bar.set_message(plan_summary(&ring.body.plan));
     }
     bar.finish_and_clear();
-    if is_silent(&node) {
-        remark(&format!(
-            "warning: node {id} does not answer: whether events wait in its spool is not known"
+    if is_unresponsive(&node) {
+        print_note(&format!(
+            "warning: node {id} is not responding, so its spool may still contain events"
         ));
     }
     Ok(node)
 }
 
-/// The node in the ring's document, while it is on its way out.
-fn find(ring: &Reply<RingDocument>, id: u64) -> Result<Reply<RingNodeDocument>, ExitError> {
+/// Returns the node from the ring's document. Fails if the node is no longer draining.
+fn find_draining_node(ring: &Reply<RingDocument>, id: u64) -> Result<Reply<RingNodeDocument>, ExitError> {
     let as_json = ring.raw("nodes").as_array().into_iter().flatten();
     match ring
         .body
@@ -176,23 +176,23 @@ fn find(ring: &Reply<RingDocument>, id: u64) -> Result<Reply<RingNodeDocument>, 
         Some((node, json)) if node.state == MembershipState::Draining => Reply::parse(json.clone()),
         Some((node, _)) => {
             let state = cell(&node.state);
-            let message = format!("node {id} is {state} now: somebody took the drain back");
-            Err(ExitError::new(Exit::Refused, message))
+            let message = format!("node {id} is {state} now: the drain was cancelled");
+            Err(ExitError::new(ExitKind::Rejected, message))
         }
         None => {
-            let message = format!("the ring has no node {id} any more");
-            Err(ExitError::new(Exit::Refused, message))
+            let message = format!("node {id} is no longer in the ring");
+            Err(ExitError::new(ExitKind::Rejected, message))
         }
     }
 }
 
-/// The plan's first line: what the ring does, or why it does nothing.
-fn waits_for(plan: &RebalanceDocument) -> String {
+/// Returns the first line of the plan, which describes the current move or the reason for waiting.
+fn plan_summary(plan: &RebalanceDocument) -> String {
     plan.text.lines().next().unwrap_or_default().to_owned()
 }
 
 pub(super) async fn remove(
-    arguments: Remove,
+    arguments: RemoveArguments,
     client: &Client,
     output: Output,
 ) -> Result<(), ExitError> {
@@ -203,7 +203,7 @@ pub(super) async fn remove(
 }
 
 pub(super) async fn rebalance(
-    _arguments: Rebalance,
+    _arguments: RebalanceArguments,
     client: &Client,
     output: Output,
 ) -> Result<(), ExitError> {
@@ -218,7 +218,7 @@ async fn change_membership(
 ) -> Result<Reply<RingNodeDocument>, ExitError> {
     let Reply { json, body } = client.post_empty::<ChangedNodeDocument>(path).await?;
     for warning in body.warnings {
-        remark(&format!("warning: {warning}"));
+        print_note(&format!("warning: {warning}"));
     }
     Ok(Reply {
         json,

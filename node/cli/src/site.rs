@@ -7,12 +7,12 @@ use super::{
     client::{Client, encoded},
     erase,
     output::{Output, field_table},
-    site_settings::{SiteSettings, described},
+    site_settings::{SiteSettings, render_site},
 };
-use crate::exit::{Exit, ExitError};
+use crate::exit::{ExitKind, ExitError};
 
 #[derive(Args)]
-pub struct Arguments {
+pub struct SiteArguments {
     #[command(subcommand)]
     command: Command,
 }
@@ -21,9 +21,9 @@ pub struct Arguments {
 enum Command {
     /// Add a site.
     Add {
-        /// Its domain, for example `example.com`.
+        /// The site's domain, for example `example.com`.
         domain: String,
-        /// IANA name of the zone of its days.
+        /// The IANA name of the time zone that defines the site's days.
         #[arg(long, value_name = "TZ", default_value = "UTC")]
         timezone: String,
         #[command(flatten)]
@@ -31,39 +31,39 @@ enum Command {
     },
     /// List all sites.
     List,
-    /// Show all that is set for a site.
+    /// Show a site's settings.
     Show {
         /// The site's domain.
         domain: String,
     },
-    /// Give a site another domain; its history stays.
+    /// Change a site's domain. Its history is preserved.
     Rename {
-        /// The domain now.
+        /// The current domain.
         domain: String,
-        /// The domain from now on.
+        /// The new domain.
         to: String,
     },
-    /// Delete a site, its past, and all that is left of it on the disks of the ring.
+    /// Delete a site and all its data from the archive and the ring's disks.
     Delete {
         /// The site's domain.
         #[arg(long = "site", value_name = "DOMAIN")]
         domain: String,
-        /// It cannot be undone.
+        /// Confirm the deletion, which cannot be undone.
         #[arg(long)]
         yes: bool,
-        /// Do not wait until the disks are cleared.
+        /// Return without waiting until the data is purged from the disks.
         #[arg(long)]
         detach: bool,
     },
-    /// Stop counting a site, or go on with it.
+    /// Pause or resume counting a site's events.
     Pause {
         /// The site's domain.
         domain: String,
-        /// Go on.
+        /// Resume counting.
         #[arg(long)]
         resume: bool,
     },
-    /// Change what is set for a site.
+    /// Change a site's settings.
     Set {
         /// The site's domain.
         domain: String,
@@ -73,7 +73,7 @@ enum Command {
 }
 
 pub(super) async fn run(
-    arguments: Arguments,
+    arguments: SiteArguments,
     client: &Client,
     output: Output,
 ) -> Result<(), ExitError> {
@@ -93,7 +93,7 @@ pub(super) async fn run(
                     .patch(&path_of(&domain), &SitePatch::from(settings))
                     .await;
                 site = set.map_err(|error| {
-                    let message = format!("{domain} is added, but nothing is set for it: {error}");
+                    let message = format!("{domain} was added, but its settings could not be applied: {error}");
                     ExitError::new(error.exit, message)
                 })?;
             }
@@ -110,7 +110,7 @@ pub(super) async fn run(
         }
         Command::Show { domain } => {
             let site = client.get::<SiteDocument>(&path_of(&domain)).await?;
-            output.show(&site, |body| described(&body.domain, &site.json))
+            output.show(&site, |body| render_site(&body.domain, &site.json))
         }
         Command::Rename { domain, to } => {
             let change = SitePatch {
@@ -123,12 +123,12 @@ pub(super) async fn run(
             output.show(&site, |site| format!("{domain} is now {}", site.domain))
         }
         Command::Delete { yes: false, .. } => {
-            let message = "a deleted site cannot be brought back: say `--yes`";
-            Err(ExitError::new(Exit::Usage, message))
+            let message = "deleting a site cannot be undone; pass `--yes` to confirm";
+            Err(ExitError::new(ExitKind::Usage, message))
         }
         Command::Delete { domain, detach, .. } => {
-            let begun = client.delete(&path_of(&domain)).await?;
-            erase::follow(begun, detach, client, output).await
+            let started = client.delete(&path_of(&domain)).await?;
+            erase::follow(started, detach, client, output).await
         }
         Command::Pause { domain, resume } => {
             let change = SitePatch {
@@ -139,19 +139,19 @@ pub(super) async fn run(
                 .patch::<SiteDocument>(&path_of(&domain), &change)
                 .await?;
             output.show(&site, |site| {
-                let state = if resume { "counts again" } else { "is paused" };
+                let state = if resume { "is resumed" } else { "is paused" };
                 format!("{} {state}", site.domain)
             })
         }
         Command::Set { settings, .. } if settings.is_empty() => {
-            let message = "name what is to be set: `ringtail site set --help`";
-            Err(ExitError::new(Exit::Usage, message))
+            let message = "no setting was given; see `ringtail site set --help`";
+            Err(ExitError::new(ExitKind::Usage, message))
         }
         Command::Set { domain, settings } => {
             let site = client
                 .patch::<SiteDocument>(&path_of(&domain), &SitePatch::from(settings))
                 .await?;
-            output.show(&site, |body| described(&body.domain, &site.json))
+            output.show(&site, |body| render_site(&body.domain, &site.json))
         }
     }
 }

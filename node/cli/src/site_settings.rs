@@ -1,4 +1,4 @@
-//! What can be set for a site, by flags and for people to read.
+//! The flags for a site's settings, and their display.
 
 use clap::Args;
 use ringtail_api_model::SitePatch;
@@ -6,37 +6,41 @@ use serde_json::Value;
 
 use super::output::{field_rows, table};
 
-/// What is not named stays. The names are those of the API.
+/// Changes to a site's settings. Omitted settings are unchanged. The field names match the API.
 #[derive(Args, Clone, Debug, Default, PartialEq)]
 pub(super) struct SiteSettings {
-    /// All other names under which its events come and it is found, with commas between; "" for none.
+    /// The other domains under which the site receives events and can be found, separated by commas. Replaces the list;
+    /// "" clears it.
     #[arg(long, value_name = "DOMAINS")]
-    aliases: Option<Names>,
-    /// Minutes without events that end a visit, 1 to 240.
+    aliases: Option<NameList>,
+    /// The minutes of inactivity that end a visit, from 1 to 240.
     #[arg(long, value_name = "N")]
     visit_timeout_minutes: Option<u16>,
-    /// Properties of which sums are kept, up to 16, with commas between; "" for none. Reports take any property.
+    /// Up to 16 properties for which totals are precomputed, separated by commas; "" clears the list. Reports can use
+    /// any property.
     #[arg(long, value_name = "NAMES")]
-    property_keys: Option<Names>,
-    /// Query parameters that are kept in pages beside the usual ones, with commas between; "" for none.
+    property_keys: Option<NameList>,
+    /// The query parameters that remain part of the page, separated by commas; "" clears the list. Campaign parameters
+    /// are always read.
     #[arg(long, value_name = "NAMES")]
-    allowed_query_parameters: Option<Names>,
+    allowed_query_parameters: Option<NameList>,
     /// Drop events that come from pages of other hosts.
     #[arg(long, value_name = "true|false")]
     check_origin: Option<bool>,
-    /// Hosts beside the site's own whose pages may send events, with commas between; "" for none.
+    /// Additional hosts whose pages may send events, separated by commas; "" clears the list.
     #[arg(long, value_name = "HOSTS")]
-    allowed_origins: Option<Names>,
-    /// Drop events that do not say that the visitor consents.
+    allowed_origins: Option<NameList>,
+    /// Drop events that do not state the visitor's consent.
     #[arg(long, value_name = "true|false")]
     require_consent: Option<bool>,
-    /// Drop events of browsers that ask not to be tracked.
+    /// Drop events from browsers that send a do-not-track signal.
     #[arg(long, value_name = "true|false")]
     obey_do_not_track: Option<bool>,
-    /// A sale or goal that opens a visit without a source keeps that of the visitor's last visit, for up to 7 days.
+    /// If a sale or goal starts a visit without a source, use the source of the visitor's previous visit within the
+    /// last 7 days.
     #[arg(long, value_name = "true|false")]
     keep_source: Option<bool>,
-    /// Days that the archive keeps events and visits; 0 keeps them for ever. Reports stay.
+    /// The number of days that the archive retains events and visits; 0 retains them forever. Reports are not affected.
     #[arg(long, value_name = "N")]
     archive_days: Option<u32>,
 }
@@ -67,11 +71,11 @@ impl From<SiteSettings> for SitePatch {
     }
 }
 
-/// A list as one argument, so that it can be empty.
+/// A comma-separated list passed as one argument, so that it can be empty.
 #[derive(Clone, Debug, PartialEq)]
-struct Names(Vec<String>);
+struct NameList(Vec<String>);
 
-impl From<&str> for Names {
+impl From<&str> for NameList {
     fn from(text: &str) -> Self {
         let names = text.split(',').map(str::trim);
         let names = names.filter(|name| !name.is_empty());
@@ -79,8 +83,8 @@ impl From<&str> for Names {
     }
 }
 
-/// All that there is to know of a site.
-pub(super) fn described(domain: &str, site: &Value) -> String {
+/// Renders all fields of a site as a table.
+pub(super) fn render_site(domain: &str, site: &Value) -> String {
     let mut rows = field_rows(site);
     rows.retain(|row| row.first().is_some_and(|name| name != "domain"));
     table(&["domain", domain], &rows)
@@ -95,13 +99,13 @@ mod tests {
     use crate::output::text_of;
 
     #[derive(Parser)]
-    struct Line {
+    struct TestCommand {
         #[command(flatten)]
         settings: SiteSettings,
     }
 
     #[test]
-    fn flags_say_what_the_api_reads() {
+    fn flags_serialize_to_the_api_fields() {
         let values = json!({
             "aliases": ["shop.example", "www.shop.example"],
             "visit_timeout_minutes": 45,
@@ -123,7 +127,7 @@ mod tests {
             };
             line.extend([format!("--{}", name.replace('_', "-")), text]);
         }
-        let settings = Line::try_parse_from(line).unwrap().settings;
+        let settings = TestCommand::try_parse_from(line).unwrap().settings;
         assert_eq!(json!(SitePatch::from(settings)), json!(values));
     }
 }

@@ -1,4 +1,4 @@
-//! `ringtail status`: the node that is asked, then the ring as all nodes see it.
+//! `ringtail status`: the status of the contacted node, followed by that of the whole ring.
 
 use clap::Args;
 use ringtail_api_model::{
@@ -11,13 +11,13 @@ use super::{
     client::{Client, Reply},
     output::{Output, cell, cells, field_rows, field_table, table},
 };
-use crate::exit::{Exit, ExitError};
+use crate::exit::{ExitKind, ExitError};
 
 #[derive(Args)]
-pub struct Arguments {}
+pub struct StatusArguments {}
 
 pub(super) async fn run(
-    _arguments: Arguments,
+    _arguments: StatusArguments,
     client: &Client,
     output: Output,
 ) -> Result<(), ExitError> {
@@ -28,12 +28,12 @@ pub(super) async fn run(
         fields.insert("ring".to_owned(), ring.json);
     }
     output.print(&both, |_| render(&status, &ring.body))?;
-    exit(&status.body.summary).map_or(Ok(()), |exit| Err(ExitError::silent(exit)))
+    health_exit_code(&status.body.summary).map_or(Ok(()), |exit| Err(ExitError::silent(exit)))
 }
 
-/// What scripts are told; nothing when all is well.
-fn exit(summary: &HealthSummaryDocument) -> Option<Exit> {
-    let mut exits = [Exit::Settling, Exit::AtRisk, Exit::Stopped].into_iter();
+/// Returns the exit code for the ring's health, or `None` if the ring is healthy.
+fn health_exit_code(summary: &HealthSummaryDocument) -> Option<ExitKind> {
+    let mut exits = [ExitKind::Converging, ExitKind::AtRisk, ExitKind::Stopped].into_iter();
     exits.find(|exit| summary.exit_code == *exit as u8)
 }
 
@@ -42,15 +42,15 @@ fn render(reply: &Reply<StatusDocument>, ring: &RingDocument) -> String {
     let sections = [
         summary(&status.summary),
         this_node(reply),
-        overlooked_proxies(&status.collecting),
-        left_out(&status.collecting),
-        drops_not_kept(status.collecting.drops_not_kept, "this node was started"),
+        untrusted_proxies(&status.collecting),
+        ignored_fields(&status.collecting),
+        drops_not_stored(status.collecting.drops_not_kept, "this node started"),
         archive(&status.archive),
-        renewals(&status.renewals),
+        backfills(&status.renewals),
         field_table!(status.lists; list, published, package, version),
         nodes(ring),
         groups(ring),
-        groups_here(status),
+        local_groups(status),
         mirror(status.mirror.as_ref()),
         plan(&ring.plan),
     ];
@@ -62,7 +62,7 @@ fn render(reply: &Reply<StatusDocument>, ring: &RingDocument) -> String {
     shown.join("\n")
 }
 
-/// How the ring is and what to do, the worst first.
+/// Renders the ring's health and the recommended actions, most severe first.
 fn summary(summary: &HealthSummaryDocument) -> String {
     let lines = std::iter::once(&summary.text).chain(&summary.also);
     lines
@@ -77,35 +77,35 @@ fn this_node(status: &Reply<StatusDocument>) -> String {
     table(&["this node", &format!("{state} ({version})")], &rows)
 }
 
-/// Proxies that hide their visitors; nothing when there are none.
-fn overlooked_proxies(collecting: &IngestProblemsDocument) -> String {
-    let proxies = collecting.overlooked_proxies.join(", ");
+/// Renders the untrusted proxies, or an empty string if there are none.
+fn untrusted_proxies(ingest: &IngestProblemsDocument) -> String {
+    let proxies = ingest.overlooked_proxies.join(", ");
     match proxies.is_empty() {
         true => String::new(),
         false => format!(
-            "not in trusted_proxies: {proxies}\nX-Forwarded-For comes from there; everybody behind it counts as one visitor\n"
+            "not in trusted_proxies: {proxies}\nthese addresses send X-Forwarded-For; all visitors behind each of them count as one\n"
         ),
     }
 }
 
-/// Parts of events that were not understood since the start; nothing when there are none.
-fn left_out(collecting: &IngestProblemsDocument) -> String {
-    let parts = collecting.left_out.iter();
+/// Renders the invalid event fields that were ignored since startup, or an empty string if there are none.
+fn ignored_fields(ingest: &IngestProblemsDocument) -> String {
+    let parts = ingest.left_out.iter();
     let parts: Vec<Vec<String>> = parts
         .map(|(part, events)| vec![part.clone(), events.to_string()])
         .collect();
     match parts.is_empty() {
         true => String::new(),
-        false => table(&["not understood", "events without it"], &parts),
+        false => table(&["invalid field", "events affected"], &parts),
     }
 }
 
-/// Drops that no rule brings back; nothing when there are none.
-pub(super) fn drops_not_kept(events: u64, since: &str) -> String {
+/// Renders the number of dropped events that were not stored, or an empty string if there are none.
+pub(super) fn drops_not_stored(events: u64, since: &str) -> String {
     match events {
         0 => String::new(),
         events => format!(
-            "{events} dropped events came too fast to be kept since {since}: reprocessing cannot count them\n"
+            "{events} dropped events arrived too fast to be stored since {since}; reprocessing cannot count them\n"
         ),
     }
 }
@@ -119,7 +119,7 @@ fn archive(archive: &ArchiveHealthDocument) -> String {
     table(&["archive", ""], &rows)
 }
 
-fn groups_here(status: &StatusDocument) -> String {
+fn local_groups(status: &StatusDocument) -> String {
     let row = |group: &LocalGroupDocument| {
         cells![
             group.group,
@@ -129,32 +129,33 @@ fn groups_here(status: &StatusDocument) -> String {
             group.sites_dirty
         ]
     };
-    let header = ["group here", "applied", "floor", "active", "dirty"];
+    let header = ["local group", "applied", "floor", "active", "dirty"];
     table(&header, &rows(&status.groups, row))
 }
 
-/// Sites that are derived anew so that filters see all of their past; nothing when there are none.
-fn renewals(renewals: &BackfillsDocument) -> String {
+/// Renders the sites that are being backfilled so that filters cover their whole history, or an empty string if there
+/// are none.
+fn backfills(backfill_jobs: &BackfillsDocument) -> String {
     let row = |site: &SiteBackfillDocument| {
         let built = site
             .progress
             .map(|built| format!(" {:.0} %", built * 100.0));
         let state = site.state.clone() + &built.unwrap_or_default();
-        cells![site.site, state, reason(&site.reason)]
+        cells![site.site, state, text_or_empty(&site.reason)]
     };
-    let sites = rows(&renewals.sites, row);
+    let sites = rows(&backfill_jobs.sites, row);
     if sites.is_empty() {
         return String::new();
     }
-    let all = renewals.building + renewals.waiting + renewals.refused;
-    let table = table(&["derived anew", "", ""], &sites);
+    let all = backfill_jobs.building + backfill_jobs.waiting + backfill_jobs.refused;
+    let table = table(&["backfill", "", ""], &sites);
     match all.saturating_sub(sites.len()) {
         0 => table,
         more => format!("{table}and {more} more\n"),
     }
 }
 
-/// How the mirror is, and how far it is with the groups that the node leads.
+/// Renders the mirror's state and its progress for the groups that the node leads.
 fn mirror(mirror: Option<&MirrorDocument>) -> String {
     let Some(mirror) = mirror else {
         return "mirror: none\n".to_owned();
@@ -162,16 +163,16 @@ fn mirror(mirror: Option<&MirrorDocument>) -> String {
     let MirrorDocument {
         state, keyspace, ..
     } = mirror;
-    let said = reason(&mirror.error);
+    let error = text_or_empty(&mirror.error);
     let groups = field_table!(mirror.groups; group, through, lag, sites_left, failure);
     let waiting = mirror.groups.iter().map(|group| group.sites_waiting);
     let waiting = match waiting.sum::<usize>() {
         0 => String::new(),
         sites => format!(
-            "the lag waits for the next checkpoint of {sites} of the sites, ten minutes at most\n"
+            "the lag remains until the next checkpoint of {sites} of the sites, at most ten minutes\n"
         ),
     };
-    format!("mirror: {state}, keyspace {keyspace} {said}\n{groups}{waiting}")
+    format!("mirror: {state}, keyspace {keyspace} {error}\n{groups}{waiting}")
 }
 
 fn nodes(ring: &RingDocument) -> String {
@@ -193,7 +194,7 @@ fn nodes(ring: &RingDocument) -> String {
             node.replicas,
             node.spool_files,
             node.clock_offset_ms,
-            reason(&node.silent_because)
+            text_or_empty(&node.silent_because)
         ]
     });
     table(&header, &rows)
@@ -223,16 +224,16 @@ fn groups(ring: &RingDocument) -> String {
             group.learners,
             lags(group),
             group.target,
-            reason(&group.unknown)
+            text_or_empty(&group.unknown)
         ]
     });
     table(&header, &rows)
 }
 
-/// What is on its way, and how far it has come.
+/// Renders the replica moves in progress.
 fn plan(plan: &RebalanceDocument) -> String {
     if plan.done {
-        return "plan: every group is where it should be\n".to_owned();
+        return "plan: no groups need to move\n".to_owned();
     }
     let progress = |node: &MoveTargetDocument| {
         let id = node.node;
@@ -260,8 +261,8 @@ fn lags(group: &RingGroupDocument) -> String {
     .join(" ")
 }
 
-/// Nothing to say is said with nothing.
-fn reason(text: &Option<String>) -> &str {
+/// Returns a text field, or an empty string if it is missing.
+fn text_or_empty(text: &Option<String>) -> &str {
     text.as_deref().unwrap_or_default()
 }
 
@@ -276,7 +277,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_ring_is_shown_with_what_is_unknown_and_why() {
+    fn status_shows_unknown_values_with_their_reasons() {
         let status = json!({
         "summary": {"condition": "at_risk", "exit_code": 11, "text": "1 of 3 nodes does not answer", "also": ["full"]},
         "state": "ready", "version": "1", "ingest": "open", "groups": [], "archive": {"is_reached": true},
@@ -318,23 +319,23 @@ mod tests {
         let text = render(&status, &serde_json::from_value(ring).unwrap());
         let first = "1 of 3 nodes does not answer\nfull\n\nthis node        ready (1)\n";
         assert!(text.starts_with(first), "{text}");
-        assert_eq!(exit(&status.body.summary), Some(Exit::AtRisk));
-        // An earlier version says nothing of it.
-        assert_eq!(exit(&HealthSummaryDocument::default()), None);
-        for expect in [
+        assert_eq!(health_exit_code(&status.body.summary), Some(ExitKind::AtRisk));
+        // An older node does not report an exit code.
+        assert_eq!(health_exit_code(&HealthSummaryDocument::default()), None);
+        for expected in [
             "not in trusted_proxies: 10.0.0.7",
             "revenue",
             "1016 dropped events",
-            "waits for the next checkpoint of 3 of the sites",
-            "a.example     building 42 %",
-            "b.example     refused        no archive\nand 5 more",
+            "until the next checkpoint of 3 of the sites",
+            "a.example  building 42 %",
+            "b.example  refused        no archive\nand 5 more",
             "no answer within 1s",
             "1:0 2:-",
             "it has no leader now",
             "1 votes, 2 has 40 %",
             "on their way: 4",
         ] {
-            assert!(text.contains(expect), "{expect} is missing in {text}");
+            assert!(text.contains(expected), "{expected} is missing in {text}");
         }
     }
 }

@@ -1,4 +1,4 @@
-//! `ringtail subscribe`: events as lines of JSON.
+//! `ringtail subscribe`: streams events as JSON Lines.
 
 use clap::Args;
 use reqwest::Method;
@@ -10,20 +10,20 @@ use super::{
 use crate::exit::ExitError;
 
 #[derive(Args)]
-pub struct Arguments {
-    /// Domain of the site; without it all sites.
+pub struct SubscribeArguments {
+    /// The site's domain. Defaults to all sites.
     #[arg(long, value_name = "DOMAIN")]
     site: Option<String>,
-    /// Where to begin: `first`, `now`, or the cursor that an earlier run printed last.
+    /// Where to start: `first`, `now`, or the last cursor that an earlier run printed.
     #[arg(long, value_name = "POSITION", default_value = "first")]
     from: String,
-    /// Also duplicates, and events that were dropped and kept for repair.
+    /// Also print duplicates, and dropped events that were stored for reprocessing.
     #[arg(long)]
     every_verdict: bool,
 }
 
 pub(super) async fn run(
-    arguments: Arguments,
+    arguments: SubscribeArguments,
     client: &Client,
     _output: Output,
 ) -> Result<(), ExitError> {

@@ -7,26 +7,26 @@ use super::{client::Client, output::Output};
 use crate::exit::ExitError;
 
 #[derive(Args)]
-pub struct Arguments {
+pub struct TokenArguments {
     #[command(subcommand)]
     command: Command,
 }
 
 #[derive(Subcommand)]
 enum Command {
-    /// Make a token with which one node may join; its text is shown this once.
+    /// Create a token with which one node can join the ring. It is shown only once.
     Create {
-        /// A name to know it by.
+        /// A descriptive name for the token.
         #[arg(long, default_value = "")]
         name: String,
-        /// Hours until it expires.
+        /// The number of hours until the token expires.
         #[arg(long, value_name = "HOURS", default_value_t = 24)]
         expires_hours: u32,
     },
 }
 
 pub(super) async fn run(
-    arguments: Arguments,
+    arguments: TokenArguments,
     client: &Client,
     output: Output,
 ) -> Result<(), ExitError> {

@@ -18,7 +18,7 @@ use tokio_rustls::TlsAcceptor;
 
 use crate::{
     config::Config,
-    exit::{Exit, ExitError},
+    exit::{ExitKind, ExitError},
 };
 
 /// A certificate and its key, as their files had them last.
@@ -42,7 +42,7 @@ impl Certificate {
             return Ok(None);
         }
         let key = read(certificate_file, key_file)
-            .map_err(|error| ExitError::new(Exit::Usage, format!("configuration: {error}")))?;
+            .map_err(|error| ExitError::new(ExitKind::Usage, format!("configuration: {error}")))?;
         Ok(Some(Arc::new(Self {
             certificate_file: certificate_file.clone(),
             key_file: key_file.clone(),

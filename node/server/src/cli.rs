@@ -11,7 +11,7 @@ mod store;
 use std::{net::SocketAddr, path::PathBuf, process::ExitCode};
 
 use clap::{Args, Parser, Subcommand};
-use ringtail_cli::{LocalNode, complain};
+use ringtail_cli::{LocalNode, print_error};
 use ringtail_membership::{
     JoinOptions,
     data_directory::{read_addresses, read_token},
@@ -20,7 +20,7 @@ use ringtail_metadata::FEATURE_LEVEL;
 
 use crate::{
     config::{Config, Flags, Layers, data_directory, listen_address},
-    exit::{Exit, ExitError, exit_error},
+    exit::{ExitKind, ExitError, exit_error},
 };
 
 /// Web and product analytics: one binary, identical nodes.
@@ -37,7 +37,7 @@ enum Command {
     /// Run a node.
     Serve(ServeArguments),
     #[command(flatten)]
-    Remote(ringtail_cli::Command),
+    Remote(ringtail_cli::ClientCommand),
     /// Make the first node of a new ring from a backup or the mirror; no node is asked.
     #[command(display_order = 23)]
     Restore(restore::Arguments),
@@ -114,7 +114,7 @@ pub fn run() -> ExitCode {
             // Nothing is left to tell when even this cannot be printed.
             let _ = error.print();
             return if is_error {
-                Exit::Usage.into()
+                ExitKind::Usage.into()
             } else {
                 ExitCode::SUCCESS
             };
@@ -123,7 +123,7 @@ pub fn run() -> ExitCode {
     match command_line.command.run() {
         Ok(()) => ExitCode::SUCCESS,
         Err(error) => {
-            complain(&error);
+            print_error(&error);
             error.exit.into()
         }
     }
@@ -144,10 +144,10 @@ impl Command {
 
 /// Where commands look for a node when they are told none.
 fn local_node() -> Result<LocalNode, ExitError> {
-    let named = data_directory().map_err(|error| ExitError::new(Exit::Usage, error))?;
+    let named = data_directory().map_err(|error| ExitError::new(ExitKind::Usage, error))?;
     Ok(LocalNode {
-        named,
-        usual: Config::default().data_directory,
+        configured_directory: named,
+        default_directory: Config::default().data_directory,
         address: |directory| {
             Ok(read_addresses(directory)
                 .map_err(exit_error)?

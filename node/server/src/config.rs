@@ -20,7 +20,7 @@ use ringtail_metadata::FEATURE_LEVEL;
 use serde::{Deserialize, Serialize};
 
 use crate::{
-    exit::{Exit, ExitError},
+    exit::{ExitKind, ExitError},
     telemetry::{LogFormat, check_levels},
 };
 
@@ -214,7 +214,7 @@ impl Config {
     /// Refuses what cannot be meant, before anything is made on the disk.
     fn check(&self) -> Result<(), ExitError> {
         let checked = self.check_ranges().and_then(|()| self.check_texts());
-        checked.map_err(|message| ExitError::new(Exit::Usage, format!("configuration: {message}")))
+        checked.map_err(|message| ExitError::new(ExitKind::Usage, format!("configuration: {message}")))
     }
 
     fn check_ranges(&self) -> Result<(), String> {
@@ -324,7 +324,7 @@ mod tests {
             ("tls_key_file = \"key.pem\"", "need each other"),
         ] {
             let error = load_text(text, Flags::default()).unwrap_err();
-            assert_eq!(error.exit, Exit::Usage);
+            assert_eq!(error.exit, ExitKind::Usage);
             assert!(error.message.contains(expect), "{}", error.message);
         }
     }

@@ -6,7 +6,7 @@ use ringtail_checkpoint::{CheckpointStore, FreeSpace};
 use ringtail_router::IngestGate;
 use ringtail_runtime::{JobRunner, ticker};
 
-use crate::exit::{Exit, ExitError};
+use crate::exit::{ExitKind, ExitError};
 
 const INTERVAL: Duration = Duration::from_millis(500);
 /// What a node writes while it starts, and some more.
@@ -44,7 +44,7 @@ pub(crate) fn blame(error: ExitError, free: &dyn FreeSpace, reserve_bytes: u64) 
     let wanted_bytes = wanted_to_start(reserve_bytes);
     let is_full = free.free_bytes().is_ok_and(|bytes| bytes < wanted_bytes);
     match error.exit {
-        Exit::DataDirectory | Exit::Disk if is_full => {
+        ExitKind::DataDirectory | ExitKind::Disk if is_full => {
             ExitError::failure(format!("the disk is full: {error}"))
         }
         _ => error,
@@ -108,10 +108,10 @@ mod tests {
             let disk = Disk(AtomicU64::new(free_bytes));
             blame(ExitError::new(exit, "a write failed"), &disk, 1_000).exit
         };
-        assert_eq!(failed(Exit::DataDirectory, 999), Exit::Failure);
-        assert_eq!(failed(Exit::Disk, 0), Exit::Failure);
-        assert_eq!(failed(Exit::Disk, 1_000), Exit::Disk);
-        assert_eq!(failed(Exit::Left, 0), Exit::Left);
+        assert_eq!(failed(ExitKind::DataDirectory, 999), ExitKind::Failure);
+        assert_eq!(failed(ExitKind::Disk, 0), ExitKind::Failure);
+        assert_eq!(failed(ExitKind::Disk, 1_000), ExitKind::Disk);
+        assert_eq!(failed(ExitKind::Removed, 0), ExitKind::Removed);
     }
 
     #[test]

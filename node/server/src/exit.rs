@@ -1,17 +1,17 @@
 //! Maps the errors of membership and of the data directory to exit codes.
 
-pub(crate) use ringtail_cli::exit::{Exit, ExitError};
+pub(crate) use ringtail_cli::exit::{ExitKind, ExitError};
 use ringtail_membership::{MembershipError, MembershipErrorKind};
 
 /// Converts an error into the exit code and message with which the process ends.
 pub(crate) fn exit_error(error: impl Into<MembershipError>) -> ExitError {
     let error = error.into();
     let exit = match error.kind {
-        MembershipErrorKind::Usage => Exit::Usage,
-        MembershipErrorKind::DataDirectory => Exit::DataDirectory,
-        MembershipErrorKind::Address => Exit::Address,
-        MembershipErrorKind::Left => Exit::Left,
-        MembershipErrorKind::Failure => Exit::Failure,
+        MembershipErrorKind::Usage => ExitKind::Usage,
+        MembershipErrorKind::DataDirectory => ExitKind::DataDirectory,
+        MembershipErrorKind::Address => ExitKind::Address,
+        MembershipErrorKind::Left => ExitKind::Removed,
+        MembershipErrorKind::Failure => ExitKind::Failure,
     };
     ExitError::new(exit, error)
 }

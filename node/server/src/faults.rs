@@ -16,7 +16,7 @@ use ringtail_proto::UnixMillis;
 use ringtail_raft::RaftOptions;
 use ringtail_router::{RaftLog, ReplicatedLog};
 
-use crate::exit::{Exit, ExitError};
+use crate::exit::{ExitKind, ExitError};
 
 const VARIABLE: &str = "RINGTAIL_PLANTED_BUG";
 
@@ -45,7 +45,7 @@ impl Fault {
     pub(crate) fn injected() -> Result<Self, ExitError> {
         let asked = std::env::var(VARIABLE).unwrap_or_default();
         Self::named(&asked, cfg!(debug_assertions))
-            .map_err(|message| ExitError::new(Exit::Usage, message))
+            .map_err(|message| ExitError::new(ExitKind::Usage, message))
     }
 
     fn named(name: &str, is_development: bool) -> Result<Self, String> {

@@ -22,7 +22,7 @@ use self::{
 use crate::{
     certificate::Certificate,
     config::Config,
-    exit::{Exit, ExitError},
+    exit::{ExitKind, ExitError},
     proxy_protocol::ProxyProtocol,
     telemetry,
     wiring::Node,
@@ -79,7 +79,7 @@ impl Frontend {
         let (health, grpc) = (Arc::clone(&node.health), door(GRPC));
         let http = HttpServer::start(listeners.http, options, health, routes(node))?;
         let (grpc_stop, grpc_task) = start_grpc(node, listeners.grpc, grpc)
-            .map_err(|error| ExitError::new(Exit::Address, format!("grpc: {error}")))?;
+            .map_err(|error| ExitError::new(ExitKind::Address, format!("grpc: {error}")))?;
         if let Some(postgres) = listeners.postgres {
             let tls = tls(listeners.certificate.as_ref(), POSTGRES);
             node.sql.serve_postgres(postgres, tls)?;
@@ -114,7 +114,7 @@ pub(crate) fn start_replaying(
     metrics: &PrometheusHandle,
     certificate: Option<&Arc<Certificate>>,
 ) -> Result<HttpServer, ExitError> {
-    let fail = |error: io::Error| ExitError::new(Exit::Address, format!("http: {error}"));
+    let fail = |error: io::Error| ExitError::new(ExitKind::Address, format!("http: {error}"));
     let options = HttpOptions {
         threads: 1,
         connections_max: REPLAYING_CONNECTIONS_MAX,

@@ -23,7 +23,7 @@ use uuid::Uuid;
 
 use crate::{
     config::{self, Config},
-    exit::{Exit, ExitError, exit_error},
+    exit::{ExitKind, ExitError, exit_error},
 };
 
 /// A ring that was made from another one.
@@ -187,7 +187,7 @@ fn check_features(wanted: u32) -> Result<(), ExitError> {
     let message = format!(
         "it is of a ring with features up to {wanted}, this binary knows {FEATURE_LEVEL}: use a newer ringtail"
     );
-    Err(ExitError::new(Exit::Input, message))
+    Err(ExitError::new(ExitKind::Input, message))
 }
 
 /// Everything is on the disk afterwards, and nobody writes any more.
@@ -211,15 +211,15 @@ fn new_secret() -> Result<Secret, ExitError> {
 fn broken(error: BackupError) -> ExitError {
     match error {
         BackupError::Archive(error) => error.into(),
-        BackupError::Damaged { .. } => ExitError::new(Exit::Input, error),
+        BackupError::Damaged { .. } => ExitError::new(ExitKind::Input, error),
         BackupError::NoArchive { .. } => {
             let hint = "name one with --archive, as the nodes' configuration will";
-            ExitError::new(Exit::Usage, format!("{error}: {hint}"))
+            ExitError::new(ExitKind::Usage, format!("{error}: {hint}"))
         }
         other => ExitError::failure(other),
     }
 }
 
 fn unreadable(error: impl std::fmt::Display) -> ExitError {
-    ExitError::new(Exit::Input, error)
+    ExitError::new(ExitKind::Input, error)
 }

@@ -22,7 +22,7 @@ use crate::{
     certificate::Certificate,
     config::{self, Config, Layers, Loaded, Stranger, WITHOUT_MEANING},
     disk_watch,
-    exit::{Exit, ExitError, exit_error},
+    exit::{ExitKind, ExitError, exit_error},
     file_limit,
     frontend::{Frontend, Listeners, start_replaying},
     notify::{READY, STOPPING, notify},
@@ -75,7 +75,7 @@ pub(crate) fn serve(
         run(config, certificate, join, metrics).await
     });
     ended.map_err(|error| match error.exit {
-        Exit::Left => with_spool(error, &data),
+        ExitKind::Removed => with_spool(error, &data),
         _ => disk_watch::blame(error, &DiskFreeSpace::new(data), reserve_bytes),
     })
 }
@@ -105,7 +105,7 @@ fn check_strangers(strangers: &[Stranger], config: &Config) -> Result<(), ExitEr
         let message = format!(
             "{misspelt} sets nothing, and {directory} holds no data of a node: no new ring is made"
         );
-        return Err(ExitError::new(Exit::Usage, message));
+        return Err(ExitError::new(ExitKind::Usage, message));
     }
     if !strangers.is_empty() {
         let names: Vec<String> = strangers.iter().map(ToString::to_string).collect();
@@ -326,7 +326,7 @@ fn bind_postgres(config: &Config) -> Result<Option<TcpListener>, ExitError> {
 fn bind(name: &str, address: SocketAddr) -> Result<TcpListener, ExitError> {
     TcpListener::bind(address).map_err(|error| {
         ExitError::new(
-            Exit::Address,
+            ExitKind::Address,
             format!("{name} address {address} cannot be bound: {error}"),
         )
     })
@@ -336,5 +336,5 @@ fn address_of(listener: &TcpListener) -> Result<String, ExitError> {
     listener
         .local_addr()
         .map(|address| address.to_string())
-        .map_err(|error| ExitError::new(Exit::Address, error))
+        .map_err(|error| ExitError::new(ExitKind::Address, error))
 }

@@ -19,7 +19,7 @@ use tonic::service::{Interceptor as _, Routes};
 
 use crate::{
     config::Config,
-    exit::{Exit, ExitError},
+    exit::{ExitKind, ExitError},
 };
 
 /// Whether this binary has SQL.
@@ -77,7 +77,7 @@ impl Sql {
         tls: Option<TlsAcceptor>,
     ) -> Result<(), ExitError> {
         let served = self.0.serve_postgres(listener, tls);
-        served.map_err(|error| ExitError::new(Exit::Address, format!("postgres: {error}")))
+        served.map_err(|error| ExitError::new(ExitKind::Address, format!("postgres: {error}")))
     }
 
     pub(crate) fn add_flight_sql(&self, routes: Routes) -> Routes {

@@ -32,7 +32,7 @@ use self::{ground::Ground, groups::Groups};
 use crate::{
     config::{self, Config},
     disk_watch, duties,
-    exit::{Exit, ExitError, exit_error},
+    exit::{ExitKind, ExitError, exit_error},
     proxy_protocol::ProxyProtocol,
     sql::Sql,
 };
@@ -187,8 +187,8 @@ impl Node {
         tokio::select! {
             // The disk's failure makes the others.
             biased;
-            error = self.raft.log().failed() => ExitError::new(Exit::Disk, error),
-            failure = self.partitions.failed() => ExitError::new(Exit::Disk, failure),
+            error = self.raft.log().failed() => ExitError::new(ExitKind::Disk, error),
+            failure = self.partitions.failed() => ExitError::new(ExitKind::Disk, failure),
             objection = self.standing.wait_until_invalid() => {
                 // Nobody would take it from here.
                 self.health_view.gate.stop();

@@ -1,89 +1,89 @@
-//! Cuts files into chunks of whole lines, and skips what the server has already.
+//! Splits files into chunks of complete lines, and skips the lines that the server already has.
 
 use std::collections::VecDeque;
 
 use ringtail_access_log::{ImportPosition, without_line_end};
 
-use super::{SourceFile, last_line::is_whole, recent::Recent};
+use super::{SourceFile, last_line::is_complete_line, recent::RecentLines};
 use crate::exit::ExitError;
 
 const CHUNK_BYTES: usize = 2 << 20;
 pub(super) const LINE_BYTES_MAX: usize = 64 << 10;
-/// Lines about the log before its first request.
-const HEAD_LINES_MAX: usize = 16;
+/// The maximum number of header lines before a log's first request.
+const HEADER_LINES_MAX: usize = 16;
 
-/// Lines for the server, each with a line end.
+/// Lines to send to the server, each with a line ending.
 pub(super) struct Chunk {
-    /// How many are new.
+    /// The number of new lines.
     pub(super) lines: u64,
-    /// How many stand before them to say how they are read.
-    pub(super) recalled: usize,
+    /// The number of earlier lines that are resent first, to restore the parser's state.
+    pub(super) context_lines: usize,
     pub(super) bytes: Vec<u8>,
 }
 
-/// How a log goes with what the server knows.
+/// How a log compares with the lines that the server has already imported.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Known {
-    /// It begins with the known lines.
-    Whole,
-    /// It ends before them.
+pub(super) enum PrefixMatch {
+    /// The log begins with all the imported lines.
+    Complete,
+    /// The log has fewer lines than were imported.
     Shorter,
-    /// It is another log.
-    Other,
+    /// The lines differ, so this is another log.
+    Different,
 }
 
-/// The lines of some files, as chunks.
-pub(super) struct Chunks {
+/// Reads the lines of several files as chunks.
+pub(super) struct ChunkReader {
     files: Vec<SourceFile>,
     current: usize,
     /// Lines that were read ahead.
     ahead: VecDeque<Vec<u8>>,
     position: ImportPosition,
-    recent: Recent,
-    is_last_waiting: bool,
+    recent: RecentLines,
+    is_last_line_unfinished: bool,
 }
 
-impl Chunks {
+impl ChunkReader {
     pub(super) fn new(files: Vec<SourceFile>) -> Self {
         Self {
             files,
             current: 0,
             ahead: VecDeque::new(),
             position: ImportPosition::default(),
-            recent: Recent::default(),
-            is_last_waiting: false,
+            recent: RecentLines::default(),
+            is_last_line_unfinished: false,
         }
     }
 
-    /// Bytes read from disk so far.
+    /// Returns the number of bytes read from disk so far.
     pub(super) fn bytes_read(&self) -> u64 {
         self.files.iter().map(SourceFile::bytes_read).sum()
     }
 
-    /// The place behind the lines that were read.
+    /// Returns the position after the lines that were read.
     pub(super) const fn position(&self) -> ImportPosition {
         self.position
     }
 
-    /// True when the last line was still being written.
-    pub(super) const fn is_last_waiting(&self) -> bool {
-        self.is_last_waiting
+    /// Returns true if the last line was still being written.
+    pub(super) const fn is_last_line_unfinished(&self) -> bool {
+        self.is_last_line_unfinished
     }
 
-    /// The first line that tells of a request, by which a log is known: what stands before it is the same in each day's
-    /// log. All stay to be read.
+    /// Returns the first request line, which identifies the log; the header lines before it are the same every day. No
+    /// lines are consumed.
     pub(super) fn first_line(&mut self) -> Result<Option<Vec<u8>>, ExitError> {
         let mut ahead = VecDeque::new();
         let mut first = None;
-        while ahead.len() < HEAD_LINES_MAX {
+        while ahead.len() < HEADER_LINES_MAX {
             let mut line = Vec::new();
             if !self.read_line(&mut line)? {
                 break;
             }
-            let is_head = is_head(&line);
+            let is_header = is_header(&line);
             first = Some(without_line_end(&line).to_vec());
             ahead.push_back(line);
-            if !is_head {
+            if !is_header {
                 break;
             }
         }
@@ -91,7 +91,7 @@ impl Chunks {
         Ok(first)
     }
 
-    /// Begins anew at the first line.
+    /// Restarts at the first line.
     pub(super) fn rewind(&mut self) -> Result<(), ExitError> {
         let mut files = std::mem::take(&mut self.files);
         for file in &mut files {
@@ -101,34 +101,34 @@ impl Chunks {
         Ok(())
     }
 
-    /// Reads the lines that the server knows. They can be read again after [`Self::rewind`].
-    pub(super) fn skip(&mut self, server: ImportPosition) -> Result<Known, ExitError> {
+    /// Skips the lines that the server already has. They can be read again after [`Self::rewind`].
+    pub(super) fn skip(&mut self, server: ImportPosition) -> Result<PrefixMatch, ExitError> {
         if server.lines > 0 {
-            // The lines that were read ahead are of the current file.
+            // The lines that were read ahead belong to the current file.
             let ahead: Vec<u8> = self.ahead.iter().flatten().copied().collect();
             for (number, file) in self.files.iter_mut().enumerate() {
                 let taken = (number == self.current).then_some(ahead.as_slice());
-                file.keep(taken.unwrap_or_default())?;
+                file.make_rewindable(taken.unwrap_or_default())?;
             }
         }
         let mut line = Vec::new();
         while self.position.lines < server.lines {
             line.clear();
             if !self.read_line(&mut line)? {
-                return Ok(Known::Shorter);
+                return Ok(PrefixMatch::Shorter);
             }
             self.position.advance(without_line_end(&line));
             self.recent.push(&line);
         }
         Ok(match self.position.hash == server.hash {
-            true => Known::Whole,
-            false => Known::Other,
+            true => PrefixMatch::Complete,
+            false => PrefixMatch::Different,
         })
     }
 
-    /// The next lines; none behind the last.
+    /// Returns the next chunk, or `None` at the end.
     pub(super) fn next(&mut self) -> Result<Option<Chunk>, ExitError> {
-        let (mut bytes, recalled) = self.recent.take();
+        let (mut bytes, context_lines) = self.recent.take();
         let start = bytes.len();
         let before = self.position.lines;
         bytes.reserve(CHUNK_BYTES + LINE_BYTES_MAX);
@@ -138,22 +138,22 @@ impl Chunks {
                 break;
             }
             let (earlier, new) = bytes.split_at(line);
-            let is_ended = new.ends_with(b"\n");
-            if !is_ended && !is_whole(new, earlier) {
+            let has_line_ending = new.ends_with(b"\n");
+            if !has_line_ending && !is_complete_line(new, earlier) {
                 bytes.truncate(line);
-                self.is_last_waiting = true;
+                self.is_last_line_unfinished = true;
                 continue;
             }
             self.position.advance(without_line_end(new));
-            if !is_ended {
+            if !has_line_ending {
                 bytes.push(b'\n');
             }
         }
-        self.recent.follow(bytes.get(start..).unwrap_or_default());
+        self.recent.extend(bytes.get(start..).unwrap_or_default());
         let lines = self.position.lines - before;
         Ok((lines > 0).then_some(Chunk {
             lines,
-            recalled,
+            context_lines,
             bytes,
         }))
     }
@@ -173,8 +173,8 @@ impl Chunks {
     }
 }
 
-/// W3C extended logs begin with directives, those of Google Cloud Storage with the names of their columns, and a list of
-/// objects with its bracket.
-fn is_head(line: &[u8]) -> bool {
+/// Returns true for a header line: a W3C directive, the column names of Google Cloud Storage, or the opening bracket of
+/// a JSON array.
+fn is_header(line: &[u8]) -> bool {
     line.starts_with(b"#") || line.starts_with(b"\"time_micros\"") || line.trim_ascii() == b"["
 }

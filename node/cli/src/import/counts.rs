@@ -1,4 +1,4 @@
-//! What an import did.
+//! The result counts of an import.
 
 use std::{cmp::Reverse, collections::BTreeMap};
 
@@ -6,13 +6,13 @@ use ringtail_api_model::ImportChunkReceipt;
 use serde::Serialize;
 use serde_json::json;
 
-use super::super::output::{Output, remark, table};
+use super::super::output::{Output, print_note, table};
 use crate::exit::ExitError;
 
-/// With fewer lines, some that are not understood are no reason to fail a log that was understood before.
+/// The minimum number of lines before parse errors can fail a log that was parsed successfully before.
 const LINES_MIN: u64 = 100;
-/// Reasons that tell nothing about whose pages a log has.
-const OF_NOBODY: [&str; 6] = [
+/// Drop reasons that do not show that a log has page views of this site.
+const NON_SITE_REASONS: [&str; 6] = [
     OTHER_HOST,
     "blank",
     "comment",
@@ -21,17 +21,17 @@ const OF_NOBODY: [&str; 6] = [
     "too_long",
 ];
 const OTHER_HOST: &str = "other_host";
-/// Other hosts that are shown, those with the most lines.
+/// The maximum number of other hosts that are shown, starting with those with the most lines.
 const HOSTS_SHOWN_MAX: usize = 10;
 
-/// What became of the lines of a log.
+/// The number of a log's lines with each outcome.
 #[derive(Default, Serialize)]
-pub(super) struct Counts {
+pub(super) struct ImportCounts {
     lines: u64,
     accepted: u64,
     duplicates: u64,
     dropped: BTreeMap<String, u64>,
-    /// A last line that is still being written waits for the next import.
+    /// The number of last lines that are still being written and are left for the next import.
     #[serde(skip_serializing_if = "is_zero")]
     unfinished: u64,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -39,39 +39,39 @@ pub(super) struct Counts {
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     other_hosts: BTreeMap<String, u64>,
     #[serde(skip_serializing_if = "Option::is_none")]
-    first_unread: Option<Unread>,
+    first_unread: Option<UnparsedLine>,
 }
 
-#[allow(clippy::trivially_copy_pass_by_ref, reason = "serde asks so")]
+#[allow(clippy::trivially_copy_pass_by_ref, reason = "serde requires this signature")]
 const fn is_zero(count: &u64) -> bool {
     *count == 0
 }
 
-/// The first line that was not understood.
+/// The first line that could not be parsed.
 #[derive(Serialize)]
-struct Unread {
+struct UnparsedLine {
     line: u64,
     text: String,
 }
 
-/// What the server says of so many lines.
-pub(super) fn counts_of(answer: ImportChunkReceipt, lines: u64) -> Counts {
-    Counts {
+/// Parses the server's response to a chunk of `lines` lines.
+pub(super) fn parse_counts(response: ImportChunkReceipt, lines: u64) -> ImportCounts {
+    ImportCounts {
         lines,
-        accepted: answer.accepted,
-        duplicates: answer.duplicates,
-        dropped: answer.dropped,
+        accepted: response.accepted,
+        duplicates: response.duplicates,
+        dropped: response.dropped,
         unfinished: 0,
-        form: answer.form,
-        other_hosts: answer.other_hosts,
-        first_unread: answer.first_unread.map(|first| Unread {
+        form: response.form,
+        other_hosts: response.other_hosts,
+        first_unread: response.first_unread.map(|first| UnparsedLine {
             line: first.line,
             text: first.text,
         }),
     }
 }
 
-impl Counts {
+impl ImportCounts {
     pub(super) fn add(&mut self, other: Self) {
         self.lines += other.lines;
         self.accepted += other.accepted;
@@ -87,13 +87,13 @@ impl Counts {
         self.first_unread = self.first_unread.take().or(other.first_unread);
     }
 
-    /// Notes that the last line waits for its end.
-    pub(super) fn leave_unfinished(&mut self) {
+    /// Records that the last line is unfinished.
+    pub(super) fn add_unfinished(&mut self) {
         self.unfinished += 1;
     }
 
-    /// Adds lines that the server had before.
-    pub(super) fn know(&mut self, lines: u64) {
+    /// Adds lines that the server had already imported.
+    pub(super) fn add_already_imported(&mut self, lines: u64) {
         self.lines += lines;
         self.duplicates += lines;
     }
@@ -103,41 +103,43 @@ impl Counts {
         reasons.iter().map(count).sum()
     }
 
-    /// True when all pages are of other hosts.
-    fn is_of_others(&self) -> bool {
-        let is_own = |reason: &String| !OF_NOBODY.contains(&reason.as_str());
+    /// Returns true if all page views belong to other hosts.
+    fn has_only_other_hosts(&self) -> bool {
+        let is_own = |reason: &String| !NON_SITE_REASONS.contains(&reason.as_str());
         let is_any_own = self.dropped.keys().any(is_own);
         self.accepted + self.duplicates == 0 && !is_any_own && self.dropped_for(&[OTHER_HOST]) > 0
     }
 
-    /// Why the import failed, if little of it was understood or is the site's.
-    pub(super) fn complaint(&self, site: &str) -> Option<String> {
-        if self.is_of_others() {
-            let hosts: Vec<&str> = self.main_hosts().map(|(host, _)| host).take(5).collect();
+    /// Returns an error message if most lines could not be parsed or no page view belongs to the site.
+    pub(super) fn failure_message(&self, site: &str) -> Option<String> {
+        if self.has_only_other_hosts() {
+            let hosts: Vec<&str> = self.top_hosts().map(|(host, _)| host).take(5).collect();
             return Some(format!(
-                "no page is of {site}, the log is of {}: name its site, or count all with --all-hosts",
+                "the log has no page views of {site}, only of {}; pass that site with --site, or count all \
+                 hosts with --all-hosts",
                 hosts.join(", ")
             ));
         }
         let first = self.first_unread.as_ref()?;
-        let said =
+        let considered =
             self.lines - self.duplicates.min(self.lines) - self.dropped_for(&["blank", "comment"]);
-        let unread = self.dropped_for(&["malformed", "too_long"]);
-        (said >= LINES_MIN && unread * 4 > said * 3).then(|| {
+        let unparsed = self.dropped_for(&["malformed", "too_long"]);
+        (considered >= LINES_MIN && unparsed * 4 > considered * 3).then(|| {
             format!(
-                "{unread} of {said} lines are not understood, the first is line {}: `{}`; the log began as {}",
+                "{unparsed} of {considered} lines could not be parsed, starting with line {}: `{}`; the \
+                 format of the first lines was {}",
                 first.line,
                 first.text,
-                self.form.as_deref().unwrap_or("no known form")
+                self.form.as_deref().unwrap_or("not recognised")
             )
         })
     }
 
     fn rows(&self) -> Vec<Vec<String>> {
         let row = |name: String, count: u64| vec![name, count.to_string()];
-        let form = self.form.iter();
-        let form = form.map(|form| vec!["form".to_owned(), form.clone()]);
-        let mut rows: Vec<Vec<String>> = form.collect();
+        let format = self.form.iter();
+        let format = format.map(|format| vec!["form".to_owned(), format.clone()]);
+        let mut rows: Vec<Vec<String>> = format.collect();
         rows.extend([
             row("lines".to_owned(), self.lines),
             row("accepted".to_owned(), self.accepted),
@@ -148,33 +150,34 @@ impl Counts {
         }
         let dropped = self.dropped.iter();
         rows.extend(dropped.map(|(reason, count)| row(format!("dropped: {reason}"), *count)));
-        let hosts = self.main_hosts();
-        rows.extend(hosts.map(|(host, count)| row(format!("of host {host}"), count)));
+        let hosts = self.top_hosts();
+        rows.extend(hosts.map(|(host, count)| row(format!("other host: {host}"), count)));
         rows
     }
 
-    /// The other hosts with the most lines, and how many those are.
-    fn main_hosts(&self) -> impl Iterator<Item = (&str, u64)> {
+    /// Returns the other hosts with the most lines, with their line counts.
+    fn top_hosts(&self) -> impl Iterator<Item = (&str, u64)> {
         let hosts = self.other_hosts.iter();
         let mut hosts: Vec<_> = hosts.map(|(host, lines)| (host.as_str(), *lines)).collect();
         hosts.sort_by_key(|(_, lines)| Reverse(*lines));
         hosts.into_iter().take(HOSTS_SHOWN_MAX)
     }
 
-    /// Prints the counts, and what there is to know about lines that were left out.
-    pub(super) fn print(&self, output: Output, is_trial: bool) -> Result<(), ExitError> {
-        if let Some(unread) = &self.first_unread {
-            remark(&format!(
-                "not understood: line {}: {}",
-                unread.line, unread.text
+    /// Prints the counts, with notes about skipped lines.
+    pub(super) fn print(&self, output: Output, is_dry_run: bool) -> Result<(), ExitError> {
+        if let Some(unparsed) = &self.first_unread {
+            print_note(&format!(
+                "could not parse line {}: {}",
+                unparsed.line, unparsed.text
             ));
         }
-        if !self.other_hosts.is_empty() && !self.is_of_others() {
-            remark(
-                "pages of other hosts are left out: import them with the --site that they belong to, or all with --all-hosts",
+        if !self.other_hosts.is_empty() && !self.has_only_other_hosts() {
+            print_note(
+                "page views of other hosts were skipped; import them with their own --site, or count all \
+                 hosts with --all-hosts",
             );
         }
-        let title = if is_trial { "would import" } else { "import" };
+        let title = if is_dry_run { "would import" } else { "import" };
         output.print(&json!(self), |_| table(&[title, "count"], &self.rows()))
     }
 }

@@ -1,4 +1,4 @@
-//! Text as editors and Windows save it becomes the UTF-8 that servers write.
+//! Converts text saved by editors and on Windows to the UTF-8 that servers write.
 
 use std::io::{self, BufRead, BufReader, Read};
 
@@ -8,17 +8,17 @@ use super::source_file::BUFFER_BYTES;
 
 const BYTE_ORDER_MARK: &[u8] = b"\xef\xbb\xbf";
 
-/// The text without its byte order mark.
+/// Returns a reader of UTF-8 text without a byte order mark.
 pub(super) fn decode(mut raw: Box<dyn BufRead>) -> io::Result<Box<dyn BufRead>> {
     let first = raw.fill_buf()?;
     if first.starts_with(BYTE_ORDER_MARK) {
         raw.consume(BYTE_ORDER_MARK.len());
         return Ok(raw);
     }
-    let Some(encoding) = utf_16(first) else {
+    let Some(encoding) = detect_utf_16(first) else {
         return Ok(raw);
     };
-    let decoded = Decoded {
+    let decoded = DecodingReader {
         raw,
         decoder: encoding.new_decoder_with_bom_removal(),
         is_ended: false,
@@ -26,8 +26,8 @@ pub(super) fn decode(mut raw: Box<dyn BufRead>) -> io::Result<Box<dyn BufRead>> 
     Ok(Box::new(BufReader::with_capacity(BUFFER_BYTES, decoded)))
 }
 
-/// A mark tells the order of the bytes; without one, logs are Latin letters, whose other byte is 0.
-fn utf_16(first: &[u8]) -> Option<&'static Encoding> {
+/// Detects UTF-16 by its byte order mark or, without one, by the zero bytes of Latin letters.
+fn detect_utf_16(first: &[u8]) -> Option<&'static Encoding> {
     match first {
         [0xff, 0xfe, ..] | [1..=255, 0, 1..=255, 0, ..] => Some(UTF_16LE),
         [0xfe, 0xff, ..] | [0, 1..=255, 0, 1..=255, ..] => Some(UTF_16BE),
@@ -35,13 +35,13 @@ fn utf_16(first: &[u8]) -> Option<&'static Encoding> {
     }
 }
 
-struct Decoded {
+struct DecodingReader {
     raw: Box<dyn BufRead>,
     decoder: Decoder,
     is_ended: bool,
 }
 
-impl Read for Decoded {
+impl Read for DecodingReader {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
         while !self.is_ended {
             let bytes = self.raw.fill_buf()?;

@@ -1,4 +1,4 @@
-//! One log on its way to a site.
+//! The import of one log into a site.
 
 use std::borrow::Cow;
 
@@ -8,56 +8,56 @@ use ringtail_api_model::{FinishedImport, ImportPositionDocument, ImportReference
 
 use super::super::{
     client::{Client, encoded},
-    output::remark,
+    output::print_note,
 };
 use super::{
-    chunks::{Chunks, Known},
-    counts::{Counts, counts_of},
+    chunks::{ChunkReader, PrefixMatch},
+    counts::{ImportCounts, parse_counts},
     source_file::SourceFile,
 };
-use crate::exit::{Exit, ExitError};
+use crate::exit::{ExitKind, ExitError};
 
-/// Logs that begin alike, or changed behind their first line.
-const ALIKE_MAX: usize = 20;
-/// A node takes names of up to 128 bytes.
+/// The maximum number of different logs that have the same first line.
+const SAME_FIRST_LINE_MAX: usize = 20;
+/// The maximum length of a name that gets a suffix. A node accepts names of up to 128 bytes.
 const NAME_BYTES_MAX: usize = 90;
 
-/// Some files that are read as one.
+/// One or more files that are read as a single log.
 pub(super) struct Log<'a> {
     name: Option<&'a str>,
-    chunks: Chunks,
+    chunks: ChunkReader,
 }
 
 impl<'a> Log<'a> {
     pub(super) fn new(name: Option<&'a str>, files: Vec<SourceFile>) -> Self {
         Self {
             name,
-            chunks: Chunks::new(files),
+            chunks: ChunkReader::new(files),
         }
     }
 }
 
-/// How logs are read, and by whom.
-pub(super) struct Reading<'a> {
+/// The client and the options for importing logs.
+pub(super) struct LogImporter<'a> {
     pub(super) client: &'a Client,
     pub(super) progress: &'a ProgressBar,
     pub(super) format: Option<&'a str>,
     pub(super) all_hosts: bool,
-    pub(super) is_trial: bool,
+    pub(super) is_dry_run: bool,
 }
 
-impl Reading<'_> {
-    /// Imports into a site what it lacks of a log.
-    pub(super) async fn import(&self, site: &str, log: &mut Log<'_>) -> Result<Counts, ExitError> {
+impl LogImporter<'_> {
+    /// Imports the lines of a log that the site does not have yet.
+    pub(super) async fn import(&self, site: &str, log: &mut Log<'_>) -> Result<ImportCounts, ExitError> {
         let Some(first) = log.chunks.first_line()? else {
-            return Ok(Counts::default());
+            return Ok(ImportCounts::default());
         };
-        let mut counts = Counts::default();
-        let Some((source, mut server)) = self.find(site, log, &first).await? else {
-            counts.know(log.chunks.position().lines);
+        let mut counts = ImportCounts::default();
+        let Some((source, mut server)) = self.find_resume_point(site, log, &first).await? else {
+            counts.add_already_imported(log.chunks.position().lines);
             return Ok(counts);
         };
-        counts.know(server.lines);
+        counts.add_already_imported(server.lines);
         let mut is_changed = false;
         while let Some(chunk) = log.chunks.next()? {
             self.progress.set_position(log.chunks.bytes_read());
@@ -68,8 +68,8 @@ impl Reading<'_> {
                 server.lines,
                 server.hash_text(),
             );
-            if chunk.recalled > 0 {
-                path = format!("{path}&recalled_lines={}", chunk.recalled);
+            if chunk.context_lines > 0 {
+                path = format!("{path}&recalled_lines={}", chunk.context_lines);
             }
             if let Some(format) = self.format {
                 path = format!("{path}&format={}", encoded(format));
@@ -77,18 +77,18 @@ impl Reading<'_> {
             if self.all_hosts {
                 path.push_str("&all_hosts=true");
             }
-            if self.is_trial {
+            if self.is_dry_run {
                 path.push_str("&dry_run=true");
             }
-            let answer = self.client.post_bytes(&path, chunk.bytes).await?;
-            counts.add(counts_of(answer.body, chunk.lines));
+            let response = self.client.post_bytes(&path, chunk.bytes).await?;
+            counts.add(parse_counts(response.body, chunk.lines));
             server = log.chunks.position();
             is_changed = true;
         }
-        if log.chunks.is_last_waiting() {
-            counts.leave_unfinished();
+        if log.chunks.is_last_line_unfinished() {
+            counts.add_unfinished();
         }
-        if is_changed && !self.is_trial {
+        if is_changed && !self.is_dry_run {
             let body = ImportReference {
                 site: site.to_owned(),
                 source,
@@ -100,37 +100,37 @@ impl Reading<'_> {
         Ok(counts)
     }
 
-    /// The name under which the site knows the log, and how far it has come; the log then stands there. None when the site
-    /// has more of it already.
-    async fn find(
+    /// Finds the log's source name and import position, and advances the log to that position. Returns `None` if the
+    /// site already has more lines than the log.
+    async fn find_resume_point(
         &self,
         site: &str,
         log: &mut Log<'_>,
         first: &[u8],
     ) -> Result<Option<(String, ImportPosition)>, ExitError> {
-        for source in names(log.name, first, self.all_hosts) {
+        for source in candidate_names(log.name, first, self.all_hosts) {
             let server = self.start(site, &source).await?;
             match log.chunks.skip(server)? {
-                Known::Whole => return Ok(Some((source, server))),
-                // Logs that begin alike are the same one; only a name can stand for several.
-                Known::Shorter if log.name.is_none() => {
-                    remark(&format!(
-                        "the file has {} lines, the import {source} stands at line {}: nothing to add",
+                PrefixMatch::Complete => return Ok(Some((source, server))),
+                // Unnamed logs with the same first line are the same log; only a given name can cover several logs.
+                PrefixMatch::Shorter if log.name.is_none() => {
+                    print_note(&format!(
+                        "nothing to import: the file has {} lines, and the import {source} is already at line {}",
                         log.chunks.position().lines,
                         server.lines
                     ));
                     return Ok(None);
                 }
-                Known::Shorter | Known::Other => log.chunks.rewind()?,
+                PrefixMatch::Shorter | PrefixMatch::Different => log.chunks.rewind()?,
             }
         }
         let message = format!(
-            "{ALIKE_MAX} other logs begin with the same line: give this one its own --source"
+            "{SAME_FIRST_LINE_MAX} other logs have the same first line; give this log its own name with --source"
         );
-        Err(ExitError::new(Exit::Refused, message))
+        Err(ExitError::new(ExitKind::Rejected, message))
     }
 
-    /// Where an import stands.
+    /// Starts or resumes an import and returns its position.
     async fn start(&self, site: &str, source: &str) -> Result<ImportPosition, ExitError> {
         let body = ImportReference {
             site: site.to_owned(),
@@ -145,20 +145,20 @@ impl Reading<'_> {
         match hash.and_then(|bytes| <[u8; 32]>::try_from(bytes).ok()) {
             Some(hash) => Ok(ImportPosition { lines, hash }),
             _ => Err(ExitError::failure(format!(
-                "the server's import position is not understood: {mark}"
+                "the server returned an invalid import position: {mark}"
             ))),
         }
     }
 }
 
-/// The names that a log may have. One that was given stands for the log that took it first; those that came under it later
-/// are told apart by their first lines.
-fn names(given: Option<&str>, first: &[u8], all_hosts: bool) -> impl Iterator<Item = String> {
-    let of_line = default_source(first);
-    // What was left out for its host was not counted.
+/// Returns the candidate source names of a log. A given name belongs to the first log that used it; later logs with
+/// that name are distinguished by their first lines.
+fn candidate_names(given: Option<&str>, first: &[u8], all_hosts: bool) -> impl Iterator<Item = String> {
+    let line_hash = default_source(first);
+    // An import of all hosts needs its own name, because the lines of other hosts were skipped before.
     let hosts = if all_hosts { "~all" } else { "" };
     let (first, base) = match given {
-        None => (None, format!("{of_line}{hosts}")),
+        None => (None, format!("{line_hash}{hosts}")),
         Some(name) => {
             let short = match name.len() {
                 ..=NAME_BYTES_MAX => Cow::Borrowed(name),
@@ -166,15 +166,15 @@ fn names(given: Option<&str>, first: &[u8], all_hosts: bool) -> impl Iterator<It
             };
             (
                 Some(format!("{name}{hosts}")),
-                format!("{short}~{of_line}{hosts}"),
+                format!("{short}~{line_hash}{hosts}"),
             )
         }
     };
-    let alike = (2..=ALIKE_MAX).map({
+    let numbered = (2..=SAME_FIRST_LINE_MAX).map({
         let base = base.clone();
         move |number| format!("{base}~{number}")
     });
-    first.into_iter().chain([base]).chain(alike)
+    first.into_iter().chain([base]).chain(numbered)
 }
 
 #[cfg(test)]
@@ -182,10 +182,10 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_log_keeps_the_name_that_it_had_before_any_other() {
-        let check = |given: Option<&str>, all_hosts: bool, expect: &[&str]| {
-            let names: Vec<String> = names(given, b"a", all_hosts).take(3).collect();
-            assert_eq!(names, expect);
+    fn candidate_names_start_with_the_original_name() {
+        let check = |given: Option<&str>, all_hosts: bool, expected: &[&str]| {
+            let names: Vec<String> = candidate_names(given, b"a", all_hosts).take(3).collect();
+            assert_eq!(names, expected);
         };
         check(
             None,
@@ -212,7 +212,7 @@ mod tests {
         );
         let long = "x".repeat(128);
         assert!(
-            names(Some(&long), b"a", false)
+            candidate_names(Some(&long), b"a", false)
                 .skip(1)
                 .all(|name| name.len() <= 128)
         );

@@ -1,4 +1,4 @@
-//! JSON whose objects are not one a line: a list in one line, or objects over several lines.
+//! Reformats JSON that does not have one object per line: an array on one line, or objects that span several lines.
 
 use std::io::{self, BufRead, BufReader, Read};
 
@@ -6,23 +6,23 @@ use serde::de::IgnoredAny;
 
 use super::source_file::BUFFER_BYTES;
 
-/// The text with each object in a line of its own; what has one a line already stays as it is.
-pub(super) fn one_a_line(mut raw: Box<dyn BufRead>) -> io::Result<Box<dyn BufRead>> {
-    if !is_scattered(raw.fill_buf()?) {
+/// Returns a reader with each object on its own line. Input that already has this form is unchanged.
+pub(super) fn one_object_per_line(mut raw: Box<dyn BufRead>) -> io::Result<Box<dyn BufRead>> {
+    if !needs_reformatting(raw.fill_buf()?) {
         return Ok(raw);
     }
-    let lines = Lines {
+    let lines = JsonLinesReader {
         raw,
         depth: 0,
         list_depth: 0,
-        is_text: false,
+        is_in_string: false,
         is_escaped: false,
     };
     Ok(Box::new(BufReader::with_capacity(BUFFER_BYTES, lines)))
 }
 
-/// True when the first object has line ends within it, or another one follows it in its line.
-fn is_scattered(first: &[u8]) -> bool {
+/// Returns true if the first object spans several lines or shares its line with another object.
+fn needs_reformatting(first: &[u8]) -> bool {
     let first = first.trim_ascii_start();
     let first = first.strip_prefix(b"[").unwrap_or(first).trim_ascii_start();
     if !first.starts_with(b"{") {
@@ -37,26 +37,27 @@ fn is_scattered(first: &[u8]) -> bool {
     object.contains(&b'\n') || rest.any(|byte| *byte == b'{')
 }
 
-/// Puts line ends between objects, and blanks in place of those within them; each byte stays one.
-struct Lines {
+/// A reader that puts line breaks between objects and replaces those within objects with spaces. The number of bytes is
+/// unchanged.
+struct JsonLinesReader {
     raw: Box<dyn BufRead>,
     depth: usize,
-    /// 1 within a list of objects.
+    /// 1 inside a top-level array of objects, and 0 otherwise.
     list_depth: usize,
-    is_text: bool,
+    is_in_string: bool,
     is_escaped: bool,
 }
 
-impl Lines {
-    fn turned(&mut self, byte: u8) -> u8 {
-        if self.is_text {
+impl JsonLinesReader {
+    fn translate(&mut self, byte: u8) -> u8 {
+        if self.is_in_string {
             let is_escape = byte == b'\\' && !self.is_escaped;
-            self.is_text = byte != b'"' || self.is_escaped;
+            self.is_in_string = byte != b'"' || self.is_escaped;
             self.is_escaped = is_escape;
             return byte;
         }
         match byte {
-            b'"' => self.is_text = true,
+            b'"' => self.is_in_string = true,
             b'[' if self.depth == 0 => {
                 (self.depth, self.list_depth) = (1, 1);
                 return b' ';
@@ -77,11 +78,11 @@ impl Lines {
     }
 }
 
-impl Read for Lines {
+impl Read for JsonLinesReader {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
         let count = self.raw.read(buffer)?;
         for byte in buffer.iter_mut().take(count) {
-            *byte = self.turned(*byte);
+            *byte = self.translate(*byte);
         }
         Ok(count)
     }
@@ -94,7 +95,7 @@ mod tests {
     fn read(text: &str) -> String {
         let raw = io::Cursor::new(text.as_bytes().to_vec());
         let mut lines = String::new();
-        let mut reader = one_a_line(Box::new(raw)).unwrap();
+        let mut reader = one_object_per_line(Box::new(raw)).unwrap();
         reader.read_to_string(&mut lines).unwrap();
         lines
     }
@@ -117,13 +118,13 @@ mod tests {
                 .filter(|line| !line.trim().is_empty())
                 .map(|line| serde_json::from_str(line).unwrap())
                 .collect();
-            let expect = text.matches("\"a\"").count() + text.matches("\"c\"").count();
-            assert_eq!(objects.len(), expect, "{text}");
+            let expected = text.matches("\"a\"").count() + text.matches("\"c\"").count();
+            assert_eq!(objects.len(), expected, "{text}");
         }
     }
 
     #[test]
-    fn what_has_lines_stays_as_it_is() {
+    fn line_oriented_input_is_unchanged() {
         for text in [
             "",
             "{\"a\":1}\n{\"b\":2}\n",

@@ -1,22 +1,22 @@
-//! What the server has to see again to read the next lines as it read those before.
+//! The earlier lines that are resent with a chunk, so that the server can restore its parser's state.
 
 use memchr::memmem;
 
-/// Enough for the lines of the last seconds.
+/// The number of bytes to resend, which covers the last few seconds of a log.
 const RECENT_BYTES: usize = 64 << 10;
 const FIELDS: &[u8] = b"#Fields:";
 
-/// The last lines that were read, and those that name the columns.
+/// The most recent lines, and the header lines that name the columns.
 #[derive(Default)]
-pub(super) struct Recent {
+pub(super) struct RecentLines {
     last: Vec<u8>,
-    /// The first line of the log, and the last that names columns, once `last` begins behind them.
+    /// The log's first line and its latest `#Fields` line, once they are no longer in `last`.
     head: Option<Vec<u8>>,
     fields: Option<Vec<u8>>,
 }
 
-impl Recent {
-    /// Follows a line with its end.
+impl RecentLines {
+    /// Appends one line, including its line ending.
     pub(super) fn push(&mut self, line: &[u8]) {
         self.last.extend_from_slice(line);
         if self.last.len() >= 4 * RECENT_BYTES {
@@ -24,13 +24,13 @@ impl Recent {
         }
     }
 
-    /// Follows many lines.
-    pub(super) fn follow(&mut self, lines: &[u8]) {
+    /// Appends several lines.
+    pub(super) fn extend(&mut self, lines: &[u8]) {
         self.last.extend_from_slice(lines);
         self.shorten();
     }
 
-    /// The lines, and how many they are.
+    /// Removes and returns the lines to resend, with their count.
     pub(super) fn take(&mut self) -> (Vec<u8>, usize) {
         self.shorten();
         let heads = [&self.head, &self.fields].into_iter().flatten();
@@ -41,26 +41,26 @@ impl Recent {
     }
 
     fn shorten(&mut self) {
-        let Some(cut) = self.last.len().checked_sub(RECENT_BYTES) else {
+        let Some(split) = self.last.len().checked_sub(RECENT_BYTES) else {
             return;
         };
         let line_end = |from: usize| {
             let rest = self.last.get(from..).unwrap_or_default();
             memchr::memchr(b'\n', rest).map_or(self.last.len(), |end| from + end + 1)
         };
-        let cut = line_end(cut);
+        let split = line_end(split);
         if self.head.is_none() {
             self.head = self.last.get(..line_end(0)).map(<[u8]>::to_vec);
         }
-        let gone = self.last.get(..cut).unwrap_or_default();
-        let named = memmem::rfind(gone, FIELDS).filter(|at| {
+        let discarded = self.last.get(..split).unwrap_or_default();
+        let fields_start = memmem::rfind(discarded, FIELDS).filter(|at| {
             at.checked_sub(1)
-                .is_none_or(|before| gone.get(before) == Some(&b'\n'))
+                .is_none_or(|before| discarded.get(before) == Some(&b'\n'))
         });
-        if let Some(at) = named {
+        if let Some(at) = fields_start {
             self.fields = self.last.get(at..line_end(at)).map(<[u8]>::to_vec);
         }
-        self.last.drain(..cut);
+        self.last.drain(..split);
     }
 }
 
@@ -69,8 +69,8 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_last_lines_follow_the_names_of_their_columns() {
-        let mut recent = Recent::default();
+    fn recent_lines_are_preceded_by_the_header_lines() {
+        let mut recent = RecentLines::default();
         assert_eq!(recent.take(), (Vec::new(), 0));
         recent.push(b"#Version: 1.0\n");
         recent.push(b"#Fields: old\n");
@@ -80,8 +80,8 @@ mod tests {
             text(recent.take()),
             ("#Version: 1.0\n#Fields: old\na line\n".to_owned(), 3)
         );
-        recent.follow(b"#Version: 1.0\n#Fields: new\n");
-        recent.follow("a line\n".repeat(RECENT_BYTES).as_bytes());
+        recent.extend(b"#Version: 1.0\n#Fields: new\n");
+        recent.extend("a line\n".repeat(RECENT_BYTES).as_bytes());
         let (lines, count) = text(recent.take());
         let mut lines = lines.lines();
         assert_eq!(lines.next(), Some("#Version: 1.0"));

@@ -1,4 +1,4 @@
-//! A file to import: packed or not, in any encoding, a path or standard input.
+//! A file to import: a path or standard input, optionally compressed, in UTF-8 or UTF-16.
 
 use std::{
     fs::File,
@@ -10,23 +10,23 @@ use std::{
     },
 };
 
-use super::{encoding, objects, packing};
-use crate::exit::{Exit, ExitError};
+use super::{encoding, objects, compression};
+use crate::exit::{ExitKind, ExitError};
 
 pub(super) const BUFFER_BYTES: usize = 256 << 10;
 
-/// An open file; what it yields is unpacked UTF-8.
+/// An open file that yields decompressed UTF-8.
 pub(super) struct SourceFile {
     path: PathBuf,
     size: Option<u64>,
     reader: Box<dyn BufRead>,
     read: Arc<AtomicU64>,
-    /// What standard input said, for another reading.
-    kept: Option<File>,
+    /// A temporary copy of standard input, so that it can be read again.
+    stdin_copy: Option<File>,
 }
 
 impl SourceFile {
-    /// Opens a path, `-` for standard input.
+    /// Opens a path, or standard input for `-`.
     pub(super) fn open(path: &Path) -> Result<Self, ExitError> {
         let fail = |error| cannot_read(path, &error);
         let read = Arc::new(AtomicU64::new(0));
@@ -40,68 +40,68 @@ impl SourceFile {
             }
             (Box::new(file), metadata.is_file().then_some(metadata.len()))
         };
-        let counted = Counted {
+        let counted = CountingReader {
             inner: raw,
             read: Arc::clone(&read),
         };
-        let unpacked = packing::unpack(counted, &read).map_err(fail)?;
-        let text = encoding::decode(unpacked).map_err(fail)?;
-        let reader = objects::one_a_line(text).map_err(fail)?;
+        let decompressed = compression::decompress(counted, &read).map_err(fail)?;
+        let text = encoding::decode(decompressed).map_err(fail)?;
+        let reader = objects::one_object_per_line(text).map_err(fail)?;
         Ok(Self {
             path: path.to_owned(),
             size,
             reader,
             read,
-            kept: None,
+            stdin_copy: None,
         })
     }
 
-    /// Bytes on disk; none for a stream.
+    /// Returns the size on disk, or `None` for a stream.
     pub(super) fn size(&self) -> Option<u64> {
         self.size
     }
 
-    /// Bytes read from the disk so far.
+    /// Returns the number of bytes read from disk so far.
     pub(super) fn bytes_read(&self) -> u64 {
         self.read.load(Ordering::Relaxed)
     }
 
-    /// False for standard input that was not kept.
+    /// Returns false for standard input that has not been copied.
     fn can_rewind(&self) -> bool {
-        self.kept.is_some() || self.path != Path::new("-")
+        self.stdin_copy.is_some() || self.path != Path::new("-")
     }
 
-    /// Makes another reading possible, from which these first bytes were taken already.
-    pub(super) fn keep(&mut self, taken: &[u8]) -> Result<(), ExitError> {
+    /// Makes the file rewindable. `taken` is the data that has already been read from it.
+    pub(super) fn make_rewindable(&mut self, taken: &[u8]) -> Result<(), ExitError> {
         if self.can_rewind() {
             return Ok(());
         }
-        let mut keep = || -> io::Result<()> {
+        let mut copy_stdin = || -> io::Result<()> {
             let mut file = tempfile::tempfile()?;
             file.write_all(taken)?;
             io::copy(&mut self.reader, &mut file)?;
             file.seek(SeekFrom::Start(taken.len() as u64))?;
             self.reader = Box::new(BufReader::with_capacity(BUFFER_BYTES, file.try_clone()?));
-            self.kept = Some(file);
+            self.stdin_copy = Some(file);
             Ok(())
         };
-        keep().map_err(|error| cannot_read(&self.path, &error))
+        copy_stdin().map_err(|error| cannot_read(&self.path, &error))
     }
 
-    /// Begins anew at the first line.
+    /// Restarts at the first line.
     pub(super) fn rewind(&mut self) -> Result<(), ExitError> {
-        let Some(kept) = &mut self.kept else {
+        let Some(stdin_copy) = &mut self.stdin_copy else {
             *self = Self::open(&self.path)?;
             return Ok(());
         };
-        let again = kept.rewind().and_then(|()| kept.try_clone());
-        let again = again.map_err(|error| cannot_read(&self.path, &error))?;
-        self.reader = Box::new(BufReader::with_capacity(BUFFER_BYTES, again));
+        let reopened = stdin_copy.rewind().and_then(|()| stdin_copy.try_clone());
+        let reopened = reopened.map_err(|error| cannot_read(&self.path, &error))?;
+        self.reader = Box::new(BufReader::with_capacity(BUFFER_BYTES, reopened));
         Ok(())
     }
 
-    /// Appends the next line, whose end becomes `\n`, whatever system wrote it; a last line may have none. False behind the
-    /// last. What is over `line_bytes_max` is cut off.
+    /// Appends the next line with its ending normalized to LF; the last line may have no ending. Truncates the line to
+    /// `line_bytes_max`. Returns false at the end of the file.
     pub(super) fn read_line(
         &mut self,
         line: &mut Vec<u8>,
@@ -118,8 +118,8 @@ impl SourceFile {
             }
             let end = memchr::memchr2(b'\n', b'\r', available);
             let text = available.get(..end.unwrap_or(available.len()));
-            let room = line_bytes_max.saturating_sub(line.len() - start);
-            line.extend(text.unwrap_or_default().iter().take(room));
+            let remaining = line_bytes_max.saturating_sub(line.len() - start);
+            line.extend(text.unwrap_or_default().iter().take(remaining));
             let is_return = end.and_then(|end| available.get(end)) == Some(&b'\r');
             let used = end.map_or(available.len(), |end| end + 1);
             self.reader.consume(used);
@@ -145,18 +145,18 @@ impl SourceFile {
 
 fn cannot_read(path: &Path, error: &io::Error) -> ExitError {
     ExitError::new(
-        Exit::Input,
+        ExitKind::Input,
         format!("{} cannot be read: {error}", path.display()),
     )
 }
 
-/// Counts the bytes that pass, for the progress bar and the limit of packing.
-pub(super) struct Counted {
+/// A reader that counts bytes, for the progress bar and the compression ratio limit.
+pub(super) struct CountingReader {
     inner: Box<dyn Read>,
     read: Arc<AtomicU64>,
 }
 
-impl Read for Counted {
+impl Read for CountingReader {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
         let count = self.inner.read(buffer)?;
         self.read.fetch_add(count as u64, Ordering::Relaxed);
@@ -169,7 +169,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn lines_end_as_each_system_ends_them_and_as_files_mix_them() {
+    fn all_line_endings_are_normalized() {
         let directory = tempfile::tempdir().unwrap();
         let path = directory.path().join("access.log");
         for text in ["a\nb\n\nc", "a\r\nb\r\n\r\nc", "a\rb\r\rc", "a\rb\r\n\nc"] {

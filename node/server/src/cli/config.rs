@@ -1,7 +1,7 @@
 //! `ringtail config`: all settings, as a file that a node can be started with.
 
 use clap::Args;
-use ringtail_cli::{Output, remark};
+use ringtail_cli::{Output, print_note};
 use serde_json::{Map, Value, json};
 
 use super::SettingArguments;
@@ -20,7 +20,7 @@ impl Arguments {
     pub(super) fn run(self) -> Result<(), ExitError> {
         let loaded = self.settings.layers().load()?;
         for stranger in &loaded.strangers {
-            remark(&format!("no setting: {stranger}"));
+            print_note(&format!("no setting: {stranger}"));
         }
         let values = serde_json::to_value(&loaded.config).map_err(ExitError::failure)?;
         let values = values.as_object().cloned().unwrap_or_default();

@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 
 use clap::Args;
-use ringtail_cli::{Output, groups_table, remark};
+use ringtail_cli::{Output, groups_table, print_note};
 use serde_json::json;
 
 use crate::{
@@ -58,7 +58,7 @@ impl Arguments {
         };
         let restoring = restore(&config, &wanted, |group, bytes| {
             if !self.json {
-                remark(&format!("group {group}: {bytes} bytes"));
+                print_note(&format!("group {group}: {bytes} bytes"));
             }
         });
         let restored = runtime.block_on(restoring)?;
@@ -72,7 +72,7 @@ impl Arguments {
         output.print(&done, groups_table)?;
         if !self.json {
             let directory = config.data_directory.display();
-            remark(&format!(
+            print_note(&format!(
                 "{directory} is node 1 of a new ring: start it with `ringtail serve --data-dir {directory}`"
             ));
         }

@@ -10,7 +10,7 @@ use serde_json::json;
 
 use crate::{
     config::{self, Config, Flags},
-    exit::{Exit, ExitError, exit_error},
+    exit::{ExitKind, ExitError, exit_error},
 };
 
 #[derive(Args)]
@@ -58,14 +58,14 @@ impl Init {
         let config = Config::load(self.config, flags)?;
         let Some(options) = config::mirror::options(&config)? else {
             let message = "the configuration names no mirror_nodes";
-            return Err(ExitError::new(Exit::Usage, message));
+            return Err(ExitError::new(ExitKind::Usage, message));
         };
         let Some(identity) = read_identity(&config.data_directory).map_err(exit_error)? else {
             let message = format!(
                 "{} belongs to no ring yet: start the node once, it need not reach the servers",
                 config.data_directory.display()
             );
-            return Err(ExitError::new(Exit::Usage, message));
+            return Err(ExitError::new(ExitKind::Usage, message));
         };
         let runtime = tokio::runtime::Builder::new_current_thread()
             .enable_all()
@@ -88,9 +88,9 @@ impl Init {
 
 fn refused(error: MirrorError) -> ExitError {
     let exit = match &error {
-        error if error.is_outage() => Exit::Unreachable,
-        MirrorError::BadOptions { .. } => Exit::Usage,
-        _ => Exit::Refused,
+        error if error.is_outage() => ExitKind::Unreachable,
+        MirrorError::BadOptions { .. } => ExitKind::Usage,
+        _ => ExitKind::Rejected,
     };
     ExitError::new(exit, error)
 }

@@ -6,7 +6,7 @@ use ringtail_membership::data_directory::DataDirectory;
 use ringtail_services::archive::Past;
 
 use super::Config;
-use crate::exit::{Exit, ExitError};
+use crate::exit::{ExitKind, ExitError};
 
 /// In the configuration: a directory in the data directory.
 pub(crate) const OWN: &str = "own";
@@ -22,7 +22,7 @@ pub(crate) fn options(
         NONE | "" => return Ok(None),
         OWN => StoreLocation::Local(data.archive()),
         url => StoreLocation::parse(url)
-            .map_err(|error| ExitError::new(Exit::Usage, format!("configuration: {error}")))?,
+            .map_err(|error| ExitError::new(ExitKind::Usage, format!("configuration: {error}")))?,
     };
     Ok(Some(ArchiveOptions::new(location)))
 }

@@ -7,12 +7,12 @@ use ringtail_gateway::Network;
 use ringtail_services::forecast::Forecasting;
 
 use super::Config;
-use crate::exit::{Exit, ExitError};
+use crate::exit::{ExitKind, ExitError};
 
 /// Reads the files that the configuration names; nothing is connected or written.
 pub(crate) fn open(config: &Config) -> Result<Forecasting, ExitError> {
     let post = post(config)
-        .map_err(|message| ExitError::new(Exit::Usage, format!("configuration: {message}")))?;
+        .map_err(|message| ExitError::new(ExitKind::Usage, format!("configuration: {message}")))?;
     Ok(Forecasting::new(
         post,
         Duration::from_secs(config.alert_check_seconds),

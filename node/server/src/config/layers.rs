@@ -11,7 +11,7 @@ use super::{
     Config, Stranger,
     environment::{self, strangers},
 };
-use crate::exit::{Exit, ExitError};
+use crate::exit::{ExitKind, ExitError};
 
 /// By key, where a value comes from that is not the default: a file, a variable, a flag.
 pub(super) type Origins = BTreeMap<String, String>;
@@ -134,5 +134,5 @@ fn read(file: &Path, origins: &mut Origins) -> Result<Config, ExitError> {
 }
 
 fn usage(message: String) -> ExitError {
-    ExitError::new(Exit::Usage, message)
+    ExitError::new(ExitKind::Usage, message)
 }

@@ -15,7 +15,7 @@ use ringtail_membership::NodeLifecycle;
 use tokio::{net::TcpStream, task::JoinHandle, time::timeout};
 
 use super::{connection::Connection, door::Door};
-use crate::exit::{Exit, ExitError};
+use crate::exit::{ExitKind, ExitError};
 
 const KEEP_ALIVE: Duration = Duration::from_secs(75);
 const REQUEST_HEAD_MAX: Duration = Duration::from_secs(10);
@@ -92,7 +92,7 @@ impl HttpServer {
             .and_then(http)
         });
         let server =
-            server.map_err(|error| ExitError::new(Exit::Address, format!("http: {error}")));
+            server.map_err(|error| ExitError::new(ExitKind::Address, format!("http: {error}")));
         let server = server?.run();
         Ok(Self {
             handle: server.handle(),

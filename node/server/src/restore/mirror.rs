@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use ringtail_analytics::RuleSet;
 use ringtail_cassandra::{Mirror, MirrorError};
-use ringtail_cli::{remark, time_text};
+use ringtail_cli::{print_note, time_text};
 use ringtail_membership::data_directory::BOOTSTRAP_NODE;
 use ringtail_metadata::{ClusterId, Erasure, restrict_to_restored_generations};
 use ringtail_mirror::{MirrorRestoreError, RestoredGroup, MirrorRestorer};
@@ -16,7 +16,7 @@ use serde_json::{Value, json};
 use super::{Making, Restored, Wanted, check_features, close};
 use crate::{
     config::{self, Config},
-    exit::{Exit, ExitError, exit_error},
+    exit::{ExitKind, ExitError, exit_error},
 };
 
 /// What an address of a mirror begins with.
@@ -33,11 +33,11 @@ pub(super) async fn restore(
 ) -> Result<Restored, ExitError> {
     if wanted.backup.is_some() {
         let message = "a mirror has no backups to choose from: leave out --backup";
-        return Err(ExitError::new(Exit::Usage, message));
+        return Err(ExitError::new(ExitKind::Usage, message));
     }
-    let config = at(config, place).map_err(|message| ExitError::new(Exit::Usage, message))?;
+    let config = at(config, place).map_err(|message| ExitError::new(ExitKind::Usage, message))?;
     let Some(options) = config::mirror::options(&config)? else {
-        return Err(ExitError::new(Exit::Usage, "no server is named"));
+        return Err(ExitError::new(ExitKind::Usage, "no server is named"));
     };
     let mirror = Mirror::open_to_read(options).await.map_err(unread)?;
     let making = Making::begin(&config, wanted)?;
@@ -61,7 +61,7 @@ pub(super) async fn restore(
         let restored = restored.map_err(broken)?;
         is_done(group.0, restored.bytes);
         for (site, row) in &restored.broken {
-            remark(&format!(
+            print_note(&format!(
                 "site {site} lacks {row}: the ring was lost while it was written"
             ));
         }
@@ -70,7 +70,7 @@ pub(super) async fn restore(
     }
     let given_up = restrict_to_restored_generations(&*restorer.store, &held, leaves_out);
     for what in given_up.map_err(ExitError::failure)? {
-        remark(&what);
+        print_note(&what);
     }
     let MirrorRestorer { store, log, .. } = restorer;
     close(store, log).await?;
@@ -135,10 +135,10 @@ fn document(group: GroupId, restored: &RestoredGroup) -> Value {
 
 fn unread(error: MirrorError) -> ExitError {
     let exit = match &error {
-        error if error.is_outage() => Exit::Unreachable,
-        MirrorError::BadOptions { .. } => Exit::Usage,
-        MirrorError::NotAuthenticated { .. } | MirrorError::NoPermission { .. } => Exit::Refused,
-        _ => Exit::Input,
+        error if error.is_outage() => ExitKind::Unreachable,
+        MirrorError::BadOptions { .. } => ExitKind::Usage,
+        MirrorError::NotAuthenticated { .. } | MirrorError::NoPermission { .. } => ExitKind::Rejected,
+        _ => ExitKind::Input,
     };
     ExitError::new(exit, error)
 }
@@ -148,7 +148,7 @@ fn broken(error: MirrorRestoreError) -> ExitError {
         MirrorRestoreError::Mirror(error) => unread(error),
         MirrorRestoreError::Missing { .. }
         | MirrorRestoreError::Changing { .. }
-        | MirrorRestoreError::Damaged { .. } => ExitError::new(Exit::Input, error),
+        | MirrorRestoreError::Damaged { .. } => ExitError::new(ExitKind::Input, error),
         other => ExitError::failure(other),
     }
 }

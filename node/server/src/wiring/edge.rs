@@ -9,7 +9,7 @@ use ringtail_services::ingest::{DirectorySites, GatewaySalts, RouterSink};
 use super::{ground::Ground, groups::Groups};
 use crate::{
     config::Config,
-    exit::{Exit, ExitError},
+    exit::{ExitKind, ExitError},
 };
 
 /// The gateway, and the salts by which it knows visitors.
@@ -38,7 +38,7 @@ pub(super) fn open(
 fn settings(config: &Config) -> Result<GatewaySettings, ExitError> {
     let trusted_proxies = config.trusted_proxies();
     Ok(GatewaySettings {
-        trusted_proxies: trusted_proxies.map_err(|error| ExitError::new(Exit::Usage, error))?,
+        trusted_proxies: trusted_proxies.map_err(|error| ExitError::new(ExitKind::Usage, error))?,
         site_rate: Rate::per_second(config.site_events_per_second_max),
         address_rate: Rate::per_second(config.address_events_per_second_max),
         ..GatewaySettings::default()
