@@ -8,7 +8,7 @@ mod subscriber;
 use ringtail_proto::wire::v1::{
     admin_server::AdminServer, reports_server::ReportsServer, subscriber_server::SubscriberServer,
 };
-use ringtail_services::Services;
+use ringtail_services::NodeServices;
 use tonic::service::Routes;
 
 use admin::AdminService;
@@ -17,7 +17,7 @@ use reports::ReportsService;
 use subscriber::SubscriberService;
 
 /// Returns the gRPC services for reports, administration and subscriptions.
-pub fn grpc_routes(services: &Services) -> Routes {
+pub fn grpc_routes(services: &NodeServices) -> Routes {
     let reports = ReportsService {
         reports: services.reports.clone(),
         realtime: services.realtime.clone(),

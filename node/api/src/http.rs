@@ -42,7 +42,7 @@ use ringtail_membership::{NodeLifecycle, LifecycleState};
 use ringtail_proto::ErrorKind;
 use ringtail_services::{
     ApiError,
-    access::{Access, secret_in},
+    access::{AccessControl, bearer_secret},
 };
 
 use self::error::HttpError;
@@ -115,7 +115,7 @@ where
 }
 
 /// What a request shows to be let in, accepted or not: a header, else the cookie of a browser that is signed in.
-fn secret(access: &Access, request: &HttpRequest) -> Result<String, ApiError> {
+fn secret(access: &AccessControl, request: &HttpRequest) -> Result<String, ApiError> {
     let header = request.headers().get(header::AUTHORIZATION);
     let header = header.and_then(|value| value.to_str().ok());
     if header.is_none()
@@ -123,7 +123,7 @@ fn secret(access: &Access, request: &HttpRequest) -> Result<String, ApiError> {
     {
         return Ok(secret);
     }
-    secret_in(header).map(str::to_owned)
+    bearer_secret(header).map(str::to_owned)
 }
 
 /// A document that is JSON already.
@@ -136,7 +136,7 @@ fn json_error(error: &JsonPayloadError) -> ApiError {
     match error {
         JsonPayloadError::Overflow { limit }
         | JsonPayloadError::OverflowKnownLength { limit, .. } => too_large(*limit),
-        JsonPayloadError::Deserialize(error) => ApiError::not_json(error),
+        JsonPayloadError::Deserialize(error) => ApiError::invalid_json(error),
         other => ApiError::invalid(other),
     }
 }

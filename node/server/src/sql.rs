@@ -11,7 +11,7 @@ use ringtail_partition::Partitions;
 use ringtail_peers::Peers;
 use ringtail_proto::{ErrorKind, GroupId, LogIndex, SiteId};
 use ringtail_services::{
-    ApiError, access::Caller, archive::Past, read_path::LocalReplicas, reports::Reports,
+    ApiError, access::ApiCaller, archive::ArchiveService, read_path::LocalReplicas, reports::ReportService,
 };
 use ringtail_sql::{SqlEngine, SqlEngineOptions, RingAccess, SqlError};
 use tokio_rustls::TlsAcceptor;
@@ -29,22 +29,22 @@ pub(crate) const IS_BUILT: bool = true;
 pub(crate) struct Sql(SqlEngine);
 
 struct Host {
-    reports: Reports,
-    past: Past,
+    reports: ReportService,
+    past: ArchiveService,
     local: LocalReplicas,
 }
 
 struct Reader {
-    reports: Reports,
-    caller: Caller,
+    reports: ReportService,
+    caller: ApiCaller,
     key: u64,
 }
 
 impl Sql {
     pub(crate) fn start(
         config: &Config,
-        reports: &Reports,
-        past: &Past,
+        reports: &ReportService,
+        past: &ArchiveService,
         partitions: &Arc<Partitions>,
         peers: &Peers,
     ) -> Result<Self, ExitError> {
@@ -56,7 +56,7 @@ impl Sql {
         let ring = RingAccess {
             node: host.local.node(),
             host: Box::new(host),
-            metadata: Arc::clone(&reports.access.directory),
+            metadata: Arc::clone(&reports.access.metadata_view),
             partitions: Arc::clone(partitions),
             peers: peers.clone(),
         };
@@ -92,13 +92,13 @@ impl Sql {
 
 impl ringtail_sql::SqlHost for Host {
     fn caller(&self, secret: &str) -> Result<Arc<dyn ringtail_sql::SqlCaller>, SqlError> {
-        let caller = self.reports.access.caller(secret).map_err(sql_error)?;
+        let caller = self.reports.access.authenticate(secret).map_err(sql_error)?;
         caller
             .require(Scope::Read, caller.site())
             .map_err(sql_error)?;
         let key = match &caller {
-            Caller::Key(key) => key.id.0,
-            Caller::Link(_) => return Err(SqlError::new(ErrorKind::Forbidden, "a link is no key")),
+            ApiCaller::Key(key) => key.id.0,
+            ApiCaller::Link(_) => return Err(SqlError::new(ErrorKind::Forbidden, "a link is no key")),
         };
         let reports = self.reports.clone();
         Ok(Arc::new(Reader {
@@ -111,7 +111,7 @@ impl ringtail_sql::SqlHost for Host {
     fn archive(&self) -> Result<Arc<Archive>, SqlError> {
         self.past
             .archive()
-            .ok_or_else(|| match self.past.is_archived() {
+            .ok_or_else(|| match self.past.is_enabled() {
                 true => SqlError::new(ErrorKind::Unavailable, "the archive is not reached"),
                 false => SqlError::new(
                     ErrorKind::InvalidRequest,
@@ -140,7 +140,7 @@ impl ringtail_sql::SqlCaller for Reader {
     fn check(&self) -> Result<(), SqlError> {
         self.reports
             .access
-            .check_still(&self.caller)
+            .revalidate(&self.caller)
             .map_err(sql_error)
     }
 

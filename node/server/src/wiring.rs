@@ -25,7 +25,7 @@ use ringtail_proto::wire::v1::collector_server::CollectorServer;
 use ringtail_raft::RaftNode;
 use ringtail_router::Router;
 use ringtail_runtime::JobRunner;
-use ringtail_services::{ServiceDeps, Services, admin::SettingsPusher, forecast::Forecasting};
+use ringtail_services::{ServiceDeps, NodeServices, admin::SettingsPusher, forecast::ForecastService};
 use tonic_health::server::HealthReporter;
 
 use self::{ground::Ground, groups::Groups};
@@ -51,7 +51,7 @@ pub(crate) struct Node {
     pub(crate) store: Arc<dyn CheckpointStore>,
     pub(crate) raft: Arc<RaftNode>,
     pub(crate) metadata: Metadata,
-    pub(crate) forecasting: Forecasting,
+    pub(crate) forecasting: ForecastService,
     pub(crate) partitions: Arc<Partitions>,
     pub(crate) hosting: Arc<ReplicaManager>,
     pub(crate) router: Router,
@@ -59,7 +59,7 @@ pub(crate) struct Node {
     pub(crate) salts: Arc<dyn SaltStore>,
     pub(crate) settings: Arc<SettingsPusher>,
     pub(crate) vitals: Arc<NodeHealthMonitor>,
-    pub(crate) services: Services,
+    pub(crate) services: NodeServices,
     pub(crate) sql: Sql,
     pub(crate) peer_server: PeerServer,
     pub(crate) jobs: JobRunner,
@@ -77,11 +77,11 @@ impl Node {
     ) -> Result<Self, ExitError> {
         let description = description(config, addresses);
         let past = config::archive::open(config, data).await?;
-        let ground = Ground::open(data, past.is_archived()).await?;
+        let ground = Ground::open(data, past.is_enabled()).await?;
         let partitions = config.partitions;
         ground.belong(data, partitions, peer, &description).await?;
         let mirroring = config::mirror::open(config, data)?;
-        mirroring.fill_replicas(&ground.raft);
+        mirroring.enable_prefetch(&ground.raft);
         let carriers = (&past, &mirroring);
         let groups = Groups::open(config, data, &ground, carriers).await?;
         let (gateway, salts) = edge::open(config, data, &ground, &groups)?;
@@ -93,22 +93,22 @@ impl Node {
             clock: Arc::clone(&ground.clock),
             credentials: Arc::clone(&ground.credentials),
             peers: ground.peers.clone(),
-            standing: Arc::clone(&ground.standing),
+            membership_guard: Arc::clone(&ground.standing),
             store: Arc::clone(&ground.store),
             raft: Arc::clone(&ground.raft),
             metadata: ground.metadata.clone(),
             log: Arc::clone(&groups.log),
             partitions: Arc::clone(&groups.partitions),
-            hosting: Arc::clone(&groups.hosting),
+            replica_manager: Arc::clone(&groups.hosting),
             router: groups.router.clone(),
-            past: past.clone(),
-            mirroring: mirroring.clone(),
+            archive: past.clone(),
+            mirror: mirroring.clone(),
             health: Arc::clone(health),
             gateway: Arc::clone(&gateway),
             settings: settings_pusher(&ground, &groups),
-            vitals: vitals(&ground, &groups, health, &free),
+            node_health: vitals(&ground, &groups, health, &free),
         };
-        let services = Services::new(&deps);
+        let services = NodeServices::new(&deps);
         let sql = Sql::start(
             config,
             &services.reports,
@@ -128,7 +128,7 @@ impl Node {
             metrics,
             grpc_health: HealthReporter::new(),
             settings: deps.settings,
-            vitals: deps.vitals,
+            vitals: deps.node_health,
             identity: ground.identity,
             actor: ground.actor,
             description,

@@ -1,4 +1,4 @@
-//! Who calls, and what they may do.
+//! Authentication and authorization of API callers.
 
 mod sign_in_links;
 
@@ -13,31 +13,31 @@ use crate::{error::ApiError, wire::api_scope};
 
 pub use sign_in_links::{LIFETIME, SignInLinks};
 
-/// Knows the keys.
+/// Authenticates callers and checks their permissions.
 #[derive(Clone)]
-pub struct Access {
+pub struct AccessControl {
     /// The metadata in which keys and sites are looked up.
-    pub directory: Arc<MetadataView>,
+    pub metadata_view: Arc<MetadataView>,
     clock: Arc<dyn Clock>,
 }
 
-/// A caller whose key or link was accepted when it called.
+/// A caller that was authenticated with a key or a shared link.
 #[derive(Clone)]
-pub enum Caller {
+pub enum ApiCaller {
     /// A caller with an API key.
     Key(Arc<Key>),
-    /// Sees the page of one site, and what only keys open stays shut.
+    /// A shared link, which only grants access to the dashboard of one site.
     Link(SharedLinkRef),
 }
 
-impl Access {
+impl AccessControl {
     /// Checks the part of an access policy that does not depend on the request body.
     ///
     /// `domain` is the site that the request path names, if any. Without it, only the caller's permission is checked, and
     /// the service checks the site later.
     pub fn authorize(
         &self,
-        caller: &Caller,
+        caller: &ApiCaller,
         policy: AccessPolicy,
         domain: Option<&str>,
     ) -> Result<(), ApiError> {
@@ -47,7 +47,7 @@ impl Access {
             }
             AccessPolicy::AnyKey if caller.has_key() => return Ok(()),
             AccessPolicy::ViewSite if !caller.has_key() => {
-                return domain.map_or(Ok(()), |domain| self.shown_site(caller, domain).map(drop));
+                return domain.map_or(Ok(()), |domain| self.viewable_site(caller, domain).map(drop));
             }
             AccessPolicy::AnyKey
             | AccessPolicy::ViewSite
@@ -72,96 +72,97 @@ impl Access {
         }
     }
 
-    pub(crate) fn new(directory: Arc<MetadataView>, clock: Arc<dyn Clock>) -> Self {
-        Self { directory, clock }
+    pub(crate) fn new(metadata_view: Arc<MetadataView>, clock: Arc<dyn Clock>) -> Self {
+        Self { metadata_view, clock }
     }
 
-    /// The caller who has this secret, of a key or of a shared link.
-    pub fn caller(&self, secret: &str) -> Result<Caller, ApiError> {
+    /// Authenticates the secret of a key or a shared link.
+    pub fn authenticate(&self, secret: &str) -> Result<ApiCaller, ApiError> {
         let now = self.clock.now();
-        let caller = match SharedLinkRef::from_secret(&self.directory, secret, now) {
-            Some(link) => link.map(Caller::Link),
-            None => self.directory.key_by_secret(secret, now).map(Caller::Key),
+        let caller = match SharedLinkRef::from_secret(&self.metadata_view, secret, now) {
+            Some(link) => link.map(ApiCaller::Link),
+            None => self.metadata_view.key_by_secret(secret, now).map(ApiCaller::Key),
         };
-        caller.map_err(|refusal| ApiError::new(ErrorKind::Unauthenticated, refusal))
+        caller.map_err(|rejection| ApiError::new(ErrorKind::Unauthenticated, rejection))
     }
 
-    /// The site of a domain, when the caller may do that there. To others it looks as if there were none.
+    /// Returns the site if the caller has the `needed` scope on it. A site outside the caller's reach is reported as
+    /// not found.
     pub fn site(
         &self,
-        caller: &Caller,
+        caller: &ApiCaller,
         needed: Scope,
         domain: &str,
     ) -> Result<Arc<Site>, ApiError> {
-        let site = self.reached_site(caller, domain)?;
+        let site = self.accessible_site(caller, domain)?;
         caller.require(needed, Some(site.id))?;
         Ok(site)
     }
 
-    /// The site of a domain, when the caller may see its page: with a key that reads it, or with a link to it.
-    pub fn shown_site(&self, caller: &Caller, domain: &str) -> Result<Arc<Site>, ApiError> {
+    /// Returns the site if the caller may view its dashboard, with a read key or a shared link.
+    pub fn viewable_site(&self, caller: &ApiCaller, domain: &str) -> Result<Arc<Site>, ApiError> {
         match caller {
-            Caller::Key(_) => self.site(caller, Scope::Read, domain),
-            Caller::Link(_) => self.reached_site(caller, domain),
+            ApiCaller::Key(_) => self.site(caller, Scope::Read, domain),
+            ApiCaller::Link(_) => self.accessible_site(caller, domain),
         }
     }
 
-    fn reached_site(&self, caller: &Caller, domain: &str) -> Result<Arc<Site>, ApiError> {
-        let site = self.directory.site_by_domain(domain);
-        let is_reached = |site: &Arc<Site>| caller.site().is_none_or(|reached| reached == site.id);
-        site.filter(is_reached).ok_or_else(|| {
+    fn accessible_site(&self, caller: &ApiCaller, domain: &str) -> Result<Arc<Site>, ApiError> {
+        let site = self.metadata_view.site_by_domain(domain);
+        let is_accessible = |site: &Arc<Site>| caller.site().is_none_or(|allowed| allowed == site.id);
+        site.filter(is_accessible).ok_or_else(|| {
             ApiError::new(ErrorKind::NotFound, format!("there is no site {domain:?}"))
         })
     }
 
-    /// True for a site of this ring.
-    pub(crate) fn knows(&self, site: SiteId) -> bool {
-        self.directory.site(site).is_some()
+    /// Returns `true` if the site exists.
+    pub(crate) fn site_exists(&self, site: SiteId) -> bool {
+        self.metadata_view.site(site).is_some()
     }
 
-    /// Refuses a caller whose key or link was revoked, or has expired or gone, since it was accepted.
-    pub fn check_still(&self, caller: &Caller) -> Result<(), ApiError> {
+    /// Fails if the caller's key or link was revoked, deleted or has expired since it was authenticated.
+    pub fn revalidate(&self, caller: &ApiCaller) -> Result<(), ApiError> {
         let now = self.clock.now();
         let id = match caller {
-            Caller::Key(key) => key.id,
-            Caller::Link(link) if link.is_valid(&self.directory, now) => return Ok(()),
-            Caller::Link(_) => {
-                let refusal = KeyRejection::InvalidLink;
-                return Err(ApiError::new(ErrorKind::Unauthenticated, refusal));
+            ApiCaller::Key(key) => key.id,
+            ApiCaller::Link(link) if link.is_valid(&self.metadata_view, now) => return Ok(()),
+            ApiCaller::Link(_) => {
+                let rejection = KeyRejection::InvalidLink;
+                return Err(ApiError::new(ErrorKind::Unauthenticated, rejection));
             }
         };
-        let refusal = match self.directory.key(id) {
+        let rejection = match self.metadata_view.key(id) {
             None => KeyRejection::Unknown,
             Some(key) if key.is_revoked => KeyRejection::Revoked(id),
             Some(key) if key.is_expired(now) => KeyRejection::Expired(id),
             Some(_) => return Ok(()),
         };
-        Err(ApiError::new(ErrorKind::Unauthenticated, refusal))
+        Err(ApiError::new(ErrorKind::Unauthenticated, rejection))
     }
 
-    /// All sites that the caller may read.
-    pub fn sites(&self, caller: &Caller) -> Vec<Arc<Site>> {
+    /// Returns all sites that the caller may read.
+    pub fn sites(&self, caller: &ApiCaller) -> Vec<Arc<Site>> {
         match caller.site() {
-            Some(site) => self.directory.site(site).into_iter().collect(),
-            None => self.directory.sites(),
+            Some(site) => self.metadata_view.site(site).into_iter().collect(),
+            None => self.metadata_view.sites(),
         }
     }
 }
 
-/// What an `Authorization` header holds, accepted or not.
-pub fn secret_in(authorization: Option<&str>) -> Result<&str, ApiError> {
+/// Extracts the unverified bearer secret from an `Authorization` header.
+pub fn bearer_secret(authorization: Option<&str>) -> Result<&str, ApiError> {
     authorization
         .and_then(|header| {
             let (scheme, secret) = header.split_once(' ')?;
             scheme.eq_ignore_ascii_case("bearer").then(|| secret.trim())
         })
         .ok_or_else(|| {
-            let message = "a key is needed: `Authorization: Bearer KEY`";
+            let message = "a key is required: `Authorization: Bearer KEY`";
             ApiError::new(ErrorKind::Unauthenticated, message)
         })
 }
 
-impl Caller {
+impl ApiCaller {
     /// Returns the caller's permission.
     pub fn scope(&self) -> CallerScope {
         match self {
@@ -170,12 +171,12 @@ impl Caller {
         }
     }
 
-    /// Refuses what the key does not permit; no site asks for all sites.
+    /// Fails unless the caller has the `needed` scope on the site, or on all sites if `site` is `None`.
     pub fn require(&self, needed: Scope, site: Option<SiteId>) -> Result<(), ApiError> {
         let key = match self {
             Self::Key(key) => key,
             Self::Link(_) => {
-                let message = "a shared link shows the page of its site and nothing else";
+                let message = "a shared link only grants access to its site's dashboard";
                 return Err(ApiError::new(ErrorKind::Forbidden, message));
             }
         };
@@ -185,15 +186,15 @@ impl Caller {
         let reach = if site.is_some() {
             ""
         } else {
-            " over all sites"
+            " for all sites"
         };
         Err(ApiError::new(
             ErrorKind::Forbidden,
-            format!("key {} has no {needed} right{reach}", key.id),
+            format!("key {} does not have {needed} permission{reach}", key.id),
         ))
     }
 
-    /// The only site that the caller reaches; none for all.
+    /// Returns the site that the caller is restricted to, or `None` if it can access all sites.
     pub fn site(&self) -> Option<SiteId> {
         match self {
             Self::Key(key) => key.site,
@@ -201,12 +202,12 @@ impl Caller {
         }
     }
 
-    /// False for who came by a shared link.
+    /// Returns `false` if the caller used a shared link.
     pub fn has_key(&self) -> bool {
         matches!(self, Self::Key(_))
     }
 
-    /// What tells the caller's key from others.
+    /// Returns a name that identifies the caller's key or link.
     pub fn name(&self) -> String {
         match self {
             Self::Key(key) if key.name.is_empty() => format!("key {}", key.id),
@@ -215,7 +216,7 @@ impl Caller {
         }
     }
 
-    /// The caller's name in the audit log.
+    /// Returns the caller's identity for the audit log.
     pub fn actor(&self) -> Actor {
         Actor::new(self.name())
     }

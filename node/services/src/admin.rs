@@ -1,4 +1,5 @@
-//! Sites, goals and keys: changes go through the metadata group, then a site's settings into its partition's log.
+//! Administration of sites, goals and keys. Changes go through the metadata group, and a site's settings are then
+//! delivered to its partition's log.
 
 mod documents;
 mod records;
@@ -18,68 +19,68 @@ use ringtail_proto::{ErrorKind, SiteId, UnixMillis};
 use ringtail_runtime::Clock;
 
 use crate::{
-    access::{Access, Caller},
+    access::{AccessControl, ApiCaller},
     error::ApiError,
 };
 
 use documents::{describe_goal, describe_key, describe_site};
-pub(crate) use records::filters_of;
-pub use records::{RecordDocument, Written};
+pub(crate) use records::segment_filters;
+pub use records::{RecordDocument, EditableRecord};
 pub use settings_pusher::SettingsPusher;
 
 pub(crate) const DAY_MS: i64 = 86_400_000;
-/// Keys in one answer, if nothing else is asked for, and at most.
-const KEYS_LISTED: usize = 1_000;
+/// The default number of keys in one response.
+const KEYS_LISTED_DEFAULT: usize = 1_000;
 const KEYS_LISTED_MAX: usize = 10_000;
-/// The reason that the audit log shows.
-pub const WHY: &str = "asked through the API";
+/// The reason recorded in the audit log.
+pub const AUDIT_REASON: &str = "asked through the API";
 
-/// Changes and lists sites, goals and keys.
+/// Manages sites, goals, keys and site records.
 #[derive(Clone)]
-pub struct Admin {
+pub struct AdminService {
     /// Checks the permissions of callers.
-    pub access: Access,
+    pub access: AccessControl,
     /// The handle of the metadata group. It fails fast without a quorum.
     pub metadata: Metadata,
     /// The local view of the metadata.
-    pub directory: Arc<MetadataView>,
+    pub metadata_view: Arc<MetadataView>,
     pub(crate) settings: Arc<SettingsPusher>,
     /// The source of the current time.
     pub clock: Arc<dyn Clock>,
 }
 
-impl Admin {
+impl AdminService {
     /// Adds a site.
     pub async fn add_site(
         &self,
-        caller: &Caller,
+        caller: &ApiCaller,
         domain: &str,
         timezone: &str,
     ) -> Result<SiteDocument, ApiError> {
         caller.require(Scope::Admin, None)?;
         let site = self
             .metadata
-            .add_site(domain, timezone, &caller.actor(), WHY)
+            .add_site(domain, timezone, &caller.actor(), AUDIT_REASON)
             .await?;
-        self.settled(site.id).await
+        self.deliver_settings(site.id).await
     }
 
     /// Lists the sites that the caller may read.
-    pub fn sites(&self, caller: &Caller) -> Vec<SiteDocument> {
+    pub fn sites(&self, caller: &ApiCaller) -> Vec<SiteDocument> {
         let sites = self.access.sites(caller);
         sites.iter().map(|site| self.document(site)).collect()
     }
 
     /// Returns a site with its settings.
-    pub fn site_document(&self, caller: &Caller, domain: &str) -> Result<SiteDocument, ApiError> {
-        let site = self.access.shown_site(caller, domain)?;
+    pub fn site_document(&self, caller: &ApiCaller, domain: &str) -> Result<SiteDocument, ApiError> {
+        let site = self.access.viewable_site(caller, domain)?;
         Ok(self.document(&site))
     }
 
     /// Changes the name or the settings of a site.
     pub async fn change_site(
         &self,
-        caller: &Caller,
+        caller: &ApiCaller,
         domain: &str,
         change: SitePatch,
     ) -> Result<SiteDocument, ApiError> {
@@ -112,13 +113,13 @@ impl Admin {
             self.execute(caller, MetadataCommand::SetSiteOptions { site, change })
                 .await?;
         }
-        self.settled(site).await
+        self.deliver_settings(site).await
     }
 
     /// Adds a goal to a site.
     pub async fn add_goal(
         &self,
-        caller: &Caller,
+        caller: &ApiCaller,
         domain: &str,
         goal: NewGoal,
     ) -> Result<GoalDocument, ApiError> {
@@ -126,7 +127,7 @@ impl Admin {
         let condition = match (goal.event, goal.page) {
             (Some(name), None) => GoalCondition::EventName(name),
             (None, Some(pattern)) => GoalCondition::PagePattern(pattern),
-            _ => return Err(ApiError::invalid("a goal has either `event` or `page`")),
+            _ => return Err(ApiError::invalid("a goal needs exactly one of `event` and `page`")),
         };
         let name = goal.name;
         let command = MetadataCommand::AddGoal {
@@ -136,30 +137,30 @@ impl Admin {
         };
         match self.execute(caller, command).await? {
             CommandOutcome::Goal(goal) => {
-                self.settled(site).await?;
+                self.deliver_settings(site).await?;
                 self.goal(site, goal)
             }
-            other => Err(ApiError::internal(format!("adding a goal made {other:?}"))),
+            other => Err(ApiError::internal(format!("unexpected outcome of adding a goal: {other:?}"))),
         }
     }
 
-    /// Removes a goal. Events stay, so that the same goal set again has the same numbers.
+    /// Removes a goal. Its events are kept, so adding the same goal again gives the same results.
     pub async fn remove_goal(
         &self,
-        caller: &Caller,
+        caller: &ApiCaller,
         domain: &str,
         goal: GoalId,
     ) -> Result<(), ApiError> {
         let site = self.access.site(caller, Scope::Admin, domain)?.id;
         self.execute(caller, MetadataCommand::RemoveGoal { site, goal })
             .await?;
-        self.settled(site).await?;
+        self.deliver_settings(site).await?;
         Ok(())
     }
 
     /// Lists the goals of a site.
-    pub fn goals(&self, caller: &Caller, domain: &str) -> Result<Vec<GoalDocument>, ApiError> {
-        let site = self.access.shown_site(caller, domain)?;
+    pub fn goals(&self, caller: &ApiCaller, domain: &str) -> Result<Vec<GoalDocument>, ApiError> {
+        let site = self.access.viewable_site(caller, domain)?;
         let goals = site.settings.goals.iter();
         Ok(goals
             .map(|goal| describe_goal(goal, &site))
@@ -171,10 +172,10 @@ impl Admin {
             .collect())
     }
 
-    /// Adds a key; its secret is known to the caller alone from now on.
+    /// Adds a key. Its secret is returned only here and is not stored.
     pub async fn add_key(
         &self,
-        caller: &Caller,
+        caller: &ApiCaller,
         key: NewApiKey,
     ) -> Result<(KeyDocument, Secret), ApiError> {
         let site = match &key.site {
@@ -186,7 +187,7 @@ impl Admin {
         };
         let scope = Scope::from_name(&key.scope).ok_or_else(|| {
             ApiError::invalid(format!(
-                "scope {:?} is none of read, write and admin",
+                "invalid scope {:?}; expected read, write or admin",
                 key.scope
             ))
         })?;
@@ -196,30 +197,30 @@ impl Admin {
             scope,
             site,
         };
-        let (key, secret) = self.metadata.add_key(key, &caller.actor(), WHY).await?;
+        let (key, secret) = self.metadata.add_key(key, &caller.actor(), AUDIT_REASON).await?;
         Ok((self.key_document(&key), secret))
     }
 
     /// Lists one page of keys.
-    pub fn keys(&self, caller: &Caller, wanted: &KeyListParameters) -> Result<KeyPage, ApiError> {
-        let site = match &wanted.site {
+    pub fn keys(&self, caller: &ApiCaller, filter: &KeyListParameters) -> Result<KeyPage, ApiError> {
+        let site = match &filter.site {
             Some(domain) => Some(self.access.site(caller, Scope::Admin, domain)?.id),
             None => {
                 caller.require(Scope::Admin, None)?;
                 None
             }
         };
-        let count = wanted.limit.unwrap_or(KEYS_LISTED);
+        let count = filter.limit.unwrap_or(KEYS_LISTED_DEFAULT);
         if !(1..=KEYS_LISTED_MAX).contains(&count) {
             let message =
-                format!("limit is {count}, 1 to {KEYS_LISTED_MAX} keys are listed at once");
+                format!("limit is {count}, but must be between 1 and {KEYS_LISTED_MAX}");
             return Err(ApiError::invalid(message));
         }
-        let after = match &wanted.after {
+        let after = match &filter.after {
             Some(after) => key_id(after)?,
             None => KeyId(0),
         };
-        let (keys, next) = self.directory.keys_after(site, after, count);
+        let (keys, next) = self.metadata_view.keys_after(site, after, count);
         Ok(KeyPage {
             next: next.map(|key| key.to_string()),
             keys: keys.iter().map(|key| self.key_document(key)).collect(),
@@ -227,48 +228,48 @@ impl Admin {
     }
 
     /// Revokes a key.
-    pub async fn revoke_key(&self, caller: &Caller, id: &str) -> Result<KeyDocument, ApiError> {
+    pub async fn revoke_key(&self, caller: &ApiCaller, id: &str) -> Result<KeyDocument, ApiError> {
         caller.require(Scope::Admin, None)?;
         let key = key_id(id)?;
         self.execute(caller, MetadataCommand::RevokeKey { key }).await?;
         self.key(key)
     }
 
-    async fn execute(&self, caller: &Caller, command: MetadataCommand) -> Result<CommandOutcome, ApiError> {
-        Ok(self.metadata.execute(command, &caller.actor(), WHY).await?)
+    async fn execute(&self, caller: &ApiCaller, command: MetadataCommand) -> Result<CommandOutcome, ApiError> {
+        Ok(self.metadata.execute(command, &caller.actor(), AUDIT_REASON).await?)
     }
 
-    /// The site, once its partition's log holds its newest settings.
-    async fn settled(&self, site: SiteId) -> Result<SiteDocument, ApiError> {
+    /// Delivers the site's latest settings to its partition's log, then returns the site.
+    async fn deliver_settings(&self, site: SiteId) -> Result<SiteDocument, ApiError> {
         self.settings.push(site).await?;
         let site = self.site(site)?;
         Ok(self.document(&site))
     }
 
     fn document(&self, site: &Site) -> SiteDocument {
-        describe_site(site, self.directory.archive_days(site.id))
+        describe_site(site, self.metadata_view.archive_days(site.id))
     }
 
     pub(crate) fn site(&self, site: SiteId) -> Result<Arc<Site>, ApiError> {
-        let gone = || ApiError::new(ErrorKind::NotFound, format!("site {site} is gone"));
-        self.directory.site(site).ok_or_else(gone)
+        let not_found = || ApiError::new(ErrorKind::NotFound, format!("site {site} no longer exists"));
+        self.metadata_view.site(site).ok_or_else(not_found)
     }
 
     fn goal(&self, site: SiteId, goal: GoalId) -> Result<GoalDocument, ApiError> {
-        let gone = || ApiError::new(ErrorKind::NotFound, format!("goal {goal} is gone"));
+        let not_found = || ApiError::new(ErrorKind::NotFound, format!("goal {goal} no longer exists"));
         let site = self.site(site)?;
         let found = site.goal(goal).map(|goal| describe_goal(goal, &site));
-        found.ok_or_else(gone)
+        found.ok_or_else(not_found)
     }
 
     fn key(&self, key: KeyId) -> Result<KeyDocument, ApiError> {
-        let gone = || ApiError::new(ErrorKind::NotFound, format!("key {key} is gone"));
-        let key = self.directory.key(key).ok_or_else(gone)?;
+        let not_found = || ApiError::new(ErrorKind::NotFound, format!("key {key} no longer exists"));
+        let key = self.metadata_view.key(key).ok_or_else(not_found)?;
         Ok(self.key_document(&key))
     }
 
     fn key_document(&self, key: &ringtail_metadata::Key) -> KeyDocument {
-        let site = key.site.and_then(|site| self.directory.site(site));
+        let site = key.site.and_then(|site| self.metadata_view.site(site));
         describe_key(key, site.as_deref())
     }
 }

@@ -1,9 +1,9 @@
-//! The archive for operators: what it holds, whether that is what it should be, and to seal before its time.
+//! Archive administration: listing and verifying objects, and archiving on demand.
 
 mod erased_rows;
 mod removals;
 mod store;
-mod wishes;
+mod desired_generations;
 
 use std::{future::ready, sync::Arc};
 
@@ -19,33 +19,33 @@ use ringtail_partition::Partitions;
 use ringtail_proto::{ErrorKind, GroupId, UnixMillis, stored::ArchiveObject};
 
 use crate::{
-    access::{Access, Caller},
+    access::{AccessControl, ApiCaller},
     error::ApiError,
     wire::api_time,
 };
 
-pub use erased_rows::withouts;
-pub use store::Past;
+pub use erased_rows::exclusions;
+pub use store::ArchiveService;
 
-/// Objects that are read at once to verify them: each is in memory for a while.
-const VERIFIED_AT_ONCE: usize = 2;
+/// The maximum number of objects verified concurrently. Each is held in memory.
+const CONCURRENT_VERIFICATIONS_MAX: usize = 2;
 
-/// Tells of the archive of the groups that this node has replicas of.
+/// Administers the archive of the groups that this node hosts.
 #[derive(Clone)]
-pub struct Archive {
+pub struct ArchiveAdminService {
     /// Checks the permissions of callers.
-    pub access: Access,
+    pub access: AccessControl,
     pub(crate) partitions: Arc<Partitions>,
-    pub(crate) past: Past,
+    pub(crate) archive_service: ArchiveService,
 }
 
-impl Archive {
-    /// How far each group is archived, and the objects.
-    pub fn document(&self, caller: &Caller) -> Result<ArchiveDocument, ApiError> {
+impl ArchiveAdminService {
+    /// Returns the archiving progress and the objects of each group.
+    pub fn document(&self, caller: &ApiCaller) -> Result<ArchiveDocument, ApiError> {
         caller.require(Scope::Admin, None)?;
         let mut groups = Vec::new();
         for group in self.partitions.hosted() {
-            // One that leaves this node right now has nothing to tell.
+            // Skip a group that is being removed from this node.
             let Ok(state) = self.partitions.archive_state(group) else {
                 continue;
             };
@@ -59,18 +59,18 @@ impl Archive {
             });
         }
         Ok(ArchiveDocument {
-            location: self.past.location(),
-            is_reached: self.past.is_reached(),
+            location: self.archive_service.location(),
+            is_reached: self.archive_service.is_reachable(),
             groups,
         })
     }
 
-    /// Seals what is settled of the groups that this node leads.
-    pub async fn seal(&self, caller: &Caller) -> Result<ArchiveRunDocument, ApiError> {
+    /// Archives all checkpointed entries of the groups that this node leads.
+    pub async fn archive_now(&self, caller: &ApiCaller) -> Result<ArchiveRunDocument, ApiError> {
         caller.require(Scope::Admin, None)?;
-        self.reached()?;
-        let archivist = self.past.archivist().ok_or_else(not_reached)?;
-        let round = archivist.run_once(true).await;
+        self.require_archive()?;
+        let archiver = self.archive_service.archiver().ok_or_else(unreachable_error)?;
+        let round = archiver.run_once(true).await;
         Ok(ArchiveRunDocument {
             seals: round.archived_ranges,
             visits: round.visits,
@@ -80,20 +80,20 @@ impl Archive {
         })
     }
 
-    /// Reads all objects and says what is wrong with them.
-    pub async fn verify(&self, caller: &Caller) -> Result<ArchiveCheckDocument, ApiError> {
+    /// Reads and verifies all objects, and returns the result for each.
+    pub async fn verify(&self, caller: &ApiCaller) -> Result<ArchiveCheckDocument, ApiError> {
         caller.require(Scope::Admin, None)?;
-        let archive = self.reached()?;
+        let archive = self.require_archive()?;
         let verified = stream::iter(self.all_objects()).map(|object| {
-            let (archive, archivist) = (Arc::clone(&archive), self.past.archivist());
+            let (archive, archiver) = (Arc::clone(&archive), self.archive_service.archiver());
             async move {
                 let verified = verify(&archive, &object).await;
-                // One that was merged away meanwhile is nobody's any more.
-                let is_wanted = verified.is_ok() || self.names(&object);
-                is_wanted.then(|| verdict(verified, archivist.as_deref(), &object))
+                // An object that was merged away in the meantime is not an error.
+                let is_relevant = verified.is_ok() || self.is_referenced(&object);
+                is_relevant.then(|| verification_document(verified, archiver.as_deref(), &object))
             }
         });
-        let verified = verified.buffer_unordered(VERIFIED_AT_ONCE);
+        let verified = verified.buffer_unordered(CONCURRENT_VERIFICATIONS_MAX);
         let objects: Vec<ObjectCheckDocument> = verified.filter_map(ready).collect().await;
         Ok(ArchiveCheckDocument {
             wrong: objects
@@ -110,40 +110,41 @@ impl Archive {
         groups.filter_map(objects).flatten().collect()
     }
 
-    fn names(&self, object: &ArchiveObject) -> bool {
+    fn is_referenced(&self, object: &ArchiveObject) -> bool {
         let manifest = |group: GroupId| self.partitions.archive_manifest(group).ok();
         let groups = self.partitions.hosted().into_iter();
         let mut manifests = groups.filter_map(manifest);
         manifests.any(|manifest| manifest.objects.contains_key(&object.path))
     }
 
-    fn reached(&self) -> Result<Arc<Store>, ApiError> {
-        if self.past.is_archived() {
-            return self.past.archive().ok_or_else(not_reached);
+    fn require_archive(&self) -> Result<Arc<Store>, ApiError> {
+        if self.archive_service.is_enabled() {
+            return self.archive_service.archive().ok_or_else(unreachable_error);
         }
         Err(ApiError::new(
             ErrorKind::NotFound,
-            "this node archives nothing: `archive` in its configuration is `none`",
+            "the archive is disabled on this node: `archive` is `none`",
         ))
     }
 }
 
-fn not_reached() -> ApiError {
+fn unreachable_error() -> ApiError {
     ApiError::new(
         ErrorKind::Unavailable,
-        "the archive cannot be reached now; nothing is lost, the log waits for it",
+        "the archive is unreachable; no data is lost, because the log is retained until it is back",
     )
 }
 
-/// Where nodes have archives of their own, what is damaged or missing here is got again from another node.
-fn verdict(
+/// Returns an object's verification result as JSON. With local archives, a damaged or missing object is scheduled for
+/// repair from another node.
+fn verification_document(
     verified: Result<VerifiedObject, ArchiveError>,
-    archivist: Option<&Archiver>,
+    archiver: Option<&Archiver>,
     object: &ArchiveObject,
 ) -> ObjectCheckDocument {
-    let is_replaced = match (&verified, archivist) {
-        (Err(ArchiveError::Damaged { .. } | ArchiveError::Missing { .. }), Some(archivist)) => {
-            archivist.report_damaged(object).unwrap_or_default()
+    let is_replaced = match (&verified, archiver) {
+        (Err(ArchiveError::Damaged { .. } | ArchiveError::Missing { .. }), Some(archiver)) => {
+            archiver.report_damaged(object).unwrap_or_default()
         }
         _ => false,
     };

@@ -1,11 +1,11 @@
-//! Sites with hours from before events were kept one by one: they are derived anew by themselves, so that filters see all of
-//! their past.
+//! Automatic backfill of sites whose older hours do not store individual events, so that filters cover their whole
+//! history.
 //!
-//! The leader of a site's group begins a successor of the generation that serves, under the same rules, and has it read as soon
-//! as all replicas hold it. That a site has a successor is in the metadata, so whoever leads next goes on. Replicas build it as
-//! they do when somebody reprocesses: one site at a time, on threads that give way to all others.
+//! The leader of a site's group starts a successor of the serving generation with the same rules, and switches to it
+//! once all replicas have built it. The successor is recorded in the metadata, so a new leader resumes the work.
+//! Replicas build it as for reprocessing: one site at a time, on low-priority threads.
 
-mod renewals;
+mod tracker;
 
 use std::{collections::BTreeSet, ops::ControlFlow, sync::Arc, time::Duration};
 
@@ -20,31 +20,31 @@ use ringtail_proto::{
 use ringtail_runtime::spawn_background;
 use tokio::time::{Instant, sleep};
 
-use self::renewals::Renewal;
-use crate::{erasure::cleansed, error::ApiError, reprocess::Reprocess};
+use self::tracker::BackfillState;
+use crate::{erasure::redacted_rules, error::ApiError, reprocess::ReprocessService};
 
-pub(crate) use renewals::Renewals;
+pub(crate) use tracker::BackfillTracker;
 
-/// Time between two looks at sites that are known to lack events.
-const LOOK_INTERVAL: Duration = Duration::from_secs(2);
-/// Time between two searches for them: each reads a row of every site that may be one.
+/// The interval between progress checks of the sites that need a backfill.
+const POLL_INTERVAL: Duration = Duration::from_secs(2);
+/// The interval between searches for such sites. A search reads one row of every candidate site.
 const SEARCH_INTERVAL: Duration = Duration::from_secs(60);
 
-/// Looks after the sites whose groups this node leads.
-pub(crate) struct Renewer {
+/// The background job that backfills the sites whose groups this node leads.
+pub(crate) struct BackfillJob {
     pub(crate) actor: Actor,
     pub(crate) metadata: Metadata,
     pub(crate) partitions: Arc<Partitions>,
     pub(crate) store: Arc<dyn CheckpointStore>,
-    pub(crate) reprocess: Reprocess,
-    pub(crate) renewals: Renewals,
-    pub(crate) free: Arc<dyn FreeSpace>,
+    pub(crate) reprocess: ReprocessService,
+    pub(crate) backfills: BackfillTracker,
+    pub(crate) free_space: Arc<dyn FreeSpace>,
     pub(crate) disk_reserve_bytes: u64,
-    /// Generations that lack nothing, and never will.
-    pub(crate) whole: Mutex<BTreeSet<SiteGeneration>>,
+    /// The generations that are known never to need a backfill.
+    pub(crate) complete: Mutex<BTreeSet<SiteGeneration>>,
 }
 
-/// Why a site could not be looked at.
+/// An error checking whether a site needs a backfill.
 #[derive(Debug, thiserror::Error)]
 enum SearchError {
     #[error(transparent)]
@@ -57,71 +57,71 @@ enum SearchError {
     Row(#[from] RowError),
 }
 
-impl Renewer {
-    /// Rounds until it is aborted.
+impl BackfillJob {
+    /// Runs until aborted.
     pub(crate) async fn run(self: Arc<Self>) {
         let mut searched = None::<Instant>;
         let mut led_before = BTreeSet::new();
         loop {
-            let begun = Instant::now();
+            let started = Instant::now();
             let mut led = self.partitions.hosted();
             led.retain(|group| self.partitions.is_leader(*group));
-            // The last search passed over the sites of a group that was won after it, as all are at a start.
+            // The last search skipped the groups whose leadership was gained since. At startup, that is all of them.
             if !led.is_subset(&led_before) {
                 searched = None;
             }
             led_before = led;
-            // Older nodes do not know the rules that keep events one by one.
+            // Older nodes do not support the rules that store individual events.
             if self.metadata.view().is_feature_level_enabled(LEVEL_5) {
                 if searched.is_none_or(|searched| searched.elapsed() >= SEARCH_INTERVAL) {
-                    let renewer = Arc::clone(&self);
-                    let search = spawn_background(move || renewer.search());
+                    let backfill_job = Arc::clone(&self);
+                    let search = spawn_background(move || backfill_job.search());
                     searched = search.await.is_ok().then(Instant::now);
                 }
-                self.look().await;
-                self.renewals.show();
+                self.advance_all().await;
+                self.backfills.export_metrics();
             }
-            // With very many sites looks become rare.
-            sleep(LOOK_INTERVAL.max(begun.elapsed() * 20)).await;
+            // Back off if there are so many sites that a round is slow.
+            sleep(POLL_INTERVAL.max(started.elapsed() * 20)).await;
         }
     }
 
-    /// Finds the sites that lack events.
+    /// Finds the sites that need a backfill.
     fn search(&self) {
-        let directory = self.metadata.view();
-        let mut whole = self.whole.lock();
-        for site in directory.sites() {
-            let serving = directory.serving(site.id);
-            if whole.contains(&serving) || !self.leads(site.id) {
+        let metadata_view = self.metadata.view();
+        let mut complete = self.complete.lock();
+        for site in metadata_view.sites() {
+            let serving = metadata_view.serving(site.id);
+            if complete.contains(&serving) || !self.leads(site.id) {
                 continue;
             }
-            match self.lacks_events(&directory, serving) {
-                Ok(Some(true)) => self.renewals.add(site.id),
+            match self.needs_backfill(&metadata_view, serving) {
+                Ok(Some(true)) => self.backfills.add(site.id),
                 Ok(Some(false)) => {
-                    whole.insert(serving);
+                    complete.insert(serving);
                 }
                 Ok(None) => {}
                 Err(error) => {
-                    tracing::warn!(site = %site.domain, %error, "renew: a site is looked at again")
+                    tracing::warn!(site = %site.domain, %error, "backfill: cannot check a site; will retry")
                 }
             }
         }
     }
 
-    /// What the oldest hour of a site says; nothing for a site without any.
-    fn lacks_events(
+    /// Returns whether the site's oldest hour lacks individual events, or `None` if the site has no data.
+    fn needs_backfill(
         &self,
-        directory: &MetadataView,
+        metadata_view: &MetadataView,
         serving: SiteGeneration,
     ) -> Result<Option<bool>, SearchError> {
-        let past = directory.generation_set(serving.site);
-        if successor(directory, past.as_deref()).is_some() {
+        let generation_set = metadata_view.generation_set(serving.site);
+        if successor(metadata_view, generation_set.as_deref()).is_some() {
             return Ok(Some(true));
         }
-        if keeps_events(past.as_deref())? {
+        if keeps_events(generation_set.as_deref())? {
             return Ok(Some(false));
         }
-        let rows = self.store.group(directory.group_of(serving.site))?;
+        let rows = self.store.group(metadata_view.group_of(serving.site))?;
         let rows = SiteReader::new(rows.snapshot(), serving);
         let (first, last) = (HourStart(i64::MIN), HourStart(i64::MAX));
         let mut oldest = None;
@@ -132,74 +132,74 @@ impl Renewer {
         Ok(oldest.map(|row| has_unlisted_events(&row)).transpose()?)
     }
 
-    /// One step for each site that lacks events; one at a time has a successor in each group.
-    async fn look(&self) {
-        let directory = self.metadata.view();
+    /// Advances each backfill by one step. Only one site per group has a successor at a time.
+    async fn advance_all(&self) {
+        let metadata_view = self.metadata.view();
         let (mut busy, mut waiting) = (BTreeSet::new(), Vec::new());
-        for (id, renewal) in self.renewals.all() {
-            let past = directory.generation_set(id);
-            let known = directory.site(id).filter(|_| self.leads(id));
-            let lacks_events = keeps_events(past.as_deref()).is_ok_and(|keeps| !keeps);
+        for (id, backfill) in self.backfills.all() {
+            let generation_set = metadata_view.generation_set(id);
+            let known = metadata_view.site(id).filter(|_| self.leads(id));
+            let lacks_events = keeps_events(generation_set.as_deref()).is_ok_and(|keeps| !keeps);
             let Some(site) = known.filter(|_| lacks_events) else {
-                self.renewals.forget(id);
+                self.backfills.remove(id);
                 continue;
             };
-            if let Some(generation) = successor(&directory, past.as_deref()) {
-                busy.insert(directory.group_of(id));
-                let built = self.carry_on(&site, generation).await;
-                self.note(id, built);
-            } else if !matches!(renewal, Renewal::Refused(_)) {
+            if let Some(generation) = successor(&metadata_view, generation_set.as_deref()) {
+                busy.insert(metadata_view.group_of(id));
+                let built = self.advance(&site, generation).await;
+                self.record(id, built);
+            } else if !matches!(backfill, BackfillState::Rejected(_)) {
                 waiting.push(site);
             }
         }
         for site in waiting {
-            let group = directory.group_of(site.id);
+            let group = metadata_view.group_of(site.id);
             if busy.contains(&group) {
-                self.renewals.note(site.id, Renewal::Waiting(None));
+                self.backfills.set(site.id, BackfillState::Waiting(None));
                 continue;
             }
-            let begun = self.begin(&site).await;
-            // What failed for one site fails for the others of its group, too.
-            if matches!(begun, Ok(Renewal::Building(_)) | Err(_)) {
+            let started = self.begin(&site).await;
+            // A failure for one site would also occur for the other sites of its group.
+            if matches!(started, Ok(BackfillState::Building(_)) | Err(_)) {
                 busy.insert(group);
             }
-            self.note(site.id, begun);
+            self.record(site.id, started);
         }
     }
 
-    /// Begins a successor, unless somebody decides about the site's past now.
-    async fn begin(&self, site: &Site) -> Result<Renewal, ApiError> {
-        let directory = self.metadata.view();
-        let past = directory.generation_set(site.id);
-        if let Some(reason) = undecided(&directory, site.id, past.as_deref()) {
-            return Ok(Renewal::Waiting(Some(reason.to_owned())));
+    /// Starts a successor generation, unless the site is being erased or reprocessed.
+    async fn begin(&self, site: &Site) -> Result<BackfillState, ApiError> {
+        let metadata_view = self.metadata.view();
+        let generation_set = metadata_view.generation_set(site.id);
+        if let Some(reason) = blocking_reason(&metadata_view, site.id, generation_set.as_deref()) {
+            return Ok(BackfillState::Waiting(Some(reason.to_owned())));
         }
         self.check_disk()?;
-        match self.reprocess.check_past(site).await {
+        match self.reprocess.check_history_available(site).await {
             Err(error) if error.kind == ErrorKind::Conflict => {
-                tracing::warn!(site = %site.domain, %error, "renew: filters will not see all of a site's past");
-                return Ok(Renewal::Refused(error.message));
+                tracing::warn!(site = %site.domain, %error, "backfill: not possible; filters will not cover the site's whole history");
+                return Ok(BackfillState::Rejected(error.message));
             }
             checked => checked?,
         }
-        let cleansed = cleansed(past.as_deref(), &[], true).map_err(ApiError::internal)?;
-        tracing::info!(site = %site.domain, "renew: a site is derived anew, so that filters see all of its past");
+        let redacted = redacted_rules(generation_set.as_deref(), &[], true).map_err(ApiError::internal)?;
+        tracing::info!(site = %site.domain, "backfill: rebuilding a site so that filters cover its whole history");
         self.execute(MetadataCommand::BeginErasure {
             site: site.id,
             erasures: Vec::new(),
-            redacted_rules: cleansed,
+            redacted_rules: redacted,
         })
         .await?;
-        Ok(Renewal::Building(0.0))
+        Ok(BackfillState::Building(0.0))
     }
 
-    /// What nobody asked for must not fill the disk: no event would be taken any more.
+    /// Fails if the backfill could fill the disk. An automatic job must not cause ingestion to stop.
     fn check_disk(&self) -> Result<(), ApiError> {
         let needed = self.disk_reserve_bytes + self.store.disk_bytes();
-        match self.free.free_bytes() {
+        match self.free_space.free_bytes() {
             Ok(free) if free < needed => {
                 let message = format!(
-                    "the disk has {free} bytes free, a second copy of the store needs {needed}"
+                    "the disk has {free} bytes free, but a second copy of the store needs {needed}"
                 );
                 Err(ApiError::new(ErrorKind::StorageFull, message))
             }
@@ -207,68 +207,68 @@ impl Renewer {
         }
     }
 
-    /// Has the successor read once all replicas hold it.
-    async fn carry_on(&self, site: &Site, generation: u32) -> Result<Renewal, ApiError> {
+    /// Checks the successor's progress and switches to it once all replicas have built it.
+    async fn advance(&self, site: &Site, generation: u32) -> Result<BackfillState, ApiError> {
         let built = self.reprocess.progress(site, generation).await?;
         if !built.is_complete {
-            return match self.reprocess.check_past(site).await {
+            return match self.reprocess.check_history_available(site).await {
                 Err(error) if error.kind == ErrorKind::Conflict => {
-                    self.give_up(site, generation, error.message).await
+                    self.cancel(site, generation, error.message).await
                 }
-                _ => Ok(Renewal::Building(built.progress)),
+                _ => Ok(BackfillState::Building(built.progress)),
             };
         }
-        if let Some(loss) = self.loss(site, generation).await? {
-            return self.give_up(site, generation, loss).await;
+        if let Some(loss) = self.find_missing_events(site, generation).await? {
+            return self.cancel(site, generation, loss).await;
         }
-        tracing::info!(site = %site.domain, generation, "renew: filters see all of a site's past");
+        tracing::info!(site = %site.domain, generation, "backfill: finished; filters cover the site's whole history");
         self.execute(MetadataCommand::ActivateErasure {
             site: site.id,
             generation,
         })
         .await?;
-        Ok(Renewal::Building(1.0))
+        Ok(BackfillState::Building(1.0))
     }
 
-    /// A day with fewer events in the successor than reports show now.
-    async fn loss(&self, site: &Site, generation: u32) -> Result<Option<String>, ApiError> {
+    /// Returns a message if the successor has fewer events than the serving generation on any day.
+    async fn find_missing_events(&self, site: &Site, generation: u32) -> Result<Option<String>, ApiError> {
         let serving = self.metadata.view().serving(site.id).generation.0;
         let reports = &self.reprocess.reports;
         let before = reports.events_by_day(site, serving).await?;
-        // Late events that the serving generation has counted may wait for their checkpoint in the other one.
+        // Late events that the serving generation has counted may still await a checkpoint in the successor.
         self.partitions.checkpoint_site(site.id).await?;
         let after = reports.events_by_day(site, generation).await?;
         let found = |day: &String| after.get(day).copied().unwrap_or_default();
         let loss = before.iter().find(|(day, events)| found(day) < **events);
         Ok(loss.map(|(day, events)| {
             let found = found(day);
-            format!("of the {events} events of {day}, only {found} are in archive and log")
+            format!("only {found} of the {events} events of {day} are in the archive and the log")
         }))
     }
 
-    /// The next process that leads the group tries again.
-    async fn give_up(
+    /// Cancels the backfill. The next process that leads the group tries again.
+    async fn cancel(
         &self,
         site: &Site,
         generation: u32,
         reason: String,
-    ) -> Result<Renewal, ApiError> {
-        tracing::warn!(site = %site.domain, reason, "renew: filters will not see all of a site's past");
+    ) -> Result<BackfillState, ApiError> {
+        tracing::warn!(site = %site.domain, reason, "backfill: not possible; filters will not cover the site's whole history");
         self.execute(MetadataCommand::CancelReprocess {
             site: site.id,
             generation,
         })
         .await?;
-        Ok(Renewal::Refused(reason))
+        Ok(BackfillState::Rejected(reason))
     }
 
-    /// What fails is tried again.
-    fn note(&self, site: SiteId, step: Result<Renewal, ApiError>) {
-        let renewal = step.unwrap_or_else(|error| {
-            tracing::debug!(%site, %error, "renew: a site waits");
-            Renewal::Waiting(Some(error.message))
+    /// Records the result of a step. A failed step is retried.
+    fn record(&self, site: SiteId, step: Result<BackfillState, ApiError>) {
+        let backfill = step.unwrap_or_else(|error| {
+            tracing::debug!(%site, %error, "backfill: site is waiting");
+            BackfillState::Waiting(Some(error.message))
         });
-        self.renewals.note(site, renewal);
+        self.backfills.set(site, backfill);
     }
 
     fn leads(&self, site: SiteId) -> bool {
@@ -282,29 +282,29 @@ impl Renewer {
     }
 }
 
-/// The successor of a site that is derived anew for nobody's erasure.
-fn successor(directory: &MetadataView, past: Option<&SiteGenerationSet>) -> Option<u32> {
-    let past = past?;
-    let successor = past.successor.as_ref()?;
-    (!directory.is_erasing(past.site)).then_some(successor.generation)
+/// Returns the site's successor generation if it belongs to a backfill and not to an erasure.
+fn successor(metadata_view: &MetadataView, generation_set: Option<&SiteGenerationSet>) -> Option<u32> {
+    let generation_set = generation_set?;
+    let successor = generation_set.successor.as_ref()?;
+    (!metadata_view.is_erasing(generation_set.site)).then_some(successor.generation)
 }
 
-/// True when the rules of the serving generation keep all events one by one, whenever they came.
-fn keeps_events(past: Option<&SiteGenerationSet>) -> Result<bool, RuleSetError> {
-    let rules = past.map_or(&[][..], |past| &past.serving.rules);
+/// Returns `true` if the serving generation's rules store all events individually, regardless of their age.
+fn keeps_events(generation_set: Option<&SiteGenerationSet>) -> Result<bool, RuleSetError> {
+    let rules = generation_set.map_or(&[][..], |generation_set| &generation_set.serving.rules);
     Ok(RuleSet::decode_or_default(rules)?.is_of_level_5)
 }
 
-/// Why nothing may begin by itself now.
-fn undecided(directory: &MetadataView, site: SiteId, past: Option<&SiteGenerationSet>) -> Option<&'static str> {
-    let erasures = directory.erasures();
+/// Returns the reason why a backfill cannot start now, if there is one.
+fn blocking_reason(metadata_view: &MetadataView, site: SiteId, generation_set: Option<&SiteGenerationSet>) -> Option<&'static str> {
+    let erasures = metadata_view.erasures();
     let mut erasures = erasures.iter();
     if erasures.any(|erasure| erasure.site == site && erasure.is_open()) {
-        return Some("somebody is being erased");
+        return Some("an erasure is in progress");
     }
-    match past? {
-        past if past.next.is_some() => Some("it is being reprocessed: `switch` or `cancel`"),
-        past if past.former.is_some() => Some("it was reprocessed: `accept`"),
+    match generation_set? {
+        generation_set if generation_set.next.is_some() => Some("the site is being reprocessed; run `switch` or `cancel`"),
+        generation_set if generation_set.former.is_some() => Some("the site was reprocessed; run `accept`"),
         _ => None,
     }
 }

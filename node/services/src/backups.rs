@@ -1,11 +1,11 @@
-//! Backups of the whole ring, while it serves.
+//! Online backups of the whole ring.
 //!
-//! The node that is asked makes the backup: it has each partition stored by the node that leads it, a few at once, then
-//! stores the metadata, and writes the catalogue in the end. When it dies there is no backup, and the next one finds what was
-//! stored.
+//! The node that receives the request coordinates the backup. It has each partition uploaded by its leader, a few at a
+//! time, then uploads the metadata, and finally writes the manifest. If that node fails, no backup exists, but the next
+//! one reuses the uploaded parts.
 
 mod job;
-mod running;
+mod tracker;
 mod service;
 mod upload;
 
@@ -19,66 +19,66 @@ use ringtail_peers::Peers;
 use ringtail_proto::ErrorKind;
 use ringtail_runtime::Clock;
 
-use self::{job::Job, running::Running};
+use self::{job::BackupJob, tracker::BackupTracker};
 use crate::{
-    access::{Access, Caller},
+    access::{AccessControl, ApiCaller},
     error::ApiError,
-    ring::Surveyor,
+    ring::ClusterPoller,
 };
 
-pub(crate) use service::UploadsService;
-pub(crate) use upload::Uploads;
+pub(crate) use service::PeerBackupService;
+pub(crate) use upload::GroupUploader;
 
-/// Makes backups and tells how far they are.
+/// Starts backups and reports their progress.
 #[derive(Clone)]
-pub struct Backups {
+pub struct BackupService {
     /// Checks the permissions of callers.
-    pub access: Access,
+    pub access: AccessControl,
     pub(crate) metadata: Metadata,
-    pub(crate) surveyor: Surveyor,
+    pub(crate) poller: ClusterPoller,
     pub(crate) peers: Peers,
     pub(crate) clock: Arc<dyn Clock>,
-    /// What this node stores itself.
-    pub(crate) uploads: Uploads,
-    /// The last one that this node was asked for.
-    pub(crate) last: Arc<Mutex<Option<Arc<Running>>>>,
+    /// Uploads the groups that this node leads.
+    pub(crate) uploads: GroupUploader,
+    /// The latest backup that this node has coordinated.
+    pub(crate) last: Arc<Mutex<Option<Arc<BackupTracker>>>>,
 }
 
-impl Backups {
-    /// Begins a backup, which then goes on by itself.
-    pub fn begin(&self, caller: &Caller, wanted: &NewBackup) -> Result<LatestBackup, ApiError> {
+impl BackupService {
+    /// Starts a backup in the background.
+    pub fn begin(&self, caller: &ApiCaller, request: &NewBackup) -> Result<LatestBackup, ApiError> {
         caller.require(Scope::Admin, None)?;
-        if wanted.to.len() > BACKUP_LOCATION_BYTES_MAX {
+        if request.to.len() > BACKUP_LOCATION_BYTES_MAX {
             let message =
-                format!("the address of a place has at most {BACKUP_PLACE_BYTES_MAX} bytes");
+                format!("the backup URL exceeds {BACKUP_LOCATION_BYTES_MAX} bytes");
             return Err(ApiError::invalid(message));
         }
-        let location = StoreLocation::parse(&wanted.to).map_err(ApiError::invalid)?;
-        let running = {
+        let location = StoreLocation::parse(&request.to).map_err(ApiError::invalid)?;
+        let tracker = {
             let mut last = self.last.lock();
-            if let Some(running) = last.as_ref().filter(|last| !last.is_over()) {
-                let message = format!("backup {} is being made already", running.name);
+            if let Some(tracker) = last.as_ref().filter(|last| !last.is_finished()) {
+                let message = format!("backup {} is already running", tracker.name);
                 return Err(ApiError::new(ErrorKind::Conflict, message));
             }
-            let running = Arc::new(Running::new(self.clock.now(), location.to_string()));
-            *last = Some(Arc::clone(&running));
-            running
+            let tracker = Arc::new(BackupTracker::new(self.clock.now(), location.to_string()));
+            *last = Some(Arc::clone(&tracker));
+            tracker
         };
-        let job = Job {
+        let job = BackupJob {
             backups: self.clone(),
-            to: wanted.to.clone(),
+            to: request.to.clone(),
             location,
             actor: caller.actor(),
-            running: Arc::clone(&running),
+            tracker: Arc::clone(&tracker),
         };
         tokio::spawn(job.run());
         Ok(LatestBackup {
-            backup: Some(running.document()),
+            backup: Some(tracker.document()),
         })
     }
 
-    /// How far the last backup is that this node was asked for; null when it was asked for none.
-    pub fn document(&self, caller: &Caller) -> Result<LatestBackup, ApiError> {
+    /// Returns the progress of the latest backup that this node has coordinated, or null if there is none.
+    pub fn document(&self, caller: &ApiCaller) -> Result<LatestBackup, ApiError> {
         caller.require(Scope::Admin, None)?;
         let last = self.last.lock().clone();
         Ok(LatestBackup {

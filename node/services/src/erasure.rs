@@ -1,4 +1,4 @@
-//! Somebody is erased from a site, or a site is deleted; and how far that is.
+//! The API for erasing a person from a site, deleting a site, and following their progress.
 
 mod job;
 
@@ -17,75 +17,75 @@ use ringtail_metadata::{
 use ringtail_proto::ErrorKind;
 
 use crate::{
-    access::{Access, Caller},
+    access::{AccessControl, ApiCaller},
     error::ApiError,
-    mirror::Mirroring,
-    reprocess::Reprocess,
+    mirror::MirrorService,
+    reprocess::ReprocessService,
     wire::api_time,
 };
 
-pub(crate) use job::{Eraser, SEARCHES_MAX, Traces, cleansed};
+pub(crate) use job::{ErasureJob, SEARCHES_MAX, Residue, redacted_rules};
 
-/// The reason that the audit log shows.
-const WHY: &str = "asked through the API";
+/// The reason recorded in the audit log.
+const AUDIT_REASON: &str = "asked through the API";
 
 /// Erases people and deletes sites.
 #[derive(Clone)]
-pub struct Erasures {
+pub struct ErasureService {
     /// Checks the permissions of callers.
-    pub access: Access,
+    pub access: AccessControl,
     pub(crate) metadata: Metadata,
-    pub(crate) reprocess: Reprocess,
-    pub(crate) mirroring: Mirroring,
-    pub(crate) vitals: Arc<NodeHealthMonitor>,
+    pub(crate) reprocess: ReprocessService,
+    pub(crate) mirror_service: MirrorService,
+    pub(crate) node_health: Arc<NodeHealthMonitor>,
 }
 
-impl Erasures {
-    /// Begins to erase somebody; who asks again while that goes on is told how far it is.
+impl ErasureService {
+    /// Starts an erasure. Repeating the request while it runs returns its progress.
     pub async fn erase(
         &self,
-        caller: &Caller,
+        caller: &ApiCaller,
         domain: &str,
-        wanted: NewErasure,
+        requested: NewErasure,
     ) -> Result<ErasureDocument, ApiError> {
         self.metadata.read_barrier().await?;
         let site = self.access.site(caller, Scope::Admin, domain)?;
-        let subject = subject_of(&wanted, &site)?;
-        self.reprocess.check_past(&site).await?;
+        let subject = subject_of(&requested, &site)?;
+        self.reprocess.check_history_available(&site).await?;
         let site = site.id;
         self.begin(caller, MetadataCommand::Erase { site, subject }).await
     }
 
-    /// Deletes a site with all that it has. Its name is free at once.
+    /// Deletes a site and all of its data. Its domain becomes available immediately.
     pub async fn delete_site(
         &self,
-        caller: &Caller,
+        caller: &ApiCaller,
         domain: &str,
     ) -> Result<ErasureDocument, ApiError> {
         caller.require(Scope::Admin, None)?;
         self.metadata.read_barrier().await?;
         let site = self.access.site(caller, Scope::Admin, domain)?;
-        // Who deletes `www.example.com` twice must not lose `example.com`.
-        let is_its_name = |name: &Domain| *name.as_str() == *Domain::normalise(domain);
-        if !site.domains().any(is_its_name) {
-            let message = format!("there is no site {domain:?}, but {:?}", site.domain);
+        // Require an exact match, so that deleting `www.example.com` twice does not delete `example.com`.
+        let is_exact_match = |name: &Domain| *name.as_str() == *Domain::normalise(domain);
+        if !site.domains().any(is_exact_match) {
+            let message = format!("there is no site {domain:?}; did you mean {:?}?", site.domain);
             return Err(ApiError::new(ErrorKind::NotFound, message));
         }
         let site = site.id;
         self.begin(caller, MetadataCommand::DeleteSite { site }).await
     }
 
-    /// How far an erasure is.
-    pub async fn document(&self, caller: &Caller, id: &str) -> Result<ErasureDocument, ApiError> {
+    /// Returns the progress of an erasure.
+    pub async fn document(&self, caller: &ApiCaller, id: &str) -> Result<ErasureDocument, ApiError> {
         let unknown = || ApiError::new(ErrorKind::NotFound, format!("there is no erasure {id:?}"));
         let id = id.parse().map(ErasureId).map_err(|_| unknown())?;
         let erasure = self.metadata.view().erasure(id);
         let erasure = erasure.filter(|erasure| caller.may_see(erasure));
-        self.document_of(&*erasure.ok_or_else(unknown)?).await
+        self.build_document(&*erasure.ok_or_else(unknown)?).await
     }
 
-    /// All erasures that are remembered, the newest first.
-    pub async fn documents(&self, caller: &Caller) -> Result<ErasureList, ApiError> {
+    /// Returns all recorded erasures that the caller may see, newest first.
+    pub async fn documents(&self, caller: &ApiCaller) -> Result<ErasureList, ApiError> {
         let erasures = self.metadata.view().erasures();
         let mut documents = Vec::new();
         for erasure in erasures
@@ -93,24 +93,24 @@ impl Erasures {
             .rev()
             .filter(|erasure| caller.may_see(erasure))
         {
-            documents.push(self.document_of(erasure).await?);
+            documents.push(self.build_document(erasure).await?);
         }
         Ok(ErasureList {
             erasures: documents,
         })
     }
 
-    async fn begin(&self, caller: &Caller, command: MetadataCommand) -> Result<ErasureDocument, ApiError> {
-        let begun = self.metadata.execute(command, &caller.actor(), WHY).await?;
-        let CommandOutcome::Erasure(id) = begun else {
-            return Err(ApiError::internal(format!("an erasure made {begun:?}")));
+    async fn begin(&self, caller: &ApiCaller, command: MetadataCommand) -> Result<ErasureDocument, ApiError> {
+        let outcome = self.metadata.execute(command, &caller.actor(), AUDIT_REASON).await?;
+        let CommandOutcome::Erasure(id) = outcome else {
+            return Err(ApiError::internal(format!("unexpected outcome of starting an erasure: {outcome:?}")));
         };
         let erasure = self.metadata.view().erasure(id);
         let erasure = erasure.ok_or(MetadataError::UnknownErasure { erasure: id })?;
-        self.document_of(&erasure).await
+        self.build_document(&erasure).await
     }
 
-    async fn document_of(&self, erasure: &Erasure) -> Result<ErasureDocument, ApiError> {
+    async fn build_document(&self, erasure: &Erasure) -> Result<ErasureDocument, ApiError> {
         let (state, progress) = match &erasure.stage {
             ErasureStage::Requested => (ErasurePhase::Looking, Some(0.0)),
             ErasureStage::Resolved => (ErasurePhase::Waiting, Some(0.0)),
@@ -139,11 +139,11 @@ impl Erasures {
             },
             built: progress,
             done: match erasure.stage {
-                ErasureStage::Done(at) => Some(api_time(at)),
+                ErasureStage::Done(purged_at) => Some(api_time(purged_at)),
                 _ => None,
             },
             nodes: self.nodes(erasure),
-            left_to_you: self.left().into_iter().map(str::to_owned).collect(),
+            left_to_you: self.manual_steps().into_iter().map(str::to_owned).collect(),
         })
     }
 
@@ -156,8 +156,8 @@ impl Erasures {
         Ok(Some(build.progress))
     }
 
-    /// When each node had cleared which place; null where it has not. A node whose disk has no room to clear its store says
-    /// how much has to be free.
+    /// Returns when each node purged each location, or null if it has not yet. For a node that lacks the disk space to
+    /// purge its store, it includes the space required.
     fn nodes(&self, erasure: &Erasure) -> Vec<NodePurgeDocument> {
         let nodes = self.metadata.view().nodes();
         let nodes = nodes.iter().filter(|node| {
@@ -166,38 +166,38 @@ impl Erasures {
         });
         let nodes = nodes.map(|node| {
             let cleared = erasure.cleared.get(&node.id);
-            let at = |place| cleared?.get(&place).copied().map(api_time);
-            let wanted = self.vitals.erasure_required_bytes(node.id);
-            let is_waiting = wanted > 0
+            let purged_at = |location| cleared?.get(&location).copied().map(api_time);
+            let requested = self.node_health.erasure_required_bytes(node.id);
+            let is_waiting = requested > 0
                 && erasure.is_open()
                 && !erasure.is_cleared(node.id, ErasureLocation::Store);
             NodePurgeDocument {
                 node: TextId(node.id.0),
-                spool: at(ErasureLocation::Spool),
-                state: at(ErasureLocation::State),
-                archive: at(ErasureLocation::Archive),
-                mirror: at(ErasureLocation::Mirror),
-                log: at(ErasureLocation::Log),
-                store: at(ErasureLocation::Store),
-                waits_for_free_bytes: is_waiting.then_some(wanted),
+                spool: purged_at(ErasureLocation::Spool),
+                state: purged_at(ErasureLocation::State),
+                archive: purged_at(ErasureLocation::Archive),
+                mirror: purged_at(ErasureLocation::Mirror),
+                log: purged_at(ErasureLocation::Log),
+                store: purged_at(ErasureLocation::Store),
+                waits_for_free_bytes: is_waiting.then_some(requested),
             }
         });
         nodes.collect()
     }
 
-    /// Where the ring cannot reach.
-    fn left(&self) -> Vec<&'static str> {
-        let mut left = vec![
-            "backups and copies that were made before it is done: delete them",
-            "what subscribers and readers of the archive took elsewhere",
+    /// Lists the copies of the data that the ring cannot erase.
+    fn manual_steps(&self) -> Vec<&'static str> {
+        let mut steps = vec![
+            "backups and copies made before the erasure finished: delete them",
+            "data that subscribers and archive readers have copied elsewhere",
         ];
-        if self.mirroring.is_on() {
-            left.push(
-                "the mirror's files: no query finds anything there, the bytes go with a compaction after gc_grace_seconds \
-                 of its tables",
+        if self.mirror_service.is_enabled() {
+            steps.push(
+                "the mirror's files: queries no longer return the data, and compaction removes it after the \
+                 tables' gc_grace_seconds",
             );
         }
-        left
+        steps
     }
 }
 
@@ -207,26 +207,28 @@ fn subject_of(request: &NewErasure, site: &Site) -> Result<ErasureSubject, ApiEr
     match (visitor, request.user.as_ref().filter(is_given)) {
         (Some(visitor), None) => {
             let named = visitor_of_client_id(site.id, site.settings.sketch_key, visitor);
-            // A client may have named somebody by a number, too: then all are meant, and all but one are nobody.
-            let visitors = std::iter::once(named.0).chain(numbers(visitor));
+            // A client's ID may itself look like a number, so erase all interpretations. The wrong ones match no
+            // visitor.
+            let visitors = std::iter::once(named.0).chain(visitor_numbers(visitor));
             let hashes = visitors.map(ExclusionSubject::visitor_hash);
             Ok(ErasureSubject::Visitor(hashes.collect()))
         }
         (None, Some(user)) => Ok(ErasureSubject::User(ExclusionSubject::user_hash(user.as_bytes()))),
         _ => Err(ApiError::invalid(
-            "an erasure has either `visitor` or `user`",
+            "an erasure needs exactly one of `visitor` and `user`",
         )),
     }
 }
 
-/// The numbers of visitors that a text may be: the archive shows decimal ones, answers in JSON show 16 hex digits.
-fn numbers(text: &str) -> impl Iterator<Item = u64> {
+/// Returns the visitor numbers that `text` could denote. The archive shows them in decimal, and JSON responses as 16
+/// hex digits.
+fn visitor_numbers(text: &str) -> impl Iterator<Item = u64> {
     let decimal = text.parse().ok();
     let hex = u64::from_str_radix(text, 16).ok();
     decimal.into_iter().chain(hex.filter(|_| text.len() == 16))
 }
 
-impl Caller {
+impl ApiCaller {
     fn may_see(&self, erasure: &Erasure) -> bool {
         self.require(Scope::Admin, Some(erasure.site)).is_ok()
     }
@@ -237,9 +239,9 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_visitor_is_named_by_a_number_as_it_is_shown_anywhere() {
-        let check = |text: &str, expect: &[u64]| {
-            assert_eq!(numbers(text).collect::<Vec<_>>(), expect, "{text}");
+    fn visitor_number_is_parsed_as_decimal_and_hex() {
+        let check = |text: &str, expected: &[u64]| {
+            assert_eq!(visitor_numbers(text).collect::<Vec<_>>(), expected, "{text}");
         };
         check("18446744073709551615", &[u64::MAX]);
         check("ffffffffffffffff", &[u64::MAX]);

@@ -1,48 +1,48 @@
-//! The error that API calls end with, over HTTP and gRPC alike.
+//! The error type of API calls, shared by HTTP and gRPC.
 
 use std::fmt;
 
 use ringtail_membership::NotReady;
 use ringtail_proto::ErrorKind;
 
-/// Kind and message of a failed call.
+/// The kind and message of a failed API call.
 #[derive(Clone, Debug)]
 pub struct ApiError {
-    /// The kind; decides the status.
+    /// The error kind, which determines the status code.
     pub kind: ErrorKind,
-    /// What went wrong, with the values.
+    /// A description of the failure, including the relevant values.
     pub message: String,
 }
 
 impl ApiError {
-    /// An error of this kind.
+    /// Creates an error of the given kind.
     pub fn new(kind: ErrorKind, message: impl fmt::Display) -> Self {
         let message = message.to_string();
         Self { kind, message }
     }
 
-    /// The request is not understood.
+    /// Creates an error for an invalid request.
     pub fn invalid(message: impl fmt::Display) -> Self {
         Self::new(ErrorKind::InvalidRequest, message)
     }
 
-    /// The request is no JSON of its shape.
-    pub fn not_json(error: &serde_json::Error) -> Self {
+    /// Creates an error for a request body that is not JSON of the expected shape.
+    pub fn invalid_json(error: &serde_json::Error) -> Self {
         let error = error.to_string();
         match error.starts_with("recursion limit exceeded") {
-            true => Self::invalid("its lists and objects are nested more than 127 deep"),
+            true => Self::invalid("the JSON document is nested more than 127 levels deep"),
             false => Self::invalid(error),
         }
     }
 
-    /// False for what every node would say.
-    pub(crate) fn may_be_answered_elsewhere(&self) -> bool {
+    /// Returns `true` if another node might succeed, and `false` if every node would return this error.
+    pub(crate) fn allows_failover(&self) -> bool {
         self.kind.is_retryable() || self.kind == ErrorKind::Internal
     }
 
-    /// A fault of ours; the caller learns no details, the log does.
+    /// Creates an internal error. The details are logged and hidden from the caller.
     pub fn internal(error: impl fmt::Display) -> Self {
-        tracing::error!(%error, "a call failed");
+        tracing::error!(%error, "API call failed");
         Self::new(ErrorKind::Internal, "internal error, see the node's log")
     }
 }

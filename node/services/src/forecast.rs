@@ -1,4 +1,4 @@
-//! Forecasts, alerts and mailed reports in a node: their settings, their numbers and their duty.
+//! Integration of forecasts, alerts and email reports: their configuration, data source and background job.
 
 use std::{sync::Arc, time::Duration};
 
@@ -9,70 +9,70 @@ use ringtail_metadata::Site;
 use ringtail_proto::{ErrorKind, UnixMillis};
 use ringtail_runtime::{Clock, JobRunner};
 
-use crate::{admin::Admin, error::ApiError, registry::Services, reports::Reports};
+use crate::{admin::AdminService, error::ApiError, registry::NodeServices, reports::ReportService};
 
-/// Clones are the same.
+/// Provides forecasts and sends notifications. Clones share their state.
 #[derive(Clone)]
-pub struct Forecasting {
+pub struct ForecastService {
     /// Fits and caches forecasts.
     pub forecaster: Forecaster,
     /// Delivers mail and webhooks.
-    pub post: Arc<NotificationTransport>,
+    pub transport: Arc<NotificationTransport>,
     interval: Duration,
 }
 
-/// The node's reports as forecasts ask them.
-struct Numbers {
-    reports: Reports,
+/// Adapts the node's report service to the interface of the forecast crate.
+struct ReportAdapter {
+    reports: ReportService,
     clock: Arc<dyn Clock>,
 }
 
-impl Forecasting {
+impl ForecastService {
     /// Creates the service. Alerts are checked once per `interval`.
     pub fn new(post: NotificationTransport, interval: Duration) -> Self {
         Self {
             forecaster: Forecaster::default(),
-            post: Arc::new(post),
+            transport: Arc::new(post),
             interval,
         }
     }
 
     /// What the page may offer.
     pub fn features(&self) -> Vec<NodeFeature> {
-        let mail = self.post.mailer.as_ref().map(|_| NodeFeature::Mail);
+        let mail = self.transport.mailer.as_ref().map(|_| NodeFeature::Mail);
         [NodeFeature::Forecast].into_iter().chain(mail).collect()
     }
 
-    /// Starts to look after alerts and mailed reports.
-    pub fn start(&self, jobs: &mut JobRunner, services: &Services) {
+    /// Starts the job that checks alerts and sends email reports.
+    pub fn start(&self, jobs: &mut JobRunner, services: &NodeServices) {
         jobs.spawn(
             "alerts and email reports",
             NotificationSender::run(SenderOptions {
                 metadata: services.deps.metadata.clone(),
                 actor: services.deps.actor.clone(),
-                reports: numbers(&services.reports, &services.admin),
+                reports: report_adapter(&services.reports, &services.admin),
                 forecaster: self.forecaster.clone(),
-                transport: Arc::clone(&self.post),
+                transport: Arc::clone(&self.transport),
                 interval: self.interval,
             }),
         );
     }
 }
 
-fn numbers(reports: &Reports, admin: &Admin) -> Arc<dyn ringtail_forecast::ReportProvider> {
+fn report_adapter(reports: &ReportService, admin: &AdminService) -> Arc<dyn ringtail_forecast::ReportProvider> {
     let (reports, clock) = (reports.clone(), Arc::clone(&admin.clock));
-    Arc::new(Numbers { reports, clock })
+    Arc::new(ReportAdapter { reports, clock })
 }
 
-/// The numbers of a site that the caller may read.
-pub fn source(reports: &Reports, admin: &Admin, site: Arc<Site>) -> Result<ReportSource, ApiError> {
-    Ok(ReportSource::new(&numbers(reports, admin), site)?)
+/// Returns the forecast data source for a site that the caller is authorized to read.
+pub fn source(reports: &ReportService, admin: &AdminService, site: Arc<Site>) -> Result<ReportSource, ApiError> {
+    Ok(ReportSource::new(&report_adapter(reports, admin), site)?)
 }
 
 #[async_trait]
-impl ringtail_forecast::ReportProvider for Numbers {
+impl ringtail_forecast::ReportProvider for ReportAdapter {
     async fn report(&self, site: &Site, query: Vec<u8>) -> Result<Vec<u8>, ForecastError> {
-        let report = self.reports.query_unasked(site, query.into()).await;
+        let report = self.reports.query_internal(site, query.into()).await;
         report
             .map(Vec::from)
             .map_err(|error| ForecastError::new(error.kind, error.message))

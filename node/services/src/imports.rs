@@ -1,9 +1,10 @@
-//! Imports of access logs: from a client's chunks of lines to marked batches in the partition's log.
+//! Import of access logs. Chunks of lines from a client become batches in the partition's log, each marked with its
+//! import position.
 
 mod batches;
 mod counts;
 mod keys;
-mod reached;
+mod cursor;
 
 use std::sync::Arc;
 
@@ -20,9 +21,9 @@ use ringtail_proto::{
 use ringtail_router::{Router, Submission};
 use tokio::{sync::Semaphore, task::spawn_blocking};
 
-use self::batches::{Batch, batches_of, end_of_lines};
+use self::batches::{ImportBatch, build_batches, end_of_lines};
 use crate::{
-    access::{Access, Caller},
+    access::{AccessControl, ApiCaller},
     error::ApiError,
     ingest::mark_rules,
     read_path::{LocalReplicas, PeerReplicas},
@@ -30,15 +31,15 @@ use crate::{
 
 pub(crate) use self::counts::ImportCounts;
 
-/// Chunks that are worked on at once, on this node.
+/// The maximum number of chunks that this node processes concurrently.
 const CHUNKS_MAX: usize = 8;
 const SOURCE_BYTES_MAX: usize = 128;
 
-/// Takes imports.
+/// Imports access logs.
 #[derive(Clone)]
-pub struct Imports {
+pub struct ImportService {
     /// Checks the permissions of callers.
-    pub access: Access,
+    pub access: AccessControl,
     health: Arc<NodeLifecycle>,
     gateway: Arc<Gateway>,
     router: Router,
@@ -47,24 +48,24 @@ pub struct Imports {
     chunks: Arc<Semaphore>,
 }
 
-/// Whole lines that follow a position.
-pub struct ImportChunk {
+/// A chunk of complete lines that follows an import position.
+pub struct LogChunk {
     /// The position in the file after which the chunk begins.
     pub after: ImportPosition,
     /// The lines of the chunk.
     pub bytes: Bytes,
-    /// So many of the lines stand before the position, or near it: they say how to read the others.
+    /// The number of leading lines that come from earlier in the log. They are only used to determine the format.
     pub recalled_lines: usize,
     /// The log format, if the client specified one.
     pub format: Option<LogPattern>,
-    /// Lines of other hosts count, too.
+    /// Whether lines for other hosts are imported too.
     pub takes_all_hosts: bool,
-    /// Nothing is stored.
-    pub is_trial: bool,
+    /// Whether this is a dry run, which stores nothing.
+    pub is_dry_run: bool,
 }
 
-impl ImportChunk {
-    /// The lines that were imported before, and the new ones.
+impl LogChunk {
+    /// Splits the chunk into the previously imported lines and the new ones.
     fn split(&self) -> (Bytes, Bytes) {
         let mut lines = self.bytes.clone();
         let recalled = lines.split_to(end_of_lines(&lines, self.recalled_lines));
@@ -72,9 +73,9 @@ impl ImportChunk {
     }
 }
 
-impl Imports {
+impl ImportService {
     pub(crate) fn new(
-        access: Access,
+        access: AccessControl,
         health: Arc<NodeLifecycle>,
         gateway: Arc<Gateway>,
         router: Router,
@@ -92,51 +93,51 @@ impl Imports {
         }
     }
 
-    /// Where an import stands; at the beginning when it is new.
+    /// Returns the current position of an import. A new import is at the beginning.
     pub async fn start(
         &self,
-        caller: &Caller,
+        caller: &ApiCaller,
         domain: &str,
         source: &str,
     ) -> Result<ImportPosition, ApiError> {
         let site = self.site(caller, domain, source)?;
-        Ok(self.reached(site.id, source).await?.position)
+        Ok(self.cursor(site.id, source).await?.position)
     }
 
-    /// Takes lines, which have to follow where the import stands; answers when they are applied.
-    pub async fn lines(
+    /// Imports a chunk, which must follow the import's current position. Returns once its events are applied.
+    pub async fn import_chunk(
         &self,
-        caller: &Caller,
+        caller: &ApiCaller,
         domain: &str,
         source: &str,
-        chunk: ImportChunk,
+        chunk: LogChunk,
     ) -> Result<ImportChunkReceipt, ApiError> {
         let site = self.site(caller, domain, source)?;
         let _permit = self.chunks.acquire().await.map_err(ApiError::internal)?;
-        let position = match chunk.is_trial {
+        let position = match chunk.is_dry_run {
             true => chunk.after,
-            false => self.reached(site.id, source).await?.position,
+            false => self.cursor(site.id, source).await?.position,
         };
         if position != chunk.after {
             let message = format!(
-                "the import {source} stands at line {}, the lines follow line {} of another file or order",
+                "import {source} is at line {}, but the chunk follows line {} of a different file or order",
                 position.lines, chunk.after.lines
             );
             return Err(ApiError::new(ErrorKind::Conflict, message));
         }
         let importer = self.importer(&site, source, &chunk).await?;
         let source = Bytes::copy_from_slice(source.as_bytes());
-        let is_trial = chunk.is_trial;
-        let (batches, mut counts) = spawn_blocking(move || batches_of(importer, &source, &chunk))
+        let is_dry_run = chunk.is_dry_run;
+        let (batches, mut counts) = spawn_blocking(move || build_batches(importer, &source, &chunk))
             .await
             .map_err(ApiError::internal)?;
-        // Later on, some lines of another kind are no reason to stop.
+        // Only the first chunk is checked: unrecognized lines later in a log do not stop the import.
         if position.lines == 0
-            && let Some(complaint) = counts.complaint()
+            && let Some(error) = counts.format_error()
         {
-            return Err(ApiError::invalid(complaint));
+            return Err(ApiError::invalid(error));
         }
-        if !is_trial {
+        if !is_dry_run {
             return self.submit(site.id, batches, counts).await;
         }
         for event in batches.iter().flat_map(|batch| &batch.events) {
@@ -145,10 +146,10 @@ impl Imports {
         Ok(counts.into())
     }
 
-    /// Ends an import for now: everything is merged into the hours it belongs to.
+    /// Finishes an import and merges its events into their hours. The import can be continued later.
     pub async fn finish(
         &self,
-        caller: &Caller,
+        caller: &ApiCaller,
         domain: &str,
         source: &str,
     ) -> Result<ImportPosition, ApiError> {
@@ -160,27 +161,27 @@ impl Imports {
             ))),
         };
         self.router.command(site.id, command)?.applied().await?;
-        let reached = self.reached(site.id, source).await?;
-        self.finish_everywhere(site.id, source, reached.index)
+        let cursor = self.cursor(site.id, source).await?;
+        self.finish_on_all_nodes(site.id, source, cursor.index)
             .await?;
-        Ok(reached.position)
+        Ok(cursor.position)
     }
 
-    fn site(&self, caller: &Caller, domain: &str, source: &str) -> Result<Arc<Site>, ApiError> {
+    fn site(&self, caller: &ApiCaller, domain: &str, source: &str) -> Result<Arc<Site>, ApiError> {
         self.health.require_ready()?;
         check_source(source)?;
         self.access.site(caller, Scope::Write, domain)
     }
 
-    /// The source of an import as another node names it. Nothing is kept for what is no site, and a site that is not known
-    /// here may be news.
-    pub(crate) fn checked<'a>(&self, site: SiteId, source: &'a [u8]) -> Result<&'a str, ApiError> {
-        let source = str::from_utf8(source).map_err(|_| ApiError::invalid("a source is text"))?;
+    /// Validates the site and the import source in a peer request. An unknown site is rejected as retryable, because it
+    /// may be new.
+    pub(crate) fn validate_peer_request<'a>(&self, site: SiteId, source: &'a [u8]) -> Result<&'a str, ApiError> {
+        let source = str::from_utf8(source).map_err(|_| ApiError::invalid("the import source is not UTF-8"))?;
         check_source(source)?;
-        if self.access.knows(site) {
+        if self.access.site_exists(site) {
             return Ok(source);
         }
-        let message = format!("site {site} is not known here");
+        let message = format!("site {site} is not known on this node");
         Err(ApiError::new(ErrorKind::Unavailable, message))
     }
 
@@ -188,36 +189,36 @@ impl Imports {
         &self,
         site: &Site,
         source: &str,
-        chunk: &ImportChunk,
+        chunk: &LogChunk,
     ) -> Result<Importer, ApiError> {
         let domain = site.domain.to_string();
         let rules = self.gateway.site(&domain).ok_or_else(|| {
-            let message = format!("site {domain} does not take events yet");
+            let message = format!("site {domain} does not accept events yet");
             ApiError::new(ErrorKind::Unavailable, message)
         })?;
         let options = ImportOptions {
             format: chunk.format.clone(),
             takes_all_hosts: chunk.takes_all_hosts,
-            has_line_ids: self.access.directory.is_feature_level_enabled(LEVEL_5),
+            has_line_ids: self.access.metadata_view.is_feature_level_enabled(LEVEL_5),
         };
-        if chunk.is_trial {
+        if chunk.is_dry_run {
             return Ok(self.gateway.dry_run_importer(rules, options));
         }
-        self.agree_on_key(site.id).await?;
+        self.ensure_import_key(site.id).await?;
         self.gateway
             .importer(rules, source, options)
             .map_err(ApiError::invalid)
     }
 
-    /// Sends the batches in order and waits for all verdicts.
+    /// Submits the batches in order and waits for all verdicts.
     async fn submit(
         &self,
         site: SiteId,
-        mut batches: Vec<Batch>,
+        mut batches: Vec<ImportBatch>,
         mut counts: ImportCounts,
     ) -> Result<ImportChunkReceipt, ApiError> {
         for batch in &mut batches {
-            mark_rules(&mut batch.events, &self.access.directory);
+            mark_rules(&mut batch.events, &self.access.metadata_view);
         }
         let submissions = batches
             .into_iter()
@@ -225,7 +226,7 @@ impl Imports {
             .collect::<Result<Vec<Submission>, _>>()?;
         for submission in submissions {
             let verdicts = submission.applied().await?.verdicts().ok_or_else(|| {
-                let message = "the lines are written, but what was counted is not known: ask where the import stands";
+                let message = "the lines were written, but their counts are unknown; query the import's position";
                 ApiError::new(ErrorKind::InDoubt, message)
             })?;
             for verdict in verdicts {
@@ -238,7 +239,7 @@ impl Imports {
 
 fn check_source(source: &str) -> Result<(), ApiError> {
     if source.is_empty() || source.len() > SOURCE_BYTES_MAX {
-        let message = format!("a source has 1 to {SOURCE_BYTES_MAX} bytes");
+        let message = format!("the import source must have 1 to {SOURCE_BYTES_MAX} bytes");
         return Err(ApiError::invalid(message));
     }
     Ok(())

@@ -1,4 +1,4 @@
-//! What the gateway asks for, answered by the metadata and the router.
+//! Implementations of the gateway's traits on top of the metadata and the router.
 
 use std::sync::{
     Arc,
@@ -14,74 +14,74 @@ use ringtail_metadata::{MetadataView, LEVEL_5, Scope, Site};
 use ringtail_proto::{Event, EventFlags, SiteId, UnixMillis, Verdict};
 use ringtail_router::{Applied, Durability, RouteError, Router, Submission};
 
-/// Sites whose rules are kept prepared; others are prepared anew when they send.
-const PREPARED_SITES_MAX: usize = 50_000;
+/// The maximum number of sites with cached rules. Evicted rules are rebuilt on the site's next event.
+const CACHED_SITES_MAX: usize = 50_000;
 
-/// The directory as the gateway sees it.
-pub struct DirectorySites {
-    directory: Arc<MetadataView>,
-    prepared: Cache<SiteId, Prepared>,
-    /// True once no node of the ring is left that would not meet a goal on a page in its readable spelling.
-    spells_pages: AtomicBool,
+/// Provides the gateway with site rules and keys from the metadata.
+pub struct MetadataSites {
+    metadata_view: Arc<MetadataView>,
+    cache: Cache<SiteId, CachedRules>,
+    /// Set once every node of the ring can match page goals against percent-decoded paths.
+    decodes_pages: AtomicBool,
 }
 
-/// Rules, and what they were made of.
+/// A site's rules and the inputs they were built from.
 #[derive(Clone)]
-struct Prepared {
+struct CachedRules {
     site: Arc<Site>,
-    spells_pages: bool,
+    decodes_pages: bool,
     rules: Arc<SiteRules>,
 }
 
-impl DirectorySites {
+impl MetadataSites {
     /// Creates a site lookup over the local view of the metadata.
-    pub fn new(directory: Arc<MetadataView>) -> Self {
+    pub fn new(metadata_view: Arc<MetadataView>) -> Self {
         Self {
-            directory,
-            prepared: Cache::new(PREPARED_SITES_MAX),
-            spells_pages: AtomicBool::new(false),
+            metadata_view,
+            cache: Cache::new(CACHED_SITES_MAX),
+            decodes_pages: AtomicBool::new(false),
         }
     }
 
-    fn spells_pages(&self) -> bool {
-        if !self.spells_pages.load(Ordering::Relaxed) {
-            let is_known = self.directory.is_feature_level_enabled(LEVEL_5);
-            self.spells_pages.store(is_known, Ordering::Relaxed);
+    fn decodes_pages(&self) -> bool {
+        if !self.decodes_pages.load(Ordering::Relaxed) {
+            let is_known = self.metadata_view.is_feature_level_enabled(LEVEL_5);
+            self.decodes_pages.store(is_known, Ordering::Relaxed);
             return is_known;
         }
         true
     }
 }
 
-impl SiteLookup for DirectorySites {
+impl SiteLookup for MetadataSites {
     fn rules(&self, domain: &str) -> Option<Arc<SiteRules>> {
-        let site = self.directory.site_for_events(domain)?;
-        let spells_pages = self.spells_pages();
-        if let Some(known) = self.prepared.get(&site.id)
-            && Arc::ptr_eq(&known.site, &site)
-            && known.spells_pages == spells_pages
+        let site = self.metadata_view.site_for_events(domain)?;
+        let decodes_pages = self.decodes_pages();
+        if let Some(cached) = self.cache.get(&site.id)
+            && Arc::ptr_eq(&cached.site, &site)
+            && cached.decodes_pages == decodes_pages
         {
-            return Some(known.rules);
+            return Some(cached.rules);
         }
-        let rules = Arc::new(SiteRules::new(rules_input(&site, !spells_pages)));
-        let prepared = Prepared {
-            spells_pages,
+        let rules = Arc::new(SiteRules::new(rules_input(&site, !decodes_pages)));
+        let entry = CachedRules {
+            decodes_pages,
             rules: Arc::clone(&rules),
             site,
         };
-        self.prepared.insert(prepared.site.id, prepared);
+        self.cache.insert(entry.site.id, entry);
         Some(rules)
     }
 
     fn is_empty(&self) -> bool {
-        self.directory.never_had_a_site()
+        self.metadata_view.never_had_a_site()
     }
 
     fn key(&self, secret: &str, now: UnixMillis) -> Result<KeyGrant, String> {
         let key = self
-            .directory
+            .metadata_view
             .key_by_secret(secret, now)
-            .map_err(|refusal| refusal.to_string())?;
+            .map_err(|rejection| rejection.to_string())?;
         Ok(KeyGrant {
             may_write: matches!(key.scope, Scope::Write | Scope::Admin),
             site: key.site,
@@ -108,17 +108,17 @@ fn rules_input(site: &Site, escapes_pages: bool) -> SiteRulesInput {
     }
 }
 
-/// The router as the gateway sees it.
+/// Submits the gateway's events to the router.
 pub struct RouterSink {
     /// Forwards the events.
     pub router: Router,
     /// The local view of the metadata.
-    pub directory: Arc<MetadataView>,
+    pub metadata_view: Arc<MetadataView>,
 }
 
-/// Says by which rules the events are counted: by those that every replica knows when they come.
-pub(crate) fn mark_rules(events: &mut [Event], directory: &MetadataView) {
-    if directory.is_feature_level_enabled(LEVEL_5) {
+/// Flags the events with the newest counting rules that all replicas support at the time of ingestion.
+pub(crate) fn mark_rules(events: &mut [Event], metadata_view: &MetadataView) {
+    if metadata_view.is_feature_level_enabled(LEVEL_5) {
         for event in events {
             event.flags.0 |= EventFlags::LEVEL_5;
         }
@@ -132,7 +132,7 @@ impl EventSink for RouterSink {
         site: SiteId,
         mut events: Vec<Event>,
     ) -> Result<Box<dyn SinkSubmission>, SinkError> {
-        mark_rules(&mut events, &self.directory);
+        mark_rules(&mut events, &self.metadata_view);
         let submission = self.router.submit(site, events, None).map_err(sink_error)?;
         Ok(Box::new(RouterReceipt(submission)))
     }

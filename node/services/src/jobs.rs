@@ -8,79 +8,79 @@ use ringtail_runtime::JobRunner;
 use tokio::sync::Semaphore;
 
 use crate::{
-    backfill::Renewer,
-    erasure::{Eraser, SEARCHES_MAX, Traces},
-    registry::Services,
-    reprocess::Reprocess,
-    ring::measure_ring,
+    backfill::BackfillJob,
+    erasure::{ErasureJob, SEARCHES_MAX, Residue},
+    registry::NodeServices,
+    reprocess::ReprocessService,
+    ring::export_ring_metrics,
 };
 
-impl Services {
+impl NodeServices {
     /// Starts erasure, backfill, archiving, mirroring and the ring's gauges.
     pub fn start_jobs(
         &self,
         jobs: &mut JobRunner,
-        free: Arc<dyn FreeSpace>,
+        free_space: Arc<dyn FreeSpace>,
         disk_reserve_bytes: u64,
     ) {
         let deps = &self.deps;
-        jobs.spawn("erasure", Arc::new(eraser(self)).run());
+        jobs.spawn("erasure", Arc::new(erasure_job(self)).run());
         jobs.spawn(
             "backfill",
-            Arc::new(renewer(self, free, disk_reserve_bytes)).run(),
+            Arc::new(backfill_job(self, free_space, disk_reserve_bytes)).run(),
         );
-        measure_ring(jobs, self.status.ring.clone());
-        deps.past.start(
+        export_ring_metrics(jobs, self.status.ring.clone());
+        deps.archive.start(
             jobs,
             &deps.partitions,
             deps.metadata.view(),
             &deps.peers,
         );
-        deps.mirroring
+        deps.mirror
             .start(jobs, &deps.partitions, &deps.metadata, &deps.raft);
     }
 }
 
-/// Unlike people, duties wait for a majority.
-fn reprocess(services: &Services) -> Reprocess {
+/// Returns a reprocess service for background jobs, which wait for a quorum, whereas API calls fail fast.
+fn reprocess(services: &NodeServices) -> ReprocessService {
     let deps = &services.deps;
-    Reprocess {
+    ReprocessService {
         metadata: deps.metadata.clone(),
         ..services.reprocess.clone()
     }
 }
 
-fn eraser(services: &Services) -> Eraser {
+fn erasure_job(services: &NodeServices) -> ErasureJob {
     let deps = &services.deps;
-    Eraser {
+    ErasureJob {
         node: deps.identity.node,
         actor: deps.actor.clone(),
         metadata: deps.metadata.clone(),
         partitions: Arc::clone(&deps.partitions),
-        hosting: Arc::clone(&deps.hosting),
+        replica_manager: Arc::clone(&deps.replica_manager),
         raft: Arc::clone(&deps.raft),
         store: Arc::clone(&deps.store),
-        vitals: Arc::clone(&deps.vitals),
+        node_health: Arc::clone(&deps.node_health),
         router: deps.router.clone(),
-        past: deps.past.clone(),
-        mirroring: deps.mirroring.clone(),
+        archive_service: deps.archive.clone(),
+        mirror_service: deps.mirror.clone(),
         reprocess: reprocess(services),
-        traces: Traces::default(),
+        residue: Residue::default(),
         searches: Semaphore::new(SEARCHES_MAX),
     }
 }
 
-fn renewer(services: &Services, free: Arc<dyn FreeSpace>, disk_reserve_bytes: u64) -> Renewer {
+fn backfill_job(services: &NodeServices, free_space: Arc<dyn FreeSpace>, disk_reserve_bytes: u64) -> BackfillJob {
     let deps = &services.deps;
-    Renewer {
+    BackfillJob {
         actor: deps.actor.clone(),
         metadata: deps.metadata.clone(),
         partitions: Arc::clone(&deps.partitions),
         store: Arc::clone(&deps.store),
         reprocess: reprocess(services),
-        renewals: services.status.renewals.clone(),
-        free,
+        backfills: services.status.backfills.clone(),
+        free_space,
         disk_reserve_bytes,
-        whole: Mutex::default(),
+        complete: Mutex::default(),
     }
 }

@@ -1,7 +1,7 @@
 //! The features of a node, independent of any protocol. Each feature has one module.
 //!
 //! A service checks the caller's permissions, talks to the cluster and returns a result or an [`ApiError`]. The HTTP and
-//! gRPC handlers in `node/api` only translate requests and responses. [`Services`] builds all services of a node and starts
+//! gRPC handlers in `node/api` only translate requests and responses. [`NodeServices`] builds all services of a node and starts
 //! their background jobs.
 
 pub mod access;
@@ -31,4 +31,4 @@ pub mod subscriptions;
 mod wire;
 
 pub use error::ApiError;
-pub use registry::{ServiceDeps, Services};
+pub use registry::{ServiceDeps, NodeServices};

@@ -1,4 +1,4 @@
-//! What became of one event: its verdict, its place in the log, and its visit.
+//! Lookup of one event: its verdict, its log index and its visit.
 
 use std::sync::Arc;
 
@@ -18,17 +18,17 @@ use tokio::{task::spawn_blocking, time::Instant};
 use uuid::Uuid;
 
 use crate::{
-    access::{Access, Caller},
+    access::{AccessControl, ApiCaller},
     error::ApiError,
-    read_path::{Freshness, GLANCE_WAIT_MAX, LocalReplicas, PeerReplicas, ViewAt},
+    read_path::{Freshness, SMALL_READ_TIMEOUT, LocalReplicas, PeerReplicas, SiteViewAt},
     wire::api_time,
 };
 
 /// Finds events by id.
 #[derive(Clone)]
-pub struct Lookup {
+pub struct EventLookupService {
     /// Checks the permissions of callers.
-    pub access: Access,
+    pub access: AccessControl,
     pub(crate) health: Arc<NodeLifecycle>,
     pub(crate) local: LocalReplicas,
     pub(crate) peers: PeerReplicas,
@@ -36,11 +36,12 @@ pub struct Lookup {
     pub(crate) gateway: Arc<Gateway>,
 }
 
-impl Lookup {
-    /// An id that is no UUID, as an order number, is one together with the event's name.
+impl EventLookupService {
+    /// Looks up an event. An ID that is not a UUID, such as an order number, only identifies an event together with its
+    /// name.
     pub async fn event(
         &self,
-        caller: &Caller,
+        caller: &ApiCaller,
         domain: &str,
         id: &str,
         name: Option<&str>,
@@ -48,13 +49,13 @@ impl Lookup {
         self.health.require_ready()?;
         let site = self.access.site(caller, Scope::Read, domain)?.id;
         if name.is_none() && Uuid::parse_str(id).is_err() {
-            let message = format!("event id {id:?} is not a UUID, so the event's name is needed");
+            let message = format!("event ID {id:?} is not a UUID, so the event name is required");
             return Err(ApiError::invalid(message));
         }
-        // No event has the id that means "none was sent".
+        // The ID 0 means that none was sent, so it matches no event.
         let id = event_id_of(id, name.unwrap_or_default()).unwrap_or(EventId(0));
-        let found = match self.find_here(site, id).await {
-            Err(error) if error.may_be_answered_elsewhere() => self.find_elsewhere(site, id).await,
+        let found = match self.find_local(site, id).await {
+            Err(error) if error.allows_failover() => self.find_remote(site, id).await,
             found => found,
         }?;
         match found.is_empty() {
@@ -63,8 +64,9 @@ impl Lookup {
         }
     }
 
-    /// What this node's replica knows of an event, as JSON; empty when none was accepted.
-    pub(crate) async fn find_here(&self, site: SiteId, id: EventId) -> Result<Bytes, ApiError> {
+    /// Looks up an event in the local replica and returns it as JSON. The result is empty if no such event was
+    /// accepted.
+    pub(crate) async fn find_local(&self, site: SiteId, id: EventId) -> Result<Bytes, ApiError> {
         let (view, index) = self.find(site, id).await?;
         let Some(index) = index else {
             return Ok(Bytes::new());
@@ -84,26 +86,26 @@ impl Lookup {
         })
     }
 
-    async fn find_elsewhere(&self, site: SiteId, id: EventId) -> Result<Bytes, ApiError> {
+    async fn find_remote(&self, site: SiteId, id: EventId) -> Result<Bytes, ApiError> {
         let id = Bytes::copy_from_slice(&id.0.to_be_bytes());
-        let deadline = Instant::now() + GLANCE_WAIT_MAX;
-        let asked = self.peers.ask(site, deadline, |mut client| {
+        let deadline = Instant::now() + SMALL_READ_TIMEOUT;
+        let call = self.peers.call_replicas(site, deadline, |mut client| {
             let request = peer::FindEventRequest {
                 site: site.0,
                 id: id.clone(),
             };
             Box::pin(async move { client.find_event(request).await })
         });
-        Ok(asked.await?.found)
+        Ok(call.await?.found)
     }
 
     async fn find(
         &self,
         site: SiteId,
         id: EventId,
-    ) -> Result<(ViewAt, Option<LogIndex>), ApiError> {
-        let reading = self.local.view(site, Freshness::InTouch).await?;
-        let view = reading.at;
+    ) -> Result<(SiteViewAt, Option<LogIndex>), ApiError> {
+        let replica_view = self.local.view(site, Freshness::Fresh).await?;
+        let view = replica_view.at;
         let found = spawn_blocking(move || {
             let index = view.view.find_event(id, &view.reader);
             index.map(|index| (view, index))
@@ -129,7 +131,7 @@ impl Lookup {
         })
     }
 
-    /// The event as its log entry holds it.
+    /// Reads the event from its log entry.
     async fn read(
         &self,
         site: SiteId,
@@ -138,7 +140,7 @@ impl Lookup {
     ) -> Result<Option<(LoggedEventDocument, VisitorId)>, ApiError> {
         let group = self.local.group_of(site);
         let Ok(entries) = self.log.read(group, index, index, u64::MAX).await else {
-            // Purged: the id outlives the log.
+            // The entry was purged; event IDs are kept longer than the log.
             return Ok(None);
         };
         for entry in entries {
@@ -146,9 +148,9 @@ impl Lookup {
                 continue;
             };
             let entry = PartitionEntry::from_log(bytes).map_err(ApiError::internal)?;
-            let stamp = UnixMillis(entry.stamp_ms);
+            let leader_time = UnixMillis(entry.stamp_ms);
             if let Some(Body::Events(batch)) = entry.body {
-                return Ok(fields_in(&batch, site, id, stamp));
+                return Ok(fields_in(&batch, site, id, leader_time));
             }
         }
         Ok(None)
@@ -156,7 +158,7 @@ impl Lookup {
 
     async fn visit(
         &self,
-        view: ViewAt,
+        view: SiteViewAt,
         visitor: VisitorId,
         time: UnixMillis,
     ) -> Result<Option<EventVisitDocument>, ApiError> {

@@ -1,4 +1,4 @@
-//! The mirror of checkpoints in ScyllaDB or Cassandra, and who writes it.
+//! Integration of the checkpoint mirror in ScyllaDB or Cassandra, and its background jobs.
 
 use std::{
     collections::BTreeSet,
@@ -20,54 +20,54 @@ use ringtail_runtime::JobRunner;
 use tokio::{runtime::Handle, time::sleep};
 use uuid::Uuid;
 
-/// How often it is tried to remove what older versions left in the keyspace.
+/// The interval between attempts to drop the tables of older versions.
 const REMOVAL_INTERVAL: Duration = Duration::from_secs(10);
 
-/// The mirror, if there is one; clones are the same.
+/// Manages the mirror, if one is configured. Clones share their state.
 #[derive(Clone, Default)]
-pub struct Mirroring {
-    place: Option<Arc<Place>>,
+pub struct MirrorService {
+    configured: Option<Arc<ConfiguredMirror>>,
 }
 
-struct Place {
+struct ConfiguredMirror {
     options: CassandraOptions,
     mirror: Mirror,
     fills_replicas: bool,
-    mirrorer: OnceLock<Arc<MirrorJob>>,
-    /// Nothing is left of what older versions kept there.
-    is_renewed: AtomicBool,
+    job: OnceLock<Arc<MirrorJob>>,
+    /// Set once the tables of older versions have been dropped.
+    has_dropped_old_tables: AtomicBool,
 }
 
-impl Mirroring {
-    /// Looks for the servers in the background: a node starts without them.
+impl MirrorService {
+    /// Connects to the mirror in the background, so that the node can start while it is down.
     pub fn open(options: CassandraOptions, fills_replicas: bool, cluster: Uuid) -> Self {
         let mirror = Mirror::start(options.clone(), cluster, &Handle::current());
-        let place = Place {
+        let configured = ConfiguredMirror {
             options,
             mirror,
             fills_replicas,
-            mirrorer: OnceLock::new(),
-            is_renewed: AtomicBool::new(false),
+            job: OnceLock::new(),
+            has_dropped_old_tables: AtomicBool::new(false),
         };
         Self {
-            place: Some(Arc::new(place)),
+            configured: Some(Arc::new(configured)),
         }
     }
 
-    /// True when checkpoints are mirrored.
-    pub const fn is_on(&self) -> bool {
-        self.place.is_some()
+    /// Returns `true` if checkpoints are mirrored.
+    pub const fn is_enabled(&self) -> bool {
+        self.configured.is_some()
     }
 
-    /// Lets new replicas of this node read from the mirror what it has of them.
-    pub fn fill_replicas(&self, raft: &RaftNode) {
-        if let Some(place) = self.place.as_ref().filter(|place| place.fills_replicas) {
-            let rows = MirroredRows::new(place.mirror.clone());
+    /// Lets new replicas on this node prefetch their rows from the mirror.
+    pub fn enable_prefetch(&self, raft: &RaftNode) {
+        if let Some(configured) = self.configured.as_ref().filter(|configured| configured.fills_replicas) {
+            let rows = MirroredRows::new(configured.mirror.clone());
             raft.set_snapshot_prefetch(Arc::new(rows));
         }
     }
 
-    /// Mirrors what this node leads until all are aborted.
+    /// Starts the jobs that mirror the groups this node leads. They run until aborted.
     pub fn start(
         &self,
         jobs: &mut JobRunner,
@@ -75,58 +75,59 @@ impl Mirroring {
         metadata: &Metadata,
         raft: &Arc<RaftNode>,
     ) {
-        let Some(place) = &self.place else {
+        let Some(configured) = &self.configured else {
             return;
         };
-        let mirrorer = place.mirrorer.get_or_init(|| {
+        let job = configured.job.get_or_init(|| {
             let options = MirrorJobOptions::default();
-            let mirrorer = MirrorJob::new(Arc::clone(partitions), place.mirror.clone(), options);
-            Arc::new(mirrorer.with_metadata_view(metadata.view()))
+            let job = MirrorJob::new(Arc::clone(partitions), configured.mirror.clone(), options);
+            Arc::new(job.with_metadata_view(metadata.view()))
         });
-        let ring = RingMirror::new(metadata.clone(), place.mirror.clone());
+        let ring = RingMirror::new(metadata.clone(), configured.mirror.clone());
         let raft = Arc::clone(raft);
         let leads = move || {
             let group = raft.group(METADATA_GROUP);
             group.is_some_and(|group| group.is_leader())
         };
-        jobs.spawn("partition mirror", Arc::clone(mirrorer).run());
+        jobs.spawn("partition mirror", Arc::clone(job).run());
         jobs.spawn("metadata mirror", ring.run(leads));
         jobs.spawn(
             "mirror upgrade",
-            Arc::clone(place).renew(metadata.view()),
+            Arc::clone(configured).drop_old_tables(metadata.view()),
         );
     }
 
-    /// True when the mirror has nothing of a site but of these generations and knows what was decided up to a time, so that a
-    /// ring that begins with it carries on with that; also when there is no mirror.
-    pub(crate) async fn has_only(
+    /// Returns `true` if the mirror holds only the `desired` generations of the site and includes the metadata up to
+    /// `decided`, so that a ring restored from it would continue the erasure. Also returns `true` if there is no
+    /// mirror.
+    pub(crate) async fn has_only_generations(
         &self,
         site: SiteId,
-        wanted: &BTreeSet<Generation>,
+        desired: &BTreeSet<Generation>,
         decided: Option<UnixMillis>,
     ) -> bool {
-        let Some(place) = &self.place else {
+        let Some(configured) = &self.configured else {
             return true;
         };
-        let found = place.mirror.reader().generations(site).await;
-        if !place.is_renewed.load(Ordering::Relaxed)
-            || !found.is_ok_and(|found| found.is_subset(wanted))
+        let found = configured.mirror.reader().generations(site).await;
+        if !configured.has_dropped_old_tables.load(Ordering::Relaxed)
+            || !found.is_ok_and(|found| found.is_subset(desired))
         {
             return false;
         }
-        let known = RingMirror::known_until(&place.mirror).await;
-        let known = known.ok().flatten();
-        known
+        let mirrored_until = RingMirror::known_until(&configured.mirror).await;
+        let mirrored_until = mirrored_until.ok().flatten();
+        mirrored_until
             .zip(decided)
-            .is_some_and(|(known, decided)| known >= decided)
+            .is_some_and(|(mirrored_until, decided)| mirrored_until >= decided)
     }
 
-    /// Why the servers take nothing, or not everything.
+    /// Returns the reason why some or all writes to the mirror fail.
     pub fn failure(&self) -> Option<String> {
-        let place = self.place.as_ref()?;
-        match place.mirror.state() {
+        let configured = self.configured.as_ref()?;
+        match configured.mirror.state() {
             MirrorState::Up => {
-                let groups = place.mirrorer.get()?.progress();
+                let groups = configured.job.get()?.progress();
                 groups.into_values().find_map(|group| group.rejection)
             }
             MirrorState::Connecting { last_error } | MirrorState::Paused { last_error } => {
@@ -135,15 +136,15 @@ impl Mirroring {
         }
     }
 
-    /// How it is, for operators; null when nothing is mirrored.
+    /// Returns the mirror's status as JSON, or null if no mirror is configured.
     pub fn document(&self) -> Option<MirrorDocument> {
-        let place = self.place.as_ref()?;
-        let state = match place.mirror.state() {
+        let configured = self.configured.as_ref()?;
+        let state = match configured.mirror.state() {
             MirrorState::Connecting { .. } => "connecting",
             MirrorState::Up => "up",
             MirrorState::Paused { .. } => "paused",
         };
-        let progress = place.mirrorer.get().map(|mirrorer| mirrorer.progress());
+        let progress = configured.job.get().map(|job| job.progress());
         let groups = progress
             .into_iter()
             .flatten()
@@ -156,8 +157,8 @@ impl Mirroring {
                 failure: progress.failure,
             });
         Some(MirrorDocument {
-            nodes: place.options.nodes.clone(),
-            keyspace: place.options.keyspace.clone(),
+            nodes: configured.options.nodes.clone(),
+            keyspace: configured.options.keyspace.clone(),
             state: state.to_owned(),
             error: self.failure(),
             groups: groups.collect(),
@@ -165,18 +166,18 @@ impl Mirroring {
     }
 }
 
-impl Place {
-    /// Removes the tables of older versions once no node writes them any more.
-    async fn renew(self: Arc<Self>, directory: Arc<MetadataView>) {
+impl ConfiguredMirror {
+    /// Drops the tables of older versions once no node writes to them.
+    async fn drop_old_tables(self: Arc<Self>, metadata_view: Arc<MetadataView>) {
         loop {
-            if directory.is_feature_level_enabled(LEVEL_5) {
+            if metadata_view.is_feature_level_enabled(LEVEL_5) {
                 match self.mirror.remove_old_tables().await {
                     Ok(()) => {
-                        self.is_renewed.store(true, Ordering::Relaxed);
+                        self.has_dropped_old_tables.store(true, Ordering::Relaxed);
                         return;
                     }
                     Err(error) => {
-                        tracing::debug!(%error, "checkpoint: old tables of the mirror stay for a while");
+                        tracing::debug!(%error, "checkpoint: cannot drop the mirror's old tables yet");
                     }
                 }
             }

@@ -1,4 +1,4 @@
-//! What this node answers other nodes about sites that it holds. It never asks further.
+//! The peer service for reads from this node's replicas. It never forwards a request.
 
 use ringtail_proto::{
     EventId, Generation, SiteId, UnixMillis,
@@ -12,57 +12,57 @@ use tonic::{Request, Response, Status};
 
 use crate::{
     error::ApiError,
-    imports::Imports,
-    lookup::Lookup,
-    read_path::{Freshness, Merging, from_wire},
-    realtime::Realtime,
-    reports::{Question, Reports, Terms},
+    imports::ImportService,
+    lookup::EventLookupService,
+    read_path::{Freshness, MergePolicy, from_wire},
+    realtime::RealtimeService,
+    reports::{AuthorizedQuery, ReportService, ReadPolicy},
 };
 
-/// Bytes of a question; the public API takes less.
-const QUESTION_BYTES_MAX: usize = 1 << 20;
+/// The maximum request size. The public API has a lower limit.
+const REQUEST_BYTES_MAX: usize = 1 << 20;
 
-/// Answers nodes of the ring.
-pub(crate) struct QueriesService {
-    pub(crate) reports: Reports,
-    pub(crate) realtime: Realtime,
-    pub(crate) lookup: Lookup,
-    pub(crate) imports: Imports,
+/// Serves reads for other nodes of the ring.
+pub(crate) struct PeerQueryService {
+    pub(crate) reports: ReportService,
+    pub(crate) realtime: RealtimeService,
+    pub(crate) lookup: EventLookupService,
+    pub(crate) imports: ImportService,
 }
 
-impl QueriesService {
+impl PeerQueryService {
     pub(crate) fn server(self) -> QueriesServer<Self> {
-        QueriesServer::new(self).max_decoding_message_size(QUESTION_BYTES_MAX)
+        QueriesServer::new(self).max_decoding_message_size(REQUEST_BYTES_MAX)
     }
 }
 
 #[tonic::async_trait]
-impl Queries for QueriesService {
+impl Queries for PeerQueryService {
     async fn report(
         &self,
         request: Request<peer::ReportRequest>,
     ) -> Result<Response<peer::ReportReply>, Status> {
-        let asked = request.into_inner();
-        let terms = Terms {
-            freshness: freshness(asked.may_be_stale),
-            merging: match asked.must_not_merge {
-                true => Merging::Never,
-                false => Merging::IfNeeded,
+        let message = request.into_inner();
+        let policy = ReadPolicy {
+            freshness: freshness(message.may_be_stale),
+            merge_policy: match message.must_not_merge {
+                true => MergePolicy::Never,
+                false => MergePolicy::IfNeeded,
             },
         };
-        let question = Question {
-            request: QueryRequest::parse(&asked.request).map_err(ApiError::from)?,
+        let query = AuthorizedQuery {
+            request: QueryRequest::parse(&message.request).map_err(ApiError::from)?,
             site: SiteInfo {
-                id: SiteId(asked.site),
-                domain: asked.domain,
-                timezone: asked.timezone,
-                generation: Generation(asked.generation),
-                switches: asked.switches,
+                id: SiteId(message.site),
+                domain: message.domain,
+                timezone: message.timezone,
+                generation: Generation(message.generation),
+                switches: message.switches,
             },
-            seen: from_wire(asked.seen),
-            now: UnixMillis(asked.now_ms),
+            read_position: from_wire(message.seen),
+            now: UnixMillis(message.now_ms),
         };
-        let response = self.reports.report_here(question, terms).await?;
+        let response = self.reports.report_local(query, policy).await?;
         Ok(Response::new(peer::ReportReply { response }))
     }
 
@@ -70,9 +70,9 @@ impl Queries for QueriesService {
         &self,
         request: Request<peer::CurrentVisitorsRequest>,
     ) -> Result<Response<peer::CurrentVisitorsReply>, Status> {
-        let asked = request.into_inner();
-        let (site, freshness) = (SiteId(asked.site), freshness(asked.may_be_stale));
-        let count = self.realtime.count_here(site, freshness).await?;
+        let message = request.into_inner();
+        let (site, freshness) = (SiteId(message.site), freshness(message.may_be_stale));
+        let count = self.realtime.count_local(site, freshness).await?;
         Ok(Response::new(peer::CurrentVisitorsReply {
             visitors: count.visitors,
             as_of_unix_ms: count.as_of.0,
@@ -84,12 +84,12 @@ impl Queries for QueriesService {
         &self,
         request: Request<peer::FindEventRequest>,
     ) -> Result<Response<peer::FindEventReply>, Status> {
-        let asked = request.into_inner();
-        let id: [u8; 16] = (&*asked.id)
+        let message = request.into_inner();
+        let id: [u8; 16] = (&*message.id)
             .try_into()
             .map_err(|_| Status::invalid_argument("an event id has 16 bytes"))?;
         let id = EventId(u128::from_be_bytes(id));
-        let found = self.lookup.find_here(SiteId(asked.site), id).await?;
+        let found = self.lookup.find_local(SiteId(message.site), id).await?;
         Ok(Response::new(peer::FindEventReply { found }))
     }
 
@@ -97,14 +97,14 @@ impl Queries for QueriesService {
         &self,
         request: Request<peer::ImportPositionRequest>,
     ) -> Result<Response<peer::ImportPositionReply>, Status> {
-        let asked = request.into_inner();
-        let site = SiteId(asked.site);
-        let source = self.imports.checked(site, &asked.source)?;
-        let reached = self.imports.reached_here(site, source).await?;
+        let message = request.into_inner();
+        let site = SiteId(message.site);
+        let source = self.imports.validate_peer_request(site, &message.source)?;
+        let cursor = self.imports.local_cursor(site, source).await?;
         Ok(Response::new(peer::ImportPositionReply {
-            lines: reached.position.lines,
-            hash: reached.position.hash.to_vec().into(),
-            index: reached.index.0,
+            lines: cursor.position.lines,
+            hash: cursor.position.hash.to_vec().into(),
+            index: cursor.index.0,
         }))
     }
 
@@ -112,10 +112,10 @@ impl Queries for QueriesService {
         &self,
         request: Request<peer::ImportKeyRequest>,
     ) -> Result<Response<peer::ImportKeyReply>, Status> {
-        let asked = request.into_inner();
-        let site = SiteId(asked.site);
-        let source = self.imports.checked(site, &asked.source)?;
-        let key = self.imports.key_here(site, source).await?;
+        let message = request.into_inner();
+        let site = SiteId(message.site);
+        let source = self.imports.validate_peer_request(site, &message.source)?;
+        let key = self.imports.local_import_key(site, source).await?;
         Ok(Response::new(peer::ImportKeyReply {
             key: key.to_bytes().to_vec().into(),
         }))
@@ -125,10 +125,10 @@ impl Queries for QueriesService {
         &self,
         request: Request<peer::FinishImportRequest>,
     ) -> Result<Response<peer::FinishImportReply>, Status> {
-        let asked = request.into_inner();
-        let (site, seen) = (SiteId(asked.site), from_wire(asked.seen));
-        self.imports.checked(site, &asked.source)?;
-        self.imports.finish_here(site, seen).await?;
+        let message = request.into_inner();
+        let (site, read_position) = (SiteId(message.site), from_wire(message.seen));
+        self.imports.validate_peer_request(site, &message.source)?;
+        self.imports.finish_locally(site, read_position).await?;
         Ok(Response::new(peer::FinishImportReply {}))
     }
 }
@@ -136,6 +136,6 @@ impl Queries for QueriesService {
 fn freshness(may_be_stale: bool) -> Freshness {
     match may_be_stale {
         true => Freshness::Any,
-        false => Freshness::InTouch,
+        false => Freshness::Fresh,
     }
 }

@@ -1,11 +1,12 @@
-//! Sites are read where their replicas are: here, or at a node that holds one.
+//! The read path: reads a site from a local replica or from another node that hosts one.
 //!
-//! A replica answers when it is in touch with its group and includes what the caller has seen before. Another one is
-//! asked over one hop; when none is in touch, one that is not may answer, and the answer says so.
+//! A replica serves a read if it is in contact with its group and includes the caller's read position. Otherwise the
+//! read is forwarded, over at most one hop. If no replica is fresh, a stale one may respond, and the response is marked
+//! as stale.
 
 mod local;
 mod peers;
-mod turns;
+mod failover;
 
 use std::time::Duration;
 
@@ -14,41 +15,41 @@ use ringtail_query::{ReadPosition, ReplicaPosition};
 
 pub use local::LocalReplicas;
 pub(crate) use peers::PeerReplicas;
-pub(crate) use turns::NoAnswer;
+pub(crate) use failover::FailoverError;
 
 /// A view of a site, and the log position that it reflects.
-pub type ViewAt = ringtail_partition::ViewAt<ringtail_analytics::SiteView>;
+pub type SiteViewAt = ringtail_partition::ViewAt<ringtail_analytics::SiteView>;
 
-/// How long the nodes that hold a site may take together for what is read at a glance: anything but a report.
-pub(crate) const GLANCE_WAIT_MAX: Duration = Duration::from_secs(5);
+/// The total time limit across all replicas for small reads, which are all reads except reports.
+pub(crate) const SMALL_READ_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// Which replicas may answer.
+/// Which replicas may serve a read.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Freshness {
-    /// One that knows it was not left behind.
-    InTouch,
-    /// Any that includes what was seen.
+    /// Only a replica that was recently in contact with its group.
+    Fresh,
+    /// Any replica that includes the read position.
     Any,
 }
 
-/// What a replica may do to answer somebody who has seen late events in the numbers that it has not merged yet.
+/// Whether a replica may merge late events to reach a caller's read position.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Merging {
-    /// Nothing: another replica may have merged them.
+pub(crate) enum MergePolicy {
+    /// The replica does not merge, because another one may have done so already.
     Never,
-    /// It checkpoints the site.
+    /// The replica checkpoints the site if necessary.
     IfNeeded,
 }
 
-/// A view, and whether its replica is in touch with its group.
-pub struct Reading {
-    pub(crate) at: ViewAt,
+/// A view of a site and the freshness of the replica that it came from.
+pub struct LocalView {
+    pub(crate) at: SiteViewAt,
     pub(crate) is_fresh: bool,
 }
 
-impl Reading {
-    /// Where the replica stands.
-    pub fn standing(&self) -> ReplicaPosition {
+impl LocalView {
+    /// Returns the position of the replica.
+    pub fn position(&self) -> ReplicaPosition {
         ReplicaPosition {
             index: self.at.index,
             leader_time: self.at.leader_time,
@@ -57,18 +58,18 @@ impl Reading {
     }
 }
 
-/// What was seen, for another node.
-pub(crate) fn to_wire(seen: ReadPosition) -> peer::Seen {
+/// Converts a read position to its wire format.
+pub(crate) fn to_wire(read_position: ReadPosition) -> peer::Seen {
     peer::Seen {
-        index: seen.index.0,
-        complete: seen.complete.0,
+        index: read_position.index.0,
+        complete: read_position.complete.0,
     }
 }
 
-pub(crate) fn from_wire(seen: Option<peer::Seen>) -> ReadPosition {
-    let seen = seen.unwrap_or_default();
+pub(crate) fn from_wire(read_position: Option<peer::Seen>) -> ReadPosition {
+    let read_position = read_position.unwrap_or_default();
     ReadPosition {
-        index: LogIndex(seen.index),
-        complete: LogIndex(seen.complete),
+        index: LogIndex(read_position.index),
+        complete: LogIndex(read_position.complete),
     }
 }

@@ -1,6 +1,6 @@
-//! The stream of a site's current visitors. All streams of a site share one look at it each second.
+//! Streams of a site's current visitor count. All streams of a site share one poll per second.
 
-mod shared;
+mod poller;
 
 use std::{sync::Arc, time::Duration};
 
@@ -13,67 +13,67 @@ use tokio::{
     time::{Instant, timeout_at},
 };
 
-use self::shared::{Looks, Watched};
+use self::poller::{SitePollers, CountWatcher};
 use crate::{
-    access::{Access, Caller},
+    access::{AccessControl, ApiCaller},
     error::ApiError,
-    read_path::{Freshness, LocalReplicas, NoAnswer, PeerReplicas},
+    read_path::{Freshness, LocalReplicas, FailoverError, PeerReplicas},
 };
 
-/// A stream says something at least this often, so that a dead connection is noticed.
-const SILENCE_MAX: Duration = Duration::from_secs(10);
-/// Streams at once.
+/// The maximum time between two messages of a stream, so that dead connections are detected.
+const HEARTBEAT_INTERVAL: Duration = Duration::from_secs(10);
+/// The maximum number of concurrent streams.
 const STREAMS_MAX: usize = 2_000;
-/// How long other nodes may take to count.
-const COUNT_WAIT_MAX: Duration = Duration::from_secs(3);
+/// The time limit for getting a count from other nodes.
+const COUNT_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// The number of current visitors at one moment.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct RealtimeCount {
     /// Distinct visitors of the last five minutes.
     pub visitors: u64,
-    /// The moment.
+    /// The time of the count.
     pub as_of: UnixMillis,
-    /// False when no replica that is in touch with its group could be asked: the number may be old.
+    /// `false` if no fresh replica was available, so that the count may be stale.
     pub is_fresh: bool,
 }
 
 /// Counts current visitors.
 #[derive(Clone)]
-pub struct Realtime {
+pub struct RealtimeService {
     /// Checks the permissions of callers.
-    pub access: Access,
-    counter: Counter,
-    looks: Looks,
+    pub access: AccessControl,
+    counter: VisitorCounter,
+    pollers: SitePollers,
     streams: Arc<Semaphore>,
 }
 
-/// Counts, here or at another node.
+/// Counts visitors on a local or remote replica.
 #[derive(Clone)]
-struct Counter {
+struct VisitorCounter {
     health: Arc<NodeLifecycle>,
     local: LocalReplicas,
     peers: PeerReplicas,
     clock: Arc<dyn Clock>,
 }
 
-impl Realtime {
+impl RealtimeService {
     pub(crate) fn new(
-        access: Access,
+        access: AccessControl,
         health: Arc<NodeLifecycle>,
         local: LocalReplicas,
         peers: PeerReplicas,
         clock: Arc<dyn Clock>,
     ) -> Self {
-        let counter = Counter {
+        let counter = VisitorCounter {
             health,
             local,
             peers,
             clock,
         };
-        let looks = {
+        let pollers = {
             let counter = counter.clone();
-            Looks::new(Arc::new(move |site| {
+            SitePollers::new(Arc::new(move |site| {
                 let counter = counter.clone();
                 async move { counter.count(site).await }.boxed()
             }))
@@ -81,28 +81,28 @@ impl Realtime {
         Self {
             access,
             counter,
-            looks,
+            pollers,
             streams: Arc::new(Semaphore::new(STREAMS_MAX)),
         }
     }
 
-    /// The number of current visitors: at once, at each change, and every ten seconds. The stream ends when the site
-    /// cannot be read at all, when the caller's key or link does, or the node stops.
-    pub fn follow(
+    /// Streams the number of current visitors: immediately, on every change, and at least every ten seconds. The stream
+    /// ends if the site cannot be read, the caller's key or link becomes invalid, or the node shuts down.
+    pub fn stream_counts(
         &self,
-        caller: &Caller,
+        caller: &ApiCaller,
         domain: &str,
     ) -> Result<impl Stream<Item = RealtimeCount> + Send + use<>, ApiError> {
-        let site = self.access.shown_site(caller, domain)?.id;
+        let site = self.access.viewable_site(caller, domain)?.id;
         let permit = Arc::clone(&self.streams).try_acquire_owned().map_err(|_| {
-            let message = format!("{STREAMS_MAX} streams are open on this node");
+            let message = format!("the limit of {STREAMS_MAX} open streams on this node is reached");
             ApiError::new(ErrorKind::Overloaded, message)
         })?;
-        let follower = Follower {
+        let follower = CountStream {
             access: self.access.clone(),
             caller: caller.clone(),
             health: Arc::clone(&self.counter.health),
-            watched: self.looks.watch(site),
+            watcher: self.pollers.watch(site),
             last: None,
             _permit: permit,
         };
@@ -112,69 +112,70 @@ impl Realtime {
         }))
     }
 
-    /// Counts from this node's own replica.
-    pub(crate) async fn count_here(
+    /// Counts visitors on the local replica.
+    pub(crate) async fn count_local(
         &self,
         site: SiteId,
         freshness: Freshness,
     ) -> Result<RealtimeCount, ApiError> {
-        self.counter.count_here(site, freshness).await
+        self.counter.count_local(site, freshness).await
     }
 }
 
-impl Counter {
-    /// From a replica that is in touch, else from any. A node that replays would show numbers of the past.
+impl VisitorCounter {
+    /// Counts on a fresh replica, falling back to any replica. Fails unless the node is ready, because counts during
+    /// replay would be outdated.
     async fn count(&self, site: SiteId) -> Result<RealtimeCount, ApiError> {
         if !self.health.is_ready() {
-            return Err(ApiError::new(ErrorKind::Unavailable, "the node stops"));
+            return Err(ApiError::new(ErrorKind::Unavailable, "the node is shutting down"));
         }
-        let deadline = Instant::now() + COUNT_WAIT_MAX;
-        let mut nobody = None;
-        for freshness in [Freshness::InTouch, Freshness::Any] {
-            if let Ok(count) = self.count_here(site, freshness).await {
+        let deadline = Instant::now() + COUNT_TIMEOUT;
+        let mut first_error = None;
+        for freshness in [Freshness::Fresh, Freshness::Any] {
+            if let Ok(count) = self.count_local(site, freshness).await {
                 return Ok(count);
             }
-            match self.count_elsewhere(site, freshness, deadline).await {
+            match self.count_remote(site, freshness, deadline).await {
                 Ok(count) => return Ok(count),
                 Err(reason) => {
-                    nobody.get_or_insert(reason);
+                    first_error.get_or_insert(reason);
                 }
             }
         }
-        let nobody = nobody.map(ApiError::from);
-        Err(nobody.unwrap_or_else(|| ApiError::internal("nobody was asked to count")))
+        let first_error = first_error.map(ApiError::from);
+        Err(first_error.unwrap_or_else(|| ApiError::internal("no replica was tried")))
     }
 
-    async fn count_here(
+    async fn count_local(
         &self,
         site: SiteId,
         freshness: Freshness,
     ) -> Result<RealtimeCount, ApiError> {
-        let reading = self.local.view(site, freshness).await?;
+        let replica_view = self.local.view(site, freshness).await?;
         let as_of = self.clock.now();
-        let (view, rows) = (&reading.at.view, &reading.at.reader);
+        let (view, rows) = (&replica_view.at.view, &replica_view.at.reader);
         let visitors = ringtail_query::realtime_visitors(view, rows, as_of)?;
         Ok(RealtimeCount {
             visitors,
             as_of,
-            is_fresh: reading.is_fresh,
+            is_fresh: replica_view.is_fresh,
         })
     }
 
-    async fn count_elsewhere(
+    async fn count_remote(
         &self,
         site: SiteId,
         freshness: Freshness,
         deadline: Instant,
-    ) -> Result<RealtimeCount, NoAnswer> {
+    ) -> Result<RealtimeCount, FailoverError> {
         let request = peer::CurrentVisitorsRequest {
             site: site.0,
             may_be_stale: freshness == Freshness::Any,
         };
-        let asked = self.peers.ask(site, deadline, |mut client| {
+        let call = self.peers.call_replicas(site, deadline, |mut client| {
             Box::pin(async move { client.current_visitors(request).await })
         });
-        let reply = asked.await?;
+        let reply = call.await?;
         Ok(RealtimeCount {
             visitors: reply.visitors,
             as_of: UnixMillis(reply.as_of_unix_ms),
@@ -183,36 +184,36 @@ impl Counter {
     }
 }
 
-/// One stream.
-struct Follower {
-    access: Access,
-    caller: Caller,
+/// The state of one stream.
+struct CountStream {
+    access: AccessControl,
+    caller: ApiCaller,
     health: Arc<NodeLifecycle>,
-    watched: Watched,
+    watcher: CountWatcher,
     last: Option<(RealtimeCount, Instant)>,
     _permit: OwnedSemaphorePermit,
 }
 
-impl Follower {
+impl CountStream {
     async fn next(&mut self) -> Option<RealtimeCount> {
         loop {
             let count = match self.last {
-                Some((_, at)) => match timeout_at(at + SILENCE_MAX, self.watched.next()).await {
+                Some((_, at)) => match timeout_at(at + HEARTBEAT_INTERVAL, self.watcher.next()).await {
                     Ok(count) => count?,
-                    Err(_elapsed) => self.watched.current()?,
+                    Err(_elapsed) => self.watcher.current()?,
                 },
-                None => self.watched.next().await?,
+                None => self.watcher.next().await?,
             };
-            // An open stream would hold up the node's end.
-            if !self.health.is_ready() || self.access.check_still(&self.caller).is_err() {
+            // An open stream would delay the node's shutdown.
+            if !self.health.is_ready() || self.access.revalidate(&self.caller).is_err() {
                 return None;
             }
             let now = Instant::now();
-            let is_news = self.last.is_none_or(|(last, at)| {
+            let should_send = self.last.is_none_or(|(last, at)| {
                 (last.visitors, last.is_fresh) != (count.visitors, count.is_fresh)
-                    || now.duration_since(at) >= SILENCE_MAX
+                    || now.duration_since(at) >= HEARTBEAT_INTERVAL
             });
-            if is_news {
+            if should_send {
                 self.last = Some((count, now));
                 return Some(count);
             }

@@ -17,53 +17,53 @@ use tokio::sync::Semaphore;
 use tonic::service::Routes;
 
 use crate::{
-    access::Access,
-    admin::{Admin, SettingsPusher},
-    archive::{Archive, Past},
-    backfill::Renewals,
-    backups::{Backups, Uploads, UploadsService},
-    erasure::Erasures,
-    imports::Imports,
-    lookup::Lookup,
-    mirror::Mirroring,
-    peer_queries::QueriesService,
+    access::AccessControl,
+    admin::{AdminService, SettingsPusher},
+    archive::{ArchiveAdminService, ArchiveService},
+    backfill::BackfillTracker,
+    backups::{BackupService, GroupUploader, PeerBackupService},
+    erasure::ErasureService,
+    imports::ImportService,
+    lookup::EventLookupService,
+    mirror::MirrorService,
+    peer_queries::PeerQueryService,
     read_path::{LocalReplicas, PeerReplicas},
-    realtime::Realtime,
-    reports::Reports,
-    reprocess::Reprocess,
-    ring::{LookService, Overview, Ring, Surveyor},
-    status::Status,
-    subscriptions::{FeedsService, PAST_TURNS, Subscriptions},
+    realtime::RealtimeService,
+    reports::ReportService,
+    reprocess::ReprocessService,
+    ring::{NodeStatusService, ClusterOverview, RingAdminService, ClusterPoller},
+    status::StatusService,
+    subscriptions::{EventStreamService, ARCHIVE_READS_MAX, SubscriptionService},
 };
 
-/// The services of the node; clones are the same.
+/// The services of the node. Clones share their state.
 #[derive(Clone)]
-pub struct Services {
+pub struct NodeServices {
     pub(crate) deps: ServiceDeps,
     /// Sites, goals, keys and records.
-    pub admin: Admin,
+    pub admin: AdminService,
     /// Report queries.
-    pub reports: Reports,
+    pub reports: ReportService,
     /// Current visitors.
-    pub realtime: Realtime,
+    pub realtime: RealtimeService,
     /// Imports of access logs.
-    pub imports: Imports,
+    pub imports: ImportService,
     /// Lookup of a single event.
-    pub lookup: Lookup,
+    pub lookup: EventLookupService,
     /// Membership and placement.
-    pub ring: Ring,
+    pub ring: RingAdminService,
     /// Operations on the archive.
-    pub archive: Archive,
+    pub archive: ArchiveAdminService,
     /// Backups of the ring.
-    pub backups: Backups,
+    pub backups: BackupService,
     /// Event streams and exports.
-    pub subscriptions: Subscriptions,
+    pub subscriptions: SubscriptionService,
     /// Reprocessing of history.
-    pub reprocess: Reprocess,
+    pub reprocess: ReprocessService,
     /// Erasure of visitors, users and sites.
-    pub erasures: Erasures,
+    pub erasures: ErasureService,
     /// The status of the node and the ring.
-    pub status: Status,
+    pub status: StatusService,
 }
 
 /// The components from which the services are built.
@@ -80,7 +80,7 @@ pub struct ServiceDeps {
     /// The connections to the other nodes.
     pub peers: Peers,
     /// Detects that this node was removed from the ring or is an outdated copy.
-    pub standing: Arc<MembershipGuard>,
+    pub membership_guard: Arc<MembershipGuard>,
     /// The embedded store of checkpoints.
     pub store: Arc<dyn CheckpointStore>,
     /// The Raft groups on this node.
@@ -92,13 +92,13 @@ pub struct ServiceDeps {
     /// The partition replicas on this node.
     pub partitions: Arc<Partitions>,
     /// Opens and closes replicas as the placement changes.
-    pub hosting: Arc<ReplicaManager>,
+    pub replica_manager: Arc<ReplicaManager>,
     /// Forwards events to the leaders of their deps.
     pub router: Router,
     /// The archive and its background jobs.
-    pub past: Past,
+    pub archive: ArchiveService,
     /// The mirror in ScyllaDB or Cassandra.
-    pub mirroring: Mirroring,
+    pub mirror: MirrorService,
     /// The lifecycle state of this node.
     pub health: Arc<NodeLifecycle>,
     /// Parses and enriches incoming events.
@@ -106,19 +106,19 @@ pub struct ServiceDeps {
     /// Writes site settings into the logs of the partitions.
     pub settings: Arc<SettingsPusher>,
     /// The health of all nodes, as last polled.
-    pub vitals: Arc<NodeHealthMonitor>,
+    pub node_health: Arc<NodeHealthMonitor>,
 }
 
-impl Services {
+impl NodeServices {
     /// Builds all services of a node.
     pub fn new(deps: &ServiceDeps) -> Self {
-        let directory = deps.metadata.view();
-        let access = Access::new(Arc::clone(&directory), Arc::clone(&deps.clock));
+        let metadata_view = deps.metadata.view();
+        let access = AccessControl::new(Arc::clone(&metadata_view), Arc::clone(&deps.clock));
         let (partitions, raft) = (Arc::clone(&deps.partitions), Arc::clone(&deps.raft));
         let node = deps.identity.node;
-        let local = LocalReplicas::new(node, Arc::clone(&directory), partitions, raft);
-        let peers = PeerReplicas::new(directory, local.clone(), deps.peers.clone());
-        let reports = Reports::new(
+        let local = LocalReplicas::new(node, Arc::clone(&metadata_view), partitions, raft);
+        let peers = PeerReplicas::new(metadata_view, local.clone(), deps.peers.clone());
+        let reports = ReportService::new(
             access.clone(),
             deps.metadata.clone(),
             Arc::clone(&deps.health),
@@ -127,32 +127,32 @@ impl Services {
             Arc::clone(&deps.clock),
         );
         let ring = ring(deps, &access);
-        let reprocess = Reprocess {
+        let reprocess = ReprocessService {
             access: access.clone(),
             metadata: deps.metadata.clone().fail_fast(),
-            surveyor: ring.surveyor.clone(),
+            poller: ring.poller.clone(),
             reports: reports.clone(),
         };
         Self {
             deps: deps.clone(),
             admin: admin(deps, &access),
-            erasures: Erasures {
+            erasures: ErasureService {
                 access: access.clone(),
-                vitals: Arc::clone(&deps.vitals),
+                node_health: Arc::clone(&deps.node_health),
                 metadata: deps.metadata.clone().fail_fast(),
                 reprocess: reprocess.clone(),
-                mirroring: deps.mirroring.clone(),
+                mirror_service: deps.mirror.clone(),
             },
             reprocess,
             reports,
-            realtime: Realtime::new(
+            realtime: RealtimeService::new(
                 access.clone(),
                 Arc::clone(&deps.health),
                 local.clone(),
                 peers.clone(),
                 Arc::clone(&deps.clock),
             ),
-            imports: Imports::new(
+            imports: ImportService::new(
                 access.clone(),
                 Arc::clone(&deps.health),
                 Arc::clone(&deps.gateway),
@@ -160,7 +160,7 @@ impl Services {
                 local.clone(),
                 peers.clone(),
             ),
-            lookup: Lookup {
+            lookup: EventLookupService {
                 access: access.clone(),
                 health: Arc::clone(&deps.health),
                 local,
@@ -170,10 +170,10 @@ impl Services {
             },
             backups: backups(deps, &access, &ring),
             ring,
-            archive: Archive {
+            archive: ArchiveAdminService {
                 access: access.clone(),
                 partitions: Arc::clone(&deps.partitions),
-                past: deps.past.clone(),
+                archive_service: deps.archive.clone(),
             },
             subscriptions: subscriptions(deps, &access),
             status: status(deps, access),
@@ -182,121 +182,121 @@ impl Services {
 
     /// Adds the gRPC services that only members of the ring may call.
     pub fn add_peer_services(&self, routes: Routes, members: &MemberInterceptor) -> Routes {
-        let queries = QueriesService {
+        let queries = PeerQueryService {
             reports: self.reports.clone(),
             realtime: self.realtime.clone(),
             lookup: self.lookup.clone(),
             imports: self.imports.clone(),
         };
-        let uploads = UploadsService(self.backups.uploads.clone());
-        let feeds = FeedsService::new(self.subscriptions.clone());
+        let uploads = PeerBackupService(self.backups.uploads.clone());
+        let event_streams = EventStreamService::new(self.subscriptions.clone());
         let routes = routes
-            .add_service(members.restrict(look(&self.deps).server()))
+            .add_service(members.restrict(node_status_service(&self.deps).server()))
             .add_service(members.restrict(queries.server()))
-            .add_service(members.restrict(feeds.server()))
+            .add_service(members.restrict(event_streams.server()))
             .add_service(members.restrict(uploads.server()));
-        match self.deps.past.objects() {
+        match self.deps.archive.objects() {
             Some(objects) => routes.add_service(members.restrict(objects.server())),
             None => routes,
         }
     }
 }
 
-fn admin(deps: &ServiceDeps, access: &Access) -> Admin {
-    Admin {
+fn admin(deps: &ServiceDeps, access: &AccessControl) -> AdminService {
+    AdminService {
         access: access.clone(),
         metadata: deps.metadata.clone().fail_fast(),
-        directory: deps.metadata.view(),
+        metadata_view: deps.metadata.view(),
         settings: Arc::clone(&deps.settings),
         clock: Arc::clone(&deps.clock),
     }
 }
 
-fn ring(deps: &ServiceDeps, access: &Access) -> Ring {
-    Ring {
+fn ring(deps: &ServiceDeps, access: &AccessControl) -> RingAdminService {
+    RingAdminService {
         access: access.clone(),
         metadata: deps.metadata.clone().fail_fast(),
         partitions: Arc::clone(&deps.partitions),
-        surveyor: Surveyor {
+        poller: ClusterPoller {
             node: deps.identity.node,
             metadata: deps.metadata.clone(),
             peers: deps.peers.clone(),
-            own: look(deps),
+            own: node_status_service(deps),
         },
-        vitals: Arc::clone(&deps.vitals),
+        node_health: Arc::clone(&deps.node_health),
         fingerprint: fingerprint(&deps.credentials).into(),
     }
 }
 
-fn backups(deps: &ServiceDeps, access: &Access, ring: &Ring) -> Backups {
-    Backups {
+fn backups(deps: &ServiceDeps, access: &AccessControl, ring: &RingAdminService) -> BackupService {
+    BackupService {
         access: access.clone(),
         metadata: deps.metadata.clone(),
-        surveyor: ring.surveyor.clone(),
+        poller: ring.poller.clone(),
         peers: deps.peers.clone(),
         clock: Arc::clone(&deps.clock),
-        uploads: Uploads {
+        uploads: GroupUploader {
             partitions: Arc::clone(&deps.partitions),
-            past: deps.past.clone(),
+            archive_service: deps.archive.clone(),
             cluster: deps.identity.cluster.to_string().into(),
         },
         last: Arc::default(),
     }
 }
 
-fn subscriptions(deps: &ServiceDeps, access: &Access) -> Subscriptions {
-    Subscriptions {
+fn subscriptions(deps: &ServiceDeps, access: &AccessControl) -> SubscriptionService {
+    SubscriptionService {
         access: access.clone(),
         health: Arc::clone(&deps.health),
         node: deps.identity.node,
         partitions: Arc::clone(&deps.partitions),
-        past: deps.past.clone(),
-        directory: deps.metadata.view(),
+        archive_service: deps.archive.clone(),
+        metadata_view: deps.metadata.view(),
         peers: deps.peers.clone(),
-        past_turns: Arc::new(Semaphore::new(PAST_TURNS)),
+        archive_permits: Arc::new(Semaphore::new(ARCHIVE_READS_MAX)),
         open: Arc::default(),
     }
 }
 
-fn look(deps: &ServiceDeps) -> LookService {
-    LookService {
+fn node_status_service(deps: &ServiceDeps) -> NodeStatusService {
+    NodeStatusService {
         node: deps.identity.node,
         health: Arc::clone(&deps.health),
         raft: Arc::clone(&deps.raft),
         router: deps.router.clone(),
-        vitals: Arc::clone(&deps.vitals),
-        standing: Arc::clone(&deps.standing),
+        node_health: Arc::clone(&deps.node_health),
+        membership_guard: Arc::clone(&deps.membership_guard),
         partitions: Arc::clone(&deps.partitions),
-        past: deps.past.clone(),
-        mirroring: deps.mirroring.clone(),
+        archive_service: deps.archive.clone(),
+        mirror_service: deps.mirror.clone(),
         gateway: Arc::clone(&deps.gateway),
     }
 }
 
-fn status(deps: &ServiceDeps, access: Access) -> Status {
-    Status {
+fn status(deps: &ServiceDeps, access: AccessControl) -> StatusService {
+    StatusService {
         access,
         health: Arc::clone(&deps.health),
         identity: deps.identity.clone(),
         raft: Arc::clone(&deps.raft),
         partitions: Arc::clone(&deps.partitions),
-        directory: deps.metadata.view(),
+        metadata_view: deps.metadata.view(),
         store: Arc::clone(&deps.store),
         router: deps.router.clone(),
-        past: deps.past.clone(),
-        mirroring: deps.mirroring.clone(),
+        archive_service: deps.archive.clone(),
+        mirror_service: deps.mirror.clone(),
         gateway: Arc::clone(&deps.gateway),
-        ring: Overview {
+        ring: ClusterOverview {
             metadata: deps.metadata.clone(),
             health: PeerHealth {
                 node: deps.identity.node,
                 peers: deps.peers.clone(),
-                node_health: Arc::clone(&deps.vitals),
+                node_health: Arc::clone(&deps.node_health),
             },
             raft: Arc::clone(&deps.raft),
-            past: deps.past.clone(),
-            mirroring: deps.mirroring.clone(),
+            archive_service: deps.archive.clone(),
+            mirror_service: deps.mirror.clone(),
         },
-        renewals: Renewals::default(),
+        backfills: BackfillTracker::default(),
     }
 }

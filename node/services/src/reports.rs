@@ -1,6 +1,6 @@
-//! Reports: from the replica here, or from one at another node.
+//! Execution of report queries on a local or remote replica.
 
-mod forwards;
+mod forwarder;
 
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
@@ -17,69 +17,69 @@ use tokio::{
     time::{Instant, timeout_at},
 };
 
-use self::forwards::Forwards;
+use self::forwarder::ReportForwarder;
 use crate::{
-    access::{Access, Caller},
-    admin::filters_of,
+    access::{AccessControl, ApiCaller},
+    admin::segment_filters,
     error::ApiError,
-    read_path::{Freshness, LocalReplicas, Merging, NoAnswer, PeerReplicas, Reading},
+    read_path::{Freshness, LocalReplicas, MergePolicy, FailoverError, PeerReplicas, LocalView},
 };
 
-/// How long a report may take, wherever it is made.
-const REPORT_WAIT_MAX: Duration = Duration::from_secs(30);
-/// Memory for decoded pages.
+/// The time limit for a report, local or remote.
+const REPORT_TIMEOUT: Duration = Duration::from_secs(30);
+/// The size of the cache of decoded rollups.
 const CACHE_BYTES_MAX: u64 = ringtail_query::ReportEngine::CACHE_BYTES_MAX;
 
-/// Answers reports.
+/// Runs report queries.
 #[derive(Clone)]
-pub struct Reports {
+pub struct ReportService {
     /// Checks the permissions of callers.
-    pub access: Access,
+    pub access: AccessControl,
     metadata: Metadata,
     health: Arc<NodeLifecycle>,
     /// The replicas on this node.
     pub local: LocalReplicas,
-    forwards: Forwards,
+    forwarder: ReportForwarder,
     clock: Arc<dyn Clock>,
     engine: Arc<ringtail_query::ReportEngine>,
 }
 
-/// A question whose asker may ask it.
+/// An authorized report query.
 #[derive(Clone)]
-pub(crate) struct Question {
+pub(crate) struct AuthorizedQuery {
     pub(crate) request: QueryRequest,
     pub(crate) site: SiteInfo,
-    /// The answer includes at least this.
-    pub(crate) seen: ReadPosition,
-    /// Decides which day is today.
+    /// The position that the result must include.
+    pub(crate) read_position: ReadPosition,
+    /// The time that determines which day is today.
     pub(crate) now: UnixMillis,
 }
 
-/// Which replicas may answer, and what they may do for it.
+/// Which replicas may serve a read, and whether they may merge late events for it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Terms {
+pub(crate) struct ReadPolicy {
     pub(crate) freshness: Freshness,
-    pub(crate) merging: Merging,
+    pub(crate) merge_policy: MergePolicy,
 }
 
-/// On which terms replicas are asked, one after the other. Whoever has merged late events already is asked before anybody
-/// does so for the sake of one reader; who has seen nothing needs nothing merged.
-fn terms_for(seen: ReadPosition) -> Vec<Terms> {
-    let terms = |freshness, merging| Terms { freshness, merging };
+/// Returns the read policies to try, in order. A replica that has already merged late events is preferred over a merge
+/// for a single reader. A request without a consistency token needs no merge.
+fn read_policies(read_position: ReadPosition) -> Vec<ReadPolicy> {
+    let policy = |freshness, merge_policy| ReadPolicy { freshness, merge_policy };
     let mut all = vec![
-        terms(Freshness::InTouch, Merging::Never),
-        terms(Freshness::InTouch, Merging::IfNeeded),
-        terms(Freshness::Any, Merging::IfNeeded),
+        policy(Freshness::Fresh, MergePolicy::Never),
+        policy(Freshness::Fresh, MergePolicy::IfNeeded),
+        policy(Freshness::Any, MergePolicy::IfNeeded),
     ];
-    if seen == ReadPosition::default() {
+    if read_position == ReadPosition::default() {
         all.remove(1);
     }
     all
 }
 
-impl Reports {
+impl ReportService {
     pub(crate) fn new(
-        access: Access,
+        access: AccessControl,
         metadata: Metadata,
         health: Arc<NodeLifecycle>,
         local: LocalReplicas,
@@ -91,27 +91,28 @@ impl Reports {
             metadata,
             health,
             local,
-            forwards: Forwards::new(peers),
+            forwarder: ReportForwarder::new(peers),
             clock,
             engine: Arc::new(ringtail_query::ReportEngine::new(CACHE_BYTES_MAX)),
         }
     }
 
-    /// Answers one report, as JSON. A caller who waits for less drops the call, and with it what other nodes do for it.
-    pub async fn query(&self, caller: &Caller, body: Bytes) -> Result<Bytes, ApiError> {
+    /// Runs a report query and returns the result as JSON. Dropping the future cancels the query, including any work on
+    /// other nodes.
+    pub async fn query(&self, caller: &ApiCaller, body: Bytes) -> Result<Bytes, ApiError> {
         self.health.require_ready()?;
         let request = QueryRequest::parse(&body)?;
         let site = match request.generation {
-            // What is not served yet, or no more, is for those who decide about it.
+            // Only administrators may query a specific generation, which may not be the serving one.
             Some(_) => self.access.site(caller, Scope::Admin, &request.site_id)?,
-            None => self.access.shown_site(caller, &request.site_id)?,
+            None => self.access.viewable_site(caller, &request.site_id)?,
         };
         self.query_site(&site, request, body).await
     }
 
-    /// Answers a report that the node needs for its own work, about a site that may be read.
+    /// Runs a report query for one of the node's own jobs, without authorization.
     #[cfg(feature = "forecast")]
-    pub(crate) async fn query_unasked(&self, site: &Site, body: Bytes) -> Result<Bytes, ApiError> {
+    pub(crate) async fn query_internal(&self, site: &Site, body: Bytes) -> Result<Bytes, ApiError> {
         self.health.require_ready()?;
         self.query_site(site, QueryRequest::parse(&body)?, body)
             .await
@@ -129,117 +130,117 @@ impl Reports {
                 .into(),
             false => body,
         };
-        let session = request.session.as_deref();
-        let session = session
+        let consistency = request.session.as_deref();
+        let consistency = consistency
             .map(|token| ConsistencyToken::parse(token, site.id))
             .transpose()?;
         let clock = self.clock.now();
-        let switches = session.map_or(0, |session| session.switches);
+        let switches = consistency.map_or(0, |consistency| consistency.switches);
         let site = self.site_info(site, request.generation, switches).await?;
-        let question = Question {
+        let query = AuthorizedQuery {
             request,
             site,
-            seen: session.map(|session| session.position).unwrap_or_default(),
-            now: session.map_or(clock, |session| session.now(clock)),
+            read_position: consistency.map(|consistency| consistency.position).unwrap_or_default(),
+            now: consistency.map_or(clock, |consistency| consistency.now(clock)),
         };
-        let deadline = Instant::now() + REPORT_WAIT_MAX;
-        match timeout_at(deadline, self.answer(&question, &body, deadline)).await {
-            Ok(answer) => answer,
-            Err(_elapsed) => Err(too_late(&format!(
-                "the report was not made within {REPORT_WAIT_MAX:?}"
+        let deadline = Instant::now() + REPORT_TIMEOUT;
+        match timeout_at(deadline, self.execute(&query, &body, deadline)).await {
+            Ok(response) => response,
+            Err(_elapsed) => Err(timeout_error(&format!(
+                "the report did not finish within {REPORT_TIMEOUT:?}"
             ))),
         }
     }
 
-    /// Puts the filters of a site's segments in their place. True when the request names some.
+    /// Replaces segment references with their filters. Returns `true` if the request had any.
     fn resolve_segments(
         &self,
         request: &mut QueryRequest,
         site: SiteId,
     ) -> Result<bool, QueryError> {
-        let records = self.access.directory.records(site);
-        request.resolve_segments(&|id| filters_of(&records, id))
+        let records = self.access.metadata_view.records(site);
+        request.resolve_segments(&|id| segment_filters(&records, id))
     }
 
-    /// The site, with the generation that answers: the one that was asked for, or the one that serves. A caller who has
-    /// seen the site switched more often than this node knows waits until it knows, too.
+    /// Returns the site with the requested generation, or else the serving one. If the caller has seen more generation
+    /// switches than this node, this waits for the metadata to catch up.
     async fn site_info(
         &self,
         site: &Site,
         generation: Option<u32>,
         switches_seen: u64,
     ) -> Result<SiteInfo, ApiError> {
-        let directory = self.metadata.view();
-        let switches = |past: &Option<Arc<SiteGenerationSet>>| past.as_ref().map_or(0, |past| past.switches);
-        let mut past = directory.generation_set(site.id);
-        if switches(&past) < switches_seen {
+        let metadata_view = self.metadata.view();
+        let switches = |generation_set: &Option<Arc<SiteGenerationSet>>| generation_set.as_ref().map_or(0, |generation_set| generation_set.switches);
+        let mut generation_set = metadata_view.generation_set(site.id);
+        if switches(&generation_set) < switches_seen {
             self.metadata.read_barrier().await?;
-            past = directory.generation_set(site.id);
+            generation_set = metadata_view.generation_set(site.id);
         }
-        let serving = past.as_ref().map_or(0, |past| past.serving.generation);
+        let serving = generation_set.as_ref().map_or(0, |generation_set| generation_set.serving.generation);
         Ok(SiteInfo {
             id: site.id,
             domain: site.domain.to_string(),
             timezone: site.timezone.to_string(),
             generation: Generation(generation.unwrap_or(serving)),
-            switches: switches(&past),
+            switches: switches(&generation_set),
         })
     }
 
-    /// On each of the terms first here, then elsewhere.
-    async fn answer(
+    /// Tries each read policy, first on the local replica and then on remote ones.
+    async fn execute(
         &self,
-        question: &Question,
+        query: &AuthorizedQuery,
         body: &Bytes,
         deadline: Instant,
     ) -> Result<Bytes, ApiError> {
-        let (mut nobody, mut missing) = (None, None);
-        for terms in terms_for(question.seen) {
-            // Rows that are missing here are so on any terms.
+        let (mut first_error, mut missing) = (None, None);
+        for policy in read_policies(query.read_position) {
+            // Rows that are missing locally are missing under every policy.
             if missing.is_none()
-                && let Some(report) = self.try_here(question, terms, &mut missing).await?
+                && let Some(report) = self.try_local(query, policy, &mut missing).await?
             {
                 return Ok(report);
             }
-            match self.forwards.ask(question, body, terms, deadline).await {
+            match self.forwarder.forward(query, body, policy, deadline).await {
                 Ok(report) => return Ok(report),
-                // The first reasons say most: those of replicas that should have answered.
-                Err(reason @ NoAnswer::Nobody(..)) => {
-                    nobody.get_or_insert(reason);
+                // Keep the first error, which comes from the replicas that should have responded.
+                Err(reason @ FailoverError::Exhausted(..)) => {
+                    first_error.get_or_insert(reason);
                 }
-                Err(reason @ NoAnswer::TooLate(_)) => {
-                    return Err(missing.unwrap_or_else(|| too_late(&reason.to_string())));
+                Err(reason @ FailoverError::TimedOut(_)) => {
+                    return Err(missing.unwrap_or_else(|| timeout_error(&reason.to_string())));
                 }
                 Err(reason) => return Err(reason.into()),
             }
         }
-        let nobody = missing.or(nobody.map(ApiError::from));
-        Err(nobody.unwrap_or_else(|| ApiError::internal("a report was asked for on no terms")))
+        let first_error = missing.or(first_error.map(ApiError::from));
+        Err(first_error.unwrap_or_else(|| ApiError::internal("no read policy was tried")))
     }
 
-    /// The report of this node's own replica; `None` when another one may make it. An error that says which rows are
-    /// missing here goes to `missing`.
-    async fn try_here(
+    /// Runs the query on the local replica, or returns `None` if another replica should be tried. An error about
+    /// locally missing rows is stored in `missing`.
+    async fn try_local(
         &self,
-        question: &Question,
-        terms: Terms,
+        query: &AuthorizedQuery,
+        policy: ReadPolicy,
         missing: &mut Option<ApiError>,
     ) -> Result<Option<Bytes>, ApiError> {
-        let reading = match self.read_here(question, terms).await {
-            Err(error) if error.may_be_answered_elsewhere() => return Ok(None),
-            reading => reading?,
+        let replica_view = match self.local_view(query, policy).await {
+            Err(error) if error.allows_failover() => return Ok(None),
+            replica_view => replica_view?,
         };
-        match self.report_of(reading, question.clone()).await {
+        match self.compute(replica_view, query.clone()).await {
             Err(error) if error.kind == ErrorKind::Unavailable => {
                 *missing = Some(error);
                 Ok(None)
             }
-            Err(error) if error.may_be_answered_elsewhere() => Ok(None),
+            Err(error) if error.allows_failover() => Ok(None),
             report => report.map(Some),
         }
     }
 
-    /// The events of each day in a generation of a site, as this node's own replica has them.
+    /// Returns the number of events per day in a site's generation, from the local replica.
     pub(crate) async fn events_by_day(
         &self,
         site: &Site,
@@ -251,17 +252,17 @@ impl Reports {
             "date_range": "all",
             "dimensions": ["time:day"],
         });
-        let question = Question {
+        let query = AuthorizedQuery {
             request: QueryRequest::parse(request.to_string().as_bytes())?,
             site: self.site_info(site, Some(generation), 0).await?,
-            seen: ReadPosition::default(),
+            read_position: ReadPosition::default(),
             now: self.clock.now(),
         };
-        let terms = Terms {
+        let policy = ReadPolicy {
             freshness: Freshness::Any,
-            merging: Merging::Never,
+            merge_policy: MergePolicy::Never,
         };
-        let report = self.report_here(question, terms).await?;
+        let report = self.report_local(query, policy).await?;
         let report: Value = serde_json::from_slice(&report).map_err(ApiError::internal)?;
         let days = report.get("results").and_then(Value::as_array);
         let days = days.into_iter().flatten().filter_map(|row| {
@@ -271,45 +272,45 @@ impl Reports {
         Ok(days.collect())
     }
 
-    /// Answers from this node's own replica.
-    pub(crate) async fn report_here(
+    /// Runs the query on the local replica.
+    pub(crate) async fn report_local(
         &self,
-        question: Question,
-        terms: Terms,
+        query: AuthorizedQuery,
+        policy: ReadPolicy,
     ) -> Result<Bytes, ApiError> {
-        let reading = self.read_here(&question, terms).await?;
-        self.report_of(reading, question).await
+        let replica_view = self.local_view(&query, policy).await?;
+        self.compute(replica_view, query).await
     }
 
-    /// The site as this node's own replica has it.
-    async fn read_here(&self, question: &Question, terms: Terms) -> Result<Reading, ApiError> {
-        let Terms { freshness, merging } = terms;
+    /// Returns the local replica's view of the site.
+    async fn local_view(&self, query: &AuthorizedQuery, policy: ReadPolicy) -> Result<LocalView, ApiError> {
+        let ReadPolicy { freshness, merge_policy } = policy;
         let generation = SiteGeneration {
-            site: question.site.id,
-            generation: question.site.generation,
+            site: query.site.id,
+            generation: query.site.generation,
         };
         self.local
-            .view_including(generation, question.seen, freshness, merging)
+            .view_including(generation, query.read_position, freshness, merge_policy)
             .await
     }
 
-    /// Makes the report on a thread that may wait.
-    async fn report_of(&self, reading: Reading, question: Question) -> Result<Bytes, ApiError> {
+    /// Computes the report on a blocking thread.
+    async fn compute(&self, replica_view: LocalView, query: AuthorizedQuery) -> Result<Bytes, ApiError> {
         let engine = Arc::clone(&self.engine);
-        // Dropped with this future: nobody waits then.
-        let asker = Arc::new(());
-        let waiting = Arc::downgrade(&asker);
+        // Dropping this future drops the value, which cancels the computation.
+        let alive = Arc::new(());
+        let weak_alive = Arc::downgrade(&alive);
         let report = spawn_blocking(move || {
             let replica = ReplicaView {
-                source: &reading.at.view,
-                rows: &reading.at.reader,
-                position: reading.standing(),
+                source: &replica_view.at.view,
+                rows: &replica_view.at.reader,
+                position: replica_view.position(),
             };
-            let Question {
+            let AuthorizedQuery {
                 request, site, now, ..
-            } = &question;
-            let is_over = || waiting.strong_count() == 0;
-            engine.query(request, site, replica, *now, &is_over)
+            } = &query;
+            let is_cancelled = || weak_alive.strong_count() == 0;
+            engine.query(request, site, replica, *now, &is_cancelled)
         });
         let response = report.await.map_err(ApiError::internal)??;
         let json = serde_json::to_vec(&response).map_err(ApiError::internal)?;
@@ -317,9 +318,9 @@ impl Reports {
     }
 }
 
-/// The time for a report is over, here or at another node.
-fn too_late(reason: &str) -> ApiError {
-    let message = format!("{reason}: narrow the range, or ask again later");
+/// Returns the error for a report that timed out, locally or remotely.
+fn timeout_error(reason: &str) -> ApiError {
+    let message = format!("{reason}; narrow the date range or try again later");
     ApiError::new(ErrorKind::Unavailable, message)
 }
 

@@ -1,6 +1,6 @@
-//! History under other rules: begun, watched, compared, switched to, undone.
+//! Reprocessing of a site's history with new rules: starting, monitoring, comparing, switching and undoing.
 
-mod building;
+mod active_builds;
 mod difference;
 mod new_rules;
 mod replicas;
@@ -14,89 +14,89 @@ use ringtail_metadata::{
 };
 use ringtail_proto::{ErrorKind, SiteId};
 
-use self::replicas::Replicas;
+use self::replicas::SiteReplicas;
 use crate::{
-    access::{Access, Caller},
+    access::{AccessControl, ApiCaller},
     error::ApiError,
-    reports::Reports,
-    ring::Surveyor,
+    reports::ReportService,
+    ring::ClusterPoller,
     wire::api_time,
 };
 
-pub(crate) use self::building::Building;
+pub(crate) use self::active_builds::ActiveBuilds;
 
-/// The reason that the audit log shows.
-const WHY: &str = "asked through the API";
-/// Clocks of nodes may differ by so much.
-const CLOCKS_DIFFER_MS_MAX: i64 = 5 * 60_000;
+/// The reason recorded in the audit log.
+const AUDIT_REASON: &str = "asked through the API";
+/// The maximum assumed clock skew between nodes.
+const CLOCK_SKEW_MS_MAX: i64 = 5 * 60_000;
 
 /// Reprocesses sites.
 #[derive(Clone)]
-pub struct Reprocess {
+pub struct ReprocessService {
     /// Checks the permissions of callers.
-    pub access: Access,
+    pub access: AccessControl,
     pub(crate) metadata: Metadata,
-    pub(crate) surveyor: Surveyor,
-    pub(crate) reports: Reports,
+    pub(crate) poller: ClusterPoller,
+    pub(crate) reports: ReportService,
 }
 
-impl Reprocess {
-    /// Begins another generation of a site.
+impl ReprocessService {
+    /// Starts building a new generation of a site.
     pub async fn begin(
         &self,
-        caller: &Caller,
+        caller: &ApiCaller,
         domain: &str,
-        wanted: NewReprocess,
+        request: NewReprocess,
     ) -> Result<GenerationsDocument, ApiError> {
         self.metadata.read_barrier().await?;
-        // Read behind the barrier: the rules hold for settings up to those that are known now.
+        // Read the site after the barrier, because the rules record the current settings revision.
         let site = self.access.site(caller, Scope::Admin, domain)?;
-        let rules = new_rules::encoded(&wanted, &site, &self.metadata.view())?;
-        self.check_past(&site).await?;
+        let rules = new_rules::encode_rules(&request, &site, &self.metadata.view())?;
+        self.check_history_available(&site).await?;
         let command = MetadataCommand::Reprocess {
             site: site.id,
             rules,
-            label: wanted.label,
+            label: request.label,
         };
         self.execute(caller, command).await?;
-        self.document_of(&site).await
+        self.build_document(&site).await
     }
 
-    /// The generations of a site, and how far the next one is.
+    /// Returns a site's generations and the build progress of the next one.
     pub async fn document(
         &self,
-        caller: &Caller,
+        caller: &ApiCaller,
         domain: &str,
     ) -> Result<GenerationsDocument, ApiError> {
         let site = self.access.site(caller, Scope::Admin, domain)?;
-        self.document_of(&site).await
+        self.build_document(&site).await
     }
 
-    /// Takes a step.
-    pub async fn take(
+    /// Applies an action and returns the site's generations.
+    pub async fn apply(
         &self,
-        caller: &Caller,
+        caller: &ApiCaller,
         domain: &str,
-        step: ReprocessStep,
+        action: ReprocessStep,
     ) -> Result<GenerationsDocument, ApiError> {
         self.metadata.read_barrier().await?;
         let site = self.access.site(caller, Scope::Admin, domain)?;
         let id = site.id;
-        let past = self.metadata.view().generation_set(id);
-        let next = past.as_ref().and_then(|past| past.next.as_ref());
+        let generations = self.metadata.view().generation_set(id);
+        let next = generations.as_ref().and_then(|generations| generations.next.as_ref());
         let next_rules = next.map(|next| &next.record.rules);
         let next = next.map(|next| next.record.generation);
         let next = next.ok_or(MetadataError::NotReprocessed { site: id });
-        let former = past.as_ref().and_then(|past| past.former.as_ref());
+        let former = generations.as_ref().and_then(|generations| generations.former.as_ref());
         let former = former.map(|former| former.generation);
-        // One that is newer than what is served was switched to before.
-        let serving = past.as_ref().map(|past| past.serving.generation);
+        // A former generation that is newer than the serving one results from an undo.
+        let serving = generations.as_ref().map(|generations| generations.serving.generation);
         let undone = former.filter(|former| Some(*former) > serving);
         let former = former.ok_or(MetadataError::NoFormerGeneration { site: id });
-        let command = match step {
+        let command = match action {
             ReprocessStep::Pause | ReprocessStep::Resume => MetadataCommand::PauseReprocess {
                 site: id,
-                is_paused: step == ReprocessStep::Pause,
+                is_paused: action == ReprocessStep::Pause,
             },
             ReprocessStep::Cancel => MetadataCommand::CancelReprocess {
                 site: id,
@@ -108,8 +108,8 @@ impl Reprocess {
                     (next, _) => next?,
                 };
                 self.check_complete(&site, generation).await?;
-                if let Some((past, next)) = past.as_ref().zip(next_rules) {
-                    new_rules::check_left_out(&past.serving.rules, next)?;
+                if let Some((generations, next)) = generations.as_ref().zip(next_rules) {
+                    new_rules::check_exclusions(&generations.serving.rules, next)?;
                 }
                 MetadataCommand::SwitchGeneration {
                     site: id,
@@ -126,28 +126,28 @@ impl Reprocess {
             },
         };
         self.execute(caller, command).await?;
-        self.document_of(&site).await
+        self.build_document(&site).await
     }
 
-    /// Both generations of a site that there is a choice between, metric by metric.
+    /// Compares the serving generation with the next or the former one, metric by metric.
     pub async fn difference(
         &self,
-        caller: &Caller,
+        caller: &ApiCaller,
         domain: &str,
-        wanted: &DiffParameters,
+        request: &DiffParameters,
     ) -> Result<DiffDocument, ApiError> {
         let site = self.access.site(caller, Scope::Admin, domain)?;
-        let past = self.past(site.id)?;
+        let past = self.generation_set(site.id)?;
         let (before, after) = match (&past.next, &past.former) {
             (Some(next), _) => (&past.serving, &next.record),
             (None, Some(former)) => (former, &past.serving),
             (None, None) => return Err(nothing_to_compare(site.id)),
         };
         let generations = [before.generation, after.generation];
-        let survey = self.surveyor.ask_about(&[site.id]).await;
+        let cluster_status = self.poller.poll_sites(&[site.id]).await;
         let difference =
-            difference::compare(wanted, &self.reports, caller, domain, generations).await?;
-        let nodes = survey.nodes.values().flatten();
+            difference::compare(request, &self.reports, caller, domain, generations).await?;
+        let nodes = cluster_status.nodes.values().flatten();
         let drops_not_kept = nodes.map(|node| node.drops_not_kept).sum();
         Ok(DiffDocument {
             drops_not_kept,
@@ -155,12 +155,12 @@ impl Reprocess {
         })
     }
 
-    /// Refuses a site of which not all events can be had any more.
-    pub(crate) async fn check_past(&self, site: &Site) -> Result<(), ApiError> {
-        self.replicas(site).await?.check_past(site)
+    /// Fails if some of the site's events are no longer available.
+    pub(crate) async fn check_history_available(&self, site: &Site) -> Result<(), ApiError> {
+        self.replicas(site).await?.check_history_available(site)
     }
 
-    /// Refuses while a replica does not hold a generation.
+    /// Fails unless all replicas have built the generation.
     pub(crate) async fn check_complete(
         &self,
         site: &Site,
@@ -169,7 +169,7 @@ impl Reprocess {
         self.replicas(site).await?.check_complete(generation)
     }
 
-    /// How far the replicas are with a generation.
+    /// Returns the replicas' build progress for a generation.
     pub(crate) async fn progress(
         &self,
         site: &Site,
@@ -178,25 +178,25 @@ impl Reprocess {
         Ok(self.replicas(site).await?.document(generation))
     }
 
-    async fn execute(&self, caller: &Caller, command: MetadataCommand) -> Result<(), ApiError> {
-        let executed = self.metadata.execute(command, &caller.actor(), WHY).await;
+    async fn execute(&self, caller: &ApiCaller, command: MetadataCommand) -> Result<(), ApiError> {
+        let executed = self.metadata.execute(command, &caller.actor(), AUDIT_REASON).await;
         Ok(executed.map(drop)?)
     }
 
-    fn past(&self, site: SiteId) -> Result<SiteGenerationSet, ApiError> {
-        let past = self.metadata.view().generation_set(site);
-        let past = past.ok_or_else(|| nothing_to_compare(site))?;
-        Ok(SiteGenerationSet::clone(&past))
+    fn generation_set(&self, site: SiteId) -> Result<SiteGenerationSet, ApiError> {
+        let generations = self.metadata.view().generation_set(site);
+        let generations = generations.ok_or_else(|| nothing_to_compare(site))?;
+        Ok(SiteGenerationSet::clone(&generations))
     }
 
-    async fn replicas(&self, site: &Site) -> Result<Replicas, ApiError> {
-        let survey = self.surveyor.ask_about(&[site.id]).await;
-        Ok(Replicas::new(site.id, &self.metadata.view(), &survey))
+    async fn replicas(&self, site: &Site) -> Result<SiteReplicas, ApiError> {
+        let cluster_status = self.poller.poll_sites(&[site.id]).await;
+        Ok(SiteReplicas::new(site.id, &self.metadata.view(), &cluster_status))
     }
 
-    async fn document_of(&self, site: &Site) -> Result<GenerationsDocument, ApiError> {
-        let past = self.metadata.view().generation_set(site.id);
-        let next = match past.as_ref().and_then(|past| past.next.as_ref()) {
+    async fn build_document(&self, site: &Site) -> Result<GenerationsDocument, ApiError> {
+        let generations = self.metadata.view().generation_set(site.id);
+        let next = match generations.as_ref().and_then(|generations| generations.next.as_ref()) {
             Some(next) => Some(NextGenerationDocument {
                 generation: record_document(&next.record),
                 is_paused: next.is_paused,
@@ -204,8 +204,8 @@ impl Reprocess {
             }),
             None => None,
         };
-        let former = past.as_ref().and_then(|past| past.former.as_ref());
-        let serving = past.as_ref().map(|past| record_document(&past.serving));
+        let former = generations.as_ref().and_then(|generations| generations.former.as_ref());
+        let serving = generations.as_ref().map(|generations| record_document(&generations.serving));
         Ok(GenerationsDocument {
             site: site.domain.to_string(),
             serving: serving.unwrap_or_default(),
@@ -225,6 +225,6 @@ fn record_document(record: &GenerationRecord) -> GenerationDocument {
 }
 
 fn nothing_to_compare(site: SiteId) -> ApiError {
-    let message = format!("site {site} has one generation only");
+    let message = format!("site {site} has only one generation");
     ApiError::new(ErrorKind::Conflict, message)
 }

@@ -1,11 +1,11 @@
-//! The ring for operators: its nodes, where groups are, tokens for new nodes, and the ways out.
+//! Ring administration: nodes, group placement, join tokens, and draining and removing nodes.
 
 mod document;
 mod gauges;
-mod leaving;
-mod look_service;
+mod removal_check;
+mod node_status;
 mod overview;
-mod survey;
+mod cluster_status;
 
 use std::{collections::BTreeMap, sync::Arc};
 
@@ -22,55 +22,55 @@ use ringtail_partition::Partitions;
 use ringtail_peers::PeerState;
 use ringtail_proto::{ErrorKind, NodeId, SiteId, wire::peer::NodeLookReply};
 
-use self::{document::Seen, leaving::Leaving};
-use super::reprocess::Building;
+use self::{document::RingSnapshot, removal_check::RemovalCheck};
+use super::reprocess::ActiveBuilds;
 use crate::{
-    access::{Access, Caller},
+    access::{AccessControl, ApiCaller},
     error::ApiError,
     wire::api_time,
 };
 
-pub(crate) use gauges::measure_ring;
-pub(crate) use look_service::LookService;
-pub(crate) use overview::Overview;
-pub(crate) use survey::{Survey, Surveyor};
+pub(crate) use gauges::export_ring_metrics;
+pub(crate) use node_status::NodeStatusService;
+pub(crate) use overview::ClusterOverview;
+pub(crate) use cluster_status::{ClusterStatus, ClusterPoller};
 
 const HOUR_MS: u64 = 3_600_000;
-/// How long a join token is good when nobody says.
+/// The default lifetime of a join token, in hours.
 const TOKEN_HOURS: u32 = 24;
-/// Records of the audit log in one answer.
+/// The maximum number of audit records in one response.
 const AUDIT_RECORDS_MAX: usize = 10_000;
-/// The reason that the audit log shows.
-const WHY: &str = "asked through the API";
+/// The reason recorded in the audit log.
+const AUDIT_REASON: &str = "asked through the API";
 
-/// Shows and changes the ring.
+/// Inspects and changes the ring.
 #[derive(Clone)]
-pub struct Ring {
+pub struct RingAdminService {
     /// Checks the permissions of callers.
-    pub access: Access,
+    pub access: AccessControl,
     pub(crate) metadata: Metadata,
     pub(crate) partitions: Arc<Partitions>,
-    pub(crate) surveyor: Surveyor,
-    pub(crate) vitals: Arc<NodeHealthMonitor>,
-    /// What new nodes know the ring by.
+    pub(crate) poller: ClusterPoller,
+    pub(crate) node_health: Arc<NodeHealthMonitor>,
+    /// The fingerprint of the ring's certificate authority, which new nodes verify.
     pub(crate) fingerprint: Arc<str>,
 }
 
-impl Ring {
-    /// Makes a token for one node; its text is shown this once.
+impl RingAdminService {
+    /// Creates a join token for one node. Its secret is returned only here.
     pub async fn create_token(
         &self,
-        caller: &Caller,
+        caller: &ApiCaller,
         token: &NewJoinToken,
     ) -> Result<JoinTokenDocument, ApiError> {
         caller.require(Scope::Admin, None)?;
-        self.can_be_joined()?;
+        self.check_joinable()?;
         let lifetime_ms = u64::from(token.expires_hours.unwrap_or(TOKEN_HOURS)) * HOUR_MS;
-        let made = self
+        let created = self
             .metadata
-            .create_join_token(&token.name, lifetime_ms, &caller.actor(), WHY)
+            .create_join_token(&token.name, lifetime_ms, &caller.actor(), AUDIT_REASON)
             .await?;
-        let (token, secret) = made;
+        let (token, secret) = created;
         Ok(JoinTokenDocument {
             id: TextId(token.id.0),
             name: token.name.clone(),
@@ -79,8 +79,8 @@ impl Ring {
         })
     }
 
-    /// A token is of no use while nobody finds the nodes that are there.
-    fn can_be_joined(&self) -> Result<(), ApiError> {
+    /// Fails if a member has a wildcard peer address, because a new node could not connect to it.
+    fn check_joinable(&self) -> Result<(), ApiError> {
         let nodes = self.metadata.view().nodes();
         let unreachable = nodes
             .iter()
@@ -89,23 +89,24 @@ impl Ring {
             return Ok(());
         };
         let message = format!(
-            "peer address {} of node {} tells no other node where to call: start it with peer_advertised first",
+            "other nodes cannot connect to peer address {} of node {}; restart it with peer_advertised first",
             node.addresses.peer, node.id
         );
         Err(ApiError::new(ErrorKind::Conflict, message))
     }
 
-    /// Nodes, groups, the plan, and sites that are derived anew; what only leaders know is asked from them.
-    pub async fn document(&self, caller: &Caller) -> Result<RingDocument, ApiError> {
+    /// Returns the nodes, the groups, the placement plan and the active builds. The replication state is polled from
+    /// the leaders.
+    pub async fn document(&self, caller: &ApiCaller) -> Result<RingDocument, ApiError> {
         caller.require(Scope::Admin, None)?;
-        let building = Building::of(&self.metadata.view());
-        Ok(self.look(&building.sites()).await.ring(&building))
+        let builds = ActiveBuilds::from_metadata(&self.metadata.view());
+        Ok(self.snapshot(&builds.sites()).await.ring(&builds))
     }
 
-    /// Lets a node's groups move away, or takes it back.
+    /// Drains, reactivates or removes a node.
     pub async fn set_state(
         &self,
-        caller: &Caller,
+        caller: &ApiCaller,
         node: u64,
         state: NodeState,
         is_forced: bool,
@@ -119,50 +120,51 @@ impl Ring {
         };
         let mut warnings = Vec::new();
         if matches!(state, NodeState::Draining | NodeState::Left) {
-            warnings.extend(self.replicas_left(node, state, is_forced).await?);
+            warnings.extend(self.check_replica_loss(node, state, is_forced).await?);
         }
         if state == NodeState::Left {
-            let look = self.surveyor.ask_one(node).await;
-            let is_reached = self.surveyor.peers.state(node) == PeerState::Reached;
-            warnings.extend(spool_left(node, look, is_reached, is_forced)?);
+            let status = self.poller.poll_node(node).await;
+            let is_reachable = self.poller.peers.state(node) == PeerState::Reached;
+            warnings.extend(check_spool_loss(node, status, is_reachable, is_forced)?);
         }
-        self.metadata.execute(command, &caller.actor(), WHY).await?;
+        self.metadata.execute(command, &caller.actor(), AUDIT_REASON).await?;
         let found = self.metadata.view().node(node).ok_or_else(|| {
             ApiError::new(ErrorKind::NotFound, format!("there is no node {node}"))
         })?;
-        let node = self.look(&[]).await.node(&found);
+        let node = self.snapshot(&[]).await.node(&found);
         Ok(ChangedNodeDocument { node, warnings })
     }
 
-    /// What groups are left with when a node goes, if that is less; refused unless it is forced.
-    async fn replicas_left(
+    /// Returns a warning if groups would lose replicas without the node. If the node still hosts replicas, this is an
+    /// error unless forced.
+    async fn check_replica_loss(
         &self,
         node: NodeId,
         state: NodeState,
         is_forced: bool,
     ) -> Result<Option<String>, ApiError> {
-        let directory = self.metadata.view();
-        let (nodes, placement) = (directory.nodes(), directory.placement());
-        let leaving = Leaving {
+        let metadata_view = self.metadata.view();
+        let (nodes, placement) = (metadata_view.nodes(), metadata_view.placement());
+        let check = RemovalCheck {
             node,
             nodes: &nodes,
-            answering: &self.surveyor.ask().await.answering(),
+            responsive: &self.poller.poll().await.responsive_nodes(),
             placement: &placement,
-            replicas_max: directory.replicas_max(),
+            replicas_max: metadata_view.replicas_max(),
         };
-        let cost = leaving.cost();
-        let holds = !drain_progress(node, &placement, &BTreeMap::new()).is_done();
-        match &cost {
-            Some(cost) if holds && !is_forced => {
-                let message = leaving.advice(cost, state);
+        let loss = check.replica_loss();
+        let has_replicas = !drain_progress(node, &placement, &BTreeMap::new()).is_done();
+        match &loss {
+            Some(loss) if has_replicas && !is_forced => {
+                let message = check.advice(loss, state);
                 Err(ApiError::new(ErrorKind::Conflict, message))
             }
-            _ => Ok(cost),
+            _ => Ok(loss),
         }
     }
 
-    /// Who changed what of the ring, of sites and of keys, when and why, newest first.
-    pub fn audit(&self, caller: &Caller, limit: usize) -> Result<AuditLogDocument, ApiError> {
+    /// Returns the audit log of changes to the ring, sites and keys, newest first.
+    pub fn audit(&self, caller: &ApiCaller, limit: usize) -> Result<AuditLogDocument, ApiError> {
         caller.require(Scope::Admin, None)?;
         let records = self.metadata.audit(limit.min(AUDIT_RECORDS_MAX))?;
         let records = records.into_iter().map(|record| AuditEntryDocument {
@@ -178,13 +180,14 @@ impl Ring {
         })
     }
 
-    /// The canonical state hash of every site of every replica here that is whole, each with the index that it belongs
-    /// to: at equal indexes replicas have equal hashes. Reads all sites, so it is for checks and not for dashboards.
-    pub async fn hashes(&self, caller: &Caller) -> Result<StateHashesDocument, ApiError> {
+    /// Returns the canonical state hash of every site on each initialized local replica, with the replica's log index.
+    /// Replicas at the same index have the same hashes. This reads all sites, so it is meant for checks and not for
+    /// dashboards.
+    pub async fn hashes(&self, caller: &ApiCaller) -> Result<StateHashesDocument, ApiError> {
         caller.require(Scope::Admin, None)?;
         let mut groups = Vec::new();
         for group in self.partitions.hosted() {
-            // A replica that is on its way here or away has no hashes to compare.
+            // A replica that is being created or removed has no hashes.
             if let Ok(hashes) = self.partitions.site_hashes(group).await {
                 let sites = hashes.sites.iter();
                 let sites = sites.map(|(site, hash)| (site.to_string(), hex::encode(hash)));
@@ -199,62 +202,62 @@ impl Ring {
         Ok(StateHashesDocument { groups })
     }
 
-    /// Sets the most replicas of a group.
+    /// Sets the maximum number of replicas per group.
     pub async fn change(
         &self,
-        caller: &Caller,
+        caller: &ApiCaller,
         change: &RingChange,
     ) -> Result<RingSettingsDocument, ApiError> {
         caller.require(Scope::Admin, None)?;
         let replicas_max = change.replicas_max;
         let command = MetadataCommand::SetReplicationFactor { replicas_max };
-        self.metadata.execute(command, &caller.actor(), WHY).await?;
+        self.metadata.execute(command, &caller.actor(), AUDIT_REASON).await?;
         Ok(RingSettingsDocument {
             replicas_max: self.metadata.view().replicas_max(),
         })
     }
 
-    async fn look(&self, sites: &[SiteId]) -> Seen<'_> {
-        Seen {
+    async fn snapshot(&self, sites: &[SiteId]) -> RingSnapshot<'_> {
+        RingSnapshot {
             metadata: &self.metadata,
-            vitals: &self.vitals,
-            survey: self.surveyor.ask_about(sites).await,
+            node_health: &self.node_health,
+            cluster_status: self.poller.poll_sites(sites).await,
         }
     }
 }
 
-/// What a node that goes for good takes with it of events that were acknowledged: refused while it is known to hold any, or
-/// runs and could be asked again; told when nobody can know.
-fn spool_left(
-    leaving: NodeId,
-    look: Result<NodeLookReply, String>,
-    is_reached: bool,
+/// Checks whether removing a node would lose spooled events. Unless forced, this fails if the node has any, or if it is
+/// reachable but did not respond. Returns a warning if the node is unreachable.
+fn check_spool_loss(
+    check: NodeId,
+    status: Result<NodeLookReply, String>,
+    is_reachable: bool,
     is_forced: bool,
 ) -> Result<Option<String>, ApiError> {
-    let lost = "are lost with it unless another node holds a copy";
-    match look {
+    let lost = "will be lost unless another node has a copy";
+    match status {
         Ok(reply) if reply.spool_files == 0 => Ok(None),
         Ok(reply) => {
             let files = reply.spool_files;
             let message = format!(
-                "{files} files of acknowledged events wait on node {leaving} for a leader and {lost}"
+                "{files} files of acknowledged events are spooled on node {check} and {lost}"
             );
             match is_forced {
                 true => Ok(Some(message)),
                 false => Err(ApiError::new(
                     ErrorKind::Conflict,
-                    format!("{message}: wait until they are forwarded, or force it"),
+                    format!("{message}; wait until they are forwarded, or force the removal"),
                 )),
             }
         }
-        Err(reason) if is_reached && !is_forced => Err(ApiError::new(
+        Err(reason) if is_reachable && !is_forced => Err(ApiError::new(
             ErrorKind::Conflict,
             format!(
-                "node {leaving} runs and did not say what waits in its spool ({reason}): ask again, or force it"
+                "node {check} is running but did not report its spool ({reason}); try again, or force the removal"
             ),
         )),
         Err(_) => Ok(Some(format!(
-            "node {leaving} does not answer: acknowledged events that wait in its spool, if there are any, {lost}"
+            "node {check} is not responding; any acknowledged events in its spool {lost}"
         ))),
     }
 }
@@ -264,31 +267,31 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_node_does_not_go_with_events_that_wait_on_it() {
-        let left = |answer: Result<u64, &str>, is_reached, is_forced| {
-            let look = answer.map(|spool_files| NodeLookReply {
+    fn node_with_spooled_events_is_not_removed() {
+        let check = |response: Result<u64, &str>, is_reachable, is_forced| {
+            let status = response.map(|spool_files| NodeLookReply {
                 spool_files,
                 ..NodeLookReply::default()
             });
-            spool_left(
+            check_spool_loss(
                 NodeId(3),
-                look.map_err(str::to_owned),
-                is_reached,
+                status.map_err(str::to_owned),
+                is_reachable,
                 is_forced,
             )
             .map_err(|error| error.to_string())
         };
-        let hiccup = left(Err("no answer within 1s"), true, false);
-        assert!(hiccup.unwrap_err().contains("ask again"));
-        assert_eq!(left(Ok(0), false, false), Ok(None));
-        let refused = left(Ok(2), false, false).unwrap_err();
+        let hiccup = check(Err("no response within 1s"), true, false);
+        assert!(hiccup.unwrap_err().contains("try again"));
+        assert_eq!(check(Ok(0), false, false), Ok(None));
+        let rejected = check(Ok(2), false, false).unwrap_err();
         assert!(
-            refused.contains("2 files of acknowledged events"),
-            "{refused}"
+            rejected.contains("2 files of acknowledged events"),
+            "{rejected}"
         );
-        for (answer, expect) in [(Ok(2), "2 files"), (Err("silent"), "does not answer")] {
-            let warning = left(answer, false, true).unwrap().unwrap();
-            assert!(warning.contains(expect), "{warning}");
+        for (response, expected) in [(Ok(2), "2 files"), (Err("silent"), "is not responding")] {
+            let warning = check(response, false, true).unwrap().unwrap();
+            assert!(warning.contains(expected), "{warning}");
         }
     }
 }

@@ -1,4 +1,4 @@
-//! How the node is, for operators.
+//! The node's status report for operators.
 
 use std::sync::Arc;
 
@@ -16,37 +16,37 @@ use ringtail_raft::{GroupMetrics, RaftNode};
 use ringtail_router::Router;
 
 use crate::{
-    access::{Access, Caller},
-    archive::Past,
-    backfill::Renewals,
+    access::{AccessControl, ApiCaller},
+    archive::ArchiveService,
+    backfill::BackfillTracker,
     error::ApiError,
-    mirror::Mirroring,
-    ring::Overview,
+    mirror::MirrorService,
+    ring::ClusterOverview,
     wire::{api_time, node_ids},
 };
 
-/// Tells how the node is.
+/// Builds the node's status report.
 #[derive(Clone)]
-pub struct Status {
+pub struct StatusService {
     /// Checks the permissions of callers.
-    pub access: Access,
+    pub access: AccessControl,
     pub(crate) health: Arc<NodeLifecycle>,
     pub(crate) identity: NodeIdentity,
     pub(crate) raft: Arc<RaftNode>,
     pub(crate) partitions: Arc<Partitions>,
-    pub(crate) directory: Arc<MetadataView>,
+    pub(crate) metadata_view: Arc<MetadataView>,
     pub(crate) store: Arc<dyn CheckpointStore>,
     pub(crate) router: Router,
-    pub(crate) past: Past,
-    pub(crate) mirroring: Mirroring,
+    pub(crate) archive_service: ArchiveService,
+    pub(crate) mirror_service: MirrorService,
     pub(crate) gateway: Arc<Gateway>,
-    pub(crate) ring: Overview,
-    pub(crate) renewals: Renewals,
+    pub(crate) ring: ClusterOverview,
+    pub(crate) backfills: BackfillTracker,
 }
 
-impl Status {
+impl StatusService {
     /// Returns the status of this node and its ring.
-    pub async fn document(&self, caller: &Caller) -> Result<StatusDocument, ApiError> {
+    pub async fn document(&self, caller: &ApiCaller) -> Result<StatusDocument, ApiError> {
         caller.require(Scope::Admin, None)?;
         let store = Arc::clone(&self.store);
         let store_bytes = tokio::task::spawn_blocking(move || store.disk_bytes())
@@ -62,18 +62,18 @@ impl Status {
                     written + partition.value_bytes,
                 )
             });
-        let summary = HealthSummary::assess(&self.ring.known()).document();
+        let summary = HealthSummary::assess(&self.ring.health_input()).document();
         let left_out = self.gateway.events_with_ignored_fields().into_iter();
         Ok(StatusDocument {
             summary: serde_json::from_value(summary).map_err(ApiError::internal)?,
             state: self.health.state().name().to_owned(),
             version: env!("CARGO_PKG_VERSION").to_owned(),
-            ingest: ingest_state(&self.router.gate(), &self.directory).to_owned(),
+            ingest: ingest_state(&self.router.gate(), &self.metadata_view).to_owned(),
             node: NodeUsageDocument {
                 id: self.identity.node.0,
                 cluster: self.identity.cluster.to_string(),
-                sites: self.directory.site_count(),
-                keys: self.directory.key_count(),
+                sites: self.metadata_view.site_count(),
+                keys: self.metadata_view.key_count(),
                 bytes_in_flight: self.router.bytes_in_flight(),
                 log_bytes: log.log_bytes(),
                 kept_log_bytes: log.kept_bytes(),
@@ -92,14 +92,14 @@ impl Status {
                     .collect(),
                 drops_not_kept: self.gateway.drops_not_stored().values().sum(),
             },
-            archive: self.past.document(),
-            renewals: self.renewals.document(&self.directory),
+            archive: self.archive_service.document(),
+            renewals: self.backfills.document(&self.metadata_view),
             lists: lists(),
             metadata: self
                 .raft
                 .group(GroupId(0))
                 .map(|group| raft_document(&group.metrics())),
-            mirror: self.mirroring.document(),
+            mirror: self.mirror_service.document(),
             groups: partitions
                 .iter()
                 .map(|partition| self.group(partition))
@@ -140,7 +140,7 @@ impl Status {
     }
 }
 
-/// Which lists of browsers, robots and the like the binary carries, and of when.
+/// Returns the names and dates of the embedded lists of browsers, bots and similar data.
 fn lists() -> Vec<BundledListDocument> {
     serde_json::from_str(ringtail_gateway::LISTS).unwrap_or_default()
 }

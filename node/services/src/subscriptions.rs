@@ -1,15 +1,15 @@
-//! Events as they are counted, for programs that follow them.
+//! Subscriptions, which stream events to clients as they are counted.
 //!
-//! Each group of the ring is followed by a task of its own, here or at a node that holds it; one stream takes from all of
-//! them and keeps the cursor. Whoever does not take what comes holds up these tasks and nobody else.
+//! A separate task follows each group, on a local or remote replica. One stream merges their output and maintains the
+//! cursor. A slow subscriber only blocks its own tasks.
 
 mod cursor;
 mod event;
 mod export;
 mod follower;
-mod parked;
-mod pieces;
-mod running;
+mod idle_streams;
+mod batches;
+mod active;
 mod service;
 
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
@@ -30,80 +30,80 @@ use tokio::{
 };
 
 use self::{
-    cursor::Cursor,
-    follower::Follower,
-    pieces::{Piece, Wanted},
-    running::{Permit, Running},
+    cursor::SubscriptionCursor,
+    follower::GroupFollower,
+    batches::{SubscriptionBatch, StreamRequest},
+    active::{SubscriptionPermit, ActiveSubscription},
 };
 use crate::{
-    access::{Access, Caller},
-    archive::Past,
+    access::{AccessControl, ApiCaller},
+    archive::ArchiveService,
     error::ApiError,
 };
 
-pub(crate) use service::FeedsService;
+pub(crate) use service::EventStreamService;
 
-/// Subscriptions of one node.
+/// The maximum number of subscriptions on one node.
 const SUBSCRIPTIONS_MAX: usize = 32;
-/// Subscriptions of one key on one node.
-const SUBSCRIPTIONS_OF_KEY_MAX: usize = 8;
-/// Pieces of a megabyte that wait to be taken; the followers wait then.
-const PIECES_MAX: usize = 8;
-/// Objects of the archive that are in memory for all subscriptions that this node serves, its own and other nodes'.
-pub(crate) const PAST_TURNS: usize = 2;
-/// A replica that has heard nothing of its group for so long may lag behind: others are asked first.
+/// The maximum number of subscriptions per key on one node.
+const SUBSCRIPTIONS_PER_KEY_MAX: usize = 8;
+/// The maximum number of queued batches, of up to a megabyte each. Followers wait while the queue is full.
+const QUEUED_BATCHES_MAX: usize = 8;
+/// The maximum number of archive objects in memory for all subscriptions, including those served for other nodes.
+pub(crate) const ARCHIVE_READS_MAX: usize = 2;
+/// The time without group contact after which a replica may be stale. Other replicas are then tried first.
 const CONTACT_AGE_MAX: Duration = Duration::from_secs(10);
-/// How often one who waits looks whether the node stops.
-const LOOK_INTERVAL: Duration = Duration::from_secs(1);
+/// The interval at which waiting tasks check whether the node is shutting down.
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
 
-/// Lets callers follow events.
+/// Creates event subscriptions.
 #[derive(Clone)]
-pub struct Subscriptions {
+pub struct SubscriptionService {
     /// Checks the permissions of callers.
-    pub access: Access,
+    pub access: AccessControl,
     pub(crate) health: Arc<NodeLifecycle>,
     pub(crate) node: NodeId,
     pub(crate) partitions: Arc<Partitions>,
-    pub(crate) past: Past,
-    pub(crate) directory: Arc<MetadataView>,
+    pub(crate) archive_service: ArchiveService,
+    pub(crate) metadata_view: Arc<MetadataView>,
     pub(crate) peers: Peers,
-    /// Who reads the archive takes one, object by object.
-    pub(crate) past_turns: Arc<Semaphore>,
+    /// Limits concurrent archive reads. A reader takes one permit for each object.
+    pub(crate) archive_permits: Arc<Semaphore>,
     /// Open subscriptions by key.
     pub open: Arc<Mutex<BTreeMap<String, usize>>>,
 }
 
-/// What a caller asks for.
+/// The parameters of a subscription.
 #[derive(Debug)]
-pub struct Subscription {
-    /// Domain; none for all sites.
+pub struct SubscriptionRequest {
+    /// The domain of a site, or `None` for all sites.
     pub site: Option<String>,
     /// The position at which the stream starts.
-    pub from: Beginning,
-    /// Also what was not counted.
-    pub every_verdict: bool,
+    pub from: StartPosition,
+    /// Whether events that were not counted are included.
+    pub includes_uncounted: bool,
 }
 
-/// Where a subscription begins.
+/// The position at which a subscription starts.
 #[derive(Debug)]
-pub enum Beginning {
-    /// At the first event that there is.
+pub enum StartPosition {
+    /// The oldest available event.
     First,
-    /// With what comes.
+    /// The next event to arrive.
     Now,
-    /// Behind what was delivered.
+    /// The event after the given cursor.
     Cursor(Bytes),
 }
 
-impl Subscriptions {
-    /// Events from where the caller wants them, without an end: the stream ends when the node stops, or with an error.
+impl SubscriptionService {
+    /// Streams events from the requested position until the node shuts down or an error occurs.
     pub fn subscribe(
         &self,
-        caller: &Caller,
-        asked: Subscription,
+        caller: &ApiCaller,
+        request: SubscriptionRequest,
     ) -> Result<impl Stream<Item = Result<v1::SubscribeResponse, ApiError>> + Send + use<>, ApiError>
     {
-        let site = match &asked.site {
+        let site = match &request.site {
             Some(domain) => Some(self.access.site(caller, Scope::Read, domain)?.id),
             None => {
                 caller.require(Scope::Admin, None)?;
@@ -112,55 +112,55 @@ impl Subscriptions {
         };
         let permit = self.permit(caller)?;
         let groups = self.groups(site);
-        let cursor = match &asked.from {
-            Beginning::First | Beginning::Now => Cursor::new(site),
-            Beginning::Cursor(bytes) => Cursor::decode(bytes, site)?,
+        let cursor = match &request.from {
+            StartPosition::First | StartPosition::Now => SubscriptionCursor::new(site),
+            StartPosition::Cursor(bytes) => SubscriptionCursor::decode(bytes, site)?,
         };
-        let (told, pieces) = mpsc::channel(PIECES_MAX);
-        let waits_for_all = matches!(asked.from, Beginning::Now);
-        let may_go = watch::Sender::new(!waits_for_all);
+        let (sender, batches) = mpsc::channel(QUEUED_BATCHES_MAX);
+        let waits_for_all = matches!(request.from, StartPosition::Now);
+        let is_started = watch::Sender::new(!waits_for_all);
         let mut followers = JoinSet::new();
         for group in &groups {
-            let after = match (cursor.after(*group), &asked.from) {
-                (None, Beginning::Now) => None,
+            let after = match (cursor.after(*group), &request.from) {
+                (None, StartPosition::Now) => None,
                 (after, _) => Some(after.unwrap_or_default()),
             };
-            let follower = Follower {
+            let follower = GroupFollower {
                 subscriptions: self.clone(),
-                wanted: Wanted {
+                request: StreamRequest {
                     group: *group,
                     site,
-                    every_verdict: asked.every_verdict,
+                    includes_uncounted: request.includes_uncounted,
                 },
                 after,
-                known: Instant::now(),
-                may_go: may_go.subscribe(),
-                told: told.clone(),
+                last_progress: Instant::now(),
+                is_started: is_started.subscribe(),
+                sender: sender.clone(),
             };
             followers.spawn(follower.run());
         }
-        let running = Running {
+        let subscription = ActiveSubscription {
             access: self.access.clone(),
             caller: caller.clone(),
             site,
             health: Arc::clone(&self.health),
-            pieces,
+            batches,
             cursor,
-            may_go,
-            unknown: if waits_for_all { groups.len() } else { 0 },
+            is_started,
+            pending_groups: if waits_for_all { groups.len() } else { 0 },
             has_failed: false,
             responded: Instant::now(),
             _followers: followers,
             _permit: permit,
         };
-        Ok(stream::unfold(running, |mut running| async {
-            let response = running.next().await?;
-            Some((response, running))
+        Ok(stream::unfold(subscription, |mut subscription| async {
+            let response = subscription.next().await?;
+            Some((response, subscription))
         }))
     }
 
-    /// True when the replica here may be behind its group without knowing it.
-    fn is_cut_off(&self, group: GroupId) -> bool {
+    /// Returns `true` if the local replica has lost contact with its group and may be stale.
+    fn is_isolated(&self, group: GroupId) -> bool {
         let replica = self.partitions.group(group);
         let age = replica.ok().and_then(|replica| replica.leader_contact_age());
         age.is_none_or(|age| age >= CONTACT_AGE_MAX)
@@ -170,31 +170,31 @@ impl Subscriptions {
         match site {
             Some(site) => vec![self.partitions.slots().group_of(site)],
             None => {
-                let placement = self.directory.placement();
+                let placement = self.metadata_view.placement();
                 let groups = placement.keys().copied();
                 groups.filter(|group| *group != GroupId(0)).collect()
             }
         }
     }
 
-    fn permit(&self, caller: &Caller) -> Result<Permit, ApiError> {
+    fn permit(&self, caller: &ApiCaller) -> Result<SubscriptionPermit, ApiError> {
         let key = caller.name();
         let mut open = self.open.lock();
         let all: usize = open.values().sum();
         let own = open.get(&key).copied().unwrap_or_default();
-        if all >= SUBSCRIPTIONS_MAX || own >= SUBSCRIPTIONS_OF_KEY_MAX {
+        if all >= SUBSCRIPTIONS_MAX || own >= SUBSCRIPTIONS_PER_KEY_MAX {
             let message = format!(
-                "{all} subscriptions are open on this node, {own} of them with this key; \
-                 {SUBSCRIPTIONS_MAX} and {SUBSCRIPTIONS_OF_KEY_MAX} may be"
+                "too many subscriptions: {all} on this node (limit {SUBSCRIPTIONS_MAX}), {own} with this key \
+                 (limit {SUBSCRIPTIONS_PER_KEY_MAX})"
             );
             return Err(ApiError::new(ErrorKind::Overloaded, message));
         }
         *open.entry(key.clone()).or_default() += 1;
-        Ok(Permit::new(key, Arc::clone(&self.open)))
+        Ok(SubscriptionPermit::new(key, Arc::clone(&self.open)))
     }
 }
 
-/// The position of peers as the wire has it.
+/// Converts an event position to its wire format.
 const fn to_wire(position: EventPosition) -> ringtail_proto::wire::peer::FeedPosition {
     ringtail_proto::wire::peer::FeedPosition {
         index: position.index.0,
@@ -203,7 +203,7 @@ const fn to_wire(position: EventPosition) -> ringtail_proto::wire::peer::FeedPos
     }
 }
 
-/// What [`to_wire`] wrote.
+/// The inverse of [`to_wire`].
 const fn from_wire(position: ringtail_proto::wire::peer::FeedPosition) -> EventPosition {
     EventPosition {
         index: ringtail_proto::LogIndex(position.index),

@@ -7,8 +7,8 @@ use ringtail_metadata::{Annotation, GoalId, Segment};
 use ringtail_proto::wire::v1::{self, admin_server::Admin as Service};
 use ringtail_services::{
     ApiError,
-    admin::{Admin, RecordDocument},
-    status::Status as StatusReport,
+    admin::{AdminService, RecordDocument},
+    status::StatusService as StatusReport,
 };
 use serde_json::Value;
 use tonic::{Request, Response, Status};
@@ -17,7 +17,7 @@ use super::caller;
 
 /// Administers over gRPC.
 pub(crate) struct AdminService {
-    pub(crate) admin: Admin,
+    pub(crate) admin: AdminService,
     pub(crate) status: StatusReport,
 }
 
@@ -124,7 +124,7 @@ impl Service for AdminService {
         let filters = serde_json::from_str(&request.filters_json);
         let segment = Segment {
             name: request.name,
-            filters: filters.map_err(|error| ApiError::not_json(&error))?,
+            filters: filters.map_err(|error| ApiError::invalid_json(&error))?,
         };
         let domain = &request.domain;
         let added = self.admin.put_record(&caller, domain, None, segment);

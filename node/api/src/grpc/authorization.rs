@@ -6,7 +6,7 @@ use futures::future::{Either, Ready, ready};
 use ringtail_api_model::AccessPolicy;
 use ringtail_services::{
     ApiError,
-    access::{Access, Caller, secret_in},
+    access::{AccessControl, ApiCaller, bearer_secret},
 };
 use tonic::{
     Request, Status,
@@ -18,24 +18,24 @@ use tonic::{
 /// A gRPC service that serves only calls that satisfy their policy.
 #[derive(Clone)]
 pub(super) struct AuthorizedService<S> {
-    access: Access,
+    access: AccessControl,
     inner: S,
 }
 
 impl<S> AuthorizedService<S> {
-    pub(super) fn new(access: &Access, inner: S) -> Self {
+    pub(super) fn new(access: &AccessControl, inner: S) -> Self {
         let access = access.clone();
         Self { access, inner }
     }
 
-    fn authorized_caller(&self, request: &http::Request<Body>) -> Result<Caller, Status> {
+    fn authorized_caller(&self, request: &http::Request<Body>) -> Result<ApiCaller, Status> {
         let path = request.uri().path();
         let policy = AccessPolicy::of_rpc(path)
             .ok_or_else(|| Status::unimplemented(format!("unknown call {path}")))?;
         let header = request.headers().get(http::header::AUTHORIZATION);
         let caller = self
             .access
-            .caller(secret_in(header.and_then(|value| value.to_str().ok()))?)?;
+            .authenticate(bearer_secret(header.and_then(|value| value.to_str().ok()))?)?;
         self.access.authorize(&caller, policy, None)?;
         Ok(caller)
     }
@@ -68,8 +68,8 @@ impl<S: Service<http::Request<Body>, Response = http::Response<Body>>> Service<h
 }
 
 /// Returns the caller that [`AuthorizedService`] accepted.
-pub(super) fn caller<T>(request: &Request<T>) -> Result<Caller, ApiError> {
-    let caller = request.extensions().get::<Caller>().cloned();
+pub(super) fn caller<T>(request: &Request<T>) -> Result<ApiCaller, ApiError> {
+    let caller = request.extensions().get::<ApiCaller>().cloned();
     caller.ok_or_else(|| ApiError::internal("a gRPC service is not wrapped in AuthorizedService"))
 }
 

@@ -5,15 +5,15 @@ use ringtail_proto::wire::v1::{
     QueryRequest, QueryResponse, RealtimeRequest, RealtimeResponse,
     reports_server::Reports as Service,
 };
-use ringtail_services::{ApiError, realtime::Realtime, reports::Reports};
+use ringtail_services::{ApiError, realtime::RealtimeService, reports::ReportService};
 use tonic::{Request, Response, Status};
 
 use super::caller;
 
 /// Answers reports over gRPC.
 pub(crate) struct ReportsService {
-    pub(crate) reports: Reports,
-    pub(crate) realtime: Realtime,
+    pub(crate) reports: ReportService,
+    pub(crate) realtime: RealtimeService,
 }
 
 #[tonic::async_trait]
@@ -36,7 +36,7 @@ impl Service for ReportsService {
         request: Request<RealtimeRequest>,
     ) -> Result<Response<Self::RealtimeStream>, Status> {
         let caller = caller(&request)?;
-        let counts = self.realtime.follow(&caller, &request.into_inner().site)?;
+        let counts = self.realtime.stream_counts(&caller, &request.into_inner().site)?;
         let responses = counts.map(|count| {
             Ok(RealtimeResponse {
                 visitors: count.visitors,

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use actix_web::web::{self, ServiceConfig};
 use ringtail_gateway::Gateway;
 use ringtail_membership::NodeLifecycle;
-use ringtail_services::{Services, access::SignInLinks, forecast::Forecasting};
+use ringtail_services::{NodeServices, access::SignInLinks, forecast::ForecastService};
 
 use super::health::{HealthView, MetricsRenderer};
 
@@ -23,8 +23,8 @@ pub fn replaying_routes(
 
 /// Returns the routes of a node that is ready.
 pub fn ready_routes(
-    services: &Services,
-    forecasting: &Forecasting,
+    services: &NodeServices,
+    forecasting: &ForecastService,
     gateway: Arc<Gateway>,
     health: HealthView,
     metrics: MetricsRenderer,

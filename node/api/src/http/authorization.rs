@@ -11,7 +11,7 @@ use actix_web::{
 use ringtail_api_model::AccessPolicy;
 use ringtail_services::{
     ApiError,
-    access::{Access, Caller},
+    access::{AccessControl, ApiCaller},
 };
 use serde::Deserialize;
 
@@ -41,11 +41,11 @@ pub(super) async fn authorize(
     }
 }
 
-fn authorized_caller(policy: AccessPolicy, request: &HttpRequest) -> Result<Caller, ApiError> {
-    let access = request.app_data::<web::Data<Access>>();
+fn authorized_caller(policy: AccessPolicy, request: &HttpRequest) -> Result<ApiCaller, ApiError> {
+    let access = request.app_data::<web::Data<AccessControl>>();
     let access =
         access.ok_or_else(|| ApiError::internal("the application has no access service"))?;
-    let caller = access.caller(&secret(access, request)?)?;
+    let caller = access.authenticate(&secret(access, request)?)?;
     let path: SiteInPath = request.match_info().load().map_err(ApiError::invalid)?;
     access.authorize(&caller, policy, path.domain.as_deref())?;
     Ok(caller)

@@ -2,21 +2,21 @@
 
 use actix_web::{HttpResponse, web};
 use ringtail_api_model::NewBackup;
-use ringtail_services::{access::Caller, backups::Backups};
+use ringtail_services::{access::ApiCaller, backups::BackupService};
 
 use super::HttpError;
 
 pub(super) async fn begin(
-    backups: web::Data<Backups>,
-    caller: web::ReqData<Caller>,
+    backups: web::Data<BackupService>,
+    caller: web::ReqData<ApiCaller>,
     wanted: web::Json<NewBackup>,
 ) -> Result<HttpResponse, HttpError> {
     Ok(HttpResponse::Accepted().json(backups.begin(&caller, &wanted)?))
 }
 
 pub(super) async fn show(
-    backups: web::Data<Backups>,
-    caller: web::ReqData<Caller>,
+    backups: web::Data<BackupService>,
+    caller: web::ReqData<ApiCaller>,
 ) -> Result<HttpResponse, HttpError> {
     Ok(HttpResponse::Ok().json(backups.document(&caller)?))
 }

@@ -2,13 +2,13 @@
 
 use actix_web::{HttpResponse, web};
 use ringtail_api_model::NewErasure;
-use ringtail_services::{access::Caller, erasure::Erasures};
+use ringtail_services::{access::ApiCaller, erasure::ErasureService};
 
 use super::HttpError;
 
 pub(super) async fn erase(
-    erasures: web::Data<Erasures>,
-    caller: web::ReqData<Caller>,
+    erasures: web::Data<ErasureService>,
+    caller: web::ReqData<ApiCaller>,
     domain: web::Path<String>,
     wanted: web::Json<NewErasure>,
 ) -> Result<HttpResponse, HttpError> {
@@ -17,8 +17,8 @@ pub(super) async fn erase(
 }
 
 pub(super) async fn delete_site(
-    erasures: web::Data<Erasures>,
-    caller: web::ReqData<Caller>,
+    erasures: web::Data<ErasureService>,
+    caller: web::ReqData<ApiCaller>,
     domain: web::Path<String>,
 ) -> Result<HttpResponse, HttpError> {
     let begun = erasures.delete_site(&caller, &domain).await?;
@@ -26,15 +26,15 @@ pub(super) async fn delete_site(
 }
 
 pub(super) async fn list(
-    erasures: web::Data<Erasures>,
-    caller: web::ReqData<Caller>,
+    erasures: web::Data<ErasureService>,
+    caller: web::ReqData<ApiCaller>,
 ) -> Result<HttpResponse, HttpError> {
     Ok(HttpResponse::Ok().json(erasures.documents(&caller).await?))
 }
 
 pub(super) async fn show(
-    erasures: web::Data<Erasures>,
-    caller: web::ReqData<Caller>,
+    erasures: web::Data<ErasureService>,
+    caller: web::ReqData<ApiCaller>,
     id: web::Path<String>,
 ) -> Result<HttpResponse, HttpError> {
     Ok(HttpResponse::Ok().json(erasures.document(&caller, &id).await?))

@@ -2,13 +2,13 @@
 
 use actix_web::{HttpResponse, web};
 use ringtail_api_model::EventLookupParameters;
-use ringtail_services::{access::Caller, lookup::Lookup};
+use ringtail_services::{access::ApiCaller, lookup::EventLookupService};
 
 use super::{HttpError, json_response};
 
 pub(super) async fn event(
-    lookup: web::Data<Lookup>,
-    caller: web::ReqData<Caller>,
+    lookup: web::Data<EventLookupService>,
+    caller: web::ReqData<ApiCaller>,
     id: web::Path<String>,
     query: web::Query<EventLookupParameters>,
 ) -> Result<HttpResponse, HttpError> {

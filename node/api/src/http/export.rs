@@ -9,7 +9,7 @@ use jiff::{Timestamp, tz::TimeZone};
 use ringtail_api_model::{DateRangeSpec, ExportParameters, StatsResponse};
 use ringtail_proto::{UnixMillis, wire::v1};
 use ringtail_query::{csv_table, harmless_cell};
-use ringtail_services::{ApiError, access::Caller, reports::Reports, subscriptions::Subscriptions};
+use ringtail_services::{ApiError, access::ApiCaller, reports::ReportService, subscriptions::SubscriptionService};
 use serde_json::{Value, json};
 
 use super::{
@@ -54,9 +54,9 @@ const COLUMNS: [&str; 31] = [
 ];
 
 pub(super) async fn export(
-    subscriptions: web::Data<Subscriptions>,
-    reports: web::Data<Reports>,
-    caller: web::ReqData<Caller>,
+    subscriptions: web::Data<SubscriptionService>,
+    reports: web::Data<ReportService>,
+    caller: web::ReqData<ApiCaller>,
     request: HttpRequest,
     domain: web::Path<String>,
     asked: web::Query<ExportParameters>,
@@ -86,8 +86,8 @@ pub(super) async fn export(
 /// The instants that a range stands for, and the site's zone: a report tells them.
 async fn meaning_of(
     range: &str,
-    reports: &Reports,
-    caller: &Caller,
+    reports: &ReportService,
+    caller: &ApiCaller,
     domain: &str,
 ) -> Result<(Range<UnixMillis>, TimeZone), ApiError> {
     let range = DateRangeSpec::parse(range);

@@ -12,10 +12,10 @@ use ringtail_forecast::{Notification, ForecastRequest};
 use ringtail_metadata::{Alert, DeliveryState, MailedReport, Muted, Stored, Scope, Site};
 use ringtail_services::{
     ApiError,
-    access::Caller,
-    admin::{Admin, RecordDocument, WHY},
-    forecast::{Forecasting, source},
-    reports::Reports,
+    access::ApiCaller,
+    admin::{AdminService, RecordDocument, AUDIT_REASON},
+    forecast::{ForecastService, source},
+    reports::ReportService,
 };
 use serde::Deserialize;
 use serde_json::{Map, Value, json};
@@ -65,17 +65,17 @@ pub(super) fn handler(route: ApiRoute) -> Option<Route> {
 }
 
 async fn forecast(
-    forecasting: web::Data<Forecasting>,
-    reports: web::Data<Reports>,
-    admin: web::Data<Admin>,
-    caller: web::ReqData<Caller>,
+    forecasting: web::Data<ForecastService>,
+    reports: web::Data<ReportService>,
+    admin: web::Data<AdminService>,
+    caller: web::ReqData<ApiCaller>,
     request: HttpRequest,
     asked: web::Json<ForecastRequest>,
 ) -> Result<HttpResponse, HttpError> {
     let source = source(
         &reports,
         &admin,
-        admin.access.shown_site(&caller, &asked.site_id)?,
+        admin.access.viewable_site(&caller, &asked.site_id)?,
     )?;
     let answer = async {
         Ok(forecasting
@@ -87,12 +87,12 @@ async fn forecast(
 }
 
 async fn list<T: Notification>(
-    admin: web::Data<Admin>,
-    caller: web::ReqData<Caller>,
+    admin: web::Data<AdminService>,
+    caller: web::ReqData<ApiCaller>,
     place: web::Path<Place>,
 ) -> Result<HttpResponse, HttpError> {
     let site = admin.access.site(&caller, Scope::Admin, &place.domain)?;
-    let records = admin.directory.records(site.id).all::<T>()?.into_iter();
+    let records = admin.metadata_view.records(site.id).all::<T>()?.into_iter();
     let documents: Result<Vec<Value>, ApiError> = records
         .map(|record| document(&admin, &site, record))
         .collect();
@@ -104,10 +104,10 @@ async fn list<T: Notification>(
 
 /// Adds a record, or replaces the one of this id.
 async fn put<T: Notification>(
-    forecasting: web::Data<Forecasting>,
-    reports: web::Data<Reports>,
-    admin: web::Data<Admin>,
-    caller: web::ReqData<Caller>,
+    forecasting: web::Data<ForecastService>,
+    reports: web::Data<ReportService>,
+    admin: web::Data<AdminService>,
+    caller: web::ReqData<ApiCaller>,
     place: web::Path<Place>,
     record: web::Json<T>,
 ) -> Result<HttpResponse, HttpError> {
@@ -116,7 +116,7 @@ async fn put<T: Notification>(
         place.id.as_deref().map(record_id).transpose()?,
         record.into_inner(),
     );
-    forecasting.post.check(&record)?;
+    forecasting.transport.check(&record)?;
     // It may name what was just made at another node.
     admin.metadata.read_barrier().await?;
     record
@@ -124,7 +124,7 @@ async fn put<T: Notification>(
         .await?;
     let put = admin
         .metadata
-        .put_record(site.id, id, record, &caller.actor(), WHY)
+        .put_record(site.id, id, record, &caller.actor(), AUDIT_REASON)
         .await?;
     let mut answer = match id {
         Some(_) => HttpResponse::Ok(),
@@ -135,8 +135,8 @@ async fn put<T: Notification>(
 
 /// Nothing else is checked: one that has gone wrong can be muted, too.
 async fn mute<T: Notification>(
-    admin: web::Data<Admin>,
-    caller: web::ReqData<Caller>,
+    admin: web::Data<AdminService>,
+    caller: web::ReqData<ApiCaller>,
     place: web::Path<Place>,
     muting: web::Json<Muting>,
 ) -> Result<HttpResponse, HttpError> {
@@ -144,25 +144,25 @@ async fn mute<T: Notification>(
     let id = record_id(place.id.as_deref().unwrap_or_default())?;
     admin.metadata.read_barrier().await?;
     let record = admin
-        .directory
+        .metadata_view
         .records(site.id)
         .get::<T>(id)?
         .record
         .with_muted(muting.muted);
     let put = admin
         .metadata
-        .put_record(site.id, Some(id), record, &caller.actor(), WHY)
+        .put_record(site.id, Some(id), record, &caller.actor(), AUDIT_REASON)
         .await?;
     Ok(HttpResponse::Ok().json(document(&admin, &site, put)?))
 }
 
 /// A record with what has come of it.
 fn document<T: Notification>(
-    admin: &Admin,
+    admin: &AdminService,
     site: &Site,
     record: Stored<T>,
 ) -> Result<Value, ApiError> {
-    let outbox = admin.directory.records(site.id).outbox(record.id)?;
+    let outbox = admin.metadata_view.records(site.id).outbox(record.id)?;
     let state = match record.record.muted().is_muted_at(admin.clock.now()) {
         true => NotifierState::Muted,
         false if site.is_paused => NotifierState::Paused,

@@ -3,7 +3,7 @@
 use actix_web::{HttpResponse, Route, web};
 use ringtail_api_model::ApiRoute;
 use ringtail_proto::ErrorKind;
-use ringtail_services::{ApiError, forecast::ABSENT};
+use ringtail_services::{ApiError, forecast::DISABLED_MESSAGE};
 
 use super::HttpError;
 
@@ -13,5 +13,5 @@ pub(super) fn handler(_route: ApiRoute) -> Option<Route> {
 }
 
 async fn absent() -> Result<HttpResponse, HttpError> {
-    Err(ApiError::new(ErrorKind::NotFound, ABSENT).into())
+    Err(ApiError::new(ErrorKind::NotFound, DISABLED_MESSAGE).into())
 }

@@ -7,8 +7,8 @@ use ringtail_api_model::{
 };
 use ringtail_services::{
     ApiError,
-    access::Caller,
-    imports::{ImportChunk, Imports},
+    access::ApiCaller,
+    imports::{LogChunk, ImportService},
 };
 
 use super::{HttpError, whole};
@@ -17,8 +17,8 @@ use super::{HttpError, whole};
 pub(super) const CHUNK_BYTES_MAX: usize = 4 << 20;
 
 pub(super) async fn start(
-    imports: web::Data<Imports>,
-    caller: web::ReqData<Caller>,
+    imports: web::Data<ImportService>,
+    caller: web::ReqData<ApiCaller>,
     import: web::Json<ImportReference>,
 ) -> Result<HttpResponse, HttpError> {
     let position = imports.start(&caller, &import.site, &import.source).await?;
@@ -29,8 +29,8 @@ pub(super) async fn start(
 }
 
 pub(super) async fn lines(
-    imports: web::Data<Imports>,
-    caller: web::ReqData<Caller>,
+    imports: web::Data<ImportService>,
+    caller: web::ReqData<ApiCaller>,
     lines: web::Query<ImportChunkParameters>,
     bytes: Result<web::Bytes, Error>,
 ) -> Result<HttpResponse, HttpError> {
@@ -40,7 +40,7 @@ pub(super) async fn lines(
         .and_then(|bytes| <[u8; 32]>::try_from(bytes).ok())
         .ok_or_else(|| ApiError::invalid("after_hash is not 64 hexadecimal digits"))?;
     let format = lines.format.as_deref().map(str::parse);
-    let chunk = ImportChunk {
+    let chunk = LogChunk {
         after: ImportPosition {
             lines: lines.after_line,
             hash,
@@ -49,17 +49,17 @@ pub(super) async fn lines(
         recalled_lines: lines.recalled_lines,
         format: format.transpose().map_err(ApiError::invalid)?,
         takes_all_hosts: lines.all_hosts,
-        is_trial: lines.dry_run,
+        is_dry_run: lines.dry_run,
     };
     let counts = imports
-        .lines(&caller, &lines.site, &lines.source, chunk)
+        .import_chunk(&caller, &lines.site, &lines.source, chunk)
         .await?;
     Ok(HttpResponse::Ok().json(counts))
 }
 
 pub(super) async fn finish(
-    imports: web::Data<Imports>,
-    caller: web::ReqData<Caller>,
+    imports: web::Data<ImportService>,
+    caller: web::ReqData<ApiCaller>,
     import: web::Json<ImportReference>,
 ) -> Result<HttpResponse, HttpError> {
     let position = imports

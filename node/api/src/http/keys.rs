@@ -2,21 +2,21 @@
 
 use actix_web::{HttpResponse, web};
 use ringtail_api_model::{CreatedKey, KeyListParameters, NewApiKey};
-use ringtail_services::{access::Caller, admin::Admin};
+use ringtail_services::{access::ApiCaller, admin::AdminService};
 
 use super::HttpError;
 
 pub(super) async fn list(
-    admin: web::Data<Admin>,
-    caller: web::ReqData<Caller>,
+    admin: web::Data<AdminService>,
+    caller: web::ReqData<ApiCaller>,
     wanted: web::Query<KeyListParameters>,
 ) -> Result<HttpResponse, HttpError> {
     Ok(HttpResponse::Ok().json(admin.keys(&caller, &wanted)?))
 }
 
 pub(super) async fn add(
-    admin: web::Data<Admin>,
-    caller: web::ReqData<Caller>,
+    admin: web::Data<AdminService>,
+    caller: web::ReqData<ApiCaller>,
     key: web::Json<NewApiKey>,
 ) -> Result<HttpResponse, HttpError> {
     let (key, secret) = admin.add_key(&caller, key.into_inner()).await?;
@@ -25,8 +25,8 @@ pub(super) async fn add(
 }
 
 pub(super) async fn revoke(
-    admin: web::Data<Admin>,
-    caller: web::ReqData<Caller>,
+    admin: web::Data<AdminService>,
+    caller: web::ReqData<ApiCaller>,
     id: web::Path<String>,
 ) -> Result<HttpResponse, HttpError> {
     Ok(HttpResponse::Ok().json(admin.revoke_key(&caller, &id).await?))

@@ -2,13 +2,13 @@
 
 use actix_web::{HttpRequest, HttpResponse, http::header, web};
 use ringtail_api_model::{LinkList, NewSharedLink};
-use ringtail_services::{access::Caller, admin::Admin};
+use ringtail_services::{access::ApiCaller, admin::AdminService};
 
 use super::{HttpError, session::address};
 
 pub(super) async fn list(
-    admin: web::Data<Admin>,
-    caller: web::ReqData<Caller>,
+    admin: web::Data<AdminService>,
+    caller: web::ReqData<ApiCaller>,
     domain: web::Path<String>,
 ) -> Result<HttpResponse, HttpError> {
     Ok(HttpResponse::Ok().json(LinkList {
@@ -18,8 +18,8 @@ pub(super) async fn list(
 
 /// The page takes the secret out of its address, where servers and logs do not see it.
 pub(super) async fn add(
-    admin: web::Data<Admin>,
-    caller: web::ReqData<Caller>,
+    admin: web::Data<AdminService>,
+    caller: web::ReqData<ApiCaller>,
     request: HttpRequest,
     domain: web::Path<String>,
     link: web::Json<NewSharedLink>,

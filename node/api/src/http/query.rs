@@ -8,7 +8,7 @@ use futures::StreamExt as _;
 use ringtail_api_model::{ApiTime, RealtimeParameters, RealtimeUpdate};
 use ringtail_proto::ErrorKind;
 use ringtail_query::{StatsV1, StatsV1Endpoint, to_csv};
-use ringtail_services::{ApiError, access::Caller, realtime::Realtime, reports::Reports};
+use ringtail_services::{ApiError, access::ApiCaller, realtime::RealtimeService, reports::ReportService};
 use serde_json::{Value, json};
 
 use super::{HttpError, JSON_BYTES_MAX, json_response, while_waited_for, whole};
@@ -31,8 +31,8 @@ pub(super) async fn preflight() -> HttpResponse {
 
 /// The same reports for readers of Plausible's first Stats API.
 pub(super) async fn report_v1(
-    reports: web::Data<Reports>,
-    caller: web::ReqData<Caller>,
+    reports: web::Data<ReportService>,
+    caller: web::ReqData<ApiCaller>,
     request: HttpRequest,
     endpoint: web::Path<String>,
     parameters: web::Query<BTreeMap<String, String>>,
@@ -55,8 +55,8 @@ pub(super) async fn report_v1(
 }
 
 pub(super) async fn report(
-    reports: web::Data<Reports>,
-    caller: web::ReqData<Caller>,
+    reports: web::Data<ReportService>,
+    caller: web::ReqData<ApiCaller>,
     request: HttpRequest,
     body: Result<web::Bytes, Error>,
 ) -> Result<HttpResponse, HttpError> {
@@ -88,11 +88,11 @@ pub(super) fn wants_csv(request: &HttpRequest) -> bool {
 
 /// Server-sent events, one at each change and one every ten seconds.
 pub(super) async fn current_visitors(
-    realtime: web::Data<Realtime>,
-    caller: web::ReqData<Caller>,
+    realtime: web::Data<RealtimeService>,
+    caller: web::ReqData<ApiCaller>,
     query: web::Query<RealtimeParameters>,
 ) -> Result<HttpResponse, HttpError> {
-    let counts = realtime.follow(&caller, &query.site)?;
+    let counts = realtime.stream_counts(&caller, &query.site)?;
     let events = counts.map(|count| {
         let data = json!(RealtimeUpdate {
             visitors: count.visitors,

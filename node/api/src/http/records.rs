@@ -5,16 +5,16 @@ use ringtail_api_model::RemovedRecord;
 use ringtail_metadata::Record;
 use ringtail_services::{
     ApiError,
-    access::Caller,
-    admin::{Admin, Written},
+    access::ApiCaller,
+    admin::{AdminService, EditableRecord},
 };
 use serde_json::{Map, json};
 
 use super::HttpError;
 
 pub(super) async fn list<T: Record>(
-    admin: web::Data<Admin>,
-    caller: web::ReqData<Caller>,
+    admin: web::Data<AdminService>,
+    caller: web::ReqData<ApiCaller>,
     domain: web::Path<String>,
 ) -> Result<HttpResponse, HttpError> {
     let records = json!(admin.records::<T>(&caller, &domain)?);
@@ -22,9 +22,9 @@ pub(super) async fn list<T: Record>(
     Ok(HttpResponse::Ok().json(document))
 }
 
-pub(super) async fn add<T: Written>(
-    admin: web::Data<Admin>,
-    caller: web::ReqData<Caller>,
+pub(super) async fn add<T: EditableRecord>(
+    admin: web::Data<AdminService>,
+    caller: web::ReqData<ApiCaller>,
     domain: web::Path<String>,
     record: web::Json<T>,
 ) -> Result<HttpResponse, HttpError> {
@@ -33,9 +33,9 @@ pub(super) async fn add<T: Written>(
     Ok(HttpResponse::Created().json(added))
 }
 
-pub(super) async fn replace<T: Written>(
-    admin: web::Data<Admin>,
-    caller: web::ReqData<Caller>,
+pub(super) async fn replace<T: EditableRecord>(
+    admin: web::Data<AdminService>,
+    caller: web::ReqData<ApiCaller>,
     path: web::Path<(String, String)>,
     record: web::Json<T>,
 ) -> Result<HttpResponse, HttpError> {
@@ -46,8 +46,8 @@ pub(super) async fn replace<T: Written>(
 }
 
 pub(super) async fn remove<T: Record>(
-    admin: web::Data<Admin>,
-    caller: web::ReqData<Caller>,
+    admin: web::Data<AdminService>,
+    caller: web::ReqData<ApiCaller>,
     path: web::Path<(String, String)>,
 ) -> Result<HttpResponse, HttpError> {
     let (domain, id) = path.into_inner();

@@ -2,13 +2,13 @@
 
 use actix_web::{HttpResponse, web};
 use ringtail_api_model::{DiffParameters, NewReprocess, ReprocessStep};
-use ringtail_services::{access::Caller, reprocess::Reprocess};
+use ringtail_services::{access::ApiCaller, reprocess::ReprocessService};
 
 use super::HttpError;
 
 pub(super) async fn begin(
-    reprocess: web::Data<Reprocess>,
-    caller: web::ReqData<Caller>,
+    reprocess: web::Data<ReprocessService>,
+    caller: web::ReqData<ApiCaller>,
     domain: web::Path<String>,
     wanted: web::Json<NewReprocess>,
 ) -> Result<HttpResponse, HttpError> {
@@ -19,16 +19,16 @@ pub(super) async fn begin(
 }
 
 pub(super) async fn show(
-    reprocess: web::Data<Reprocess>,
-    caller: web::ReqData<Caller>,
+    reprocess: web::Data<ReprocessService>,
+    caller: web::ReqData<ApiCaller>,
     domain: web::Path<String>,
 ) -> Result<HttpResponse, HttpError> {
     Ok(HttpResponse::Ok().json(reprocess.document(&caller, &domain).await?))
 }
 
 pub(super) async fn difference(
-    reprocess: web::Data<Reprocess>,
-    caller: web::ReqData<Caller>,
+    reprocess: web::Data<ReprocessService>,
+    caller: web::ReqData<ApiCaller>,
     domain: web::Path<String>,
     wanted: web::Query<DiffParameters>,
 ) -> Result<HttpResponse, HttpError> {
@@ -37,10 +37,10 @@ pub(super) async fn difference(
 }
 
 pub(super) async fn step(
-    reprocess: web::Data<Reprocess>,
-    caller: web::ReqData<Caller>,
+    reprocess: web::Data<ReprocessService>,
+    caller: web::ReqData<ApiCaller>,
     path: web::Path<(String, ReprocessStep)>,
 ) -> Result<HttpResponse, HttpError> {
     let (domain, step) = path.into_inner();
-    Ok(HttpResponse::Ok().json(reprocess.take(&caller, &domain, step).await?))
+    Ok(HttpResponse::Ok().json(reprocess.apply(&caller, &domain, step).await?))
 }

@@ -3,43 +3,43 @@
 use actix_web::{HttpResponse, web};
 use ringtail_api_model::{AuditParameters, ForceParameters, NewJoinToken, RingChange};
 use ringtail_metadata::NodeState;
-use ringtail_services::{access::Caller, ring::Ring};
+use ringtail_services::{access::ApiCaller, ring::RingAdminService};
 
 use super::HttpError;
 
 pub(super) async fn show(
-    ring: web::Data<Ring>,
-    caller: web::ReqData<Caller>,
+    ring: web::Data<RingAdminService>,
+    caller: web::ReqData<ApiCaller>,
 ) -> Result<HttpResponse, HttpError> {
     Ok(HttpResponse::Ok().json(ring.document(&caller).await?))
 }
 
 pub(super) async fn change(
-    ring: web::Data<Ring>,
-    caller: web::ReqData<Caller>,
+    ring: web::Data<RingAdminService>,
+    caller: web::ReqData<ApiCaller>,
     change: web::Json<RingChange>,
 ) -> Result<HttpResponse, HttpError> {
     Ok(HttpResponse::Ok().json(ring.change(&caller, &change).await?))
 }
 
 pub(super) async fn hashes(
-    ring: web::Data<Ring>,
-    caller: web::ReqData<Caller>,
+    ring: web::Data<RingAdminService>,
+    caller: web::ReqData<ApiCaller>,
 ) -> Result<HttpResponse, HttpError> {
     Ok(HttpResponse::Ok().json(ring.hashes(&caller).await?))
 }
 
 pub(super) async fn audit(
-    ring: web::Data<Ring>,
-    caller: web::ReqData<Caller>,
+    ring: web::Data<RingAdminService>,
+    caller: web::ReqData<ApiCaller>,
     query: web::Query<AuditParameters>,
 ) -> Result<HttpResponse, HttpError> {
     Ok(HttpResponse::Ok().json(ring.audit(&caller, query.limit)?))
 }
 
 pub(super) async fn create_token(
-    ring: web::Data<Ring>,
-    caller: web::ReqData<Caller>,
+    ring: web::Data<RingAdminService>,
+    caller: web::ReqData<ApiCaller>,
     token: web::Json<NewJoinToken>,
 ) -> Result<HttpResponse, HttpError> {
     Ok(HttpResponse::Created().json(ring.create_token(&caller, &token).await?))
@@ -48,8 +48,8 @@ pub(super) async fn create_token(
 /// Programs that know nothing of force are refused, too: it is their drain of one node of three that leaves groups with
 /// fewer replicas than anybody meant.
 pub(super) async fn drain(
-    ring: web::Data<Ring>,
-    caller: web::ReqData<Caller>,
+    ring: web::Data<RingAdminService>,
+    caller: web::ReqData<ApiCaller>,
     node: web::Path<u64>,
     going: web::Query<ForceParameters>,
 ) -> Result<HttpResponse, HttpError> {
@@ -57,16 +57,16 @@ pub(super) async fn drain(
 }
 
 pub(super) async fn activate(
-    ring: web::Data<Ring>,
-    caller: web::ReqData<Caller>,
+    ring: web::Data<RingAdminService>,
+    caller: web::ReqData<ApiCaller>,
     node: web::Path<u64>,
 ) -> Result<HttpResponse, HttpError> {
     set_state(&ring, &caller, *node, NodeState::Active, false).await
 }
 
 pub(super) async fn remove(
-    ring: web::Data<Ring>,
-    caller: web::ReqData<Caller>,
+    ring: web::Data<RingAdminService>,
+    caller: web::ReqData<ApiCaller>,
     node: web::Path<u64>,
     going: web::Query<ForceParameters>,
 ) -> Result<HttpResponse, HttpError> {
@@ -74,8 +74,8 @@ pub(super) async fn remove(
 }
 
 async fn set_state(
-    ring: &Ring,
-    caller: &Caller,
+    ring: &RingAdminService,
+    caller: &ApiCaller,
     node: u64,
     state: NodeState,
     is_forced: bool,

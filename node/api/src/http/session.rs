@@ -8,9 +8,9 @@ use ringtail_api_model::SessionDocument;
 use ringtail_proto::ErrorKind;
 use ringtail_services::{
     ApiError,
-    access::{Access, Caller},
-    admin::Admin,
-    forecast::Forecasting,
+    access::{AccessControl, ApiCaller},
+    admin::AdminService,
+    forecast::ForecastService,
 };
 
 use super::{Encrypted, HttpError};
@@ -20,14 +20,14 @@ const AGE_SECONDS_MAX: u32 = 90 * 86_400;
 
 /// Who is signed in; the cookie lasts from now on.
 pub(super) async fn show(
-    admin: web::Data<Admin>,
-    forecasting: web::Data<Forecasting>,
-    caller: web::ReqData<Caller>,
+    admin: web::Data<AdminService>,
+    forecasting: web::Data<ForecastService>,
+    caller: web::ReqData<ApiCaller>,
     request: HttpRequest,
 ) -> Result<HttpResponse, HttpError> {
     let access = &admin.access;
 
-    let site = caller.site().and_then(|site| access.directory.site(site));
+    let site = caller.site().and_then(|site| access.metadata_view.site(site));
     let site = site.map(|site| site.domain.to_string());
     let mut answer = HttpResponse::Ok();
     if !request.headers().contains_key(header::AUTHORIZATION)
@@ -48,7 +48,7 @@ pub(super) async fn show(
 
 /// Signs the browser out; the key stays good.
 pub(super) async fn end(
-    admin: web::Data<Admin>,
+    admin: web::Data<AdminService>,
     request: HttpRequest,
 ) -> Result<HttpResponse, HttpError> {
     // Other pages may not do it.
@@ -61,7 +61,7 @@ pub(super) async fn end(
 }
 
 /// The cookie that signs a browser in.
-pub(super) fn cookie(access: &Access, request: &HttpRequest, secret: &str) -> String {
+pub(super) fn cookie(access: &AccessControl, request: &HttpRequest, secret: &str) -> String {
     let (name, value) = (cookie_name(access), hex::encode(secret));
     let is_encrypted = address(request).starts_with("https:");
     let secure = if is_encrypted { "; Secure" } else { "" };
@@ -72,7 +72,7 @@ pub(super) fn cookie(access: &Access, request: &HttpRequest, secret: &str) -> St
 ///
 /// # Errors
 /// When a page of another host is behind the request.
-pub(super) fn secret(access: &Access, request: &HttpRequest) -> Result<Option<String>, ApiError> {
+pub(super) fn secret(access: &AccessControl, request: &HttpRequest) -> Result<Option<String>, ApiError> {
     let name = cookie_name(access);
     let cookies = request.headers().get_all(header::COOKIE);
     let mut cookies = cookies
@@ -92,8 +92,8 @@ pub(super) fn secret(access: &Access, request: &HttpRequest) -> Result<Option<St
 }
 
 /// Browsers send cookies to all ports of a host: rings there have a name each.
-fn cookie_name(access: &Access) -> String {
-    let cluster = access.directory.cluster();
+fn cookie_name(access: &AccessControl) -> String {
+    let cluster = access.metadata_view.cluster();
     let ring = cluster.map_or(0, |cluster| cluster.id.0);
     format!("ringtail-{:08x}", ring >> 96)
 }

@@ -6,8 +6,8 @@ use ringtail_metadata::{Scope, Secret};
 use ringtail_proto::ErrorKind;
 use ringtail_services::{
     ApiError,
-    access::{Access, Caller, LIFETIME as SIGN_IN_LIFETIME, SignInLinks},
-    admin::Admin,
+    access::{AccessControl, ApiCaller, LIFETIME as SIGN_IN_LIFETIME, SignInLinks},
+    admin::AdminService,
 };
 
 use super::{
@@ -18,9 +18,9 @@ use super::{
 
 /// Whoever has a key may make a link for itself; the body may be left out.
 pub(super) async fn make(
-    admin: web::Data<Admin>,
+    admin: web::Data<AdminService>,
     links: web::Data<SignInLinks>,
-    caller: web::ReqData<Caller>,
+    caller: web::ReqData<ApiCaller>,
     request: HttpRequest,
     body: Result<web::Bytes, Error>,
 ) -> Result<HttpResponse, HttpError> {
@@ -29,7 +29,7 @@ pub(super) async fn make(
     let body = whole(body, JSON_BYTES_MAX)?;
     let link = match &body[..] {
         [] => NewSignInLink::default(),
-        text => serde_json::from_slice(text).map_err(|error| ApiError::not_json(&error))?,
+        text => serde_json::from_slice(text).map_err(|error| ApiError::invalid_json(&error))?,
     };
     let mut path = String::new();
     if let Some(domain) = &link.site {
@@ -38,7 +38,7 @@ pub(super) async fn make(
     }
     let token = Secret::from_text(&secret);
     let token = token.ok_or_else(|| ApiError::internal("a key that was accepted is none"))?;
-    let code = links.make(token)?;
+    let code = links.create(token)?;
     let url = format!("{}/{path}#sign-in={code}", address(&request));
     let document = SignInLinkDocument {
         url,
@@ -51,7 +51,7 @@ pub(super) async fn make(
 
 /// Needs no key in its head: the code or the key in the body is the right.
 pub(super) async fn exchange(
-    admin: web::Data<Admin>,
+    admin: web::Data<AdminService>,
     links: web::Data<SignInLinks>,
     request: HttpRequest,
     sign_in: web::Json<SignInRequest>,
@@ -68,7 +68,7 @@ pub(super) async fn exchange(
         _ => return Err(ApiError::invalid("either `code` or `key` is needed").into()),
     };
     let access = &admin.access;
-    if !access.caller(&token)?.has_key() && is_signed_in_with_key(access, &request) {
+    if !access.authenticate(&token)?.has_key() && is_signed_in_with_key(access, &request) {
         let message = "the browser is signed in with a key, which a shared link does not replace";
         return Err(ApiError::new(ErrorKind::Conflict, message).into());
     }
@@ -79,8 +79,8 @@ pub(super) async fn exchange(
 }
 
 /// Who looks at a page that somebody shared stays signed in to their own.
-fn is_signed_in_with_key(access: &Access, request: &HttpRequest) -> bool {
+fn is_signed_in_with_key(access: &AccessControl, request: &HttpRequest) -> bool {
     let secret = session::secret(access, request).ok().flatten();
-    let caller = secret.and_then(|secret| access.caller(&secret).ok());
+    let caller = secret.and_then(|secret| access.authenticate(&secret).ok());
     caller.is_some_and(|caller| caller.has_key())
 }

@@ -4,15 +4,15 @@ use actix_web::{HttpResponse, web};
 use ringtail_api_model::{GoalList, NewGoal, NewSite, RemovedGoal, SiteList, SitePatch, TextId};
 use ringtail_gateway::Gateway;
 use ringtail_metadata::{GoalId, Scope};
-use ringtail_services::{access::Caller, admin::Admin};
+use ringtail_services::{access::ApiCaller, admin::AdminService};
 
 use super::{HttpError, records::record_id};
 
 /// Who administers the ring also learns which proxies hide its visitors: the dashboard asks for this first.
 pub(super) async fn list(
-    admin: web::Data<Admin>,
+    admin: web::Data<AdminService>,
     gateway: web::Data<Gateway>,
-    caller: web::ReqData<Caller>,
+    caller: web::ReqData<ApiCaller>,
 ) -> Result<HttpResponse, HttpError> {
     let sites = admin.sites(&caller);
     let overlooked_proxies = match caller.require(Scope::Admin, None) {
@@ -30,16 +30,16 @@ pub(super) async fn list(
 }
 
 pub(super) async fn show(
-    admin: web::Data<Admin>,
-    caller: web::ReqData<Caller>,
+    admin: web::Data<AdminService>,
+    caller: web::ReqData<ApiCaller>,
     domain: web::Path<String>,
 ) -> Result<HttpResponse, HttpError> {
     Ok(HttpResponse::Ok().json(admin.site_document(&caller, &domain)?))
 }
 
 pub(super) async fn add(
-    admin: web::Data<Admin>,
-    caller: web::ReqData<Caller>,
+    admin: web::Data<AdminService>,
+    caller: web::ReqData<ApiCaller>,
     site: web::Json<NewSite>,
 ) -> Result<HttpResponse, HttpError> {
     let site = admin
@@ -49,8 +49,8 @@ pub(super) async fn add(
 }
 
 pub(super) async fn change(
-    admin: web::Data<Admin>,
-    caller: web::ReqData<Caller>,
+    admin: web::Data<AdminService>,
+    caller: web::ReqData<ApiCaller>,
     domain: web::Path<String>,
     change: web::Json<SitePatch>,
 ) -> Result<HttpResponse, HttpError> {
@@ -61,8 +61,8 @@ pub(super) async fn change(
 }
 
 pub(super) async fn goals(
-    admin: web::Data<Admin>,
-    caller: web::ReqData<Caller>,
+    admin: web::Data<AdminService>,
+    caller: web::ReqData<ApiCaller>,
     domain: web::Path<String>,
 ) -> Result<HttpResponse, HttpError> {
     Ok(HttpResponse::Ok().json(GoalList {
@@ -71,8 +71,8 @@ pub(super) async fn goals(
 }
 
 pub(super) async fn add_goal(
-    admin: web::Data<Admin>,
-    caller: web::ReqData<Caller>,
+    admin: web::Data<AdminService>,
+    caller: web::ReqData<ApiCaller>,
     domain: web::Path<String>,
     goal: web::Json<NewGoal>,
 ) -> Result<HttpResponse, HttpError> {
@@ -81,8 +81,8 @@ pub(super) async fn add_goal(
 }
 
 pub(super) async fn remove_goal(
-    admin: web::Data<Admin>,
-    caller: web::ReqData<Caller>,
+    admin: web::Data<AdminService>,
+    caller: web::ReqData<ApiCaller>,
     path: web::Path<(String, String)>,
 ) -> Result<HttpResponse, HttpError> {
     let (domain, id) = path.into_inner();

@@ -1,13 +1,13 @@
 //! `/api/v1/status`.
 
 use actix_web::{HttpResponse, web};
-use ringtail_services::{access::Caller, status::Status};
+use ringtail_services::{access::ApiCaller, status::StatusService};
 
 use super::HttpError;
 
 pub(super) async fn status(
-    status: web::Data<Status>,
-    caller: web::ReqData<Caller>,
+    status: web::Data<StatusService>,
+    caller: web::ReqData<ApiCaller>,
 ) -> Result<HttpResponse, HttpError> {
     Ok(HttpResponse::Ok().json(status.document(&caller).await?))
 }

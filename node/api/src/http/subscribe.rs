@@ -7,8 +7,8 @@ use ringtail_api_model::{ApiTime, CursorLine, EventLine, RevenueDocument, Subscr
 use ringtail_proto::wire::v1;
 use ringtail_services::{
     ApiError,
-    access::Caller,
-    subscriptions::{Beginning, Subscription, Subscriptions},
+    access::ApiCaller,
+    subscriptions::{StartPosition, SubscriptionRequest, SubscriptionService},
 };
 use serde_json::json;
 
@@ -18,8 +18,8 @@ use super::HttpError;
 pub(super) const LINES: &str = "application/x-ndjson";
 
 pub(super) async fn subscribe(
-    subscriptions: web::Data<Subscriptions>,
-    caller: web::ReqData<Caller>,
+    subscriptions: web::Data<SubscriptionService>,
+    caller: web::ReqData<ApiCaller>,
     asked: web::Query<SubscribeParameters>,
 ) -> Result<HttpResponse, HttpError> {
     let SubscribeParameters {
@@ -27,10 +27,10 @@ pub(super) async fn subscribe(
         from,
         every_verdict,
     } = asked.into_inner();
-    let subscription = Subscription {
+    let subscription = SubscriptionRequest {
         site,
         from: beginning(from.as_deref())?,
-        every_verdict,
+        includes_uncounted: every_verdict,
     };
     let responses = subscriptions.subscribe(&caller, subscription)?;
     let lines = responses.map(|response| {
@@ -44,14 +44,14 @@ pub(super) async fn subscribe(
     Ok(answer.streaming(lines))
 }
 
-fn beginning(from: Option<&str>) -> Result<Beginning, ApiError> {
+fn beginning(from: Option<&str>) -> Result<StartPosition, ApiError> {
     match from {
-        None | Some("first") => Ok(Beginning::First),
-        Some("now") => Ok(Beginning::Now),
+        None | Some("first") => Ok(StartPosition::First),
+        Some("now") => Ok(StartPosition::Now),
         Some(cursor) => {
             let message = "`from` is `first`, `now`, or a cursor";
             let bytes = hex::decode(cursor).map_err(|_| ApiError::invalid(message))?;
-            Ok(Beginning::Cursor(bytes.into()))
+            Ok(StartPosition::Cursor(bytes.into()))
         }
     }
 }

@@ -3,7 +3,7 @@
 use ringtail_archive::{ArchiveOptions, StoreLocation};
 use ringtail_history::HistoryOptions;
 use ringtail_membership::data_directory::DataDirectory;
-use ringtail_services::archive::Past;
+use ringtail_services::archive::ArchiveService;
 
 use super::Config;
 use crate::exit::{ExitKind, ExitError};
@@ -28,12 +28,12 @@ pub(crate) fn options(
 }
 
 /// Opens the configured archive.
-pub(crate) async fn open(config: &Config, data: &DataDirectory) -> Result<Past, ExitError> {
+pub(crate) async fn open(config: &Config, data: &DataDirectory) -> Result<ArchiveService, ExitError> {
     let history = HistoryOptions {
         archive_age_ms_max: config.archive_seal_seconds_max * 1_000,
         ..HistoryOptions::default()
     };
-    let opened = Past::open(
+    let opened = ArchiveService::open(
         options(config, data)?,
         history,
         config.disk_reserve_bytes,

@@ -4,16 +4,16 @@ use std::{fs, path::Path, time::Duration};
 
 use ringtail_forecast::{MailOptions, Mailer, NotificationTransport, SmtpSecurity, WebhookTargets, WebhookClient};
 use ringtail_gateway::Network;
-use ringtail_services::forecast::Forecasting;
+use ringtail_services::forecast::ForecastService;
 
 use super::Config;
 use crate::exit::{ExitKind, ExitError};
 
 /// Reads the files that the configuration names; nothing is connected or written.
-pub(crate) fn open(config: &Config) -> Result<Forecasting, ExitError> {
+pub(crate) fn open(config: &Config) -> Result<ForecastService, ExitError> {
     let post = post(config)
         .map_err(|message| ExitError::new(ExitKind::Usage, format!("configuration: {message}")))?;
-    Ok(Forecasting::new(
+    Ok(ForecastService::new(
         post,
         Duration::from_secs(config.alert_check_seconds),
     ))

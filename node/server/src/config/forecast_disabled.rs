@@ -1,14 +1,14 @@
 //! The mail settings in a binary that was built without forecasts.
 
-use ringtail_services::forecast::{ABSENT, Forecasting};
+use ringtail_services::forecast::{DISABLED_MESSAGE, ForecastService};
 
 use super::Config;
 use crate::exit::{Exit, ExitError};
 
 /// Returns a service that sends nothing. Fails if the configuration names a mail server.
-pub(crate) fn open(config: &Config) -> Result<Forecasting, ExitError> {
+pub(crate) fn open(config: &Config) -> Result<ForecastService, ExitError> {
     if config.smtp_server.is_empty() {
-        return Ok(Forecasting);
+        return Ok(ForecastService);
     }
     let message = format!("configuration: smtp_server: {ABSENT}");
     Err(ExitError::new(Exit::Usage, message))

@@ -4,7 +4,7 @@ use std::{fs, path::Path, sync::Arc};
 
 use ringtail_cassandra::CassandraOptions;
 use ringtail_membership::data_directory::DataDirectory;
-use ringtail_services::mirror::Mirroring;
+use ringtail_services::mirror::MirrorService;
 use rustls::{
     ClientConfig, RootCertStore,
     crypto::ring,
@@ -15,9 +15,9 @@ use super::Config;
 use crate::exit::{ExitKind, ExitError};
 
 /// Starts connecting to the configured mirror, if there is one.
-pub(crate) fn open(config: &Config, data: &DataDirectory) -> Result<Mirroring, ExitError> {
+pub(crate) fn open(config: &Config, data: &DataDirectory) -> Result<MirrorService, ExitError> {
     let open =
-        |options| Mirroring::open(options, config.mirror_fills_replicas, data.identity.cluster);
+        |options| MirrorService::open(options, config.mirror_fills_replicas, data.identity.cluster);
     Ok(options(config)?.map(open).unwrap_or_default())
 }
 

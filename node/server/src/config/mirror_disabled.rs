@@ -1,14 +1,14 @@
 //! The `mirror_*` settings in a binary that was built without the mirror.
 
 use ringtail_membership::data_directory::DataDirectory;
-use ringtail_services::mirror::Mirroring;
+use ringtail_services::mirror::MirrorService;
 
 use super::Config;
 use crate::exit::{Exit, ExitError};
 
 /// Returns a mirror that does nothing. Fails if the configuration names mirror servers.
-pub(crate) fn open(config: &Config, _: &DataDirectory) -> Result<Mirroring, ExitError> {
-    options(config).map(|()| Mirroring)
+pub(crate) fn open(config: &Config, _: &DataDirectory) -> Result<MirrorService, ExitError> {
+    options(config).map(|()| MirrorService)
 }
 
 /// Refuses a configuration that wants the mirror.

@@ -10,7 +10,7 @@ use ringtail_metadata::{ClusterId, Erasure, restrict_to_restored_generations};
 use ringtail_mirror::{MirrorRestoreError, RestoredGroup, MirrorRestorer};
 use ringtail_proto::GroupId;
 use ringtail_runtime::{Clock as _, SystemClock};
-use ringtail_services::archive::withouts;
+use ringtail_services::archive::exclusions;
 use serde_json::{Value, json};
 
 use super::{Making, Restored, Wanted, check_features, close};
@@ -89,7 +89,7 @@ fn leaves_out(rules: &[u8], erasure: &Erasure) -> bool {
         return false;
     };
     let mut without_them = rules.clone();
-    for without in withouts(erasure) {
+    for without in exclusions(erasure) {
         without_them.exclude(without);
     }
     without_them == rules

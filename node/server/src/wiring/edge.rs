@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use ringtail_gateway::{Gateway, GatewaySettings, Rate, Salts};
 use ringtail_membership::{SaltStore, data_directory::DataDirectory};
-use ringtail_services::ingest::{DirectorySites, GatewaySalts, RouterSink};
+use ringtail_services::ingest::{MetadataSites, GatewaySalts, RouterSink};
 
 use super::{ground::Ground, groups::Groups};
 use crate::{
@@ -24,10 +24,10 @@ pub(super) fn open(
     let salts = Arc::new(salts);
     let gateway = Gateway::new(
         settings(config)?,
-        Arc::new(DirectorySites::new(ground.metadata.view())),
+        Arc::new(MetadataSites::new(ground.metadata.view())),
         Arc::new(RouterSink {
             router: groups.router.clone(),
-            directory: ground.metadata.view(),
+            metadata_view: ground.metadata.view(),
         }),
         Arc::clone(&salts),
         clock,

@@ -11,7 +11,7 @@ use ringtail_partition::{ArbiterSpawner, LogSource, PartitionOptions, Partitions
 use ringtail_router::{
     PeerNodes, Router, RouterOptions, RouterDeps, Executor, SpoolLocation, TonicLink,
 };
-use ringtail_services::{archive::Past, mirror::Mirroring};
+use ringtail_services::{archive::ArchiveService, mirror::MirrorService};
 use tokio::task::JoinHandle;
 
 use super::ground::Ground;
@@ -33,11 +33,11 @@ impl Groups {
         config: &Config,
         data: &DataDirectory,
         ground: &Ground,
-        carriers: (&Past, &Mirroring),
+        carriers: (&ArchiveService, &MirrorService),
     ) -> Result<Self, ExitError> {
         let log: Arc<dyn LogSource> = Arc::new(SharedLog(Arc::clone(ground.raft.log())));
         let partitions = open_partitions(config, ground, &log, carriers).await?;
-        carriers.0.warn_of_waiting(&partitions);
+        carriers.0.warn_if_archive_removed(&partitions);
         let fault = ground.fault;
         let hosting = Arc::new(ReplicaManager {
             node: ground.identity.node,
@@ -62,15 +62,15 @@ async fn open_partitions(
     config: &Config,
     ground: &Ground,
     log: &Arc<dyn LogSource>,
-    (past, mirroring): (&Past, &Mirroring),
+    (past, mirroring): (&ArchiveService, &MirrorService),
 ) -> Result<Arc<Partitions>, ExitError> {
     let options = PartitionOptions {
         dirty_age_ms_max: config.checkpoint_dirty_seconds_max * 1_000,
         site_idle_ms_max: config.site_idle_seconds_max * 1_000,
         snapshot_bytes_per_second_max: config.snapshot_bytes_per_second_max,
-        is_archive_enabled: past.is_archived(),
-        has_local_archive: past.is_own(),
-        is_mirror_enabled: mirroring.is_on(),
+        is_archive_enabled: past.is_enabled(),
+        has_local_archive: past.is_local(),
+        is_mirror_enabled: mirroring.is_enabled(),
         ..PartitionOptions::default()
     };
     let seams = ringtail_partition::PartitionDeps {

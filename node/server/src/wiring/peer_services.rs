@@ -5,7 +5,7 @@ use std::{net::TcpListener, sync::Arc};
 use ringtail_membership::{AdmissionService, MemberInterceptor, PeerServer, PeerRingService, SaltStore};
 use ringtail_peers::caller;
 use ringtail_router::EventsService;
-use ringtail_services::{ServiceDeps, Services};
+use ringtail_services::{ServiceDeps, NodeServices};
 use tonic::service::Routes;
 
 use crate::{
@@ -17,7 +17,7 @@ use crate::{
 pub(super) fn serve(
     listener: &TcpListener,
     deps: &ServiceDeps,
-    services: &Services,
+    services: &NodeServices,
     salts: &Arc<dyn SaltStore>,
     sql: &Sql,
 ) -> Result<PeerServer, ExitError> {

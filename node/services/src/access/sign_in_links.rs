@@ -1,6 +1,6 @@
-//! Links that open the dashboard signed in: each has a code that is exchanged for its maker's token, once and soon.
+//! Sign-in links for the dashboard. Each has a short-lived, single-use code that is exchanged for its creator's token.
 //!
-//! Codes live in this node's memory alone, and there only hashed. What a code gives is what its maker has, never more.
+//! Codes are stored only in this node's memory, as hashes. A code never grants more than its creator's permissions.
 
 use std::{collections::HashMap, sync::Arc, time::Duration};
 
@@ -11,22 +11,22 @@ use ringtail_runtime::Clock;
 
 use crate::error::ApiError;
 
-/// So long a code may be used.
+/// How long a code is valid.
 pub const LIFETIME: Duration = Duration::from_secs(5 * 60);
-/// Unused codes at one time.
+/// The maximum number of unused codes.
 const CODES_MAX: usize = 1_000;
 /// 128 random bits.
 const CODE_BYTES: usize = 16;
 
-/// The codes of links that nobody has opened yet.
+/// The unused codes of sign-in links.
 pub struct SignInLinks {
     clock: Arc<dyn Clock>,
-    unused: Mutex<HashMap<SecretHash, Unused>>,
+    unused: Mutex<HashMap<SecretHash, UnusedCode>>,
 }
 
-struct Unused {
+struct UnusedCode {
     token: Secret,
-    /// On the clock that never falls.
+    /// The expiry time on the monotonic clock.
     expires: Duration,
 }
 
@@ -39,8 +39,8 @@ impl SignInLinks {
         }
     }
 
-    /// A new code for the holder of this token.
-    pub fn make(&self, token: Secret) -> Result<String, ApiError> {
+    /// Creates a code that can be exchanged for `token`.
+    pub fn create(&self, token: Secret) -> Result<String, ApiError> {
         let mut random = [0; CODE_BYTES];
         getrandom::fill(&mut random).map_err(ApiError::internal)?;
         let code = hex::encode(random);
@@ -48,23 +48,23 @@ impl SignInLinks {
         let mut unused = self.unused.lock();
         unused.retain(|_, link| link.expires > now);
         if unused.len() >= CODES_MAX {
-            let message = format!("{CODES_MAX} sign-in links are unused: open one, or wait");
+            let message = format!("{CODES_MAX} sign-in links are unused; use one or wait until they expire");
             return Err(ApiError::new(ErrorKind::RateLimited, message));
         }
         let expires = now + LIFETIME;
-        // Found by its hash: how long that takes tells nothing about the code.
-        unused.insert(SecretHash::of(&code), Unused { token, expires });
+        // Codes are looked up by hash, so the lookup time reveals nothing about them.
+        unused.insert(SecretHash::of(&code), UnusedCode { token, expires });
         Ok(code)
     }
 
-    /// The token behind a code, which is worth nothing from now on.
+    /// Consumes a code and returns its token.
     pub fn exchange(&self, code: &str) -> Result<Secret, ApiError> {
         let found = self.unused.lock().remove(&SecretHash::of(code));
         found
             .filter(|link| link.expires > self.clock.elapsed())
             .map(|link| link.token)
             .ok_or_else(|| {
-                let message = "this sign-in link was used already, or has expired";
+                let message = "this sign-in link has expired or was already used";
                 ApiError::new(ErrorKind::Unauthenticated, message)
             })
     }
@@ -78,11 +78,11 @@ mod tests {
 
     use super::*;
 
-    /// Seconds that the test sets.
+    /// A clock whose seconds the test sets.
     #[derive(Default)]
-    struct Told(AtomicU64);
+    struct ManualClock(AtomicU64);
 
-    impl Clock for Told {
+    impl Clock for ManualClock {
         fn now(&self) -> UnixMillis {
             UnixMillis(0)
         }
@@ -92,55 +92,55 @@ mod tests {
         }
     }
 
-    fn links() -> (SignInLinks, Arc<Told>) {
-        let clock = Arc::new(Told::default());
+    fn links() -> (SignInLinks, Arc<ManualClock>) {
+        let clock = Arc::new(ManualClock::default());
         (SignInLinks::new(clock.clone()), clock)
     }
 
     fn token() -> Secret {
-        Secret::from_text("a token of somebody").unwrap()
+        Secret::from_text("a token for the tests").unwrap()
     }
 
-    fn refused(links: &SignInLinks, code: &str) {
-        let refusal = links.exchange(code).unwrap_err();
-        assert_eq!(refusal.kind, ErrorKind::Unauthenticated);
+    fn assert_rejected(links: &SignInLinks, code: &str) {
+        let rejection = links.exchange(code).unwrap_err();
+        assert_eq!(rejection.kind, ErrorKind::Unauthenticated);
     }
 
     #[test]
-    fn a_code_is_good_for_one_use() {
+    fn code_is_single_use() {
         let (links, _) = links();
-        let (first, second) = (links.make(token()).unwrap(), links.make(token()).unwrap());
+        let (first, second) = (links.create(token()).unwrap(), links.create(token()).unwrap());
         assert_ne!(first, second);
         assert_eq!(first.len(), 2 * CODE_BYTES);
         assert_eq!(links.exchange(&first).unwrap(), token());
-        refused(&links, &first);
-        refused(&links, "");
+        assert_rejected(&links, &first);
+        assert_rejected(&links, "");
         assert_eq!(links.exchange(&second).unwrap(), token());
     }
 
     #[test]
-    fn a_code_is_good_for_five_minutes() {
+    fn code_expires_after_five_minutes() {
         let (links, clock) = links();
-        let (early, late) = (links.make(token()).unwrap(), links.make(token()).unwrap());
+        let (early, late) = (links.create(token()).unwrap(), links.create(token()).unwrap());
         clock.0.store(299, Ordering::Relaxed);
         assert_eq!(links.exchange(&early).unwrap(), token());
         clock.0.store(300, Ordering::Relaxed);
-        refused(&links, &late);
+        assert_rejected(&links, &late);
     }
 
     #[test]
-    fn so_many_codes_wait_and_no_more_until_some_are_gone() {
+    fn number_of_unused_codes_is_bounded() {
         let (links, clock) = links();
         let codes: Vec<String> = (0..CODES_MAX)
-            .map(|_| links.make(token()).unwrap())
+            .map(|_| links.create(token()).unwrap())
             .collect();
-        let refusal = links.make(token()).unwrap_err();
-        assert_eq!(refusal.kind, ErrorKind::RateLimited);
+        let rejection = links.create(token()).unwrap_err();
+        assert_eq!(rejection.kind, ErrorKind::RateLimited);
         links.exchange(&codes[0]).unwrap();
-        links.make(token()).unwrap();
-        links.make(token()).unwrap_err();
+        links.create(token()).unwrap();
+        links.create(token()).unwrap_err();
         clock.0.store(300, Ordering::Relaxed);
-        links.make(token()).unwrap();
+        links.create(token()).unwrap();
         assert_eq!(links.unused.lock().len(), 1);
     }
 }

@@ -10,7 +10,7 @@ pub(super) fn describe_site(site: &Site, archive_days: Option<u32>) -> SiteDocum
     SiteDocument {
         id: TextId(site.id.0),
         domain: site.domain.to_string(),
-        aliases: names(&site.aliases),
+        aliases: domain_strings(&site.aliases),
         timezone: site.timezone.to_string(),
         paused: site.is_paused,
         created: api_time(site.created),
@@ -18,7 +18,7 @@ pub(super) fn describe_site(site: &Site, archive_days: Option<u32>) -> SiteDocum
         property_keys: settings.property_keys.clone(),
         allowed_query_parameters: settings.allowed_query_parameters.clone(),
         check_origin: settings.check_origin,
-        allowed_origins: names(&settings.allowed_origins),
+        allowed_origins: domain_strings(&settings.allowed_origins),
         require_consent: settings.require_consent,
         obey_do_not_track: settings.obey_do_not_track,
         keep_source: site.keeps_source,
@@ -26,7 +26,7 @@ pub(super) fn describe_site(site: &Site, archive_days: Option<u32>) -> SiteDocum
     }
 }
 
-fn names(domains: &[Domain]) -> Vec<String> {
+fn domain_strings(domains: &[Domain]) -> Vec<String> {
     domains.iter().map(ToString::to_string).collect()
 }
 

@@ -1,4 +1,4 @@
-//! What people keep for a site: segments, annotations, and links that show its page to others.
+//! The records that users store for a site: segments, annotations and shared links.
 
 use ringtail_api_model::{ApiTime, LinkDocument, NewSharedLink, RecordOrigin};
 use ringtail_metadata::{
@@ -10,13 +10,13 @@ use ringtail_query::{GoalInfo, QueryError, check_segment};
 use serde::Serialize;
 use serde_json::Value;
 
-use super::{Admin, DAY_MS, WHY};
-use crate::{access::Caller, error::ApiError, wire::api_time};
+use super::{AdminService, DAY_MS, AUDIT_REASON};
+use crate::{access::ApiCaller, error::ApiError, wire::api_time};
 
-/// Most days that a link may last: ten years. One without an end lasts until it is withdrawn.
+/// The maximum lifetime of an expiring link: ten years. A link without an expiry lasts until it is deleted.
 const LINK_DAYS_MAX: u32 = 3_653;
 
-/// A record as callers see it.
+/// The JSON representation of a record.
 #[derive(Clone, Debug, Serialize)]
 pub struct RecordDocument<T> {
     /// The id of the record within its site.
@@ -24,16 +24,16 @@ pub struct RecordDocument<T> {
     /// The fields of the record.
     #[serde(flatten)]
     pub record: T,
-    /// None for who has no key.
+    /// The creator, or `None` if the caller has no key.
     pub made_by: Option<String>,
     /// The creation time.
     pub made_at: ApiTime,
 }
 
-/// A record that people write as it is kept.
-pub trait Written: Record {
-    /// Refuses what would be kept and never be of use. `id` is that of the record in whose place it comes.
-    fn check_use(
+/// A record that users submit in its stored form.
+pub trait EditableRecord: Record {
+    /// Rejects a record that could be stored but never used. `id` identifies the record that it replaces, if any.
+    fn check_usable(
         &self,
         _id: Option<u64>,
         _site: &Site,
@@ -43,10 +43,10 @@ pub trait Written: Record {
     }
 }
 
-impl Written for Annotation {}
+impl EditableRecord for Annotation {}
 
-impl Written for Segment {
-    fn check_use(
+impl EditableRecord for Segment {
+    fn check_usable(
         &self,
         id: Option<u64>,
         site: &Site,
@@ -64,26 +64,26 @@ impl Written for Segment {
         let goals: Vec<GoalInfo> = goals.collect();
         check_segment(&self.filters, &goals, &|named| match id == Some(named) {
             true => Some(self.filters.clone()),
-            false => filters_of(records, named),
+            false => segment_filters(records, named),
         })
     }
 }
 
-/// The filters of a segment; none when there is no such one.
-pub(crate) fn filters_of(records: &SiteRecords, segment: u64) -> Option<Vec<Value>> {
+/// Returns the filters of a segment, or `None` if it does not exist.
+pub(crate) fn segment_filters(records: &SiteRecords, segment: u64) -> Option<Vec<Value>> {
     let segment = records.get::<Segment>(segment).ok()?;
     Some(segment.record.filters)
 }
 
-impl Admin {
-    /// The records of a kind, for all who may see the site's page.
+impl AdminService {
+    /// Returns a site's records of one type, if the caller may view its dashboard.
     pub fn records<T: Record>(
         &self,
-        caller: &Caller,
+        caller: &ApiCaller,
         domain: &str,
     ) -> Result<Vec<RecordDocument<T>>, ApiError> {
-        let site = self.access.shown_site(caller, domain)?.id;
-        let records = self.directory.records(site).all::<T>()?;
+        let site = self.access.viewable_site(caller, domain)?.id;
+        let records = self.metadata_view.records(site).all::<T>()?;
         let documents = records.into_iter().map(|record| {
             let mut document = RecordDocument::from(record);
             document.made_by = document.made_by.filter(|_| caller.has_key());
@@ -92,55 +92,55 @@ impl Admin {
         Ok(documents.collect())
     }
 
-    /// Adds a record, or replaces the one of this id.
-    pub async fn put_record<T: Written>(
+    /// Adds a record, or replaces the one with the given ID.
+    pub async fn put_record<T: EditableRecord>(
         &self,
-        caller: &Caller,
+        caller: &ApiCaller,
         domain: &str,
         id: Option<u64>,
         record: T,
     ) -> Result<RecordDocument<T>, ApiError> {
         let site = self.access.site(caller, Scope::Admin, domain)?.id;
-        // It may name what was just made at another node.
+        // The record may refer to a goal or segment that was just created on another node.
         self.metadata.read_barrier().await?;
-        let (known, records) = (self.site(site)?, self.directory.records(site));
-        record.check_use(id, &known, &records)?;
-        let by = caller.actor();
-        let put = self.metadata.put_record(site, id, record, &by, WHY).await?;
+        let (known, records) = (self.site(site)?, self.metadata_view.records(site));
+        record.check_usable(id, &known, &records)?;
+        let actor = caller.actor();
+        let put = self.metadata.put_record(site, id, record, &actor, AUDIT_REASON).await?;
         Ok(put.into())
     }
 
     /// Removes a record of a site.
     pub async fn remove_record<T: Record>(
         &self,
-        caller: &Caller,
+        caller: &ApiCaller,
         domain: &str,
         id: u64,
     ) -> Result<(), ApiError> {
         let site = self.access.site(caller, Scope::Admin, domain)?.id;
-        let by = caller.actor();
-        Ok(self.metadata.remove_record::<T>(site, id, &by, WHY).await?)
+        let actor = caller.actor();
+        Ok(self.metadata.remove_record::<T>(site, id, &actor, AUDIT_REASON).await?)
     }
 
-    /// The links to a site's page, for those who may make them.
-    pub fn links(&self, caller: &Caller, domain: &str) -> Result<Vec<LinkDocument>, ApiError> {
+    /// Returns a site's shared links. Requires admin permission.
+    pub fn links(&self, caller: &ApiCaller, domain: &str) -> Result<Vec<LinkDocument>, ApiError> {
         let site = self.access.site(caller, Scope::Admin, domain)?.id;
-        let links = self.directory.records(site).all::<SharedLink>()?;
+        let links = self.metadata_view.records(site).all::<SharedLink>()?;
         Ok(links.into_iter().map(link_document).collect())
     }
 
-    /// Makes a link; its secret is known to the caller alone from now on.
+    /// Creates a shared link. Its secret is returned only here and is not stored.
     pub async fn add_link(
         &self,
-        caller: &Caller,
+        caller: &ApiCaller,
         domain: &str,
         link: NewSharedLink,
     ) -> Result<(LinkDocument, String), ApiError> {
         let site = self.access.site(caller, Scope::Admin, domain)?.id;
         let expires = expiry(&link, self.clock.now())?;
         let (link, random) = SharedLink::new(link.name, expires, self.metadata.random());
-        let by = caller.actor();
-        let link = self.metadata.put_record(site, None, link, &by, WHY).await?;
+        let actor = caller.actor();
+        let link = self.metadata.put_record(site, None, link, &actor, AUDIT_REASON).await?;
         let secret = SharedLinkRef { site, id: link.id }.secret(&random);
         Ok((link_document(link), secret))
     }
@@ -151,7 +151,7 @@ fn expiry(link: &NewSharedLink, now: UnixMillis) -> Result<Option<UnixMillis>, A
         None => Ok(None),
         Some(days @ 1..=LINK_DAYS_MAX) => Ok(Some(UnixMillis(now.0 + i64::from(days) * DAY_MS))),
         Some(days) => {
-            let message = format!("a link lasts 1 to {LINK_DAYS_MAX} days, not {days}");
+            let message = format!("a link must expire in 1 to {LINK_DAYS_MAX} days, not {days}");
             Err(ApiError::new(ErrorKind::InvalidRequest, message))
         }
     }

@@ -1,4 +1,5 @@
-//! Brings sites' settings from the metadata into their partitions' logs, which have no common order.
+//! Delivery of site settings from the metadata to the partition logs. This is necessary because the logs have no common
+//! order.
 
 use std::sync::Arc;
 
@@ -9,15 +10,15 @@ use ringtail_router::{RouteError, Router};
 
 use crate::error::ApiError;
 
-/// Sites of one round.
+/// The maximum number of sites in one round.
 const ROUND_SITES_MAX: usize = 1_000;
-/// Commands on their way at once.
+/// The maximum number of commands in flight.
 const IN_FLIGHT_MAX: usize = 256;
 
-/// Pushes settings: after each change, and at the start for whatever a crash left behind.
+/// Delivers site settings after each change, and at startup if a crash left some undelivered.
 pub struct SettingsPusher {
     metadata: Metadata,
-    directory: Arc<MetadataView>,
+    metadata_view: Arc<MetadataView>,
     router: Router,
     node: Actor,
 }
@@ -25,35 +26,36 @@ pub struct SettingsPusher {
 impl SettingsPusher {
     /// Creates a pusher that writes through `router`.
     pub fn new(metadata: Metadata, router: Router, node: Actor) -> Self {
-        let directory = metadata.view();
+        let metadata_view = metadata.view();
         Self {
             metadata,
-            directory,
+            metadata_view,
             router,
             node,
         }
     }
 
-    /// Pushes one site's newest settings and notes that they arrived.
+    /// Delivers one site's latest settings and records the delivery.
     pub async fn push(&self, site: SiteId) -> Result<(), ApiError> {
-        let Some(site) = self.directory.site(site) else {
+        let Some(site) = self.metadata_view.site(site) else {
             return Err(ApiError::new(
                 ErrorKind::NotFound,
-                format!("site {site} is gone"),
+                format!("site {site} no longer exists"),
             ));
         };
         if !site.awaits_settings() {
             return Ok(());
         }
-        let settled = self.send(settings_of(&site)?).await?;
-        Ok(self.metadata.confirm_settings_delivered(vec![settled], &self.node).await?)
+        let delivered = self.send(settings_of(&site)?).await?;
+        Ok(self.metadata.confirm_settings_delivered(vec![delivered], &self.node).await?)
     }
 
-    /// Pushes all settings that wait; returns the number of sites. What arrived is noted, whatever fails beside it.
+    /// Delivers all pending settings and returns the number of sites. Successful deliveries are recorded even if others
+    /// fail.
     pub async fn push_all(&self) -> Result<usize, ApiError> {
         let mut count = 0;
         loop {
-            let pushes = self.directory.settings_to_push(ROUND_SITES_MAX)?;
+            let pushes = self.metadata_view.settings_to_push(ROUND_SITES_MAX)?;
             if pushes.is_empty() {
                 return Ok(count);
             }
@@ -62,31 +64,30 @@ impl SettingsPusher {
                 .buffer_unordered(IN_FLIGHT_MAX)
                 .collect()
                 .await;
-            let mut settled = Vec::with_capacity(sent.len());
+            let mut delivered = Vec::with_capacity(sent.len());
             let mut failure = None;
-            for answer in sent {
-                match answer {
-                    Ok(site) => settled.push(site),
+            for response in sent {
+                match response {
+                    Ok(site) => delivered.push(site),
                     Err(error) => failure = Some(error),
                 }
             }
-            count += settled.len();
-            self.metadata.confirm_settings_delivered(settled, &self.node).await?;
+            count += delivered.len();
+            self.metadata.confirm_settings_delivered(delivered, &self.node).await?;
             if let Some(error) = failure {
                 return Err(error.into());
             }
         }
     }
 
-    /// True while a partition's log lacks settings and it is for this node to send them: of several, the one that leads
-    /// the metadata does.
+    /// Returns `true` if settings are pending and this node is responsible for them as the metadata leader.
     pub fn is_due(&self) -> bool {
-        self.directory.awaiting_settings_count() > 0 && self.metadata.is_leader()
+        self.metadata_view.awaiting_settings_count() > 0 && self.metadata.is_leader()
     }
 
     async fn send(&self, mut push: SettingsPush) -> Result<(SiteId, u64), RouteError> {
         if let Some(Change::Settings(settings)) = &mut push.command.change {
-            settings.keeps_property_slots = self.directory.is_feature_level_enabled(LEVEL_5);
+            settings.keeps_property_slots = self.metadata_view.is_feature_level_enabled(LEVEL_5);
         }
         self.router
             .command(push.site, push.command)?

@@ -1,4 +1,4 @@
-//! The subject of an erasure, as rules and readers of rows know it.
+//! Conversion of an erasure's subject into rule exclusions and archive removals.
 
 use std::sync::Arc;
 
@@ -8,16 +8,16 @@ use ringtail_history::{Removal, RemovedRows};
 use ringtail_metadata::{Erasure, ErasureStage, ErasureSubject};
 use ringtail_proto::{Generation, UnixMillis};
 
-/// Whom the rules of a site's generations have to leave out; nobody when the site itself is deleted.
-pub fn withouts(erasure: &Erasure) -> Vec<Exclusion> {
+/// Returns the exclusions to add to the site's rules. A site deletion has none.
+pub fn exclusions(erasure: &Erasure) -> Vec<Exclusion> {
     let until = Some(erasure.until);
-    let without = |subject| Exclusion { subject, until };
+    let exclusion = |subject| Exclusion { subject, until };
     match &erasure.subject {
         ErasureSubject::Visitor(visitors) => {
             let visitors = visitors.iter().copied();
-            visitors.map(ExclusionSubject::Visitor).map(without).collect()
+            visitors.map(ExclusionSubject::Visitor).map(exclusion).collect()
         }
-        ErasureSubject::User(id) => vec![without(ExclusionSubject::User {
+        ErasureSubject::User(id) => vec![exclusion(ExclusionSubject::User {
             id: *id,
             visitors: erasure.visitors.clone(),
         })],
@@ -25,37 +25,37 @@ pub fn withouts(erasure: &Erasure) -> Vec<Exclusion> {
     }
 }
 
-/// What the archive has to lose while the places of an erasure are cleared.
+/// Returns the rows to remove from the archive while an erasure is in the purge phase.
 pub(crate) fn removal(erasure: &Erasure) -> Option<Removal> {
     if erasure.stage != ErasureStage::Clearing {
         return None;
     }
     let rows = match erasure.subject {
         ErasureSubject::Site => RemovedRows::All,
-        _ => chosen(erasure)?,
+        _ => row_filter(erasure)?,
     };
     Some(Removal {
         site: erasure.site,
         name: erasure.id.0,
-        // Until when events go the rules say; visits that went on behind that go as a whole.
+        // The rules define the cutoff for events. Visits that extend past it are removed entirely.
         before: UnixMillis(i64::MAX),
         rows,
         is_urgent: true,
     })
 }
 
-/// None when the erasure's rules are more than may be, and so hold nowhere.
-fn chosen(erasure: &Erasure) -> Option<RemovedRows> {
-    let left_out = ExclusionFilter::new(&withouts(erasure)).ok()?;
+/// Returns a filter for the subject's rows, or `None` if the exclusions exceed their limit and therefore never applied.
+fn row_filter(erasure: &Erasure) -> Option<RemovedRows> {
+    let excluded = ExclusionFilter::new(&exclusions(erasure)).ok()?;
     let first = Generation(erasure.generation);
-    let is_chosen = move |row: &RowView<'_>| match row.table {
+    let is_removed = move |row: &RowView<'_>| match row.table {
         TableKind::Events => row.visitor.is_some_and(|visitor| {
             let (previous, user) = (row.visitor_previous, row.user_id);
-            left_out.contains(visitor, previous, user, row.time)
+            excluded.contains(visitor, previous, user, row.time)
         }),
-        // Nobody asks generations that have ended, and those since know nothing of the subject.
+        // Ended generations are no longer queried, and later ones do not contain the subject.
         TableKind::Visits => row.generation.is_some_and(|generation| generation < first),
         TableKind::Changes => false,
     };
-    Some(RemovedRows::Matching(Arc::new(is_chosen)))
+    Some(RemovedRows::Matching(Arc::new(is_removed)))
 }

@@ -1,4 +1,4 @@
-//! Where the past goes: the archive, and those who carry it there.
+//! Opens the archive and starts its background jobs.
 
 use std::{
     path::PathBuf,
@@ -21,44 +21,44 @@ use ringtail_proto::{ErrorKind, SiteGeneration};
 use ringtail_runtime::JobRunner;
 use tokio::sync::watch;
 
-use super::{removals::DecidedRemovals, wishes::DecidedGenerations};
+use super::{removals::MetadataRemovals, desired_generations::MetadataGenerations};
 
-/// How often an archive that could not be reached is tried again.
+/// The interval between attempts to open an unreachable archive.
 const RETRY_INTERVAL: Duration = Duration::from_secs(5);
-/// How often one is looked at that was reached: without traffic nobody else would notice that it is gone.
-const LOOK_INTERVAL: Duration = Duration::from_secs(10);
+/// The interval between health checks of the archive. Without them, an idle node would not notice an outage.
+const POLL_INTERVAL: Duration = Duration::from_secs(10);
 
-/// At the start, one out of reach is waited for so long.
+/// The time limit for the archive probe at startup.
 const PROBE_MS_MAX: u64 = 3_000;
 
-/// Where the archive is, and when it was reached.
+/// Manages the connection to the archive, its health and its background jobs.
 #[derive(Clone)]
-pub struct Past {
+pub struct ArchiveService {
     options: Option<ArchiveOptions>,
     history: HistoryOptions,
     cluster: String,
-    /// Remembers which archive the node has used.
+    /// The data directory, which records the archive that the node has used.
     data: PathBuf,
     archive: watch::Sender<Option<Arc<Archive>>>,
-    /// Why it does not do what it is asked; none while it does.
+    /// The current error, or `None` while the archive works.
     failure: watch::Sender<Option<String>>,
     disk_reserve_bytes: u64,
-    archivist: Arc<OnceLock<Arc<NodeArchivist>>>,
+    archiver: Arc<OnceLock<Arc<NodeArchiver>>>,
     builder: Arc<OnceLock<Arc<NodeBuilder>>>,
 }
 
-type NodeArchivist = Archiver;
+type NodeArchiver = Archiver;
 type NodeBuilder = GenerationBuilder;
 
-impl Past {
-    /// Opens an archive of this node; one elsewhere is only looked for, so that the node starts without it.
+impl ArchiveService {
+    /// Opens a local archive. A shared archive is only probed, so that the node can start while it is down.
     pub async fn open(
         options: Option<ArchiveOptions>,
         history: HistoryOptions,
         disk_reserve_bytes: u64,
         data: &DataDirectory,
     ) -> Result<Self, ArchiveError> {
-        let past = Self {
+        let archive_service = Self {
             options,
             history,
             cluster: data.identity.cluster.to_string(),
@@ -66,73 +66,73 @@ impl Past {
             archive: watch::Sender::new(None),
             failure: watch::Sender::new(None),
             disk_reserve_bytes,
-            archivist: Arc::default(),
+            archiver: Arc::default(),
             builder: Arc::default(),
         };
-        let Some(options) = &past.options else {
-            return Ok(past);
+        let Some(options) = &archive_service.options else {
+            return Ok(archive_service);
         };
-        if past.is_own() {
-            past.reach(options).await?;
+        if archive_service.is_local() {
+            archive_service.connect(options).await?;
         } else {
-            past.probe(options).await?;
+            archive_service.probe(options).await?;
         }
-        Ok(past)
+        Ok(archive_service)
     }
 
-    /// True when something is archived at all.
-    pub const fn is_archived(&self) -> bool {
+    /// Returns `true` if an archive is configured.
+    pub const fn is_enabled(&self) -> bool {
         self.options.is_some()
     }
 
-    /// True when each node has an archive of its own.
-    pub fn is_own(&self) -> bool {
+    /// Returns `true` if each node has its own local archive.
+    pub fn is_local(&self) -> bool {
         let options = self.options.as_ref();
         options.is_some_and(|options| !options.location.is_shared())
     }
 
-    /// The archive, once it was reached.
+    /// Returns the archive, once it has been opened.
     pub fn archive(&self) -> Option<Arc<Archive>> {
         self.archive.borrow().clone()
     }
 
-    /// Who seals, once the archive was reached.
-    pub(crate) fn archivist(&self) -> Option<Arc<NodeArchivist>> {
-        self.archivist.get().cloned()
+    /// Returns the archiver, once the archive has been opened.
+    pub(crate) fn archiver(&self) -> Option<Arc<NodeArchiver>> {
+        self.archiver.get().cloned()
     }
 
-    /// How far a generation is that is being built here.
+    /// Returns the progress of a generation that this node is building.
     pub(crate) fn build_progress(&self, site: SiteGeneration) -> Option<BuildProgress> {
         self.builder.get()?.progress(site)
     }
 
-    /// Where the archive is, if anything is archived.
+    /// Returns the archive's location, if one is configured.
     pub fn location(&self) -> Option<String> {
         let options = self.options.as_ref();
         options.map(|options| options.location.to_string())
     }
 
-    /// How the archive is, for operators.
+    /// Returns the archive's status as JSON.
     pub fn document(&self) -> ArchiveHealthDocument {
         ArchiveHealthDocument {
             location: self.location(),
-            is_reached: self.is_reached(),
+            is_reached: self.is_reachable(),
             failure: self.failure(),
         }
     }
 
-    /// Why nothing is archived now.
+    /// Returns the reason why archiving currently fails.
     pub fn failure(&self) -> Option<String> {
         self.failure.borrow().clone()
     }
 
-    /// True while the archive does what it is asked.
-    pub(crate) fn is_reached(&self) -> bool {
+    /// Returns `true` if the archive is open and working.
+    pub(crate) fn is_reachable(&self) -> bool {
         self.archive().is_some() && self.failure.borrow().is_none()
     }
 
-    /// The disk of an archive of this node.
-    fn room(&self) -> Option<FreeSpaceGuard> {
+    /// Returns the free space limit for an archive on a local disk.
+    fn disk_limit(&self) -> Option<FreeSpaceGuard> {
         let directory = self.options.as_ref()?.location.directory()?;
         Some(FreeSpaceGuard {
             free: Arc::new(DiskFreeSpace::new(directory.to_owned())),
@@ -140,9 +140,9 @@ impl Past {
         })
     }
 
-    /// Says so when groups here wait for an archive that the configuration has no more.
-    pub fn warn_of_waiting(&self, partitions: &Partitions) {
-        if self.is_archived() {
+    /// Warns if the logs of local groups are waiting for an archive that is no longer configured.
+    pub fn warn_if_archive_removed(&self, partitions: &Partitions) {
+        if self.is_enabled() {
             return;
         }
         let hosted = partitions.hosted().into_iter();
@@ -153,7 +153,7 @@ impl Past {
         let groups = waiting.count();
         if groups > 0 {
             let message = format!(
-                "{groups} groups here were archived and their log waits for seals, but `archive` is `none` now: \
+                "{groups} groups on this node wait for their log to be archived, but `archive` is now `none`; \
                  the log will fill the disk"
             );
             tracing::warn!(message);
@@ -161,13 +161,14 @@ impl Past {
         }
     }
 
-    /// What gives objects to other nodes, where each has an archive of its own.
+    /// Returns the service that sends objects to other nodes, if each node has a local archive.
     pub(crate) fn objects(&self) -> Option<ObjectsService> {
-        let archive = self.archive().filter(|_| self.is_own())?;
+        let archive = self.archive().filter(|_| self.is_local())?;
         Some(ObjectsService { archive })
     }
 
-    /// Follows what is decided about generations. Where there is an archive, reaches for it, then seals, copies and builds.
+    /// Starts the generation reconciler. If an archive is configured, also opens it and starts the archiver and the
+    /// generation builder.
     pub fn start(
         &self,
         jobs: &mut JobRunner,
@@ -175,64 +176,65 @@ impl Past {
         directory: Arc<MetadataView>,
         peers: &Peers,
     ) {
-        let removals = DecidedRemovals {
-            directory: Arc::clone(&directory),
+        let removals = MetadataRemovals {
+            metadata_view: Arc::clone(&directory),
         };
-        let wishes: Arc<dyn DesiredGenerations> = Arc::new(DecidedGenerations { directory });
+        let desired: Arc<dyn DesiredGenerations> = Arc::new(MetadataGenerations { metadata_view: directory });
         let options = self.history.clone();
-        let keeper =
-            GenerationReconciler::new(Arc::clone(partitions), Arc::clone(&wishes), options.clone());
-        jobs.spawn("generation reconciler", Arc::new(keeper).run());
-        self.start_archiving(jobs, partitions, (wishes, removals), peers, options);
+        let reconciler =
+            GenerationReconciler::new(Arc::clone(partitions), Arc::clone(&desired), options.clone());
+        jobs.spawn("generation reconciler", Arc::new(reconciler).run());
+        self.start_archiving(jobs, partitions, (desired, removals), peers, options);
     }
 
     fn start_archiving(
         &self,
         jobs: &mut JobRunner,
         partitions: &Arc<Partitions>,
-        (wishes, removals): (Arc<dyn DesiredGenerations>, DecidedRemovals),
+        (desired, removals): (Arc<dyn DesiredGenerations>, MetadataRemovals),
         peers: &Peers,
         options: HistoryOptions,
     ) {
         let Some(location) = self.options.clone() else {
             return;
         };
-        let (past, partitions, peers) = (self.clone(), Arc::clone(partitions), peers.clone());
+        let (archive_service, partitions, peers) = (self.clone(), Arc::clone(partitions), peers.clone());
         jobs.spawn("archive", async move {
-            let archive = past.until_reached(&location).await;
+            let archive = archive_service.wait_until_open(&location).await;
             let peers = Arc::new(PeerObjects { peers });
-            let mut archivist = Archiver::new(
+            let mut archiver = Archiver::new(
                 Arc::clone(&partitions),
                 Arc::clone(&archive),
                 peers,
                 options.clone(),
             )
             .with_removals(Arc::new(removals));
-            if let Some(room) = past.room() {
-                archivist = archivist.with_space_guard(room);
+            if let Some(disk_limit) = archive_service.disk_limit() {
+                archiver = archiver.with_space_guard(disk_limit);
             }
-            let archivist = Arc::clone(past.archivist.get_or_init(|| Arc::new(archivist)));
-            let builder = GenerationBuilder::new(partitions, Arc::clone(&archive), wishes, options);
-            let builder = Arc::clone(past.builder.get_or_init(|| Arc::new(builder)));
-            let watching = past.follow(archive.failure());
-            tokio::join!(archivist.run(), builder.run(), watching, look_on(&archive));
+            let archiver = Arc::clone(archive_service.archiver.get_or_init(|| Arc::new(archiver)));
+            let builder = GenerationBuilder::new(partitions, Arc::clone(&archive), desired, options);
+            let builder = Arc::clone(archive_service.builder.get_or_init(|| Arc::new(builder)));
+            let watching = archive_service.watch_failures(archive.failure());
+            tokio::join!(archiver.run(), builder.run(), watching, poll_health(&archive));
         });
     }
 
-    /// Tells operators when the archive goes away and when it is back.
-    async fn follow(&self, mut failure: watch::Receiver<Option<String>>) {
+    /// Logs and exports changes in the archive's availability.
+    async fn watch_failures(&self, mut failure: watch::Receiver<Option<String>>) {
         while failure.changed().await.is_ok() {
             let failure = failure.borrow_and_update().clone();
             match &failure {
-                Some(error) => tracing::warn!(error, "archive: not reached, the log waits for it"),
-                None => tracing::info!("archive: reached again"),
+                Some(error) => tracing::warn!(error, "archive: unreachable; the log is retained until it is back"),
+                None => tracing::info!("archive: reachable again"),
             }
             metrics::gauge!("ringtail_archive_reached").set(f64::from(failure.is_none()));
             self.failure.send_replace(failure);
         }
     }
 
-    /// Looks once, briefly, whether the archive is this ring's: a wrong one ends the start, one out of reach does not.
+    /// Briefly checks that the archive belongs to this ring. A wrong archive fails the startup, but an unreachable one
+    /// does not.
     async fn probe(&self, options: &ArchiveOptions) -> Result<(), ArchiveError> {
         let brief = ArchiveOptions {
             retry_ms_max: PROBE_MS_MAX,
@@ -241,41 +243,41 @@ impl Past {
         };
         match self.open_archive(brief).await {
             Ok(_) => Ok(()),
-            Err(error) if is_out_of_reach(&error) => {
-                self.note_failure(&error);
+            Err(error) if is_unreachable(&error) => {
+                self.record_failure(&error);
                 Ok(())
             }
             Err(error) => Err(error),
         }
     }
 
-    fn note_failure(&self, error: &ArchiveError) {
+    fn record_failure(&self, error: &ArchiveError) {
         metrics::counter!("ringtail_archive_failures_total").increment(1);
         metrics::gauge!("ringtail_archive_reached").set(0.0);
         self.failure.send_replace(Some(error.to_string()));
-        match is_out_of_reach(error) {
-            true => tracing::warn!(%error, "archive: not reached, the log waits for it"),
-            false => tracing::error!(%error, "archive: not usable, the log waits for it"),
+        match is_unreachable(error) {
+            true => tracing::warn!(%error, "archive: unreachable; the log is retained until it is back"),
+            false => tracing::error!(%error, "archive: unusable; the log is retained until it is fixed"),
         }
     }
 
-    async fn until_reached(&self, options: &ArchiveOptions) -> Arc<Archive> {
+    async fn wait_until_open(&self, options: &ArchiveOptions) -> Arc<Archive> {
         loop {
             if let Some(archive) = self.archive() {
                 return archive;
             }
-            if let Err(error) = self.reach(options).await {
-                self.note_failure(&error);
+            if let Err(error) = self.connect(options).await {
+                self.record_failure(&error);
                 tokio::time::sleep(RETRY_INTERVAL).await;
             }
         }
     }
 
-    /// An empty place becomes the ring's archive, unless it should be that already.
+    /// Opens the archive. An empty location is initialized, unless this node has used it before.
     async fn open_archive(&self, options: ArchiveOptions) -> Result<Archive, ArchiveError> {
         let location = options.location.to_string();
         let known = read_archive(&self.data).unwrap_or_else(|error| {
-            tracing::warn!(%error, "archive: it is not known which one was used");
+            tracing::warn!(%error, "archive: cannot read the previously used location");
             None
         });
         if known.as_ref() == Some(&location) {
@@ -283,12 +285,12 @@ impl Past {
         }
         let archive = Archive::open(options, &self.cluster).await?;
         if let Err(error) = write_archive(&self.data, &location) {
-            tracing::warn!(%error, "archive: an empty place would be taken for a new one");
+            tracing::warn!(%error, "archive: cannot record the location; an emptied archive would be mistaken for a new one");
         }
         Ok(archive)
     }
 
-    async fn reach(&self, options: &ArchiveOptions) -> Result<(), ArchiveError> {
+    async fn connect(&self, options: &ArchiveOptions) -> Result<(), ArchiveError> {
         let archive = self.open_archive(options.clone()).await?;
         tracing::debug!(location = %options.location, "archive: open");
         self.archive.send_replace(Some(Arc::new(archive)));
@@ -298,14 +300,15 @@ impl Past {
     }
 }
 
-async fn look_on(archive: &Archive) {
+async fn poll_health(archive: &Archive) {
     loop {
-        tokio::time::sleep(LOOK_INTERVAL).await;
+        tokio::time::sleep(POLL_INTERVAL).await;
         archive.check_health().await;
     }
 }
 
-/// True when the node had better serve without it: waiting may help, or a start with keys.
-fn is_out_of_reach(error: &ArchiveError) -> bool {
+/// Returns `true` if the node should serve without the archive, because waiting or a restart with credentials may fix
+/// the error.
+fn is_unreachable(error: &ArchiveError) -> bool {
     error.kind() == ErrorKind::Unavailable || matches!(error, ArchiveError::NoKeys { .. })
 }

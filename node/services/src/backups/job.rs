@@ -1,4 +1,4 @@
-//! The making of one backup.
+//! The coordination of one backup.
 
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
@@ -15,93 +15,95 @@ use tokio::time::sleep;
 use tonic::{Code, Status};
 
 use super::{
-    Backups, Running,
-    upload::{Step, Steps, Wanted},
+    BackupService, BackupTracker,
+    upload::{UploadUpdate, UploadUpdates, GroupUploadRequest},
 };
 use crate::error::ApiError;
 
-/// Partitions that are stored at once, over the whole ring.
-const GROUPS_AT_ONCE: usize = 3;
-/// Attempts to store a group: its leader may change or die, and what was stored need not be stored again.
+/// The maximum number of partitions uploaded concurrently across the ring.
+const CONCURRENT_GROUPS_MAX: usize = 3;
+/// The maximum number of attempts to upload a group, whose leader may change or fail. A retry skips the parts that are
+/// already uploaded.
 const ATTEMPTS_MAX: u32 = 6;
-/// Groups whose sites went over to another generation meanwhile are stored again, so often at most.
+/// The maximum number of rounds. A group is uploaded again if the generations of its sites changed during the backup.
 const ROUNDS_MAX: u32 = 5;
-/// Waits between attempts.
+/// The backoff between attempts.
 const RETRY: Backoff = Backoff::new(Duration::from_millis(500), Duration::from_secs(8));
 
-/// The reason that the audit log shows.
-const WHY: &str = "asked through the API";
+/// The reason recorded in the audit log.
+const AUDIT_REASON: &str = "asked through the API";
 
-/// The generations of a group's sites.
-type Pasts = Vec<Arc<SiteGenerationSet>>;
+/// The generation sets of a group's sites.
+type GenerationSets = Vec<Arc<SiteGenerationSet>>;
 
-/// Makes one backup.
-pub(super) struct Job {
-    pub(super) backups: Backups,
-    /// Where it goes, as the operator named it.
+/// The job that coordinates one backup.
+pub(super) struct BackupJob {
+    pub(super) backups: BackupService,
+    /// The destination URL as the operator entered it.
     pub(super) to: String,
     pub(super) location: StoreLocation,
     pub(super) actor: Actor,
-    pub(super) running: Arc<Running>,
+    pub(super) tracker: Arc<BackupTracker>,
 }
 
-impl Job {
+impl BackupJob {
     pub(super) async fn run(self) {
-        let name = &self.running.name;
-        match self.make().await {
-            Ok(catalogue) => {
+        let name = &self.tracker.name;
+        match self.create().await {
+            Ok(manifest) => {
                 tracing::info!(name, "backup: finished");
                 metrics::gauge!("ringtail_backup_finished_unix_seconds")
-                    .set(catalogue.finished_ms as f64 / 1_000.0);
-                self.running.end(Ok(&catalogue));
+                    .set(manifest.finished_ms as f64 / 1_000.0);
+                self.tracker.finish(Ok(&manifest));
             }
             Err(error) => {
-                tracing::error!(name, %error, "backup: failed, there is none of this name");
+                tracing::error!(name, %error, "backup: failed; no backup with this name exists");
                 metrics::counter!("ringtail_backup_failures_total").increment(1);
-                self.running.end(Err(error));
+                self.tracker.finish(Err(error));
             }
         }
     }
 
-    async fn make(&self) -> Result<BackupManifest, ApiError> {
+    async fn create(&self) -> Result<BackupManifest, ApiError> {
         let cluster = &self.backups.uploads.cluster;
-        let place = BackupStore::open_for(self.location.clone(), cluster).await?;
-        let lease = place.begin_writing(&self.running.name).await?;
-        self.note().await;
-        let made = self.fill(&place, &lease).await;
+        let store = BackupStore::open_for(self.location.clone(), cluster).await?;
+        let lease = store.begin_writing(&self.tracker.name).await?;
+        self.record_in_audit_log().await;
+        let result = self.upload_all(&store, &lease).await;
         lease.release().await;
-        made
+        result
     }
 
-    /// Tells the audit log, as soon as all nodes know how: a ring that is being upgraded is backed up all the same.
-    async fn note(&self) {
+    /// Records the backup in the audit log. Failure is not fatal, because a ring that is being upgraded may not support
+    /// the command yet.
+    async fn record_in_audit_log(&self) {
         let command = MetadataCommand::RecordBackup {
-            name: self.running.name.clone(),
+            name: self.tracker.name.clone(),
             to: self.location.to_string(),
         };
         let metadata = &self.backups.metadata;
-        let noted = metadata.execute(command, &self.actor, WHY).await;
-        if let Err(error) = noted {
-            tracing::warn!(%error, by = self.actor.who, "backup: the audit log does not tell of it");
+        let result = metadata.execute(command, &self.actor, AUDIT_REASON).await;
+        if let Err(error) = result {
+            tracing::warn!(%error, by = self.actor.who, "backup: cannot record the backup in the audit log");
         }
     }
 
-    async fn fill(&self, place: &BackupStore, lease: &BackupLease) -> Result<BackupManifest, ApiError> {
-        let directory = self.backups.metadata.view();
-        let cluster = directory.cluster().ok_or(MetadataError::NotInitialised)?;
-        self.running.expect_groups(cluster.groups as usize + 1);
+    async fn upload_all(&self, store: &BackupStore, lease: &BackupLease) -> Result<BackupManifest, ApiError> {
+        let metadata_view = self.backups.metadata.view();
+        let cluster = metadata_view.cluster().ok_or(MetadataError::NotInitialised)?;
+        self.tracker.expect_groups(cluster.groups as usize + 1);
         let mut due: Vec<GroupId> = (1..=cluster.groups).map(GroupId).collect();
         let mut stored = BTreeMap::new();
         let mut rounds = 0;
         let metadata = loop {
-            let partitions = due.into_iter().map(|group| self.partition(group));
-            let partitions = stream::iter(partitions).buffer_unordered(GROUPS_AT_ONCE);
+            let partitions = due.into_iter().map(|group| self.upload_partition(group));
+            let partitions = stream::iter(partitions).buffer_unordered(CONCURRENT_GROUPS_MAX);
             stored.extend(partitions.try_collect::<Vec<_>>().await?);
-            // After the partitions, so that every site that they have is known.
-            let metadata = self.metadata(place).await?;
-            // A generation that serves by now may not have been complete in the group as it was stored.
-            let is_due = |(group, (pasts, _)): (&GroupId, &(Pasts, _))| {
-                (self.pasts(*group) != *pasts).then_some(*group)
+            // Upload the metadata last, so that it includes every site in the partitions.
+            let metadata = self.upload_metadata(store).await?;
+            // A generation that is serving now may have been incomplete when its group was uploaded.
+            let is_due = |(group, (generation_sets, _)): (&GroupId, &(GenerationSets, _))| {
+                (self.generation_sets(*group) != *generation_sets).then_some(*group)
             };
             due = stored.iter().filter_map(is_due).collect();
             if due.is_empty() {
@@ -109,127 +111,127 @@ impl Job {
             }
             rounds += 1;
             if rounds == ROUNDS_MAX {
-                let message = "generations of sites change all the time, try again later";
+                let message = "site generations keep changing during the backup; try again later";
                 return Err(ApiError::new(ErrorKind::Conflict, message));
             }
         };
         let partitions = stored.into_values().map(|(_, backup)| backup);
         let groups = std::iter::once(metadata).chain(partitions).collect();
-        let catalogue = BackupManifest {
-            name: self.running.name.clone(),
+        let manifest = BackupManifest {
+            name: self.tracker.name.clone(),
             cluster: self.backups.uploads.cluster.to_string(),
-            began_ms: self.running.began.0,
+            began_ms: self.tracker.began.0,
             finished_ms: self.backups.clock.now().0,
             groups,
         };
-        place.finish(&catalogue, lease).await?;
-        Ok(catalogue)
+        store.finish(&manifest, lease).await?;
+        Ok(manifest)
     }
 
-    /// The generations of a group's sites, as this node knows them.
-    fn pasts(&self, group: GroupId) -> Pasts {
-        let directory = self.backups.metadata.view();
-        let pasts = directory.generation_sets().into_iter();
-        let of_group = pasts.filter(|past| directory.group_of(past.site) == group);
+    /// Returns the generation sets of a group's sites from the local metadata.
+    fn generation_sets(&self, group: GroupId) -> GenerationSets {
+        let metadata_view = self.backups.metadata.view();
+        let generation_sets = metadata_view.generation_sets().into_iter();
+        let of_group = generation_sets.filter(|generation_set| metadata_view.group_of(generation_set.site) == group);
         of_group.collect()
     }
 
-    async fn metadata(&self, place: &BackupStore) -> Result<GroupBackup, ApiError> {
-        let (cut, source) = self.backups.metadata.consistent_snapshot().await?;
+    async fn upload_metadata(&self, store: &BackupStore) -> Result<GroupBackup, ApiError> {
+        let (snapshot, source) = self.backups.metadata.consistent_snapshot().await?;
         let uploader = Uploader {
-            location: place.clone(),
+            location: store.clone(),
             progress: Arc::new(UploadProgress::default()),
         };
-        let backup = uploader.upload_metadata(cut, source).await?;
+        let backup = uploader.upload_metadata(snapshot, source).await?;
         let written = uploader.progress.totals();
-        self.running.note_written(METADATA_GROUP, written);
-        self.running.note_done(&backup);
+        self.tracker.record_written(METADATA_GROUP, written);
+        self.tracker.record_done(&backup);
         Ok(backup)
     }
 
-    /// Stores a group, and tells which generations its sites had before.
-    async fn partition(&self, group: GroupId) -> Result<(GroupId, (Pasts, GroupBackup)), ApiError> {
+    /// Uploads a group, with retries. Also returns the generation sets that its sites had before the upload.
+    async fn upload_partition(&self, group: GroupId) -> Result<(GroupId, (GenerationSets, GroupBackup)), ApiError> {
         let mut attempts = 1;
         loop {
-            let pasts = self.pasts(group);
-            let error = match self.store(group).await {
+            let generation_sets = self.generation_sets(group);
+            let error = match self.upload_from_leader(group).await {
                 Ok(backup) => {
-                    self.running.note_done(&backup);
-                    return Ok((group, (pasts, backup)));
+                    self.tracker.record_done(&backup);
+                    return Ok((group, (generation_sets, backup)));
                 }
                 Err(error) => error,
             };
-            if attempts >= ATTEMPTS_MAX || !error.may_be_answered_elsewhere() {
+            if attempts >= ATTEMPTS_MAX || !error.allows_failover() {
                 let message = format!("group {group}: {error}");
                 return Err(ApiError::new(error.kind, message));
             }
-            tracing::warn!(%group, %error, attempts, "backup: a group is tried again");
+            tracing::warn!(%group, %error, attempts, "backup: retrying a group");
             sleep(RETRY.after(attempts)).await;
             attempts += 1;
         }
     }
 
-    /// Has the group stored by whoever leads it now.
-    async fn store(&self, group: GroupId) -> Result<GroupBackup, ApiError> {
-        let survey = self.backups.surveyor.ask().await;
-        let Some((leader, _)) = survey.leader_of(group) else {
-            let message = survey.why_unknown(group, &[]);
+    /// Has the group's current leader upload it.
+    async fn upload_from_leader(&self, group: GroupId) -> Result<GroupBackup, ApiError> {
+        let cluster_status = self.backups.poller.poll().await;
+        let Some((leader, _)) = cluster_status.leader_of(group) else {
+            let message = cluster_status.explain_unknown_leader(group, &[]);
             return Err(ApiError::new(ErrorKind::Unavailable, message));
         };
-        let wanted = Wanted {
+        let upload = GroupUploadRequest {
             group,
             to: self.to.clone(),
-            name: self.running.name.clone(),
+            name: self.tracker.name.clone(),
         };
-        let mut steps = match leader == self.backups.surveyor.node {
-            true => self.backups.uploads.upload(wanted),
-            false => self.upload_at(leader, wanted).await?,
+        let mut updates = match leader == self.backups.poller.node {
+            true => self.backups.uploads.upload(upload),
+            false => self.upload_at(leader, upload).await?,
         };
-        while let Some(step) = steps.next().await {
-            let step = step?;
-            self.running.note_written(group, step.written);
-            if let Some(backup) = step.backup {
+        while let Some(update) = updates.next().await {
+            let update = update?;
+            self.tracker.record_written(group, update.written);
+            if let Some(backup) = update.backup {
                 return Ok(backup);
             }
         }
-        let message = format!("node {leader} has ended without an answer");
+        let message = format!("node {leader} ended the upload without a result");
         Err(ApiError::new(ErrorKind::Unavailable, message))
     }
 
-    async fn upload_at(&self, node: NodeId, wanted: Wanted) -> Result<Steps, ApiError> {
+    async fn upload_at(&self, node: NodeId, upload: GroupUploadRequest) -> Result<UploadUpdates, ApiError> {
         let unavailable = move |message: &str| {
             ApiError::new(ErrorKind::Unavailable, format!("node {node}: {message}"))
         };
-        // What was asked for is wrong, and will be.
-        let refused = move |status: &Status| match status.code() {
+        // An invalid request is not retried.
+        let to_api_error = move |status: &Status| match status.code() {
             Code::InvalidArgument => {
                 ApiError::invalid(format!("node {node}: {}", status.message()))
             }
             _ => unavailable(status.message()),
         };
         let channel = self.backups.peers.channel(node);
-        let channel = channel.ok_or_else(|| unavailable("there is no connection"))?;
+        let channel = channel.ok_or_else(|| unavailable("not connected"))?;
         let request = UploadRequest {
-            group: wanted.group.0,
-            to: wanted.to,
-            name: wanted.name,
+            group: upload.group.0,
+            to: upload.to,
+            name: upload.name,
         };
         let replies = BackupsClient::new(channel).upload(request).await;
-        let replies = replies.map_err(|status| refused(&status))?;
-        let steps = replies.into_inner().map(move |reply| {
-            let reply = reply.map_err(|status| refused(&status))?;
-            step_of(&reply).map_err(|error| unavailable(&error.to_string()))
+        let replies = replies.map_err(|status| to_api_error(&status))?;
+        let updates = replies.into_inner().map(move |reply| {
+            let reply = reply.map_err(|status| to_api_error(&status))?;
+            parse_update(&reply).map_err(|error| unavailable(&error.to_string()))
         });
-        Ok(steps.boxed())
+        Ok(updates.boxed())
     }
 }
 
-fn step_of(reply: &UploadReply) -> serde_json::Result<Step> {
+fn parse_update(reply: &UploadReply) -> serde_json::Result<UploadUpdate> {
     let backup = match reply.backup.is_empty() {
         true => None,
         false => Some(serde_json::from_slice(&reply.backup)?),
     };
-    Ok(Step {
+    Ok(UploadUpdate {
         written: UploadTotals {
             parts: reply.parts,
             bytes: reply.bytes,

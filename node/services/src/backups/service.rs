@@ -1,4 +1,4 @@
-//! Stores groups that this node leads for another node's backup.
+//! The peer service that uploads this node's groups for a backup coordinated by another node.
 
 use futures::{StreamExt as _, stream::BoxStream};
 use ringtail_proto::{
@@ -11,21 +11,21 @@ use ringtail_proto::{
 use tonic::{Request, Response, Status};
 
 use super::{
-    Uploads,
-    upload::{Step, Wanted},
+    GroupUploader,
+    upload::{UploadUpdate, GroupUploadRequest},
 };
 
-/// Answers nodes of the ring.
-pub(crate) struct UploadsService(pub(crate) Uploads);
+/// Handles upload requests from other nodes of the ring.
+pub(crate) struct PeerBackupService(pub(crate) GroupUploader);
 
-impl UploadsService {
+impl PeerBackupService {
     pub(crate) fn server(self) -> BackupsServer<Self> {
         BackupsServer::new(self)
     }
 }
 
 #[tonic::async_trait]
-impl Backups for UploadsService {
+impl Backups for PeerBackupService {
     type UploadStream = BoxStream<'static, Result<UploadReply, Status>>;
 
     async fn upload(
@@ -34,21 +34,21 @@ impl Backups for UploadsService {
     ) -> Result<Response<Self::UploadStream>, Status> {
         let UploadRequest { group, to, name } = request.into_inner();
         let group = GroupId(group);
-        let steps = self.0.upload(Wanted { group, to, name });
-        let replies = steps.map(|step| reply(step?));
+        let updates = self.0.upload(GroupUploadRequest { group, to, name });
+        let replies = updates.map(|update| reply(update?));
         Ok(Response::new(replies.boxed()))
     }
 }
 
-fn reply(step: Step) -> Result<UploadReply, Status> {
-    let backup = step.backup.map(|backup| serde_json::to_vec(&backup));
+fn reply(update: UploadUpdate) -> Result<UploadReply, Status> {
+    let backup = update.backup.map(|backup| serde_json::to_vec(&backup));
     let backup = backup.transpose();
     let backup = backup.map_err(|error| Status::internal(error.to_string()))?;
     Ok(UploadReply {
-        parts: step.written.parts,
-        bytes: step.written.bytes,
-        new_parts: step.written.new_parts,
-        new_bytes: step.written.new_bytes,
+        parts: update.written.parts,
+        bytes: update.written.bytes,
+        new_parts: update.written.new_parts,
+        new_bytes: update.written.new_bytes,
         backup: backup.unwrap_or_default().into(),
     })
 }

@@ -1,4 +1,4 @@
-//! What this node stores of a backup: the groups that it leads.
+//! The upload of the groups that this node leads to a backup.
 
 use std::{sync::Arc, time::Duration};
 
@@ -13,84 +13,84 @@ use ringtail_partition::Partitions;
 use ringtail_proto::{ErrorKind, GroupId};
 use tokio::time::sleep;
 
-use crate::{archive::Past, error::ApiError};
+use crate::{archive::ArchiveService, error::ApiError};
 
-/// How often it is told how far it is.
-const TELL_INTERVAL: Duration = Duration::from_secs(1);
+/// The interval between progress updates.
+const PROGRESS_INTERVAL: Duration = Duration::from_secs(1);
 
-/// Stores groups that this node leads.
+/// Uploads the groups that this node leads.
 #[derive(Clone)]
-pub(crate) struct Uploads {
+pub(crate) struct GroupUploader {
     pub(crate) partitions: Arc<Partitions>,
-    pub(crate) past: Past,
-    /// Whose backups these are.
+    pub(crate) archive_service: ArchiveService,
+    /// The ID of the cluster that the backups belong to.
     pub(crate) cluster: Arc<str>,
 }
 
-/// What is to be stored.
+/// A request to upload one group.
 #[derive(Clone, Debug)]
-pub(crate) struct Wanted {
+pub(crate) struct GroupUploadRequest {
     pub(crate) group: GroupId,
-    /// As the operator named it.
+    /// The destination URL as the operator entered it.
     pub(crate) to: String,
     pub(crate) name: String,
 }
 
-/// How far it is.
+/// A progress update of an upload.
 #[derive(Clone, Debug)]
-pub(crate) struct Step {
+pub(crate) struct UploadUpdate {
     pub(crate) written: UploadTotals,
-    /// There in the end.
+    /// The result, which is only set in the final update.
     pub(crate) backup: Option<GroupBackup>,
 }
 
-/// What is told; an error is the last one.
-pub(crate) type Steps = BoxStream<'static, Result<Step, ApiError>>;
+/// A stream of progress updates. It ends after an error.
+pub(crate) type UploadUpdates = BoxStream<'static, Result<UploadUpdate, ApiError>>;
 
-type Uploading = BoxFuture<'static, Result<GroupBackup, BackupError>>;
+type UploadFuture = BoxFuture<'static, Result<GroupBackup, BackupError>>;
 
-impl Uploads {
-    /// Stores a group as it is now; ends when nobody listens any more.
-    pub(crate) fn upload(&self, wanted: Wanted) -> Steps {
+impl GroupUploader {
+    /// Uploads a consistent snapshot of a group. Dropping the stream cancels the upload.
+    pub(crate) fn upload(&self, request: GroupUploadRequest) -> UploadUpdates {
         let progress = Arc::new(UploadProgress::default());
         let (uploads, counted) = (self.clone(), Arc::clone(&progress));
-        let uploading: Uploading =
-            Box::pin(async move { uploads.upload_group(wanted, counted).await });
-        let steps = stream::unfold(Some(uploading), move |uploading| {
+        let uploading: UploadFuture =
+            Box::pin(async move { uploads.upload_group(request, counted).await });
+        let updates = stream::unfold(Some(uploading), move |uploading| {
             let progress = Arc::clone(&progress);
             async move {
                 let mut uploading = uploading?;
                 tokio::select! {
                     backup = &mut uploading => {
-                        let step = backup.map(|backup| Step {
+                        let update = backup.map(|backup| UploadUpdate {
                             written: progress.totals(),
                             backup: Some(backup),
                         });
-                        Some((step.map_err(ApiError::from), None))
+                        Some((update.map_err(ApiError::from), None))
                     }
-                    () = sleep(TELL_INTERVAL) => {
+                    () = sleep(PROGRESS_INTERVAL) => {
                         let written = progress.totals();
-                        Some((Ok(Step { written, backup: None }), Some(uploading)))
+                        Some((Ok(UploadUpdate { written, backup: None }), Some(uploading)))
                     }
                 }
             }
         });
-        steps.boxed()
+        updates.boxed()
     }
 
     async fn upload_group(
         &self,
-        wanted: Wanted,
+        request: GroupUploadRequest,
         progress: Arc<UploadProgress>,
     ) -> Result<GroupBackup, BackupError> {
-        let location = StoreLocation::parse(&wanted.to)?;
-        let place = BackupStore::open_for(location, &self.cluster).await?;
-        // A directory may be another one on each node.
-        place.check_writing(&wanted.name).await?;
-        let cut = self.partitions.snapshot_view(wanted.group).await?;
-        let uploader = Uploader { location: place, progress };
-        let archive = self.past.archive();
-        uploader.upload_partition(cut, archive.as_deref()).await
+        let location = StoreLocation::parse(&request.to)?;
+        let store = BackupStore::open_for(location, &self.cluster).await?;
+        // The same path may refer to a different directory on each node.
+        store.check_writing(&request.name).await?;
+        let snapshot = self.partitions.snapshot_view(request.group).await?;
+        let uploader = Uploader { location: store, progress };
+        let archive = self.archive_service.archive();
+        uploader.upload_partition(snapshot, archive.as_deref()).await
     }
 }
 
@@ -103,9 +103,9 @@ impl From<ArchiveError> for ApiError {
 impl From<BackupError> for ApiError {
     fn from(error: BackupError) -> Self {
         match error.kind() {
-            // Operators alone see it, and it names parts and reasons that they need.
+            // Keep the details: only operators see this error, and they need the affected parts and the reason.
             ErrorKind::Internal => {
-                tracing::error!(%error, "backup: a group cannot be stored");
+                tracing::error!(%error, "backup: cannot upload a group");
                 Self::new(ErrorKind::Internal, error)
             }
             kind => Self::new(kind, error),

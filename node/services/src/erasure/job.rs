@@ -1,12 +1,12 @@
-//! Erasures on their way, and sites that are being deleted: what the leader of a site's group decides, and what every node
-//! has to clear.
+//! Execution of erasures and site deletions. The leader of a site's group coordinates them, and every node purges its
+//! own data.
 //!
-//! All that has to be remembered is in the metadata. So whoever leads next goes on, and a node that was down does its part
-//! when it comes back.
+//! All persistent state is in the metadata. A new leader therefore resumes the work, and a node that was down purges
+//! its data when it returns.
 
-mod clearing;
-mod leading;
-mod linked;
+mod purge;
+mod coordinator;
+mod identity;
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -30,83 +30,83 @@ use ringtail_router::Router;
 use ringtail_runtime::ticker;
 use tokio::{sync::Semaphore, time::Instant};
 
-use crate::{archive::Past, mirror::Mirroring, reprocess::Reprocess};
+use crate::{archive::ArchiveService, mirror::MirrorService, reprocess::ReprocessService};
 
-pub(crate) use leading::cleansed;
+pub(crate) use coordinator::redacted_rules;
 
-/// Time between two looks at erasures that somebody waits for.
-const LEAD_INTERVAL: Duration = Duration::from_secs(1);
-/// Searches at once: each holds a part of a site's past in memory.
+/// The interval between coordination rounds.
+const COORDINATION_INTERVAL: Duration = Duration::from_secs(1);
+/// The maximum number of concurrent identity searches. Each holds part of a site's history in memory.
 pub(crate) const SEARCHES_MAX: usize = 2;
-/// Least time between two rounds of clearing: each writes all that is dirty.
-const CLEAR_INTERVAL: Duration = Duration::from_secs(2);
+/// The minimum interval between purge rounds. Each round checkpoints all dirty sites.
+const PURGE_INTERVAL: Duration = Duration::from_secs(2);
 
-/// Looks after erasures on this node.
-pub(crate) struct Eraser {
+/// The background job that carries out erasures on this node.
+pub(crate) struct ErasureJob {
     pub(crate) node: NodeId,
     pub(crate) actor: Actor,
     pub(crate) metadata: Metadata,
     pub(crate) partitions: Arc<Partitions>,
-    pub(crate) hosting: Arc<ReplicaManager>,
+    pub(crate) replica_manager: Arc<ReplicaManager>,
     pub(crate) raft: Arc<RaftNode>,
     pub(crate) store: Arc<dyn CheckpointStore>,
-    pub(crate) vitals: Arc<NodeHealthMonitor>,
+    pub(crate) node_health: Arc<NodeHealthMonitor>,
     pub(crate) router: Router,
-    pub(crate) past: Past,
-    pub(crate) mirroring: Mirroring,
-    pub(crate) reprocess: Reprocess,
-    pub(crate) traces: Traces,
-    /// Turns for those who look through a site's past.
+    pub(crate) archive_service: ArchiveService,
+    pub(crate) mirror_service: MirrorService,
+    pub(crate) reprocess: ReprocessService,
+    pub(crate) residue: Residue,
+    /// Limits concurrent searches of site history.
     pub(crate) searches: Semaphore,
 }
 
-/// What this process knows of what is left here; it finds out again after a restart.
+/// In-memory tracking of the erased data that may remain on this node. It is rebuilt after a restart.
 #[derive(Default)]
-pub(crate) struct Traces {
-    /// Up to where the archive has to be looked through for an erasure.
-    settled: Mutex<BTreeMap<ErasureId, LogIndex>>,
-    /// The last segment of the log that may hold something of a subject.
+pub(crate) struct Residue {
+    /// The log index up to which the archive must be purged for each erasure.
+    checkpointed: Mutex<BTreeMap<ErasureId, LogIndex>>,
+    /// The last log segment that may contain data of each erasure's subject.
     segments: Mutex<BTreeMap<ErasureId, SegmentId>>,
-    /// Since when this process has known of erasures that were only asked for yet.
-    asked: Mutex<BTreeMap<ErasureId, Instant>>,
-    pace: Mutex<Option<Pace>>,
+    /// When this process first saw each erasure whose subject is not resolved yet.
+    first_seen: Mutex<BTreeMap<ErasureId, Instant>>,
+    throttle: Mutex<Option<PurgeThrottle>>,
 }
 
-/// How clearing goes on in the ring.
-struct Pace {
+/// The purge progress of the ring, used to slow down rounds that achieve nothing.
+struct PurgeThrottle {
     /// The newest erasure.
     newest: Option<ErasureId>,
-    /// Places that all nodes have cleared.
-    cleared: usize,
-    /// Since when it has been so many.
+    /// The number of locations purged, summed over all nodes.
+    purged: usize,
+    /// When the progress last changed.
     since: Instant,
-    /// The last round here.
+    /// When this node last ran a round.
     last: Instant,
 }
 
-impl Traces {
-    /// Forgets those that are done.
-    fn keep_only(&self, erasures: &[Arc<Erasure>]) {
+impl Residue {
+    /// Drops the state of all erasures except the given ones.
+    fn retain(&self, erasures: &[Arc<Erasure>]) {
         let is_kept = |id: &ErasureId| erasures.iter().any(|erasure| erasure.id == *id);
-        self.settled.lock().retain(|id, _| is_kept(id));
+        self.checkpointed.lock().retain(|id, _| is_kept(id));
         self.segments.lock().retain(|id, _| is_kept(id));
     }
 
-    /// True when it is time for a round. While nothing comes of it (a node is down, a store does not answer), rounds become
-    /// rare: they cost, and somebody may be away for days.
+    /// Returns `true` if a purge round should run. Rounds are expensive and a node or store may be down for days, so
+    /// they back off while there is no progress.
     fn is_round_due(&self, erasures: &[Arc<Erasure>]) -> bool {
-        let cleared = erasures.iter().flat_map(|erasure| erasure.cleared.values());
-        let cleared = cleared.map(BTreeMap::len).sum();
+        let purged = erasures.iter().flat_map(|erasure| erasure.cleared.values());
+        let purged = purged.map(BTreeMap::len).sum();
         let now = Instant::now();
-        let mut pace = self.pace.lock();
+        let mut throttle = self.throttle.lock();
         let newest = erasures.last().map(|erasure| erasure.id);
-        let is_same = |pace: &Pace| pace.cleared == cleared && pace.newest == newest;
-        let known = pace.take().filter(is_same);
-        let (since, last) = known.map_or((now, None), |pace| (pace.since, Some(pace.last)));
+        let is_same = |throttle: &PurgeThrottle| throttle.purged == purged && throttle.newest == newest;
+        let known = throttle.take().filter(is_same);
+        let (since, last) = known.map_or((now, None), |throttle| (throttle.since, Some(throttle.last)));
         let is_due = last.is_none_or(|last| now - last >= (now - since) / 4);
-        *pace = Some(Pace {
+        *throttle = Some(PurgeThrottle {
             newest,
-            cleared,
+            purged,
             since,
             last: last.filter(|_| !is_due).unwrap_or(now),
         });
@@ -114,9 +114,9 @@ impl Traces {
     }
 }
 
-/// Why a step has to be tried again.
+/// An error in an erasure step. The step is retried.
 #[derive(Debug, thiserror::Error)]
-pub(crate) enum ErasingError {
+pub(crate) enum ErasureError {
     #[error(transparent)]
     Metadata(#[from] MetadataError),
     #[error(transparent)]
@@ -131,55 +131,55 @@ pub(crate) enum ErasingError {
     Log(#[from] LogError),
     #[error(transparent)]
     Store(#[from] StoreError),
-    #[error("snapshots cannot be dropped: {0}")]
+    #[error("cannot delete snapshots: {0}")]
     Snapshots(#[from] std::io::Error),
-    #[error("the node stops")]
+    #[error("the node is shutting down")]
     Stopping,
 }
 
-impl Eraser {
-    /// Rounds until it is aborted. Who is looked for in a long history does not keep others from being cleared.
+impl ErasureJob {
+    /// Runs until aborted. Coordination and purging run concurrently, so a long search does not delay other erasures.
     pub(crate) async fn run(self: Arc<Self>) {
-        tokio::join!(self.lead_on(), self.clear_on());
+        tokio::join!(self.run_coordinator(), self.run_purger());
     }
 
-    async fn lead_on(&self) {
-        let mut ticks = ticker(LEAD_INTERVAL);
-        let (mut searches, mut searched_for) = (FuturesUnordered::new(), BTreeSet::new());
+    async fn run_coordinator(&self) {
+        let mut ticks = ticker(COORDINATION_INTERVAL);
+        let (mut searches, mut in_progress) = (FuturesUnordered::new(), BTreeSet::new());
         loop {
             tokio::select! {
                 _ = ticks.tick() => {
-                    for asked in self.lead().await {
-                        if searched_for.insert(asked.id) {
-                            searches.push(self.find_subject(asked));
+                    for unresolved in self.coordinate().await {
+                        if in_progress.insert(unresolved.id) {
+                            searches.push(self.find_subject(unresolved));
                         }
                     }
                 }
                 Some(erasure) = searches.next() => {
-                    searched_for.remove(&erasure);
+                    in_progress.remove(&erasure);
                 }
             }
         }
     }
 
-    async fn clear_on(&self) {
-        let mut ticks = ticker(CLEAR_INTERVAL);
+    async fn run_purger(&self) {
+        let mut ticks = ticker(PURGE_INTERVAL);
         loop {
             ticks.tick().await;
-            self.clear().await;
+            self.purge().await;
         }
     }
 
-    async fn execute(&self, command: MetadataCommand) -> Result<(), ErasingError> {
+    async fn execute(&self, command: MetadataCommand) -> Result<(), ErasureError> {
         let executed = self.metadata.execute(command, &self.actor, "").await;
         Ok(executed.map(drop)?)
     }
 }
 
-/// What fails is tried again, and keeps nothing else from going on.
-fn note(step: Result<(), ErasingError>) {
+/// Logs and counts a failed step. The next round retries it, and other steps continue.
+fn log_failure(step: Result<(), ErasureError>) {
     if let Err(error) = step {
         metrics::counter!("ringtail_erasure_failures_total").increment(1);
-        tracing::warn!(%error, "erase: a step failed and will be tried again");
+        tracing::warn!(%error, "erase: step failed and will be retried");
     }
 }

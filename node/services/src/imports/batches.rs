@@ -1,4 +1,4 @@
-//! From lines to marked batches, each of which fits into one log entry.
+//! Conversion of log lines into batches that each fit in one log entry.
 
 use bytes::Bytes;
 use ringtail_access_log::without_line_end;
@@ -6,57 +6,57 @@ use ringtail_api_model::UnparsedLineDocument;
 use ringtail_gateway::{Importer, LineSkipReason};
 use ringtail_proto::{Event, stored::ImportMark};
 
-use super::{ImportChunk, ImportCounts};
+use super::{LogChunk, ImportCounts};
 
-/// Lines, and so events, of one marked batch.
+/// The maximum number of lines, and therefore events, in one batch.
 const BATCH_LINES_MAX: usize = 2_000;
-/// So much of a line that is not understood is shown.
-const SHOWN_LETTERS_MAX: usize = 160;
-/// So much of what it lacks, with the names of what it has.
-const LACK_LETTERS_MAX: usize = 600;
+/// The maximum number of characters shown of an unparsed line.
+const PREVIEW_CHARS_MAX: usize = 160;
+/// The maximum length of the description of an unparsed line's missing and present fields.
+const MISSING_FIELDS_CHARS_MAX: usize = 600;
 
-/// Events of consecutive lines, and the mark that makes them count once.
-pub(super) struct Batch {
+/// The events of consecutive lines, and the import mark that deduplicates them.
+pub(super) struct ImportBatch {
     pub(super) events: Vec<Event>,
     pub(super) mark: ImportMark,
 }
 
-pub(super) fn batches_of(
+pub(super) fn build_batches(
     mut importer: Importer,
     source: &Bytes,
-    chunk: &ImportChunk,
-) -> (Vec<Batch>, ImportCounts) {
+    chunk: &LogChunk,
+) -> (Vec<ImportBatch>, ImportCounts) {
     let (recalled, lines) = chunk.split();
     importer.replay(&recalled);
     let mut counts = ImportCounts::default();
     let mut position = chunk.after;
     let names_lines = importer.has_line_ids();
-    let batches = pieces_of(&lines)
+    let batches = split_chunk(&lines)
         .map(|lines| {
             let first_line = position.lines + 1;
             let enriched = importer.enrich(&lines, first_line);
-            counts.said += u64::from(enriched.lines);
+            counts.request_lines += u64::from(enriched.lines);
             for (offset, reason) in &enriched.skipped {
-                counts.leave_out(*reason);
-                counts.said -=
+                counts.count_skipped(*reason);
+                counts.request_lines -=
                     u64::from(matches!(reason, LineSkipReason::Blank | LineSkipReason::Comment));
-                counts.unread += u64::from(reason.is_parse_error());
+                counts.unparsed_lines += u64::from(reason.is_parse_error());
                 if reason.is_parse_error() && counts.first_unread.is_none() {
                     let line = lines.split(|byte| *byte == b'\n').nth(*offset as usize);
                     let line = line.unwrap_or_default();
                     counts.first_unread = Some(UnparsedLineDocument {
                         line: first_line + u64::from(*offset),
-                        text: shown(&String::from_utf8_lossy(line), SHOWN_LETTERS_MAX),
+                        text: preview(&String::from_utf8_lossy(line), PREVIEW_CHARS_MAX),
                         lack: importer
                             .missing_fields(line)
-                            .map(|lack| shown(&lack, LACK_LETTERS_MAX)),
+                            .map(|missing| preview(&missing, MISSING_FIELDS_CHARS_MAX)),
                     });
                 }
             }
             for line in lines.split_inclusive(|byte| *byte == b'\n') {
                 position.advance(without_line_end(line));
             }
-            Batch {
+            ImportBatch {
                 events: enriched.events,
                 mark: ImportMark {
                     source: source.clone(),
@@ -74,22 +74,22 @@ pub(super) fn batches_of(
     (batches, counts)
 }
 
-/// The beginning of a text, without what could steer a terminal.
-fn shown(text: &str, letters_max: usize) -> String {
-    let letters = text.chars().take(letters_max);
-    letters
-        .map(|letter| {
-            if letter.is_control() {
+/// Returns the start of a text, with control characters replaced so that it is safe for a terminal.
+fn preview(text: &str, chars_max: usize) -> String {
+    let chars = text.chars().take(chars_max);
+    chars
+        .map(|character| {
+            if character.is_control() {
                 '\u{fffd}'
             } else {
-                letter
+                character
             }
         })
         .collect()
 }
 
-/// Cuts a chunk at line ends, so that one piece fits into one log entry.
-fn pieces_of(bytes: &Bytes) -> impl Iterator<Item = Bytes> + '_ {
+/// Splits a chunk at line ends into parts that each fit in one log entry.
+fn split_chunk(bytes: &Bytes) -> impl Iterator<Item = Bytes> + '_ {
     let mut rest = bytes.clone();
     std::iter::from_fn(move || {
         if rest.is_empty() {
@@ -100,7 +100,7 @@ fn pieces_of(bytes: &Bytes) -> impl Iterator<Item = Bytes> + '_ {
     })
 }
 
-/// Where so many lines end.
+/// Returns the byte offset after the first `lines` lines.
 pub(super) fn end_of_lines(bytes: &[u8], lines: usize) -> usize {
     let ends = bytes.iter().enumerate().filter(|(_, byte)| **byte == b'\n');
     match lines.checked_sub(1) {
@@ -117,22 +117,22 @@ mod tests {
     use super::*;
 
     #[test]
-    fn pieces_are_whole_lines_and_together_the_chunk() {
+    fn chunk_is_split_at_line_ends_without_loss() {
         let chunk = Bytes::from("x\n".repeat(2 * BATCH_LINES_MAX) + "last");
-        let pieces: Vec<Bytes> = pieces_of(&chunk).collect();
-        let lines = |piece: &Bytes| piece.split_inclusive(|byte| *byte == b'\n').count();
+        let batches: Vec<Bytes> = split_chunk(&chunk).collect();
+        let lines = |batch: &Bytes| batch.split_inclusive(|byte| *byte == b'\n').count();
         assert_eq!(
-            pieces.iter().map(lines).collect::<Vec<_>>(),
+            batches.iter().map(lines).collect::<Vec<_>>(),
             [BATCH_LINES_MAX, BATCH_LINES_MAX, 1]
         );
-        assert_eq!(pieces.concat(), chunk);
+        assert_eq!(batches.concat(), chunk);
     }
 
     #[test]
-    fn a_line_is_shown_by_its_harmless_beginning() {
+    fn preview_is_truncated_and_has_no_control_characters() {
         let line = format!("\u{1b}[31m{}", "é".repeat(300));
-        let shown = shown(&line, SHOWN_LETTERS_MAX);
-        assert!(shown.starts_with("\u{fffd}[31mé"), "{shown}");
-        assert_eq!(shown.chars().count(), SHOWN_LETTERS_MAX);
+        let preview = preview(&line, PREVIEW_CHARS_MAX);
+        assert!(preview.starts_with("\u{fffd}[31mé"), "{preview}");
+        assert_eq!(preview.chars().count(), PREVIEW_CHARS_MAX);
     }
 }

@@ -1,4 +1,4 @@
-//! What became of the lines of a chunk.
+//! The outcome counts of an imported chunk.
 
 use std::collections::BTreeMap;
 
@@ -6,30 +6,30 @@ use ringtail_api_model::{ImportChunkReceipt, UnparsedLineDocument};
 use ringtail_gateway::LineSkipReason;
 use ringtail_proto::{DropReason, Verdict};
 
-/// What became of a chunk's lines.
+/// The number of a chunk's lines by outcome.
 #[derive(Debug, Default)]
 pub struct ImportCounts {
     accepted: u64,
     duplicates: u64,
     dropped: BTreeMap<&'static str, u64>,
-    /// The form of the lines.
+    /// The detected log format.
     pub(super) form: Option<&'static str>,
-    /// Lines of other hosts, which are left out.
+    /// The number of skipped lines for each foreign host.
     pub(super) other_hosts: BTreeMap<String, u64>,
-    /// The first line that has no known form.
+    /// The first line that could not be parsed.
     pub(super) first_unread: Option<UnparsedLineDocument>,
 
-    pub(super) unread: u64,
-    /// Lines that say something about a request.
-    pub(super) said: u64,
+    pub(super) unparsed_lines: u64,
+    /// The number of lines that are neither blank nor comments.
+    pub(super) request_lines: u64,
 }
 
 impl ImportCounts {
-    pub(super) fn drop(&mut self, reason: DropReason) {
-        self.leave_out(LineSkipReason::Dropped(reason));
+    pub(super) fn count_dropped(&mut self, reason: DropReason) {
+        self.count_skipped(LineSkipReason::Dropped(reason));
     }
 
-    pub(super) fn leave_out(&mut self, reason: LineSkipReason) {
+    pub(super) fn count_skipped(&mut self, reason: LineSkipReason) {
         *self.dropped.entry(reason.name()).or_default() += 1;
     }
 
@@ -37,23 +37,23 @@ impl ImportCounts {
         match verdict {
             Verdict::Accepted | Verdict::Late => self.accepted += 1,
             Verdict::Duplicate => self.duplicates += 1,
-            Verdict::Dropped(reason) => self.drop(reason),
+            Verdict::Dropped(reason) => self.count_dropped(reason),
         }
     }
 
-    /// What is wrong with the beginning of a log of which little is understood: less than a quarter.
-    pub(super) fn complaint(&self) -> Option<String> {
+    /// Returns an error message if less than a quarter of the lines could be parsed.
+    pub(super) fn format_error(&self) -> Option<String> {
         let first = self.first_unread.as_ref()?;
-        let (read, said) = (self.said - self.unread, self.said);
-        let lack = first.lack.iter().map(|lack| format!(", which has {lack}"));
-        (read * 4 < said).then(|| {
+        let (parsed, total) = (self.request_lines - self.unparsed_lines, self.request_lines);
+        let missing = first.lack.iter().map(|missing| format!(", which has {missing}"));
+        (parsed * 4 < total).then(|| {
             format!(
-                "{read} of {said} lines are understood, the first that is not is line {}: `{}`{}; expected are common or \
-                 combined lines, JSON, W3C extended, CSV, or logs of load balancers and buckets: tell any other form with \
-                 --format",
+                "only {parsed} of {total} lines could be parsed; the first failure is line {}: `{}`{}; \
+                 supported formats are common, combined, JSON, W3C extended, CSV, and load balancer and \
+                 bucket logs; specify any other with --format",
                 first.line,
                 first.text,
-                lack.collect::<String>()
+                missing.collect::<String>()
             )
         })
     }

@@ -1,4 +1,4 @@
-//! The keys of imports: made by one node, held by all that take lines.
+//! The keys that hash visitors in imports. The metadata leader creates them, and importing nodes fetch them.
 
 use std::sync::Arc;
 
@@ -9,30 +9,30 @@ use ringtail_proto::{ErrorKind, ImportPeriod, LogIndex, NodeId, SiteId, wire::pe
 use ringtail_query::ReadPosition;
 use tokio::task::spawn_blocking;
 
-use super::Imports;
+use super::ImportService;
 use crate::{error::ApiError, read_path::to_wire};
 
-impl Imports {
-    /// Visitors have one hash whichever node takes the lines: the leader of the metadata makes all keys, as it makes all
-    /// salts, and the others take them over with the salts.
-    pub(super) async fn agree_on_key(&self, site: SiteId) -> Result<(), ApiError> {
+impl ImportService {
+    /// Ensures that this node has the site's import key, so that visitors get the same hash on every node. The metadata
+    /// leader creates the keys and distributes them along with the salts.
+    pub(super) async fn ensure_import_key(&self, site: SiteId) -> Result<(), ApiError> {
         let period = self.gateway.import_period();
         if self.gateway.holds_import_key(site, period) {
             return Ok(());
         }
-        let Some(keeper) = self.keeper()? else {
+        let Some(issuer) = self.key_issuer()? else {
             return Ok(());
         };
         let request = peer::ImportKeyRequest {
             site: site.0,
             source: Bytes::from(period.to_string()),
         };
-        let asked = self.peers.ask_one(keeper, |mut client| {
+        let requested = self.peers.call_one(issuer, |mut client| {
             Box::pin(async move { client.import_key(request).await })
         });
-        let key: [u8; 16] = (&*asked.await?.key)
+        let key: [u8; 16] = (&*requested.await?.key)
             .try_into()
-            .map_err(|_| ApiError::internal("an import's key has another length than 16 bytes"))?;
+            .map_err(|_| ApiError::internal("the import key does not have 16 bytes"))?;
         let gateway = Arc::clone(&self.gateway);
         spawn_blocking(move || gateway.adopt_import_key(site, period, ImportKey::from_bytes(key)))
             .await
@@ -40,55 +40,54 @@ impl Imports {
             .map_err(ApiError::invalid)
     }
 
-    /// The node that makes the keys; none when it is this one.
-    fn keeper(&self) -> Result<Option<NodeId>, ApiError> {
+    /// Returns the node that creates import keys, or `None` if it is this node.
+    fn key_issuer(&self) -> Result<Option<NodeId>, ApiError> {
         let leader = self.local.leader(METADATA_GROUP);
         let leader = leader.ok_or_else(|| {
-            let message = "nobody leads the metadata, who makes the keys of imports";
+            let message = "cannot create an import key: the metadata group has no leader";
             ApiError::new(ErrorKind::Unavailable, message)
         })?;
         Ok((leader != self.local.node()).then_some(leader))
     }
 
-    /// The key of a site's imports, if this node makes them. Nodes of an earlier version name an import instead of a
-    /// period.
-    pub(crate) async fn key_here(&self, site: SiteId, asked: &str) -> Result<ImportKey, ApiError> {
-        if let Some(keeper) = self.keeper()? {
-            let message = format!("node {keeper} makes the keys of imports");
+    /// Returns a site's import key if this node creates the keys. Older nodes send an import name instead of a period.
+    pub(crate) async fn local_import_key(&self, site: SiteId, requested: &str) -> Result<ImportKey, ApiError> {
+        if let Some(issuer) = self.key_issuer()? {
+            let message = format!("import keys are created by node {issuer}");
             return Err(ApiError::new(ErrorKind::Unavailable, message));
         }
         let gateway = Arc::clone(&self.gateway);
-        let period = ImportPeriod::parse(asked).unwrap_or_else(|| gateway.import_period());
+        let period = ImportPeriod::parse(requested).unwrap_or_else(|| gateway.import_period());
         spawn_blocking(move || gateway.import_key(site, period))
             .await
             .map_err(ApiError::internal)?
             .map_err(ApiError::invalid)
     }
 
-    /// Every replica shows the import's events from now on.
-    pub(super) async fn finish_everywhere(
+    /// Makes the import's events visible on every replica.
+    pub(super) async fn finish_on_all_nodes(
         &self,
         site: SiteId,
         source: &str,
         index: LogIndex,
     ) -> Result<(), ApiError> {
-        let seen = ReadPosition {
+        let read_position = ReadPosition {
             index,
             ..ReadPosition::default()
         };
         let request = peer::FinishImportRequest {
             site: site.0,
             source: Bytes::copy_from_slice(source.as_bytes()),
-            seen: Some(to_wire(seen)),
+            seen: Some(to_wire(read_position)),
         };
-        let here = self.finish_here(site, seen);
-        tokio::join!(here, self.peers.finish_import(&request)).0
+        let local = self.finish_locally(site, read_position);
+        tokio::join!(local, self.peers.finish_import(&request)).0
     }
 
-    /// This node's replica shows all events up to what was seen.
-    pub(crate) async fn finish_here(&self, site: SiteId, seen: ReadPosition) -> Result<(), ApiError> {
-        match self.local.holds(site) {
-            true => self.local.merge_late(site, seen).await,
+    /// Makes all events up to `read_position` visible on the local replica.
+    pub(crate) async fn finish_locally(&self, site: SiteId, read_position: ReadPosition) -> Result<(), ApiError> {
+        match self.local.hosts(site) {
+            true => self.local.merge_late(site, read_position).await,
             false => Ok(()),
         }
     }

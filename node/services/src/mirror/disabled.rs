@@ -1,4 +1,4 @@
-//! A binary that was built without the mirror. To the rest of the node it is one that nobody configured.
+//! A stub for builds without the `mirror` feature. It behaves as if no mirror were configured.
 
 use std::{collections::BTreeSet, sync::Arc};
 
@@ -11,16 +11,16 @@ use ringtail_runtime::JobRunner;
 
 /// The mirror of a binary without the `mirror` feature.
 #[derive(Clone, Default)]
-pub struct Mirroring;
+pub struct MirrorService;
 
-impl Mirroring {
+impl MirrorService {
     /// Returns false.
-    pub const fn is_on(&self) -> bool {
+    pub const fn is_enabled(&self) -> bool {
         false
     }
 
     /// Does nothing.
-    pub const fn fill_replicas(&self, _: &RaftNode) {}
+    pub const fn enable_prefetch(&self, _: &RaftNode) {}
 
     pub(crate) const fn start(
         &self,
@@ -31,7 +31,7 @@ impl Mirroring {
     ) {
     }
 
-    pub(crate) async fn has_only(
+    pub(crate) async fn has_only_generations(
         &self,
         _: SiteId,
         _: &BTreeSet<Generation>,

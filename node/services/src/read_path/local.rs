@@ -1,4 +1,4 @@
-//! Reading from the replicas of this node.
+//! Reads from this node's replicas.
 
 use std::{sync::Arc, time::Duration};
 
@@ -9,22 +9,22 @@ use ringtail_query::ReadPosition;
 use ringtail_raft::{Group, RaftError, RaftNode};
 use tokio::time::timeout;
 
-use super::{Freshness, Merging, Reading, ViewAt};
+use super::{Freshness, MergePolicy, LocalView, SiteViewAt};
 use crate::error::ApiError;
 
-/// A replica that has not heard its leader for so long may have been left behind.
+/// The time without leader contact after which a replica may be stale.
 const CONTACT_AGE_MAX: Duration = Duration::from_secs(1);
-/// How long a replica is waited for that knows of entries it has not applied; then another one is faster.
-const CATCH_UP_WAIT_MAX: Duration = Duration::from_millis(500);
+/// How long to wait for a replica to apply committed entries. After that, another replica is likely faster.
+const CATCH_UP_TIMEOUT: Duration = Duration::from_millis(500);
 
-/// A session that has seen so many entries more than the replica knows of is not waited for.
+/// The maximum number of entries by which a consistency token may be ahead of the replica for the read to wait.
 const AHEAD_ENTRIES_MAX: u64 = 10_000;
 
 /// Reads from the replicas of this node.
 #[derive(Clone)]
 pub struct LocalReplicas {
     node: NodeId,
-    directory: Arc<MetadataView>,
+    metadata_view: Arc<MetadataView>,
     partitions: Arc<Partitions>,
     raft: Arc<RaftNode>,
 }
@@ -32,104 +32,105 @@ pub struct LocalReplicas {
 impl LocalReplicas {
     pub(crate) fn new(
         node: NodeId,
-        directory: Arc<MetadataView>,
+        metadata_view: Arc<MetadataView>,
         partitions: Arc<Partitions>,
         raft: Arc<RaftNode>,
     ) -> Self {
         Self {
             node,
-            directory,
+            metadata_view,
             partitions,
             raft,
         }
     }
 
-    /// This node.
+    /// Returns this node's ID.
     pub fn node(&self) -> NodeId {
         self.node
     }
 
-    /// The partition of a site.
+    /// Returns the partition of a site.
     pub(crate) fn group_of(&self, site: SiteId) -> GroupId {
         self.partitions.slots().group_of(site)
     }
 
-    /// The state of a site.
-    pub async fn view(&self, site: SiteId, freshness: Freshness) -> Result<Reading, ApiError> {
-        let (group, is_fresh) = self.in_touch(self.group_of(site), freshness)?;
+    /// Returns a view of a site's serving generation.
+    pub async fn view(&self, site: SiteId, freshness: Freshness) -> Result<LocalView, ApiError> {
+        let (group, is_fresh) = self.checked_replica(self.group_of(site), freshness)?;
         self.catch_up(&group, LogIndex(0)).await?;
         let at = self.partitions.view(self.serving(site)).await?;
-        Ok(Reading { at, is_fresh })
+        Ok(LocalView { at, is_fresh })
     }
 
-    /// The generation of a site that queries read.
+    /// Returns the generation of a site that queries read.
     fn serving(&self, site: SiteId) -> SiteGeneration {
-        self.directory.serving(site)
+        self.metadata_view.serving(site)
     }
 
-    /// The state of a site's generation that includes what was seen.
+    /// Returns a view of a generation that includes `read_position`.
     pub(crate) async fn view_including(
         &self,
         generation: SiteGeneration,
-        seen: ReadPosition,
+        read_position: ReadPosition,
         freshness: Freshness,
-        merging: Merging,
-    ) -> Result<Reading, ApiError> {
+        merge_policy: MergePolicy,
+    ) -> Result<LocalView, ApiError> {
         let site = generation.site;
-        let (group, is_fresh) = self.in_touch(self.group_of(site), freshness)?;
-        self.catch_up(&group, seen.index).await?;
-        let mut at: ViewAt = self.partitions.view(generation).await?;
-        if !ReadPosition::new(at.index, &at.view).includes(seen) {
-            if merging == Merging::Never {
-                return Err(behind(&group, "has late events to merge first"));
+        let (group, is_fresh) = self.checked_replica(self.group_of(site), freshness)?;
+        self.catch_up(&group, read_position.index).await?;
+        let mut at: SiteViewAt = self.partitions.view(generation).await?;
+        if !ReadPosition::new(at.index, &at.view).includes(read_position) {
+            if merge_policy == MergePolicy::Never {
+                return Err(replica_unavailable(&group, "must merge late events first"));
             }
             metrics::counter!("ringtail_query_session_checkpoints_total").increment(1);
             self.partitions.checkpoint_site(site).await?;
             at = self.partitions.view(generation).await?;
         }
-        if !ReadPosition::new(at.index, &at.view).includes(seen) {
-            return Err(behind(&group, "has not seen what the session has seen"));
+        if !ReadPosition::new(at.index, &at.view).includes(read_position) {
+            return Err(replica_unavailable(&group, "has not reached the position of the consistency token"));
         }
-        Ok(Reading { at, is_fresh })
+        Ok(LocalView { at, is_fresh })
     }
 
-    /// The last entry that a replica in touch with its group has applied, once that is all it knows to be committed.
+    /// Waits until a fresh replica has applied all entries that it knows to be committed, and returns its applied
+    /// index.
     pub async fn applied(&self, group: GroupId) -> Result<LogIndex, ApiError> {
-        let (group, _) = self.in_touch(group, Freshness::InTouch)?;
+        let (group, _) = self.checked_replica(group, Freshness::Fresh)?;
         self.catch_up(&group, LogIndex(0)).await?;
         let applied = *group.watch_applied().borrow();
         Ok(applied.map(|position| position.index).unwrap_or_default())
     }
 
-    /// A group's replica here, and whether it is in touch with the others.
-    fn in_touch(&self, group: GroupId, freshness: Freshness) -> Result<(Group, bool), ApiError> {
+    /// Returns the local replica of a group and whether it is fresh. Fails if it does not satisfy `freshness`.
+    fn checked_replica(&self, group: GroupId, freshness: Freshness) -> Result<(Group, bool), ApiError> {
         let group = self.partitions.group(group)?;
         let contact = group.leader_contact_age();
         let is_fresh = contact.is_some_and(|age| age <= CONTACT_AGE_MAX);
-        if !is_fresh && freshness == Freshness::InTouch {
-            return Err(behind(&group, "has not heard its leader for a second"));
+        if !is_fresh && freshness == Freshness::Fresh {
+            return Err(replica_unavailable(&group, "has had no contact with its leader for a second"));
         }
         Ok((group, is_fresh))
     }
 
-    /// The state of a site that includes everything that was acknowledged before this call. Only the partition's leader
-    /// can tell.
-    pub(crate) async fn view_of_leader(&self, site: SiteId) -> Result<ViewAt, ApiError> {
+    /// Returns a view of a site that includes all writes acknowledged before this call. Fails unless this node leads
+    /// the partition.
+    pub(crate) async fn linearizable_view(&self, site: SiteId) -> Result<SiteViewAt, ApiError> {
         let group = self.group(site)?;
         group.read_index().await.map_err(unavailable)?;
         Ok(self.partitions.view(self.serving(site)).await?)
     }
 
-    /// Brings late events into the numbers, all those up to what was seen.
-    pub(crate) async fn merge_late(&self, site: SiteId, seen: ReadPosition) -> Result<(), ApiError> {
+    /// Merges all late events up to `read_position` into the site's results.
+    pub(crate) async fn merge_late(&self, site: SiteId, read_position: ReadPosition) -> Result<(), ApiError> {
         let group = self.group(site)?;
-        self.catch_up(&group, seen.index).await?;
+        self.catch_up(&group, read_position.index).await?;
         self.partitions.checkpoint_site(site).await?;
         Ok(())
     }
 
-    /// True when this node has a replica of the site's partition.
-    pub(crate) fn holds(&self, site: SiteId) -> bool {
+    /// Returns `true` if this node has a replica of the site's partition.
+    pub(crate) fn hosts(&self, site: SiteId) -> bool {
         self.group(site).is_ok()
     }
 
@@ -137,31 +138,32 @@ impl LocalReplicas {
         Ok(self.partitions.group(self.group_of(site))?)
     }
 
-    /// Who leads a group, as its replica here knows; none without one.
+    /// Returns a group's leader according to the local replica, or `None` if it is unknown or there is no local
+    /// replica.
     pub(crate) fn leader(&self, group: GroupId) -> Option<NodeId> {
         self.raft.group(group)?.leader()
     }
 
-    /// Waits until everything is applied that the replica knows to be committed, and the entry that was asked for.
+    /// Waits until the replica has applied `index` and all entries that it knows to be committed.
     async fn catch_up(&self, group: &Group, index: LogIndex) -> Result<(), ApiError> {
         let committed = group.committed().map(|position| position.index);
         let known = committed.unwrap_or_default().0;
         if index.0.saturating_sub(known) > AHEAD_ENTRIES_MAX {
-            return Err(behind(group, "does not know what the session has seen"));
+            return Err(replica_unavailable(group, "is too far behind the consistency token"));
         }
         let target = committed.max(Some(index)).filter(|index| index.0 > 0);
         let mut applied = group.watch_applied();
         let reached = applied.wait_for(|applied| applied.map(|position| position.index) >= target);
-        match timeout(CATCH_UP_WAIT_MAX, reached).await {
+        match timeout(CATCH_UP_TIMEOUT, reached).await {
             Ok(Ok(_)) => Ok(()),
-            Ok(Err(_)) => Err(behind(group, "is closed")),
-            Err(_elapsed) => Err(behind(group, "is behind its log")),
+            Ok(Err(_)) => Err(replica_unavailable(group, "is closed")),
+            Err(_elapsed) => Err(replica_unavailable(group, "has not applied its committed entries yet")),
         }
     }
 }
 
-fn behind(group: &Group, how: &str) -> ApiError {
-    let message = format!("the replica of partition {} on this node {how}", group.id());
+fn replica_unavailable(group: &Group, reason: &str) -> ApiError {
+    let message = format!("the replica of partition {} on this node {reason}", group.id());
     ApiError::new(ErrorKind::Unavailable, message)
 }
 

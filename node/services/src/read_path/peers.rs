@@ -1,4 +1,4 @@
-//! Reading at other nodes: one hop, one after the other, within bounded time.
+//! Reads from other nodes. Replicas are tried one after another, over one hop and within a deadline.
 
 use std::sync::Arc;
 
@@ -14,116 +14,116 @@ use tonic::{Response, Status, transport::Channel};
 
 use super::{
     LocalReplicas,
-    turns::{NoAnswer, ask_in_turn},
+    failover::{FailoverError, call_with_failover},
 };
 use crate::error::ApiError;
 
-/// How long a node may take for what only it can do.
-const DEED_WAIT_MAX: Duration = Duration::from_secs(3);
-/// Bytes of an answer: the most rows with the longest values.
-const ANSWER_BYTES_MAX: usize = 64 << 20;
+/// The time limit for a call that only one specific node can handle.
+const CALL_TIMEOUT: Duration = Duration::from_secs(3);
+/// The maximum response size, which fits the most rows with the longest values.
+const RESPONSE_BYTES_MAX: usize = 64 << 20;
 
-type Answer<T> = BoxFuture<'static, Result<Response<T>, Status>>;
+type ResponseFuture<T> = BoxFuture<'static, Result<Response<T>, Status>>;
 
-/// Reads at the other nodes that hold a site's partition.
+/// Reads from the other nodes that host a site's partition.
 #[derive(Clone)]
 pub(crate) struct PeerReplicas {
-    directory: Arc<MetadataView>,
+    metadata_view: Arc<MetadataView>,
     local: LocalReplicas,
     peers: Peers,
 }
 
 impl PeerReplicas {
-    pub(crate) fn new(directory: Arc<MetadataView>, local: LocalReplicas, peers: Peers) -> Self {
+    pub(crate) fn new(metadata_view: Arc<MetadataView>, local: LocalReplicas, peers: Peers) -> Self {
         Self {
-            directory,
+            metadata_view,
             local,
             peers,
         }
     }
 
-    /// Asks the nodes that hold a site's partition, its leader first, until one answers.
-    pub(crate) async fn ask<T>(
+    /// Calls the nodes that host a site's partition, starting with its leader, until one responds.
+    pub(crate) async fn call_replicas<T>(
         &self,
         site: SiteId,
         deadline: Instant,
-        call: impl Fn(QueriesClient<Channel>) -> Answer<T>,
-    ) -> Result<T, NoAnswer> {
+        call: impl Fn(QueriesClient<Channel>) -> ResponseFuture<T>,
+    ) -> Result<T, FailoverError> {
         let group = self.local.group_of(site);
-        let ask = |node| {
+        let attempt = |node| {
             let call = &call;
             async move {
-                // It is called again every second, without anybody waiting for that.
+                // A background job reconnects every second, so there is no need to wait here.
                 match self.peers.state(node) {
-                    PeerState::Unreachable => Err(Status::unavailable("it cannot be reached")),
-                    _ => self.ask_node(node, call).await,
+                    PeerState::Unreachable => Err(Status::unavailable("unreachable")),
+                    _ => self.call_node(node, call).await,
                 }
             }
         };
-        ask_in_turn(group, self.holders(group), deadline, ask).await
+        call_with_failover(group, self.candidate_hosts(group), deadline, attempt).await
     }
 
-    /// Asks one node.
-    pub(crate) async fn ask_one<T>(
+    /// Calls one node.
+    pub(crate) async fn call_one<T>(
         &self,
         node: NodeId,
-        call: impl FnOnce(QueriesClient<Channel>) -> Answer<T>,
+        call: impl FnOnce(QueriesClient<Channel>) -> ResponseFuture<T>,
     ) -> Result<T, ApiError> {
-        let asked = self.ask_briefly(node, call).await;
-        asked.map_err(|status| {
+        let result = self.call_with_timeout(node, call).await;
+        result.map_err(|status| {
             let message = format!("node {node}: {}", status.message());
             ApiError::new(ErrorKind::Unavailable, message)
         })
     }
 
-    /// Tells every other node that an import is finished. One that cannot be told now merges late events by itself within
-    /// minutes.
+    /// Notifies all other nodes that an import is finished. A node that misses this merges the late events on its own
+    /// within minutes.
     pub(crate) async fn finish_import(&self, request: &peer::FinishImportRequest) {
         let finishing = self.peers.nodes().into_iter().map(async |node| {
             let (request, site) = (request.clone(), request.site);
-            let call = |mut client: QueriesClient<Channel>| -> Answer<peer::FinishImportReply> {
+            let call = |mut client: QueriesClient<Channel>| -> ResponseFuture<peer::FinishImportReply> {
                 Box::pin(async move { client.finish_import(request).await })
             };
-            if let Err(status) = self.ask_briefly(node, call).await {
+            if let Err(status) = self.call_with_timeout(node, call).await {
                 let message = status.message();
-                tracing::warn!(%node, site, message, "an import is not finished there");
+                tracing::warn!(%node, site, message, "cannot notify a node that an import is finished");
             }
         });
         join_all(finishing).await;
     }
 
-    async fn ask_briefly<T>(
+    async fn call_with_timeout<T>(
         &self,
         node: NodeId,
-        call: impl FnOnce(QueriesClient<Channel>) -> Answer<T>,
+        call: impl FnOnce(QueriesClient<Channel>) -> ResponseFuture<T>,
     ) -> Result<T, Status> {
-        match timeout(DEED_WAIT_MAX, self.ask_node(node, call)).await {
-            Ok(answer) => answer,
-            Err(_elapsed) => Err(Status::unavailable("it does not answer in time")),
+        match timeout(CALL_TIMEOUT, self.call_node(node, call)).await {
+            Ok(response) => response,
+            Err(_elapsed) => Err(Status::unavailable("timed out")),
         }
     }
 
-    async fn ask_node<T>(
+    async fn call_node<T>(
         &self,
         node: NodeId,
-        call: impl FnOnce(QueriesClient<Channel>) -> Answer<T>,
+        call: impl FnOnce(QueriesClient<Channel>) -> ResponseFuture<T>,
     ) -> Result<T, Status> {
         let channel = self.peers.channel(node);
-        let channel = channel.ok_or_else(|| Status::unavailable("there is no connection"))?;
-        let client = QueriesClient::new(channel).max_decoding_message_size(ANSWER_BYTES_MAX);
+        let channel = channel.ok_or_else(|| Status::unavailable("not connected"))?;
+        let client = QueriesClient::new(channel).max_decoding_message_size(RESPONSE_BYTES_MAX);
         call(client).await.map(Response::into_inner)
     }
 
-    /// The other nodes that hold a group: its leader, then those that are reached, then the rest.
-    fn holders(&self, group: GroupId) -> Vec<NodeId> {
-        let placement = self.directory.placement();
-        let hosts = placement.get(&group).map(|place| place.hosts.clone());
+    /// Returns the other hosts of a group. Reachable nodes come first, and the leader comes first among them.
+    fn candidate_hosts(&self, group: GroupId) -> Vec<NodeId> {
+        let placement = self.metadata_view.placement();
+        let hosts = placement.get(&group).map(|group_placement| group_placement.hosts.clone());
         let mut hosts = hosts.unwrap_or_default();
         hosts.retain(|node| *node != self.local.node());
         let leader = self.local.leader(group);
         hosts.sort_by_key(|node| {
-            let is_reached = self.peers.state(*node) == PeerState::Reached;
-            (!is_reached, Some(*node) != leader)
+            let is_reachable = self.peers.state(*node) == PeerState::Reached;
+            (!is_reachable, Some(*node) != leader)
         });
         hosts
     }

@@ -1,4 +1,4 @@
-//! Two generations of a site beside each other.
+//! Comparison of two generations of a site.
 
 use std::collections::BTreeMap;
 
@@ -7,22 +7,22 @@ use ringtail_query::QueryRequest;
 use serde_json::json;
 use tokio::try_join;
 
-use crate::{access::Caller, error::ApiError, reports::Reports};
+use crate::{access::ApiCaller, error::ApiError, reports::ReportService};
 
-/// Asks both generations for every metric that goes with the dimensions.
+/// Queries both generations for all metrics that are valid for the dimensions.
 pub(super) async fn compare(
     parameters: &DiffParameters,
-    reports: &Reports,
-    caller: &Caller,
+    reports: &ReportService,
+    caller: &ApiCaller,
     domain: &str,
     [before, after]: [u32; 2],
 ) -> Result<DiffDocument, ApiError> {
-    let (was, is) = try_join!(
+    let (before_report, after_report) = try_join!(
         report(parameters, reports, caller, domain, before),
         report(parameters, reports, caller, domain, after)
     )?;
     let mut rows: BTreeMap<String, DiffRow> = BTreeMap::new();
-    for (is_after, results) in [(false, was.results), (true, is.results)] {
+    for (is_after, results) in [(false, before_report.results), (true, after_report.results)] {
         for row in results {
             let entry = rows.entry(json!(row.dimensions).to_string()).or_default();
             entry.dimensions = row.dimensions;
@@ -36,8 +36,8 @@ pub(super) async fn compare(
     Ok(DiffDocument {
         before,
         after,
-        dimensions: is.query.dimensions,
-        metrics: is.query.metrics,
+        dimensions: after_report.query.dimensions,
+        metrics: after_report.query.metrics,
         rows: rows.into_values().collect(),
         drops_not_kept: 0,
     })
@@ -45,8 +45,8 @@ pub(super) async fn compare(
 
 async fn report(
     parameters: &DiffParameters,
-    reports: &Reports,
-    caller: &Caller,
+    reports: &ReportService,
+    caller: &ApiCaller,
     domain: &str,
     generation: u32,
 ) -> Result<StatsResponse, ApiError> {

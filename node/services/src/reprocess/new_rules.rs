@@ -1,4 +1,4 @@
-//! A rule file as the rules of a site's next generation.
+//! Conversion of a rule file into the rules of a site's next generation.
 
 use jiff::{Timestamp, civil::Date, tz::TimeZone};
 use ringtail_analytics::{PageRewrite, RuleFile, RuleSet, RuleSetError};
@@ -8,30 +8,30 @@ use ringtail_proto::{ErrorKind, UnixMillis};
 use super::NewReprocess;
 use crate::error::ApiError;
 
-/// Ids of goals that only rules know; those of the ring's own goals stay far below.
-const RULED_GOAL_FIRST: u64 = 1 << 48;
+/// The base of the IDs for goals that exist only in rules. The IDs of regular goals stay far below it.
+const RULE_GOAL_ID_BASE: u64 = 1 << 48;
 
-/// The rules as the partition's log carries them; no bytes are no rules.
-pub(super) fn encoded(
-    wanted: &NewReprocess,
+/// Returns the rules in their log encoding. An empty result means no rules.
+pub(super) fn encode_rules(
+    request: &NewReprocess,
     site: &Site,
-    directory: &MetadataView,
+    metadata_view: &MetadataView,
 ) -> Result<Vec<u8>, ApiError> {
-    let past = directory.generation_set(site.id);
-    let served = past
+    let generation_set = metadata_view.generation_set(site.id);
+    let serving = generation_set
         .as_deref()
-        .map(|past| past.serving.rules.as_slice())
+        .map(|generation_set| generation_set.serving.rules.as_slice())
         .unwrap_or_default();
-    let Some(text) = &wanted.rules else {
-        return match wanted.from {
+    let Some(text) = &request.rules else {
+        return match request.from {
             Some(_) => Err(ApiError::invalid(
-                "`from` says since when rules hold, and there are none",
+                "`from` requires `rules`",
             )),
-            None => renewed(served, directory).map_err(ApiError::invalid),
+            None => upgraded_rules(serving, metadata_view).map_err(ApiError::invalid),
         };
     };
     let file = RuleFile::parse(text).map_err(ApiError::invalid)?;
-    let mut next = RULED_GOAL_FIRST;
+    let mut next = RULE_GOAL_ID_BASE;
     let goal_id = |name: &str| {
         let known = site.settings.goals.iter().find(|goal| goal.name == name);
         known.map_or_else(
@@ -46,54 +46,54 @@ pub(super) fn encoded(
     let mut rules = file
         .rule_set(goal_id, transitions)
         .map_err(ApiError::invalid)?;
-    rules.from = wanted
+    rules.from = request
         .from
         .as_deref()
-        .map(|from| instant(from, site))
+        .map(|from| parse_instant(from, site))
         .transpose()?;
     rules.settings.revision_max = site.settings.revision;
-    rules.exclusions = left_out(served)?;
+    rules.exclusions = exclusions(serving)?;
     if rules.pages.contains(&PageRewrite::Decode) || rules.settings.keeps_source.is_some() {
-        directory.check_feature_level(LEVEL_5)?;
+        metadata_view.check_feature_level(LEVEL_5)?;
     }
-    rules.is_of_level_5 = directory.is_feature_level_enabled(LEVEL_5);
+    rules.is_of_level_5 = metadata_view.is_feature_level_enabled(LEVEL_5);
     rules.encode().map_err(ApiError::invalid)
 }
 
-/// The same rules for a new generation: where all nodes know how, it keeps the events of all of the past one by one.
-fn renewed(served: &[u8], directory: &MetadataView) -> Result<Vec<u8>, RuleSetError> {
-    if !directory.is_feature_level_enabled(LEVEL_5) {
-        return Ok(served.to_vec());
+/// Returns the serving rules for a new generation, upgraded to store all events individually if all nodes support that.
+fn upgraded_rules(serving: &[u8], metadata_view: &MetadataView) -> Result<Vec<u8>, RuleSetError> {
+    if !metadata_view.is_feature_level_enabled(LEVEL_5) {
+        return Ok(serving.to_vec());
     }
-    let mut rules = RuleSet::decode_or_default(served)?;
+    let mut rules = RuleSet::decode_or_default(serving)?;
     rules.is_of_level_5 = true;
     rules.encode()
 }
 
-/// Refuses a generation that was begun without knowledge of somebody whom the served one leaves out.
-pub(super) fn check_left_out(served: &[u8], next: &[u8]) -> Result<(), ApiError> {
-    let next = left_out(next)?;
-    match left_out(served)?
+/// Fails if the next generation lacks an exclusion that the serving generation has.
+pub(super) fn check_exclusions(serving: &[u8], next: &[u8]) -> Result<(), ApiError> {
+    let next = exclusions(next)?;
+    match exclusions(serving)?
         .iter()
-        .all(|without| next.contains(without))
+        .all(|exclusion| next.contains(exclusion))
     {
         true => Ok(()),
         false => Err(ApiError::new(
             ErrorKind::Conflict,
-            "somebody was erased while this generation was begun: cancel it and begin again",
+            "an erasure ran while this generation was being started; cancel it and start again",
         )),
     }
 }
 
-/// Whom the served generation leaves out, the next one leaves out, too.
-fn left_out(served: &[u8]) -> Result<Vec<ringtail_analytics::Exclusion>, ApiError> {
-    let rules = RuleSet::decode_or_default(served).map_err(ApiError::internal)?;
+/// Returns the exclusions in a generation's rules, which the next generation must inherit.
+fn exclusions(serving: &[u8]) -> Result<Vec<ringtail_analytics::Exclusion>, ApiError> {
+    let rules = RuleSet::decode_or_default(serving).map_err(ApiError::internal)?;
     Ok(rules.exclusions)
 }
 
-/// A date begins with its first moment in the site's zone.
-fn instant(text: &str, site: &Site) -> Result<UnixMillis, ApiError> {
-    let refused = || {
+/// Parses an instant, or a date as its start in the site's time zone.
+fn parse_instant(text: &str, site: &Site) -> Result<UnixMillis, ApiError> {
+    let invalid = || {
         ApiError::invalid(format!(
             "from {text:?} is neither a date like 2026-01-31 nor an instant like 2026-01-31T12:00:00Z"
         ))
@@ -101,8 +101,8 @@ fn instant(text: &str, site: &Site) -> Result<UnixMillis, ApiError> {
     if let Ok(instant) = text.parse::<Timestamp>() {
         return Ok(UnixMillis(instant.as_millisecond()));
     }
-    let date: Date = text.parse().map_err(|_| refused())?;
+    let date: Date = text.parse().map_err(|_| invalid())?;
     let zone = TimeZone::get(&site.timezone).map_err(ApiError::internal)?;
-    let start = date.to_zoned(zone).map_err(|_| refused())?;
+    let start = date.to_zoned(zone).map_err(|_| invalid())?;
     Ok(UnixMillis(start.timestamp().as_millisecond()))
 }

@@ -1,4 +1,4 @@
-//! What the replicas of a site say about its past.
+//! The state of a site's archive and generations on its replicas.
 
 use std::collections::BTreeMap;
 
@@ -9,69 +9,68 @@ use ringtail_proto::{
     wire::peer::{GenerationLook, GroupLook},
 };
 
-use super::CLOCKS_DIFFER_MS_MAX;
-use crate::{error::ApiError, ring::Survey, wire::api_time};
+use super::CLOCK_SKEW_MS_MAX;
+use crate::{error::ApiError, ring::ClusterStatus, wire::api_time};
 
-/// What every node that hosts a site's group says of it.
-pub(super) struct Replicas {
+/// The status of a site's group on each node that hosts it.
+pub(super) struct SiteReplicas {
     site: SiteId,
     group: GroupId,
-    /// The reason where one says nothing.
-    looks: BTreeMap<NodeId, Result<GroupLook, String>>,
+    /// Each node's status, or the reason why it is unavailable.
+    statuses: BTreeMap<NodeId, Result<GroupLook, String>>,
 }
 
-impl Replicas {
-    pub(super) fn new(site: SiteId, directory: &MetadataView, survey: &Survey) -> Self {
-        let group = directory.group_of(site);
-        let placement = directory.placement();
-        let place = placement.get(&group);
-        let hosts = place.map(|place| place.hosts.as_slice());
-        let look = |node: &NodeId| {
-            let answer = survey.nodes.get(node);
-            let answer = answer.ok_or_else(|| "it is not in the ring".to_owned())?;
-            let mut groups = answer.as_ref().map_err(Clone::clone)?.groups.iter();
-            let look = groups.find(|look| look.group == group.0).cloned();
-            look.ok_or_else(|| "the partition is not open there".to_owned())
+impl SiteReplicas {
+    pub(super) fn new(site: SiteId, metadata_view: &MetadataView, cluster_status: &ClusterStatus) -> Self {
+        let group = metadata_view.group_of(site);
+        let placement = metadata_view.placement();
+        let group_placement = placement.get(&group);
+        let hosts = group_placement.map(|group_placement| group_placement.hosts.as_slice());
+        let status = |node: &NodeId| {
+            let response = cluster_status.nodes.get(node);
+            let response = response.ok_or_else(|| "the node is not in the ring".to_owned())?;
+            let mut groups = response.as_ref().map_err(Clone::clone)?.groups.iter();
+            let status = groups.find(|status| status.group == group.0).cloned();
+            status.ok_or_else(|| "the partition is not open on the node".to_owned())
         };
         Self {
             site,
             group,
-            looks: hosts
+            statuses: hosts
                 .into_iter()
                 .flatten()
-                .map(|node| (*node, look(node)))
+                .map(|node| (*node, status(node)))
                 .collect(),
         }
     }
 
-    /// Refuses a site of whose events not all are in the archive or in the log: as a conflict when they never will be, as
-    /// unavailable while that is not known.
-    pub(super) fn check_past(&self, site: &Site) -> Result<(), ApiError> {
+    /// Fails unless all of the site's events are in the archive or the log. The error is a conflict if that is
+    /// permanent, and "unavailable" while it is unknown.
+    pub(super) fn check_history_available(&self, site: &Site) -> Result<(), ApiError> {
         self.check_hosted()?;
-        for (node, look) in &self.looks {
-            let look = look.as_ref().map_err(|reason| self.silent(*node, reason))?;
-            let Some(archive) = look.archive else {
+        for (node, status) in &self.statuses {
+            let status = status.as_ref().map_err(|reason| self.unresponsive_error(*node, reason))?;
+            let Some(archive) = status.archive else {
                 return Err(conflict(format!(
-                    "node {node} archives nothing, so there is no past to derive anything from: set `archive` on all nodes"
+                    "node {node} has no archive, so the history cannot be rebuilt; set `archive` on all nodes"
                 )));
             };
-            if look.shortened.contains(&self.site.0) {
+            if status.shortened.contains(&self.site.0) {
                 return Err(conflict(format!(
-                    "the archive has given up the oldest events of site {}, as `archive_days` says, or began after them, with a \
-                     ring that was made from a mirror: what is derived from the rest would lack them, and reports of that \
-                     time would be gone",
+                    "the archive lacks the oldest events of site {}, because `archive_days` removed them or \
+                     the ring was restored from a mirror; a rebuild would lose the reports for that period",
                     self.site
                 )));
             }
             let Some(began_after) = archive.began_after else {
                 let message = format!(
-                    "node {node} does not know yet where the archive of partition {} begins; its first seal tells, within \
-                     minutes or after `ringtail archive seal` on the leader's node",
+                    "node {node} does not know yet where the archive of partition {} starts; wait a few \
+                     minutes or run `ringtail archive seal` on the partition's leader",
                     self.group
                 );
                 return Err(ApiError::new(ErrorKind::Unavailable, message));
             };
-            let is_younger = site.created.0 > archive.began_ms.saturating_add(CLOCKS_DIFFER_MS_MAX);
+            let is_younger = site.created.0 > archive.began_ms.saturating_add(CLOCK_SKEW_MS_MAX);
             if began_after != 0 && !is_younger {
                 return Err(conflict(format!(
                     "the archive of partition {} begins at {}, after the first events of site {}",
@@ -84,16 +83,16 @@ impl Replicas {
         Ok(())
     }
 
-    /// Refuses while a replica does not hold a generation.
+    /// Fails unless all replicas have built the generation.
     pub(super) fn check_complete(&self, generation: u32) -> Result<(), ApiError> {
         self.check_hosted()?;
-        for (node, look) in &self.looks {
-            let look = look.as_ref().map_err(|reason| self.silent(*node, reason))?;
+        for (node, status) in &self.statuses {
+            let status = status.as_ref().map_err(|reason| self.unresponsive_error(*node, reason))?;
             let is_complete =
-                find(look, self.site, generation).is_some_and(|look| look.is_complete);
+                find_generation(status, self.site, generation).is_some_and(|status| status.is_complete);
             if !is_complete {
                 return Err(conflict(format!(
-                    "node {node} does not hold generation {generation} of site {} yet",
+                    "node {node} has not built generation {generation} of site {} yet",
                     self.site
                 )));
             }
@@ -101,27 +100,27 @@ impl Replicas {
         Ok(())
     }
 
-    /// How far the replicas are with a generation.
+    /// Returns the replicas' build progress for a generation.
     pub(super) fn document(&self, generation: u32) -> BuildDocument {
         let mut progress = 1.0_f64;
-        let mut is_complete = !self.looks.is_empty();
+        let mut is_complete = !self.statuses.is_empty();
         let mut events = 0;
         let replicas = self
-            .looks
+            .statuses
             .iter()
-            .map(|(node, look)| {
-                let found = look.as_ref().ok();
-                let found = found.and_then(|look| find(look, self.site, generation));
-                let share = found.map_or(0.0, share);
-                progress = progress.min(share);
-                is_complete &= found.is_some_and(|look| look.is_complete);
-                events = events.max(found.map_or(0, |look| look.events));
+            .map(|(node, status)| {
+                let found = status.as_ref().ok();
+                let found = found.and_then(|status| find_generation(status, self.site, generation));
+                let fraction = found.map_or(0.0, built_fraction);
+                progress = progress.min(fraction);
+                is_complete &= found.is_some_and(|status| status.is_complete);
+                events = events.max(found.map_or(0, |status| status.events));
                 ReplicaBuildDocument {
                     node: TextId(node.0),
-                    is_complete: found.is_some_and(|look| look.is_complete),
-                    progress: share,
-                    events: found.map(|look| look.events),
-                    error: look.as_ref().err().cloned(),
+                    is_complete: found.is_some_and(|status| status.is_complete),
+                    progress: fraction,
+                    events: found.map(|status| status.events),
+                    error: status.as_ref().err().cloned(),
                 }
             })
             .collect();
@@ -134,36 +133,36 @@ impl Replicas {
     }
 
     fn check_hosted(&self) -> Result<(), ApiError> {
-        if self.looks.is_empty() {
-            let message = format!("partition {} has no place yet", self.group);
+        if self.statuses.is_empty() {
+            let message = format!("partition {} is not assigned to any node yet", self.group);
             return Err(ApiError::new(ErrorKind::Unavailable, message));
         }
         Ok(())
     }
 
-    fn silent(&self, node: NodeId, reason: &str) -> ApiError {
+    fn unresponsive_error(&self, node: NodeId, reason: &str) -> ApiError {
         let message = format!(
-            "node {node}, which holds partition {}, does not answer: {reason}",
+            "node {node}, which hosts partition {}, is not responding: {reason}",
             self.group
         );
         ApiError::new(ErrorKind::Unavailable, message)
     }
 }
 
-fn find(look: &GroupLook, site: SiteId, generation: u32) -> Option<&GenerationLook> {
-    let mut looks = look.generations.iter();
-    looks.find(|look| look.site == site.0 && look.generation == generation)
+fn find_generation(status: &GroupLook, site: SiteId, generation: u32) -> Option<&GenerationLook> {
+    let mut statuses = status.generations.iter();
+    statuses.find(|status| status.site == site.0 && status.generation == generation)
 }
 
-/// How much of a generation is built, 0 to 1.
-fn share(look: &GenerationLook) -> f64 {
-    match look {
+/// Returns the fraction of a generation that is built, from 0 to 1.
+fn built_fraction(status: &GenerationLook) -> f64 {
+    match status {
         GenerationLook {
             is_complete: true, ..
         } => 1.0,
         GenerationLook { through: 0, .. } => 0.0,
-        // The rest comes with the end of the build.
-        look => (look.built as f64 / look.through as f64).min(0.99),
+        // Only a complete build reports 1.
+        status => (status.built as f64 / status.through as f64).min(0.99),
     }
 }
 

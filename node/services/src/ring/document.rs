@@ -1,4 +1,4 @@
-//! The ring as a document.
+//! The JSON representation of the ring.
 
 use std::collections::BTreeMap;
 
@@ -13,34 +13,34 @@ use ringtail_metadata::{
 };
 use ringtail_proto::{GroupId, NodeId, wire::peer::GroupLook};
 
-use super::{Building, survey::Survey};
+use super::{ActiveBuilds, cluster_status::ClusterStatus};
 
 use crate::wire::{api_time, node_ids};
 
-/// The ring at one moment: what the metadata say, and what the nodes do.
-pub(super) struct Seen<'a> {
+/// The ring's metadata together with the status that the nodes reported.
+pub(super) struct RingSnapshot<'a> {
     pub(super) metadata: &'a Metadata,
-    pub(super) vitals: &'a NodeHealthMonitor,
-    pub(super) survey: Survey,
+    pub(super) node_health: &'a NodeHealthMonitor,
+    pub(super) cluster_status: ClusterStatus,
 }
 
-impl Seen<'_> {
-    pub(super) fn ring(&self, building: &Building) -> RingDocument {
-        let directory = self.metadata.view();
-        let placement = directory.placement();
-        let answering = self.survey.answering();
-        let plan = PlacementReconciler::plan(self.metadata, &answering, PlanOptions::default());
-        let nodes = directory.nodes();
-        let few = under_replicated(&nodes, &answering, &placement, directory.replicas_max());
+impl RingSnapshot<'_> {
+    pub(super) fn ring(&self, builds: &ActiveBuilds) -> RingDocument {
+        let metadata_view = self.metadata.view();
+        let placement = metadata_view.placement();
+        let responsive = self.cluster_status.responsive_nodes();
+        let plan = PlacementReconciler::plan(self.metadata, &responsive, PlanOptions::default());
+        let nodes = metadata_view.nodes();
+        let under_replicated_groups = under_replicated(&nodes, &responsive, &placement, metadata_view.replicas_max());
         let nodes = nodes.iter().map(|node| self.node(node));
         let groups = placement.iter();
-        let groups = groups.map(|(group, place)| self.group(*group, place, few.contains(group)));
+        let groups = groups.map(|(group, group_placement)| self.group(*group, group_placement, under_replicated_groups.contains(group)));
         let moves = plan.unconverged.iter();
-        let moves = moves.filter_map(|group| Some(self.moving(*group, placement.get(group)?)));
+        let moves = moves.filter_map(|group| Some(self.move_progress(*group, placement.get(group)?)));
         RingDocument {
-            replicas_max: directory.replicas_max(),
-            feature_level: directory.feature_level(),
-            feature_gate: directory.feature_gate(),
+            replicas_max: metadata_view.replicas_max(),
+            feature_level: metadata_view.feature_level(),
+            feature_gate: metadata_view.feature_gate(),
             nodes: nodes.collect(),
             groups: groups.collect(),
             plan: RebalanceDocument {
@@ -49,16 +49,16 @@ impl Seen<'_> {
                 waiting: plan.all.moves.len(),
                 moves: moves.collect(),
             },
-            reprocessing: building.documents(&directory, &self.survey),
+            reprocessing: builds.documents(&metadata_view, &self.cluster_status),
         }
     }
 
     pub(super) fn node(&self, node: &Node) -> RingNodeDocument {
         let placement = self.metadata.view().placement();
-        let leaders = self.survey.leaders();
-        let left = drain_progress(node.id, &placement, &leaders);
-        let answer = self.survey.nodes.get(&node.id);
-        let reply = answer.and_then(|answer| answer.as_ref().ok());
+        let leaders = self.cluster_status.leaders();
+        let remaining = drain_progress(node.id, &placement, &leaders);
+        let response = self.cluster_status.nodes.get(&node.id);
+        let reply = response.and_then(|response| response.as_ref().ok());
         RingNodeDocument {
             id: node.id.0,
             state: match node.state {
@@ -74,16 +74,16 @@ impl Seen<'_> {
             joined: api_time(node.joined),
             feature_level: node.feature_level,
             heard: reply.is_some(),
-            silent_because: answer.and_then(|answer| answer.as_ref().err()).cloned(),
-            answered: self.vitals.last_response_time(node.id).map(api_time),
+            silent_because: response.and_then(|response| response.as_ref().err()).cloned(),
+            answered: self.node_health.last_response_time(node.id).map(api_time),
             health: reply.map(|reply| &reply.state).cloned(),
             version: reply.map(|reply| &reply.version).cloned(),
-            clock_offset_ms: self.vitals.offset_ms(node.id),
-            disk_free_bytes: self.vitals.disk_free_bytes(node.id),
-            disk_full: self.vitals.is_full(node.id),
-            leads: left.leads.len(),
+            clock_offset_ms: self.node_health.offset_ms(node.id),
+            disk_free_bytes: self.node_health.disk_free_bytes(node.id),
+            disk_full: self.node_health.is_full(node.id),
+            leads: remaining.leads.len(),
             leads_metadata: leaders.get(&METADATA_GROUP) == Some(&node.id),
-            replicas: left.replicas.len(),
+            replicas: remaining.replicas.len(),
             spool_files: reply.map(|reply| reply.spool_files),
         }
     }
@@ -91,16 +91,16 @@ impl Seen<'_> {
     fn group(
         &self,
         group: GroupId,
-        place: &GroupPlacement,
+        group_placement: &GroupPlacement,
         lacks_replicas: bool,
     ) -> RingGroupDocument {
-        let led = self.survey.leader_of(group);
-        let (leader, look) = (led.map(|(node, _)| node), led.map(|(_, look)| look));
+        let led = self.cluster_status.leader_of(group);
+        let (leader, status) = (led.map(|(node, _)| node), led.map(|(_, status)| status));
         let unknown = led
             .is_none()
-            .then(|| self.survey.why_unknown(group, &place.voters));
+            .then(|| self.cluster_status.explain_unknown_leader(group, &group_placement.voters));
         let members = |is_voter: bool| {
-            let replicas = look.into_iter().flat_map(|look| &look.replicas);
+            let replicas = status.into_iter().flat_map(|status| &status.replicas);
             let members = replicas.filter(|replica| replica.is_voter == is_voter);
             members
                 .map(|replica| NodeId(replica.node))
@@ -108,30 +108,30 @@ impl Seen<'_> {
         };
         let voters = match led {
             Some(_) => members(true),
-            None => place.voters.clone(),
+            None => group_placement.voters.clone(),
         };
         RingGroupDocument {
             group: group.0,
             leader: leader.map(|node| node.0),
             unknown,
-            term: look.map(|look| look.term),
-            last: look.map(|look| look.last),
-            committed: look.map(|look| look.committed),
-            applied: look.map(|look| look.applied),
+            term: status.map(|status| status.term),
+            last: status.map(|status| status.last),
+            committed: status.map(|status| status.committed),
+            applied: status.map(|status| status.applied),
             voters: node_ids(&voters),
             learners: node_ids(&members(false)),
-            replicas: self.replicas(group, look),
-            target: node_ids(&place.target),
-            hosts: node_ids(&place.hosts),
-            settled: place.is_converged(group),
+            replicas: self.replicas(group, status),
+            target: node_ids(&group_placement.target),
+            hosts: node_ids(&group_placement.hosts),
+            settled: group_placement.is_converged(group),
             lacks_replicas,
         }
     }
 
-    /// Of each replica what it says itself and what the leader knows of it.
+    /// Describes each replica, combining its own status with the leader's view of it.
     fn replicas(&self, group: GroupId, leader: Option<&GroupLook>) -> Vec<ReplicaDocument> {
-        let own = self.survey.of(group);
-        let known = leader.into_iter().flat_map(|look| &look.replicas);
+        let own = self.cluster_status.group_replicas(group);
+        let known = leader.into_iter().flat_map(|status| &status.replicas);
         let known: BTreeMap<NodeId, _> = known
             .map(|replica| (NodeId(replica.node), replica))
             .collect();
@@ -139,10 +139,10 @@ impl Seen<'_> {
         nodes.sort_unstable();
         nodes.dedup();
         let replica = |node: NodeId| {
-            let applied = own.get(&node).map(|look| look.applied);
+            let applied = own.get(&node).map(|status| status.applied);
             let known = known.get(&node);
             let matched = known.and_then(|replica| replica.matched);
-            let last = leader.map(|look| look.last);
+            let last = leader.map(|status| status.last);
             ReplicaDocument {
                 node: node.0,
                 voter: known.map(|replica| replica.is_voter),
@@ -156,17 +156,17 @@ impl Seen<'_> {
         nodes.into_iter().map(replica).collect()
     }
 
-    /// How far a group on its way has come: how much of the leader's log each node that is to hold it has.
-    fn moving(&self, group: GroupId, place: &GroupPlacement) -> GroupMoveDocument {
-        let look = self.survey.leader_of(group).map(|(_, look)| look);
-        let arrival = |node: &NodeId| {
-            let replicas = look.into_iter().flat_map(|look| &look.replicas);
+    /// Describes a group's move: how much of the leader's log each target node has.
+    fn move_progress(&self, group: GroupId, group_placement: &GroupPlacement) -> GroupMoveDocument {
+        let status = self.cluster_status.leader_of(group).map(|(_, status)| status);
+        let node_progress = |node: &NodeId| {
+            let replicas = status.into_iter().flat_map(|status| &status.replicas);
             let replica = replicas.clone().find(|replica| replica.node == node.0);
             let (matched, is_voter) =
                 replica.map_or((None, false), |replica| (replica.matched, replica.is_voter));
-            let percent = look.zip(matched).map(|(look, matched)| {
-                // Before the log's beginning a snapshot is on its way, whose size nobody knows.
-                let (begin, end) = (look.purged, look.last.max(1));
+            let percent = status.zip(matched).map(|(status, matched)| {
+                // A node that is behind the start of the log is receiving a snapshot of unknown size.
+                let (begin, end) = (status.purged, status.last.max(1));
                 match matched < begin {
                     true => 0,
                     false => 100 * (matched.min(end)) / end,
@@ -179,12 +179,12 @@ impl Seen<'_> {
                 percent,
             }
         };
-        let target = place.target.iter().map(arrival);
+        let target = group_placement.target.iter().map(node_progress);
         GroupMoveDocument {
             group: group.0,
-            from: node_ids(&place.voters),
-            to: node_ids(&place.target),
-            last: look.map(|look| look.last),
+            from: node_ids(&group_placement.voters),
+            to: node_ids(&group_placement.target),
+            last: status.map(|status| status.last),
             nodes: target.collect(),
         }
     }

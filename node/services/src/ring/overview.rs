@@ -1,4 +1,4 @@
-//! What this node knows of the ring without asking anybody.
+//! This node's local view of the ring.
 
 use std::{collections::BTreeSet, sync::Arc};
 
@@ -10,49 +10,49 @@ use ringtail_metadata::{
 use ringtail_proto::{GroupId, NodeId};
 use ringtail_raft::{Group, RaftNode};
 
-use crate::{archive::Past, mirror::Mirroring};
+use crate::{archive::ArchiveService, mirror::MirrorService};
 
-/// Knows the ring from the metadata and from the connections to the other nodes, so that it answers at once, also while
-/// most of them are gone.
+/// Describes the ring from the metadata and the peer connections. It makes no remote calls, so it is fast even if most
+/// nodes are down.
 #[derive(Clone)]
-pub(crate) struct Overview {
+pub(crate) struct ClusterOverview {
     pub(crate) metadata: Metadata,
     pub(crate) health: PeerHealth,
     pub(crate) raft: Arc<RaftNode>,
-    pub(crate) past: Past,
-    pub(crate) mirroring: Mirroring,
+    pub(crate) archive_service: ArchiveService,
+    pub(crate) mirror_service: MirrorService,
 }
 
-impl Overview {
-    pub(crate) fn known(&self) -> HealthInput {
-        let directory = self.metadata.view();
-        let (nodes, placement) = (directory.nodes(), directory.placement());
-        let came = |node: &&Arc<Node>| node.is_member() && node.state != NodeState::Joining;
-        let members: Vec<&Arc<Node>> = nodes.iter().filter(came).collect();
+impl ClusterOverview {
+    pub(crate) fn health_input(&self) -> HealthInput {
+        let metadata_view = self.metadata.view();
+        let (nodes, placement) = (metadata_view.nodes(), metadata_view.placement());
+        let has_joined = |node: &&Arc<Node>| node.is_member() && node.state != NodeState::Joining;
+        let members: Vec<&Arc<Node>> = nodes.iter().filter(has_joined).collect();
         let ids = members.iter().map(|node| node.id);
-        let answering = ids.clone();
-        let answering = answering.filter(|node| self.health.connected_for(*node).is_some());
-        let answering: BTreeSet<NodeId> = answering.collect();
-        // One that was drained may be off, and one whose address is another's by now is being replaced.
-        let is_missed = |node: &&&Arc<Node>| {
-            let holds = placement
+        let responsive = ids.clone();
+        let responsive = responsive.filter(|node| self.health.connected_for(*node).is_some());
+        let responsive: BTreeSet<NodeId> = responsive.collect();
+        // A drained node may be off, and a node whose address was taken over is being replaced.
+        let is_missing = |node: &&&Arc<Node>| {
+            let is_voter = placement
                 .values()
-                .any(|place| place.voters.contains(&node.id));
-            let is_needed = node.is_active() || holds;
-            is_needed && !node.addresses.is_lost() && !answering.contains(&node.id)
+                .any(|group| group.voters.contains(&node.id));
+            let is_needed = node.is_active() || is_voter;
+            is_needed && !node.addresses.is_lost() && !responsive.contains(&node.id)
         };
-        let votes = placement.values().map(|place| VoterCounts {
-            all: place.voters.len(),
-            responsive: place
+        let votes = placement.values().map(|group| VoterCounts {
+            all: group.voters.len(),
+            responsive: group
                 .voters
                 .iter()
-                .filter(|node| answering.contains(node))
+                .filter(|node| responsive.contains(node))
                 .count(),
         });
-        let replicas_max = directory.replicas_max();
+        let replicas_max = metadata_view.replicas_max();
         let failures = ids.clone().map(|node| (node, self.failures(node)));
         let failures: Vec<(NodeId, ExportFailures)> = failures.collect();
-        let of = |failure: fn(&ExportFailures) -> &Option<String>| {
+        let collect_failures = |failure: fn(&ExportFailures) -> &Option<String>| {
             let failures = failures.iter();
             failures
                 .filter_map(|(node, failures)| Some((*node, failure(failures).clone()?)))
@@ -62,38 +62,38 @@ impl Overview {
             nodes: members.len(),
             unresponsive: members
                 .iter()
-                .filter(is_missed)
+                .filter(is_missing)
                 .map(|node| node.id)
                 .collect(),
             groups: votes.collect(),
-            under_replicated: under_replicated(&nodes, &answering, &placement, replicas_max).len(),
-            unconverged: self.unsettled(&answering),
+            under_replicated: under_replicated(&nodes, &responsive, &placement, replicas_max).len(),
+            unconverged: self.unconverged_groups(&responsive),
             full: ids
                 .filter(|node| self.health.node_health.is_full(*node))
                 .collect(),
-            mirror_failures: of(|failures| &failures.mirror),
-            archive_failures: of(|failures| &failures.archive),
+            mirror_failures: collect_failures(|failures| &failures.mirror),
+            archive_failures: collect_failures(|failures| &failures.archive),
         }
     }
 
     fn failures(&self, node: NodeId) -> ExportFailures {
         match node == self.health.node {
             true => ExportFailures {
-                mirror: self.mirroring.failure(),
-                archive: self.past.failure(),
+                mirror: self.mirror_service.failure(),
+                archive: self.archive_service.failure(),
             },
             false => self.health.node_health.failures(node),
         }
     }
 
-    /// Groups that are on their way, will be, or have no leader as far as the replica here knows.
-    fn unsettled(&self, answering: &BTreeSet<NodeId>) -> usize {
-        let plan = PlacementReconciler::plan(&self.metadata, answering, PlanOptions::default());
+    /// Counts the groups that are moving, are planned to move, or have no leader according to the local replica.
+    fn unconverged_groups(&self, responsive: &BTreeSet<NodeId>) -> usize {
+        let plan = PlacementReconciler::plan(&self.metadata, responsive, PlanOptions::default());
         let groups = self.raft.groups();
         let leaderless = groups.iter().filter(|group| group.leader().is_none());
-        let mut unsettled: BTreeSet<GroupId> = leaderless.map(Group::id).collect();
-        unsettled.extend(plan.unconverged);
-        unsettled.extend(plan.all.moves.iter().map(|change| change.group));
-        unsettled.len()
+        let mut unconverged: BTreeSet<GroupId> = leaderless.map(Group::id).collect();
+        unconverged.extend(plan.unconverged);
+        unconverged.extend(plan.all.moves.iter().map(|change| change.group));
+        unconverged.len()
     }
 }

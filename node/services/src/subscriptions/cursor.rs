@@ -1,4 +1,4 @@
-//! Where a subscriber is in every group.
+//! The cursor of a subscription.
 
 use std::collections::BTreeMap;
 
@@ -10,18 +10,18 @@ use super::{from_wire, to_wire};
 use crate::error::ApiError;
 
 const VERSION: u8 = 1;
-/// Longest cursor that is read: 256 groups.
+/// The maximum size of an encoded cursor, enough for 256 groups.
 const CURSOR_BYTES_MAX: usize = 16 << 10;
 
-/// Where a subscriber is in every group that told something.
+/// A subscriber's position in each group that has reported one.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct Cursor {
+pub(super) struct SubscriptionCursor {
     site: Option<SiteId>,
     after: BTreeMap<GroupId, EventPosition>,
 }
 
-impl Cursor {
-    /// Nobody told anything yet.
+impl SubscriptionCursor {
+    /// Creates a cursor without any positions.
     pub(super) const fn new(site: Option<SiteId>) -> Self {
         Self {
             site,
@@ -29,13 +29,13 @@ impl Cursor {
         }
     }
 
-    /// Where it is in a group.
+    /// Returns the position in a group.
     pub(super) fn after(&self, group: GroupId) -> Option<EventPosition> {
         self.after.get(&group).copied()
     }
 
-    /// The subscriber is behind this now; true when the group told something for the first time.
-    pub(super) fn note(&mut self, group: GroupId, through: EventPosition) -> bool {
+    /// Sets the position in a group. Returns `true` if the group had no position before.
+    pub(super) fn advance(&mut self, group: GroupId, through: EventPosition) -> bool {
         self.after.insert(group, through).is_none()
     }
 
@@ -55,16 +55,16 @@ impl Cursor {
         bytes
     }
 
-    /// Reads a cursor of a subscription to the same site.
+    /// Decodes a cursor and checks that it belongs to `site`.
     pub(super) fn decode(bytes: &[u8], site: Option<SiteId>) -> Result<Self, ApiError> {
-        let broken = || ApiError::invalid("the cursor is none that this server gave");
+        let invalid = || ApiError::invalid("invalid cursor");
         let body = match bytes.split_first() {
             Some((&VERSION, body)) if body.len() <= CURSOR_BYTES_MAX => body,
-            _ => return Err(broken()),
+            _ => return Err(invalid()),
         };
-        let message = peer::Cursor::decode(body).map_err(|_| broken())?;
+        let message = peer::Cursor::decode(body).map_err(|_| invalid())?;
         if message.site != site.map_or(0, |site| site.0) {
-            return Err(ApiError::invalid("the cursor is one of another site"));
+            return Err(ApiError::invalid("the cursor belongs to another site"));
         }
         let groups = message.groups.into_iter();
         let after: Option<BTreeMap<GroupId, EventPosition>> = groups
@@ -72,7 +72,7 @@ impl Cursor {
             .collect();
         Ok(Self {
             site,
-            after: after.ok_or_else(broken)?,
+            after: after.ok_or_else(invalid)?,
         })
     }
 }
@@ -84,31 +84,31 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_cursor_is_read_back_for_its_own_site_only() {
+    fn cursor_round_trips_only_for_its_own_site() {
         let site = Some(SiteId(7));
-        let mut cursor = Cursor::new(site);
+        let mut cursor = SubscriptionCursor::new(site);
         let position = EventPosition {
             index: LogIndex(900),
             slice: 2,
             offset: 31,
         };
-        assert!(cursor.note(GroupId(3), position));
-        assert!(!cursor.note(GroupId(3), EventPosition::end_of(LogIndex(901))));
+        assert!(cursor.advance(GroupId(3), position));
+        assert!(!cursor.advance(GroupId(3), EventPosition::end_of(LogIndex(901))));
         let bytes = cursor.encode();
-        assert_eq!(Cursor::decode(&bytes, site).ok(), Some(cursor));
-        for (bytes, site, expect) in [
+        assert_eq!(SubscriptionCursor::decode(&bytes, site).ok(), Some(cursor));
+        for (bytes, site, expected) in [
             (&bytes[..], None, "another site"),
             (&bytes[..], Some(SiteId(8)), "another site"),
-            (&[], site, "none that this server gave"),
-            (&[9, 1], site, "none that this server gave"),
+            (&[], site, "invalid cursor"),
+            (&[9, 1], site, "invalid cursor"),
             (
                 &bytes[..bytes.len() - 1],
                 site,
-                "none that this server gave",
+                "invalid cursor",
             ),
         ] {
-            let error = Cursor::decode(bytes, site).expect_err("no such cursor");
-            assert!(error.message.contains(expect), "{error}");
+            let error = SubscriptionCursor::decode(bytes, site).expect_err("the cursor is rejected");
+            assert!(error.message.contains(expected), "{error}");
         }
     }
 }

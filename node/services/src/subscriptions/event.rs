@@ -1,4 +1,4 @@
-//! A stored event as subscribers get it.
+//! Conversion of stored events to the format that subscribers receive.
 
 use bytes::Bytes;
 use ringtail_history::StreamSlice;
@@ -8,21 +8,21 @@ use ringtail_proto::{
     wire::v1,
 };
 
-/// What claims to have happened later than so long after it came counts when it came, as in reports.
+/// How far an event's time may be ahead of its receipt. Beyond that, the receipt time is used, as in reports.
 const AHEAD_MS_MAX: i64 = 60_000;
 
-/// The event at a place of a slice; none when the slice has no such place.
-pub(super) fn subscribed(
+/// Converts the event at `offset` in a slice, or returns `None` if there is none.
+pub(super) fn to_subscribed_event(
     domain: &str,
     slice: &StreamSlice,
-    place: usize,
+    offset: usize,
 ) -> Option<v1::SubscribedEvent> {
     let batch = &*slice.batch;
-    let event = slice.events()?.events.get(place)?;
-    let (verdict, drop_reason) = words(*slice.codes.get(place)?);
+    let event = slice.events()?.events.get(offset)?;
+    let (verdict, drop_reason) = verdict_names(*slice.codes.get(offset)?);
     let received_unix_ms = slice.entry.leader_time.0;
     let client = batch.clients.get(event.client as usize);
-    let from = batch.places.get(event.place as usize);
+    let geo = batch.places.get(event.place as usize);
     let acquisition = batch.acquisitions.get(event.acquisition as usize);
     let user_id = event.user_id_plus_one.checked_sub(1);
     let mut subscribed = v1::SubscribedEvent {
@@ -38,7 +38,7 @@ pub(super) fn subscribed(
         received_unix_ms,
         name: text(batch, event.name),
         visitor: event.visitor,
-        user_id: user_id.map(|at| text(batch, at)).unwrap_or_default(),
+        user_id: user_id.map(|index| text(batch, index)).unwrap_or_default(),
         page: text(batch, event.page),
         hostname: text(batch, event.hostname),
         interactive: event.flags & ringtail_proto::EventFlags::NOT_INTERACTIVE == 0,
@@ -51,8 +51,8 @@ pub(super) fn subscribed(
     if let Some(client) = client {
         subscribed = with_client(subscribed, client);
     }
-    if let Some(place) = from {
-        subscribed = with_place(subscribed, place);
+    if let Some(offset) = geo {
+        subscribed = with_geo(subscribed, offset);
     }
     if let Some(acquisition) = acquisition {
         subscribed = with_acquisition(subscribed, acquisition);
@@ -60,13 +60,13 @@ pub(super) fn subscribed(
     Some(subscribed)
 }
 
-/// True for what reports count.
+/// Returns `true` if reports count events with this verdict code.
 pub(super) fn is_counted(code: u8) -> bool {
     let verdict = Verdict::from_code(code);
     matches!(verdict, Some(Verdict::Accepted | Verdict::Late))
 }
 
-fn words(code: u8) -> (&'static str, &'static str) {
+fn verdict_names(code: u8) -> (&'static str, &'static str) {
     match Verdict::from_code(code) {
         Some(Verdict::Accepted) => ("accepted", ""),
         Some(Verdict::Late) => ("late", ""),
@@ -76,11 +76,11 @@ fn words(code: u8) -> (&'static str, &'static str) {
     }
 }
 
-fn text(batch: &EventBatch, at: u32) -> String {
-    batch.texts.get(at as usize).map(plain).unwrap_or_default()
+fn text(batch: &EventBatch, index: u32) -> String {
+    batch.texts.get(index as usize).map(lossy_string).unwrap_or_default()
 }
 
-fn plain(bytes: &Bytes) -> String {
+fn lossy_string(bytes: &Bytes) -> String {
     String::from_utf8_lossy(bytes).into_owned()
 }
 
@@ -96,36 +96,36 @@ fn properties(
 
 fn with_client(event: v1::SubscribedEvent, client: &Client) -> v1::SubscribedEvent {
     v1::SubscribedEvent {
-        browser: plain(&client.browser),
-        browser_version: plain(&client.browser_version),
-        os: plain(&client.os),
-        os_version: plain(&client.os_version),
-        device: plain(&client.device),
-        screen: plain(&client.screen),
-        language: plain(&client.language),
+        browser: lossy_string(&client.browser),
+        browser_version: lossy_string(&client.browser_version),
+        os: lossy_string(&client.os),
+        os_version: lossy_string(&client.os_version),
+        device: lossy_string(&client.device),
+        screen: lossy_string(&client.screen),
+        language: lossy_string(&client.language),
         ..event
     }
 }
 
-fn with_place(event: v1::SubscribedEvent, place: &Place) -> v1::SubscribedEvent {
+fn with_geo(event: v1::SubscribedEvent, offset: &Place) -> v1::SubscribedEvent {
     v1::SubscribedEvent {
-        country: plain(&place.country),
-        region: plain(&place.region),
-        city: plain(&place.city),
+        country: lossy_string(&offset.country),
+        region: lossy_string(&offset.region),
+        city: lossy_string(&offset.city),
         ..event
     }
 }
 
-fn with_acquisition(event: v1::SubscribedEvent, came: &Acquisition) -> v1::SubscribedEvent {
+fn with_acquisition(event: v1::SubscribedEvent, acquisition: &Acquisition) -> v1::SubscribedEvent {
     v1::SubscribedEvent {
-        referrer: plain(&came.referrer),
-        source: plain(&came.source),
-        channel: plain(&came.channel),
-        utm_source: plain(&came.utm_source),
-        utm_medium: plain(&came.utm_medium),
-        utm_campaign: plain(&came.utm_campaign),
-        utm_content: plain(&came.utm_content),
-        utm_term: plain(&came.utm_term),
+        referrer: lossy_string(&acquisition.referrer),
+        source: lossy_string(&acquisition.source),
+        channel: lossy_string(&acquisition.channel),
+        utm_source: lossy_string(&acquisition.utm_source),
+        utm_medium: lossy_string(&acquisition.utm_medium),
+        utm_campaign: lossy_string(&acquisition.utm_campaign),
+        utm_content: lossy_string(&acquisition.utm_content),
+        utm_term: lossy_string(&acquisition.utm_term),
         ..event
     }
 }
@@ -133,11 +133,11 @@ fn with_acquisition(event: v1::SubscribedEvent, came: &Acquisition) -> v1::Subsc
 fn revenue(revenue: &Revenue) -> v1::Revenue {
     v1::Revenue {
         amount: amount(revenue.amount_micros),
-        currency: plain(&revenue.currency),
+        currency: lossy_string(&revenue.currency),
     }
 }
 
-/// Millionths as a decimal number without superfluous digits.
+/// Formats millionths as a decimal number without trailing zeros.
 fn amount(micros: i64) -> String {
     let sign = if micros < 0 { "-" } else { "" };
     let (whole, rest) = (
@@ -157,13 +157,13 @@ mod tests {
 
     #[test]
     fn amounts_are_decimal_numbers() {
-        for (micros, expect) in [
+        for (micros, expected) in [
             (0, "0"),
             (12_500_000, "12.5"),
             (-1, "-0.000001"),
             (i64::MIN, "-9223372036854.775808"),
         ] {
-            assert_eq!(amount(micros), expect);
+            assert_eq!(amount(micros), expected);
         }
     }
 }

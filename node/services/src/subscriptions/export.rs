@@ -1,4 +1,4 @@
-//! The events of a range of time: what a subscription tells, with an end.
+//! Export of the events in a time range, implemented as a subscription with an end position.
 
 use std::ops::Range;
 
@@ -11,47 +11,47 @@ use ringtail_history::EventPosition;
 use ringtail_metadata::Scope;
 use ringtail_proto::{ErrorKind, GroupId, LogIndex, SiteId, UnixMillis, wire::v1};
 
-use super::{Beginning, Caller, Subscription, Subscriptions, cursor::Cursor};
+use super::{StartPosition, ApiCaller, SubscriptionRequest, SubscriptionService, cursor::SubscriptionCursor};
 use crate::error::ApiError;
 
-/// An export that is under way.
-struct Export {
+/// A running export.
+struct EventExport {
     responses: BoxStream<'static, Result<v1::SubscribeResponse, ApiError>>,
     site: SiteId,
     group: GroupId,
     times: Range<UnixMillis>,
-    /// Where the group was when the export began.
+    /// The group's position when the export started.
     end: EventPosition,
-    is_over: bool,
+    is_finished: bool,
 }
 
-impl Subscriptions {
-    /// The events of a site that happened in a range of time and are counted when this begins, in the order in which they
-    /// were counted. What ends with an error is not all.
+impl SubscriptionService {
+    /// Streams the site's counted events in a time range, in counting order, up to the start of the export. A stream
+    /// that ends with an error is incomplete.
     pub async fn export(
         &self,
-        caller: &Caller,
+        caller: &ApiCaller,
         domain: &str,
         times: Range<UnixMillis>,
     ) -> Result<BoxStream<'static, Result<Vec<v1::SubscribedEvent>, ApiError>>, ApiError> {
         let site = self.access.site(caller, Scope::Read, domain)?.id;
         let group = self.partitions.slots().group_of(site);
         let subscribe = |from| {
-            let subscription = Subscription {
+            let subscription = SubscriptionRequest {
                 site: Some(domain.to_owned()),
                 from,
-                every_verdict: false,
+                includes_uncounted: false,
             };
             self.subscribe(caller, subscription).map(StreamExt::boxed)
         };
-        let (end, _) = take(&mut subscribe(Beginning::Now)?, site, group).await?;
-        let export = Export {
-            responses: subscribe(self.beginning_of(site, group, &times))?,
+        let (end, _) = next_response(&mut subscribe(StartPosition::Now)?, site, group).await?;
+        let export = EventExport {
+            responses: subscribe(self.start_position(site, group, &times))?,
             site,
             group,
             times,
             end,
-            is_over: false,
+            is_finished: false,
         };
         let events = stream::try_unfold(export, |mut export| async {
             let events = export.next().await?;
@@ -60,10 +60,10 @@ impl Subscriptions {
         Ok(events.boxed())
     }
 
-    /// Behind what the archive has of other times alone, as far as this node knows the archive.
-    fn beginning_of(&self, site: SiteId, group: GroupId, times: &Range<UnixMillis>) -> Beginning {
+    /// Returns a start position that skips the archive objects outside the time range, according to the local manifest.
+    fn start_position(&self, site: SiteId, group: GroupId, times: &Range<UnixMillis>) -> StartPosition {
         let Ok(manifest) = self.partitions.archive_manifest(group) else {
-            return Beginning::First;
+            return StartPosition::First;
         };
         let selection = ArchiveSelection {
             site: Some(site),
@@ -76,39 +76,39 @@ impl Subscriptions {
         let first = objects.map(|object| object.first_index).min();
         let before = first.map(|first| LogIndex(first.saturating_sub(1)));
         match before.or(manifest.archived) {
-            None | Some(LogIndex(0)) => Beginning::First,
+            None | Some(LogIndex(0)) => StartPosition::First,
             Some(before) => {
-                let mut cursor = Cursor::new(Some(site));
-                cursor.note(group, EventPosition::end_of(before));
-                Beginning::Cursor(cursor.encode().into())
+                let mut cursor = SubscriptionCursor::new(Some(site));
+                cursor.advance(group, EventPosition::end_of(before));
+                StartPosition::Cursor(cursor.encode().into())
             }
         }
     }
 }
 
-impl Export {
-    /// Events that come next, or none yet; nothing at the end.
+impl EventExport {
+    /// Returns the next events, which may be empty, or `None` at the end.
     async fn next(&mut self) -> Result<Option<Vec<v1::SubscribedEvent>>, ApiError> {
-        if self.is_over {
+        if self.is_finished {
             return Ok(None);
         }
-        let (after, mut events) = take(&mut self.responses, self.site, self.group).await?;
-        self.is_over = after >= self.end;
+        let (after, mut events) = next_response(&mut self.responses, self.site, self.group).await?;
+        self.is_finished = after >= self.end;
         events.retain(|event| self.times.contains(&UnixMillis(event.time_unix_ms)));
         Ok(Some(events))
     }
 }
 
-/// The next events of a subscription to a site, and where its group is behind them.
-async fn take(
+/// Returns the group's position and the events from the next response of a subscription.
+async fn next_response(
     responses: &mut BoxStream<'_, Result<v1::SubscribeResponse, ApiError>>,
     site: SiteId,
     group: GroupId,
 ) -> Result<(EventPosition, Vec<v1::SubscribedEvent>), ApiError> {
     let Some(response) = responses.next().await else {
-        return Err(ApiError::new(ErrorKind::Unavailable, "the node stops"));
+        return Err(ApiError::new(ErrorKind::Unavailable, "the node is shutting down"));
     };
     let response = response?;
-    let cursor = Cursor::decode(&response.cursor, Some(site))?;
+    let cursor = SubscriptionCursor::decode(&response.cursor, Some(site))?;
     Ok((cursor.after(group).unwrap_or_default(), response.events))
 }

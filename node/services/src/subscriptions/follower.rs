@@ -1,4 +1,4 @@
-//! Follows one group for one subscription, here or at a node that holds it, until the subscription ends.
+//! The task that follows one group for one subscription, on a local or remote replica.
 
 use std::time::Duration;
 
@@ -19,48 +19,48 @@ use tokio::{
 use tonic::{Code, Status, transport::Channel};
 
 use super::{
-    Piece, Subscriptions, from_wire,
-    pieces::{PIECE_WAIT_MAX, Pieces, Wanted},
+    SubscriptionBatch, SubscriptionService, from_wire,
+    batches::{BATCH_WAIT_MAX, SubscriptionReader, StreamRequest},
     to_wire,
 };
 use crate::error::ApiError;
 
-/// Waits before somebody is asked again.
+/// The backoff between attempts.
 const RETRY: Backoff = Backoff::new(Duration::from_millis(100), Duration::from_secs(5));
-/// A subscriber of whose group nobody has known anything for so long is told so.
+/// How long a group may be unavailable before the subscription fails.
 const INTERRUPTED_MAX: Duration = Duration::from_secs(60);
-/// A page comes by then, or its node is not asked any more.
-const PAGE_WAIT_MAX: Duration = Duration::from_secs(60);
-/// Encoded bytes of a page: a megabyte, and one event of any size.
+/// The time limit for a page, after which another node is tried.
+const PAGE_TIMEOUT: Duration = Duration::from_secs(60);
+/// The maximum encoded size of a page: one megabyte plus one event of any size.
 const PAGE_BYTES_MAX: usize = 16 << 20;
 
-/// What followers tell: a group's piece, or why the subscription ends.
-pub(super) type Told = Result<(ringtail_proto::GroupId, Piece), ApiError>;
+/// A message from a follower: a group's batch, or the error that ends the subscription.
+pub(super) type FollowerMessage = Result<(ringtail_proto::GroupId, SubscriptionBatch), ApiError>;
 
-/// Follows one group.
-pub(super) struct Follower {
-    pub(super) subscriptions: Subscriptions,
-    pub(super) wanted: Wanted,
-    /// Behind what was told; none for from now on.
+/// Follows one group for one subscription.
+pub(super) struct GroupFollower {
+    pub(super) subscriptions: SubscriptionService,
+    pub(super) request: StreamRequest,
+    /// The position after the last batch sent, or `None` to start at the current end.
     pub(super) after: Option<EventPosition>,
-    /// When it was last known that the group goes on.
-    pub(super) known: Instant,
-    /// True once events are wanted: before that only where the group is.
-    pub(super) may_go: watch::Receiver<bool>,
-    pub(super) told: mpsc::Sender<Told>,
+    /// When the group last delivered a batch.
+    pub(super) last_progress: Instant,
+    /// Becomes `true` when events may be sent. Until then, the follower only reports its position.
+    pub(super) is_started: watch::Receiver<bool>,
+    pub(super) sender: mpsc::Sender<FollowerMessage>,
 }
 
-/// Why following stopped.
-enum Stop {
-    /// The subscriber has gone.
-    NobodyListens,
-    /// Who was asked has given up what is asked for; another one may have it.
+/// The reason why following a replica stopped.
+enum StopReason {
+    /// The subscriber has disconnected.
+    SubscriberGone,
+    /// The replica no longer has the requested events. Another one may have them.
     Lost(String),
-    /// Who was asked cannot go on; another one may, or the same one later.
+    /// The replica cannot continue now. Another one may, or the same one later.
     Interrupted(String),
 }
 
-impl From<HistoryError> for Stop {
+impl From<HistoryError> for StopReason {
     fn from(error: HistoryError) -> Self {
         match error {
             HistoryError::Purged { .. } => Self::Lost(error.to_string()),
@@ -69,7 +69,7 @@ impl From<HistoryError> for Stop {
     }
 }
 
-impl From<Status> for Stop {
+impl From<Status> for StopReason {
     fn from(status: Status) -> Self {
         match status.code() {
             Code::OutOfRange => Self::Lost(status.message().to_owned()),
@@ -78,150 +78,150 @@ impl From<Status> for Stop {
     }
 }
 
-impl Follower {
-    /// Goes on wherever the group is, until nobody listens any more.
+impl GroupFollower {
+    /// Follows the group across replicas until the subscriber disconnects or the group fails.
     pub(super) async fn run(mut self) {
         let mut failures = 0;
         loop {
-            let before = self.known;
-            let error = match self.follow_somewhere().await {
-                Stop::NobodyListens => return,
-                Stop::Lost(message) => Some(ApiError::new(ErrorKind::NotFound, message)),
-                Stop::Interrupted(message) => {
-                    let group = self.wanted.group;
-                    tracing::debug!(%group, message, "a subscription is interrupted");
-                    let is_over = self.known.elapsed() >= INTERRUPTED_MAX;
-                    let message = format!("group {group} of the ring does not go on: {message}");
-                    is_over.then(|| ApiError::new(ErrorKind::Unavailable, message))
+            let before = self.last_progress;
+            let error = match self.follow_any_host().await {
+                StopReason::SubscriberGone => return,
+                StopReason::Lost(message) => Some(ApiError::new(ErrorKind::NotFound, message)),
+                StopReason::Interrupted(message) => {
+                    let group = self.request.group;
+                    tracing::debug!(%group, message, "subscription interrupted");
+                    let is_expired = self.last_progress.elapsed() >= INTERRUPTED_MAX;
+                    let message = format!("group {group} is unavailable: {message}");
+                    is_expired.then(|| ApiError::new(ErrorKind::Unavailable, message))
                 }
             };
             if let Some(error) = error {
-                // Whoever does not listen needs no reason.
-                let _ = self.told.send(Err(error)).await;
+                // The subscriber may already be gone.
+                let _ = self.sender.send(Err(error)).await;
                 return;
             }
-            failures = match self.known == before {
+            failures = match self.last_progress == before {
                 true => failures + 1,
                 false => 1,
             };
             tokio::select! {
                 () = tokio::time::sleep(RETRY.after(failures)) => {}
-                () = self.told.closed() => return,
+                () = self.sender.closed() => return,
             }
         }
     }
 
-    /// Asks one after the other. What is lost at one of them may be had from the next.
-    async fn follow_somewhere(&mut self) -> Stop {
+    /// Tries each host in turn. Events that one no longer has may be available from the next.
+    async fn follow_any_host(&mut self) -> StopReason {
         let own = self.subscriptions.node;
         let (mut lost, mut interrupted) = (None, None);
-        for node in self.holders() {
+        for node in self.candidate_hosts() {
             let stopped = match node == own {
-                true => self.follow_here().await,
-                false => self.follow_at(node).await,
+                true => self.follow_local().await,
+                false => self.follow_remote(node).await,
             };
             match stopped {
                 Ok(()) => {}
-                Err(stop @ Stop::NobodyListens) => return stop,
-                Err(stop @ Stop::Lost(_)) => lost = Some(stop),
-                Err(stop @ Stop::Interrupted(_)) => interrupted = Some(stop),
+                Err(stop @ StopReason::SubscriberGone) => return stop,
+                Err(stop @ StopReason::Lost(_)) => lost = Some(stop),
+                Err(stop @ StopReason::Interrupted(_)) => interrupted = Some(stop),
             }
         }
-        // As long as one that cannot be asked may have it, it is not lost.
-        let nobody = || Stop::Interrupted("no node has it".to_owned());
-        interrupted.or(lost).unwrap_or_else(nobody)
+        // The events are not lost as long as an unavailable node may have them.
+        let no_host = || StopReason::Interrupted("no node hosts the group".to_owned());
+        interrupted.or(lost).unwrap_or_else(no_host)
     }
 
-    /// Who may have the group, in the order in which they are asked.
-    fn holders(&self) -> Vec<NodeId> {
+    /// Returns the hosts of the group in the order in which they are tried.
+    fn candidate_hosts(&self) -> Vec<NodeId> {
         let own = self.subscriptions.node;
-        let placement = self.subscriptions.directory.placement();
-        let place = placement.get(&self.wanted.group);
-        let hosts = place.map(|place| place.hosts.clone());
+        let placement = self.subscriptions.metadata_view.placement();
+        let group_placement = placement.get(&self.request.group);
+        let hosts = group_placement.map(|group_placement| group_placement.hosts.clone());
         let others = hosts.unwrap_or_default().into_iter();
-        let mut holders: Vec<NodeId> = others.filter(|node| *node != own).collect();
+        let mut candidate_hosts: Vec<NodeId> = others.filter(|node| *node != own).collect();
         if self
             .subscriptions
             .partitions
-            .group(self.wanted.group)
+            .group(self.request.group)
             .is_ok()
         {
-            match self.subscriptions.is_cut_off(self.wanted.group) {
-                true => holders.push(own),
-                false => holders.insert(0, own),
+            match self.subscriptions.is_isolated(self.request.group) {
+                true => candidate_hosts.push(own),
+                false => candidate_hosts.insert(0, own),
             }
         }
-        holders
+        candidate_hosts
     }
 
-    async fn follow_here(&mut self) -> Result<(), Stop> {
+    async fn follow_local(&mut self) -> Result<(), StopReason> {
         if self.after.is_none() {
-            let through = Pieces::now(&self.subscriptions, self.wanted.group)?;
-            self.tell(Piece::at(through), None).await?;
+            let through = SubscriptionReader::end_position(&self.subscriptions, self.request.group)?;
+            self.send(SubscriptionBatch::empty_at(through), None).await?;
         }
         let after = self.after.unwrap_or_default();
-        let mut pieces = Pieces::open(&self.subscriptions, self.wanted, after);
+        let mut batches = SubscriptionReader::open(&self.subscriptions, self.request, after);
         loop {
-            let piece = tokio::select! {
-                piece = pieces.next() => piece?,
-                () = self.told.closed() => return Err(Stop::NobodyListens),
+            let batch = tokio::select! {
+                batch = batches.next() => batch?,
+                () = self.sender.closed() => return Err(StopReason::SubscriberGone),
             };
-            if piece.events.is_empty() && self.subscriptions.is_cut_off(self.wanted.group) {
-                return Err(Stop::Interrupted("the replica here is cut off".to_owned()));
+            if batch.events.is_empty() && self.subscriptions.is_isolated(self.request.group) {
+                return Err(StopReason::Interrupted("the local replica has lost contact with its group".to_owned()));
             }
-            self.tell(piece, Some(&mut pieces)).await?;
+            self.send(batch, Some(&mut batches)).await?;
         }
     }
 
-    async fn follow_at(&mut self, node: NodeId) -> Result<(), Stop> {
+    async fn follow_remote(&mut self, node: NodeId) -> Result<(), StopReason> {
         let channel = self.subscriptions.peers.channel(node);
-        let channel = channel.ok_or_else(|| Stop::Interrupted("no connection".to_owned()))?;
+        let channel = channel.ok_or_else(|| StopReason::Interrupted("not connected".to_owned()))?;
         let mut client = FeedsClient::new(channel).max_decoding_message_size(PAGE_BYTES_MAX);
         loop {
-            let piece = self.page(&mut client).await?;
-            self.tell(piece, None).await?;
+            let batch = self.page(&mut client).await?;
+            self.send(batch, None).await?;
         }
     }
 
-    async fn page(&self, client: &mut FeedsClient<Channel>) -> Result<Piece, Stop> {
+    async fn page(&self, client: &mut FeedsClient<Channel>) -> Result<SubscriptionBatch, StopReason> {
         let request = FollowRequest {
-            group: self.wanted.group.0,
-            site: self.wanted.site.map_or(0, |site| site.0),
+            group: self.request.group.0,
+            site: self.request.site.map_or(0, |site| site.0),
             after: self.after.map(to_wire),
-            every_verdict: self.wanted.every_verdict,
+            every_verdict: self.request.includes_uncounted,
         };
         let reply = tokio::select! {
-            reply = timeout(PAGE_WAIT_MAX, client.follow(request)) => reply,
-            () = self.told.closed() => return Err(Stop::NobodyListens),
+            reply = timeout(PAGE_TIMEOUT, client.follow(request)) => reply,
+            () = self.sender.closed() => return Err(StopReason::SubscriberGone),
         };
-        let silent = |_| Stop::Interrupted("it does not answer".to_owned());
-        let reply = reply.map_err(silent)??.into_inner();
-        let broken = |_| Stop::Interrupted("an answer is broken".to_owned());
-        let events = v1::SubscribeResponse::decode(&reply.events[..]).map_err(broken)?;
+        let timed_out = |_| StopReason::Interrupted("timed out".to_owned());
+        let reply = reply.map_err(timed_out)??.into_inner();
+        let invalid = |_| StopReason::Interrupted("invalid response".to_owned());
+        let events = v1::SubscribeResponse::decode(&reply.events[..]).map_err(invalid)?;
         let through = reply.through.map(from_wire);
-        Ok(Piece {
+        Ok(SubscriptionBatch {
             events: events.events,
-            through: through.ok_or_else(|| Stop::Interrupted("no position".to_owned()))?,
+            through: through.ok_or_else(|| StopReason::Interrupted("the response has no position".to_owned()))?,
         })
     }
 
-    /// Waits until the piece is taken. Meanwhile what is in memory for the next ones is given up.
-    async fn tell(&mut self, piece: Piece, pieces: Option<&mut Pieces>) -> Result<(), Stop> {
-        let through = piece.through;
-        let room = match timeout(PIECE_WAIT_MAX, self.told.reserve()).await {
-            Ok(room) => room,
+    /// Sends a batch, waiting while the queue is full. During a long wait, the reader's buffers are released.
+    async fn send(&mut self, batch: SubscriptionBatch, batches: Option<&mut SubscriptionReader>) -> Result<(), StopReason> {
+        let through = batch.through;
+        let permit = match timeout(BATCH_WAIT_MAX, self.sender.reserve()).await {
+            Ok(permit) => permit,
             Err(_elapsed) => {
-                if let Some(pieces) = pieces {
-                    pieces.rest();
+                if let Some(batches) = batches {
+                    batches.passivate();
                 }
-                self.told.reserve().await
+                self.sender.reserve().await
             }
         };
-        let room = room.map_err(|_| Stop::NobodyListens)?;
-        room.send(Ok((self.wanted.group, piece)));
+        let permit = permit.map_err(|_| StopReason::SubscriberGone)?;
+        permit.send(Ok((self.request.group, batch)));
         self.after = Some(through);
-        self.known = Instant::now();
-        let waited = self.may_go.wait_for(|may_go| *may_go).await;
-        waited.map(drop).map_err(|_| Stop::NobodyListens)
+        self.last_progress = Instant::now();
+        let waited = self.is_started.wait_for(|is_started| *is_started).await;
+        waited.map(drop).map_err(|_| StopReason::SubscriberGone)
     }
 }

@@ -1,4 +1,5 @@
-//! What this node tells other nodes of the groups that it holds. It never asks further.
+//! The peer service `Feeds`, which streams the events of this node's groups to other nodes. It never forwards a
+//! request.
 
 use std::sync::Arc;
 
@@ -18,29 +19,29 @@ use tokio::{sync::Semaphore, time::sleep};
 use tonic::{Request, Response, Status};
 
 use super::{
-    LOOK_INTERVAL, Subscriptions, from_wire,
-    parked::Parked,
-    pieces::{Piece, Pieces, Wanted},
+    POLL_INTERVAL, SubscriptionService, from_wire,
+    idle_streams::IdleStreams,
+    batches::{SubscriptionBatch, SubscriptionReader, StreamRequest},
     to_wire,
 };
 
-/// Pages that other nodes wait for at once.
-const PAGES_AT_ONCE_MAX: usize = 1_024;
+/// The maximum number of concurrent page requests.
+const CONCURRENT_PAGES_MAX: usize = 1_024;
 
-/// Answers nodes of the ring.
-pub(crate) struct FeedsService {
-    subscriptions: Subscriptions,
-    parked: Arc<Parked>,
+/// Serves pages of events to other nodes of the ring.
+pub(crate) struct EventStreamService {
+    subscriptions: SubscriptionService,
+    idle_streams: Arc<IdleStreams>,
     pages: Semaphore,
 }
 
-impl FeedsService {
-    /// Over what is here.
-    pub(crate) fn new(subscriptions: Subscriptions) -> Self {
+impl EventStreamService {
+    /// Creates the service for this node's replicas.
+    pub(crate) fn new(subscriptions: SubscriptionService) -> Self {
         Self {
             subscriptions,
-            parked: Arc::default(),
-            pages: Semaphore::new(PAGES_AT_ONCE_MAX),
+            idle_streams: Arc::default(),
+            pages: Semaphore::new(CONCURRENT_PAGES_MAX),
         }
     }
 
@@ -48,52 +49,52 @@ impl FeedsService {
         FeedsServer::new(self)
     }
 
-    async fn page(&self, wanted: Wanted, after: EventPosition) -> Result<Piece, Status> {
-        let parked = self.parked.take((wanted, after));
-        let mut pieces = parked.unwrap_or_else(|| Pieces::open(&self.subscriptions, wanted, after));
+    async fn page(&self, stream_request: StreamRequest, after: EventPosition) -> Result<SubscriptionBatch, Status> {
+        let cached = self.idle_streams.take((stream_request, after));
+        let mut batches = cached.unwrap_or_else(|| SubscriptionReader::open(&self.subscriptions, stream_request, after));
         let page = {
-            let mut next = std::pin::pin!(pieces.next());
+            let mut next = std::pin::pin!(batches.next());
             loop {
-                // One that waits would hold up the node's end.
+                // A waiting request would delay the node's shutdown.
                 if !self.subscriptions.health.is_ready() {
-                    return Err(Status::unavailable("the node stops"));
+                    return Err(Status::unavailable("the node is shutting down"));
                 }
                 tokio::select! {
                     page = &mut next => break page,
-                    () = sleep(LOOK_INTERVAL) => {}
+                    () = sleep(POLL_INTERVAL) => {}
                 }
             }
         };
-        let page = page.map_err(|error| refuse(&error))?;
-        if page.events.is_empty() && self.subscriptions.is_cut_off(wanted.group) {
-            return Err(Status::unavailable("the replica is cut off"));
+        let page = page.map_err(|error| to_status(&error))?;
+        if page.events.is_empty() && self.subscriptions.is_isolated(stream_request.group) {
+            return Err(Status::unavailable("the replica has lost contact with its group"));
         }
-        self.parked.put((wanted, page.through), pieces);
+        self.idle_streams.put((stream_request, page.through), batches);
         Ok(page)
     }
 }
 
 #[tonic::async_trait]
-impl Feeds for FeedsService {
+impl Feeds for EventStreamService {
     async fn follow(
         &self,
         request: Request<FollowRequest>,
     ) -> Result<Response<FollowReply>, Status> {
         let Ok(_permit) = self.pages.try_acquire() else {
-            let message = format!("{PAGES_AT_ONCE_MAX} pages are waited for here already");
+            let message = format!("{CONCURRENT_PAGES_MAX} page requests are already waiting on this node");
             return Err(Status::resource_exhausted(message));
         };
         let asked = request.into_inner();
-        let wanted = Wanted {
+        let stream_request = StreamRequest {
             group: GroupId(asked.group),
             site: (asked.site != 0).then_some(SiteId(asked.site)),
-            every_verdict: asked.every_verdict,
+            includes_uncounted: asked.every_verdict,
         };
         let page = match asked.after {
-            Some(after) => self.page(wanted, from_wire(after)).await?,
+            Some(after) => self.page(stream_request, from_wire(after)).await?,
             None => {
-                let through = Pieces::now(&self.subscriptions, wanted.group);
-                Piece::at(through.map_err(|error| refuse(&error))?)
+                let through = SubscriptionReader::end_position(&self.subscriptions, stream_request.group);
+                SubscriptionBatch::empty_at(through.map_err(|error| to_status(&error))?)
             }
         };
         let events = v1::SubscribeResponse {
@@ -107,7 +108,7 @@ impl Feeds for FeedsService {
     }
 }
 
-fn refuse(error: &HistoryError) -> Status {
+fn to_status(error: &HistoryError) -> Status {
     match error {
         HistoryError::Purged { .. } => Status::out_of_range(error.to_string()),
         other => Status::unavailable(other.to_string()),

@@ -1,4 +1,4 @@
-//! What this node tells the others about how it is.
+//! The peer service `Look`, which reports this node's status to other nodes.
 
 use std::sync::Arc;
 
@@ -18,60 +18,60 @@ use ringtail_raft::{Group, LogPosition, RaftNode};
 use ringtail_router::Router;
 use tonic::{Request, Response, Status};
 
-use crate::{archive::Past, mirror::Mirroring};
+use crate::{archive::ArchiveService, mirror::MirrorService};
 
-/// Sites whose generations are told at once; a caller asks for those of one page.
+/// The maximum number of sites whose generations are reported at once. Callers request one page of sites.
 const SITES_MAX: usize = 1_000;
 
-/// Answers nodes of the ring.
+/// Reports this node's status and health to other nodes of the ring.
 #[derive(Clone)]
-pub(crate) struct LookService {
+pub(crate) struct NodeStatusService {
     pub(crate) node: NodeId,
     pub(crate) health: Arc<NodeLifecycle>,
     pub(crate) raft: Arc<RaftNode>,
     pub(crate) router: Router,
-    pub(crate) vitals: Arc<NodeHealthMonitor>,
-    pub(crate) standing: Arc<MembershipGuard>,
+    pub(crate) node_health: Arc<NodeHealthMonitor>,
+    pub(crate) membership_guard: Arc<MembershipGuard>,
     pub(crate) partitions: Arc<Partitions>,
-    pub(crate) past: Past,
-    pub(crate) mirroring: Mirroring,
+    pub(crate) archive_service: ArchiveService,
+    pub(crate) mirror_service: MirrorService,
     pub(crate) gateway: Arc<Gateway>,
 }
 
-impl LookService {
+impl NodeStatusService {
     pub(crate) fn server(self) -> LookServer<Self> {
         LookServer::new(self)
     }
 
-    /// The node as it is now.
-    pub(crate) fn look(&self, request: &peer::NodeLookRequest) -> peer::NodeLookReply {
+    /// Returns the node's current status.
+    pub(crate) fn status(&self, request: &peer::NodeLookRequest) -> peer::NodeLookReply {
         let groups = self.raft.groups();
-        // It costs a walk over the sites in memory, and only who asks for generations wants to know.
-        let is_archive_asked = !request.sites.is_empty();
-        let looks = groups.iter().map(|group| peer::GroupLook {
-            archive: is_archive_asked.then(|| self.archive(group.id())).flatten(),
+        // The archive status requires a walk over all active sites, and only callers that request generations need it.
+        let includes_archive = !request.sites.is_empty();
+        let statuses = groups.iter().map(|group| peer::GroupLook {
+            archive: includes_archive.then(|| self.archive(group.id())).flatten(),
             generations: self.generations(group, request),
-            shortened: self.shortened(group.id(), request),
-            ..look_at(self.node, group)
+            shortened: self.sites_with_expired_events(group.id(), request),
+            ..group_status(self.node, group)
         });
         peer::NodeLookReply {
             state: self.health.state().name().to_owned(),
             version: env!("CARGO_PKG_VERSION").to_owned(),
-            groups: looks.collect(),
+            groups: statuses.collect(),
             spool_files: self.router.spool_files_waiting() as u64,
-            drops_not_kept: self.drops_not_kept(request),
+            drops_not_kept: self.unstored_drop_count(request),
         }
     }
 
-    fn drops_not_kept(&self, request: &peer::NodeLookRequest) -> u64 {
+    fn unstored_drop_count(&self, request: &peer::NodeLookRequest) -> u64 {
         let drops = self.gateway.drops_not_stored();
         let sites = request.sites.iter().take(SITES_MAX);
         sites.filter_map(|site| drops.get(&SiteId(*site))).sum()
     }
 
     fn archive(&self, group: GroupId) -> Option<peer::ArchiveLook> {
-        self.past.is_archived().then(|| {
-            // A replica that is on its way here knows nothing yet.
+        self.archive_service.is_enabled().then(|| {
+            // A replica that is still being created has no archive state.
             let state = self.partitions.archive_state(group).unwrap_or_default();
             peer::ArchiveLook {
                 sealed: state.archived.map(|index| index.0),
@@ -81,16 +81,16 @@ impl LookService {
         })
     }
 
-    fn shortened(&self, group: GroupId, request: &peer::NodeLookRequest) -> Vec<u64> {
+    fn sites_with_expired_events(&self, group: GroupId, request: &peer::NodeLookRequest) -> Vec<u64> {
         let Ok(manifest) = self.partitions.archive_manifest(group) else {
             return Vec::new();
         };
-        let is_shortened = |site: &u64| {
+        let has_expired_events = |site: &u64| {
             let retention = manifest.removal_progress.get(&(SiteId(*site), Removal::RETENTION));
             retention.is_some_and(|retention| retention.has_taken)
         };
         let sites = request.sites.iter().take(SITES_MAX).copied();
-        sites.filter(is_shortened).collect()
+        sites.filter(has_expired_events).collect()
     }
 
     fn generations(
@@ -103,15 +103,15 @@ impl LookService {
         let sites = sites.filter(|site| slots.group_of(*site) == group.id());
         let applied = group.metrics().applied;
         let through = applied.map_or(0, |position| position.index.0);
-        let looks = sites.filter_map(|site| {
+        let statuses = sites.filter_map(|site| {
             let generations = self.partitions.generations(site).ok()?;
-            let looks = generations.live.iter().map(|generation| {
+            let statuses = generations.live.iter().map(|generation| {
                 let site = SiteGeneration {
                     site,
                     generation: *generation,
                 };
                 let is_complete = generations.complete.contains(generation);
-                let progress = self.past.build_progress(site).unwrap_or_default();
+                let progress = self.archive_service.build_progress(site).unwrap_or_default();
                 peer::GenerationLook {
                     site: site.site.0,
                     generation: generation.0,
@@ -121,31 +121,31 @@ impl LookService {
                     events: progress.events,
                 }
             });
-            Some(looks.collect::<Vec<_>>())
+            Some(statuses.collect::<Vec<_>>())
         });
-        looks.flatten().collect()
+        statuses.flatten().collect()
     }
 }
 
 #[tonic::async_trait]
-impl Look for LookService {
+impl Look for NodeStatusService {
     async fn node(
         &self,
         request: Request<peer::NodeLookRequest>,
     ) -> Result<Response<peer::NodeLookReply>, Status> {
-        Ok(Response::new(self.look(request.get_ref())))
+        Ok(Response::new(self.status(request.get_ref())))
     }
 
     async fn vitals(
         &self,
         request: Request<peer::VitalsRequest>,
     ) -> Result<Response<peer::VitalsReply>, Status> {
-        let (node, age) = (caller(&request)?, request.get_ref().age);
+        let (node, incarnation) = (caller(&request)?, request.get_ref().age);
         Ok(Response::new(peer::VitalsReply {
-            caller_age: self.standing.record_incarnation(node, age),
-            mirror_failure: self.mirroring.failure().unwrap_or_default(),
-            archive_failure: self.past.failure().unwrap_or_default(),
-            ..self.vitals.local_health()
+            caller_age: self.membership_guard.record_incarnation(node, incarnation),
+            mirror_failure: self.mirror_service.failure().unwrap_or_default(),
+            archive_failure: self.archive_service.failure().unwrap_or_default(),
+            ..self.node_health.local_health()
         }))
     }
 
@@ -153,19 +153,19 @@ impl Look for LookService {
         &self,
         request: Request<peer::LeavingRequest>,
     ) -> Result<Response<peer::LeavingReply>, Status> {
-        self.vitals.record_shutdown(caller(&request)?);
+        self.node_health.record_shutdown(caller(&request)?);
         Ok(Response::new(peer::LeavingReply {}))
     }
 }
 
-fn look_at(me: NodeId, group: &Group) -> peer::GroupLook {
+fn group_status(own_id: NodeId, group: &Group) -> peer::GroupLook {
     let index = |position: Option<LogPosition>| position.map_or(0, |position| position.index.0);
     let metrics = group.metrics();
     let voters = group.members().voters;
     let replication = group.replication().unwrap_or_default();
     let replicas = replication.into_iter().map(|(node, matched)| {
-        // The leader's own log is ahead of what it was told about it.
-        let own = (node == me).then_some(metrics.last).flatten();
+        // The leader's own log is ahead of its replication metrics.
+        let own = (node == own_id).then_some(metrics.last).flatten();
         peer::ReplicaLook {
             node: node.0,
             is_voter: voters.contains(&node),

@@ -1,4 +1,4 @@
-//! Which generations of sites there should be, as the metadata say.
+//! The desired generations of each site, according to the metadata.
 
 use std::sync::Arc;
 
@@ -6,25 +6,25 @@ use ringtail_history::{DesiredSiteState, DesiredGeneration, DesiredGenerations};
 use ringtail_metadata::{MetadataView, Erasure, ErasureSubject, SiteGenerationSet};
 use ringtail_proto::{Generation, SiteGeneration, SiteId};
 
-/// What the metadata say about generations.
-pub(super) struct DecidedGenerations {
-    pub(super) directory: Arc<MetadataView>,
+/// Derives the desired generations from the metadata.
+pub(super) struct MetadataGenerations {
+    pub(super) metadata_view: Arc<MetadataView>,
 }
 
-impl DesiredGenerations for DecidedGenerations {
+impl DesiredGenerations for MetadataGenerations {
     fn sites(&self) -> Vec<SiteId> {
-        let pasts = self.directory.generation_sets();
-        let deleted = self.directory.erasures();
+        let generation_sets = self.metadata_view.generation_sets();
+        let deleted = self.metadata_view.erasures();
         let deleted = deleted.iter().filter(|erasure| is_deletion(erasure));
-        let pasts = pasts.iter().map(|past| past.site);
-        pasts.chain(deleted.map(|erasure| erasure.site)).collect()
+        let generation_sets = generation_sets.iter().map(|generation_set| generation_set.site);
+        generation_sets.chain(deleted.map(|erasure| erasure.site)).collect()
     }
 
     fn for_site(&self, site: SiteId) -> Option<DesiredSiteState> {
-        if let Some(past) = self.directory.generation_set(site) {
-            return Some(wish_of(&past));
+        if let Some(generation_set) = self.metadata_view.generation_set(site) {
+            return Some(desired_state(&generation_set));
         }
-        let erasures = self.directory.erasures();
+        let erasures = self.metadata_view.erasures();
         let mut erasures = erasures.iter();
         let is_deleted = erasures.any(|erasure| erasure.site == site && is_deletion(erasure));
         is_deleted.then(|| DesiredSiteState {
@@ -35,24 +35,24 @@ impl DesiredGenerations for DecidedGenerations {
     }
 
     fn is_paused(&self, site: SiteGeneration) -> bool {
-        let past = self.directory.generation_set(site.site);
-        let next = past.as_ref().and_then(|past| past.next.as_ref());
+        let generation_set = self.metadata_view.generation_set(site.site);
+        let next = generation_set.as_ref().and_then(|generation_set| generation_set.next.as_ref());
         next.is_some_and(|next| next.is_paused && next.record.generation == site.generation.0)
     }
 }
 
-/// True for the deletion of a site of which something may be left.
+/// Returns `true` for a site deletion that is not finished.
 fn is_deletion(erasure: &Erasure) -> bool {
     erasure.is_open() && erasure.subject == ErasureSubject::Site
 }
 
-fn wish_of(past: &SiteGenerationSet) -> DesiredSiteState {
-    let wanted = past.desired_generations().into_iter();
+fn desired_state(generation_set: &SiteGenerationSet) -> DesiredSiteState {
+    let desired = generation_set.desired_generations().into_iter();
     DesiredSiteState {
-        site: past.site,
+        site: generation_set.site,
         is_deleted: false,
-        last: Generation(past.last),
-        generations: wanted
+        last: Generation(generation_set.last),
+        generations: desired
             .map(|record| DesiredGeneration {
                 generation: Generation(record.generation),
                 rules: record.rules.clone().into(),

@@ -1,39 +1,39 @@
-//! How many replicas are left when a node goes.
+//! The effect of draining or removing a node on the number of replicas.
 
 use std::{collections::BTreeSet, sync::Arc};
 
 use ringtail_metadata::{Node, NodeState, PlacementMap, reconcile::desired_replicas};
 use ringtail_proto::NodeId;
 
-/// A node that is to go, and the ring that it leaves.
-pub(super) struct Leaving<'a> {
+/// A node that is to be drained or removed, and the state of its ring.
+pub(super) struct RemovalCheck<'a> {
     pub(super) node: NodeId,
     pub(super) nodes: &'a [Arc<Node>],
-    pub(super) answering: &'a BTreeSet<NodeId>,
+    pub(super) responsive: &'a BTreeSet<NodeId>,
     pub(super) placement: &'a PlacementMap,
     pub(super) replicas_max: usize,
 }
 
-impl Leaving<'_> {
-    /// How many replicas groups keep; none when they keep all that they have or should have.
-    pub(super) fn cost(&self) -> Option<String> {
+impl RemovalCheck<'_> {
+    /// Describes how many replicas the groups would keep, or returns `None` if they would lose none.
+    pub(super) fn replica_loss(&self) -> Option<String> {
         let active = self.nodes.iter().filter(|node| node.is_active());
         let others: Vec<NodeId> = self.others().collect();
-        // What is drained already gives nothing up, and the last one does not go anyway.
+        // An already drained node changes nothing, and the last node cannot be removed anyway.
         if others.is_empty() || others.len() == active.clone().count() {
             return None;
         }
-        let voters = self.placement.values().map(|place| place.voters.len());
+        let voters = self.placement.values().map(|group_placement| group_placement.voters.len());
         let held = voters.max().unwrap_or_default();
-        let left = others.iter().filter(|node| self.answering.contains(node));
+        let left = others.iter().filter(|node| self.responsive.contains(node));
         let left = left.count();
         let before = desired_replicas(active.count(), self.replicas_max, held);
         let after = desired_replicas(left, self.replicas_max, held);
         if after >= before {
             return None;
         }
-        let answer = match left < others.len() {
-            true => " that answer",
+        let qualifier = match left < others.len() {
+            true => " and responding,",
             false => "",
         };
         let nodes = match left {
@@ -41,21 +41,21 @@ impl Leaving<'_> {
             more => format!("{more} active nodes"),
         };
         let replicas = match after {
-            1 => "one replica, which is lost with its node,".to_owned(),
+            1 => "only one replica, which is lost if its node fails,".to_owned(),
             more => format!("{more} replicas"),
         };
         Some(format!(
-            "with {nodes} left{answer} each group keeps {replicas} instead of {before}"
+            "with {nodes} left{qualifier} each group keeps {replicas} instead of {before}"
         ))
     }
 
-    /// What to do instead.
-    pub(super) fn advice(&self, cost: &str, state: NodeState) -> String {
-        let silent = self.others().filter(|node| !self.answering.contains(node));
-        let start: String = silent
+    /// Returns the error message, with advice on how to proceed.
+    pub(super) fn advice(&self, loss: &str, state: NodeState) -> String {
+        let unresponsive = self.others().filter(|node| !self.responsive.contains(node));
+        let start: String = unresponsive
             .map(|node| format!("start node {node}, or "))
             .collect();
-        let instead = format!("{cost}: {start}join another node first");
+        let instead = format!("{loss}: {start}add another node first");
         let node = self.node;
         match state {
             NodeState::Left => format!("{instead}, then drain node {node} and remove it"),
@@ -77,8 +77,8 @@ mod tests {
 
     use super::*;
 
-    /// Nodes from 1 on, of which node 3 is to go, and the replicas that a group has.
-    fn check(states: &[NodeState], silent: &[u64], replicas: u64, expect: Option<&str>) {
+    /// Checks the advice for draining node 3, given the states of the nodes from 1 on and a group's replica count.
+    fn check(states: &[NodeState], unresponsive: &[u64], replicas: u64, expected: Option<&str>) {
         let node = |(state, id): (&NodeState, u64)| {
             Arc::new(Node {
                 id: NodeId(id),
@@ -90,32 +90,32 @@ mod tests {
             })
         };
         let nodes: Vec<_> = states.iter().zip(1..).map(node).collect();
-        let answering = nodes.iter().map(|node| node.id);
-        let answering = answering.filter(|node| !silent.contains(&node.0)).collect();
-        let place = GroupPlacement {
+        let responsive = nodes.iter().map(|node| node.id);
+        let responsive = responsive.filter(|node| !unresponsive.contains(&node.0)).collect();
+        let group_placement = GroupPlacement {
             voters: (1..=replicas).map(NodeId).collect(),
             ..GroupPlacement::default()
         };
-        let leaving = Leaving {
+        let removal = RemovalCheck {
             node: NodeId(3),
             nodes: &nodes,
-            answering: &answering,
-            placement: &PlacementMap::from([(GroupId(1), place)]),
+            responsive: &responsive,
+            placement: &PlacementMap::from([(GroupId(1), group_placement)]),
             replicas_max: 3,
         };
-        let cost = leaving.cost();
-        let advice = cost.map(|cost| leaving.advice(&cost, NodeState::Draining));
+        let loss = removal.replica_loss();
+        let advice = loss.map(|loss| removal.advice(&loss, NodeState::Draining));
         assert_eq!(
             advice.as_deref(),
-            expect,
-            "{states:?} {silent:?} {replicas}"
+            expected,
+            "{states:?} {unresponsive:?} {replicas}"
         );
     }
 
     #[test]
-    fn a_node_goes_when_the_others_can_hold_as_many_replicas() {
+    fn node_can_leave_if_the_others_can_hold_as_many_replicas() {
         use NodeState::{Active, Draining, Joining};
-        let third = "with 2 active nodes left each group keeps 2 replicas instead of 3: join another node first, or force it";
+        let third = "with 2 active nodes left each group keeps 2 replicas instead of 3: add another node first, or force it";
         check(&[Active; 3], &[], 3, Some(third));
         check(&[Active; 3], &[3], 3, Some(third));
         check(&[Active, Active, Active, Joining], &[4], 3, Some(third));
@@ -126,18 +126,20 @@ mod tests {
             &[4],
             3,
             Some(
-                "with 2 active nodes left that answer each group keeps 2 replicas instead of 3: start node 4, or join another node first, or force it",
+                "with 2 active nodes left and responding, each group keeps 2 replicas instead of 3: start \
+                 node 4, or add another node first, or force it",
             ),
         );
         check(&[Active, Active, Draining], &[], 3, None);
-        // Two nodes that were always two have one replica of each group, two that were three have both.
+        // A ring that always had two nodes has one replica per group. One that shrank from three has two.
         check(&[Draining, Active, Active], &[], 1, None);
         check(
             &[Draining, Active, Active],
             &[],
             2,
             Some(
-                "with 1 active node left each group keeps one replica, which is lost with its node, instead of 2: join another node first, or force it",
+                "with 1 active node left each group keeps only one replica, which is lost if its node fails, \
+                 instead of 2: add another node first, or force it",
             ),
         );
     }

@@ -1,4 +1,4 @@
-//! Who is the same person: found once, before anything goes.
+//! Resolution of the visitors that belong to an erased user. This runs once, before any data is deleted.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -12,31 +12,32 @@ use ringtail_metadata::{ERASED_VISITORS_MAX, Erasure, ErasureSubject};
 use ringtail_proto::{SiteId, UnixMillis};
 use tokio::{sync::Semaphore, time::Instant};
 
-use super::{Eraser, ErasingError};
+use super::{ErasureJob, ErasureError};
 
-/// A client's time may be a minute ahead of the stamp of its entry, and clocks of leaders differ by less than a second: what
-/// was logged before the erasure may have happened so long after it.
+/// How far after the request the time of an already logged event can lie. A client's time can be a minute ahead of the
+/// leader timestamp, and leader clocks differ by less than a second.
 pub(super) const AHEAD_MS_MAX: i64 = 61_000;
-/// The past is asked for so long before somebody looks whether it has ended.
-const FEED_WAIT_MAX: Duration = Duration::from_secs(1);
+/// How long to wait for the event stream before checking whether the search is complete.
+const STREAM_POLL_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// Whom an erasure covers.
-pub(super) struct Linked {
-    /// Hashes of the visitors that a user was; more than are allowed are not all here.
+/// The visitors and the time range that an erasure covers.
+pub(super) struct ResolvedIdentity {
+    /// The hashes of the user's visitors. The set is incomplete if it exceeds the limit.
     pub(super) visitors: BTreeSet<u64>,
-    /// Events up to here go.
+    /// Events up to this time are erased.
     pub(super) until: UnixMillis,
 }
 
-impl Linked {
-    pub(super) fn are_too_many(&self) -> bool {
+impl ResolvedIdentity {
+    pub(super) fn exceeds_limit(&self) -> bool {
         self.visitors.len() > ERASED_VISITORS_MAX
     }
 }
 
-impl Eraser {
-    /// Looks through all that the group has of the site. Whatever was acknowledged before the erasure was asked for is in it.
-    pub(super) async fn linked(&self, erasure: &Erasure) -> Result<Linked, ErasingError> {
+impl ErasureJob {
+    /// Searches the site's whole history for the user's visitors. The search includes every event acknowledged before
+    /// the erasure was requested.
+    pub(super) async fn resolve_identity(&self, erasure: &Erasure) -> Result<ResolvedIdentity, ErasureError> {
         let group = self.partitions.slots().group_of(erasure.site);
         let raft = self.partitions.group(group)?;
         raft.ready()
@@ -44,48 +45,48 @@ impl Eraser {
             .map_err(ringtail_partition::PartitionError::from)?;
         let end = *raft.watch_applied().borrow();
         let end = end.map(|position| position.index).unwrap_or_default();
-        let mut linked = Linked {
+        let mut identity = ResolvedIdentity {
             visitors: BTreeSet::new(),
             until: UnixMillis(erasure.requested_at.0 + AHEAD_MS_MAX),
         };
         let ErasureSubject::User(user) = &erasure.subject else {
-            return Ok(linked);
+            return Ok(identity);
         };
-        linked.visitors = self.linked_before(erasure.site, *user)?;
-        let _turn = self.searches.acquire().await;
+        identity.visitors = self.previously_linked_visitors(erasure.site, *user)?;
+        let _permit = self.searches.acquire().await;
         let source = StreamSource {
             partitions: Arc::clone(&self.partitions),
-            archive: self.past.archive(),
+            archive: self.archive_service.archive(),
             permits: Arc::new(Semaphore::new(1)),
         };
         let first = EventPosition::default();
-        let mut feed = EventStream::new(source, group, Some(erasure.site), first);
+        let mut stream = EventStream::new(source, group, Some(erasure.site), first);
         loop {
-            let through = match feed.next(Instant::now() + FEED_WAIT_MAX).await? {
+            let through = match stream.next(Instant::now() + STREAM_POLL_TIMEOUT).await? {
                 StreamItem::Slice(slice) => {
-                    collect(*user, &slice, &mut linked.visitors);
+                    collect_visitors(*user, &slice, &mut identity.visitors);
                     slice.entry.index
                 }
                 StreamItem::Progress(position) => position.index,
             };
-            if through >= end || linked.are_too_many() {
-                return Ok(linked);
+            if through >= end || identity.exceeds_limit() {
+                return Ok(identity);
             }
         }
     }
 }
 
-impl Eraser {
-    /// The visitors that an earlier erasure found to be the same user: the events that told so are gone, and who comes back
-    /// without a login is still them.
-    fn linked_before(&self, site: SiteId, user: [u8; 16]) -> Result<BTreeSet<u64>, ErasingError> {
-        let past = self.metadata.view().generation_set(site);
-        let rules = past.map(|past| past.serving.rules.clone());
+impl ErasureJob {
+    /// Returns the visitors that an earlier erasure linked to the user. The linking events are gone, but a visitor who
+    /// returns without logging in is still that user.
+    fn previously_linked_visitors(&self, site: SiteId, user: [u8; 16]) -> Result<BTreeSet<u64>, ErasureError> {
+        let generation_set = self.metadata.view().generation_set(site);
+        let rules = generation_set.map(|generation_set| generation_set.serving.rules.clone());
         let Some(rules) = rules.filter(|rules| !rules.is_empty()) else {
             return Ok(BTreeSet::new());
         };
-        let mut without = RuleSet::decode(&rules)?.exclusions.into_iter();
-        let visitors = without.find_map(|without| match without.subject {
+        let mut exclusions = RuleSet::decode(&rules)?.exclusions.into_iter();
+        let visitors = exclusions.find_map(|exclusions| match exclusions.subject {
             ExclusionSubject::User { id, visitors } if id == user => Some(visitors),
             _ => None,
         });
@@ -93,8 +94,8 @@ impl Eraser {
     }
 }
 
-/// Takes the visitors of a user's events, also as they were called the day before.
-fn collect(user: [u8; 16], slice: &StreamSlice, visitors: &mut BTreeSet<u64>) {
+/// Adds the visitors of the user's events to `visitors`, including their IDs from the previous day.
+fn collect_visitors(user: [u8; 16], slice: &StreamSlice, visitors: &mut BTreeSet<u64>) {
     let Some(events) = slice.events() else { return };
     let mut is_user: BTreeMap<u32, bool> = BTreeMap::new();
     for event in &events.events {

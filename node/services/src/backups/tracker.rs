@@ -1,4 +1,4 @@
-//! A backup as those see it who wait for it.
+//! Progress tracking for a backup.
 
 use std::collections::BTreeMap;
 
@@ -10,35 +10,36 @@ use ringtail_proto::{GroupId, UnixMillis};
 
 use crate::{error::ApiError, wire::api_time};
 
-/// A backup that is being made, or is over.
-pub(crate) struct Running {
-    /// What it is called once it is one.
+/// The progress of a running or finished backup.
+pub(crate) struct BackupTracker {
+    /// The name that the backup has once it is complete.
     pub(super) name: String,
     pub(super) began: UnixMillis,
-    /// Where it goes.
+    /// The destination URL.
     to: String,
-    state: Mutex<State>,
+    state: Mutex<TrackerState>,
 }
 
 #[derive(Default)]
-struct State {
-    /// All groups, once they are known.
-    wanted: usize,
-    groups: BTreeMap<GroupId, Group>,
+struct TrackerState {
+    /// The total number of groups, once it is known.
+    group_count: usize,
+    groups: BTreeMap<GroupId, GroupProgress>,
     outcome: Option<Result<UnixMillis, ApiError>>,
 }
 
-/// How far a group is.
+/// The upload progress of a group.
 #[derive(Clone, Default)]
-struct Group {
+struct GroupProgress {
     written: UploadTotals,
     backup: Option<GroupBackup>,
 }
 
-impl Running {
+impl BackupTracker {
     pub(super) fn new(began: UnixMillis, to: String) -> Self {
         let mut random = [0; 4];
-        // Two that begin within a second have two names; of one that has no randomness the time is enough.
+        // The random suffix distinguishes backups that start at the same time. If randomness is unavailable, the time
+        // alone is enough.
         let _ = getrandom::fill(&mut random);
         let milliseconds = began.0.rem_euclid(1_000);
         let time = api_time(UnixMillis(began.0 - milliseconds)).to_string();
@@ -51,35 +52,35 @@ impl Running {
         }
     }
 
-    pub(super) fn is_over(&self) -> bool {
+    pub(super) fn is_finished(&self) -> bool {
         self.state.lock().outcome.is_some()
     }
 
-    pub(super) fn expect_groups(&self, wanted: usize) {
-        self.state.lock().wanted = wanted;
+    pub(super) fn expect_groups(&self, group_count: usize) {
+        self.state.lock().group_count = group_count;
     }
 
-    pub(super) fn note_written(&self, group: GroupId, written: UploadTotals) {
+    pub(super) fn record_written(&self, group: GroupId, written: UploadTotals) {
         let mut state = self.state.lock();
         state.groups.entry(group).or_default().written = written;
     }
 
-    pub(super) fn note_done(&self, backup: &GroupBackup) {
+    pub(super) fn record_done(&self, backup: &GroupBackup) {
         let mut state = self.state.lock();
         let group = state.groups.entry(GroupId(backup.group)).or_default();
         group.backup = Some(backup.clone());
     }
 
-    pub(super) fn end(&self, outcome: Result<&BackupManifest, ApiError>) {
-        let finished = outcome.map(|catalogue| UnixMillis(catalogue.finished_ms));
+    pub(super) fn finish(&self, outcome: Result<&BackupManifest, ApiError>) {
+        let finished = outcome.map(|manifest| UnixMillis(manifest.finished_ms));
         self.state.lock().outcome = Some(finished);
     }
 
-    /// For operators.
+    /// Returns the progress as JSON.
     pub(super) fn document(&self) -> BackupDocument {
         let state = self.state.lock();
-        let sum = |of: fn(&UploadTotals) -> u64| -> u64 {
-            state.groups.values().map(|group| of(&group.written)).sum()
+        let sum = |field: fn(&UploadTotals) -> u64| -> u64 {
+            state.groups.values().map(|group| field(&group.written)).sum()
         };
         let done = state
             .groups
@@ -101,7 +102,7 @@ impl Running {
             error,
             began: api_time(self.began),
             finished: finished.copied().map(api_time),
-            groups_wanted: state.wanted,
+            groups_wanted: state.group_count,
             parts: sum(|written| written.parts),
             bytes: sum(|written| written.bytes),
             new_parts: sum(|written| written.new_parts),
@@ -126,8 +127,8 @@ mod tests {
     use super::*;
 
     #[test]
-    fn names_tell_the_time_and_differ() {
-        let new = || Running::new(UnixMillis(1_797_606_969_123), String::new()).name;
+    fn names_contain_the_time_and_are_unique() {
+        let new = || BackupTracker::new(UnixMillis(1_797_606_969_123), String::new()).name;
         let (one, other) = (new(), new());
         assert!(
             one.starts_with("2026-12-18-") && one.contains("-123-"),

@@ -1,0 +1,212 @@
+//! Coordination of erasures by the leader of the site's group. The leader resolves the subject, starts a generation
+//! that excludes it, and switches to that generation once all replicas have built it.
+
+use std::{collections::BTreeSet, sync::Arc, time::Duration};
+
+use ringtail_analytics::{RuleSet, RuleSetError};
+use ringtail_metadata::{
+    RedactedRules, MetadataCommand, ERASED_VISITORS_MAX, Erasure, ErasureId, ErasureStage, LEVEL_5,
+    REASON_BYTES_MAX, Site, SiteGenerationSet,
+};
+use ringtail_proto::{ErrorKind, SiteId};
+use tokio::time::Instant;
+
+use super::{ErasureJob, ErasureError, identity::AHEAD_MS_MAX, log_failure};
+use crate::{archive::exclusions, error::ApiError};
+
+/// The delay after which only late events can still have a time before the erasure's cutoff.
+const INGESTION_GRACE_PERIOD: Duration = Duration::from_millis(AHEAD_MS_MAX as u64 + 1_000);
+
+impl ErasureJob {
+    /// Advances the erasures of sites whose groups this node leads. Returns those whose subject must still be resolved.
+    pub(super) async fn coordinate(&self) -> Vec<Arc<Erasure>> {
+        let mut erasures = self.metadata.view().erasures();
+        let slots = self.partitions.slots();
+        erasures.retain(|erasure| {
+            erasure.is_visible() && self.partitions.is_leader(slots.group_of(erasure.site))
+        });
+        self.residue.first_seen.lock().retain(|id, _| {
+            let mut open = erasures.iter();
+            open.any(|erasure| erasure.id == *id)
+        });
+        let (mut unresolved, mut known, mut building) = (Vec::new(), BTreeSet::new(), BTreeSet::new());
+        for erasure in &erasures {
+            match erasure.stage {
+                ErasureStage::Requested => unresolved.push(Arc::clone(erasure)),
+                ErasureStage::Resolved => {
+                    known.insert(erasure.site);
+                }
+                ErasureStage::Building => {
+                    building.insert((erasure.site, erasure.generation));
+                }
+                _ => {}
+            }
+        }
+        for site in known {
+            log_failure(self.start_generation(site, &erasures).await);
+        }
+        for (site, generation) in building {
+            log_failure(self.switch_generation(site, generation).await);
+        }
+        unresolved
+    }
+
+    /// Resolves the subject of an erasure. This can be slow and runs concurrently with other erasures.
+    pub(super) async fn find_subject(&self, erasure: Arc<Erasure>) -> ErasureId {
+        log_failure(self.resolve(&erasure).await);
+        erasure.id
+    }
+
+    async fn resolve(&self, erasure: &Erasure) -> Result<(), ErasureError> {
+        if !self.is_ingestion_complete(erasure).await {
+            return Ok(());
+        }
+        let linked = self.resolve_identity(erasure).await?;
+        let id = erasure.id;
+        if linked.exceeds_limit() {
+            let reason = format!("the user ID is linked to more than {ERASED_VISITORS_MAX} visitors");
+            let erasure = id;
+            return self
+                .execute(MetadataCommand::RejectErasure { erasure, reason })
+                .await;
+        }
+        tracing::info!(erasure = %id, visitors = linked.visitors.len(), "erase: subject resolved");
+        self.execute(MetadataCommand::ResolveErasure {
+            erasure: id,
+            visitors: linked.visitors.into_iter().collect(),
+            until: linked.until,
+        })
+        .await
+    }
+
+    /// Starts generations that exclude all subjects resolved so far. Subjects resolved later wait for the next ones.
+    async fn start_generation(&self, site: SiteId, erasures: &[Arc<Erasure>]) -> Result<(), ErasureError> {
+        let metadata_view = self.metadata.view();
+        let Some(known) = metadata_view.site(site) else {
+            return Ok(());
+        };
+        if metadata_view.is_erasing(site) {
+            return Ok(());
+        }
+        let generation_set = metadata_view.generation_set(site);
+        let checked = self.reprocess.check_history_available(&known).await;
+        let known = erasures
+            .iter()
+            .filter(|erasure| erasure.site == site && erasure.stage == ErasureStage::Resolved);
+        let mut known: Vec<&Erasure> = known.map(|erasure| &**erasure).collect();
+        if let Err(error) = checked {
+            // The archive may have dropped events since the request. Other errors, such as an unresponsive node, are
+            // temporary.
+            return match (error.kind, known.first()) {
+                (ErrorKind::Conflict, Some(erasure)) => self.reject(erasure.id, &error).await,
+                _ => Ok(()),
+            };
+        }
+        let is_of_level_5 = metadata_view.is_feature_level_enabled(LEVEL_5);
+        let redacted = match redacted_rules(generation_set.as_deref(), &known, is_of_level_5) {
+            // The rules may have capacity for a single subject.
+            Err(_) if known.len() > 1 => {
+                known.truncate(1);
+                redacted_rules(generation_set.as_deref(), &known, is_of_level_5)
+            }
+            redacted => redacted,
+        };
+        let redacted = match (redacted, known.first()) {
+            (Ok(redacted), _) => redacted,
+            (Err(error), None) => return Err(error.into()),
+            (Err(error), Some(erasure)) => {
+                let reason = format!("cannot exclude any more subjects from the site: {error}");
+                let erasure = erasure.id;
+                return self
+                    .execute(MetadataCommand::RejectErasure { erasure, reason })
+                    .await;
+            }
+        };
+        let erasures: Vec<ErasureId> = known.iter().map(|erasure| erasure.id).collect();
+        let numbers: Vec<u64> = erasures.iter().map(|erasure| erasure.0).collect();
+        tracing::info!(%site, erasures = ?numbers, "erase: building a generation without the subjects");
+        self.execute(MetadataCommand::BeginErasure {
+            site,
+            erasures,
+            redacted_rules: redacted,
+        })
+        .await
+    }
+
+    async fn switch_generation(&self, site: SiteId, generation: u32) -> Result<(), ErasureError> {
+        let Some(known) = self.metadata.view().site(site) else {
+            return Ok(());
+        };
+        if let Err(error) = self.reprocess.check_complete(&known, generation).await {
+            tracing::debug!(%site, generation, ?error, "erase: not all replicas are ready");
+            return self.reject_if_unbuildable(&known, generation).await;
+        }
+        tracing::info!(%site, generation, "erase: the subjects are no longer counted");
+        self.execute(MetadataCommand::ActivateErasure { site, generation })
+            .await
+    }
+}
+
+impl ErasureJob {
+    /// Returns `true` once the events accepted by any node before the cutoff have reached the log. Only then can all
+    /// linked visitors be found.
+    async fn is_ingestion_complete(&self, erasure: &Erasure) -> bool {
+        let since = {
+            let mut unresolved = self.residue.first_seen.lock();
+            *unresolved.entry(erasure.id).or_insert_with(Instant::now)
+        };
+        if since.elapsed() < INGESTION_GRACE_PERIOD {
+            return false;
+        }
+        let cluster_status = self.reprocess.poller.poll().await;
+        let mut responses = cluster_status.nodes.values();
+        responses.all(|response| response.as_ref().is_ok_and(|status| status.spool_files == 0))
+    }
+
+    /// Rejects the erasure if its generation can never be built, so that it does not block the site.
+    async fn reject_if_unbuildable(&self, site: &Site, generation: u32) -> Result<(), ErasureError> {
+        let Err(error) = self.reprocess.check_history_available(site).await else {
+            return Ok(());
+        };
+        let erasures = self.metadata.view().erasures();
+        let mut erasures = erasures.iter();
+        let building = erasures.find(|erasure| {
+            let is_building = erasure.stage == ErasureStage::Building;
+            is_building && erasure.site == site.id && erasure.generation == generation
+        });
+        match building.filter(|_| error.kind == ErrorKind::Conflict) {
+            Some(erasure) => self.reject(erasure.id, &error).await,
+            None => Ok(()),
+        }
+    }
+
+    async fn reject(&self, erasure: ErasureId, error: &ApiError) -> Result<(), ErasureError> {
+        let reason = error.message.chars().take(REASON_BYTES_MAX / 2).collect();
+        self.execute(MetadataCommand::RejectErasure { erasure, reason })
+            .await
+    }
+}
+
+/// Returns the rules of a site's generations with exclusions for the subjects of `erasures` added.
+pub(crate) fn redacted_rules(
+    generation_set: Option<&SiteGenerationSet>,
+    erasures: &[&Erasure],
+    is_of_level_5: bool,
+) -> Result<RedactedRules, RuleSetError> {
+    let exclusion = |rules: &[u8]| {
+        let mut rules = RuleSet::decode_or_default(rules)?;
+        for exclusion in erasures.iter().flat_map(|erasure| exclusions(erasure)) {
+            rules.exclude(exclusion);
+        }
+        rules.is_of_level_5 |= is_of_level_5;
+        rules.encode()
+    };
+    let serving = generation_set.map(|generation_set| &generation_set.serving);
+    let next = generation_set.and_then(|generation_set| generation_set.next.as_ref());
+    let next = next.map(|next| Ok((next.record.generation, exclusion(&next.record.rules)?)));
+    Ok(RedactedRules {
+        serving: serving.map_or(0, |serving| serving.generation),
+        rules: exclusion(serving.map_or(&[], |serving| &serving.rules))?,
+        next: next.transpose()?,
+    })
+}

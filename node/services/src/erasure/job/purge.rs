@@ -1,0 +1,290 @@
+//! The purge phase of an erasure. Once queries no longer see the subject, each node deletes the remaining data from
+//! every location and records that in the metadata.
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::Arc,
+};
+
+use ringtail_archive::{Archive, OrphanPlan};
+use ringtail_checkpoint::StoreError;
+use ringtail_metadata::{MetadataCommand, Erasure, ErasureLocation, ErasureStage};
+use ringtail_proto::{Generation, GroupId, NodeId, SiteId};
+use ringtail_runtime::spawn_blocking;
+
+use super::{ErasureJob, ErasureError, log_failure};
+
+/// The locations that must be purged before the log and the store files, because purging them leaves data in those
+/// files.
+const FIRST_LOCATIONS: [ErasureLocation; 3] = [
+    ErasureLocation::Spool,
+    ErasureLocation::State,
+    ErasureLocation::Archive,
+];
+
+impl ErasureJob {
+    /// Runs one purge round for all erasures in the purge phase.
+    pub(super) async fn purge(&self) {
+        self.export_oldest_erasure();
+        let purging = self.purging_erasures();
+        self.residue.retain(&purging);
+        if purging.is_empty() || !self.residue.is_round_due(&purging) {
+            return;
+        }
+        // Other nodes depend on this too: only a group's leader can archive its log, and no replica purges the log
+        // before that.
+        log_failure(self.flush_all().await);
+        for erasure in &purging {
+            log_failure(self.purge_locations(erasure).await);
+        }
+        log_failure(self.purge_log().await);
+        log_failure(self.purge_store().await);
+    }
+
+    /// Exports the request time of the oldest open erasure as a gauge, or 0 if there is none.
+    fn export_oldest_erasure(&self) {
+        let erasures = self.metadata.view().erasures();
+        let open = erasures.iter().filter(|erasure| erasure.is_open());
+        let oldest = open.map(|erasure| erasure.requested_at.0 / 1_000).min();
+        metrics::gauge!("ringtail_erasure_oldest_unix_seconds")
+            .set(oldest.unwrap_or_default() as f64);
+    }
+
+    /// Purges the locations in order, stopping at the first one that is not finished.
+    async fn purge_locations(&self, erasure: &Erasure) -> Result<(), ErasureError> {
+        for location in FIRST_LOCATIONS.into_iter().chain([ErasureLocation::Mirror]) {
+            let is_done = erasure.is_cleared(self.node, location);
+            if !is_done && !self.purge_location(erasure, location).await? {
+                break;
+            }
+        }
+        Ok(())
+    }
+
+    fn purging_erasures(&self) -> Vec<Arc<Erasure>> {
+        let mut erasures = self.metadata.view().erasures();
+        erasures.retain(|erasure| erasure.stage == ErasureStage::Clearing);
+        erasures
+    }
+
+    /// Returns the erasures for which this node has purged all locations in `before`, but not `location`.
+    fn due(&self, location: ErasureLocation, before: &[ErasureLocation]) -> Vec<Arc<Erasure>> {
+        let mut due = self.purging_erasures();
+        due.retain(|erasure| {
+            let mut before = before.iter();
+            !erasure.is_cleared(self.node, location)
+                && before.all(|location| erasure.is_cleared(self.node, *location))
+        });
+        due
+    }
+
+    /// Checkpoints, archives and purges the logs of all groups now instead of on schedule.
+    async fn flush_all(&self) -> Result<(), ErasureError> {
+        self.metadata.advance_durable_index(Arc::clone(&self.store)).await?;
+        self.partitions.checkpoint_all().await?;
+        if let Some(archiver) = self.archive_service.archiver() {
+            archiver.run_once(true).await;
+            self.partitions.checkpoint_all().await?;
+        }
+        Ok(())
+    }
+
+    /// Purges one location. Returns `true` if no data of the subject remains there.
+    async fn purge_location(
+        &self,
+        erasure: &Erasure,
+        location: ErasureLocation,
+    ) -> Result<bool, ErasureError> {
+        let group = self.partitions.slots().group_of(erasure.site);
+        let is_purged = match location {
+            ErasureLocation::Spool => {
+                let oldest = self.router.oldest_spooled();
+                oldest.is_none_or(|oldest| oldest > erasure.until)
+            }
+            ErasureLocation::State => {
+                let is_purged = self.is_state_purged(group, erasure)?;
+                if is_purged {
+                    // Partially received snapshots are older than the local state and may contain the subject.
+                    self.raft.delete_partial_snapshots(group).await?;
+                }
+                is_purged
+            }
+            ErasureLocation::Archive => self.is_archive_purged(group, erasure).await?,
+            ErasureLocation::Mirror => {
+                let (site, desired) = (erasure.site, self.desired_generations(erasure.site));
+                let before = erasure.cleared.get(&self.node);
+                let before = before.and_then(|locations| locations.get(&ErasureLocation::Archive));
+                let decided = before.copied();
+                self.mirror_service.has_only_generations(site, &desired, decided).await
+            }
+            ErasureLocation::Log | ErasureLocation::Store => false,
+        };
+        if is_purged {
+            self.record_purged(erasure, location).await?;
+        }
+        Ok(is_purged)
+    }
+
+    async fn record_purged(&self, erasure: &Erasure, location: ErasureLocation) -> Result<(), ErasureError> {
+        let (erasure, node) = (erasure.id, self.node);
+        tracing::info!(%erasure, place = location.name(), "erase: location purged");
+        self.execute(MetadataCommand::RecordCleared {
+            erasure,
+            node,
+            location,
+        })
+        .await
+    }
+
+    /// Returns `true` if this node hosts the group or is assigned to host it.
+    fn is_hosted(&self, group: GroupId) -> bool {
+        let desired = self.metadata.view().hosted_by(self.node);
+        desired.contains(&group) || self.partitions.hosted().contains(&group)
+    }
+
+    /// Returns the nodes that host the group or are assigned to host it.
+    fn hosts(&self, group: GroupId) -> Vec<NodeId> {
+        let placement = self.metadata.view().placement();
+        let location = placement.get(&group);
+        location.map(|location| location.hosts.clone()).unwrap_or_default()
+    }
+
+    /// Returns the desired generations of a site. The set is empty if the site is deleted.
+    fn desired_generations(&self, site: SiteId) -> BTreeSet<Generation> {
+        let metadata_view = self.metadata.view();
+        match (metadata_view.site(site), metadata_view.generation_set(site)) {
+            (None, _) => BTreeSet::new(),
+            (Some(_), None) => BTreeSet::from([Generation(0)]),
+            (Some(_), Some(generation_set)) => {
+                let desired = generation_set.desired_generations().into_iter();
+                desired.map(|record| Generation(record.generation)).collect()
+            }
+        }
+    }
+
+    fn is_state_purged(&self, group: GroupId, erasure: &Erasure) -> Result<bool, ErasureError> {
+        if !self.is_hosted(group) {
+            if self.replica_manager.is_orphaned(group) {
+                return Ok(false);
+            }
+            // The group may still move here, with the state of its current hosts.
+            return Ok(is_purged_by(
+                erasure,
+                &self.hosts(group),
+                ErasureLocation::State,
+            ));
+        }
+        let site = erasure.site;
+        let live = self.partitions.generations(site)?.live;
+        let has_others = !live.is_subset(&self.desired_generations(site));
+        Ok(!has_others && self.partitions.has_removed_ended(site)?)
+    }
+
+    async fn is_archive_purged(
+        &self,
+        group: GroupId,
+        erasure: &Erasure,
+    ) -> Result<bool, ErasureError> {
+        if !self.archive_service.is_enabled() {
+            return Ok(true);
+        }
+        let (Some(archiver), Some(archive)) = (self.archive_service.archiver(), self.archive_service.archive()) else {
+            return Ok(false);
+        };
+        if !self.is_hosted(group) {
+            return self.delete_orphaned_objects(group, erasure, &archive).await;
+        }
+        // The old rows are removed by now, so every generation that counted the subject has ended at or before the
+        // checkpointed index.
+        let checkpointed = self.partitions.archive_state(group)?.checkpointed;
+        let through = *self
+            .residue
+            .checkpointed
+            .lock()
+            .entry(erasure.id)
+            .or_insert(checkpointed.unwrap_or_default());
+        Ok(archiver.is_removal_complete(erasure.site, erasure.id.0, through)?)
+    }
+
+    /// Deletes the archive objects left from a group that this node no longer hosts, once its current hosts no longer
+    /// need them.
+    async fn delete_orphaned_objects(
+        &self,
+        group: GroupId,
+        erasure: &Erasure,
+        archive: &Archive,
+    ) -> Result<bool, ErasureError> {
+        if !self.archive_service.is_local() {
+            return Ok(true);
+        }
+        if !is_purged_by(erasure, &self.hosts(group), ErasureLocation::Archive) {
+            return Ok(false);
+        }
+        let orphans = OrphanPlan::find(archive, group, &BTreeMap::new(), u64::MAX).await?;
+        for object in &orphans.objects {
+            archive.delete(&object.path).await?;
+        }
+        Ok(true)
+    }
+
+    /// Closes the active log segment, then waits over later rounds until it and all earlier segments are purged.
+    async fn purge_log(&self) -> Result<(), ErasureError> {
+        let mut due = self.due(ErasureLocation::Log, &FIRST_LOCATIONS);
+        // Events spooled on other nodes can still enter this node's log.
+        let nodes = self.metadata.view().nodes();
+        let members = nodes.iter().filter(|node| node.is_member());
+        let members: Vec<NodeId> = members.map(|node| node.id).collect();
+        due.retain(|erasure| is_purged_by(erasure, &members, ErasureLocation::Spool));
+        let log = self.raft.log();
+        let is_new = |erasure: &&Arc<Erasure>| {
+            let segments = self.residue.segments.lock();
+            !segments.contains_key(&erasure.id)
+        };
+        if due.iter().any(|erasure| is_new(&erasure)) {
+            let ended = log.end_segment();
+            let mut segments = self.residue.segments.lock();
+            for erasure in &due {
+                segments.entry(erasure.id).or_insert(ended);
+            }
+            return Ok(());
+        }
+        let first = log.first_segment();
+        for erasure in &due {
+            let last = self.residue.segments.lock().get(&erasure.id).copied();
+            if last.is_none_or(|last| first <= last) {
+                continue;
+            }
+            let log = Arc::clone(log);
+            let removed = spawn_blocking(move || log.remove_kept()).await;
+            removed.map_err(|_| ErasureError::Stopping)??;
+            self.record_purged(erasure, ErasureLocation::Log).await?;
+        }
+        Ok(())
+    }
+
+    /// Rewrites the store's files once for all erasures that are due.
+    async fn purge_store(&self) -> Result<(), ErasureError> {
+        let due = self.due(ErasureLocation::Store, &FIRST_LOCATIONS);
+        if due.is_empty() {
+            return Ok(());
+        }
+        let store = Arc::clone(&self.store);
+        let purged = spawn_blocking(move || store.purge_removed()).await;
+        let purged = purged.map_err(|_| ErasureError::Stopping)?;
+        self.node_health.set_erasure_required_bytes(match &purged {
+            Err(StoreError::Full { reserve_bytes, .. }) => *reserve_bytes,
+            _ => 0,
+        });
+        if purged? {
+            for erasure in &due {
+                self.record_purged(erasure, ErasureLocation::Store).await?;
+            }
+        }
+        Ok(())
+    }
+}
+
+fn is_purged_by(erasure: &Erasure, nodes: &[NodeId], location: ErasureLocation) -> bool {
+    let mut nodes = nodes.iter();
+    nodes.all(|node| erasure.is_cleared(*node, location))
+}

@@ -1,0 +1,140 @@
+//! The state of an open subscription.
+
+use std::{collections::BTreeMap, sync::Arc, time::Duration};
+
+use parking_lot::Mutex;
+use ringtail_membership::NodeLifecycle;
+use ringtail_proto::{ErrorKind, SiteId, wire::v1};
+use tokio::{
+    sync::{mpsc, watch},
+    task::JoinSet,
+    time::{Instant, timeout},
+};
+
+use super::{AccessControl, ApiCaller, POLL_INTERVAL, cursor::SubscriptionCursor, follower::FollowerMessage};
+use crate::error::ApiError;
+
+/// The interval at which an idle subscriber is sent its cursor.
+const HEARTBEAT_INTERVAL: Duration = Duration::from_secs(10);
+
+/// Counts a subscription against the limits for as long as it is open.
+pub(super) struct SubscriptionPermit {
+    key: String,
+    /// Open subscriptions by key.
+    open: Arc<Mutex<BTreeMap<String, usize>>>,
+}
+
+impl SubscriptionPermit {
+    /// Creates a permit for a subscription that is already counted in `open`.
+    pub(super) fn new(key: String, open: Arc<Mutex<BTreeMap<String, usize>>>) -> Self {
+        metrics::gauge!("ringtail_subscriptions").increment(1.0);
+        Self { key, open }
+    }
+}
+
+impl Drop for SubscriptionPermit {
+    fn drop(&mut self) {
+        metrics::gauge!("ringtail_subscriptions").decrement(1.0);
+        let mut open = self.open.lock();
+        if let Some(count) = open.get_mut(&self.key) {
+            *count -= 1;
+            if *count == 0 {
+                open.remove(&self.key);
+            }
+        }
+    }
+}
+
+/// An open subscription.
+pub(super) struct ActiveSubscription {
+    pub(super) access: AccessControl,
+    pub(super) caller: ApiCaller,
+    pub(super) site: Option<SiteId>,
+    pub(super) health: Arc<NodeLifecycle>,
+    pub(super) batches: mpsc::Receiver<FollowerMessage>,
+    pub(super) cursor: SubscriptionCursor,
+    /// Becomes `true` once every group's position is known. A cursor that lacked a group would resume from that group's
+    /// first event.
+    pub(super) is_started: watch::Sender<bool>,
+    /// The number of groups that must report their position before events are sent.
+    pub(super) pending_groups: usize,
+    pub(super) has_failed: bool,
+    pub(super) responded: Instant,
+    pub(super) _followers: JoinSet<()>,
+    pub(super) _permit: SubscriptionPermit,
+}
+
+impl ActiveSubscription {
+    /// Returns the next response: the events of one group, or only the cursor.
+    pub(super) async fn next(&mut self) -> Option<Result<v1::SubscribeResponse, ApiError>> {
+        if self.has_failed {
+            return None;
+        }
+        loop {
+            // An open stream would delay the node's shutdown.
+            if !self.health.is_ready() {
+                return None;
+            }
+            let message = self.receive().await;
+            match message {
+                Ok(Some(events)) => return Some(Ok(self.respond(events))),
+                Ok(None) if self.is_heartbeat_due() => return Some(Ok(self.respond(Vec::new()))),
+                Ok(None) => {}
+                Err(error) => {
+                    self.has_failed = true;
+                    return Some(Err(error));
+                }
+            }
+        }
+    }
+
+    /// Waits briefly for the next batch and returns its events.
+    async fn receive(&mut self) -> Result<Option<Vec<v1::SubscribedEvent>>, ApiError> {
+        let message = timeout(POLL_INTERVAL, self.batches.recv()).await;
+        self.check_caller()?;
+        match message {
+            Err(_elapsed) => Ok(None),
+            Ok(Some(Ok((group, batch)))) => {
+                let is_new = self.cursor.advance(group, batch.through);
+                Ok(self.record_position(is_new).then_some(batch.events))
+            }
+            Ok(Some(Err(error))) => Err(error),
+            // All followers have ended, and one of them has already sent its error.
+            Ok(None) => Err(ApiError::new(ErrorKind::Unavailable, "the event stream has ended; resume from the last cursor")),
+        }
+    }
+
+    /// Counts the groups that have reported a position. Returns `true` once all have.
+    fn record_position(&mut self, is_new: bool) -> bool {
+        if is_new {
+            self.pending_groups = self.pending_groups.saturating_sub(1);
+        }
+        let has_all_positions = self.pending_groups == 0;
+        if has_all_positions {
+            self.is_started.send_replace(true);
+        }
+        has_all_positions
+    }
+
+    /// Fails if the caller's key is no longer valid or the site was deleted.
+    fn check_caller(&self) -> Result<(), ApiError> {
+        self.access.revalidate(&self.caller)?;
+        match self.site.is_none_or(|site| self.access.site_exists(site)) {
+            true => Ok(()),
+            false => Err(ApiError::new(ErrorKind::NotFound, "the site was deleted")),
+        }
+    }
+
+    /// Returns `true` if a heartbeat is due. Sending one is the only way to detect a subscriber that is gone.
+    fn is_heartbeat_due(&self) -> bool {
+        self.pending_groups == 0 && self.responded.elapsed() >= HEARTBEAT_INTERVAL
+    }
+
+    fn respond(&mut self, events: Vec<v1::SubscribedEvent>) -> v1::SubscribeResponse {
+        self.responded = Instant::now();
+        v1::SubscribeResponse {
+            events,
+            cursor: self.cursor.encode(),
+        }
+    }
+}

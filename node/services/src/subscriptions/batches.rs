@@ -1,0 +1,180 @@
+//! Reads a group's events from the local replica in batches of bounded size.
+
+use std::{sync::Arc, time::Duration};
+
+use prost::Message as _;
+use ringtail_history::{EventStream, EventPosition, StreamItem, StreamSlice, StreamSource, HistoryError};
+use ringtail_metadata::MetadataView;
+use ringtail_proto::{GroupId, SiteId, wire::v1};
+use tokio::time::Instant;
+
+use super::{SubscriptionService, event};
+
+/// The maximum number of events in a batch.
+const BATCH_EVENTS_MAX: usize = 500;
+/// The encoded size at which a batch is full. A batch can always hold one event.
+const BATCH_BYTES_MAX: usize = 1 << 20;
+/// How long to wait for events before returning an empty batch with the group's position.
+pub(super) const BATCH_WAIT_MAX: Duration = Duration::from_secs(10);
+
+/// Selects the events to stream from a group.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct StreamRequest {
+    pub(super) group: GroupId,
+    /// The site, or `None` for all sites of the group.
+    pub(super) site: Option<SiteId>,
+    /// Whether events that were not counted are included.
+    pub(super) includes_uncounted: bool,
+}
+
+/// Consecutive events of one group, in log order.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub(super) struct SubscriptionBatch {
+    pub(super) events: Vec<v1::SubscribedEvent>,
+    /// The position up to which all events have been delivered.
+    pub(super) through: EventPosition,
+}
+
+impl SubscriptionBatch {
+    /// Creates a batch that only carries a position.
+    pub(super) const fn empty_at(through: EventPosition) -> Self {
+        Self {
+            events: Vec::new(),
+            through,
+        }
+    }
+}
+
+/// Reads batches from the local replica.
+pub(super) struct SubscriptionReader {
+    metadata_view: Arc<MetadataView>,
+    stream: EventStream,
+    includes_uncounted: bool,
+    /// The position up to which events are in returned batches or in the current one.
+    position: EventPosition,
+    /// The slice being read, which has events after `position`.
+    slice: Option<StreamSlice>,
+    /// The group's end position when the reader was opened. Reaching it returns a batch immediately.
+    initial_end: Option<EventPosition>,
+}
+
+/// A batch under construction.
+#[derive(Default)]
+struct BatchBuilder {
+    events: Vec<v1::SubscribedEvent>,
+    bytes: usize,
+}
+
+impl BatchBuilder {
+    const fn is_full(&self) -> bool {
+        self.events.len() >= BATCH_EVENTS_MAX || self.bytes >= BATCH_BYTES_MAX
+    }
+
+    fn add(&mut self, event: v1::SubscribedEvent) {
+        self.bytes += event.encoded_len();
+        self.events.push(event);
+    }
+}
+
+impl SubscriptionReader {
+    /// Returns the current end position of a group.
+    pub(super) fn end_position(
+        subscriptions: &SubscriptionService,
+        group: GroupId,
+    ) -> Result<EventPosition, HistoryError> {
+        let applied = *subscriptions.partitions.watch_applied(group)?.borrow();
+        let applied = applied.map(|position| position.index);
+        Ok(EventPosition::end_of(applied.unwrap_or_default()))
+    }
+
+    /// Opens a reader that starts after the given position.
+    pub(super) fn open(
+        subscriptions: &SubscriptionService,
+        request: StreamRequest,
+        after: EventPosition,
+    ) -> Self {
+        let initial_end = Self::end_position(subscriptions, request.group).ok();
+        let source = StreamSource {
+            partitions: Arc::clone(&subscriptions.partitions),
+            archive: subscriptions.archive_service.archive(),
+            permits: Arc::clone(&subscriptions.archive_permits),
+        };
+        Self {
+            metadata_view: Arc::clone(&subscriptions.metadata_view),
+            stream: EventStream::new(source, request.group, request.site, after),
+            includes_uncounted: request.includes_uncounted,
+            position: after,
+            slice: None,
+            initial_end: initial_end.filter(|initial_end| *initial_end > after),
+        }
+    }
+
+    /// Releases the buffers that can be read again. Called when the subscriber stalls.
+    pub(super) fn passivate(&mut self) {
+        self.stream.release_buffers();
+    }
+
+    /// Returns the next batch as soon as there is an event, or an empty batch after a timeout. The position of an empty
+    /// batch may be unchanged.
+    pub(super) async fn next(&mut self) -> Result<SubscriptionBatch, HistoryError> {
+        let deadline = Instant::now() + BATCH_WAIT_MAX;
+        let mut batch = BatchBuilder::default();
+        loop {
+            self.fill(&mut batch);
+            if batch.is_full() {
+                break;
+            }
+            let until = match batch.events.is_empty() {
+                true => deadline,
+                // Only add events that are available without waiting.
+                false => Instant::now(),
+            };
+            match self.stream.next(until).await? {
+                StreamItem::Slice(slice) => self.slice = Some(slice),
+                StreamItem::Progress(through) => {
+                    let was_mid_entry = !self.position.is_end();
+                    self.position = self.position.max(through);
+                    let has_caught_up = self.initial_end.take_if(|initial_end| *initial_end <= self.position);
+                    // Report the end of the entry: a cursor inside an entry cannot resume once that entry is purged.
+                    if !batch.events.is_empty()
+                        || has_caught_up.is_some()
+                        || was_mid_entry && self.position.is_end()
+                    {
+                        break;
+                    }
+                }
+            }
+            if Instant::now() >= deadline {
+                break;
+            }
+        }
+        Ok(SubscriptionBatch {
+            events: batch.events,
+            through: self.position,
+        })
+    }
+
+    /// Moves events from the current slice into the batch until it is full, skipping those that were not requested.
+    fn fill(&mut self, batch: &mut BatchBuilder) {
+        let Some(slice) = &self.slice else { return };
+        let site = slice.events().map(|events| SiteId(events.site));
+        let site = site.and_then(|site| self.metadata_view.site(site));
+        let domain = site.as_ref().map_or("", |site| site.domain.as_str());
+        for (offset, code) in slice.codes.iter().enumerate() {
+            let position = slice.position(offset);
+            let is_included = self.includes_uncounted || event::is_counted(*code);
+            if position <= self.position || !is_included {
+                continue;
+            }
+            if batch.is_full() {
+                return;
+            }
+            if let Some(event) = event::to_subscribed_event(domain, slice, offset) {
+                batch.add(event);
+            }
+            self.position = position;
+        }
+        self.position = self.position.max(slice.end());
+        self.slice = None;
+    }
+}
