@@ -1,4 +1,4 @@
-//! The gRPC services of reports and administration; the collector is the gateway's own.
+//! The gRPC services for reports, administration and subscriptions. The collector service is in the gateway crate.
 
 mod admin;
 mod authorization;
@@ -11,22 +11,22 @@ use ringtail_proto::wire::v1::{
 use ringtail_services::NodeServices;
 use tonic::service::Routes;
 
-use admin::AdminService;
+use admin::GrpcAdminService;
 use authorization::{AuthorizedService, caller};
-use reports::ReportsService;
-use subscriber::SubscriberService;
+use reports::GrpcReportService;
+use subscriber::GrpcSubscriberService;
 
 /// Returns the gRPC services for reports, administration and subscriptions.
 pub fn grpc_routes(services: &NodeServices) -> Routes {
-    let reports = ReportsService {
+    let reports = GrpcReportService {
         reports: services.reports.clone(),
         realtime: services.realtime.clone(),
     };
-    let admin = AdminService {
+    let admin = GrpcAdminService {
         admin: services.admin.clone(),
         status: services.status.clone(),
     };
-    let subscriber = SubscriberService {
+    let subscriber = GrpcSubscriberService {
         subscriptions: services.subscriptions.clone(),
     };
     let access = &services.admin.access;

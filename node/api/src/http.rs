@@ -1,6 +1,6 @@
-//! The node's HTTP surface: thin handlers over the services. Beacons are the gateway's own.
+//! The node's HTTP API: thin handlers over the services. The beacon routes are in the gateway crate.
 
-mod answers;
+mod middleware;
 mod app;
 mod archive;
 mod assets;
@@ -27,7 +27,7 @@ mod sign_in;
 mod sites;
 mod status;
 mod subscribe;
-mod waiting;
+mod disconnect;
 
 use std::sync::Arc;
 
@@ -47,18 +47,18 @@ use ringtail_services::{
 
 use self::error::HttpError;
 
-pub use answers::shape;
+pub use middleware::handle_head_and_compress;
 pub use app::{ready_routes, replaying_routes};
 pub use health::{HealthView, MetricsRenderer};
-pub use waiting::{HungUp, while_waited_for};
+pub use disconnect::{DisconnectToken, cancel_on_disconnect};
 
-/// Noted for connections with TLS of the node's own.
-pub struct Encrypted;
+/// Marks connections whose TLS is terminated by this node.
+pub struct TlsConnection;
 
-/// Largest JSON document that the API takes; beacons have limits of their own.
+/// The maximum size of a JSON request body. Beacons have separate limits.
 const JSON_BYTES_MAX: usize = 64 << 10;
 
-/// Adds every route but the beacons'.
+/// Registers all routes except the beacon routes.
 pub(crate) fn configure(config: &mut web::ServiceConfig) {
     let query = web::QueryConfig::default().error_handler(|error, _| {
         HttpError::from(ApiError::invalid(format!("query string: {error}"))).into()
@@ -69,7 +69,7 @@ pub(crate) fn configure(config: &mut web::ServiceConfig) {
         .app_data(query)
         .app_data(body);
     routes::register(config);
-    config.default_service(web::to(nothing));
+    config.default_service(web::to(not_found));
 }
 
 fn json_config(bytes_max: usize) -> web::JsonConfig {
@@ -78,22 +78,22 @@ fn json_config(bytes_max: usize) -> web::JsonConfig {
         .error_handler(|error, _| HttpError::from(json_error(&error)).into())
 }
 
-/// GET of what is nowhere is answered among the dashboard's files.
-async fn nothing(request: HttpRequest) -> Result<HttpResponse, HttpError> {
-    let message = format!("there is no {} {}", request.method(), request.path());
+/// Responds to unknown routes. Unknown GET requests go to the dashboard's file handler instead.
+async fn not_found(request: HttpRequest) -> Result<HttpResponse, HttpError> {
+    let message = format!("no such route: {} {}", request.method(), request.path());
     Err(ApiError::new(ErrorKind::NotFound, message).into())
 }
 
-/// The routes of a node that replays its log: health, metrics, and a refusal for everything else.
+/// Registers the routes available during log replay: health and metrics. All other requests get status 503.
 pub(crate) fn configure_replaying(config: &mut web::ServiceConfig) {
     routes::register_replaying(config);
     config.default_service(web::to(async || -> Result<HttpResponse, HttpError> {
-        let message = "the node replays its log";
+        let message = "the node is replaying its log";
         Err(ApiError::new(ErrorKind::Unavailable, message).into())
     }));
 }
 
-/// Tells clients of a node that stops to go elsewhere with their next request.
+/// Adds `Connection: close` during shutdown, so that clients send their next request to another node.
 pub fn close_when_stopping<S, B>(
     health: &Arc<NodeLifecycle>,
     request: ServiceRequest,
@@ -103,18 +103,18 @@ where
     S: Service<ServiceRequest, Response = ServiceResponse<B>, Error = actix_web::Error>,
 {
     let health = Arc::clone(health);
-    let answering = service.call(request);
+    let pending = service.call(request);
     async move {
-        let mut answer = answering.await?;
+        let mut response = pending.await?;
         if health.state() > LifecycleState::Ready {
-            let head = answer.response_mut().head_mut();
+            let head = response.response_mut().head_mut();
             head.set_connection_type(ConnectionType::Close);
         }
-        Ok(answer)
+        Ok(response)
     }
 }
 
-/// What a request shows to be let in, accepted or not: a header, else the cookie of a browser that is signed in.
+/// Returns the unverified credential of a request: its `Authorization` header, or else its session cookie.
 fn secret(access: &AccessControl, request: &HttpRequest) -> Result<String, ApiError> {
     let header = request.headers().get(header::AUTHORIZATION);
     let header = header.and_then(|value| value.to_str().ok());
@@ -126,7 +126,7 @@ fn secret(access: &AccessControl, request: &HttpRequest) -> Result<String, ApiEr
     bearer_secret(header).map(str::to_owned)
 }
 
-/// A document that is JSON already.
+/// Returns a response with an already serialized JSON body.
 fn json_response(document: web::Bytes) -> HttpResponse {
     let json = header::ContentType::json();
     HttpResponse::Ok().insert_header(json).body(document)
@@ -141,8 +141,8 @@ fn json_error(error: &JsonPayloadError) -> ApiError {
     }
 }
 
-/// A body as it came, if its route takes so many bytes.
-fn whole(body: Result<web::Bytes, Error>, bytes_max: usize) -> Result<web::Bytes, ApiError> {
+/// Returns the raw request body, or an API error if it is unreadable or exceeds the route's limit.
+fn checked_body(body: Result<web::Bytes, Error>, bytes_max: usize) -> Result<web::Bytes, ApiError> {
     body.map_err(|error| match error.as_response_error().status_code() {
         StatusCode::PAYLOAD_TOO_LARGE => too_large(bytes_max),
         _ => ApiError::invalid(error),
@@ -150,6 +150,6 @@ fn whole(body: Result<web::Bytes, Error>, bytes_max: usize) -> Result<web::Bytes
 }
 
 fn too_large(bytes_max: usize) -> ApiError {
-    let message = format!("the document is over {bytes_max} bytes");
+    let message = format!("the request body exceeds {bytes_max} bytes");
     ApiError::new(ErrorKind::TooLarge, message)
 }

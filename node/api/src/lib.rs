@@ -8,6 +8,6 @@ mod http;
 
 pub use grpc::grpc_routes;
 pub use http::{
-    Encrypted, HealthView, HungUp, MetricsRenderer, close_when_stopping, ready_routes,
-    replaying_routes, shape, while_waited_for,
+    TlsConnection, HealthView, DisconnectToken, MetricsRenderer, close_when_stopping, ready_routes,
+    replaying_routes, handle_head_and_compress, cancel_on_disconnect,
 };

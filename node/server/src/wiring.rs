@@ -123,7 +123,7 @@ impl Node {
             health_view: HealthView {
                 health: Arc::clone(health),
                 gate: Arc::clone(&gate),
-                directory: ground.metadata.view(),
+                metadata_view: ground.metadata.view(),
             },
             metrics,
             grpc_health: HealthReporter::new(),

@@ -1,4 +1,4 @@
-//! `ringtail.v1.Admin`.
+//! The gRPC service `ringtail.v1.Admin`.
 
 use ringtail_api_model::{
     GoalDocument, KeyDocument, KeyListParameters, NewApiKey, NewGoal, SiteDocument, SitePatch,
@@ -15,14 +15,14 @@ use tonic::{Request, Response, Status};
 
 use super::caller;
 
-/// Administers over gRPC.
-pub(crate) struct AdminService {
+/// The gRPC adapter for administration.
+pub(crate) struct GrpcAdminService {
     pub(crate) admin: AdminService,
     pub(crate) status: StatusReport,
 }
 
 #[tonic::async_trait]
-impl Service for AdminService {
+impl Service for GrpcAdminService {
     async fn add_site(
         &self,
         request: Request<v1::AddSiteRequest>,
@@ -195,12 +195,12 @@ impl Service for AdminService {
         let caller = caller(&request)?;
         let request = request.into_inner();
         let given = |text: String| Some(text).filter(|text| !text.is_empty());
-        let wanted = KeyListParameters {
+        let filter = KeyListParameters {
             site: given(request.domain),
             after: given(request.after),
             limit: (request.limit != 0).then_some(request.limit as usize),
         };
-        let page = self.admin.keys(&caller, &wanted)?;
+        let page = self.admin.keys(&caller, &filter)?;
         Ok(Response::new(v1::ListKeysResponse {
             keys: page.keys.into_iter().map(key_message).collect(),
             next: page.next.unwrap_or_default(),

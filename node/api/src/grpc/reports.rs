@@ -1,4 +1,4 @@
-//! `ringtail.v1.Reports`.
+//! The gRPC service `ringtail.v1.Reports`.
 
 use futures::{StreamExt as _, stream::BoxStream};
 use ringtail_proto::wire::v1::{
@@ -10,14 +10,14 @@ use tonic::{Request, Response, Status};
 
 use super::caller;
 
-/// Answers reports over gRPC.
-pub(crate) struct ReportsService {
+/// The gRPC adapter for reports and realtime counts.
+pub(crate) struct GrpcReportService {
     pub(crate) reports: ReportService,
     pub(crate) realtime: RealtimeService,
 }
 
 #[tonic::async_trait]
-impl Service for ReportsService {
+impl Service for GrpcReportService {
     async fn query(
         &self,
         request: Request<QueryRequest>,

@@ -1,4 +1,4 @@
-//! `ringtail.v1.Subscriber`.
+//! The gRPC service `ringtail.v1.Subscriber`.
 
 use futures::{StreamExt as _, stream::BoxStream};
 use ringtail_proto::wire::v1::{
@@ -9,13 +9,13 @@ use tonic::{Request, Response, Status};
 
 use super::caller;
 
-/// Lets programs follow events over gRPC.
-pub(crate) struct SubscriberService {
+/// The gRPC adapter for event subscriptions.
+pub(crate) struct GrpcSubscriberService {
     pub(crate) subscriptions: SubscriptionService,
 }
 
 #[tonic::async_trait]
-impl Subscriber for SubscriberService {
+impl Subscriber for GrpcSubscriberService {
     type SubscribeStream = BoxStream<'static, Result<SubscribeResponse, Status>>;
 
     async fn subscribe(
@@ -23,15 +23,15 @@ impl Subscriber for SubscriberService {
         request: Request<SubscribeRequest>,
     ) -> Result<Response<Self::SubscribeStream>, Status> {
         let caller = caller(&request)?;
-        let asked = request.into_inner();
+        let message = request.into_inner();
         let subscription = SubscriptionRequest {
-            site: (!asked.site.is_empty()).then_some(asked.site),
-            from: match asked.from {
+            site: (!message.site.is_empty()).then_some(message.site),
+            from: match message.from {
                 Some(From::Cursor(cursor)) => StartPosition::Cursor(cursor.into()),
                 Some(From::Now(true)) => StartPosition::Now,
                 Some(From::Now(false)) | None => StartPosition::First,
             },
-            includes_uncounted: asked.every_verdict,
+            includes_uncounted: message.every_verdict,
         };
         let responses = self.subscriptions.subscribe(&caller, subscription)?;
         let responses = responses.map(|response| response.map_err(Status::from));

@@ -1,4 +1,4 @@
-//! `/api/v1/archive`.
+//! The routes under `/api/v1/archive`.
 
 use actix_web::{HttpResponse, web};
 use ringtail_services::{access::ApiCaller, archive::ArchiveAdminService};
@@ -12,7 +12,7 @@ pub(super) async fn show(
     Ok(HttpResponse::Ok().json(archive.document(&caller)?))
 }
 
-pub(super) async fn seal(
+pub(super) async fn archive_now(
     archive: web::Data<ArchiveAdminService>,
     caller: web::ReqData<ApiCaller>,
 ) -> Result<HttpResponse, HttpError> {

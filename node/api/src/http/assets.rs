@@ -1,4 +1,4 @@
-//! The dashboard's files, the tracker's scripts, and what browsers and robots look for by themselves.
+//! Static files: the dashboard, the tracker scripts, `robots.txt` and the favicon.
 
 mod page;
 mod plausible;
@@ -13,33 +13,34 @@ use ringtail_proto::ErrorKind;
 use ringtail_services::ApiError;
 use ringtail_tracker::Tracker;
 
-use variant::Variant;
+use variant::AssetVariant;
 
-/// Trackers ask again after this long, in seconds.
+/// The cache lifetime of the tracker scripts, in seconds.
 const SCRIPT_AGE_SECONDS_MAX: u32 = 3_600;
-/// Icons, too: a day.
+/// The cache lifetime of the favicon: one day.
 const ICON_AGE_SECONDS_MAX: u32 = 86_400;
 
-/// Nothing here is for search engines, and a crawler that runs no tracker sends no beacons.
+/// Disallows all crawling. Nothing here should be indexed, and a crawler that does not load the tracker sends no
+/// beacons.
 const ROBOTS: &str = "User-agent: *\nDisallow: /\n";
-/// The dashboard's mark, for whoever does not read the page's own link to it.
+/// The dashboard's icon, for clients that ignore the page's icon link.
 const ICON: &[u8] = include_bytes!("assets/favicon.ico");
 
-/// The tracker, or the one that goes by Plausible's names.
+/// Serves the tracker or its Plausible-compatible variant.
 pub(super) async fn script(request: HttpRequest, name: web::Path<String>) -> HttpResponse {
     let variants = match name.as_str() {
-        ringtail_tracker::SCRIPT => Variant::embedded::<Tracker>(ringtail_tracker::SCRIPT),
+        ringtail_tracker::SCRIPT => AssetVariant::embedded::<Tracker>(ringtail_tracker::SCRIPT),
         name => plausible::script(name),
     };
     let cache = format!("public, max-age={SCRIPT_AGE_SECONDS_MAX}");
-    let answer = Variant::respond(variants, &request, &cache, |answer| {
-        answer
+    let response = AssetVariant::respond(variants, &request, &cache, |response| {
+        response
             .content_type(ringtail_tracker::CONTENT_TYPE)
-            // Pages of any host load it, also with the attributes `crossorigin` and `integrity`.
+            // Pages on any host load the script, possibly with the `crossorigin` and `integrity` attributes.
             .insert_header((header::ACCESS_CONTROL_ALLOW_ORIGIN, "*"))
             .insert_header(("cross-origin-resource-policy", "cross-origin"));
     });
-    answer.unwrap_or_else(not_found)
+    response.unwrap_or_else(not_found)
 }
 
 pub(super) async fn openapi() -> HttpResponse {
@@ -60,13 +61,13 @@ pub(super) async fn icon() -> HttpResponse {
         .body(ICON)
 }
 
-/// A file of the dashboard, or the page itself: `/{domain}` is its address for one site.
+/// Serves a dashboard file, or the index page for `/` and `/{domain}`.
 pub(super) async fn file(request: HttpRequest, path: web::Path<String>) -> HttpResponse {
-    let answer = respond(&request, &path).or_else(|| {
-        let is_page = page::is_asked_for(&request, &path);
+    let response = respond(&request, &path).or_else(|| {
+        let is_page = page::is_page_request(&request, &path);
         is_page.then(|| respond(&request, ringtail_dashboard::INDEX))?
     });
-    answer.unwrap_or_else(not_found)
+    response.unwrap_or_else(not_found)
 }
 
 fn respond(request: &HttpRequest, path: &str) -> Option<HttpResponse> {
@@ -76,13 +77,13 @@ fn respond(request: &HttpRequest, path: &str) -> Option<HttpResponse> {
         "no-cache"
     };
     let content_type = ringtail_dashboard::content_type(path)?;
-    let variants = Variant::embedded::<Dashboard>(path);
-    Variant::respond(
+    let variants = AssetVariant::embedded::<Dashboard>(path);
+    AssetVariant::respond(
         variants,
         request,
         cache,
-        |answer: &mut HttpResponseBuilder| {
-            answer
+        |response: &mut HttpResponseBuilder| {
+            response
                 .content_type(content_type)
                 .insert_header((
                     header::CONTENT_SECURITY_POLICY,

@@ -1,4 +1,4 @@
-//! `/api/v1/backups`.
+//! The routes under `/api/v1/backups`.
 
 use actix_web::{HttpResponse, web};
 use ringtail_api_model::NewBackup;
@@ -9,9 +9,9 @@ use super::HttpError;
 pub(super) async fn begin(
     backups: web::Data<BackupService>,
     caller: web::ReqData<ApiCaller>,
-    wanted: web::Json<NewBackup>,
+    body: web::Json<NewBackup>,
 ) -> Result<HttpResponse, HttpError> {
-    Ok(HttpResponse::Accepted().json(backups.begin(&caller, &wanted)?))
+    Ok(HttpResponse::Accepted().json(backups.begin(&caller, &body)?))
 }
 
 pub(super) async fn show(

@@ -1,4 +1,4 @@
-//! Which encoding a client likes, and the one that is made here.
+//! Negotiation of the content encoding, and gzip compression.
 
 use std::io::Write as _;
 
@@ -9,8 +9,9 @@ use actix_web::{
 };
 use flate2::{Compression, write::GzEncoder};
 
-/// What the client likes best of these. Whoever takes none of them gets plain text: better than nothing.
-pub(super) fn wanted(
+/// Returns the client's preferred encoding among those offered. Falls back to the identity encoding if it accepts none
+/// of them.
+pub(super) fn preferred_encoding(
     request: &HttpRequest,
     offered: impl Iterator<Item = ContentEncoding>,
 ) -> ContentEncoding {
@@ -25,7 +26,7 @@ pub(super) fn wanted(
 pub(super) fn gzip(bytes: &[u8], level: Compression) -> Bytes {
     let mut encoder = GzEncoder::new(Vec::new(), level);
     let written = encoder.write_all(bytes).and_then(|()| encoder.finish());
-    written.expect("memory takes every byte").into()
+    written.expect("writing to a vector cannot fail").into()
 }
 
 #[cfg(test)]
@@ -34,7 +35,7 @@ mod tests {
 
     use super::*;
 
-    fn check(accepted: Option<&str>, expect: ContentEncoding) {
+    fn check(accepted: Option<&str>, expected: ContentEncoding) {
         let mut request = TestRequest::default();
         if let Some(accepted) = accepted {
             request = request.insert_header((header::ACCEPT_ENCODING, accepted));
@@ -44,12 +45,12 @@ mod tests {
             ContentEncoding::Gzip,
             ContentEncoding::Identity,
         ];
-        let chosen = wanted(&request.to_http_request(), offered.into_iter());
-        assert_eq!(chosen, expect, "{accepted:?}");
+        let chosen = preferred_encoding(&request.to_http_request(), offered.into_iter());
+        assert_eq!(chosen, expected, "{accepted:?}");
     }
 
     #[test]
-    fn the_client_decides_on_the_encoding() {
+    fn encoding_follows_accept_encoding() {
         check(None, ContentEncoding::Identity);
         check(Some(""), ContentEncoding::Identity);
         check(Some("gzip, deflate, br, zstd"), ContentEncoding::Brotli);

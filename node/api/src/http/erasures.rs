@@ -1,4 +1,4 @@
-//! `/api/v1/erasures`: people who are erased, and sites that are deleted.
+//! The routes for erasing people and deleting sites, including `/api/v1/erasures`.
 
 use actix_web::{HttpResponse, web};
 use ringtail_api_model::NewErasure;
@@ -10,10 +10,10 @@ pub(super) async fn erase(
     erasures: web::Data<ErasureService>,
     caller: web::ReqData<ApiCaller>,
     domain: web::Path<String>,
-    wanted: web::Json<NewErasure>,
+    body: web::Json<NewErasure>,
 ) -> Result<HttpResponse, HttpError> {
-    let begun = erasures.erase(&caller, &domain, wanted.into_inner());
-    Ok(HttpResponse::Accepted().json(begun.await?))
+    let erasure = erasures.erase(&caller, &domain, body.into_inner());
+    Ok(HttpResponse::Accepted().json(erasure.await?))
 }
 
 pub(super) async fn delete_site(
@@ -21,8 +21,8 @@ pub(super) async fn delete_site(
     caller: web::ReqData<ApiCaller>,
     domain: web::Path<String>,
 ) -> Result<HttpResponse, HttpError> {
-    let begun = erasures.delete_site(&caller, &domain).await?;
-    Ok(HttpResponse::Accepted().json(begun))
+    let erasure = erasures.delete_site(&caller, &domain).await?;
+    Ok(HttpResponse::Accepted().json(erasure))
 }
 
 pub(super) async fn list(

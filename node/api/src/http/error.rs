@@ -6,7 +6,7 @@ use actix_web::{HttpResponse, ResponseError, http::StatusCode};
 use ringtail_api_model::ErrorBody;
 use ringtail_services::ApiError;
 
-/// What callers are told to wait before they try again, in seconds.
+/// The `Retry-After` delay for retryable errors, in seconds.
 const RETRY_AFTER_SECONDS: u32 = 1;
 
 /// The error of an HTTP handler.

@@ -1,4 +1,4 @@
-//! `/api/v1/events/{id}`: what became of one event.
+//! The route `/api/v1/events/{id}`, which looks up the outcome of one event.
 
 use actix_web::{HttpResponse, web};
 use ringtail_api_model::EventLookupParameters;

@@ -1,4 +1,4 @@
-//! `/api/v1/sites/DOMAIN/events`: the events of a range of time, as a table for spreadsheets or as lines of JSON.
+//! The route `/api/v1/sites/DOMAIN/events`, which exports the events of a time range as CSV or newline-delimited JSON.
 
 use std::{convert::Infallible, future::ready, iter, ops::Range};
 
@@ -14,11 +14,11 @@ use serde_json::{Value, json};
 
 use super::{
     HttpError,
-    query::{CSV, wants_csv},
-    subscribe::{LINES, document, event_lines, last_line},
+    query::{CSV, accepts_csv},
+    subscribe::{NDJSON, document, event_lines, error_line},
 };
 
-/// Fields of an event; money has two.
+/// The CSV columns. Revenue has two: the amount and the currency.
 const COLUMNS: [&str; 31] = [
     "time",
     "name",
@@ -59,32 +59,33 @@ pub(super) async fn export(
     caller: web::ReqData<ApiCaller>,
     request: HttpRequest,
     domain: web::Path<String>,
-    asked: web::Query<ExportParameters>,
+    parameters: web::Query<ExportParameters>,
 ) -> Result<HttpResponse, HttpError> {
-    let (times, zone) = meaning_of(&asked.range, &reports, &caller, &domain).await?;
+    let (times, zone) = resolve_range(&parameters.range, &reports, &caller, &domain).await?;
     let events = subscriptions.export(&caller, &domain, times).await?;
-    let mut answer = HttpResponse::Ok();
-    if !wants_csv(&request) {
-        let lines = events.map(|told| {
-            Ok::<Bytes, Infallible>(match told {
+    let mut response = HttpResponse::Ok();
+    if !accepts_csv(&request) {
+        let lines = events.map(|result| {
+            Ok::<Bytes, Infallible>(match result {
                 Ok(events) => event_lines(&events).into(),
-                Err(error) => last_line(&error),
+                Err(error) => error_line(&error),
             })
         });
-        return Ok(answer.content_type(LINES).streaming(lines));
+        return Ok(response.content_type(NDJSON).streaming(lines));
     }
     let names = COLUMNS.map(str::to_owned).to_vec();
     let head = stream::once(ready(Ok(csv_table(iter::once(names)).into())));
-    // After an error the answer breaks off, and clients see that it is not all.
+    // An error aborts the response, so that clients can tell that it is incomplete.
     let rows = events.map_ok(move |events| {
         let rows = events.iter().map(|event| row(event, &zone));
         Bytes::from(csv_table(rows))
     });
-    Ok(answer.content_type(CSV).streaming(head.chain(rows)))
+    Ok(response.content_type(CSV).streaming(head.chain(rows)))
 }
 
-/// The instants that a range stands for, and the site's zone: a report tells them.
-async fn meaning_of(
+/// Resolves a date range to instants and returns them with the site's time zone. Both are taken from a report's
+/// metadata.
+async fn resolve_range(
     range: &str,
     reports: &ReportService,
     caller: &ApiCaller,
@@ -107,7 +108,7 @@ fn row(event: &v1::SubscribedEvent, zone: &TimeZone) -> Vec<String> {
     let revenue = event.revenue.as_ref();
     let cell = |name: &str| match name {
         "time" => local_time(event.time_unix_ms, zone),
-        // A number, even with a minus before it.
+        // Not escaped, because a leading minus sign is part of the number.
         "revenue" => revenue.map_or_else(String::new, |revenue| revenue.amount.clone()),
         "currency" => revenue.map_or_else(String::new, |revenue| revenue.currency.clone()),
         name => match document.get(name) {
@@ -119,7 +120,7 @@ fn row(event: &v1::SubscribedEvent, zone: &TimeZone) -> Vec<String> {
     COLUMNS.into_iter().map(cell).collect()
 }
 
-/// As spreadsheets read it and reports show it.
+/// Formats a local time as reports do, in a form that spreadsheets recognize.
 fn local_time(time_ms: i64, zone: &TimeZone) -> String {
     let instant = Timestamp::from_millisecond(time_ms).unwrap_or_default();
     let local = zone.to_datetime(instant);
@@ -131,7 +132,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_spreadsheet_runs_nothing_of_an_event() {
+    fn csv_export_escapes_spreadsheet_formulas() {
         let text = || "=1+1".to_owned();
         let event = v1::SubscribedEvent {
             name: text(),

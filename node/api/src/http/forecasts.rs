@@ -1,5 +1,5 @@
-//! `/api/v1/forecast`, and `/api/v1/sites/DOMAIN/alerts` and `…/reports`, which are for administrators alone: they hold
-//! addresses of people and secrets of webhooks.
+//! The routes `/api/v1/forecast`, `/api/v1/sites/DOMAIN/alerts` and `/api/v1/sites/DOMAIN/reports`. Alerts and reports
+//! require admin rights because they contain email addresses and webhook secrets.
 
 use std::sync::Arc;
 
@@ -23,12 +23,12 @@ use serde_json::{Map, Value, json};
 use super::{
     HttpError,
     records::{record_id, remove as remove_record},
-    while_waited_for,
+    cancel_on_disconnect,
 };
 
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
-struct Muting {
+struct MuteRequest {
     muted: Muted,
 }
 
@@ -41,9 +41,9 @@ struct RecordWithActivity<T> {
     activity: NotifierActivity,
 }
 
-/// The site, and for one record its id.
+/// The path parameters: a site and, for routes of a single record, its ID.
 #[derive(Deserialize)]
-struct Place {
+struct RecordPath {
     domain: String,
     id: Option<String>,
 }
@@ -65,33 +65,33 @@ pub(super) fn handler(route: ApiRoute) -> Option<Route> {
 }
 
 async fn forecast(
-    forecasting: web::Data<ForecastService>,
+    forecast_service: web::Data<ForecastService>,
     reports: web::Data<ReportService>,
     admin: web::Data<AdminService>,
     caller: web::ReqData<ApiCaller>,
     request: HttpRequest,
-    asked: web::Json<ForecastRequest>,
+    body: web::Json<ForecastRequest>,
 ) -> Result<HttpResponse, HttpError> {
     let source = source(
         &reports,
         &admin,
-        admin.access.viewable_site(&caller, &asked.site_id)?,
+        admin.access.viewable_site(&caller, &body.site_id)?,
     )?;
-    let answer = async {
-        Ok(forecasting
+    let response = async {
+        Ok(forecast_service
             .forecaster
-            .forecast(&source, asked.into_inner())
+            .forecast(&source, body.into_inner())
             .await?)
     };
-    Ok(HttpResponse::Ok().json(while_waited_for(&request, answer).await?))
+    Ok(HttpResponse::Ok().json(cancel_on_disconnect(&request, response).await?))
 }
 
 async fn list<T: Notification>(
     admin: web::Data<AdminService>,
     caller: web::ReqData<ApiCaller>,
-    place: web::Path<Place>,
+    path: web::Path<RecordPath>,
 ) -> Result<HttpResponse, HttpError> {
-    let site = admin.access.site(&caller, Scope::Admin, &place.domain)?;
+    let site = admin.access.site(&caller, Scope::Admin, &path.domain)?;
     let records = admin.metadata_view.records(site.id).all::<T>()?.into_iter();
     let documents: Result<Vec<Value>, ApiError> = records
         .map(|record| document(&admin, &site, record))
@@ -102,22 +102,22 @@ async fn list<T: Notification>(
     )])))
 }
 
-/// Adds a record, or replaces the one of this id.
+/// Adds a record, or replaces the one with the given ID.
 async fn put<T: Notification>(
-    forecasting: web::Data<ForecastService>,
+    forecast_service: web::Data<ForecastService>,
     reports: web::Data<ReportService>,
     admin: web::Data<AdminService>,
     caller: web::ReqData<ApiCaller>,
-    place: web::Path<Place>,
+    path: web::Path<RecordPath>,
     record: web::Json<T>,
 ) -> Result<HttpResponse, HttpError> {
-    let site = admin.access.site(&caller, Scope::Admin, &place.domain)?;
+    let site = admin.access.site(&caller, Scope::Admin, &path.domain)?;
     let (id, record) = (
-        place.id.as_deref().map(record_id).transpose()?,
+        path.id.as_deref().map(record_id).transpose()?,
         record.into_inner(),
     );
-    forecasting.transport.check(&record)?;
-    // It may name what was just made at another node.
+    forecast_service.transport.check(&record)?;
+    // The record may refer to a goal or segment that was just created on another node.
     admin.metadata.read_barrier().await?;
     record
         .check_reports(&source(&reports, &admin, Arc::clone(&site))?)
@@ -126,29 +126,29 @@ async fn put<T: Notification>(
         .metadata
         .put_record(site.id, id, record, &caller.actor(), AUDIT_REASON)
         .await?;
-    let mut answer = match id {
+    let mut response = match id {
         Some(_) => HttpResponse::Ok(),
         None => HttpResponse::Created(),
     };
-    Ok(answer.json(document(&admin, &site, put)?))
+    Ok(response.json(document(&admin, &site, put)?))
 }
 
-/// Nothing else is checked: one that has gone wrong can be muted, too.
+/// Mutes or unmutes a record without validating it, so that a broken record can also be muted.
 async fn mute<T: Notification>(
     admin: web::Data<AdminService>,
     caller: web::ReqData<ApiCaller>,
-    place: web::Path<Place>,
-    muting: web::Json<Muting>,
+    path: web::Path<RecordPath>,
+    body: web::Json<MuteRequest>,
 ) -> Result<HttpResponse, HttpError> {
-    let site = admin.access.site(&caller, Scope::Admin, &place.domain)?;
-    let id = record_id(place.id.as_deref().unwrap_or_default())?;
+    let site = admin.access.site(&caller, Scope::Admin, &path.domain)?;
+    let id = record_id(path.id.as_deref().unwrap_or_default())?;
     admin.metadata.read_barrier().await?;
     let record = admin
         .metadata_view
         .records(site.id)
         .get::<T>(id)?
         .record
-        .with_muted(muting.muted);
+        .with_muted(body.muted);
     let put = admin
         .metadata
         .put_record(site.id, Some(id), record, &caller.actor(), AUDIT_REASON)
@@ -156,7 +156,7 @@ async fn mute<T: Notification>(
     Ok(HttpResponse::Ok().json(document(&admin, &site, put)?))
 }
 
-/// A record with what has come of it.
+/// Returns a record as JSON, with its state and notification history.
 fn document<T: Notification>(
     admin: &AdminService,
     site: &Site,
@@ -169,8 +169,8 @@ fn document<T: Notification>(
         false if outbox.is_firing => NotifierState::Firing,
         false => NotifierState::Ok,
     };
-    let notices = outbox.notices.iter().map(|notice| {
-        let deliveries = notice.deliveries.iter().map(|delivery| DeliveryDocument {
+    let notifications = outbox.notices.iter().map(|notification| {
+        let deliveries = notification.deliveries.iter().map(|delivery| DeliveryDocument {
             to: delivery.to.clone(),
             state: match delivery.state {
                 DeliveryState::Waiting => DeliveryOutcome::Waiting,
@@ -183,9 +183,9 @@ fn document<T: Notification>(
             error: delivery.error.clone(),
         });
         NotificationDocument {
-            id: notice.id.clone(),
-            at: notice.at.to_string(),
-            reason: notice.reason.clone(),
+            id: notification.id.clone(),
+            at: notification.at.to_string(),
+            reason: notification.reason.clone(),
             deliveries: deliveries.collect(),
         }
     });
@@ -193,7 +193,7 @@ fn document<T: Notification>(
         state,
         covered_until: outbox.covered_until.map(|time| time.to_string()),
         problem: outbox.problem.clone(),
-        notices: notices.collect(),
+        notices: notifications.collect(),
     };
     Ok(json!(RecordWithActivity {
         record: record.into(),

@@ -9,9 +9,9 @@ use super::HttpError;
 
 /// Returns a handler that explains why the route is unavailable.
 pub(super) fn handler(_route: ApiRoute) -> Option<Route> {
-    Some(web::to(absent))
+    Some(web::to(disabled))
 }
 
-async fn absent() -> Result<HttpResponse, HttpError> {
+async fn disabled() -> Result<HttpResponse, HttpError> {
     Err(ApiError::new(ErrorKind::NotFound, DISABLED_MESSAGE).into())
 }

@@ -1,4 +1,4 @@
-//! What load balancers and scrapers ask. No key is needed, and no site is named.
+//! The health and metrics routes. They require no key and reveal no site names.
 
 use std::sync::Arc;
 
@@ -8,7 +8,7 @@ use ringtail_membership::{NodeLifecycle, ingest_state};
 use ringtail_metadata::MetadataView;
 use ringtail_router::IngestGate;
 
-/// What the health pages show.
+/// The state that the health routes report.
 #[derive(Clone)]
 pub struct HealthView {
     /// The lifecycle state of the node.
@@ -16,26 +16,26 @@ pub struct HealthView {
     /// Reports whether the node accepts events.
     pub gate: Arc<IngestGate>,
     /// The local view of the metadata.
-    pub directory: Arc<MetadataView>,
+    pub metadata_view: Arc<MetadataView>,
 }
 
 /// Renders all metrics of the process in the Prometheus text format.
 #[derive(Clone)]
 pub struct MetricsRenderer(pub Arc<dyn Fn() -> String + Send + Sync>);
 
-/// Not caught up.
+/// Reports that the node is not ready yet.
 pub(super) async fn replaying(health: web::Data<NodeLifecycle>) -> HttpResponse {
     HttpResponse::ServiceUnavailable().json(document(health.state().name(), None))
 }
 
-/// Alive: the process answers.
+/// Reports that the process is running.
 pub(super) async fn live() -> HttpResponse {
     HttpResponse::Ok().json(document("live", None))
 }
 
-/// Caught up: queries are answered. A full disk closes ingest and leaves queries ready.
+/// Reports whether the node serves queries. A full disk pauses ingestion but does not affect readiness.
 pub(super) async fn ready(view: web::Data<HealthView>) -> HttpResponse {
-    let ingest = ingest_state(&view.gate, &view.directory);
+    let ingest = ingest_state(&view.gate, &view.metadata_view);
     let document = document(view.health.state().name(), Some(ingest));
     if view.health.is_ready() {
         HttpResponse::Ok().json(document)
@@ -44,13 +44,13 @@ pub(super) async fn ready(view: web::Data<HealthView>) -> HttpResponse {
     }
 }
 
-/// Where Plausible's clients look.
+/// Reports the state at the path that Plausible's clients use.
 pub(super) async fn plausible(view: web::Data<HealthView>) -> HttpResponse {
     let state = view.health.state().name();
     HttpResponse::Ok().json(document(state, None))
 }
 
-/// Prometheus text format; no series carries a site.
+/// Returns the metrics in the Prometheus text format. No series has a site label.
 pub(super) async fn metrics(metrics: web::Data<MetricsRenderer>) -> HttpResponse {
     HttpResponse::Ok()
         .content_type("text/plain; version=0.0.4; charset=utf-8")

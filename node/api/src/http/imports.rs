@@ -1,4 +1,4 @@
-//! `/api/v1/imports`: where an import stands, lines for it, and its end.
+//! The routes under `/api/v1/imports`, which start an import, add lines to it and finish it.
 
 use actix_web::{Error, HttpResponse, web};
 use ringtail_access_log::ImportPosition;
@@ -11,9 +11,9 @@ use ringtail_services::{
     imports::{LogChunk, ImportService},
 };
 
-use super::{HttpError, whole};
+use super::{HttpError, checked_body};
 
-/// Largest chunk of lines.
+/// The maximum size of a chunk of lines.
 pub(super) const CHUNK_BYTES_MAX: usize = 4 << 20;
 
 pub(super) async fn start(
@@ -34,7 +34,7 @@ pub(super) async fn lines(
     lines: web::Query<ImportChunkParameters>,
     bytes: Result<web::Bytes, Error>,
 ) -> Result<HttpResponse, HttpError> {
-    let bytes = whole(bytes, CHUNK_BYTES_MAX)?;
+    let bytes = checked_body(bytes, CHUNK_BYTES_MAX)?;
     let hash = hex::decode(&lines.after_hash)
         .ok()
         .and_then(|bytes| <[u8; 32]>::try_from(bytes).ok())

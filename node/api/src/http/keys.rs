@@ -1,4 +1,4 @@
-//! `/api/v1/keys`.
+//! The routes under `/api/v1/keys`.
 
 use actix_web::{HttpResponse, web};
 use ringtail_api_model::{CreatedKey, KeyListParameters, NewApiKey};
@@ -9,9 +9,9 @@ use super::HttpError;
 pub(super) async fn list(
     admin: web::Data<AdminService>,
     caller: web::ReqData<ApiCaller>,
-    wanted: web::Query<KeyListParameters>,
+    filter: web::Query<KeyListParameters>,
 ) -> Result<HttpResponse, HttpError> {
-    Ok(HttpResponse::Ok().json(admin.keys(&caller, &wanted)?))
+    Ok(HttpResponse::Ok().json(admin.keys(&caller, &filter)?))
 }
 
 pub(super) async fn add(

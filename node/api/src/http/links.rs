@@ -1,10 +1,10 @@
-//! `/api/v1/sites/DOMAIN/links`: links that show a site's page to others.
+//! The routes under `/api/v1/sites/DOMAIN/links`, which manage shared links to a site's dashboard.
 
 use actix_web::{HttpRequest, HttpResponse, http::header, web};
 use ringtail_api_model::{LinkList, NewSharedLink};
 use ringtail_services::{access::ApiCaller, admin::AdminService};
 
-use super::{HttpError, session::address};
+use super::{HttpError, session::base_url};
 
 pub(super) async fn list(
     admin: web::Data<AdminService>,
@@ -16,7 +16,7 @@ pub(super) async fn list(
     }))
 }
 
-/// The page takes the secret out of its address, where servers and logs do not see it.
+/// Creates a shared link. The secret is in the URL fragment, so servers and logs do not see it.
 pub(super) async fn add(
     admin: web::Data<AdminService>,
     caller: web::ReqData<ApiCaller>,
@@ -26,7 +26,7 @@ pub(super) async fn add(
 ) -> Result<HttpResponse, HttpError> {
     let (mut link, secret) = admin.add_link(&caller, &domain, link.into_inner()).await?;
     let site = admin.site_document(&caller, &domain)?;
-    let url = format!("{}/{}#token={secret}", address(&request), site.domain);
+    let url = format!("{}/{}#token={secret}", base_url(&request), site.domain);
     link.url = Some(url);
     Ok(HttpResponse::Created()
         .insert_header((header::CACHE_CONTROL, "no-store"))

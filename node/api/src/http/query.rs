@@ -1,4 +1,4 @@
-//! The Stats APIs, `/api/v2/query` and `/api/v1/stats`, and the stream of current visitors.
+//! The Stats APIs (`/api/v2/query` and `/api/v1/stats`) and the stream of current visitors.
 
 use std::{collections::BTreeMap, convert::Infallible};
 
@@ -11,11 +11,11 @@ use ringtail_query::{StatsV1, StatsV1Endpoint, to_csv};
 use ringtail_services::{ApiError, access::ApiCaller, realtime::RealtimeService, reports::ReportService};
 use serde_json::{Value, json};
 
-use super::{HttpError, JSON_BYTES_MAX, json_response, while_waited_for, whole};
+use super::{HttpError, JSON_BYTES_MAX, json_response, cancel_on_disconnect, checked_body};
 
-/// A table for spreadsheets.
+/// The content type of CSV responses.
 pub(super) const CSV: &str = "text/csv; charset=utf-8; header=present";
-/// How long a browser may remember that it may ask: a day.
+/// How long a browser may cache a CORS preflight response: one day.
 const PREFLIGHT_SECONDS: &str = "86400";
 
 pub(super) async fn preflight() -> HttpResponse {
@@ -29,7 +29,7 @@ pub(super) async fn preflight() -> HttpResponse {
         .finish()
 }
 
-/// The same reports for readers of Plausible's first Stats API.
+/// Serves reports in the format of Plausible's Stats API v1.
 pub(super) async fn report_v1(
     reports: web::Data<ReportService>,
     caller: web::ReqData<ApiCaller>,
@@ -43,15 +43,15 @@ pub(super) async fn report_v1(
         "timeseries" => StatsV1Endpoint::Timeseries,
         "breakdown" => StatsV1Endpoint::Breakdown,
         other => {
-            let message = format!("the Stats API has no {other:?}");
+            let message = format!("the Stats API has no endpoint {other:?}");
             return Err(ApiError::new(ErrorKind::NotFound, message).into());
         }
     };
-    let asked = StatsV1::parse(endpoint, &parameters)?;
-    let report = reports.query(&caller, asked.query().into());
-    let report = while_waited_for(&request, report).await?;
+    let stats_query = StatsV1::parse(endpoint, &parameters)?;
+    let report = reports.query(&caller, stats_query.query().into());
+    let report = cancel_on_disconnect(&request, report).await?;
     let report: Value = serde_json::from_slice(&report).map_err(ApiError::internal)?;
-    Ok(HttpResponse::Ok().json(asked.convert_response(&report)))
+    Ok(HttpResponse::Ok().json(stats_query.convert_response(&report)))
 }
 
 pub(super) async fn report(
@@ -60,33 +60,33 @@ pub(super) async fn report(
     request: HttpRequest,
     body: Result<web::Bytes, Error>,
 ) -> Result<HttpResponse, HttpError> {
-    let body = whole(body, JSON_BYTES_MAX)?;
-    let report = while_waited_for(&request, reports.query(&caller, body)).await?;
-    if !wants_csv(&request) {
+    let body = checked_body(body, JSON_BYTES_MAX)?;
+    let report = cancel_on_disconnect(&request, reports.query(&caller, body)).await?;
+    if !accepts_csv(&request) {
         return Ok(json_response(report));
     }
     let report: Value = serde_json::from_slice(&report).map_err(ApiError::internal)?;
-    let mut answer = HttpResponse::Ok();
-    answer.content_type(CSV);
-    // A table has no place for it.
+    let mut response = HttpResponse::Ok();
+    response.content_type(CSV);
+    // CSV has no field for staleness, so report it in a header.
     if let (Some(false), Some(as_of)) = (
         report.pointer("/meta/is_fresh").and_then(Value::as_bool),
         report.pointer("/meta/as_of").and_then(Value::as_str),
     ) {
-        let warning = format!("110 ringtail \"old numbers, they stand at {as_of}\"");
-        answer.insert_header((header::WARNING, warning));
+        let warning = format!("110 ringtail \"stale data as of {as_of}\"");
+        response.insert_header((header::WARNING, warning));
     }
-    Ok(answer.body(to_csv(&report)))
+    Ok(response.body(to_csv(&report)))
 }
 
-/// Browsers and libraries that name no type take JSON.
-pub(super) fn wants_csv(request: &HttpRequest) -> bool {
+/// Returns `true` if the client requests CSV. The default is JSON.
+pub(super) fn accepts_csv(request: &HttpRequest) -> bool {
     let accepted = request.headers().get(header::ACCEPT);
     let accepted = accepted.and_then(|accepted| accepted.to_str().ok());
     accepted.is_some_and(|accepted| accepted.trim_start().starts_with("text/csv"))
 }
 
-/// Server-sent events, one at each change and one every ten seconds.
+/// Streams the visitor count as server-sent events, on every change and at least every ten seconds.
 pub(super) async fn current_visitors(
     realtime: web::Data<RealtimeService>,
     caller: web::ReqData<ApiCaller>,
@@ -99,15 +99,15 @@ pub(super) async fn current_visitors(
             as_of: ApiTime(count.as_of.0),
             is_fresh: count.is_fresh
         });
-        // JSON of one line, as the format asks for.
+        // The format requires the JSON to be on one line.
         let event = format!("event: realtime\ndata: {data}\n\n");
         Ok::<_, Infallible>(Bytes::from(event))
     });
-    let mut answer = HttpResponse::Ok();
-    answer
+    let mut response = HttpResponse::Ok();
+    response
         .content_type("text/event-stream")
         .insert_header((header::CACHE_CONTROL, "no-cache"))
-        // A proxy that compressed them would hold events back.
+        // A compressing proxy would buffer the events.
         .insert_header((header::CONTENT_ENCODING, "identity"));
-    Ok(answer.streaming(events))
+    Ok(response.streaming(events))
 }

@@ -1,4 +1,4 @@
-//! `/api/v1/sites/DOMAIN/segments` and `…/annotations`: the same routes for each kind of record.
+//! The routes for segments and annotations under `/api/v1/sites/DOMAIN`, generic over the record type.
 
 use actix_web::{HttpResponse, web};
 use ringtail_api_model::RemovedRecord;

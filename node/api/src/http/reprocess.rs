@@ -1,4 +1,4 @@
-//! `/api/v1/sites/{domain}/reprocess`: history under other rules.
+//! The routes under `/api/v1/sites/{domain}/reprocess`, which recompute a site's history with new rules.
 
 use actix_web::{HttpResponse, web};
 use ringtail_api_model::{DiffParameters, NewReprocess, ReprocessStep};
@@ -10,12 +10,12 @@ pub(super) async fn begin(
     reprocess: web::Data<ReprocessService>,
     caller: web::ReqData<ApiCaller>,
     domain: web::Path<String>,
-    wanted: web::Json<NewReprocess>,
+    parameters: web::Json<NewReprocess>,
 ) -> Result<HttpResponse, HttpError> {
-    let begun = reprocess
-        .begin(&caller, &domain, wanted.into_inner())
+    let document = reprocess
+        .begin(&caller, &domain, parameters.into_inner())
         .await?;
-    Ok(HttpResponse::Created().json(begun))
+    Ok(HttpResponse::Created().json(document))
 }
 
 pub(super) async fn show(
@@ -30,9 +30,9 @@ pub(super) async fn difference(
     reprocess: web::Data<ReprocessService>,
     caller: web::ReqData<ApiCaller>,
     domain: web::Path<String>,
-    wanted: web::Query<DiffParameters>,
+    parameters: web::Query<DiffParameters>,
 ) -> Result<HttpResponse, HttpError> {
-    let difference = reprocess.difference(&caller, &domain, &wanted).await?;
+    let difference = reprocess.difference(&caller, &domain, &parameters).await?;
     Ok(HttpResponse::Ok().json(difference))
 }
 

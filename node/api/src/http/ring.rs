@@ -1,4 +1,4 @@
-//! `/api/v1/ring`.
+//! The routes under `/api/v1/ring`, and the audit log.
 
 use actix_web::{HttpResponse, web};
 use ringtail_api_model::{AuditParameters, ForceParameters, NewJoinToken, RingChange};
@@ -45,15 +45,15 @@ pub(super) async fn create_token(
     Ok(HttpResponse::Created().json(ring.create_token(&caller, &token).await?))
 }
 
-/// Programs that know nothing of force are refused, too: it is their drain of one node of three that leaves groups with
-/// fewer replicas than anybody meant.
+/// Drains a node. The replica check also applies to clients that predate `force`, because draining one of three nodes
+/// would silently reduce replication.
 pub(super) async fn drain(
     ring: web::Data<RingAdminService>,
     caller: web::ReqData<ApiCaller>,
     node: web::Path<u64>,
-    going: web::Query<ForceParameters>,
+    parameters: web::Query<ForceParameters>,
 ) -> Result<HttpResponse, HttpError> {
-    set_state(&ring, &caller, *node, NodeState::Draining, going.force).await
+    set_state(&ring, &caller, *node, NodeState::Draining, parameters.force).await
 }
 
 pub(super) async fn activate(
@@ -68,9 +68,9 @@ pub(super) async fn remove(
     ring: web::Data<RingAdminService>,
     caller: web::ReqData<ApiCaller>,
     node: web::Path<u64>,
-    going: web::Query<ForceParameters>,
+    parameters: web::Query<ForceParameters>,
 ) -> Result<HttpResponse, HttpError> {
-    set_state(&ring, &caller, *node, NodeState::Left, going.force).await
+    set_state(&ring, &caller, *node, NodeState::Left, parameters.force).await
 }
 
 async fn set_state(

@@ -1,4 +1,4 @@
-//! `/api/v1/sign-in-links` and `/api/v1/sign-in`: how browsers are signed in.
+//! The routes `/api/v1/sign-in-links` and `/api/v1/sign-in`, which sign browsers in.
 
 use actix_web::{Error, HttpRequest, HttpResponse, http::header, web};
 use ringtail_api_model::{NewSignInLink, SignInLinkDocument, SignInRequest, SignInResponse};
@@ -12,12 +12,12 @@ use ringtail_services::{
 
 use super::{
     HttpError, JSON_BYTES_MAX, secret,
-    session::{self, address, cookie},
-    whole,
+    session::{self, base_url, cookie},
+    checked_body,
 };
 
-/// Whoever has a key may make a link for itself; the body may be left out.
-pub(super) async fn make(
+/// Creates a sign-in link for the caller's own key. The body is optional.
+pub(super) async fn create_link(
     admin: web::Data<AdminService>,
     links: web::Data<SignInLinks>,
     caller: web::ReqData<ApiCaller>,
@@ -26,7 +26,7 @@ pub(super) async fn make(
 ) -> Result<HttpResponse, HttpError> {
     let secret = secret(&admin.access, &request)?;
 
-    let body = whole(body, JSON_BYTES_MAX)?;
+    let body = checked_body(body, JSON_BYTES_MAX)?;
     let link = match &body[..] {
         [] => NewSignInLink::default(),
         text => serde_json::from_slice(text).map_err(|error| ApiError::invalid_json(&error))?,
@@ -37,9 +37,9 @@ pub(super) async fn make(
         path = site.domain.to_string();
     }
     let token = Secret::from_text(&secret);
-    let token = token.ok_or_else(|| ApiError::internal("a key that was accepted is none"))?;
+    let token = token.ok_or_else(|| ApiError::internal("an accepted key is not a valid secret"))?;
     let code = links.create(token)?;
-    let url = format!("{}/{path}#sign-in={code}", address(&request));
+    let url = format!("{}/{path}#sign-in={code}", base_url(&request));
     let document = SignInLinkDocument {
         url,
         expires_seconds: SIGN_IN_LIFETIME.as_secs(),
@@ -49,7 +49,7 @@ pub(super) async fn make(
         .json(document))
 }
 
-/// Needs no key in its head: the code or the key in the body is the right.
+/// Signs a browser in. The code or key in the body is the credential, so no `Authorization` header is needed.
 pub(super) async fn exchange(
     admin: web::Data<AdminService>,
     links: web::Data<SignInLinks>,
@@ -65,11 +65,11 @@ pub(super) async fn exchange(
             code: None,
             key: Some(key),
         } => key.trim().to_owned(),
-        _ => return Err(ApiError::invalid("either `code` or `key` is needed").into()),
+        _ => return Err(ApiError::invalid("exactly one of `code` and `key` is required").into()),
     };
     let access = &admin.access;
     if !access.authenticate(&token)?.has_key() && is_signed_in_with_key(access, &request) {
-        let message = "the browser is signed in with a key, which a shared link does not replace";
+        let message = "the browser is already signed in with a key; a shared link cannot replace it";
         return Err(ApiError::new(ErrorKind::Conflict, message).into());
     }
     Ok(HttpResponse::Ok()
@@ -78,7 +78,7 @@ pub(super) async fn exchange(
         .json(SignInResponse { token }))
 }
 
-/// Who looks at a page that somebody shared stays signed in to their own.
+/// Returns `true` if the browser has a key session. Opening a shared link must not replace that session.
 fn is_signed_in_with_key(access: &AccessControl, request: &HttpRequest) -> bool {
     let secret = session::secret(access, request).ok().flatten();
     let caller = secret.and_then(|secret| access.authenticate(&secret).ok());

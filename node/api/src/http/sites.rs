@@ -1,4 +1,4 @@
-//! `/api/v1/sites`: sites and their goals.
+//! The routes under `/api/v1/sites` for sites and their goals.
 
 use actix_web::{HttpResponse, web};
 use ringtail_api_model::{GoalList, NewGoal, NewSite, RemovedGoal, SiteList, SitePatch, TextId};
@@ -8,7 +8,8 @@ use ringtail_services::{access::ApiCaller, admin::AdminService};
 
 use super::{HttpError, records::record_id};
 
-/// Who administers the ring also learns which proxies hide its visitors: the dashboard asks for this first.
+/// Lists the sites. Ring administrators also get the untrusted proxies that hide visitor addresses, because this is the
+/// dashboard's first request.
 pub(super) async fn list(
     admin: web::Data<AdminService>,
     gateway: web::Data<Gateway>,

@@ -1,4 +1,4 @@
-//! `/api/v1/status`.
+//! The route `/api/v1/status`.
 
 use actix_web::{HttpResponse, web};
 use ringtail_services::{access::ApiCaller, status::StatusService};

@@ -1,4 +1,4 @@
-//! `/api/v1/subscribe`: events as lines of JSON, without an end.
+//! The route `/api/v1/subscribe`, an endless stream of events as newline-delimited JSON.
 
 use actix_web::{HttpResponse, web};
 use bytes::Bytes;
@@ -14,49 +14,49 @@ use serde_json::json;
 
 use super::HttpError;
 
-/// Lines of JSON.
-pub(super) const LINES: &str = "application/x-ndjson";
+/// The content type of newline-delimited JSON.
+pub(super) const NDJSON: &str = "application/x-ndjson";
 
 pub(super) async fn subscribe(
     subscriptions: web::Data<SubscriptionService>,
     caller: web::ReqData<ApiCaller>,
-    asked: web::Query<SubscribeParameters>,
+    parameters: web::Query<SubscribeParameters>,
 ) -> Result<HttpResponse, HttpError> {
     let SubscribeParameters {
         site,
         from,
-        every_verdict,
-    } = asked.into_inner();
+        every_verdict: includes_uncounted,
+    } = parameters.into_inner();
     let subscription = SubscriptionRequest {
         site,
-        from: beginning(from.as_deref())?,
-        includes_uncounted: every_verdict,
+        from: parse_start_position(from.as_deref())?,
+        includes_uncounted,
     };
     let responses = subscriptions.subscribe(&caller, subscription)?;
     let lines = responses.map(|response| {
         Ok::<_, actix_web::Error>(match response {
             Ok(response) => lines(&response),
-            Err(error) => last_line(&error),
+            Err(error) => error_line(&error),
         })
     });
-    let mut answer = HttpResponse::Ok();
-    answer.content_type(LINES);
-    Ok(answer.streaming(lines))
+    let mut builder = HttpResponse::Ok();
+    builder.content_type(NDJSON);
+    Ok(builder.streaming(lines))
 }
 
-fn beginning(from: Option<&str>) -> Result<StartPosition, ApiError> {
+fn parse_start_position(from: Option<&str>) -> Result<StartPosition, ApiError> {
     match from {
         None | Some("first") => Ok(StartPosition::First),
         Some("now") => Ok(StartPosition::Now),
         Some(cursor) => {
-            let message = "`from` is `first`, `now`, or a cursor";
+            let message = "`from` must be `first`, `now` or a cursor";
             let bytes = hex::decode(cursor).map_err(|_| ApiError::invalid(message))?;
             Ok(StartPosition::Cursor(bytes.into()))
         }
     }
 }
 
-/// Each event, then the cursor behind them.
+/// Returns one line for each event, followed by a line with the cursor.
 fn lines(response: &v1::SubscribeResponse) -> Bytes {
     let mut lines = event_lines(&response.events);
     lines.extend(line(&CursorLine {
@@ -70,8 +70,8 @@ pub(super) fn event_lines(events: &[v1::SubscribedEvent]) -> Vec<u8> {
     lines.flatten().collect()
 }
 
-/// Why nothing comes any more.
-pub(super) fn last_line(error: &ApiError) -> Bytes {
+/// Returns the final line of a stream that ends with an error.
+pub(super) fn error_line(error: &ApiError) -> Bytes {
     line(&super::error::error_body(error))
 }
 

@@ -10,7 +10,7 @@ use actix_web::{
     web::ServiceConfig,
 };
 use futures::future::join;
-use ringtail_api::{Encrypted, HungUp, close_when_stopping, shape};
+use ringtail_api::{TlsConnection, DisconnectToken, close_when_stopping, handle_head_and_compress};
 use ringtail_membership::NodeLifecycle;
 use tokio::{net::TcpStream, task::JoinHandle, time::timeout};
 
@@ -54,7 +54,7 @@ impl HttpServer {
             let (health, routes) = (Arc::clone(&health), Arc::clone(&routes));
             App::new()
                 .wrap_fn(move |request, service| close_when_stopping(&health, request, service))
-                .wrap_fn(shape)
+                .wrap_fn(handle_head_and_compress)
                 .configure(|config| routes(config))
         };
         // Not `HttpServer` of actix, which leaves no room before a connection's first request.
@@ -71,9 +71,9 @@ impl HttpServer {
                 .client_request_timeout(REQUEST_HEAD_MAX)
                 .client_disconnect_timeout(FAREWELL_MAX)
                 .on_connect_ext(|connection: &Connection, data| {
-                    data.insert(HungUp(connection.hung_up()));
+                    data.insert(DisconnectToken(connection.hung_up()));
                     if connection.is_encrypted() {
-                        data.insert(Encrypted);
+                        data.insert(TlsConnection);
                     }
                 })
                 .graceful_shutdown_signal(move || {
@@ -132,7 +132,7 @@ mod tests {
 
     use super::*;
     use crate::proxy_protocol::ProxyProtocol;
-    use ringtail_api::while_waited_for;
+    use ringtail_api::cancel_on_disconnect;
 
     /// Answers once its client has closed its side; one who asks for more waits for ever.
     async fn answer(
@@ -140,7 +140,7 @@ mod tests {
         running: web::Data<UnboundedSender<()>>,
         more: web::Path<bool>,
     ) -> &'static str {
-        let HungUp(noted) = request.conn_data::<HungUp>().unwrap().clone();
+        let DisconnectToken(noted) = request.conn_data::<DisconnectToken>().unwrap().clone();
         let is_running = UnboundedSender::clone(&running);
         let work = async move {
             is_running.send(()).unwrap();
@@ -150,7 +150,7 @@ mod tests {
             }
             Ok("done")
         };
-        let done = while_waited_for(&request, work).await;
+        let done = cancel_on_disconnect(&request, work).await;
         running.send(()).unwrap();
         done.unwrap_or("ended")
     }

@@ -1,11 +1,11 @@
-//! Which requests are answered with the dashboard's page. Clients of other products send beacons by GET and take any
-//! page for success: whoever does not look for a page must be told that there is none.
+//! Detection of requests for the dashboard's page. Clients of other products send beacons with GET and treat any page
+//! as success, so requests that do not expect a page must get status 404.
 
 use actix_web::{HttpRequest, http::header};
 use ringtail_metadata::Domain;
 
-/// Ends of file names that are no top-level domains.
-const FILE_ENDINGS: [&str; 22] = [
+/// File extensions that are not top-level domains.
+const FILE_EXTENSIONS: [&str; 22] = [
     "asp",
     "aspx",
     "avif",
@@ -30,18 +30,18 @@ const FILE_ENDINGS: [&str; 22] = [
     "xml",
 ];
 
-/// True for `/` and `/{domain}`, asked for by somebody who takes a page.
-pub(super) fn is_asked_for(request: &HttpRequest, path: &str) -> bool {
+/// Returns `true` if the path is `/` or `/{domain}` and the client accepts a page.
+pub(super) fn is_page_request(request: &HttpRequest, path: &str) -> bool {
     let accepted = request.headers().get(header::ACCEPT);
     let accepted = accepted.map_or(Some("*/*"), |value| value.to_str().ok());
     let accepts = |kind: &str| accepted.is_some_and(|kinds| kinds.contains(kind));
-    let takes_anything = accepts("*/*") && (path.is_empty() || path.contains('.'));
-    (path.is_empty() || can_be_site(path)) && (accepts("text/html") || takes_anything)
+    let accepts_anything = accepts("*/*") && (path.is_empty() || path.contains('.'));
+    (path.is_empty() || can_be_site(path)) && (accepts("text/html") || accepts_anything)
 }
 
 fn can_be_site(path: &str) -> bool {
-    let ending = path.rsplit_once('.').map(|(_, ending)| ending);
-    let is_file = ending.is_some_and(|ending| FILE_ENDINGS.contains(&ending));
+    let extension = path.rsplit_once('.').map(|(_, extension)| extension);
+    let is_file = extension.is_some_and(|extension| FILE_EXTENSIONS.contains(&extension));
     !is_file && Domain::parse(path).is_ok()
 }
 
@@ -52,15 +52,15 @@ mod tests {
     use super::*;
 
     #[test]
-    fn pages_are_for_people() {
+    fn page_is_served_to_browsers_but_not_to_beacons() {
         const BROWSER: &str = "text/html,application/xhtml+xml,application/xml;q=0.9,*/*;q=0.8";
-        let check = |path: &str, accepted: Option<&str>, expect: bool| {
+        let check = |path: &str, accepted: Option<&str>, expected: bool| {
             let mut request = TestRequest::default();
             if let Some(accepted) = accepted {
                 request = request.insert_header((header::ACCEPT, accepted));
             }
-            let is_page = is_asked_for(&request.to_http_request(), path);
-            assert_eq!(is_page, expect, "{path} {accepted:?}");
+            let is_page = is_page_request(&request.to_http_request(), path);
+            assert_eq!(is_page, expected, "{path} {accepted:?}");
         };
         for accepted in [None, Some("*/*"), Some(BROWSER)] {
             check("", accepted, true);
@@ -69,7 +69,7 @@ mod tests {
             check("script.js", accepted, false);
             check("com.snowplowanalytics.snowplow/tp2", accepted, false);
         }
-        // A site may have a name without a dot; so have the beacons of other products.
+        // Both site names and the beacon paths of other products can lack a dot.
         for path in ["localhost", "count", "collect", "i"] {
             check(path, None, false);
             check(path, Some("*/*"), false);

@@ -1,12 +1,12 @@
-//! Plausible's names for its script: the line that a page has works with another host in it.
+//! Plausible's script names. An existing Plausible snippet works after changing only its host.
 
 use std::sync::OnceLock;
 
 use ringtail_tracker::{PLAUSIBLE_OPTIONS, PLAUSIBLE_SCRIPT, Tracker};
 
-use super::variant::Variant;
+use super::variant::AssetVariant;
 
-/// What a part of a name asks for, as an option of `plausible.init`: `script.hash.outbound-links.js` has two.
+/// The name parts that enable an option of `plausible.init`. For example, `script.hash.outbound-links.js` has two.
 const PARTS: [(&str, &str); 5] = [
     ("hash", r#""hashBasedRouting":true"#),
     ("outbound-links", r#""outboundLinks":true"#),
@@ -14,7 +14,7 @@ const PARTS: [(&str, &str); 5] = [
     ("manual", r#""autoCapturePageviews":false"#),
     ("local", r#""captureOnLocalhost":true"#),
 ];
-/// Parts for what this script always does.
+/// The name parts for features that are always enabled.
 const PARTS_WITHOUT_OPTION: [&str; 6] = [
     "compat",
     "exclusions",
@@ -24,28 +24,28 @@ const PARTS_WITHOUT_OPTION: [&str; 6] = [
     "tagged-events",
 ];
 
-/// The script that Plausible makes for one site, `pa-….js`, comes after the sets of parts.
-const SITE: usize = 1 << PARTS.len();
-/// What such a script counts unless its owner decided otherwise. The page calls `plausible.init()`.
+/// The index of Plausible's per-site script, `pa-….js`. It follows the indexes of all option sets.
+const SITE_SCRIPT_INDEX: usize = 1 << PARTS.len();
+/// The default options of a per-site script. The page must call `plausible.init()`.
 const SITE_OPTIONS: &str =
     r#""awaitsInit":true,"outboundLinks":true,"fileDownloads":true,"formSubmissions":true"#;
 
-/// Composed and compressed when they are first asked for.
-static SCRIPTS: [OnceLock<Vec<Variant>>; SITE + 1] = [const { OnceLock::new() }; SITE + 1];
+/// The scripts by index, generated and compressed on first use.
+static SCRIPTS: [OnceLock<Vec<AssetVariant>>; SITE_SCRIPT_INDEX + 1] = [const { OnceLock::new() }; SITE_SCRIPT_INDEX + 1];
 
-/// The script of this name; none when Plausible has no such name.
-pub(super) fn script(name: &str) -> Vec<Variant> {
-    let found = number_of(name).and_then(|number| Some((number, SCRIPTS.get(number)?)));
-    found.map_or_else(Vec::new, |(number, script)| {
-        script.get_or_init(|| compose(number)).clone()
+/// Returns the variants of the named script, or an empty list if the name is not one of Plausible's.
+pub(super) fn script(name: &str) -> Vec<AssetVariant> {
+    let found = script_index(name).and_then(|index| Some((index, SCRIPTS.get(index)?)));
+    found.map_or_else(Vec::new, |(index, script)| {
+        script.get_or_init(|| compose(index)).clone()
     })
 }
 
-/// The set of parts in a name, one bit for each.
-fn number_of(name: &str) -> Option<usize> {
+/// Returns the script index for a name, with one bit for each option.
+fn script_index(name: &str) -> Option<usize> {
     let stem = name.strip_suffix(".js")?;
     if stem.starts_with("pa-") || stem.starts_with("plausible-") {
-        return Some(SITE);
+        return Some(SITE_SCRIPT_INDEX);
     }
     let mut parts = stem.split('.');
     if !["script", "plausible", "analytics"].contains(&parts.next()?) {
@@ -60,26 +60,26 @@ fn number_of(name: &str) -> Option<usize> {
     })
 }
 
-fn compose(number: usize) -> Vec<Variant> {
-    // The script as it was built has no options, and lies there compressed.
-    if number == 0 {
-        return Variant::embedded::<Tracker>(PLAUSIBLE_SCRIPT);
+fn compose(index: usize) -> Vec<AssetVariant> {
+    // The embedded script has no options and is already compressed.
+    if index == 0 {
+        return AssetVariant::embedded::<Tracker>(PLAUSIBLE_SCRIPT);
     }
     let Some(script) = Tracker::get(PLAUSIBLE_SCRIPT) else {
         return Vec::new();
     };
-    let options = format!("{{{}}}", options(number));
+    let options = format!("{{{}}}", options(index));
     let script = String::from_utf8_lossy(&script.data);
-    Variant::composed(script.replacen(PLAUSIBLE_OPTIONS, &options, 1))
+    AssetVariant::composed(script.replacen(PLAUSIBLE_OPTIONS, &options, 1))
 }
 
-fn options(number: usize) -> String {
-    if number == SITE {
+fn options(index: usize) -> String {
+    if index == SITE_SCRIPT_INDEX {
         return SITE_OPTIONS.to_owned();
     }
-    let asked = PARTS.iter().enumerate();
-    let asked = asked.filter(|(option, _)| number & 1 << option != 0);
-    asked
+    let enabled = PARTS.iter().enumerate();
+    let enabled = enabled.filter(|(option, _)| index & 1 << option != 0);
+    enabled
         .map(|(_, (_, option))| *option)
         .collect::<Vec<_>>()
         .join(",")
@@ -90,10 +90,10 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_name_stands_for_options() {
-        let check = |name: &str, expect: Option<&str>| {
-            let options = number_of(name).map(options);
-            assert_eq!(options.as_deref(), expect, "{name}");
+    fn script_name_selects_options() {
+        let check = |name: &str, expected: Option<&str>| {
+            let options = script_index(name).map(options);
+            assert_eq!(options.as_deref(), expected, "{name}");
         };
         for name in [
             "script.js",
@@ -129,12 +129,12 @@ mod tests {
     }
 
     #[test]
-    fn every_script_is_composed_once_and_differs() {
-        let texts = (0..=SITE).map(compose).map(|variants| {
-            assert!(variants.len() > 1, "compressed, too");
+    fn every_script_is_distinct_and_compressed() {
+        let texts = (0..=SITE_SCRIPT_INDEX).map(compose).map(|variants| {
+            assert!(variants.len() > 1, "a compressed variant is missing");
             format!("{variants:?}")
         });
         let texts: std::collections::BTreeSet<String> = texts.collect();
-        assert_eq!(texts.len(), SITE + 1);
+        assert_eq!(texts.len(), SITE_SCRIPT_INDEX + 1);
     }
 }

@@ -1,4 +1,4 @@
-//! A file in the encoding that the client likes best.
+//! Content negotiation for static files.
 
 use std::borrow::Cow;
 
@@ -10,9 +10,9 @@ use actix_web::{
 use flate2::Compression;
 use rust_embed::{EmbeddedFile, RustEmbed};
 
-use super::super::encoding::{gzip, wanted};
+use super::super::encoding::{gzip, preferred_encoding};
 
-/// What lies beside an embedded file, smallest first, and how its name ends.
+/// The precompressed encodings of embedded files and their file suffixes, smallest first.
 const COMPRESSED: [(ContentEncoding, &str); 2] = [
     (ContentEncoding::Brotli, ".br"),
     (ContentEncoding::Gzip, ".gz"),
@@ -20,36 +20,37 @@ const COMPRESSED: [(ContentEncoding, &str); 2] = [
 
 /// One encoding of a file.
 #[derive(Clone, Debug)]
-pub(super) struct Variant {
+pub(super) struct AssetVariant {
     encoding: ContentEncoding,
     bytes: Bytes,
     etag: String,
 }
 
-impl Variant {
-    /// All variants of an embedded file, as they were compressed when the web files were built; none without the file.
+impl AssetVariant {
+    /// Returns all variants of an embedded file, as compressed at build time, or an empty list if the file does not
+    /// exist.
     pub(super) fn embedded<Files: RustEmbed>(path: &str) -> Vec<Self> {
         let Some(plain) = Files::get(path) else {
             return Vec::new();
         };
-        let compressed = COMPRESSED.into_iter().filter_map(|(encoding, ending)| {
-            let file = Files::get(&format!("{path}{ending}"))?;
-            Some(Self::of_file(encoding, file))
+        let compressed = COMPRESSED.into_iter().filter_map(|(encoding, extension)| {
+            let file = Files::get(&format!("{path}{extension}"))?;
+            Some(Self::from_file(encoding, file))
         });
-        let plain = Self::of_file(ContentEncoding::Identity, plain);
+        let plain = Self::from_file(ContentEncoding::Identity, plain);
         compressed.chain([plain]).collect()
     }
 
-    /// All variants of a text that was composed here.
+    /// Returns the variants of a text that was generated at run time.
     pub(super) fn composed(text: String) -> Vec<Self> {
         let zipped = gzip(text.as_bytes(), Compression::best());
         vec![
-            Self::of_bytes(ContentEncoding::Gzip, zipped),
-            Self::of_bytes(ContentEncoding::Identity, text.into()),
+            Self::from_bytes(ContentEncoding::Gzip, zipped),
+            Self::from_bytes(ContentEncoding::Identity, text.into()),
         ]
     }
 
-    fn of_file(encoding: ContentEncoding, file: EmbeddedFile) -> Self {
+    fn from_file(encoding: ContentEncoding, file: EmbeddedFile) -> Self {
         let hash = file.metadata.sha256_hash();
         Self {
             encoding,
@@ -61,7 +62,7 @@ impl Variant {
         }
     }
 
-    fn of_bytes(encoding: ContentEncoding, bytes: Bytes) -> Self {
+    fn from_bytes(encoding: ContentEncoding, bytes: Bytes) -> Self {
         let etag = etag(blake3::hash(&bytes).as_bytes());
         Self {
             encoding,
@@ -70,47 +71,47 @@ impl Variant {
         }
     }
 
-    /// The answer: what the client likes best of the variants, with what `describe` says of it, or that the client has it
-    /// already. None without variants.
+    /// Responds with the client's preferred variant and the headers that `describe` adds, or with status 304 if the
+    /// client has it cached. Returns `None` if there are no variants.
     pub(super) fn respond(
         variants: Vec<Self>,
         request: &HttpRequest,
         cache: &str,
         describe: impl FnOnce(&mut HttpResponseBuilder),
     ) -> Option<HttpResponse> {
-        let wanted = wanted(request, variants.iter().map(|variant| variant.encoding));
+        let preferred = preferred_encoding(request, variants.iter().map(|variant| variant.encoding));
         let variant = variants
             .into_iter()
-            .find(|variant| variant.encoding == wanted)?;
-        let is_known = is_known(request, &variant.etag);
-        let mut answer = if is_known {
+            .find(|variant| variant.encoding == preferred)?;
+        let is_cached = is_cached(request, &variant.etag);
+        let mut response = if is_cached {
             HttpResponse::NotModified()
         } else {
             HttpResponse::Ok()
         };
-        answer
+        response
             .insert_header((header::ETAG, variant.etag))
             .insert_header((header::CACHE_CONTROL, cache))
             .insert_header((header::VARY, "accept-encoding"));
-        if is_known {
-            return Some(answer.finish());
+        if is_cached {
+            return Some(response.finish());
         }
-        describe(&mut answer);
-        answer.insert_header((header::X_CONTENT_TYPE_OPTIONS, "nosniff"));
+        describe(&mut response);
+        response.insert_header((header::X_CONTENT_TYPE_OPTIONS, "nosniff"));
         if variant.encoding != ContentEncoding::Identity {
-            answer.insert_header(variant.encoding);
+            response.insert_header(variant.encoding);
         }
-        Some(answer.body(variant.bytes))
+        Some(response.body(variant.bytes))
     }
 }
 
-/// Quoted, and another one for each encoding, as caches need it.
+/// Returns a quoted ETag. Each encoding has its own, as caches require.
 fn etag(hash: &[u8; 32]) -> String {
     format!("\"{}\"", hex::encode(hash))
 }
 
-/// True when the client has this variant, or whichever there is. Proxies may have marked its tag as weak.
-fn is_known(request: &HttpRequest, etag: &str) -> bool {
+/// Returns `true` if `If-None-Match` contains this ETag or `*`. Proxies may have marked the tag as weak.
+fn is_cached(request: &HttpRequest, etag: &str) -> bool {
     let headers = request.headers().get_all(header::IF_NONE_MATCH);
     let tags = headers
         .filter_map(|value| value.to_str().ok())
