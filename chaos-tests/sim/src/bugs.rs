@@ -3,7 +3,7 @@
 use std::{fmt, str::FromStr, sync::Arc};
 
 use ringtail_log::{Disk, FaultDisk};
-use ringtail_server::faults::Fault;
+use ringtail_server::faults::InjectedFault;
 
 /// What is wrong with the nodes of a run.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -49,14 +49,14 @@ impl Bug {
     }
 
     /// What is injected where the parts of a node are put together.
-    pub(crate) const fn fault(self) -> Fault {
+    pub(crate) const fn fault(self) -> InjectedFault {
         match self {
             // These are wrong with the disk.
-            Self::None | Self::VolatileSpool | Self::LyingDisk => Fault::None,
-            Self::AckBeforeWrite => Fault::AckBeforeWrite,
-            Self::ForgetDedup => Fault::ForgetDedup,
-            Self::CutSnapshot => Fault::CutSnapshots,
-            Self::LeaderRestore => Fault::LeaderRestore,
+            Self::None | Self::VolatileSpool | Self::LyingDisk => InjectedFault::None,
+            Self::AckBeforeWrite => InjectedFault::AckBeforeWrite,
+            Self::ForgetDedup => InjectedFault::ForgetDedup,
+            Self::CutSnapshot => InjectedFault::TruncatedSnapshots,
+            Self::LeaderRestore => InjectedFault::LeaderRestore,
         }
     }
 

@@ -1,4 +1,4 @@
-//! The certificate that clients see, which may be renewed while the node runs.
+//! The TLS certificate for client connections, which can be renewed while the node runs.
 
 use std::{
     fs,
@@ -21,21 +21,22 @@ use crate::{
     exit::{ExitKind, ExitError},
 };
 
-/// A certificate and its key, as their files had them last.
+/// A certificate and its key, as last loaded from their files.
 #[derive(Debug)]
-pub(crate) struct Certificate {
+pub(crate) struct ServerCertificate {
     certificate_file: PathBuf,
     key_file: PathBuf,
     key: RwLock<Arc<CertifiedKey>>,
-    /// What is wrong with the files now, so that it is told once.
+    /// The current load error, remembered so that it is logged only once.
     failure: RwLock<Option<String>>,
 }
 
-impl Certificate {
-    /// Reads the files that the configuration names; none when clients are served without TLS.
+impl ServerCertificate {
+    /// Loads the configured certificate, or returns `None` if TLS is disabled.
     ///
     /// # Errors
-    /// When they cannot be read, or do not belong together.
+    ///
+    /// Fails if the files cannot be read or the key does not match the certificate.
     pub(crate) fn open(config: &Config) -> Result<Option<Arc<Self>>, ExitError> {
         let (certificate_file, key_file) = (&config.tls_certificate_file, &config.tls_key_file);
         if certificate_file.as_os_str().is_empty() {
@@ -51,32 +52,32 @@ impl Certificate {
         })))
     }
 
-    /// Shows new clients what the files have now. Files that do not fit together, as in the middle of a renewal, change
-    /// nothing. Connections that are open go on.
+    /// Reloads the files for new connections. If they do not match, as can happen during a renewal, the previous
+    /// certificate stays in use. Open connections are not affected.
     pub(crate) fn reload(&self) {
         let failure = match read(&self.certificate_file, &self.key_file) {
             Ok(key) => {
-                let mut shown = self.key.write();
-                if shown.cert != key.cert {
-                    *shown = Arc::new(key);
+                let mut current = self.key.write();
+                if current.cert != key.cert {
+                    *current = Arc::new(key);
                     tracing::info!(file = %self.certificate_file.display(), "certificate renewed");
                 }
                 None
             }
             Err(error) => Some(error),
         };
-        let mut known = self.failure.write();
-        if let Some(error) = failure.as_ref().filter(|_| *known != failure) {
-            tracing::error!(error, "the certificate stays as it was");
+        let mut last_failure = self.failure.write();
+        if let Some(error) = failure.as_ref().filter(|_| *last_failure != failure) {
+            tracing::error!(error, "cannot reload the certificate; keeping the previous one");
         }
-        *known = failure;
+        *last_failure = failure;
     }
 
-    /// Accepts connections that speak this protocol, by its name in TLS.
+    /// Returns a TLS acceptor for the given ALPN protocol.
     pub(crate) fn acceptor(self: &Arc<Self>, protocol: &str) -> TlsAcceptor {
         let config = ServerConfig::builder_with_provider(Arc::new(ring::default_provider()))
             .with_safe_default_protocol_versions()
-            .expect("ring knows the versions of TLS that rustls does");
+            .expect("the ring provider supports the default TLS versions");
         let resolver: Arc<dyn ResolvesServerCert> = self.clone();
         let mut config = config.with_no_client_auth().with_cert_resolver(resolver);
         config.alpn_protocols = vec![protocol.as_bytes().to_vec()];
@@ -84,7 +85,7 @@ impl Certificate {
     }
 }
 
-impl ResolvesServerCert for Certificate {
+impl ResolvesServerCert for ServerCertificate {
     fn resolve(&self, _: ClientHello<'_>) -> Option<Arc<CertifiedKey>> {
         Some(self.key.read().clone())
     }
@@ -97,10 +98,10 @@ fn read(certificate_file: &Path, key_file: &Path) -> Result<CertifiedKey, String
     let chain = chain.map_err(|error| format!("{}: {error}", certificate_file.display()))?;
     if chain.is_empty() {
         let file = certificate_file.display();
-        return Err(format!("{file} holds no certificate (PEM)"));
+        return Err(format!("{file} contains no PEM certificate"));
     }
     let key = PrivateKeyDer::from_pem_slice(&key)
-        .map_err(|error| format!("{} holds no key (PEM): {error}", key_file.display()))?;
+        .map_err(|error| format!("{} contains no PEM key: {error}", key_file.display()))?;
     CertifiedKey::from_der(chain, key, &ring::default_provider()).map_err(|error| {
         let (certificate, key) = (certificate_file.display(), key_file.display());
         format!("{certificate} and {key}: {error}")

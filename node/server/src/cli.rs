@@ -1,4 +1,4 @@
-//! The command line: what can be typed, and where it goes. Data on stdout, everything else on stderr.
+//! Command-line parsing and dispatch. Data goes to stdout and everything else to stderr.
 
 mod config;
 #[cfg(test)]
@@ -19,7 +19,7 @@ use ringtail_membership::{
 use ringtail_metadata::FEATURE_LEVEL;
 
 use crate::{
-    config::{Config, Flags, Layers, data_directory, listen_address},
+    config::{Config, ConfigFlags, ConfigLayers, data_directory, parse_listen_address},
     exit::{ExitKind, ExitError, exit_error},
 };
 
@@ -28,26 +28,26 @@ use crate::{
 #[command(name = "ringtail", version, disable_help_subcommand = true)]
 struct CommandLine {
     #[command(subcommand)]
-    command: Command,
+    command: RootCommand,
 }
 
-/// Help lists them by number, then by name.
+/// The top-level commands. The help sorts them by display order, then by name.
 #[derive(Subcommand)]
-enum Command {
+enum RootCommand {
     /// Run a node.
     Serve(ServeArguments),
     #[command(flatten)]
     Remote(ringtail_cli::ClientCommand),
-    /// Make the first node of a new ring from a backup or the mirror; no node is asked.
+    /// Create the first node of a new ring from a backup or the mirror; needs no running node.
     #[command(display_order = 23)]
-    Restore(restore::Arguments),
-    /// Prepare ScyllaDB or Cassandra for the mirror of checkpoints.
+    Restore(restore::RestoreArguments),
+    /// Prepare ScyllaDB or Cassandra for mirroring checkpoints.
     #[cfg(feature = "mirror")]
     #[command(display_order = 24)]
-    Store(store::Arguments),
-    /// Print all settings: what each means, its value in force, and where that comes from.
+    Store(store::StoreArguments),
+    /// Print all settings with their meaning, effective value and origin.
     #[command(display_order = 1)]
-    Config(config::Arguments),
+    Config(config::ConfigArguments),
 }
 
 const MORE_SETTINGS: &str = "\
@@ -59,10 +59,10 @@ which values are in force.";
 struct ServeArguments {
     #[command(flatten)]
     settings: SettingArguments,
-    /// Join the ring of the node at this peer address, the first time.
+    /// On the first start, join the ring of the node at this peer address.
     #[arg(long, value_name = "HOST:PORT", requires = "token")]
     join: Option<String>,
-    /// The token of `ringtail token create`.
+    /// Join token from `ringtail token create`.
     #[arg(
         long = "join-token",
         alias = "token",
@@ -72,46 +72,47 @@ struct ServeArguments {
     token: Option<String>,
 }
 
-/// The settings that have flags.
+/// The settings that can be given as flags.
 #[derive(Args)]
 struct SettingArguments {
     /// Configuration file (TOML).
     #[arg(long, value_name = "FILE")]
     config: Option<PathBuf>,
-    /// Where everything that the node stores lives [default: ringtail-data] [env: RINGTAIL_DATA_DIRECTORY].
+    /// Directory for all of the node's data [default: ringtail-data] [env: RINGTAIL_DATA_DIRECTORY].
     #[arg(long, value_name = "DIR")]
     data_dir: Option<PathBuf>,
-    /// Address of HTTP; port 0 picks one [default: 127.0.0.1:8080] [env: RINGTAIL_HTTP_ADDRESS].
-    #[arg(long, value_name = "ADDR", value_parser = listen_address)]
+    /// HTTP listen address; port 0 picks a free port [default: 127.0.0.1:8080] [env: RINGTAIL_HTTP_ADDRESS].
+    #[arg(long, value_name = "ADDR", value_parser = parse_listen_address)]
     http: Option<SocketAddr>,
-    /// Address of gRPC; port 0 picks one [default: 127.0.0.1:7001] [env: RINGTAIL_GRPC_ADDRESS].
-    #[arg(long, value_name = "ADDR", value_parser = listen_address)]
+    /// gRPC listen address; port 0 picks a free port [default: 127.0.0.1:7001] [env: RINGTAIL_GRPC_ADDRESS].
+    #[arg(long, value_name = "ADDR", value_parser = parse_listen_address)]
     grpc: Option<SocketAddr>,
-    /// Address of the Postgres protocol; port 0 picks one [default: 127.0.0.1:5432] [env: RINGTAIL_POSTGRES_ADDRESS].
-    #[arg(long, value_name = "ADDR", value_parser = listen_address)]
+    /// Postgres protocol listen address; port 0 picks a free port [default: 127.0.0.1:5432] [env:
+    /// RINGTAIL_POSTGRES_ADDRESS].
+    #[arg(long, value_name = "ADDR", value_parser = parse_listen_address)]
     postgres: Option<SocketAddr>,
-    /// Address for the other nodes; port 0 picks one [default: 127.0.0.1:7000] [env: RINGTAIL_PEER_ADDRESS].
-    #[arg(long, value_name = "ADDR", value_parser = listen_address)]
+    /// Listen address for other nodes; port 0 picks a free port [default: 127.0.0.1:7000] [env: RINGTAIL_PEER_ADDRESS].
+    #[arg(long, value_name = "ADDR", value_parser = parse_listen_address)]
     peer: Option<SocketAddr>,
-    /// Certificate (PEM) with which HTTP, gRPC and the Postgres protocol are served over TLS [env: RINGTAIL_TLS_CERTIFICATE_FILE].
+    /// TLS certificate (PEM) for HTTP, gRPC and the Postgres protocol [env: RINGTAIL_TLS_CERTIFICATE_FILE].
     #[arg(long, value_name = "FILE")]
     tls_cert: Option<PathBuf>,
-    /// The certificate's key (PEM) [env: RINGTAIL_TLS_KEY_FILE].
+    /// Private key (PEM) of the TLS certificate [env: RINGTAIL_TLS_KEY_FILE].
     #[arg(long, value_name = "FILE")]
     tls_key: Option<PathBuf>,
-    /// Where the node stands, for example a rack; replicas avoid sharing it [env: RINGTAIL_ZONE].
+    /// Failure zone of the node, such as a rack; replicas are spread across zones [env: RINGTAIL_ZONE].
     #[arg(long, value_name = "NAME")]
     zone: Option<String>,
 }
 
-/// Runs the command line of this process.
+/// Parses the process arguments and runs the command.
 #[must_use]
 pub fn run() -> ExitCode {
     let command_line = match CommandLine::try_parse() {
         Ok(command_line) => command_line,
         Err(error) => {
             let is_error = error.use_stderr();
-            // Nothing is left to tell when even this cannot be printed.
+            // If printing fails, there is no other way to report the error.
             let _ = error.print();
             return if is_error {
                 ExitKind::Usage.into()
@@ -129,7 +130,7 @@ pub fn run() -> ExitCode {
     }
 }
 
-impl Command {
+impl RootCommand {
     fn run(self) -> Result<(), ExitError> {
         match self {
             Self::Serve(arguments) => arguments.run(),
@@ -142,7 +143,7 @@ impl Command {
     }
 }
 
-/// Where commands look for a node when they are told none.
+/// Returns the location of the local node, which commands use when no node is specified.
 fn local_node() -> Result<LocalNode, ExitError> {
     let named = data_directory().map_err(|error| ExitError::new(ExitKind::Usage, error))?;
     Ok(LocalNode {
@@ -162,10 +163,10 @@ fn local_node() -> Result<LocalNode, ExitError> {
 }
 
 impl SettingArguments {
-    fn layers(self) -> Layers {
-        Layers {
+    fn layers(self) -> ConfigLayers {
+        ConfigLayers {
             file: self.config,
-            flags: Flags {
+            flags: ConfigFlags {
                 data_directory: self.data_dir,
                 http_address: self.http,
                 grpc_address: self.grpc,
@@ -205,7 +206,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn help_names_the_defaults_that_hold() {
+    fn help_shows_the_actual_defaults() {
         let mut line = CommandLine::command();
         let serve = line.find_subcommand_mut("serve").unwrap();
         let help = serve.render_help().to_string();
@@ -226,7 +227,7 @@ mod tests {
         for flag in ["--join-token", "--token"] {
             let line =
                 CommandLine::try_parse_from(["ringtail", "serve", "--join", "a:1", flag, "secret"]);
-            let Command::Serve(serve) = line.unwrap().command else {
+            let RootCommand::Serve(serve) = line.unwrap().command else {
                 panic!("{flag} changed the command");
             };
             assert_eq!(serve.token.as_deref(), Some("secret"));

@@ -1,4 +1,5 @@
-//! The node's configuration: defaults, then the file, then `RINGTAIL_*`, then flags; checked before anything starts.
+//! The node's configuration. It is read from defaults, a file, `RINGTAIL_*` variables and flags, in increasing
+//! precedence, and validated before startup.
 
 mod address;
 pub(crate) mod archive;
@@ -24,16 +25,16 @@ use crate::{
     telemetry::{LogFormat, check_levels},
 };
 
-pub(crate) use address::listen_address;
+pub(crate) use address::parse_listen_address;
 use documented::documented_settings;
-pub(crate) use environment::{Stranger, data_directory};
-pub(crate) use layers::{Flags, Layers, Loaded};
+pub(crate) use environment::{UnknownVariable, data_directory};
+pub(crate) use layers::{ConfigFlags, ConfigLayers, LoadedConfig};
 
-/// Keys that older versions had a use for: they are accepted, and set nothing.
-pub(crate) const WITHOUT_MEANING: [&str; 2] = ["mirror_local_days", "mirror_cache_bytes"];
+/// Settings of older versions, which are accepted and ignored.
+pub(crate) const OBSOLETE_SETTINGS: [&str; 2] = ["mirror_local_days", "mirror_cache_bytes"];
 
 documented_settings! {
-    /// All settings of a node. Unknown keys are refused.
+    /// All settings of a node. Unknown keys are rejected.
     #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
     #[serde(default, deny_unknown_fields)]
     pub(crate) struct Config {
@@ -203,21 +204,22 @@ impl Default for Config {
 }
 
 impl Config {
-    /// Reads and checks the configuration.
+    /// Loads and validates the configuration.
     ///
     /// # Errors
-    /// When the file cannot be read, a key is unknown, or a value is out of its range.
-    pub(crate) fn load(file: Option<PathBuf>, flags: Flags) -> Result<Self, ExitError> {
-        Ok(Layers { file, flags }.load()?.config)
+    ///
+    /// Fails if the file cannot be read, a key is unknown, or a value is out of range.
+    pub(crate) fn load(file: Option<PathBuf>, flags: ConfigFlags) -> Result<Self, ExitError> {
+        Ok(ConfigLayers { file, flags }.load()?.config)
     }
 
-    /// Refuses what cannot be meant, before anything is made on the disk.
-    fn check(&self) -> Result<(), ExitError> {
-        let checked = self.check_ranges().and_then(|()| self.check_texts());
+    /// Validates all values. This runs before anything is written to disk.
+    fn validate(&self) -> Result<(), ExitError> {
+        let checked = self.validate_ranges().and_then(|()| self.validate_strings());
         checked.map_err(|message| ExitError::new(ExitKind::Usage, format!("configuration: {message}")))
     }
 
-    fn check_ranges(&self) -> Result<(), String> {
+    fn validate_ranges(&self) -> Result<(), String> {
         let ranges = [
             ("partitions", u64::from(self.partitions), 1, 256),
             ("threads", self.threads as u64, 1, 256),
@@ -250,37 +252,38 @@ impl Config {
                 4 << 30,
             ),
         ];
-        let wrong = ranges
+        let invalid = ranges
             .into_iter()
-            .find(|(_, value, least, most)| !(least..=most).contains(&value));
-        wrong.map_or(Ok(()), |(name, value, least, most)| {
-            Err(format!("{name} is {value}, allowed is {least} to {most}"))
+            .find(|(_, value, min, max)| !(min..=max).contains(&value));
+        invalid.map_or(Ok(()), |(name, value, min, max)| {
+            Err(format!("{name} is {value}, but must be between {min} and {max}"))
         })
     }
 
-    fn check_texts(&self) -> Result<(), String> {
+    fn validate_strings(&self) -> Result<(), String> {
         self.trusted_proxies()?;
         check_levels(&self.log).map_err(|error| format!("log: {error}"))?;
         if !self.peer_advertised.is_empty() && !address::is_host_and_port(&self.peer_advertised) {
             return Err(format!(
-                "peer_advertised is {:?}, and has to be HOST:PORT, as node-1.example:7000",
+                "peer_advertised is {:?}, but must be HOST:PORT, such as node-1.example:7000",
                 self.peer_advertised
             ));
         }
         if !["", archive::OWN, archive::NONE].contains(&self.archive.as_str()) {
             StoreLocation::parse(&self.archive).map_err(|error| error.to_string())?;
         }
-        let is_named = |file: &PathBuf| !file.as_os_str().is_empty();
-        match is_named(&self.tls_certificate_file) == is_named(&self.tls_key_file) {
+        let is_set = |file: &PathBuf| !file.as_os_str().is_empty();
+        match is_set(&self.tls_certificate_file) == is_set(&self.tls_key_file) {
             true => Ok(()),
-            false => Err("tls_certificate_file and tls_key_file need each other".to_owned()),
+            false => Err("tls_certificate_file and tls_key_file must be set together".to_owned()),
         }
     }
 
-    /// Whose word about visitors' addresses is believed.
+    /// Parses the networks of the trusted proxies.
     ///
     /// # Errors
-    /// When one of them is no network.
+    ///
+    /// Fails if an entry is not a valid network.
     pub(crate) fn trusted_proxies(&self) -> Result<TrustedProxies, String> {
         let networks = self.trusted_proxies.join(",").parse();
         networks.map_err(|error: String| format!("trusted_proxies: {error}"))
@@ -291,7 +294,7 @@ impl Config {
 mod tests {
     use super::*;
 
-    fn load_text(text: &str, flags: Flags) -> Result<Config, ExitError> {
+    fn load_text(text: &str, flags: ConfigFlags) -> Result<Config, ExitError> {
         let directory = tempfile::tempdir().unwrap();
         let file = directory.path().join("ringtail.toml");
         std::fs::write(&file, text).unwrap();
@@ -299,10 +302,10 @@ mod tests {
     }
 
     #[test]
-    fn flags_win_over_the_file_and_the_file_over_the_defaults() {
-        let flags = Flags {
+    fn flags_override_the_file_and_the_file_overrides_defaults() {
+        let flags = ConfigFlags {
             http_address: Some("127.0.0.1:2".parse().unwrap()),
-            ..Flags::default()
+            ..ConfigFlags::default()
         };
         let text = "http_address = \"127.0.0.1:1\"\npartitions = 4\n";
         let config = load_text(text, flags).unwrap();
@@ -312,20 +315,20 @@ mod tests {
     }
 
     #[test]
-    fn what_cannot_be_meant_is_refused() {
-        for (text, expect) in [
+    fn invalid_settings_are_rejected() {
+        for (text, expected) in [
             ("portitions = 4", "portitions"),
-            ("partitions = 0", "partitions is 0, allowed is 1 to 256"),
+            ("partitions = 0", "partitions is 0, but must be between 1 and 256"),
             ("http_address = \"nowhere\"", "as 127.0.0.1:8080"),
             ("trusted_proxies = [\"10.0.0.1/33\"]", "10.0.0.1/33"),
             ("peer_advertised = \"x\"", "HOST:PORT"),
             ("archive = \"s4://bucket\"", "s4://bucket"),
-            ("log = \"loud=louder\"", "names no levels"),
-            ("tls_key_file = \"key.pem\"", "need each other"),
+            ("log = \"loud=louder\"", "is not a valid log filter"),
+            ("tls_key_file = \"key.pem\"", "must be set together"),
         ] {
-            let error = load_text(text, Flags::default()).unwrap_err();
+            let error = load_text(text, ConfigFlags::default()).unwrap_err();
             assert_eq!(error.exit, ExitKind::Usage);
-            assert!(error.message.contains(expect), "{}", error.message);
+            assert!(error.message.contains(expected), "{}", error.message);
         }
     }
 }

@@ -1,4 +1,4 @@
-//! Closes ingest while the disk is near its limit or the store waits for room, and opens it again.
+//! Pauses ingestion while the disk is nearly full or the store is waiting for free space.
 
 use std::{sync::Arc, time::Duration};
 
@@ -9,40 +9,42 @@ use ringtail_runtime::{JobRunner, ticker};
 use crate::exit::{ExitKind, ExitError};
 
 const INTERVAL: Duration = Duration::from_millis(500);
-/// What a node writes while it starts, and some more.
+/// The free space that a node needs to start, including a margin.
 const START_BYTES: u64 = 16 << 20;
 
-/// A node that starts on a full disk waits for room: what it cannot write it would take for damage.
-pub(crate) async fn wait_to_start(free: &dyn FreeSpace, reserve_bytes: u64) {
-    let wanted_bytes = wanted_to_start(reserve_bytes);
+/// Waits until there is enough free space to start. Otherwise, failed writes during startup would be mistaken for
+/// damage.
+pub(crate) async fn wait_for_startup_space(free_space: &dyn FreeSpace, reserve_bytes: u64) {
+    let required_bytes = startup_bytes_required(reserve_bytes);
     let mut ticks = ticker(INTERVAL);
     let mut is_first = true;
-    // Where the system does not tell, the start will.
-    while let Ok(free_bytes) = free.free_bytes()
-        && free_bytes < wanted_bytes
+    // If the free space is unknown, start anyway; a full disk will then surface as an error.
+    while let Ok(free_bytes) = free_space.free_bytes()
+        && free_bytes < required_bytes
     {
         if std::mem::take(&mut is_first) {
             tracing::warn!(
                 free_bytes,
-                wanted_bytes,
-                "the disk is full, the start waits for room"
+                required_bytes,
+                "the disk is full; waiting for free space before starting"
             );
         }
         ticks.tick().await;
     }
 }
 
-const fn wanted_to_start(reserve_bytes: u64) -> u64 {
+const fn startup_bytes_required(reserve_bytes: u64) -> u64 {
     match reserve_bytes < START_BYTES {
         true => reserve_bytes,
         false => START_BYTES,
     }
 }
 
-/// On a full disk a node ends for want of room, whatever it says: the next start waits for that, so there should be one.
-pub(crate) fn blame(error: ExitError, free: &dyn FreeSpace, reserve_bytes: u64) -> ExitError {
-    let wanted_bytes = wanted_to_start(reserve_bytes);
-    let is_full = free.free_bytes().is_ok_and(|bytes| bytes < wanted_bytes);
+/// Reclassifies a disk error as a general failure if the disk is full. That exit code permits a restart, which then
+/// waits for free space.
+pub(crate) fn classify_full_disk(error: ExitError, free_space: &dyn FreeSpace, reserve_bytes: u64) -> ExitError {
+    let required_bytes = startup_bytes_required(reserve_bytes);
+    let is_full = free_space.free_bytes().is_ok_and(|bytes| bytes < required_bytes);
     match error.exit {
         ExitKind::DataDirectory | ExitKind::Disk if is_full => {
             ExitError::failure(format!("the disk is full: {error}"))
@@ -51,33 +53,34 @@ pub(crate) fn blame(error: ExitError, free: &dyn FreeSpace, reserve_bytes: u64) 
     }
 }
 
-/// Looks at the disk for as long as the node runs.
+/// Polls the free disk space for as long as the node runs.
 pub(crate) fn watch(
     jobs: &mut JobRunner,
-    free: Arc<dyn FreeSpace>,
+    free_space: Arc<dyn FreeSpace>,
     gate: Arc<IngestGate>,
     store: Arc<dyn CheckpointStore>,
     reserve_bytes: u64,
 ) {
     jobs.call_every("disk watch", INTERVAL, move || {
-        look(&*free, &gate, reserve_bytes.max(store.required_bytes()));
+        update_gate(&*free_space, &gate, reserve_bytes.max(store.required_bytes()));
     });
 }
 
-/// Looks at the disk once. To open again it takes a tenth more than to stay open, so that the gate does not flap.
-pub(crate) fn look(free: &dyn FreeSpace, gate: &IngestGate, reserve_bytes: u64) {
+/// Updates the ingest gate from the free disk space. Reopening requires 10% more than the reserve, so that the gate
+/// does not flap.
+pub(crate) fn update_gate(free_space: &dyn FreeSpace, gate: &IngestGate, reserve_bytes: u64) {
     let was_full = gate.is_storage_full();
     let needed = if was_full {
         reserve_bytes + reserve_bytes / 10
     } else {
         reserve_bytes
     };
-    match free.free_bytes() {
+    match free_space.free_bytes() {
         Ok(bytes) => {
             let is_full = bytes < needed;
             metrics::gauge!("ringtail_disk_free_bytes").set(bytes as f64);
             if is_full != was_full {
-                tracing::warn!(bytes, reserve_bytes, is_full, "disk reserve");
+                tracing::warn!(bytes, reserve_bytes, is_full, "free disk space crossed the reserve");
                 gate.set_storage_full(is_full);
             }
         }
@@ -103,10 +106,10 @@ mod tests {
     }
 
     #[test]
-    fn whoever_ends_on_a_full_disk_may_start_again() {
+    fn failure_on_a_full_disk_permits_a_restart() {
         let failed = |exit, free_bytes| {
             let disk = Disk(AtomicU64::new(free_bytes));
-            blame(ExitError::new(exit, "a write failed"), &disk, 1_000).exit
+            classify_full_disk(ExitError::new(exit, "a write failed"), &disk, 1_000).exit
         };
         assert_eq!(failed(ExitKind::DataDirectory, 999), ExitKind::Failure);
         assert_eq!(failed(ExitKind::Disk, 0), ExitKind::Failure);
@@ -125,7 +128,7 @@ mod tests {
             (100, false),
         ] {
             disk.0.store(bytes, Ordering::Relaxed);
-            look(&disk, &gate, 100);
+            update_gate(&disk, &gate, 100);
             assert_eq!(gate.is_storage_full(), is_full, "{bytes}");
         }
     }

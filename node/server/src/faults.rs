@@ -1,11 +1,11 @@
-//! Faults that the checkers of the chaos tests must catch, injected where a node is put together.
+//! Injected faults that the checkers of the chaos tests must detect.
 //!
-//! `RINGTAIL_PLANTED_BUG` names one for a development build; a release build refuses to start with it.
+//! `RINGTAIL_PLANTED_BUG` selects a fault in a development build. A release build fails to start if it is set.
 
-mod cut_snapshots;
-mod forgetful_machine;
-mod hasty_log;
-mod lonely_log;
+mod truncated_snapshots;
+mod drops_dedup_state;
+mod ack_before_write;
+mod ack_before_quorum;
 
 use std::{path::Path, sync::Arc};
 
@@ -20,80 +20,80 @@ use crate::exit::{ExitKind, ExitError};
 
 const VARIABLE: &str = "RINGTAIL_PLANTED_BUG";
 
-/// What is wrong with a node.
+/// A fault that is injected into a node.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub enum Fault {
-    /// Nothing.
+pub enum InjectedFault {
+    /// No fault.
     #[default]
     None,
     /// An entry is acknowledged before it is proposed.
     AckBeforeWrite,
-    /// An entry is acknowledged as soon as the leader alone has it.
+    /// An entry is acknowledged as soon as the leader has it, without a quorum.
     AckBeforeQuorum,
-    /// A site does not know which events it counted before this start.
+    /// Sites lose their deduplication state on restart.
     ForgetDedup,
-    /// A start forgets the events that an earlier run spooled.
+    /// Spooled events are lost on restart.
     LostSpool,
-    /// A replica that receives a snapshot leaves out the last rows.
-    CutSnapshots,
-    /// A leader that restarts leads on in its old term, whatever it has forgotten.
+    /// A replica drops the last rows of a received snapshot.
+    TruncatedSnapshots,
+    /// A restarted leader resumes its old term, even if it has lost log entries.
     LeaderRestore,
 }
 
-impl Fault {
-    /// The one that the environment asks for.
-    pub(crate) fn injected() -> Result<Self, ExitError> {
-        let asked = std::env::var(VARIABLE).unwrap_or_default();
-        Self::named(&asked, cfg!(debug_assertions))
+impl InjectedFault {
+    /// Returns the fault selected by the environment.
+    pub(crate) fn from_env() -> Result<Self, ExitError> {
+        let name = std::env::var(VARIABLE).unwrap_or_default();
+        Self::from_name(&name, cfg!(debug_assertions))
             .map_err(|message| ExitError::new(ExitKind::Usage, message))
     }
 
-    fn named(name: &str, is_development: bool) -> Result<Self, String> {
+    fn from_name(name: &str, is_development: bool) -> Result<Self, String> {
         let fault = match name {
             "" => return Ok(Self::None),
             "ack_before_write" => Self::AckBeforeWrite,
             "ack_before_quorum" => Self::AckBeforeQuorum,
             "forget_dedup_on_restart" => Self::ForgetDedup,
             "spool_lost_on_restart" => Self::LostSpool,
-            "snapshot_skips_row" => Self::CutSnapshots,
+            "snapshot_skips_row" => Self::TruncatedSnapshots,
             "leader_restore" => Self::LeaderRestore,
-            _ => return Err(format!("{VARIABLE}: there is no fault {name:?}")),
+            _ => return Err(format!("{VARIABLE}: unknown fault {name:?}")),
         };
         match is_development {
             true => Ok(fault),
-            false => Err(format!("{VARIABLE} is set, and this is a release build")),
+            false => Err(format!("{VARIABLE} cannot be set in a release build")),
         }
     }
 
-    /// The log of a group as the router sees it.
+    /// Wraps a group's log for the router, injecting the fault if it applies.
     #[must_use]
     pub fn replicated_log(self, log: RaftLog) -> Arc<dyn ReplicatedLog> {
         match self {
-            Self::AckBeforeWrite => Arc::new(hasty_log::HastyLog::new(log)),
-            Self::AckBeforeQuorum => Arc::new(lonely_log::LonelyLog(log)),
+            Self::AckBeforeWrite => Arc::new(ack_before_write::AckBeforeWrite::new(log)),
+            Self::AckBeforeQuorum => Arc::new(ack_before_quorum::AckBeforeQuorum(log)),
             _ => Arc::new(log),
         }
     }
 
-    /// What makes the states of sites, in a node that starts at this time.
+    /// Returns the site state machine for a node that started at `started`.
     #[must_use]
     pub fn site_machine(self, started: UnixMillis) -> Arc<dyn SiteMachine> {
         match self {
-            Self::ForgetDedup => Arc::new(forgetful_machine::ForgetfulMachine { started }),
+            Self::ForgetDedup => Arc::new(drops_dedup_state::DropsDedupState { started }),
             _ => Arc::new(Aggregator),
         }
     }
 
-    /// Where rows are.
+    /// Wraps the checkpoint store, injecting the fault if it applies.
     #[must_use]
     pub fn store(self, store: Arc<dyn CheckpointStore>) -> Arc<dyn CheckpointStore> {
         match self {
-            Self::CutSnapshots => Arc::new(cut_snapshots::CutSnapshots(store)),
+            Self::TruncatedSnapshots => Arc::new(truncated_snapshots::TruncatesSnapshots(store)),
             _ => store,
         }
     }
 
-    /// How the groups vote.
+    /// Adjusts the Raft options, injecting the fault if it applies.
     #[must_use]
     pub fn raft_options(self, options: RaftOptions) -> RaftOptions {
         RaftOptions {
@@ -102,10 +102,10 @@ impl Fault {
         }
     }
 
-    /// Called before the spool in this directory is opened.
+    /// Deletes the spool if the fault applies. Call this before opening the spool.
     pub(crate) fn before_spool(self, directory: &Path) {
         if self == Self::LostSpool {
-            // It may not be there yet.
+            // The spool may not exist yet.
             let _ = std::fs::remove_dir_all(directory);
         }
     }
@@ -116,15 +116,15 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_a_development_build_takes_a_fault() {
-        assert_eq!(Fault::named("", false), Ok(Fault::None));
+    fn only_development_builds_accept_a_fault() {
+        assert_eq!(InjectedFault::from_name("", false), Ok(InjectedFault::None));
         assert_eq!(
-            Fault::named("leader_restore", true),
-            Ok(Fault::LeaderRestore)
+            InjectedFault::from_name("leader_restore", true),
+            Ok(InjectedFault::LeaderRestore)
         );
-        let refused = Fault::named("leader_restore", false).expect_err("a release build");
-        assert!(refused.contains("release build"), "{refused}");
-        let unknown = Fault::named("no_such", true).expect_err("no fault");
+        let rejected = InjectedFault::from_name("leader_restore", false).expect_err("a release build rejects faults");
+        assert!(rejected.contains("release build"), "{rejected}");
+        let unknown = InjectedFault::from_name("no_such", true).expect_err("an unknown fault is rejected");
         assert!(unknown.contains("no_such"), "{unknown}");
     }
 }

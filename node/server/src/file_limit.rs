@@ -1,15 +1,16 @@
-//! Open files: the node asks for what the system grants, and takes no more connections than that leaves room for.
+//! The open file limit. The node raises it as far as allowed and derives its connection limit from it.
 
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 
-/// Files that the log and the store may have open.
+/// The file descriptors reserved for the log and the store.
 const RESERVED_FILES: u64 = 512;
-/// Connections at most, whatever the system grants.
+/// The maximum number of connections, regardless of the system limit.
 const CONNECTIONS_MAX: u64 = 50_000;
-/// What a system without a limit is taken to grant.
+/// The limit assumed if the system has none.
 const UNLIMITED: u64 = 1 << 20;
 
-/// Raises the soft limit on open files to the hard one; returns how many connections all servers may have together.
+/// Raises the soft limit on open files to the hard limit. Returns the maximum number of connections for all servers
+/// together.
 pub(crate) fn raise() -> u64 {
     let limit = getrlimit(Resource::Nofile);
     let raised = Rlimit {
@@ -17,7 +18,7 @@ pub(crate) fn raise() -> u64 {
         maximum: limit.maximum,
     };
     if let Err(error) = setrlimit(Resource::Nofile, raised) {
-        tracing::warn!(%error, "the limit on open files stays as it is");
+        tracing::warn!(%error, "cannot raise the open file limit");
     }
     connections_max(getrlimit(Resource::Nofile).current.unwrap_or(UNLIMITED))
 }
@@ -33,9 +34,9 @@ mod tests {
     use super::*;
 
     #[test]
-    fn connections_leave_room_for_the_log_and_the_store() {
-        for (files, expect) in [(1_024, 512), (256, 64), (20_000, 19_488), (1 << 20, 50_000)] {
-            assert_eq!(connections_max(files), expect, "{files}");
+    fn connection_limit_reserves_files_for_log_and_store() {
+        for (files, expected) in [(1_024, 512), (256, 64), (20_000, 19_488), (1 << 20, 50_000)] {
+            assert_eq!(connections_max(files), expected, "{files}");
         }
     }
 }

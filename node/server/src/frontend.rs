@@ -1,7 +1,7 @@
-//! The servers that face clients: HTTP, gRPC and the Postgres protocol.
+//! The client-facing servers: HTTP, gRPC and the Postgres protocol.
 
 mod connection;
-mod door;
+mod acceptor;
 mod http_server;
 
 use std::{io, net::TcpListener, sync::Arc, time::Duration};
@@ -16,39 +16,39 @@ use tonic::transport::{Server as GrpcServer, server::TcpIncoming};
 use tonic_health::{pb::health_server::HealthServer, server::HealthService};
 
 use self::{
-    door::Door,
-    http_server::{HttpOptions, HttpServer, Routes},
+    acceptor::ClientAcceptor,
+    http_server::{HttpOptions, HttpServer, HttpRoutes},
 };
 use crate::{
-    certificate::Certificate,
+    certificate::ServerCertificate,
     config::Config,
     exit::{ExitKind, ExitError},
     proxy_protocol::ProxyProtocol,
     telemetry,
-    wiring::Node,
+    wiring::RunningNode,
 };
 
-/// Of the connections that the system has room for, the share of gRPC: few clients, many events each.
+/// The divisor that gives gRPC's share of the connection limit. gRPC has few clients that each send many events.
 const GRPC_SHARE: u64 = 4;
-/// What a client may send ahead: some hundred batches of events.
+/// The HTTP/2 flow control window of a stream, enough for a few hundred event batches.
 const STREAM_WINDOW_BYTES: u32 = 2 << 20;
 const CONNECTION_WINDOW_BYTES: u32 = 8 << 20;
-/// The protocols by their names in TLS.
+/// The ALPN protocol names.
 const HTTP: &str = "http/1.1";
 const GRPC: &str = "h2";
 const POSTGRES: &str = "postgresql";
-/// Connections to a node that replays its log.
+/// The maximum number of connections while the node replays its log.
 const REPLAYING_CONNECTIONS_MAX: usize = 1_024;
 
-/// Where clients come in.
-pub(crate) struct Listeners {
+/// The sockets on which the node accepts clients.
+pub(crate) struct ClientListeners {
     pub(crate) http: TcpListener,
     pub(crate) grpc: TcpListener,
     pub(crate) postgres: Option<TcpListener>,
-    /// Of HTTP and gRPC, as many as the system has room for.
+    /// The maximum number of HTTP and gRPC connections together.
     pub(crate) connections_max: u64,
-    /// What clients see of the node; none: they do without TLS.
-    pub(crate) certificate: Option<Arc<Certificate>>,
+    /// The TLS certificate, or `None` if TLS is disabled.
+    pub(crate) certificate: Option<Arc<ServerCertificate>>,
 }
 
 /// The running servers.
@@ -59,14 +59,14 @@ pub(crate) struct Frontend {
 }
 
 impl Frontend {
-    /// Starts to accept; what the node cannot answer yet it refuses by itself.
+    /// Starts the servers. The services reject requests that the node cannot handle yet.
     pub(crate) fn start(
         config: &Config,
-        node: &Node,
-        listeners: Listeners,
+        node: &RunningNode,
+        listeners: ClientListeners,
     ) -> Result<Self, ExitError> {
         let connections_max = listeners.connections_max;
-        let door = |protocol: &str| Door {
+        let acceptor = |protocol: &str| ClientAcceptor {
             proxies: node.proxy_protocol(config),
             tls: tls(listeners.certificate.as_ref(), protocol),
         };
@@ -74,9 +74,9 @@ impl Frontend {
             threads: config.threads,
             connections_max: (connections_max - connections_max / GRPC_SHARE) as usize,
             drain_seconds_max: config.drain_seconds_max,
-            door: door(HTTP),
+            acceptor: acceptor(HTTP),
         };
-        let (health, grpc) = (Arc::clone(&node.health), door(GRPC));
+        let (health, grpc) = (Arc::clone(&node.health), acceptor(GRPC));
         let http = HttpServer::start(listeners.http, options, health, routes(node))?;
         let (grpc_stop, grpc_task) = start_grpc(node, listeners.grpc, grpc)
             .map_err(|error| ExitError::new(ExitKind::Address, format!("grpc: {error}")))?;
@@ -91,9 +91,9 @@ impl Frontend {
         })
     }
 
-    /// Accepts nothing more and lets what is under way finish, for as long as `drain`.
+    /// Stops accepting connections and waits up to `drain` for in-flight requests.
     pub(crate) async fn stop(self, drain: Duration) {
-        // The receiver is gone when the server has ended by itself.
+        // The receiver is gone if the server has already stopped.
         let _ = self.grpc_stop.send(());
         let grpc_abort = self.grpc_task.abort_handle();
         let stopped = futures::future::join(
@@ -107,19 +107,19 @@ impl Frontend {
     }
 }
 
-/// Answers on the HTTP address while the node replays its log: alive, and not ready.
-pub(crate) fn start_replaying(
+/// Starts a temporary HTTP server that reports the node as live but not ready during log replay.
+pub(crate) fn start_replay_server(
     listener: &TcpListener,
     health: &Arc<NodeLifecycle>,
     metrics: &PrometheusHandle,
-    certificate: Option<&Arc<Certificate>>,
+    certificate: Option<&Arc<ServerCertificate>>,
 ) -> Result<HttpServer, ExitError> {
     let fail = |error: io::Error| ExitError::new(ExitKind::Address, format!("http: {error}"));
     let options = HttpOptions {
         threads: 1,
         connections_max: REPLAYING_CONNECTIONS_MAX,
         drain_seconds_max: 0,
-        door: Door {
+        acceptor: ClientAcceptor {
             proxies: ProxyProtocol::new(None),
             tls: tls(certificate, HTTP),
         },
@@ -129,17 +129,17 @@ pub(crate) fn start_replaying(
     HttpServer::start(listener, options, Arc::clone(health), Arc::new(routes))
 }
 
-fn tls(certificate: Option<&Arc<Certificate>>, protocol: &str) -> Option<TlsAcceptor> {
+fn tls(certificate: Option<&Arc<ServerCertificate>>, protocol: &str) -> Option<TlsAcceptor> {
     certificate.map(|certificate| certificate.acceptor(protocol))
 }
 
-/// The routes of a node that is ready.
-fn routes(node: &Node) -> Routes {
+/// Returns the HTTP routes of a node that is ready.
+fn routes(node: &RunningNode) -> HttpRoutes {
     let renderer = telemetry::renderer(&node.metrics);
     let gateway = Arc::clone(&node.gateway);
     Arc::new(ready_routes(
         &node.services,
-        &node.forecasting,
+        &node.forecast_service,
         gateway,
         node.health_view.clone(),
         renderer,
@@ -149,20 +149,20 @@ fn routes(node: &Node) -> Routes {
 type GrpcTask = JoinHandle<Result<(), tonic::transport::Error>>;
 
 fn start_grpc(
-    node: &Node,
+    node: &RunningNode,
     listener: TcpListener,
-    door: Door,
+    acceptor: ClientAcceptor,
 ) -> io::Result<(oneshot::Sender<()>, GrpcTask)> {
     listener.set_nonblocking(true)?;
     let incoming = TcpIncoming::from(tokio::net::TcpListener::from_std(listener)?);
-    let incoming = door.connections(incoming);
+    let incoming = acceptor.connections(incoming);
     let reflection = || {
         tonic_reflection::server::Builder::configure()
             .register_encoded_file_descriptor_set(wire::DESCRIPTORS)
             .register_encoded_file_descriptor_set(tonic_health::pb::FILE_DESCRIPTOR_SET)
     };
     let reflection_v1 = reflection().build_v1().map_err(io::Error::other)?;
-    // evans and older releases of Postman and Kreya ask for no other.
+    // evans and older releases of Postman and Kreya only support v1alpha.
     let reflection_v1alpha = reflection().build_v1alpha().map_err(io::Error::other)?;
     let (stop, stopped) = oneshot::channel::<()>();
     let server = GrpcServer::builder()
@@ -176,7 +176,7 @@ fn start_grpc(
         .add_service(reflection_v1alpha)
         .add_service(node.collector())
         .serve_with_incoming_shutdown(incoming, async {
-            // An error says that the node drops the sender: that is a stop as well.
+            // An error means that the sender was dropped, which also requests a shutdown.
             let _ = stopped.await;
         });
     Ok((stop, tokio::spawn(server)))

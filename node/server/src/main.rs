@@ -1,4 +1,4 @@
-//! The binary `ringtail`: a node of the ring, and the command line that talks to one.
+//! The `ringtail` binary: a node of the ring and its command-line client.
 
 use std::process::ExitCode;
 

@@ -1,4 +1,4 @@
-//! Tells systemd how the node is, where its unit asks for that (`Type=notify`); see sd_notify(3).
+//! State notifications for systemd units with `Type=notify`; see sd_notify(3).
 
 use std::{
     env,
@@ -13,18 +13,18 @@ use std::{
     },
 };
 
-/// The node answers, and commands on its machine find it.
+/// The node is serving, and local commands can find it.
 pub(crate) const READY: &str = "READY=1";
-/// The node finishes what is under way.
+/// The node is finishing in-flight requests.
 pub(crate) const STOPPING: &str = "STOPPING=1";
 
-/// Sends a state to whoever started the node, if it wants to know.
+/// Sends a state to the service manager, if `NOTIFY_SOCKET` is set.
 pub(crate) fn notify(state: &str) {
     let Some(socket) = env::var_os("NOTIFY_SOCKET") else {
         return;
     };
     if let Err(error) = send(&socket, state) {
-        tracing::warn!(%error, state, "the service manager is not told");
+        tracing::warn!(%error, state, "cannot notify the service manager");
     }
 }
 
@@ -42,7 +42,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_state_reaches_a_socket_without_a_file() {
+    fn state_is_sent_to_an_abstract_socket() {
         let name = format!("ringtail-notify-{}", std::process::id());
         let address = SocketAddr::from_abstract_name(&name).unwrap();
         let manager = UnixDatagram::bind_addr(&address).unwrap();

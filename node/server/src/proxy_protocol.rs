@@ -1,4 +1,4 @@
-//! The PROXY protocol: a proxy that passes bytes on writes before them for whom it speaks.
+//! The PROXY protocol, in which a TCP proxy sends the client's address at the start of a connection.
 
 use std::{
     io,
@@ -11,30 +11,30 @@ use ppp::{HeaderResult, v1, v2};
 use ringtail_gateway::TrustedProxies;
 use tokio::{io::AsyncReadExt as _, net::TcpStream, time::timeout};
 
-/// A header with some hundred bytes of extensions; proxies send it in one piece.
+/// The maximum header size, which allows for a few hundred bytes of extensions. Proxies send the header in one write.
 const HEADER_BYTES_MAX: usize = 1_024;
-/// How long a trusted proxy may stay silent after it has connected.
-const SILENCE_MAX: Duration = Duration::from_secs(10);
+/// How long a trusted proxy may take to send its first bytes.
+const HEADER_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// Reads the protocol from trusted proxies, where it is asked for.
+/// Reads PROXY headers from trusted proxies, if the protocol is enabled.
 #[derive(Clone)]
 pub(crate) struct ProxyProtocol(Option<Arc<TrustedProxies>>);
 
 impl ProxyProtocol {
-    /// None: every connection speaks for itself.
+    /// Creates a reader for the given proxies. `None` disables the protocol.
     pub(crate) fn new(trusted: Option<TrustedProxies>) -> Self {
         Self(trusted.map(Arc::new))
     }
 
-    /// For whom a new connection speaks: what follows is the client's. A trusted proxy may also connect for itself, as
-    /// its health checks do.
+    /// Consumes the PROXY header, if any, and returns the client's address. A trusted proxy may also connect on its own
+    /// behalf, as for health checks.
     pub(crate) async fn source(&self, stream: &mut TcpStream) -> io::Result<SocketAddr> {
         let peer = stream.peer_addr()?;
         let is_trusted = |proxies: &Arc<TrustedProxies>| proxies.trusts(peer.ip());
         if !self.0.as_ref().is_some_and(is_trusted) {
             return Ok(peer);
         }
-        let source = timeout(SILENCE_MAX, read(stream)).await??;
+        let source = timeout(HEADER_TIMEOUT, read(stream)).await??;
         Ok(source.unwrap_or(peer))
     }
 }
@@ -51,7 +51,8 @@ async fn read(stream: &mut TcpStream) -> io::Result<Option<SocketAddr>> {
     Ok(source)
 }
 
-/// The source, if there is one, and the length of the header; none when the bytes are no header.
+/// Returns the source address, if there is one, and the header length. Returns `None` if the bytes are not a PROXY
+/// header.
 fn parse(bytes: &[u8]) -> io::Result<Option<(Option<SocketAddr>, usize)>> {
     if !bytes.starts_with(b"PROXY ") && !bytes.starts_with(v2::PROTOCOL_PREFIX) {
         return Ok(None);
@@ -87,7 +88,7 @@ mod tests {
 
     use super::*;
 
-    /// What a node takes for the source of a connection that begins with these bytes, and what it reads after them.
+    /// Sends `sent` over a new connection. Returns the detected source address and the bytes after the header.
     async fn accepted(trusted: &str, sent: &[u8]) -> io::Result<(String, Vec<u8>)> {
         let listener = TcpListener::bind("127.0.0.1:0").await?;
         let mut client = TcpStream::connect(listener.local_addr()?).await?;
@@ -96,9 +97,9 @@ mod tests {
         let (mut stream, _) = listener.accept().await?;
         let protocol = ProxyProtocol::new(Some(trusted.parse().unwrap()));
         let source = protocol.source(&mut stream).await?;
-        let mut rest = Vec::new();
-        stream.read_to_end(&mut rest).await?;
-        Ok((source.ip().to_string(), rest))
+        let mut remaining = Vec::new();
+        stream.read_to_end(&mut remaining).await?;
+        Ok((source.ip().to_string(), remaining))
     }
 
     fn version_2(command: u8, family: u8, addresses: &[u8]) -> Vec<u8> {
@@ -108,12 +109,12 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_trusted_proxy_tells_for_whom_it_speaks() {
-        let check = async |sent: &[u8], expect: &str| {
-            let (source, rest) = accepted("127.0.0.0/8", sent).await.unwrap();
+    async fn trusted_proxy_supplies_the_client_address() {
+        let check = async |sent: &[u8], expected: &str| {
+            let (source, remaining) = accepted("127.0.0.0/8", sent).await.unwrap();
             assert_eq!(
-                (source.as_str(), rest.as_slice()),
-                (expect, b"GET /".as_slice())
+                (source.as_str(), remaining.as_slice()),
+                (expected, b"GET /".as_slice())
             );
         };
         check(b"GET /", "127.0.0.1").await;
@@ -130,7 +131,7 @@ mod tests {
         check(b"PROXY UNKNOWN\r\nGET /", "127.0.0.1").await;
         let ipv4 = [192, 0, 2, 7, 10, 0, 0, 1, 0x12, 0x67, 0, 80];
         check(&version_2(1, 0x11, &ipv4), "192.0.2.7").await;
-        // With an extension that means nothing.
+        // Append a no-op extension.
         let extended = [ipv4.as_slice(), &[4, 0, 3, 0, 0, 0]].concat();
         check(&version_2(1, 0x11, &extended), "192.0.2.7").await;
         let mut ipv6 = [0; 36];
@@ -142,11 +143,11 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn others_are_not_heard_and_broken_headers_end_the_connection() {
+    async fn untrusted_headers_are_ignored_and_invalid_ones_fail() {
         let sent = b"PROXY TCP4 192.0.2.7 10.0.0.1 4711 80\r\n";
-        let (source, rest) = accepted("10.0.0.0/8", sent).await.unwrap();
+        let (source, remaining) = accepted("10.0.0.0/8", sent).await.unwrap();
         assert_eq!(
-            (source.as_str(), rest.as_slice()),
+            (source.as_str(), remaining.as_slice()),
             ("127.0.0.1", sent.as_slice())
         );
         for broken in [

@@ -1,4 +1,4 @@
-//! From a backup, or from the mirror, to the first node of a new ring.
+//! Creation of the first node of a new ring from a backup or the mirror.
 
 #[cfg(feature = "mirror")]
 mod mirror;
@@ -26,53 +26,54 @@ use crate::{
     exit::{ExitKind, ExitError, exit_error},
 };
 
-/// A ring that was made from another one.
-pub(crate) struct Restored {
+/// The result of a restore.
+pub(crate) struct RestoreSummary {
     pub(crate) cluster: Uuid,
-    /// The backup, or the mirror's keyspace.
+    /// The name of the backup or of the mirror's keyspace.
     pub(crate) name: String,
-    /// What came of each group.
+    /// A summary of each restored group.
     pub(crate) groups: Vec<Value>,
 }
 
-/// What to restore.
-pub(crate) struct Wanted {
-    /// Where the backup is, or the mirror.
+/// The parameters of a restore.
+pub(crate) struct RestoreRequest {
+    /// The URL of the backup or the mirror.
     pub(crate) from: String,
-    /// Its name; none for the latest.
+    /// The name of the backup, or `None` for the latest.
     pub(crate) backup: Option<String>,
-    /// The salts of a node of the old ring, if one is left.
+    /// The salts file of a node of the old ring, if available.
     pub(crate) salts: Option<PathBuf>,
 }
 
-/// Makes the data directory of the configuration that of node 1 of a new ring. Until the end it cannot be started; after an
-/// error it is empty again. Each group that is done is told by its number and size.
+/// Restores into the configured data directory, which becomes node 1 of a new ring. A node cannot start from it until
+/// the restore is complete, and it is emptied on error. Calls `on_group_done` with the number and size of each restored
+/// group.
 pub(crate) async fn restore(
     config: &Config,
-    wanted: &Wanted,
-    is_done: impl Fn(u32, u64),
-) -> Result<Restored, ExitError> {
+    request: &RestoreRequest,
+    on_group_done: impl Fn(u32, u64),
+) -> Result<RestoreSummary, ExitError> {
     #[cfg(feature = "mirror")]
-    if let Some(place) = wanted.from.strip_prefix(mirror::SCHEME) {
-        return mirror::restore(config, wanted, place, is_done).await;
+    if let Some(store_location) = request.from.strip_prefix(mirror::SCHEME) {
+        return mirror::restore(config, request, store_location, on_group_done).await;
     }
-    let location = StoreLocation::parse(&wanted.from)?;
-    let place = BackupStore::open(location).await?;
-    let catalogue = find(&place, wanted.backup.as_deref()).await?;
-    let making = Making::begin(config, wanted)?;
-    let (directory, cluster) = (&making.directory, making.cluster);
+    let location = StoreLocation::parse(&request.from)?;
+    let store_location = BackupStore::open(location).await?;
+    let manifest = find_manifest(&store_location, request.backup.as_deref()).await?;
+    let target = RestoreTarget::begin(config, request)?;
+    let (directory, cluster) = (&target.directory, target.cluster);
     let archive = match config::archive::options(config, &directory.data)? {
         Some(options) => Some(Archive::open_unclaimed(options).await?),
         None => None,
     };
     let restorer = BackupRestorer {
-        location: place,
+        location: store_location,
         node: BOOTSTRAP_NODE,
-        store: making.store()?,
-        log: making.log()?,
+        store: target.store()?,
+        log: target.log()?,
         archive,
     };
-    fill(&restorer, &catalogue, cluster, is_done).await?;
+    restore_groups(&restorer, &manifest, cluster, on_group_done).await?;
     let BackupRestorer {
         store,
         log,
@@ -80,28 +81,28 @@ pub(crate) async fn restore(
         ..
     } = restorer;
     close(store, log).await?;
-    let directory = making.with_token()?;
+    let directory = target.with_token()?;
     if let Some(archive) = archive {
-        // A place that is claimed for a ring that never comes would have to be cleared by hand.
+        // Claim the archive last: if the restore failed after the claim, the archive would need manual cleanup.
         archive.claim(&cluster.to_string()).await?;
     }
     directory.finish().map_err(exit_error)?;
-    Ok(Restored {
+    Ok(RestoreSummary {
         cluster,
-        groups: catalogue.groups.iter().map(group_document).collect(),
-        name: catalogue.name,
+        groups: manifest.groups.iter().map(group_document).collect(),
+        name: manifest.name,
     })
 }
 
-/// A node's directory on its way.
-struct Making {
+/// The data directory of the node that is being restored.
+struct RestoreTarget {
     directory: RestoreDirectory,
     cluster: Uuid,
 }
 
-impl Making {
-    fn begin(config: &Config, wanted: &Wanted) -> Result<Self, ExitError> {
-        let salts = wanted.salts.as_deref().map(read_salts).transpose()?;
+impl RestoreTarget {
+    fn begin(config: &Config, request: &RestoreRequest) -> Result<Self, ExitError> {
+        let salts = request.salts.as_deref().map(read_salts).transpose()?;
         let cluster = Uuid::new_v4();
         let identity = NodeIdentity {
             cluster,
@@ -109,7 +110,7 @@ impl Making {
         };
         let directory = RestoreDirectory::begin(&config.data_directory, identity).map_err(exit_error)?;
         if let Some(salts) = salts {
-            Salts::initialize_from(&directory.data.salts(), &salts).map_err(unreadable)?;
+            Salts::initialize_from(&directory.data.salts(), &salts).map_err(input_error)?;
         }
         Ok(Self { directory, cluster })
     }
@@ -126,7 +127,7 @@ impl Making {
         Ok(log.map_err(ExitError::failure)?.0)
     }
 
-    /// With the key of its administrator.
+    /// Writes a new admin token and returns the directory.
     fn with_token(self) -> Result<RestoreDirectory, ExitError> {
         self.directory
             .data
@@ -138,59 +139,60 @@ impl Making {
 
 fn read_salts(path: &Path) -> Result<String, ExitError> {
     let text = fs::read_to_string(path);
-    text.map_err(|error| unreadable(format!("{}: {error}", path.display())))
+    text.map_err(|error| input_error(format!("{}: {error}", path.display())))
 }
 
-async fn find(place: &BackupStore, backup: Option<&str>) -> Result<BackupManifest, ExitError> {
-    let names = place.names().await?;
+async fn find_manifest(store_location: &BackupStore, backup: Option<&str>) -> Result<BackupManifest, ExitError> {
+    let names = store_location.names().await?;
     let name = backup.or(names.last().map(String::as_str));
     let none = || ArchiveError::NoBackups {
-        at: place.location().to_string(),
+        at: store_location.location().to_string(),
     };
     let name = name.ok_or_else(none)?;
-    Ok(place.manifest(name).await?)
+    Ok(store_location.manifest(name).await?)
 }
 
-async fn fill(
+async fn restore_groups(
     restorer: &BackupRestorer,
-    catalogue: &BackupManifest,
+    manifest: &BackupManifest,
     cluster: Uuid,
-    is_done: impl Fn(u32, u64),
+    on_group_done: impl Fn(u32, u64),
 ) -> Result<(), ExitError> {
-    for group in &catalogue.groups {
+    for group in &manifest.groups {
         match group.group == METADATA_GROUP.0 {
-            true => restore_metadata(restorer, catalogue, group, cluster).await?,
-            false => restorer.restore_partition(group).await.map_err(broken)?,
+            true => restore_metadata(restorer, manifest, group, cluster).await?,
+            false => restorer.restore_partition(group).await.map_err(to_exit_error)?,
         }
-        is_done(group.group, group.bytes);
+        on_group_done(group.group, group.bytes);
     }
     Ok(())
 }
 
 async fn restore_metadata(
     restorer: &BackupRestorer,
-    catalogue: &BackupManifest,
+    manifest: &BackupManifest,
     group: &GroupBackup,
     cluster: Uuid,
 ) -> Result<(), ExitError> {
     let (id, now) = (ClusterId(cluster.as_u128()), SystemClock::new().now());
-    let what = format!("restore backup {} of {}", catalogue.name, catalogue.cluster);
-    let restored = restorer.restore_metadata(group, id, now, what).await;
-    check_features(restored.map_err(broken)?)
+    let audit_text = format!("restore backup {} of {}", manifest.name, manifest.cluster);
+    let restored = restorer.restore_metadata(group, id, now, audit_text).await;
+    check_features(restored.map_err(to_exit_error)?)
 }
 
-/// The log, or the rows, hold what only a newer binary knows.
-fn check_features(wanted: u32) -> Result<(), ExitError> {
-    if wanted <= FEATURE_LEVEL {
+/// Fails if the restored data requires a higher feature level than this binary supports.
+fn check_features(request: u32) -> Result<(), ExitError> {
+    if request <= FEATURE_LEVEL {
         return Ok(());
     }
     let message = format!(
-        "it is of a ring with features up to {wanted}, this binary knows {FEATURE_LEVEL}: use a newer ringtail"
+        "the restored ring uses feature level {request}, but this binary supports up to {FEATURE_LEVEL}; use \
+         a newer ringtail"
     );
     Err(ExitError::new(ExitKind::Input, message))
 }
 
-/// Everything is on the disk afterwards, and nobody writes any more.
+/// Closes the log and syncs the store to disk.
 async fn close(store: Arc<dyn CheckpointStore>, log: Arc<SegmentLog>) -> Result<(), ExitError> {
     let closed = spawn_blocking(move || {
         log.close();
@@ -208,18 +210,18 @@ fn new_secret() -> Result<Secret, ExitError> {
     Ok(Secret::new(Scope::Admin, random))
 }
 
-fn broken(error: BackupError) -> ExitError {
+fn to_exit_error(error: BackupError) -> ExitError {
     match error {
         BackupError::Archive(error) => error.into(),
         BackupError::Damaged { .. } => ExitError::new(ExitKind::Input, error),
         BackupError::NoArchive { .. } => {
-            let hint = "name one with --archive, as the nodes' configuration will";
+            let hint = "specify one with --archive, matching the nodes' configuration";
             ExitError::new(ExitKind::Usage, format!("{error}: {hint}"))
         }
         other => ExitError::failure(other),
     }
 }
 
-fn unreadable(error: impl std::fmt::Display) -> ExitError {
+fn input_error(error: impl std::fmt::Display) -> ExitError {
     ExitError::new(ExitKind::Input, error)
 }

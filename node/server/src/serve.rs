@@ -1,4 +1,4 @@
-//! `ringtail serve`: start, be ready, stop.
+//! The `ringtail serve` command: startup, serving and shutdown.
 
 use std::{
     io::{self, Write as _},
@@ -19,41 +19,41 @@ use serde_json::json;
 use tokio::signal::unix::{Signal, SignalKind, signal};
 
 use crate::{
-    certificate::Certificate,
-    config::{self, Config, Layers, Loaded, Stranger, WITHOUT_MEANING},
+    certificate::ServerCertificate,
+    config::{self, Config, ConfigLayers, LoadedConfig, UnknownVariable, OBSOLETE_SETTINGS},
     disk_watch,
     exit::{ExitKind, ExitError, exit_error},
     file_limit,
-    frontend::{Frontend, Listeners, start_replaying},
+    frontend::{Frontend, ClientListeners, start_replay_server},
     notify::{READY, STOPPING, notify},
-    reloading::Reloading,
+    reload::ConfigReloader,
     sql,
-    telemetry::{self, Logging},
-    wiring::Node,
+    telemetry::{self, LogFilterHandle},
+    wiring::RunningNode,
 };
 
-/// Runs a node until a signal or a failure of its disk ends it.
+/// Runs a node until it receives a signal or fails.
 pub(crate) fn serve(
-    layers: Layers,
-    loaded: Loaded,
+    layers: ConfigLayers,
+    loaded: LoadedConfig,
     join: Option<JoinOptions>,
 ) -> Result<(), ExitError> {
     let config = loaded.config;
-    let logging = Logging::start(&config.log, config.log_format)?;
-    check_strangers(&loaded.strangers, &config)?;
-    for key in WITHOUT_MEANING {
+    let logging = LogFilterHandle::start(&config.log, config.log_format)?;
+    check_unknown_variables(&loaded.unknown_variables, &config)?;
+    for key in OBSOLETE_SETTINGS {
         if let Some(origin) = loaded.origins.get(key) {
             tracing::warn!(
                 key,
                 origin,
-                "this setting has no meaning any more and can go"
+                "this setting is obsolete and can be removed"
             );
         }
     }
-    // What they name is missed before anything is made on the disk.
+    // Check the files that these settings name before anything is written to disk.
     config::mirror::options(&config)?;
     config::forecast::open(&config)?;
-    let certificate = Certificate::open(&config)?;
+    let certificate = ServerCertificate::open(&config)?;
     let metrics = telemetry::start_metrics()?;
     let threads = config.threads;
     let system = actix_rt::System::with_tokio_rt(move || {
@@ -61,71 +61,71 @@ pub(crate) fn serve(
             .worker_threads(threads)
             .enable_all()
             .build()
-            .expect("the system gives threads to a starting process")
+            .expect("cannot create the runtime's threads")
     });
     let (data, reserve_bytes) = (config.data_directory.clone(), config.disk_reserve_bytes);
-    let ended = system.block_on(async {
-        let reloading = Reloading {
+    let result = system.block_on(async {
+        let reloader = ConfigReloader {
             layers,
             config: config.clone(),
             logging,
             certificate: certificate.clone(),
         };
-        reloading.start()?;
+        reloader.start()?;
         run(config, certificate, join, metrics).await
     });
-    ended.map_err(|error| match error.exit {
-        ExitKind::Removed => with_spool(error, &data),
-        _ => disk_watch::blame(error, &DiskFreeSpace::new(data), reserve_bytes),
+    result.map_err(|error| match error.exit {
+        ExitKind::Removed => add_spool_instructions(error, &data),
+        _ => disk_watch::classify_full_disk(error, &DiskFreeSpace::new(data), reserve_bytes),
     })
 }
 
-/// What a node has acknowledged and could not hand on before it left only a person can bring to the ring.
-fn with_spool(error: ExitError, data: &Path) -> ExitError {
-    let left = match spooled_files(data) {
-        Ok((_, 0)) => "no events wait in its spool".to_owned(),
+/// Adds instructions for recovering spooled events to the exit message of a removed node.
+fn add_spool_instructions(error: ExitError, data: &Path) -> ExitError {
+    let instructions = match spooled_files(data) {
+        Ok((_, 0)) => "its spool is empty".to_owned(),
         Ok((spool, files)) => format!(
-            "acknowledged events wait in {files} files: stop a node of the ring, copy {}/*.spool into its spool, and \
-             start it",
+            "{files} spool files contain acknowledged events; stop a node of the ring, copy {}/*.spool into \
+             its spool, and start it again",
             spool.display()
         ),
         Err(error) => error.to_string(),
     };
-    ExitError::new(error.exit, format!("{error}; {left}"))
+    ExitError::new(error.exit, format!("{error}; {instructions}"))
 }
 
-/// Tells of variables that set nothing. A misspelt `RINGTAIL_REQUIRES_DATA` is meant to keep a new ring from being made, so
-/// it does; all others may be somebody else's.
-fn check_strangers(strangers: &[Stranger], config: &Config) -> Result<(), ExitError> {
-    let mut misspelt = strangers.iter().filter(|stranger| stranger.requires_data());
+/// Warns about unknown variables, which may belong to other programs. A misspelled `RINGTAIL_REQUIRES_DATA` still
+/// prevents the creation of a new ring.
+fn check_unknown_variables(unknown_variables: &[UnknownVariable], config: &Config) -> Result<(), ExitError> {
+    let mut misspelt = unknown_variables.iter().filter(|variable| variable.requires_data());
     if let Some(misspelt) = misspelt.next()
         && require_data(&config.data_directory).is_err()
     {
         let directory = config.data_directory.display();
         let message = format!(
-            "{misspelt} sets nothing, and {directory} holds no data of a node: no new ring is made"
+            "{misspelt} is not a setting, and {directory} contains no node data; not creating a new ring"
         );
         return Err(ExitError::new(ExitKind::Usage, message));
     }
-    if !strangers.is_empty() {
-        let names: Vec<String> = strangers.iter().map(ToString::to_string).collect();
-        tracing::warn!(variables = names.join(", "), "these set nothing");
+    if !unknown_variables.is_empty() {
+        let names: Vec<String> = unknown_variables.iter().map(ToString::to_string).collect();
+        tracing::warn!(variables = names.join(", "), "ignoring unknown environment variables");
     }
     Ok(())
 }
 
 async fn run(
     config: Config,
-    certificate: Option<Arc<Certificate>>,
+    certificate: Option<Arc<ServerCertificate>>,
     join: Option<JoinOptions>,
     metrics: PrometheusHandle,
 ) -> Result<(), ExitError> {
-    let mut signals = Signals::listen()?;
+    let mut signals = ShutdownSignals::listen()?;
     let connections_max = file_limit::raise();
     if config.requires_data {
         require_data(&config.data_directory).map_err(exit_error)?;
     }
-    let unclaimed = LockedDirectory::open(&config.data_directory).map_err(exit_error)?;
+    let locked = LockedDirectory::open(&config.data_directory).map_err(exit_error)?;
     let http = bind("http", config.http_address)?;
     let grpc = bind("grpc", config.grpc_address)?;
     let peer = bind_peer(&config)?;
@@ -139,13 +139,13 @@ async fn run(
             advertised => advertised.to_owned(),
         },
     };
-    let data = claim(unclaimed, join, &addresses).await?;
+    let data = open_or_join(locked, join, &addresses).await?;
     let health = Arc::new(NodeLifecycle::default());
-    let replaying = start_replaying(&http, &health, &metrics, certificate.as_ref())?;
+    let replaying = start_replay_server(&http, &health, &metrics, certificate.as_ref())?;
     let opening = async {
-        let free = DiskFreeSpace::new(config.data_directory.clone());
-        disk_watch::wait_to_start(&free, config.disk_reserve_bytes).await;
-        Node::open(&config, &data, &addresses, &peer, &health, metrics).await
+        let free_space = DiskFreeSpace::new(config.data_directory.clone());
+        disk_watch::wait_for_startup_space(&free_space, config.disk_reserve_bytes).await;
+        RunningNode::open(&config, &data, &addresses, &peer, &health, metrics).await
     };
     let opened = tokio::select! {
         node = opening => node,
@@ -157,14 +157,14 @@ async fn run(
         ready = ready_or_failed(&node, &data) => ready.map(|()| true),
         () = signals.received() => Ok(false),
     };
-    // Nobody reaches the node before it knows what the ring knows.
-    replaying.end().await;
+    // Clients only reach the real routes once the node has caught up with the ring.
+    replaying.abort().await;
     if !matches!(ready, Ok(true)) {
         health.advance(LifecycleState::Draining);
         node.stop(drain).await;
         return ready.map(drop);
     }
-    let listeners = Listeners {
+    let listeners = ClientListeners {
         http,
         grpc,
         postgres,
@@ -172,56 +172,56 @@ async fn run(
         certificate,
     };
     let frontend = Frontend::start(&config, &node, listeners)?;
-    let ended = tokio::select! {
-        ended = serve_until_failed(&node, &data, &addresses, postgres_address.as_deref()) => ended,
+    let result = tokio::select! {
+        result = serve_until_failed(&node, &data, &addresses, postgres_address.as_deref()) => result,
         () = signals.received() => Ok(()),
     };
-    // Load balancers are told first; what still comes in is answered until leaders are elsewhere.
+    // Fail the readiness check first. Requests are still served until leadership has moved.
     health.advance(LifecycleState::Draining);
     notify(STOPPING);
-    if ended.is_ok() {
+    if result.is_ok() {
         node.hand_over(drain).await;
     }
     node.close_streams().await;
     frontend.stop(drain).await;
     node.stop(drain).await;
-    ended
+    result
 }
 
-/// The directory of this node, which joins a ring first if it was told to and belongs to none yet.
-async fn claim(
-    unclaimed: LockedDirectory,
+/// Returns the node's data directory, first joining a ring if that was requested and the node has no identity.
+async fn open_or_join(
+    locked: LockedDirectory,
     join: Option<JoinOptions>,
     addresses: &ServingAddresses,
 ) -> Result<DataDirectory, ExitError> {
-    let claimed = match (unclaimed.identity().map_err(exit_error)?, join) {
+    let claimed = match (locked.identity().map_err(exit_error)?, join) {
         (None, Some(options)) => {
             check_advertised(&addresses.peer).map_err(exit_error)?;
-            ringtail_membership::join(unclaimed, &options, addresses, Salts::initialize_from)
+            ringtail_membership::join(locked, &options, addresses, Salts::initialize_from)
                 .await
                 .map_err(exit_error)?
         }
         (Some(identity), Some(options)) => {
-            check_same_ring(&unclaimed, &identity, &options).map_err(exit_error)?;
-            tracing::info!(node = %identity.node, "a node of a ring already, the join token is left alone");
-            unclaimed
+            check_same_ring(&locked, &identity, &options).map_err(exit_error)?;
+            tracing::info!(node = %identity.node, "already a member of the ring; ignoring the join token");
+            locked
         }
-        (_, None) => unclaimed,
+        (_, None) => locked,
     };
     claimed.into_data_directory().map_err(exit_error)
 }
 
-/// Ends when the node is ready, or cannot become so.
-async fn ready_or_failed(node: &Node, data: &DataDirectory) -> Result<(), ExitError> {
+/// Waits until the node is ready or has failed.
+async fn ready_or_failed(node: &RunningNode, data: &DataDirectory) -> Result<(), ExitError> {
     tokio::select! {
         ready = node.become_ready(data) => ready,
         failure = node.failed() => Err(failed(node, failure)),
     }
 }
 
-/// Says where the node serves; ends only when it cannot go on.
+/// Announces the node's addresses and waits until the node fails.
 async fn serve_until_failed(
-    node: &Node,
+    node: &RunningNode,
     data: &DataDirectory,
     addresses: &ServingAddresses,
     postgres: Option<&str>,
@@ -232,18 +232,18 @@ async fn serve_until_failed(
     Err(failed(node, node.failed().await))
 }
 
-fn failed(node: &Node, failure: ExitError) -> ExitError {
+fn failed(node: &RunningNode, failure: ExitError) -> ExitError {
     node.health.advance(LifecycleState::Failed);
     failure
 }
 
-/// The signals that end a node in order.
-struct Signals {
+/// The signals that trigger a graceful shutdown.
+struct ShutdownSignals {
     terminate: Signal,
     interrupt: Signal,
 }
 
-impl Signals {
+impl ShutdownSignals {
     fn listen() -> Result<Self, ExitError> {
         let listen = |kind| signal(kind).map_err(ExitError::failure);
         Ok(Self {
@@ -260,7 +260,7 @@ impl Signals {
     }
 }
 
-/// One line of JSON on stdout for programs, and three on stderr for people: the node is ready.
+/// Announces that the node is ready, with one JSON line on stdout and three log lines on stderr.
 fn announce(addresses: &ServingAddresses, postgres: Option<&str>, data: &DataDirectory) {
     let ServingAddresses { http, grpc, peer } = addresses;
     let version = env!("CARGO_PKG_VERSION");
@@ -268,9 +268,9 @@ fn announce(addresses: &ServingAddresses, postgres: Option<&str>, data: &DataDir
     let token = data.admin_token_file();
     match token.exists() {
         true => {
-            tracing::info!(file = %token.display(), "the admin token, which commands here find")
+            tracing::info!(file = %token.display(), "local commands read the admin token from this file")
         }
-        false => tracing::info!("no admin token here: commands need --token or RINGTAIL_TOKEN"),
+        false => tracing::info!("this node has no admin token; commands need --token or RINGTAIL_TOKEN"),
     }
     tracing::info!(%version, node = %data.identity.node, "ready");
     let line = json!({
@@ -282,41 +282,43 @@ fn announce(addresses: &ServingAddresses, postgres: Option<&str>, data: &DataDir
         "pid": std::process::id(),
     });
     let mut stdout = io::stdout().lock();
-    // Whoever reads it has gone; the node's clients have not.
+    // A closed stdout is no reason to stop serving clients.
     if let Err(error) = writeln!(stdout, "{line}").and_then(|()| stdout.flush()) {
         tracing::warn!(%error, "stdout");
     }
 }
 
-/// Nobody but the ring looks for this address, and the ring is told: a node that was given none takes any when the
-/// usual one is taken, so that several can be tried on one machine.
+/// Binds the peer address. If the default address is in use, a free port is used so that several nodes can run on one
+/// machine. Only the ring needs this address, and the node announces it.
 fn bind_peer(config: &Config) -> Result<TcpListener, ExitError> {
-    let usual = Config::default().peer_address;
+    let default_address = Config::default().peer_address;
     match bind("peer", config.peer_address) {
-        Err(_) if config.peer_address == usual => {
-            let any = SocketAddr::new(usual.ip(), 0);
-            tracing::warn!(address = %usual, "peer address is taken, another one is used");
+        Err(_) if config.peer_address == default_address => {
+            let any = SocketAddr::new(default_address.ip(), 0);
+            tracing::warn!(address = %default_address, "the peer address is in use; using another port");
             bind("peer", any)
         }
         bound => bound,
     }
 }
 
-/// The usual port is often a real Postgres's, and nobody has asked for it: the node serves on without.
+/// Binds the Postgres address. A real Postgres server often uses the default port, in which case the node starts
+/// without this protocol.
 fn bind_postgres(config: &Config) -> Result<Option<TcpListener>, ExitError> {
     let address = config.postgres_address;
-    let is_usual = address == Config::default().postgres_address;
+    let is_default = address == Config::default().postgres_address;
     if !sql::IS_BUILT {
-        if !is_usual && address.port() != 0 {
+        if !is_default && address.port() != 0 {
             tracing::warn!(
-                "this binary was built without SQL: nothing listens on postgres_address"
+                "this binary was built without SQL; ignoring postgres_address"
             );
         }
         return Ok(None);
     }
     match bind("postgres", address) {
-        Err(_) if is_usual => {
-            tracing::warn!(%address, "postgres address is taken: no Postgres protocol here, unless --postgres names another");
+        Err(_) if is_default => {
+            tracing::warn!(%address, "the postgres address is in use; the Postgres protocol is disabled unless --postgres sets another \
+                 address");
             Ok(None)
         }
         bound => bound.map(Some),

@@ -1,4 +1,4 @@
-//! The ordered stop of a node: nothing is taken, what was taken is finished, state is written, the log is closed.
+//! Graceful shutdown: stop accepting requests, finish those in flight, write checkpoints and close the log.
 
 use std::{fmt::Display, sync::Arc, time::Duration};
 
@@ -10,46 +10,46 @@ use tonic::server::NamedService;
 use tonic_health::ServingStatus;
 
 use crate::{
-    duties::{GROUP_RECONCILER, PLACEMENT_RECONCILER},
-    wiring::Node,
+    jobs::{GROUP_RECONCILER, PLACEMENT_RECONCILER},
+    wiring::RunningNode,
 };
 
-/// A node of several that stops goes on answering for at least this long: load balancers ask once a second.
+/// The minimum time that a node in a multi-node ring keeps serving during shutdown. Load balancers poll once a second.
 const NOTICE_MIN: Duration = Duration::from_secs(1);
-/// Longest wait for others to take over what came back while the node drained.
-const LAST_HANDOVER_MAX: Duration = Duration::from_secs(2);
-/// Longest wait for what only keeps notes up to date.
-const NOTES_MAX: Duration = Duration::from_secs(1);
-/// Longest wait for the sites' checkpoints: what is not written is replayed from the log at the next start.
-const CHECKPOINTS_MAX: Duration = Duration::from_secs(30);
-/// Longest wait for the groups and the log to close.
-const CLOSE_MAX: Duration = Duration::from_secs(5);
+/// The time limit for handing over any leadership regained while draining.
+const LAST_HANDOVER_TIMEOUT: Duration = Duration::from_secs(2);
+/// The time limit for bookkeeping writes.
+const BOOKKEEPING_TIMEOUT: Duration = Duration::from_secs(1);
+/// The time limit for the final checkpoints. Unwritten state is replayed from the log at the next start.
+const CHECKPOINT_TIMEOUT: Duration = Duration::from_secs(30);
+/// The time limit for closing the groups and the log.
+const CLOSE_TIMEOUT: Duration = Duration::from_secs(5);
 
-impl Node {
-    /// Lets other nodes lead what this one leads, while it still serves, and leads nothing more from then on. A ring of one
-    /// has nobody to hand over to.
-    pub(crate) async fn hand_over(&self, longest: Duration) {
-        if !self.is_alone() {
-            tokio::join!(self.give_away(longest), sleep(NOTICE_MIN.min(longest)));
+impl RunningNode {
+    /// Transfers leadership to other nodes while this node still serves, and stops it from becoming leader again. Does
+    /// nothing in a single-node ring.
+    pub(crate) async fn hand_over(&self, time_limit: Duration) {
+        if !self.is_single_node() {
+            tokio::join!(self.transfer_leadership(time_limit), sleep(NOTICE_MIN.min(time_limit)));
         }
     }
 
-    async fn give_away(&self, longest: Duration) {
+    async fn transfer_leadership(&self, time_limit: Duration) {
         self.jobs.stop(GROUP_RECONCILER);
         self.jobs.stop(PLACEMENT_RECONCILER);
         self.raft.withdraw_candidacy();
-        self.vitals.announce_shutdown(&self.peers).await;
+        self.node_health.announce_shutdown(&self.peers).await;
         let handover = LeadershipHandover {
             node: self.identity.node,
             raft: Arc::clone(&self.raft),
             metadata: self.metadata.clone(),
             peers: self.peers.clone(),
-            node_health: Arc::clone(&self.vitals),
+            node_health: Arc::clone(&self.node_health),
         };
-        handover.run(longest).await;
+        handover.run(time_limit).await;
     }
 
-    /// Ends the streams that have no end of their own, each after its last acknowledgement.
+    /// Ends the long-lived streams, each after its last acknowledgement.
     pub(crate) async fn close_streams(&self) {
         self.gateway.close_streams();
         let mut health = self.grpc_health.clone();
@@ -57,36 +57,36 @@ impl Node {
             health
                 .set_service_status(service, ServingStatus::NotServing)
                 .await;
-            // Whoever watches it hears of that, and then the end of the stream.
+            // Watchers receive the new status, and then their stream ends.
             health.clear_service_status(service).await;
         }
     }
 
-    /// Stops every part, in the order of the flow. Each step has a deadline: on a full disk none of them may ever end.
-    /// Failures are logged: the log on disk makes good for them.
+    /// Stops all components in data flow order. Each step has a deadline, because any of them can hang on a full disk.
+    /// Failures are only logged, because the log on disk allows recovery.
     pub(crate) async fn stop(self, drain: Duration) {
         let uses = self.metadata.flush_key_uses(self.actor());
-        step("last uses of keys are not written", NOTES_MAX, uses).await;
-        // What is on its way needs the duties: they follow the leaders that it goes to.
+        run_step("cannot record the last uses of keys", BOOKKEEPING_TIMEOUT, uses).await;
+        // In-flight entries still need the background jobs that track the leaders.
         if !self.router.shutdown(drain).await {
-            tracing::warn!(?drain, "entries were still on their way");
+            tracing::warn!(?drain, "entries were still in flight");
         }
-        tracing::debug!("nothing is on its way");
-        // An election that was under way may have been won after the first handover.
-        if self.health.state() != LifecycleState::Failed && !self.is_alone() {
-            self.give_away(LAST_HANDOVER_MAX).await;
+        tracing::debug!("no entries are in flight");
+        // This node may have won a pending election after the first handover.
+        if self.health.state() != LifecycleState::Failed && !self.is_single_node() {
+            self.transfer_leadership(LAST_HANDOVER_TIMEOUT).await;
         }
         self.jobs.stop_all();
-        tracing::debug!("duties ended");
-        // Entries that still came would find nobody to apply them; they come again at the next start.
+        tracing::debug!("background jobs stopped");
+        // Stop receiving entries that could no longer be applied. They are sent again after the next start.
         drop((self.peer_server, self.sql));
         let checkpoints = self.partitions.shutdown();
-        step("sites are not checkpointed", CHECKPOINTS_MAX, checkpoints).await;
-        let floor = self.metadata.advance_durable_index(Arc::clone(&self.store));
-        step("the metadata's floor is not raised", NOTES_MAX, floor).await;
-        step(
-            "groups did not stop in order",
-            CLOSE_MAX,
+        run_step("cannot checkpoint the sites", CHECKPOINT_TIMEOUT, checkpoints).await;
+        let durable_index = self.metadata.advance_durable_index(Arc::clone(&self.store));
+        run_step("cannot advance the metadata's durable index", BOOKKEEPING_TIMEOUT, durable_index).await;
+        run_step(
+            "cannot stop the groups cleanly",
+            CLOSE_TIMEOUT,
             self.raft.shutdown(),
         )
         .await;
@@ -94,14 +94,14 @@ impl Node {
     }
 }
 
-async fn step<T, E: Display>(
+async fn run_step<T, E: Display>(
     failure: &str,
-    longest: Duration,
+    time_limit: Duration,
     work: impl Future<Output = Result<T, E>>,
 ) {
-    match timeout(longest, work).await {
+    match timeout(time_limit, work).await {
         Ok(Ok(_)) => {}
         Ok(Err(error)) => tracing::warn!(%error, "{failure}"),
-        Err(_) => tracing::warn!(?longest, "{failure} in time"),
+        Err(_) => tracing::warn!(?time_limit, "{failure} in time"),
     }
 }

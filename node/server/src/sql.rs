@@ -1,4 +1,4 @@
-//! SQL in a node: what its engine asks of the services, and where it listens.
+//! Integration of the SQL engine: its access to the services, and its listeners.
 
 use std::{net::TcpListener, sync::Arc, time::Duration};
 
@@ -22,35 +22,35 @@ use crate::{
     exit::{ExitKind, ExitError},
 };
 
-/// Whether this binary has SQL.
+/// Whether this binary includes SQL support.
 pub(crate) const IS_BUILT: bool = true;
 
-/// Statements and connections end when it is dropped.
-pub(crate) struct Sql(SqlEngine);
+/// The running SQL engine. Dropping it ends all statements and connections.
+pub(crate) struct SqlService(SqlEngine);
 
-struct Host {
+struct NodeSqlHost {
     reports: ReportService,
-    past: ArchiveService,
+    archive_service: ArchiveService,
     local: LocalReplicas,
 }
 
-struct Reader {
+struct AuthenticatedReader {
     reports: ReportService,
     caller: ApiCaller,
     key: u64,
 }
 
-impl Sql {
+impl SqlService {
     pub(crate) fn start(
         config: &Config,
         reports: &ReportService,
-        past: &ArchiveService,
+        archive_service: &ArchiveService,
         partitions: &Arc<Partitions>,
         peers: &Peers,
     ) -> Result<Self, ExitError> {
-        let host = Host {
+        let host = NodeSqlHost {
             reports: reports.clone(),
-            past: past.clone(),
+            archive_service: archive_service.clone(),
             local: reports.local.clone(),
         };
         let ring = RingAccess {
@@ -90,7 +90,7 @@ impl Sql {
     }
 }
 
-impl ringtail_sql::SqlHost for Host {
+impl ringtail_sql::SqlHost for NodeSqlHost {
     fn caller(&self, secret: &str) -> Result<Arc<dyn ringtail_sql::SqlCaller>, SqlError> {
         let caller = self.reports.access.authenticate(secret).map_err(sql_error)?;
         caller
@@ -98,10 +98,10 @@ impl ringtail_sql::SqlHost for Host {
             .map_err(sql_error)?;
         let key = match &caller {
             ApiCaller::Key(key) => key.id.0,
-            ApiCaller::Link(_) => return Err(SqlError::new(ErrorKind::Forbidden, "a link is no key")),
+            ApiCaller::Link(_) => return Err(SqlError::new(ErrorKind::Forbidden, "a shared link cannot be used for SQL")),
         };
         let reports = self.reports.clone();
-        Ok(Arc::new(Reader {
+        Ok(Arc::new(AuthenticatedReader {
             reports,
             caller,
             key,
@@ -109,13 +109,13 @@ impl ringtail_sql::SqlHost for Host {
     }
 
     fn archive(&self) -> Result<Arc<Archive>, SqlError> {
-        self.past
+        self.archive_service
             .archive()
-            .ok_or_else(|| match self.past.is_enabled() {
-                true => SqlError::new(ErrorKind::Unavailable, "the archive is not reached"),
+            .ok_or_else(|| match self.archive_service.is_enabled() {
+                true => SqlError::new(ErrorKind::Unavailable, "the archive is unreachable"),
                 false => SqlError::new(
                     ErrorKind::InvalidRequest,
-                    "single events are kept only by a ring with an archive: ask visits or metrics",
+                    "individual events are only available with an archive; query visits or metrics instead",
                 ),
             })
     }
@@ -128,7 +128,7 @@ impl ringtail_sql::SqlHost for Host {
     }
 }
 
-impl ringtail_sql::SqlCaller for Reader {
+impl ringtail_sql::SqlCaller for AuthenticatedReader {
     fn key(&self) -> u64 {
         self.key
     }

@@ -1,4 +1,4 @@
-//! Where log lines and metrics go.
+//! Logging and metrics.
 
 mod descriptions;
 mod logging;
@@ -11,9 +11,9 @@ use ringtail_api::MetricsRenderer;
 
 use crate::exit::ExitError;
 
-pub(crate) use logging::{LogFormat, Logging, check_levels};
+pub(crate) use logging::{LogFormat, LogFilterHandle, check_levels};
 
-/// Metrics are kept in memory and rendered when they are scraped.
+/// Installs the metrics recorder. Metrics are kept in memory and rendered on each scrape.
 pub(crate) fn start_metrics() -> Result<PrometheusHandle, ExitError> {
     let metrics = PrometheusBuilder::new()
         .install_recorder()
@@ -22,7 +22,7 @@ pub(crate) fn start_metrics() -> Result<PrometheusHandle, ExitError> {
     Ok(metrics)
 }
 
-/// All metrics as Prometheus reads them: the node's, and those of its process.
+/// Renders the node and process metrics in the Prometheus text format.
 pub(crate) fn renderer(metrics: &PrometheusHandle) -> MetricsRenderer {
     let metrics = metrics.clone();
     MetricsRenderer(Arc::new(move || metrics.render() + &process::metrics()))

@@ -1,7 +1,7 @@
-//! The composition root: every part of a node, made in the order in which they need each other.
+//! The composition root, which creates the components of a node in dependency order.
 
-mod edge;
-mod ground;
+mod gateway;
+mod core_services;
 mod groups;
 mod peer_services;
 mod readiness;
@@ -28,45 +28,45 @@ use ringtail_runtime::JobRunner;
 use ringtail_services::{ServiceDeps, NodeServices, admin::SettingsPusher, forecast::ForecastService};
 use tonic_health::server::HealthReporter;
 
-use self::{ground::Ground, groups::Groups};
+use self::{core_services::CoreServices, groups::PartitionServices};
 use crate::{
     config::{self, Config},
-    disk_watch, duties,
+    disk_watch, jobs,
     exit::{ExitKind, ExitError, exit_error},
     proxy_protocol::ProxyProtocol,
-    sql::Sql,
+    sql::SqlService,
 };
 
-/// All parts of a running node.
-pub(crate) struct Node {
+/// All components of a running node.
+pub(crate) struct RunningNode {
     pub(crate) identity: NodeIdentity,
-    pub(crate) description: NodeInfo,
+    pub(crate) node_info: NodeInfo,
     actor: Actor,
     pub(crate) health: Arc<NodeLifecycle>,
     pub(crate) health_view: HealthView,
     pub(crate) metrics: PrometheusHandle,
     pub(crate) grpc_health: HealthReporter,
     pub(crate) peers: Peers,
-    pub(crate) standing: Arc<MembershipGuard>,
+    pub(crate) membership_guard: Arc<MembershipGuard>,
     pub(crate) store: Arc<dyn CheckpointStore>,
     pub(crate) raft: Arc<RaftNode>,
     pub(crate) metadata: Metadata,
-    pub(crate) forecasting: ForecastService,
+    pub(crate) forecast_service: ForecastService,
     pub(crate) partitions: Arc<Partitions>,
-    pub(crate) hosting: Arc<ReplicaManager>,
+    pub(crate) replica_manager: Arc<ReplicaManager>,
     pub(crate) router: Router,
     pub(crate) gateway: Arc<Gateway>,
     pub(crate) salts: Arc<dyn SaltStore>,
     pub(crate) settings: Arc<SettingsPusher>,
-    pub(crate) vitals: Arc<NodeHealthMonitor>,
+    pub(crate) node_health: Arc<NodeHealthMonitor>,
     pub(crate) services: NodeServices,
-    pub(crate) sql: Sql,
+    pub(crate) sql: SqlService,
     pub(crate) peer_server: PeerServer,
     pub(crate) jobs: JobRunner,
 }
 
-impl Node {
-    /// Opens what the data directory holds and starts every part; the node replays from here on.
+impl RunningNode {
+    /// Opens the data directory's contents and starts all components. Log replay begins here.
     pub(crate) async fn open(
         config: &Config,
         data: &DataDirectory,
@@ -75,71 +75,71 @@ impl Node {
         health: &Arc<NodeLifecycle>,
         metrics: PrometheusHandle,
     ) -> Result<Self, ExitError> {
-        let description = description(config, addresses);
-        let past = config::archive::open(config, data).await?;
-        let ground = Ground::open(data, past.is_enabled()).await?;
+        let node_info = node_info(config, addresses);
+        let archive_service = config::archive::open(config, data).await?;
+        let core = CoreServices::open(data, archive_service.is_enabled()).await?;
         let partitions = config.partitions;
-        ground.belong(data, partitions, peer, &description).await?;
-        let mirroring = config::mirror::open(config, data)?;
-        mirroring.enable_prefetch(&ground.raft);
-        let carriers = (&past, &mirroring);
-        let groups = Groups::open(config, data, &ground, carriers).await?;
-        let (gateway, salts) = edge::open(config, data, &ground, &groups)?;
+        core.bootstrap_or_join(data, partitions, peer, &node_info).await?;
+        let mirror_service = config::mirror::open(config, data)?;
+        mirror_service.enable_prefetch(&core.raft);
+        let exporters = (&archive_service, &mirror_service);
+        let groups = PartitionServices::open(config, data, &core, exporters).await?;
+        let (gateway, salts) = gateway::open(config, data, &core, &groups)?;
         let gate = groups.router.gate();
-        let free: Arc<dyn FreeSpace> = Arc::new(DiskFreeSpace::new(data.path().to_owned()));
+        let free_space: Arc<dyn FreeSpace> = Arc::new(DiskFreeSpace::new(data.path().to_owned()));
         let deps = ServiceDeps {
-            identity: ground.identity.clone(),
-            actor: ground.actor.clone(),
-            clock: Arc::clone(&ground.clock),
-            credentials: Arc::clone(&ground.credentials),
-            peers: ground.peers.clone(),
-            membership_guard: Arc::clone(&ground.standing),
-            store: Arc::clone(&ground.store),
-            raft: Arc::clone(&ground.raft),
-            metadata: ground.metadata.clone(),
+            identity: core.identity.clone(),
+            actor: core.actor.clone(),
+            clock: Arc::clone(&core.clock),
+            credentials: Arc::clone(&core.credentials),
+            peers: core.peers.clone(),
+            membership_guard: Arc::clone(&core.membership_guard),
+            store: Arc::clone(&core.store),
+            raft: Arc::clone(&core.raft),
+            metadata: core.metadata.clone(),
             log: Arc::clone(&groups.log),
             partitions: Arc::clone(&groups.partitions),
-            replica_manager: Arc::clone(&groups.hosting),
+            replica_manager: Arc::clone(&groups.replica_manager),
             router: groups.router.clone(),
-            archive: past.clone(),
-            mirror: mirroring.clone(),
+            archive: archive_service.clone(),
+            mirror: mirror_service.clone(),
             health: Arc::clone(health),
             gateway: Arc::clone(&gateway),
-            settings: settings_pusher(&ground, &groups),
-            node_health: vitals(&ground, &groups, health, &free),
+            settings: settings_pusher(&core, &groups),
+            node_health: node_health(&core, &groups, health, &free_space),
         };
         let services = NodeServices::new(&deps);
-        let sql = Sql::start(
+        let sql = SqlService::start(
             config,
             &services.reports,
-            &past,
+            &archive_service,
             &groups.partitions,
-            &ground.peers,
+            &core.peers,
         )?;
         let peer_server = peer_services::serve(peer, &deps, &services, &salts, &sql)?;
-        disk_watch::look(&*free, &gate, config.disk_reserve_bytes);
+        disk_watch::update_gate(&*free_space, &gate, config.disk_reserve_bytes);
         let mut node = Self {
             health: Arc::clone(health),
             health_view: HealthView {
                 health: Arc::clone(health),
                 gate: Arc::clone(&gate),
-                metadata_view: ground.metadata.view(),
+                metadata_view: core.metadata.view(),
             },
             metrics,
             grpc_health: HealthReporter::new(),
             settings: deps.settings,
-            vitals: deps.node_health,
-            identity: ground.identity,
-            actor: ground.actor,
-            description,
-            peers: ground.peers,
-            standing: ground.standing,
-            store: ground.store,
-            raft: ground.raft,
-            metadata: ground.metadata,
-            forecasting: config::forecast::open(config)?,
+            node_health: deps.node_health,
+            identity: core.identity,
+            actor: core.actor,
+            node_info,
+            peers: core.peers,
+            membership_guard: core.membership_guard,
+            store: core.store,
+            raft: core.raft,
+            metadata: core.metadata,
+            forecast_service: config::forecast::open(config)?,
             partitions: groups.partitions,
-            hosting: groups.hosting,
+            replica_manager: groups.replica_manager,
             router: groups.router,
             gateway,
             salts,
@@ -148,49 +148,49 @@ impl Node {
             peer_server,
             jobs: JobRunner::default(),
         };
-        node.jobs = duties::start(&node, free, gate, config.disk_reserve_bytes);
-        for follower in &groups.followers {
+        node.jobs = jobs::start(&node, free_space, gate, config.disk_reserve_bytes);
+        for follower in &groups.leader_watchers {
             node.jobs.adopt("leader tracking", follower.abort_handle());
         }
         Ok(node)
     }
 
-    /// Keeps the salts those of the ring.
+    /// Returns the job that synchronizes the salts with the metadata leader.
     pub(crate) fn salts_follower(&self) -> Result<SaltsFollower, ExitError> {
         let group = self.raft.group(METADATA_GROUP);
         Ok(SaltsFollower {
-            group: group.ok_or_else(|| ExitError::failure("the metadata's group is not open"))?,
+            group: group.ok_or_else(|| ExitError::failure("the metadata group is not open"))?,
             peers: self.peers.clone(),
             salts: Arc::clone(&self.salts),
         })
     }
 
-    /// True when the ring is this node.
-    pub(crate) fn is_alone(&self) -> bool {
+    /// Returns `true` if this node is the ring's only member.
+    pub(crate) fn is_single_node(&self) -> bool {
         let nodes = self.metadata.view().nodes();
         nodes.iter().filter(|node| node.is_member()).count() <= 1
     }
 
-    /// For whom the connections of proxies speak.
+    /// Returns the reader for the PROXY headers of trusted proxies.
     pub(crate) fn proxy_protocol(&self, config: &Config) -> ProxyProtocol {
         let trusted = &self.gateway.settings().trusted_proxies;
         ProxyProtocol::new(config.proxy_protocol.then(|| trusted.clone()))
     }
 
-    /// The service that takes events over gRPC.
+    /// Returns the gRPC service that receives events.
     pub(crate) fn collector(&self) -> CollectorServer<CollectorService> {
         CollectorService::server(Arc::clone(&self.gateway))
     }
 
-    /// Waits for a failure after which only a restart helps; says what failed. The log on disk has everything.
+    /// Waits for a failure that requires a restart and returns it. The log on disk has all acknowledged data.
     pub(crate) async fn failed(&self) -> ExitError {
         tokio::select! {
-            // The disk's failure makes the others.
+            // Check the disk first, because its failure causes the others.
             biased;
             error = self.raft.log().failed() => ExitError::new(ExitKind::Disk, error),
             failure = self.partitions.failed() => ExitError::new(ExitKind::Disk, failure),
-            objection = self.standing.wait_until_invalid() => {
-                // Nobody would take it from here.
+            objection = self.membership_guard.wait_until_invalid() => {
+                // Stop accepting events, because the ring would not accept them from this node.
                 self.health_view.gate.stop();
                 exit_error(objection)
             }
@@ -198,29 +198,29 @@ impl Node {
         }
     }
 
-    /// Who this node is in the audit log.
+    /// Returns this node's identity for the audit log.
     pub(crate) fn actor(&self) -> &Actor {
         &self.actor
     }
 }
 
-fn settings_pusher(ground: &Ground, groups: &Groups) -> Arc<SettingsPusher> {
-    let (metadata, router) = (ground.metadata.clone(), groups.router.clone());
-    Arc::new(SettingsPusher::new(metadata, router, ground.actor.clone()))
+fn settings_pusher(core: &CoreServices, groups: &PartitionServices) -> Arc<SettingsPusher> {
+    let (metadata, router) = (core.metadata.clone(), groups.router.clone());
+    Arc::new(SettingsPusher::new(metadata, router, core.actor.clone()))
 }
 
-fn vitals(
-    ground: &Ground,
-    groups: &Groups,
+fn node_health(
+    core: &CoreServices,
+    groups: &PartitionServices,
     health: &Arc<NodeLifecycle>,
-    free: &Arc<dyn FreeSpace>,
+    free_space: &Arc<dyn FreeSpace>,
 ) -> Arc<NodeHealthMonitor> {
-    let (clock, gate) = (Arc::clone(&ground.clock), groups.router.gate());
-    let (health, free) = (Arc::clone(health), Arc::clone(free));
-    Arc::new(NodeHealthMonitor::new(ground.identity.node, clock, gate, health, free))
+    let (clock, gate) = (Arc::clone(&core.clock), groups.router.gate());
+    let (health, free_space) = (Arc::clone(health), Arc::clone(free_space));
+    Arc::new(NodeHealthMonitor::new(core.identity.node, clock, gate, health, free_space))
 }
 
-fn description(config: &Config, addresses: &ServingAddresses) -> NodeInfo {
+fn node_info(config: &Config, addresses: &ServingAddresses) -> NodeInfo {
     NodeInfo {
         addresses: NodeAddresses {
             http: addresses.http.clone(),

@@ -1,4 +1,4 @@
-//! `ringtail config`: all settings, as a file that a node can be started with.
+//! The `ringtail config` command, which prints all settings as a valid configuration file.
 
 use clap::Args;
 use ringtail_cli::{Output, print_note};
@@ -8,7 +8,7 @@ use super::SettingArguments;
 use crate::{config::Config, exit::ExitError};
 
 #[derive(Args)]
-pub(super) struct Arguments {
+pub(super) struct ConfigArguments {
     #[command(flatten)]
     settings: SettingArguments,
     /// Print JSON.
@@ -16,11 +16,11 @@ pub(super) struct Arguments {
     json: bool,
 }
 
-impl Arguments {
+impl ConfigArguments {
     pub(super) fn run(self) -> Result<(), ExitError> {
         let loaded = self.settings.layers().load()?;
-        for stranger in &loaded.strangers {
-            print_note(&format!("no setting: {stranger}"));
+        for variable in &loaded.unknown_variables {
+            print_note(&format!("unknown setting: {variable}"));
         }
         let values = serde_json::to_value(&loaded.config).map_err(ExitError::failure)?;
         let values = values.as_object().cloned().unwrap_or_default();
@@ -37,13 +37,13 @@ impl Arguments {
     }
 }
 
-/// Defaults are commented out, so that a newer version may have others.
+/// Formats the settings as TOML. Defaults are commented out so that a newer version can change them.
 fn as_toml(settings: &Map<String, Value>) -> String {
     let mut text = String::new();
     for (key, setting) in settings {
         let part = |name: &str| setting.get(name).unwrap_or(&Value::Null);
         let meaning = part("meaning").as_str().unwrap_or_default();
-        // Texts and lists of TOML may be written as in JSON.
+        // JSON strings and arrays are also valid TOML.
         let value = part("value");
         text += &match part("from").as_str() {
             Some(origin) => format!("# {meaning}\n# From {origin}.\n{key} = {value}\n\n"),
@@ -56,7 +56,7 @@ fn as_toml(settings: &Map<String, Value>) -> String {
 /// Returns the description of a setting.
 fn meaning(key: &str) -> &'static str {
     let found = Config::descriptions().find(|(name, _)| *name == key);
-    found.map_or("", |(_, description)| description)
+    found.map_or("", |(_, node_info)| node_info)
 }
 
 #[cfg(test)]
@@ -67,16 +67,16 @@ mod tests {
     fn every_setting_has_a_description_of_one_line() {
         let values = serde_json::to_value(Config::default()).unwrap();
         for key in values.as_object().unwrap().keys() {
-            let description = meaning(key);
+            let node_info = meaning(key);
             assert!(
-                description.ends_with('.') && !description.contains('\n'),
-                "{key}: {description}"
+                node_info.ends_with('.') && !node_info.contains('\n'),
+                "{key}: {node_info}"
             );
         }
     }
 
     #[test]
-    fn what_is_printed_can_be_read_again() {
+    fn printed_configuration_round_trips() {
         let config = Config {
             zone: "a \"quoted\" rack".to_owned(),
             mirror_nodes: vec!["a:1".to_owned(), "b:2".to_owned()],

@@ -1,4 +1,4 @@
-//! `ringtail restore`: the first node of a new ring, out of a backup or the mirror.
+//! The `ringtail restore` command, which creates the first node of a new ring from a backup or the mirror.
 
 use std::path::PathBuf;
 
@@ -7,29 +7,30 @@ use ringtail_cli::{Output, groups_table, print_note};
 use serde_json::json;
 
 use crate::{
-    config::{Config, Flags},
+    config::{Config, ConfigFlags},
     exit::ExitError,
-    restore::{Wanted, restore},
+    restore::{RestoreRequest, restore},
 };
 
 #[derive(Args)]
-pub(super) struct Arguments {
-    /// Where the backup is: `s3://BUCKET/PREFIX?…` or `file:///DIRECTORY`; or the mirror: `cql://HOST:PORT,…/KEYSPACE`.
+pub(super) struct RestoreArguments {
+    /// Location of the backup (`s3://BUCKET/PREFIX?…` or `file:///DIRECTORY`) or of the mirror
+    /// (`cql://HOST:PORT,…/KEYSPACE`).
     #[arg(long, value_name = "URL")]
     from: String,
-    /// The backup's name; the latest without it.
+    /// Name of the backup; defaults to the latest.
     #[arg(long, value_name = "NAME")]
     backup: Option<String>,
-    /// The new data directory; it is made, or has to be empty.
+    /// New data directory; must be empty or not exist yet.
     #[arg(long, value_name = "DIR")]
     data_dir: PathBuf,
-    /// Where the new ring archives, if the configuration does not say so: `own`, or an address.
+    /// Archive location of the new ring, `own` or a URL; overrides the configuration.
     #[arg(long, value_name = "PLACE")]
     archive: Option<String>,
-    /// The file `salts` of a node of the old ring, if one is left: without it visitors of today count once more.
+    /// The `salts` file of a node of the old ring; without it, today's visitors are counted again.
     #[arg(long, value_name = "FILE")]
     salts: Option<PathBuf>,
-    /// Configuration file (TOML) that the node will have.
+    /// Configuration file (TOML) of the new node.
     #[arg(long, value_name = "FILE")]
     config: Option<PathBuf>,
     /// Print JSON.
@@ -37,11 +38,11 @@ pub(super) struct Arguments {
     json: bool,
 }
 
-impl Arguments {
+impl RestoreArguments {
     pub(super) fn run(self) -> Result<(), ExitError> {
-        let flags = Flags {
+        let flags = ConfigFlags {
             data_directory: Some(self.data_dir),
-            ..Flags::default()
+            ..ConfigFlags::default()
         };
         let mut config = Config::load(self.config, flags)?;
         if let Some(archive) = self.archive {
@@ -51,25 +52,25 @@ impl Arguments {
             .enable_all()
             .build()
             .map_err(ExitError::failure)?;
-        let wanted = Wanted {
+        let request = RestoreRequest {
             from: self.from,
             backup: self.backup,
             salts: self.salts,
         };
-        let restoring = restore(&config, &wanted, |group, bytes| {
+        let restoring = restore(&config, &request, |group, bytes| {
             if !self.json {
                 print_note(&format!("group {group}: {bytes} bytes"));
             }
         });
         let restored = runtime.block_on(restoring)?;
-        let done = json!({
+        let result = json!({
             "backup": restored.name,
             "cluster": restored.cluster,
             "data_directory": config.data_directory,
             "groups": restored.groups,
         });
         let output = Output { is_json: self.json };
-        output.print(&done, groups_table)?;
+        output.print(&result, groups_table)?;
         if !self.json {
             let directory = config.data_directory.display();
             print_note(&format!(

@@ -1,4 +1,4 @@
-//! `ringtail store`: what has to be done in ScyllaDB or Cassandra itself; no node is asked.
+//! The `ringtail store` command, which connects directly to ScyllaDB or Cassandra and needs no running node.
 
 use std::path::PathBuf;
 
@@ -9,32 +9,32 @@ use ringtail_membership::data_directory::read_identity;
 use serde_json::json;
 
 use crate::{
-    config::{self, Config, Flags},
+    config::{self, Config, ConfigFlags},
     exit::{ExitKind, ExitError, exit_error},
 };
 
 #[derive(Args)]
-pub(super) struct Arguments {
+pub(super) struct StoreArguments {
     #[command(subcommand)]
-    command: Command,
+    command: StoreCommand,
 }
 
 #[derive(Subcommand)]
-enum Command {
-    /// Make keyspace and tables for this ring's checkpoints; what is there already is left as it is, but for tables of older
+enum StoreCommand {
+    /// Create the keyspace and tables for this ring's checkpoints; existing ones are kept, except tables of older
     /// versions.
     Init(Init),
 }
 
 #[derive(Args)]
 struct Init {
-    /// Servers of each data centre that hold a row: `3`, or `east=3,west=2`.
-    #[arg(long, value_name = "REPLICAS", value_parser = replication)]
+    /// Replication factor for each data centre: `3`, or `east=3,west=2`.
+    #[arg(long, value_name = "REPLICAS", value_parser = parse_replication)]
     replication: Replication,
-    /// Configuration file (TOML) of the node, which names servers and keyspace.
+    /// Configuration file (TOML) of the node, which specifies the servers and the keyspace.
     #[arg(long, value_name = "FILE")]
     config: Option<PathBuf>,
-    /// Data directory of a node of the ring; its identity tells which ring it is.
+    /// Data directory of any node of the ring; used to identify the ring.
     #[arg(long, value_name = "DIR")]
     data_dir: Option<PathBuf>,
     /// Print JSON.
@@ -42,27 +42,27 @@ struct Init {
     json: bool,
 }
 
-impl Arguments {
+impl StoreArguments {
     pub(super) fn run(self) -> Result<(), ExitError> {
-        let Command::Init(init) = self.command;
+        let StoreCommand::Init(init) = self.command;
         init.run()
     }
 }
 
 impl Init {
     fn run(self) -> Result<(), ExitError> {
-        let flags = Flags {
+        let flags = ConfigFlags {
             data_directory: self.data_dir,
-            ..Flags::default()
+            ..ConfigFlags::default()
         };
         let config = Config::load(self.config, flags)?;
         let Some(options) = config::mirror::options(&config)? else {
-            let message = "the configuration names no mirror_nodes";
+            let message = "mirror_nodes is not set in the configuration";
             return Err(ExitError::new(ExitKind::Usage, message));
         };
         let Some(identity) = read_identity(&config.data_directory).map_err(exit_error)? else {
             let message = format!(
-                "{} belongs to no ring yet: start the node once, it need not reach the servers",
+                "{} does not belong to a ring yet; start the node once (the mirror does not have to be reachable)",
                 config.data_directory.display()
             );
             return Err(ExitError::new(ExitKind::Usage, message));
@@ -71,22 +71,22 @@ impl Init {
             .enable_all()
             .build()
             .map_err(ExitError::failure)?;
-        let made = ringtail_cassandra::init(&options, &self.replication, identity.cluster);
-        runtime.block_on(made).map_err(refused)?;
-        let done = json!({
+        let initialization = ringtail_cassandra::init(&options, &self.replication, identity.cluster);
+        runtime.block_on(initialization).map_err(to_exit_error)?;
+        let result = json!({
             "keyspace": options.keyspace,
             "cluster": identity.cluster,
             "schema": SCHEMA_VERSION,
         });
         let output = Output { is_json: self.json };
-        output.print(&done, |done| {
-            let (keyspace, cluster) = (field(done, "keyspace"), field(done, "cluster"));
+        output.print(&result, |result| {
+            let (keyspace, cluster) = (field(result, "keyspace"), field(result, "cluster"));
             format!("keyspace {keyspace} belongs to cluster {cluster}")
         })
     }
 }
 
-fn refused(error: MirrorError) -> ExitError {
+fn to_exit_error(error: MirrorError) -> ExitError {
     let exit = match &error {
         error if error.is_outage() => ExitKind::Unreachable,
         MirrorError::BadOptions { .. } => ExitKind::Usage,
@@ -95,8 +95,8 @@ fn refused(error: MirrorError) -> ExitError {
     ExitError::new(exit, error)
 }
 
-/// Reads `3` or `east=3,west=2`.
-fn replication(text: &str) -> Result<Replication, String> {
+/// Parses `3` or `east=3,west=2`.
+fn parse_replication(text: &str) -> Result<Replication, String> {
     if let Ok(replicas) = text.parse() {
         return Ok(Replication::Everywhere(replicas));
     }
@@ -105,7 +105,7 @@ fn replication(text: &str) -> Result<Replication, String> {
         Some((name.trim().to_owned(), replicas.trim().parse().ok()?))
     };
     let datacenters: Option<_> = text.split(',').map(datacenter).collect();
-    let message = "a number of replicas is wanted, or some by data centre: 3, or east=3,west=2";
+    let message = "expected a replication factor, or one for each data centre: 3, or east=3,west=2";
     datacenters
         .map(Replication::Datacenters)
         .ok_or_else(|| message.to_owned())
@@ -117,12 +117,12 @@ mod tests {
 
     #[test]
     fn replication_is_a_number_or_one_for_each_data_centre() {
-        assert_eq!(replication("3"), Ok(Replication::Everywhere(3)));
+        assert_eq!(parse_replication("3"), Ok(Replication::Everywhere(3)));
         let datacenters = [("east".to_owned(), 3), ("west".to_owned(), 2)].into();
-        let expect = Replication::Datacenters(datacenters);
-        assert_eq!(replication("east=3, west=2"), Ok(expect));
+        let expected = Replication::Datacenters(datacenters);
+        assert_eq!(parse_replication("east=3, west=2"), Ok(expected));
         for text in ["", "east", "east=", "east=x", "300", "east=3,"] {
-            assert!(replication(text).is_err(), "{text:?}");
+            assert!(parse_replication(text).is_err(), "{text:?}");
         }
     }
 }

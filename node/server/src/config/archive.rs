@@ -8,12 +8,12 @@ use ringtail_services::archive::ArchiveService;
 use super::Config;
 use crate::exit::{ExitKind, ExitError};
 
-/// In the configuration: a directory in the data directory.
+/// The `archive` setting for a local archive in the data directory.
 pub(crate) const OWN: &str = "own";
-/// In the configuration: nothing is archived.
+/// The `archive` setting that disables the archive.
 pub(crate) const NONE: &str = "none";
 
-/// Where the configuration wants the archive of the node in a directory.
+/// Returns the configured archive options for a data directory, or `None` if the archive is disabled.
 pub(crate) fn options(
     config: &Config,
     data: &DataDirectory,

@@ -1,119 +1,121 @@
-//! Settings from variables of the environment: `RINGTAIL_ZONE` for `zone`, and so for each.
+//! Settings from environment variables, such as `RINGTAIL_ZONE` for `zone`.
 
 use std::{ffi::OsString, fmt, path::PathBuf};
 
 use serde_json::{Map, Value};
 use strsim::jaro_winkler;
 
-use super::{Config, layers::Origins};
+use super::{Config, layers::SettingOrigins};
 
 const PREFIX: &str = "RINGTAIL_";
-/// Variables of ours that are no settings.
-const OTHERS: [&str; 3] = ["TOKEN", "JOIN_TOKEN", "PLANTED_BUG"];
-/// From this likeness on a setting is taken for what was meant; 1 is the same word.
-const LIKENESS_MIN: f64 = 0.85;
+/// Ringtail's variables that are not settings, without their prefix.
+const NON_SETTING_VARIABLES: [&str; 3] = ["TOKEN", "JOIN_TOKEN", "PLANTED_BUG"];
+/// The minimum similarity for suggesting a setting, where 1 means identical.
+const SIMILARITY_MIN: f64 = 0.85;
 
-/// A variable that looks like a setting and is none: misspelt, or somebody else's.
+/// A `RINGTAIL_*` variable that matches no setting. It is misspelled or belongs to another program.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Stranger {
+pub(crate) struct UnknownVariable {
     name: String,
-    value: OsString,
-    /// The key of the setting that it resembles.
-    meant: Option<String>,
+    parse_value: OsString,
+    /// The key of the most similar setting.
+    suggestion: Option<String>,
 }
 
-impl Stranger {
-    /// True for a misspelt `RINGTAIL_REQUIRES_DATA=true`.
+impl UnknownVariable {
+    /// Returns `true` if this is a misspelled `RINGTAIL_REQUIRES_DATA=true`.
     pub(crate) fn requires_data(&self) -> bool {
-        self.meant.as_deref() == Some("requires_data") && self.value == "true"
+        self.suggestion.as_deref() == Some("requires_data") && self.parse_value == "true"
     }
 }
 
-impl fmt::Display for Stranger {
+impl fmt::Display for UnknownVariable {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(formatter, "{}", self.name)?;
-        match &self.meant {
-            Some(key) => write!(formatter, " (did you mean {}?)", variable_of(key)),
+        match &self.suggestion {
+            Some(key) => write!(formatter, " (did you mean {}?)", variable_name(key)),
             None => Ok(()),
         }
     }
 }
 
-pub(super) fn variable_of(key: &str) -> String {
+pub(super) fn variable_name(key: &str) -> String {
     format!("{PREFIX}{}", key.to_uppercase())
 }
 
-/// Those among all variables that begin as settings do and set nothing.
-pub(super) fn strangers(variables: impl Iterator<Item = (OsString, OsString)>) -> Vec<Stranger> {
+/// Returns the variables that have the `RINGTAIL_` prefix but match no setting.
+pub(super) fn unknown_variables(variables: impl Iterator<Item = (OsString, OsString)>) -> Vec<UnknownVariable> {
     let defaults = serde_json::to_value(Config::default());
     let defaults = defaults.ok().and_then(|defaults| match defaults {
         Value::Object(defaults) => Some(defaults),
         _ => None,
     });
     let keys: Vec<String> = defaults.into_iter().flatten().map(|(key, _)| key).collect();
-    let mut strangers = Vec::new();
+    let mut unknown = Vec::new();
     for (name, value) in variables {
         let Some(bare) = name.to_str().and_then(|name| name.strip_prefix(PREFIX)) else {
             continue;
         };
         let key = bare.to_lowercase();
-        if OTHERS.contains(&bare) || keys.iter().any(|known| name == *variable_of(known)) {
+        if NON_SETTING_VARIABLES.contains(&bare) || keys.iter().any(|known| name == *variable_name(known)) {
             continue;
         }
-        let likeness = |known: &String| jaro_winkler(known, &key);
+        let similarity = |known: &String| jaro_winkler(known, &key);
         let nearest = keys
             .iter()
-            .max_by(|one, other| likeness(one).total_cmp(&likeness(other)));
-        strangers.push(Stranger {
+            .max_by(|one, other| similarity(one).total_cmp(&similarity(other)));
+        unknown.push(UnknownVariable {
             name: format!("{PREFIX}{bare}"),
-            value,
-            meant: nearest
-                .filter(|known| likeness(known) >= LIKENESS_MIN)
+            parse_value: value,
+            suggestion: nearest
+                .filter(|known| similarity(known) >= SIMILARITY_MIN)
                 .cloned(),
         });
     }
-    strangers.sort_by(|one, other| one.name.cmp(&other.name));
-    strangers
+    unknown.sort_by(|one, other| one.name.cmp(&other.name));
+    unknown
 }
 
-/// The configuration with what `variable` knows laid over it.
+/// Overrides the configuration with the values that `variable` returns.
 ///
 /// # Errors
-/// When a value is not what its setting takes.
-pub(super) fn over(
+///
+/// Fails if a value is invalid for its setting.
+pub(super) fn apply_overrides(
     mut config: Config,
     variable: impl Fn(&str) -> Option<OsString>,
-    origins: &mut Origins,
+    origins: &mut SettingOrigins,
 ) -> Result<Config, String> {
     let defaults: Map<String, Value> = serde_json::to_value(&config)
         .and_then(serde_json::from_value)
         .map_err(|error| error.to_string())?;
     let mut settings = defaults.clone();
     for (key, default) in &defaults {
-        let name = variable_of(key);
+        let name = variable_name(key);
         let Some(text) = variable(&name) else {
             continue;
         };
         let text = text
             .into_string()
             .map_err(|_| format!("{name} is not UTF-8"))?;
-        settings.insert(key.clone(), value(&text, default));
-        // At each one, so that an error names its variable.
+        settings.insert(key.clone(), parse_value(&text, default));
+        // Deserialize after each variable so that an error can name it.
         config = read(&settings).map_err(|error| format!("{name}: {error}"))?;
         origins.insert(key.clone(), name);
     }
     Ok(config)
 }
 
-/// The data directory that the environment names, for commands that read no other setting of the node.
+/// Returns the data directory set in the environment, for commands that need no other node setting.
 ///
 /// # Errors
-/// When the name is no text.
+///
+/// Fails if the value is not UTF-8.
 pub(crate) fn data_directory() -> Result<Option<PathBuf>, String> {
-    let name = variable_of("data_directory");
-    let variable = |asked: &str| std::env::var_os(asked).filter(|_| asked == name);
-    let mut origins = Origins::new();
-    let config = over(Config::default(), variable, &mut origins)?;
+    let name = variable_name("data_directory");
+    let variable = |requested: &str| std::env::var_os(requested).filter(|_| requested == name);
+    let mut origins = SettingOrigins::new();
+    let config = apply_overrides(Config::default(), variable, &mut origins)?;
     Ok((!origins.is_empty()).then_some(config.data_directory))
 }
 
@@ -121,20 +123,21 @@ fn read(settings: &Map<String, Value>) -> Result<Config, serde_json::Error> {
     serde_json::from_value(Value::Object(settings.clone()))
 }
 
-/// The text as what its setting has by default; what does not fit stays a text, and is refused as one.
-fn value(text: &str, default: &Value) -> Value {
+/// Parses `text` as the type of the setting's default. Invalid input stays a string, which deserialization then
+/// rejects.
+fn parse_value(text: &str, default: &Value) -> Value {
     let text = text.trim();
     let parsed = match default {
         Value::Bool(_) => text.parse().ok().map(Value::Bool),
         Value::Number(_) => text.parse::<u64>().ok().map(Value::from),
-        Value::Array(_) => list(text),
+        Value::Array(_) => parse_list(text),
         _ => None,
     };
     parsed.unwrap_or_else(|| Value::from(unquoted(text)))
 }
 
-/// `["a", "b"]`, or `[a, b]`, as a shell leaves it.
-fn list(text: &str) -> Option<Value> {
+/// Parses `["a", "b"]`, or `[a, b]` if a shell has removed the quotes.
+fn parse_list(text: &str) -> Option<Value> {
     let inside = text.strip_prefix('[')?.strip_suffix(']')?;
     let parts = inside.split(',').map(str::trim);
     let parts = parts.filter(|part| !part.is_empty());
@@ -150,17 +153,17 @@ fn unquoted(text: &str) -> &str {
 mod tests {
     use super::*;
 
-    fn over_defaults(name: &str, text: &str) -> Result<Config, String> {
-        let variable = |asked: &str| (asked == name).then(|| OsString::from(text));
-        over(Config::default(), variable, &mut Origins::new())
+    fn config_with_variable(name: &str, text: &str) -> Result<Config, String> {
+        let variable = |requested: &str| (requested == name).then(|| OsString::from(text));
+        apply_overrides(Config::default(), variable, &mut SettingOrigins::new())
     }
 
     #[test]
-    fn a_variable_sets_what_its_name_says() {
-        let check = |name: &str, text: &str, expect: &dyn Fn(&mut Config)| {
+    fn variable_overrides_its_setting() {
+        let check = |name: &str, text: &str, update: &dyn Fn(&mut Config)| {
             let mut expected = Config::default();
-            expect(&mut expected);
-            assert_eq!(over_defaults(name, text), Ok(expected), "{name}={text}");
+            update(&mut expected);
+            assert_eq!(config_with_variable(name, text), Ok(expected), "{name}={text}");
         };
         check("RINGTAIL_ZONE", "12", &|config| {
             config.zone = "12".to_owned()
@@ -185,7 +188,7 @@ mod tests {
     }
 
     #[test]
-    fn a_value_that_does_not_fit_is_refused_by_the_name_of_its_variable() {
+    fn invalid_value_error_names_the_variable() {
         for (name, text) in [
             ("RINGTAIL_PARTITIONS", "many"),
             ("RINGTAIL_PARTITIONS", "-1"),
@@ -193,17 +196,17 @@ mod tests {
             ("RINGTAIL_MIRROR_NODES", "a:1"),
             ("RINGTAIL_HTTP_ADDRESS", "nowhere"),
         ] {
-            let error = over_defaults(name, text).unwrap_err();
+            let error = config_with_variable(name, text).unwrap_err();
             assert!(error.starts_with(name), "{error}");
         }
     }
     #[test]
-    fn a_variable_that_sets_nothing_is_told_with_what_was_meant() {
-        let check = |name: &str, expect: Option<&str>| {
+    fn unknown_variable_is_reported_with_a_suggestion() {
+        let check = |name: &str, update: Option<&str>| {
             let variable = (OsString::from(name), OsString::from("true"));
-            let found = strangers([variable].into_iter());
+            let found = unknown_variables([variable].into_iter());
             let found = found.first().map(ToString::to_string);
-            assert_eq!(found.as_deref(), expect, "{name}");
+            assert_eq!(found.as_deref(), update, "{name}");
         };
         for known in ["RINGTAIL_ZONE", "RINGTAIL_TOKEN", "RINGTAIL_LOG", "HOME"] {
             check(known, None);

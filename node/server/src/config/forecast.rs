@@ -9,17 +9,17 @@ use ringtail_services::forecast::ForecastService;
 use super::Config;
 use crate::exit::{ExitKind, ExitError};
 
-/// Reads the files that the configuration names; nothing is connected or written.
+/// Reads the configured password and certificate files. It opens no connections and writes nothing.
 pub(crate) fn open(config: &Config) -> Result<ForecastService, ExitError> {
-    let post = post(config)
+    let transport = build_transport(config)
         .map_err(|message| ExitError::new(ExitKind::Usage, format!("configuration: {message}")))?;
     Ok(ForecastService::new(
-        post,
+        transport,
         Duration::from_secs(config.alert_check_seconds),
     ))
 }
 
-fn post(config: &Config) -> Result<NotificationTransport, String> {
+fn build_transport(config: &Config) -> Result<NotificationTransport, String> {
     let networks = config
         .webhook_networks
         .iter()
@@ -31,7 +31,7 @@ fn post(config: &Config) -> Result<NotificationTransport, String> {
     let public_url = Some(config.public_url.clone()).filter(|url| !url.is_empty());
     let is_web = |url: &String| url.starts_with("https://") || url.starts_with("http://");
     if !public_url.as_ref().is_none_or(is_web) {
-        return Err("public_url has to begin with https:// or http://".to_owned());
+        return Err("public_url must start with https:// or http://".to_owned());
     }
     let mailer = mail_options(config)?.map(Mailer::new).transpose();
     Ok(NotificationTransport {
@@ -52,7 +52,7 @@ fn mail_options(config: &Config) -> Result<Option<MailOptions>, String> {
     let (host, port) = parts
         .and_then(|(host, port)| Some((host.trim_matches(['[', ']']), port.parse().ok()?)))
         .ok_or_else(|| {
-            format!("smtp_server is {server:?}, and has to be HOST:PORT, as mail.example.org:587")
+            format!("smtp_server is {server:?}, but must be HOST:PORT, such as mail.example.org:587")
         })?;
     let security = match config.smtp_security.as_str() {
         "starttls" => SmtpSecurity::StartTls,
@@ -60,7 +60,7 @@ fn mail_options(config: &Config) -> Result<Option<MailOptions>, String> {
         "none" => SmtpSecurity::None,
         other => {
             return Err(format!(
-                "smtp_security is {other:?}, and has to be starttls, tls or none"
+                "smtp_security is {other:?}, but must be starttls, tls or none"
             ));
         }
     };

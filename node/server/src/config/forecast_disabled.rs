@@ -10,6 +10,6 @@ pub(crate) fn open(config: &Config) -> Result<ForecastService, ExitError> {
     if config.smtp_server.is_empty() {
         return Ok(ForecastService);
     }
-    let message = format!("configuration: smtp_server: {ABSENT}");
+    let message = format!("configuration: smtp_server: {DISABLED_MESSAGE}");
     Err(ExitError::new(Exit::Usage, message))
 }

@@ -1,4 +1,4 @@
-//! Where settings come from: defaults, a file, the environment, flags. Each wins over those before it.
+//! The sources of settings, in increasing precedence: defaults, a file, the environment and flags.
 
 use std::{
     collections::BTreeMap,
@@ -8,17 +8,17 @@ use std::{
 };
 
 use super::{
-    Config, Stranger,
-    environment::{self, strangers},
+    Config, UnknownVariable,
+    environment::{self, unknown_variables},
 };
 use crate::exit::{ExitKind, ExitError};
 
-/// By key, where a value comes from that is not the default: a file, a variable, a flag.
-pub(super) type Origins = BTreeMap<String, String>;
+/// The file, variable or flag that set each non-default setting, by key.
+pub(super) type SettingOrigins = BTreeMap<String, String>;
 
-/// Flags of `serve`, which win over everything else.
+/// The flags of `serve`, which override all other sources.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Flags {
+pub(crate) struct ConfigFlags {
     /// `--data-dir`
     pub data_directory: Option<PathBuf>,
     /// `--http`
@@ -37,53 +37,54 @@ pub(crate) struct Flags {
     pub zone: Option<String>,
 }
 
-/// What a configuration is read from, now and when it has changed.
+/// The sources from which the configuration is loaded and reloaded.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Layers {
+pub(crate) struct ConfigLayers {
     /// `--config`
     pub file: Option<PathBuf>,
     /// The other flags.
-    pub flags: Flags,
+    pub flags: ConfigFlags,
 }
 
-/// A configuration that was checked.
-pub(crate) struct Loaded {
+/// A validated configuration and the origins of its values.
+pub(crate) struct LoadedConfig {
     pub config: Config,
-    pub origins: Origins,
-    /// Variables that look like settings and are none.
-    pub strangers: Vec<Stranger>,
+    pub origins: SettingOrigins,
+    /// The `RINGTAIL_*` variables that match no setting.
+    pub unknown_variables: Vec<UnknownVariable>,
 }
 
-impl Layers {
-    /// Reads and checks the configuration.
+impl ConfigLayers {
+    /// Loads and validates the configuration.
     ///
     /// # Errors
-    /// When the file cannot be read, a key is unknown, or a value cannot be meant.
-    pub(crate) fn load(&self) -> Result<Loaded, ExitError> {
-        let mut origins = Origins::new();
+    ///
+    /// Fails if the file cannot be read, a key is unknown, or a value is invalid.
+    pub(crate) fn load(&self) -> Result<LoadedConfig, ExitError> {
+        let mut origins = SettingOrigins::new();
         let mut config = match &self.file {
             Some(file) => read(file, &mut origins)?,
             None => Config::default(),
         };
-        config = environment::over(config, |name| std::env::var_os(name), &mut origins)
-            .map_err(|error| usage(format!("configuration: {error}")))?;
+        config = environment::apply_overrides(config, |name| std::env::var_os(name), &mut origins)
+            .map_err(|error| usage_error(format!("configuration: {error}")))?;
         self.flags.apply(&mut config, &mut origins);
-        config.check()?;
-        Ok(Loaded {
+        config.validate()?;
+        Ok(LoadedConfig {
             config,
             origins,
-            strangers: strangers(std::env::vars_os()),
+            unknown_variables: unknown_variables(std::env::vars_os()),
         })
     }
 }
 
-impl Flags {
-    fn apply(&self, config: &mut Config, origins: &mut Origins) {
+impl ConfigFlags {
+    fn apply(&self, config: &mut Config, origins: &mut SettingOrigins) {
         fn set<T: Clone>(
             setting: &mut T,
             value: &Option<T>,
             (key, flag): (&str, &str),
-            origins: &mut Origins,
+            origins: &mut SettingOrigins,
         ) {
             if let Some(value) = value {
                 setting.clone_from(value);
@@ -119,20 +120,20 @@ impl Flags {
     }
 }
 
-fn read(file: &Path, origins: &mut Origins) -> Result<Config, ExitError> {
+fn read(file: &Path, origins: &mut SettingOrigins) -> Result<Config, ExitError> {
     let name = file.display();
     let text = fs::read_to_string(file)
-        .map_err(|error| usage(format!("configuration file {name} cannot be read: {error}")))?;
-    let wrong = |error: toml::de::Error| {
+        .map_err(|error| usage_error(format!("configuration file {name} cannot be read: {error}")))?;
+    let parse_error = |error: toml::de::Error| {
         let error = error.to_string();
-        usage(format!("configuration file {name}: {}", error.trim_end()))
+        usage_error(format!("configuration file {name}: {}", error.trim_end()))
     };
-    let config = toml::from_str(&text).map_err(wrong)?;
-    let keys: toml::Table = toml::from_str(&text).map_err(wrong)?;
+    let config = toml::from_str(&text).map_err(parse_error)?;
+    let keys: toml::Table = toml::from_str(&text).map_err(parse_error)?;
     origins.extend(keys.into_iter().map(|(key, _)| (key, name.to_string())));
     Ok(config)
 }
 
-fn usage(message: String) -> ExitError {
+fn usage_error(message: String) -> ExitError {
     ExitError::new(ExitKind::Usage, message)
 }

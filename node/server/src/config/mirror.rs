@@ -21,7 +21,7 @@ pub(crate) fn open(config: &Config, data: &DataDirectory) -> Result<MirrorServic
     Ok(options(config)?.map(open).unwrap_or_default())
 }
 
-/// Where the mirror is; none when the configuration names no server.
+/// Returns the mirror's connection options, or `None` if no server is configured.
 pub(crate) fn options(config: &Config) -> Result<Option<CassandraOptions>, ExitError> {
     if config.mirror_nodes.is_empty() {
         return Ok(None);
@@ -56,7 +56,7 @@ pub(crate) fn options(config: &Config) -> Result<Option<CassandraOptions>, ExitE
     Ok(Some(options))
 }
 
-/// Believes servers whose certificates these authorities have signed.
+/// Returns a TLS configuration that trusts the CA certificates in `ca_file`.
 fn client_config(ca_file: &Path) -> Result<Arc<ClientConfig>, String> {
     let text = fs::read(ca_file).map_err(|error| error.to_string())?;
     let mut authorities = RootCertStore::empty();
@@ -66,7 +66,7 @@ fn client_config(ca_file: &Path) -> Result<Arc<ClientConfig>, String> {
         added.map_err(|error| error.to_string())?;
     }
     if authorities.is_empty() {
-        return Err("it holds no certificate (PEM)".to_owned());
+        return Err("the file contains no PEM certificate".to_owned());
     }
     let config = ClientConfig::builder_with_provider(Arc::new(ring::default_provider()))
         .with_safe_default_protocol_versions()

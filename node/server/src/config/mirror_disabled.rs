@@ -11,7 +11,7 @@ pub(crate) fn open(config: &Config, _: &DataDirectory) -> Result<MirrorService, 
     options(config).map(|()| MirrorService)
 }
 
-/// Refuses a configuration that wants the mirror.
+/// Fails if the configuration enables the mirror.
 pub(crate) fn options(config: &Config) -> Result<(), ExitError> {
     if config.mirror_nodes.is_empty() {
         return Ok(());

@@ -2,7 +2,7 @@
 
 use ringtail_api_model::generated_file::{assert_current, table_cell};
 
-use super::{Config, WITHOUT_MEANING, environment::variable_of};
+use super::{Config, OBSOLETE_SETTINGS, environment::variable_name};
 
 const INTRODUCTION: &str = r#"# Settings
 
@@ -31,13 +31,13 @@ fn generated_settings_reference_is_current() {
     let defaults = serde_json::to_value(Config::default()).unwrap();
     let mut text = INTRODUCTION.to_owned();
     for (name, description) in
-        Config::descriptions().filter(|(name, _)| !WITHOUT_MEANING.contains(name))
+        Config::descriptions().filter(|(name, _)| !OBSOLETE_SETTINGS.contains(name))
     {
         let default = match name {
             "threads" => "the number of cores".to_owned(),
             _ => format!("`{}`", defaults[name]),
         };
-        let (variable, description) = (variable_of(name), table_cell(description));
+        let (variable, description) = (variable_name(name), table_cell(description));
         text += &format!("| `{name}`<br>`{variable}` | {default} | {description} |\n");
     }
     assert_current("ops/docs/reference/settings.md", &text);

@@ -1,4 +1,4 @@
-//! A client's connection, which knows for whom it speaks and whether anybody still does.
+//! A client connection that tracks the client's address and detects when the client disconnects.
 
 use std::{
     io,
@@ -15,26 +15,26 @@ use tokio_rustls::server::TlsStream;
 use tokio_util::{either::Either, sync::CancellationToken};
 use tonic::transport::server::{Connected, TcpConnectInfo};
 
-/// As it came, or encrypted.
+/// A plain or TLS stream.
 pub(super) type ClientStream = Either<TcpStream, TlsStream<TcpStream>>;
 
-/// A client's connection.
-pub(super) struct Connection {
+/// An accepted client connection.
+pub(super) struct ClientConnection {
     stream: ClientStream,
     info: TcpConnectInfo,
-    hung_up: CancellationToken,
+    disconnected: CancellationToken,
 }
 
-impl Connection {
+impl ClientConnection {
     pub(super) fn new(stream: ClientStream, info: TcpConnectInfo) -> Self {
         Self {
             stream,
             info,
-            hung_up: CancellationToken::new(),
+            disconnected: CancellationToken::new(),
         }
     }
 
-    /// For whom it speaks.
+    /// Returns the client's address, taken from the PROXY header if there was one.
     pub(super) const fn source(&self) -> Option<SocketAddr> {
         self.info.remote_addr
     }
@@ -43,13 +43,13 @@ impl Connection {
         matches!(self.stream, Either::Right(_))
     }
 
-    /// Cancelled when the client sends nothing more.
-    pub(super) fn hung_up(&self) -> CancellationToken {
-        self.hung_up.clone()
+    /// Returns a token that is cancelled when the client closes its sending side.
+    pub(super) fn disconnected(&self) -> CancellationToken {
+        self.disconnected.clone()
     }
 }
 
-impl Connected for Connection {
+impl Connected for ClientConnection {
     type ConnectInfo = TcpConnectInfo;
 
     fn connect_info(&self) -> TcpConnectInfo {
@@ -57,22 +57,22 @@ impl Connected for Connection {
     }
 }
 
-impl AsyncRead for Connection {
+impl AsyncRead for ClientConnection {
     fn poll_read(
         mut self: Pin<&mut Self>,
         context: &mut Context<'_>,
         buffer: &mut ReadBuf<'_>,
     ) -> Poll<io::Result<()>> {
-        let (before, room) = (buffer.filled().len(), buffer.remaining());
+        let (before, capacity) = (buffer.filled().len(), buffer.remaining());
         let read = ready!(Pin::new(&mut self.stream).poll_read(context, buffer));
-        if room > 0 && buffer.filled().len() == before {
-            self.hung_up.cancel();
+        if capacity > 0 && buffer.filled().len() == before {
+            self.disconnected.cancel();
         }
         Poll::Ready(read)
     }
 }
 
-impl AsyncWrite for Connection {
+impl AsyncWrite for ClientConnection {
     fn poll_write(
         mut self: Pin<&mut Self>,
         context: &mut Context<'_>,
@@ -84,9 +84,9 @@ impl AsyncWrite for Connection {
     fn poll_write_vectored(
         mut self: Pin<&mut Self>,
         context: &mut Context<'_>,
-        pieces: &[io::IoSlice<'_>],
+        buffers: &[io::IoSlice<'_>],
     ) -> Poll<io::Result<usize>> {
-        Pin::new(&mut self.stream).poll_write_vectored(context, pieces)
+        Pin::new(&mut self.stream).poll_write_vectored(context, buffers)
     }
 
     fn is_write_vectored(&self) -> bool {

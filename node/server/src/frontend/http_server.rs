@@ -1,4 +1,5 @@
-//! The HTTP server, whatever its routes: one kind of it, as actix compiles all that a connection does for each kind.
+//! The HTTP server. It is not generic over its routes, because actix would monomorphize all connection handling for
+//! each instance.
 
 use std::{io, net::TcpListener, sync::Arc, time::Duration};
 
@@ -14,27 +15,27 @@ use ringtail_api::{TlsConnection, DisconnectToken, close_when_stopping, handle_h
 use ringtail_membership::NodeLifecycle;
 use tokio::{net::TcpStream, task::JoinHandle, time::timeout};
 
-use super::{connection::Connection, door::Door};
+use super::{connection::ClientConnection, acceptor::ClientAcceptor};
 use crate::exit::{ExitKind, ExitError};
 
 const KEEP_ALIVE: Duration = Duration::from_secs(75);
-const REQUEST_HEAD_MAX: Duration = Duration::from_secs(10);
-/// For a client to take note that its connection ends.
-const FAREWELL_MAX: Duration = Duration::from_secs(1);
+const REQUEST_HEAD_TIMEOUT: Duration = Duration::from_secs(10);
+/// How long a client gets to acknowledge that its connection is closing.
+const DISCONNECT_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// Adds routes, and what they need, for each thread.
-pub(super) type Routes = Arc<dyn Fn(&mut ServiceConfig) + Send + Sync>;
+/// Registers routes and their application data. It is called once for each worker thread.
+pub(super) type HttpRoutes = Arc<dyn Fn(&mut ServiceConfig) + Send + Sync>;
 
-/// How a server is run.
+/// The options of an HTTP server.
 pub(super) struct HttpOptions {
-    /// Threads that answer.
+    /// The number of worker threads.
     pub(super) threads: usize,
-    /// Connections at one time, over all threads.
+    /// The maximum number of concurrent connections over all threads.
     pub(super) connections_max: usize,
-    /// How long requests under way get on a stop.
+    /// The time that in-flight requests get to finish during shutdown.
     pub(super) drain_seconds_max: u64,
-    /// How connections begin.
-    pub(super) door: Door,
+    /// Sets up accepted connections.
+    pub(super) acceptor: ClientAcceptor,
 }
 
 /// A running HTTP server.
@@ -48,7 +49,7 @@ impl HttpServer {
         listener: TcpListener,
         options: HttpOptions,
         health: Arc<NodeLifecycle>,
-        routes: Routes,
+        routes: HttpRoutes,
     ) -> Result<Self, ExitError> {
         let app = move || {
             let (health, routes) = (Arc::clone(&health), Arc::clone(&routes));
@@ -57,21 +58,21 @@ impl HttpServer {
                 .wrap_fn(handle_head_and_compress)
                 .configure(|config| routes(config))
         };
-        // Not `HttpServer` of actix, which leaves no room before a connection's first request.
+        // actix's `HttpServer` has no hook that runs before a connection's first request.
         let server = Server::build()
             .workers(options.threads)
             .max_concurrent_connections(options.connections_max / options.threads.max(1))
             .shutdown_timeout(options.drain_seconds_max)
             .disable_signals();
-        let (stopping, door) = (server.graceful_shutdown_signal(), options.door);
+        let (stopping, acceptor) = (server.graceful_shutdown_signal(), options.acceptor);
         let server = server.listen("http", listener, move || {
-            let (stopping, door) = (stopping.clone(), door.clone());
+            let (stopping, acceptor) = (stopping.clone(), acceptor.clone());
             let http = HttpService::build()
                 .keep_alive(KEEP_ALIVE)
-                .client_request_timeout(REQUEST_HEAD_MAX)
-                .client_disconnect_timeout(FAREWELL_MAX)
-                .on_connect_ext(|connection: &Connection, data| {
-                    data.insert(DisconnectToken(connection.hung_up()));
+                .client_request_timeout(REQUEST_HEAD_TIMEOUT)
+                .client_disconnect_timeout(DISCONNECT_TIMEOUT)
+                .on_connect_ext(|connection: &ClientConnection, data| {
+                    data.insert(DisconnectToken(connection.disconnected()));
                     if connection.is_encrypted() {
                         data.insert(TlsConnection);
                     }
@@ -82,9 +83,9 @@ impl HttpServer {
                 })
                 .finish(map_config(app(), |()| AppConfig::default()));
             fn_service(move |stream: TcpStream| {
-                let door = door.clone();
+                let acceptor = acceptor.clone();
                 async move {
-                    let connection = door.open(stream).await?;
+                    let connection = acceptor.accept(stream).await?;
                     let source = connection.source();
                     Ok::<_, DispatchError>((connection, Protocol::Http1, source))
                 }
@@ -100,7 +101,7 @@ impl HttpServer {
         })
     }
 
-    /// Accepts nothing more and lets what is under way finish, for as long as `drain`.
+    /// Stops accepting connections and waits up to `drain` for in-flight requests.
     pub(super) async fn stop(self, drain: Duration) {
         let stopped = join(
             timeout(drain, self.handle.stop(true)),
@@ -112,10 +113,10 @@ impl HttpServer {
         }
     }
 
-    /// Gives the address over, whatever is under way.
-    pub(crate) async fn end(self) {
+    /// Stops immediately and releases the address, dropping in-flight requests.
+    pub(crate) async fn abort(self) {
         self.handle.stop(false).await;
-        // The server has been told to stop; how it ended changes nothing.
+        // The server was told to stop, so its result does not matter.
         let _ = self.task.await;
     }
 }
@@ -134,59 +135,59 @@ mod tests {
     use crate::proxy_protocol::ProxyProtocol;
     use ringtail_api::cancel_on_disconnect;
 
-    /// Answers once its client has closed its side; one who asks for more waits for ever.
-    async fn answer(
+    /// Responds once the client has closed its sending side. If `more` is set, the work never finishes.
+    async fn handler(
         request: HttpRequest,
-        running: web::Data<UnboundedSender<()>>,
+        tracker: web::Data<UnboundedSender<()>>,
         more: web::Path<bool>,
     ) -> &'static str {
-        let DisconnectToken(noted) = request.conn_data::<DisconnectToken>().unwrap().clone();
-        let is_running = UnboundedSender::clone(&running);
+        let DisconnectToken(disconnected) = request.conn_data::<DisconnectToken>().unwrap().clone();
+        let is_running = UnboundedSender::clone(&tracker);
         let work = async move {
             is_running.send(()).unwrap();
-            noted.cancelled().await;
+            disconnected.cancelled().await;
             if *more {
                 pending::<()>().await;
             }
             Ok("done")
         };
         let done = cancel_on_disconnect(&request, work).await;
-        running.send(()).unwrap();
+        tracker.send(()).unwrap();
         done.unwrap_or("ended")
     }
 
     #[tokio::test]
-    async fn work_for_a_client_that_has_gone_ends() {
+    async fn request_is_cancelled_when_the_client_disconnects() {
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();
         let address = listener.local_addr().unwrap();
         let options = HttpOptions {
             threads: 1,
             connections_max: 8,
             drain_seconds_max: 0,
-            door: Door {
+            acceptor: ClientAcceptor {
                 proxies: ProxyProtocol::new(None),
                 tls: None,
             },
         };
-        let (running, mut steps) = mpsc::unbounded_channel::<()>();
-        let routes: Routes = Arc::new(move |config| {
-            let running = web::Data::new(running.clone());
+        let (tracker, mut steps) = mpsc::unbounded_channel::<()>();
+        let routes: HttpRoutes = Arc::new(move |config| {
+            let tracker = web::Data::new(tracker.clone());
             config
-                .app_data(running)
-                .route("/{more}", web::get().to(answer));
+                .app_data(tracker)
+                .route("/{more}", web::get().to(handler));
         });
         let server = HttpServer::start(listener, options, Arc::default(), routes).unwrap();
-        for (more, expect) in [(false, "done"), (true, "ended")] {
+        for (more, expected) in [(false, "done"), (true, "ended")] {
             let mut client = TcpStream::connect(address).await.unwrap();
             let request = format!("GET /{more} HTTP/1.1\r\nhost: node\r\n\r\n");
             client.write_all(request.as_bytes()).await.unwrap();
             steps.recv().await.unwrap();
             client.shutdown().await.unwrap();
             steps.recv().await.unwrap();
-            let mut answer = String::new();
-            client.read_to_string(&mut answer).await.unwrap();
-            assert!(answer.ends_with(expect), "{answer}");
+            let mut response = String::new();
+            client.read_to_string(&mut response).await.unwrap();
+            assert!(response.ends_with(expected), "{response}");
         }
-        server.end().await;
+        server.abort().await;
     }
 }

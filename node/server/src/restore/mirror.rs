@@ -1,4 +1,4 @@
-//! A ring out of the mirror of another one, with nothing else left of it.
+//! Restores a ring from its mirror alone.
 
 use std::collections::BTreeMap;
 
@@ -13,100 +13,102 @@ use ringtail_runtime::{Clock as _, SystemClock};
 use ringtail_services::archive::exclusions;
 use serde_json::{Value, json};
 
-use super::{Making, Restored, Wanted, check_features, close};
+use super::{RestoreTarget, RestoreSummary, RestoreRequest, check_features, close};
 use crate::{
     config::{self, Config},
     exit::{ExitKind, ExitError, exit_error},
 };
 
-/// What an address of a mirror begins with.
+/// The URL scheme of a mirror.
 pub(super) const SCHEME: &str = "cql://";
-/// The usual port of CQL.
+/// The default CQL port.
 const PORT: u16 = 9042;
 
-/// Reads all groups from `HOST:PORT,…/KEYSPACE`; login, certificates and data centre are those of the configuration.
+/// Restores all groups from `HOST:PORT,…/KEYSPACE`. The credentials, certificates and data centre come from the
+/// configuration.
 pub(super) async fn restore(
     config: &Config,
-    wanted: &Wanted,
-    place: &str,
-    is_done: impl Fn(u32, u64),
-) -> Result<Restored, ExitError> {
-    if wanted.backup.is_some() {
-        let message = "a mirror has no backups to choose from: leave out --backup";
+    request: &RestoreRequest,
+    address: &str,
+    on_group_done: impl Fn(u32, u64),
+) -> Result<RestoreSummary, ExitError> {
+    if request.backup.is_some() {
+        let message = "--backup cannot be used when restoring from a mirror";
         return Err(ExitError::new(ExitKind::Usage, message));
     }
-    let config = at(config, place).map_err(|message| ExitError::new(ExitKind::Usage, message))?;
+    let config = with_mirror_address(config, address).map_err(|message| ExitError::new(ExitKind::Usage, message))?;
     let Some(options) = config::mirror::options(&config)? else {
-        return Err(ExitError::new(ExitKind::Usage, "no server is named"));
+        return Err(ExitError::new(ExitKind::Usage, "no mirror server is specified"));
     };
-    let mirror = Mirror::open_to_read(options).await.map_err(unread)?;
-    let making = Making::begin(&config, wanted)?;
+    let mirror = Mirror::open_to_read(options).await.map_err(mirror_exit_error)?;
+    let target = RestoreTarget::begin(&config, request)?;
     let restorer = MirrorRestorer {
         mirror,
         node: BOOTSTRAP_NODE,
-        store: making.store()?,
-        log: making.log()?,
+        store: target.store()?,
+        log: target.log()?,
     };
     let (id, now) = (
-        ClusterId(making.cluster.as_u128()),
+        ClusterId(target.cluster.as_u128()),
         SystemClock::new().now(),
     );
-    let what = format!("restore the mirror {}", config.mirror_keyspace);
-    let begun = restorer.restore_metadata(id, now, what).await;
-    let (directory, features) = begun.map_err(broken)?;
+    let description = format!("restore the mirror {}", config.mirror_keyspace);
+    let restored_metadata = restorer.restore_metadata(id, now, description).await;
+    let (metadata_view, features) = restored_metadata.map_err(restore_exit_error)?;
     check_features(features)?;
-    let (mut documents, mut held) = (Vec::new(), BTreeMap::new());
-    for group in directory.slots().partitions().into_keys() {
-        let restored = restorer.restore_partition(group, &directory).await;
-        let restored = restored.map_err(broken)?;
-        is_done(group.0, restored.bytes);
+    let (mut documents, mut generations) = (Vec::new(), BTreeMap::new());
+    for group in metadata_view.slots().partitions().into_keys() {
+        let restored = restorer.restore_partition(group, &metadata_view).await;
+        let restored = restored.map_err(restore_exit_error)?;
+        on_group_done(group.0, restored.bytes);
         for (site, row) in &restored.broken {
             print_note(&format!(
-                "site {site} lacks {row}: the ring was lost while it was written"
+                "site {site} lacks {row}: the ring failed while it was being written"
             ));
         }
         documents.push(document(group, &restored));
-        held.extend(restored.generations);
+        generations.extend(restored.generations);
     }
-    let given_up = restrict_to_restored_generations(&*restorer.store, &held, leaves_out);
-    for what in given_up.map_err(ExitError::failure)? {
-        print_note(&what);
+    let abandoned = restrict_to_restored_generations(&*restorer.store, &generations, excludes_subject);
+    for description in abandoned.map_err(ExitError::failure)? {
+        print_note(&description);
     }
     let MirrorRestorer { store, log, .. } = restorer;
     close(store, log).await?;
-    let cluster = making.cluster;
-    making.with_token()?.finish().map_err(exit_error)?;
-    Ok(Restored {
+    let cluster = target.cluster;
+    target.with_token()?.finish().map_err(exit_error)?;
+    Ok(RestoreSummary {
         cluster,
         name: config.mirror_keyspace,
         groups: documents,
     })
 }
 
-/// True when a generation under these rules knows nothing of whom an erasure means: to leave them out once more changes nothing.
-fn leaves_out(rules: &[u8], erasure: &Erasure) -> bool {
+/// Returns `true` if these rules already exclude the erasure's subject, so that adding its exclusions changes nothing.
+fn excludes_subject(rules: &[u8], erasure: &Erasure) -> bool {
     let Ok(rules) = RuleSet::decode_or_default(rules) else {
         return false;
     };
-    let mut without_them = rules.clone();
-    for without in exclusions(erasure) {
-        without_them.exclude(without);
+    let mut with_exclusions = rules.clone();
+    for exclusion in exclusions(erasure) {
+        with_exclusions.exclude(exclusion);
     }
-    without_them == rules
+    with_exclusions == rules
 }
 
-/// The configuration with the servers and the keyspace of an address.
-fn at(config: &Config, place: &str) -> Result<Config, String> {
-    let (nodes, keyspace) = place.split_once('/').unwrap_or((place, ""));
+/// Returns the configuration with the servers and keyspace taken from `address`.
+fn with_mirror_address(config: &Config, address: &str) -> Result<Config, String> {
+    let (nodes, keyspace) = address.split_once('/').unwrap_or((address, ""));
     let is_host = |node: &str| {
         let mut bytes = node.bytes();
         !node.is_empty()
             && bytes.all(|byte| byte.is_ascii_alphanumeric() || b".:-_[]".contains(&byte))
     };
     if !nodes.split(',').all(is_host) {
-        // What was typed may hold a password.
+        // Do not echo the input, which may contain a password.
         return Err(format!(
-            "this is no address of a mirror: write {SCHEME}HOST:PORT,HOST:PORT/KEYSPACE, and name the login in the configuration"
+            "invalid mirror address; use {SCHEME}HOST:PORT,HOST:PORT/KEYSPACE and put the credentials in the \
+             configuration"
         ));
     }
     let with_port = |node: &str| match node.rsplit_once(':') {
@@ -133,7 +135,7 @@ fn document(group: GroupId, restored: &RestoredGroup) -> Value {
     })
 }
 
-fn unread(error: MirrorError) -> ExitError {
+fn mirror_exit_error(error: MirrorError) -> ExitError {
     let exit = match &error {
         error if error.is_outage() => ExitKind::Unreachable,
         MirrorError::BadOptions { .. } => ExitKind::Usage,
@@ -143,9 +145,9 @@ fn unread(error: MirrorError) -> ExitError {
     ExitError::new(exit, error)
 }
 
-fn broken(error: MirrorRestoreError) -> ExitError {
+fn restore_exit_error(error: MirrorRestoreError) -> ExitError {
     match error {
-        MirrorRestoreError::Mirror(error) => unread(error),
+        MirrorRestoreError::Mirror(error) => mirror_exit_error(error),
         MirrorRestoreError::Missing { .. }
         | MirrorRestoreError::Changing { .. }
         | MirrorRestoreError::Damaged { .. } => ExitError::new(ExitKind::Input, error),
@@ -158,15 +160,15 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_address_names_servers_and_keyspace() {
-        let check = |place: &str, expect: Option<(&[&str], &str)>| {
-            let found = at(&Config::default(), place).ok();
+    fn address_specifies_servers_and_keyspace() {
+        let check = |address: &str, expected: Option<(&[&str], &str)>| {
+            let found = with_mirror_address(&Config::default(), address).ok();
             let found = found.map(|config| (config.mirror_nodes, config.mirror_keyspace));
-            let expect = expect.map(|(nodes, keyspace)| {
+            let expected = expected.map(|(nodes, keyspace)| {
                 let nodes = nodes.iter().map(ToString::to_string);
                 (nodes.collect::<Vec<_>>(), keyspace.to_owned())
             });
-            assert_eq!(found, expect, "{place}");
+            assert_eq!(found, expected, "{address}");
         };
         check("a", Some((&["a:9042"], "ringtail")));
         check(

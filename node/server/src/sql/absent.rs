@@ -1,4 +1,4 @@
-//! A binary that was built without SQL: nobody listens for it.
+//! A stub for builds without the `sql` feature. It opens no listeners.
 
 use std::{net::TcpListener, sync::Arc};
 
@@ -7,15 +7,15 @@ use ringtail_partition::Partitions;
 use ringtail_peers::Peers;
 use ringtail_services::{archive::Past, reports::Reports};
 use tokio_rustls::TlsAcceptor;
-use tonic::service::Routes;
+use tonic::service::HttpRoutes;
 
 use crate::{config::Config, exit::ExitError};
 
 pub(crate) const IS_BUILT: bool = false;
 
-pub(crate) struct Sql;
+pub(crate) struct SqlService;
 
-impl Sql {
+impl SqlService {
     pub(crate) const fn start(
         _: &Config,
         _: &Reports,

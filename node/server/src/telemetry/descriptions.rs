@@ -1,6 +1,6 @@
-//! What each metric of a node tells, as Prometheus shows it.
+//! The Prometheus help texts of the node's metrics.
 
-/// Name and meaning, by name. A unit stands at the end of the name.
+/// The name and description of each metric, sorted by name. The unit is the suffix of the name.
 const DESCRIPTIONS: &[(&str, &str)] = &[
     (
         "ringtail_aggregate_entries_total",
@@ -24,7 +24,7 @@ const DESCRIPTIONS: &[(&str, &str)] = &[
     ),
     (
         "ringtail_aggregate_site_retries_total",
-        "Entries that a site was given again because its disk did not answer.",
+        "Entries retried on a site after a storage error.",
     ),
     (
         "ringtail_aggregate_sites_active",
@@ -32,11 +32,11 @@ const DESCRIPTIONS: &[(&str, &str)] = &[
     ),
     (
         "ringtail_aggregate_sites_rested_total",
-        "Sites that left memory for want of traffic or room.",
+        "Sites unloaded from memory because they were idle or memory was short.",
     ),
     (
         "ringtail_aggregate_verdicts_total",
-        "Events applied, by what became of them.",
+        "Events applied, by verdict.",
     ),
     (
         "ringtail_archive_bytes_total",
@@ -48,11 +48,11 @@ const DESCRIPTIONS: &[(&str, &str)] = &[
     ),
     (
         "ringtail_archive_deleted_objects_total",
-        "Objects deleted because nothing names them any more.",
+        "Objects deleted because they are no longer referenced.",
     ),
     (
         "ringtail_archive_failures_total",
-        "Steps of archiving that failed and are tried again.",
+        "Archiving steps that failed and are retried.",
     ),
     (
         "ringtail_archive_merged_bytes_total",
@@ -61,11 +61,11 @@ const DESCRIPTIONS: &[(&str, &str)] = &[
     ("ringtail_archive_merges_total", "Merges of small objects."),
     (
         "ringtail_archive_reached",
-        "1 while the archive answers, else 0.",
+        "1 while the archive is reachable, otherwise 0.",
     ),
     (
         "ringtail_archive_removed_rows_total",
-        "Events taken out of the archive by retention and erasure.",
+        "Events removed from the archive by retention and erasure.",
     ),
     (
         "ringtail_archive_rows_total",
@@ -77,7 +77,7 @@ const DESCRIPTIONS: &[(&str, &str)] = &[
     ),
     (
         "ringtail_archive_unsealed_entries",
-        "Log entries that the archive does not have yet, by group.",
+        "Log entries that are not archived yet, by group.",
     ),
     (
         "ringtail_archive_visit_bytes_total",
@@ -89,11 +89,11 @@ const DESCRIPTIONS: &[(&str, &str)] = &[
     ),
     (
         "ringtail_backup_failures_total",
-        "Backups that this node was asked for and that failed.",
+        "Failed backups that this node coordinated.",
     ),
     (
         "ringtail_backup_finished_unix_seconds",
-        "When the last backup that this node was asked for ended, in seconds since 1970.",
+        "Unix time at which the last backup that this node coordinated finished.",
     ),
     (
         "ringtail_backup_uploaded_bytes_total",
@@ -105,11 +105,11 @@ const DESCRIPTIONS: &[(&str, &str)] = &[
     ),
     (
         "ringtail_checkpoint_floors_total",
-        "Times that a group needs less of its log after a restart.",
+        "Times that a group's durable index advanced.",
     ),
     (
         "ringtail_checkpoint_full_total",
-        "Writes refused because the disk has no room.",
+        "Writes rejected because the disk is full.",
     ),
     (
         "ringtail_checkpoint_persists_total",
@@ -117,19 +117,19 @@ const DESCRIPTIONS: &[(&str, &str)] = &[
     ),
     (
         "ringtail_checkpoint_replaced_bytes_total",
-        "Bytes of rows taken over from other nodes.",
+        "Bytes of rows installed from other nodes' snapshots.",
     ),
     (
         "ringtail_checkpoint_roll_ups_forgotten_total",
-        "Roll-ups of old hours put off because too many sites wait.",
+        "Rollups of old hours postponed because too many sites are queued.",
     ),
     (
         "ringtail_checkpoint_roll_ups_total",
-        "Hours folded into pages of days and months.",
+        "Hours folded into daily and monthly rollups.",
     ),
     (
         "ringtail_checkpoint_round_failures_total",
-        "Rounds of checkpoints that failed as a whole.",
+        "Checkpoint rounds that failed entirely.",
     ),
     (
         "ringtail_checkpoint_rows_total",
@@ -137,7 +137,7 @@ const DESCRIPTIONS: &[(&str, &str)] = &[
     ),
     (
         "ringtail_checkpoint_site_failures_total",
-        "Checkpoints of single sites that failed and are tried again.",
+        "Site checkpoints that failed and are retried.",
     ),
     (
         "ringtail_checkpoint_site_value_bytes_total",
@@ -158,23 +158,23 @@ const DESCRIPTIONS: &[(&str, &str)] = &[
     ),
     (
         "ringtail_checkpoint_write_failures_total",
-        "Writes that the store's disk failed; it takes no more then.",
+        "Failed writes to the store's disk; the store accepts no writes after one.",
     ),
     (
         "ringtail_collect_events_total",
-        "Events understood, by interface.",
+        "Events parsed, by interface.",
     ),
     (
         "ringtail_collect_left_out_total",
-        "Events taken without a part that was not understood, by part.",
+        "Events accepted without a field that could not be parsed, by field.",
     ),
     (
         "ringtail_collect_refused_total",
-        "Requests refused as a whole, by kind of error.",
+        "Requests rejected entirely, by error kind.",
     ),
     (
         "ringtail_disk_free_bytes",
-        "Room on the disk of the data directory.",
+        "Free space on the disk of the data directory.",
     ),
     (
         "ringtail_enrich_dropped_total",
@@ -182,32 +182,32 @@ const DESCRIPTIONS: &[(&str, &str)] = &[
     ),
     (
         "ringtail_enrich_stored_drops_shed_total",
-        "Dropped events over the budget of those that are stored for repair.",
+        "Dropped events not stored for repair because the budget was exceeded.",
     ),
     (
         "ringtail_erasure_failures_total",
-        "Steps of erasures that failed and are tried again.",
+        "Erasure steps that failed and are retried.",
     ),
     (
         "ringtail_erasure_oldest_unix_seconds",
-        "When the oldest open erasure began, in seconds since 1970; 0 when none is open.",
+        "Unix time at which the oldest open erasure started; 0 if none is open.",
     ),
     (
         "ringtail_forecast_fits_total",
-        "Models fitted for forecasts, alerts and mailed reports.",
+        "Models fitted for forecasts, alerts and email reports.",
     ),
     (
         "ringtail_forecast_refused_total",
-        "Forecasts refused because too many were under way.",
+        "Forecasts rejected because too many were running.",
     ),
     (
         "ringtail_log_failures_total",
-        "Failures of the log's disk; the node ends with the first.",
+        "Failures of the log's disk; the node exits on the first.",
     ),
     ("ringtail_log_records_total", "Records written to the log."),
     (
         "ringtail_log_retire_failures_total",
-        "Purged segments that could not be set aside.",
+        "Purged segments that could not be moved out of the log.",
     ),
     (
         "ringtail_log_syncs_total",
@@ -219,11 +219,11 @@ const DESCRIPTIONS: &[(&str, &str)] = &[
     ),
     (
         "ringtail_mirror_breaker",
-        "Calls to the mirror: 0 go through, 1 are tried, 2 pause.",
+        "Circuit breaker of the mirror: 0 closed, 1 half-open, 2 open.",
     ),
     (
         "ringtail_mirror_connected",
-        "1 once the mirror was reached, else 0.",
+        "1 once the mirror has been reached, otherwise 0.",
     ),
     (
         "ringtail_mirror_errors_total",
@@ -231,7 +231,7 @@ const DESCRIPTIONS: &[(&str, &str)] = &[
     ),
     (
         "ringtail_mirror_failures_total",
-        "Rounds of mirroring that failed and are tried again.",
+        "Mirror rounds that failed and are retried.",
     ),
     (
         "ringtail_mirror_lag_entries",
@@ -243,7 +243,7 @@ const DESCRIPTIONS: &[(&str, &str)] = &[
     ),
     (
         "ringtail_mirror_site_failures_total",
-        "Sites that could not be mirrored and are tried again.",
+        "Sites that could not be mirrored and are retried.",
     ),
     (
         "ringtail_mirror_sites_total",
@@ -263,31 +263,32 @@ const DESCRIPTIONS: &[(&str, &str)] = &[
     ),
     (
         "ringtail_notice_deliveries_total",
-        "Attempts to deliver alerts and mailed reports, by way and outcome: sent, retried, or failed for good.",
+        "Attempts to deliver alerts and email reports, by transport and outcome: sent, retried or permanently \
+         failed.",
     ),
     (
         "ringtail_notice_failures_total",
-        "Looks at an alert or a mailed report that failed and are repeated.",
+        "Checks of an alert or email report that failed and are retried.",
     ),
     (
         "ringtail_notice_postponed_total",
-        "Attempts put off because their site has made too many in this hour.",
+        "Delivery attempts postponed because their site exceeded its hourly quota.",
     ),
     (
         "ringtail_query_forwards_refused_total",
-        "Reports refused because too many wait for other nodes.",
+        "Reports rejected because too many are waiting for other nodes.",
     ),
     (
         "ringtail_query_peer_refusals_total",
-        "Reports that another node was asked for and refused.",
+        "Forwarded reports that another node rejected.",
     ),
     (
         "ringtail_query_peer_timeouts_total",
-        "Reports that no node answered in time.",
+        "Forwarded reports that timed out.",
     ),
     (
         "ringtail_query_session_checkpoints_total",
-        "Checkpoints made so that a reader's numbers do not fall.",
+        "Checkpoints forced to satisfy a consistency token.",
     ),
     (
         "ringtail_replicate_apply_seconds",
@@ -295,7 +296,7 @@ const DESCRIPTIONS: &[(&str, &str)] = &[
     ),
     (
         "ringtail_replicate_certificate_expires_seconds",
-        "When this node's certificate for its peers expires, in seconds since 1970.",
+        "Unix time at which this node's peer certificate expires.",
     ),
     (
         "ringtail_replicate_clock_offset_ms",
@@ -303,22 +304,22 @@ const DESCRIPTIONS: &[(&str, &str)] = &[
     ),
     (
         "ringtail_replicate_clock_offset_seconds",
-        "How far this node's clock is ahead of the others' median.",
+        "How far this node's clock is ahead of the median of its peers.",
     ),
     (
         "ringtail_replicate_commit_seconds",
-        "Time until a majority has an entry on disk.",
+        "Time until a quorum has an entry on disk.",
     ),
     (
         "ringtail_replicate_connections_refused_total",
-        "Connections to the peer address that were refused.",
+        "Rejected connections to the peer address.",
     ),
     (
         "ringtail_replicate_entries_total",
         "Entries written by this node as a leader.",
     ),
-    ("ringtail_replicate_entry_bytes", "Bytes of an entry."),
-    ("ringtail_replicate_entry_events", "Events of an entry."),
+    ("ringtail_replicate_entry_bytes", "Size of an entry in bytes."),
+    ("ringtail_replicate_entry_events", "Number of events in an entry."),
     (
         "ringtail_replicate_failed_total",
         "Entries that were not committed, by kind of error.",
@@ -329,48 +330,48 @@ const DESCRIPTIONS: &[(&str, &str)] = &[
     ),
     (
         "ringtail_replicate_handshakes_given_up_total",
-        "Silent connections to the peer address that gave way to later ones.",
+        "Stalled handshakes on the peer address that were evicted for newer connections.",
     ),
     (
         "ringtail_replicate_joins_refused_total",
-        "Attempts to join the ring that were refused.",
+        "Rejected attempts to join the ring.",
     ),
     (
         "ringtail_replicate_keeper_steps_total",
-        "Steps that moved a replica or a leader.",
+        "Reconciler steps that moved a replica or a leader.",
     ),
     (
         "ringtail_replicate_lag_entries",
-        "Entries that the replica furthest behind lacks, of the groups that this node leads.",
+        "Largest replica lag in entries, among the groups that this node leads.",
     ),
     (
         "ringtail_replicate_leaderless_groups",
-        "Groups here that know no leader.",
+        "Groups on this node without a known leader.",
     ),
     (
         "ringtail_replicate_malformed_messages_total",
-        "Messages of other nodes that could not be read.",
+        "Messages from other nodes that could not be decoded.",
     ),
     (
         "ringtail_replicate_metadata_entries_total",
         "Entries applied to the ring's metadata.",
     ),
-    ("ringtail_replicate_metadata_sites", "Sites of the ring."),
+    ("ringtail_replicate_metadata_sites", "Sites in the ring."),
     (
         "ringtail_replicate_peer_calls_refused_total",
-        "Calls to the peer address by nodes that are not of the ring.",
+        "Rejected calls to the peer address from nodes that are not members.",
     ),
     (
         "ringtail_replicate_placement_moves_wanted",
-        "Groups that should be on other nodes; told by the metadata's leader.",
+        "Groups that should move to other nodes; reported by the metadata leader.",
     ),
     (
         "ringtail_replicate_placement_unsettled",
-        "Groups on their way to other nodes; told by the metadata's leader.",
+        "Groups that are moving to other nodes; reported by the metadata leader.",
     ),
     (
         "ringtail_replicate_ring_condition",
-        "How the ring is: the exit code of `ringtail status`, 0 when all is well.",
+        "Health of the ring as the exit code of `ringtail status`; 0 is healthy.",
     ),
     (
         "ringtail_replicate_snapshot_elsewhere_bytes_total",
@@ -400,34 +401,34 @@ const DESCRIPTIONS: &[(&str, &str)] = &[
         "ringtail_replicate_underreplicated_groups",
         "Groups with fewer replicas than they should have.",
     ),
-    ("ringtail_reprocess_events_total", "Events derived anew."),
+    ("ringtail_reprocess_events_total", "Events reprocessed."),
     (
         "ringtail_reprocess_failures_total",
-        "Steps of reprocessing that failed and are tried again.",
+        "Reprocessing steps that failed and are retried.",
     ),
     (
         "ringtail_reprocess_renewals",
-        "Sites whose history from before an upgrade is derived anew, by state.",
+        "Sites whose history from before an upgrade is being backfilled, by state.",
     ),
     (
         "ringtail_route_breaker_refused_total",
-        "Events not sent to a node whose calls pause.",
+        "Events not sent to a node because its circuit breaker is open.",
     ),
     (
         "ringtail_route_breaker_state",
-        "Calls to another node: 0 go through, 1 are tried, 2 pause.",
+        "Circuit breaker of calls to another node: 0 closed, 1 half-open, 2 open.",
     ),
     (
         "ringtail_route_events_total",
-        "Events taken for their partitions.",
+        "Events submitted to their partitions.",
     ),
     (
         "ringtail_route_forwarded_here_total",
-        "Entries that other nodes sent to this one as their leader.",
+        "Entries that other nodes forwarded to this node as the leader.",
     ),
     (
         "ringtail_route_forwarded_refused_total",
-        "Of those, the refused ones, by kind of error.",
+        "Entries forwarded to this node that it rejected, by error kind.",
     ),
     (
         "ringtail_route_forwards_total",
@@ -435,27 +436,27 @@ const DESCRIPTIONS: &[(&str, &str)] = &[
     ),
     (
         "ringtail_route_in_flight_bytes",
-        "Bytes of events taken and not yet applied.",
+        "Bytes of events accepted and not yet applied.",
     ),
     (
         "ringtail_route_peer_refused_total",
-        "Messages that no node of the ring would send, by what is wrong.",
+        "Invalid messages from peers, by reason.",
     ),
     (
         "ringtail_route_refused_total",
-        "Batches of events refused, by kind of error.",
+        "Batches of events rejected, by error kind.",
     ),
     (
         "ringtail_route_retries_total",
-        "Entries sent again, by reason.",
+        "Entries retried, by reason.",
     ),
     (
         "ringtail_route_spool_adopted_files_total",
-        "Files found in the spool that an earlier run left there.",
+        "Spool files recovered from an earlier run.",
     ),
     (
         "ringtail_route_spool_bytes",
-        "Bytes of events that wait on this node's disk for a majority.",
+        "Bytes of events spooled on this node while they wait for a quorum.",
     ),
     (
         "ringtail_route_spool_copies_bytes",
@@ -471,39 +472,39 @@ const DESCRIPTIONS: &[(&str, &str)] = &[
     ),
     (
         "ringtail_route_spool_files",
-        "Files of events that wait on this node's disk for a majority.",
+        "Files of events spooled on this node while they wait for a quorum.",
     ),
     (
         "ringtail_route_spool_forwarded_events_total",
-        "Events that waited and were taken by their partition.",
+        "Spooled events that their partition accepted.",
     ),
     (
         "ringtail_route_spool_full_total",
-        "Batches refused because the spool has no room.",
+        "Batches rejected because the spool is full.",
     ),
     (
         "ringtail_route_spool_oldest_seconds",
-        "Age of the oldest events that wait.",
+        "Age of the oldest spooled events.",
     ),
     (
         "ringtail_route_spool_refused_events_total",
-        "Events that waited and were refused in the end.",
+        "Spooled events that were finally rejected.",
     ),
     (
         "ringtail_route_spooled_events_total",
-        "Events that had to wait for a majority.",
+        "Events spooled because no quorum was available.",
     ),
     (
         "ringtail_route_spooled_without_copy_events_total",
-        "Of those, the ones that no other node has a copy of.",
+        "Spooled events without a copy on another node.",
     ),
     (
         "ringtail_route_submissions_total",
-        "Batches of events taken for their partitions.",
+        "Batches of events submitted to their partitions.",
     ),
     (
         "ringtail_route_unexpected_replies_total",
-        "Answers of other nodes that nobody waited for.",
+        "Responses from other nodes that matched no pending request.",
     ),
     (
         "ringtail_sql_connections",
@@ -511,7 +512,7 @@ const DESCRIPTIONS: &[(&str, &str)] = &[
     ),
     (
         "ringtail_sql_errors_total",
-        "Errors that SQL clients were told, by kind.",
+        "Errors returned to SQL clients, by kind.",
     ),
     (
         "ringtail_sql_peer_scans_total",
@@ -519,15 +520,15 @@ const DESCRIPTIONS: &[(&str, &str)] = &[
     ),
     (
         "ringtail_sql_reruns_total",
-        "Statements that failed on several nodes and ran again on one.",
+        "Distributed statements that failed and were rerun on one node.",
     ),
     (
         "ringtail_sql_scanned_rows_total",
-        "Rows of events and visits that statements looked at here.",
+        "Event and visit rows that statements scanned on this node.",
     ),
     (
         "ringtail_sql_statements_running",
-        "SQL statements that run or wait for their reader.",
+        "SQL statements that are running or waiting for their client to read.",
     ),
     (
         "ringtail_sql_statements_total",
@@ -535,15 +536,15 @@ const DESCRIPTIONS: &[(&str, &str)] = &[
     ),
     (
         "ringtail_sql_worker_tasks_total",
-        "Parts of statements on several nodes that ran here.",
+        "Tasks of distributed statements that ran on this node.",
     ),
-    ("ringtail_subscriptions", "Clients that follow events now."),
+    ("ringtail_subscriptions", "Open event subscriptions."),
 ];
 
-/// Tells the recorder all of them. It looks them up by name alone, whatever their kind.
+/// Registers all descriptions. The recorder looks them up by name, regardless of the metric type.
 pub(super) fn describe_all() {
-    for (name, meaning) in DESCRIPTIONS {
-        metrics::describe_gauge!(*name, *meaning);
+    for (name, description) in DESCRIPTIONS {
+        metrics::describe_gauge!(*name, *description);
     }
 }
 
@@ -555,13 +556,13 @@ mod tests {
 
     use super::*;
 
-    /// Names after `counter!(` and the like, in all files below a folder.
-    fn made(folder: &Path, names: &mut BTreeMap<String, &'static str>) {
+    /// Collects the metric names passed to the metric macros in all files under `folder`.
+    fn collect_metric_names(folder: &Path, names: &mut BTreeMap<String, &'static str>) {
         for entry in fs::read_dir(folder).unwrap() {
             let path = entry.unwrap().path();
             if path.is_dir() {
                 if !path.ends_with("tests") && !path.ends_with("target") {
-                    made(&path, names);
+                    collect_metric_names(&path, names);
                 }
                 continue;
             }
@@ -583,7 +584,7 @@ mod tests {
         let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..");
         let mut names = BTreeMap::new();
         for folder in ["proto", "storage", "cluster", "node"] {
-            made(&root.join(folder), &mut names);
+            collect_metric_names(&root.join(folder), &mut names);
         }
         names
     }
@@ -595,16 +596,16 @@ mod tests {
             `GET /metrics` returns these metrics in the Prometheus text format, together with `ringtail_build_info` and the\n\
             standard `process_` metrics. Most metrics appear once they are first recorded. No metric names a site.\n\n\
             | Metric | Type | Description |\n|---|---|---|\n".to_owned();
-        for (name, description) in DESCRIPTIONS {
+        for (name, node_info) in DESCRIPTIONS {
             // The exporter has no buckets configured, so it exports histograms as summaries.
             let kind = types[*name].replace("histogram", "summary");
-            text += &format!("| `{name}` | {kind} | {} |\n", table_cell(description));
+            text += &format!("| `{name}` | {kind} | {} |\n", table_cell(node_info));
         }
         assert_current("ops/docs/reference/metrics.md", &text);
     }
 
     #[test]
-    fn every_metric_is_described_and_nothing_else() {
+    fn descriptions_match_the_metrics_in_the_source() {
         let names = registered_metrics()
             .into_keys()
             .filter(|name| name.starts_with("ringtail_"));

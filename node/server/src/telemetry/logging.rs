@@ -1,4 +1,4 @@
-//! Log lines: which ones, in which form, and where they go.
+//! Log filtering, formatting and output.
 
 use std::{
     borrow::Cow,
@@ -18,37 +18,38 @@ use tracing_subscriber::{
 
 use crate::exit::ExitError;
 
-/// How log lines are written.
+/// The format of log lines.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub(crate) enum LogFormat {
-    /// For people.
+    /// Human-readable text.
     #[default]
     Text,
-    /// An object of JSON a line.
+    /// One JSON object per line.
     Json,
 }
 
-/// The log of this process, whose levels may change while it runs.
-pub(crate) struct Logging(reload::Handle<Targets, Registry>);
+/// A handle for changing the log filter at run time.
+pub(crate) struct LogFilterHandle(reload::Handle<Targets, Registry>);
 
-impl Logging {
-    /// Log lines go to stderr from now on.
+impl LogFilterHandle {
+    /// Starts logging to stderr.
     ///
     /// # Errors
-    /// When the levels are none.
+    ///
+    /// Fails if `levels` is not a valid filter.
     pub(crate) fn start(levels: &str, format: LogFormat) -> Result<Self, ExitError> {
         let (levels, handle) = reload::Layer::new(targets(levels).map_err(ExitError::failure)?);
         let is_json = format == LogFormat::Json;
         let text = fmt::layer()
             .with_ansi(io::stderr().is_terminal())
-            .with_writer(|| Lines)
-            // Its own complaint about a line that cannot be written would end the process: it cannot be written either.
+            .with_writer(|| StderrWriter)
+            // The layer would report a failed write to stderr as well, which would end the process.
             .log_internal_errors(false);
         let json = fmt::layer()
             .json()
             .flatten_event(true)
-            .with_writer(|| Lines)
+            .with_writer(|| StderrWriter)
             .log_internal_errors(false);
         tracing_subscriber::registry()
             .with(levels)
@@ -59,47 +60,49 @@ impl Logging {
         Ok(Self(handle))
     }
 
-    /// Other lines from now on.
+    /// Replaces the log filter.
     ///
     /// # Errors
-    /// When the levels are none.
+    ///
+    /// Fails if `levels` is not a valid filter.
     pub(crate) fn set_levels(&self, levels: &str) -> Result<(), ExitError> {
         let levels = targets(levels).map_err(ExitError::failure)?;
         self.0.reload(levels).map_err(ExitError::failure)
     }
 }
 
-/// What is wrong with levels, if anything.
+/// Validates a log filter.
 pub(crate) fn check_levels(levels: &str) -> Result<(), String> {
     let checked = targets(levels).map(drop);
     checked.map_err(|error| {
         format!(
-            "{levels:?} names no levels ({error}): write info, or ringtail_partition=debug,warn"
+            "{levels:?} is not a valid log filter ({error}); use for example info, or \
+             ringtail_partition=debug,warn"
         )
     })
 }
 
-/// What is asked for, else `info`; of libraries that talk much only what matters here.
-fn targets(asked: &str) -> Result<Targets, ParseError> {
-    let targets = match asked.trim() {
+/// Parses a log filter, which defaults to `info`, and restricts verbose libraries.
+fn targets(filter: &str) -> Result<Targets, ParseError> {
+    let targets = match filter.trim() {
         "" => Targets::new().with_default(Level::INFO),
-        asked => asked.parse()?,
+        filter => filter.parse()?,
     };
     Ok(targets
         .with_target("openraft", Level::ERROR)
-        // What keeps the mirror from its servers is told by whoever asks them.
+        // The mirror logs its own connection errors.
         .with_target("scylla", LevelFilter::OFF)
         .with_target("fjall", Level::WARN)
         .with_target("lsm_tree", Level::WARN)
         .with_target("actix_server", Level::WARN))
 }
 
-/// Stderr, which may be full or gone: a line that cannot be written is lost, and nothing else happens.
-struct Lines;
+/// A writer to stderr that ignores errors, because stderr may be full or closed.
+struct StderrWriter;
 
-impl Write for Lines {
+impl Write for StderrWriter {
     fn write(&mut self, entry: &[u8]) -> io::Result<usize> {
-        // There is nobody else to tell.
+        // There is no other way to report this error.
         let _ = io::stderr().write_all(&one_line(entry));
         Ok(entry.len())
     }
@@ -109,7 +112,7 @@ impl Write for Lines {
     }
 }
 
-/// An entry may quote what has several lines, such as a plan or somebody's text.
+/// Joins a multi-line entry into one line. Entries can quote plans or user input.
 fn one_line(entry: &[u8]) -> Cow<'_, [u8]> {
     let text = entry.trim_ascii_end();
     if !text.contains(&b'\n') {
@@ -129,11 +132,11 @@ mod tests {
     use super::*;
 
     #[test]
-    fn levels_are_those_asked_for() {
-        let check = |asked: &str, target: &str, level: Level, expect: bool| {
-            let targets = targets(asked).unwrap();
+    fn filter_selects_the_requested_levels() {
+        let check = |filter: &str, target: &str, level: Level, expected: bool| {
+            let targets = targets(filter).unwrap();
             let found = targets.would_enable(target, &level);
-            assert_eq!(found, expect, "{asked}: {target} {level}");
+            assert_eq!(found, expected, "{filter}: {target} {level}");
         };
         check("", "ringtail", Level::INFO, true);
         check("", "ringtail", Level::DEBUG, false);
@@ -151,9 +154,9 @@ mod tests {
 
     #[test]
     fn an_entry_is_one_line() {
-        let check = |entry: &str, expect: &str| {
+        let check = |entry: &str, expected: &str| {
             let line = one_line(entry.as_bytes());
-            assert_eq!(std::str::from_utf8(&line).unwrap(), expect);
+            assert_eq!(std::str::from_utf8(&line).unwrap(), expected);
         };
         check("INFO ready\n", "INFO ready\n");
         check(

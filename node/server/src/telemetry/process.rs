@@ -1,8 +1,8 @@
-//! What the process itself takes, under the names that it has in every program.
+//! The standard Prometheus process metrics.
 
 use metrics_process::collector::collect;
 
-/// In Prometheus' text format. What the system does not tell is left out.
+/// Renders the process metrics in the Prometheus text format, omitting those that the system does not provide.
 pub(super) fn metrics() -> String {
     // The crate's own exporter is not used, because it rounds the processor time down to whole seconds.
     let process = collect();
@@ -10,12 +10,12 @@ pub(super) fn metrics() -> String {
     let measured = [
         (
             "process_resident_memory_bytes gauge",
-            "Memory that the process holds.",
+            "Resident memory of the process.",
             float(process.resident_memory_bytes),
         ),
         (
             "process_virtual_memory_bytes gauge",
-            "Addresses that the process has reserved.",
+            "Virtual memory of the process.",
             float(process.virtual_memory_bytes),
         ),
         (
@@ -25,7 +25,7 @@ pub(super) fn metrics() -> String {
         ),
         (
             "process_max_fds gauge",
-            "Open files and connections that the system grants.",
+            "Limit on open files and connections.",
             // Zero stands for no limit.
             float(process.max_fds.filter(|limit| *limit > 0)),
         ),
@@ -36,7 +36,7 @@ pub(super) fn metrics() -> String {
         ),
         (
             "process_start_time_seconds gauge",
-            "When the process began, in seconds since 1970.",
+            "Unix time at which the process started.",
             float(process.start_time_seconds),
         ),
     ];
@@ -59,7 +59,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_system_tells_all_of_it() {
+    fn all_process_metrics_are_plausible() {
         let text = metrics();
         let value = |name: &str| -> f64 {
             let line = text.lines().find_map(|line| line.strip_prefix(name));
@@ -70,8 +70,8 @@ mod tests {
         let open = value("process_open_fds ");
         assert!((3.0..=value("process_max_fds ")).contains(&open), "{open}");
         assert!(value("process_cpu_seconds_total ") < 1e6);
-        let begun = value("process_start_time_seconds ");
+        let started = value("process_start_time_seconds ");
         let now = jiff::Timestamp::now().as_second() as f64;
-        assert!((now - 86_400.0..=now + 1.0).contains(&begun), "{begun}");
+        assert!((now - 86_400.0..=now + 1.0).contains(&started), "{started}");
     }
 }

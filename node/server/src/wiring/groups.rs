@@ -1,4 +1,4 @@
-//! The partitions that are here, and the way to those that are elsewhere.
+//! Construction of the local partitions and the router.
 
 use std::sync::Arc;
 
@@ -14,82 +14,82 @@ use ringtail_router::{
 use ringtail_services::{archive::ArchiveService, mirror::MirrorService};
 use tokio::task::JoinHandle;
 
-use super::ground::Ground;
+use super::core_services::CoreServices;
 use crate::{config::Config, exit::ExitError};
 
-/// Partitions and router.
-pub(super) struct Groups {
+/// The local partitions and the router.
+pub(super) struct PartitionServices {
     pub(super) log: Arc<dyn LogSource>,
     pub(super) partitions: Arc<Partitions>,
-    pub(super) hosting: Arc<ReplicaManager>,
+    pub(super) replica_manager: Arc<ReplicaManager>,
     pub(super) router: Router,
-    /// They tell the router who leads.
-    pub(super) followers: Vec<JoinHandle<()>>,
+    /// The tasks that inform the router of leader changes.
+    pub(super) leader_watchers: Vec<JoinHandle<()>>,
 }
 
-impl Groups {
-    /// Opens the partitions that belong here, which replay from here on, and starts the router.
+impl PartitionServices {
+    /// Opens this node's partitions, which begin to replay, and starts the router.
     pub(super) async fn open(
         config: &Config,
         data: &DataDirectory,
-        ground: &Ground,
-        carriers: (&ArchiveService, &MirrorService),
+        core: &CoreServices,
+        exporters: (&ArchiveService, &MirrorService),
     ) -> Result<Self, ExitError> {
-        let log: Arc<dyn LogSource> = Arc::new(SharedLog(Arc::clone(ground.raft.log())));
-        let partitions = open_partitions(config, ground, &log, carriers).await?;
-        carriers.0.warn_if_archive_removed(&partitions);
-        let fault = ground.fault;
-        let hosting = Arc::new(ReplicaManager {
-            node: ground.identity.node,
-            metadata: ground.metadata.clone(),
-            raft: Arc::clone(&ground.raft),
+        let log: Arc<dyn LogSource> = Arc::new(SharedLog(Arc::clone(core.raft.log())));
+        let partitions = open_partitions(config, core, &log, exporters).await?;
+        exporters.0.warn_if_archive_removed(&partitions);
+        let fault = core.fault;
+        let replica_manager = Arc::new(ReplicaManager {
+            node: core.identity.node,
+            metadata: core.metadata.clone(),
+            raft: Arc::clone(&core.raft),
             partitions: Arc::clone(&partitions),
             log_factory: Arc::new(move |log| fault.replicated_log(log)),
             orphaned: OrphanedGroups::all(partitions.slots()),
         });
-        let (router, followers) = start_router(config, data, ground, &hosting).await?;
+        let (router, leader_watchers) = start_router(config, data, core, &replica_manager).await?;
         Ok(Self {
             log,
             partitions,
-            hosting,
+            replica_manager,
             router,
-            followers,
+            leader_watchers,
         })
     }
 }
 
 async fn open_partitions(
     config: &Config,
-    ground: &Ground,
+    core: &CoreServices,
     log: &Arc<dyn LogSource>,
-    (past, mirroring): (&ArchiveService, &MirrorService),
+    (archive_service, mirror_service): (&ArchiveService, &MirrorService),
 ) -> Result<Arc<Partitions>, ExitError> {
     let options = PartitionOptions {
         dirty_age_ms_max: config.checkpoint_dirty_seconds_max * 1_000,
         site_idle_ms_max: config.site_idle_seconds_max * 1_000,
         snapshot_bytes_per_second_max: config.snapshot_bytes_per_second_max,
-        is_archive_enabled: past.is_enabled(),
-        has_local_archive: past.is_local(),
-        is_mirror_enabled: mirroring.is_enabled(),
+        is_archive_enabled: archive_service.is_enabled(),
+        has_local_archive: archive_service.is_local(),
+        is_mirror_enabled: mirror_service.is_enabled(),
         ..PartitionOptions::default()
     };
-    let seams = ringtail_partition::PartitionDeps {
-        store: ground.fault.store(Arc::clone(&ground.store)),
+    let deps = ringtail_partition::PartitionDeps {
+        store: core.fault.store(Arc::clone(&core.store)),
         log: Arc::clone(log),
-        clock: Arc::clone(&ground.clock),
+        clock: Arc::clone(&core.clock),
         spawner: ArbiterSpawner::new(config.threads).map_err(ExitError::failure)?,
         node_log_bytes: Arc::default(),
     };
-    let (node, directory) = (ground.identity.node, ground.metadata.view());
-    let (hosted, slots) = (directory.hosted_by(node), (*directory.slots()).clone());
-    let machine = ground.fault.site_machine(ground.clock.now());
-    let opened = Partitions::open(&ground.raft, slots, hosted, machine, seams, options).await;
+    let (node, metadata_view) = (core.identity.node, core.metadata.view());
+    let (hosted, slots) = (metadata_view.hosted_by(node), (*metadata_view.slots()).clone());
+    let machine = core.fault.site_machine(core.clock.now());
+    let opened = Partitions::open(&core.raft, slots, hosted, machine, deps, options).await;
     let partitions = opened.map_err(ExitError::damaged)?;
     if node == BOOTSTRAP_NODE {
-        // Does nothing for groups that have members.
-        let mine = directory.never_moved(node, &partitions.hosted());
+        // This has no effect on groups that already have members.
+        let bootstrap_groups = metadata_view.never_moved(node, &partitions.hosted());
         partitions
-            .initialize_single(mine)
+            .initialize_single(bootstrap_groups)
             .await
             .map_err(ExitError::failure)?;
     }
@@ -99,19 +99,19 @@ async fn open_partitions(
 async fn start_router(
     config: &Config,
     data: &DataDirectory,
-    ground: &Ground,
-    hosting: &ReplicaManager,
+    core: &CoreServices,
+    replica_manager: &ReplicaManager,
 ) -> Result<(Router, Vec<JoinHandle<()>>), ExitError> {
-    let (node, options) = (ground.identity.node, RouterOptions::default());
+    let (node, options) = (core.identity.node, RouterOptions::default());
     let others: PeerNodes = {
-        let peers = ground.peers.clone();
+        let peers = core.peers.clone();
         Arc::new(move || peers.nodes().into_iter().collect())
     };
-    let (clock, channels) = (Arc::clone(&ground.clock), ground.channels());
+    let (clock, channels) = (Arc::clone(&core.clock), core.channels());
     let link = Arc::new(TonicLink::new(node, options, clock, channels, others));
-    let seams = RouterDeps {
+    let deps = RouterDeps {
         node,
-        clock: Arc::clone(&ground.clock),
+        clock: Arc::clone(&core.clock),
         leaders: link.clone(),
         copies: link,
         spool: SpoolLocation {
@@ -120,9 +120,9 @@ async fn start_router(
         },
         executor: Executor::OwnArbiters(config.threads),
     };
-    ground.fault.before_spool(&data.spool());
-    let slots = ground.metadata.view().slots();
-    let (routes, followers) = hosting.routes();
-    let router = Router::start(options, (*slots).clone(), routes, seams).await;
-    Ok((router.map_err(ExitError::failure)?, followers))
+    core.fault.before_spool(&data.spool());
+    let slots = core.metadata.view().slots();
+    let (routes, leader_watchers) = replica_manager.routes();
+    let router = Router::start(options, (*slots).clone(), routes, deps).await;
+    Ok((router.map_err(ExitError::failure)?, leader_watchers))
 }

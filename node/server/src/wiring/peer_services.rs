@@ -10,7 +10,7 @@ use tonic::service::Routes;
 
 use crate::{
     exit::{ExitError, exit_error},
-    sql::Sql,
+    sql::SqlService,
 };
 
 /// Starts the peer server. A caller that is not a member of the ring can only request to join.
@@ -19,7 +19,7 @@ pub(super) fn serve(
     deps: &ServiceDeps,
     services: &NodeServices,
     salts: &Arc<dyn SaltStore>,
-    sql: &Sql,
+    sql: &SqlService,
 ) -> Result<PeerServer, ExitError> {
     let members = MemberInterceptor::new(deps.metadata.view());
     let admission = AdmissionService::server(

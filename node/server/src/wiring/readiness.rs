@@ -1,4 +1,4 @@
-//! From the start of the groups to readiness.
+//! The startup steps between opening the groups and becoming ready.
 
 use std::{sync::Arc, time::Duration};
 
@@ -13,31 +13,31 @@ use ringtail_proto::wire::v1::collector_server::CollectorServer;
 use ringtail_raft::Group;
 use tokio::time::timeout;
 
-use super::Node;
+use super::RunningNode;
 use crate::exit::{ExitError, exit_error};
 
-/// How long a node of several waits for its groups' leaders before it serves without.
+/// How long a node in a multi-node ring waits for its groups' leaders before it serves anyway.
 const LEADERS_WAIT_MAX: Duration = Duration::from_secs(10);
-/// Pause before the ring's salts are asked for again.
+/// The delay between attempts to fetch the ring's salts.
 const SALTS_RETRY_INTERVAL: Duration = Duration::from_millis(200);
 
-impl Node {
-    /// Waits until every group has applied what its log holds, then brings overdue settings in. That may take as long as it
-    /// takes: a node that gave up would begin anew.
+impl RunningNode {
+    /// Waits until every group has applied its log, then delivers pending settings. Replay has no time limit, because a
+    /// restart would only repeat it.
     pub(crate) async fn become_ready(&self, data: &DataDirectory) -> Result<(), ExitError> {
-        self.until_led().await?;
-        if !self.is_alone() {
+        self.wait_for_leaders().await?;
+        if !self.is_single_node() {
             self.catch_up().await?;
         }
-        // Again: the log may have told more than the store did.
-        let level = self.description.feature_level;
+        // Check again, because replaying the log may have raised the ring's feature level.
+        let level = self.node_info.feature_level;
         check_feature_level(&self.metadata.view(), level).map_err(exit_error)?;
         if let Err(error) = self.settings.push_all().await {
-            tracing::warn!(%error, "settings wait for the next push");
+            tracing::warn!(%error, "cannot deliver pending settings; will retry");
         }
         ensure_admin_token(&self.metadata, data, &self.actor).await?;
         let gateway = Arc::clone(&self.gateway);
-        // Rules and databases are loaded beside the first requests, which wait only for what they need.
+        // Load rules and databases concurrently with the first requests, which wait only for the parts they need.
         tokio::task::spawn_blocking(move || gateway.warm_up());
         self.health.advance(LifecycleState::Ready);
         self.grpc_health
@@ -46,44 +46,44 @@ impl Node {
         Ok(())
     }
 
-    /// Waits until every group here has a leader. In a ring of several nodes a group may have none for long: then the
-    /// node goes on, and what is sent to the group waits in the spool.
-    async fn until_led(&self) -> Result<(), ExitError> {
+    /// Waits until every local group has a leader. In a multi-node ring this can time out; events for a leaderless
+    /// group are then spooled.
+    async fn wait_for_leaders(&self) -> Result<(), ExitError> {
         let groups = self.raft.groups();
         let led = groups.iter().map(Group::ready);
-        if self.is_alone() {
+        if self.is_single_node() {
             let led = try_join_all(led).await;
             return led.map(drop).map_err(ExitError::failure);
         }
-        // One that ends meanwhile has moved to other nodes; whether it failed is told by `Self::failed`.
+        // A group that closes meanwhile has moved to other nodes. `Self::failed` reports actual failures.
         if timeout(LEADERS_WAIT_MAX, join_all(led)).await.is_err() {
             tracing::warn!("some groups have no leader yet");
         }
         Ok(())
     }
 
-    /// Sites, keys and salts have to be the ring's before the first event is taken. A node that cannot ask for as long as
-    /// this goes on with what it has: the others may be gone.
+    /// Fetches the ring's current sites, keys and salts before the first event is accepted. After a timeout the node
+    /// continues with its local state, because the other nodes may be down.
     async fn catch_up(&self) -> Result<(), ExitError> {
         let salts = self.salts_follower()?;
         let caught_up = async {
             if let Err(error) = self.metadata.read_barrier().await {
-                tracing::warn!(%error, "metadata is that of the last run");
+                tracing::warn!(%error, "cannot refresh the metadata; using that of the last run");
             }
             while let Err(error) = salts.fetch().await {
-                tracing::debug!(error, "salts are asked for again");
+                tracing::debug!(error, "cannot fetch the salts; retrying");
                 tokio::time::sleep(SALTS_RETRY_INTERVAL).await;
             }
         };
         if timeout(LEADERS_WAIT_MAX, caught_up).await.is_err() {
-            tracing::warn!("salts are those of the last run, or new ones");
+            tracing::warn!("cannot fetch the salts; using those of the last run or new ones");
         }
         Ok(())
     }
 }
 
-/// Makes the admin token at the first start. It is written down before its key exists, so that a crash in between
-/// leaves a token that the next start makes good.
+/// Creates the admin token on the first start. The token is written before its key is registered, so the next start can
+/// recover from a crash in between.
 async fn ensure_admin_token(
     metadata: &Metadata,
     data: &DataDirectory,
@@ -110,20 +110,22 @@ async fn ensure_admin_token(
     let adopted = metadata.adopt_key(key, &secret, actor, "first start").await;
     let adopted = adopted.map_err(ExitError::failure)?;
     if !is_known {
-        tell_of_former(metadata, &adopted);
+        warn_about_previous_tokens(metadata, &adopted);
     }
     Ok(())
 }
 
-/// A token that was replaced may have been lost, or be another node's: only its owner knows whether it is to end.
-fn tell_of_former(metadata: &Metadata, adopted: &Key) {
+/// Warns about earlier admin tokens that are still valid. They may be lost or belong to another node, so only the
+/// operator can decide to revoke them.
+fn warn_about_previous_tokens(metadata: &Metadata, adopted: &Key) {
     let keys = metadata.view().keys();
     let former = keys
         .iter()
         .filter(|key| key.name == adopted.name && key.id != adopted.id && !key.is_revoked);
     for former in former {
         tracing::warn!(
-            "the admin token is a new one, and a former one still opens everything: `ringtail key revoke {}` ends it",
+            "the admin token has changed, but a previous one is still valid; revoke it with `ringtail key \
+             revoke {}`",
             former.id
         );
     }

@@ -1,4 +1,4 @@
-//! Collect and enrich: the gateway between the sites' visitors and the router.
+//! Construction of the gateway, which collects and enriches events for the router.
 
 use std::sync::Arc;
 
@@ -6,28 +6,28 @@ use ringtail_gateway::{Gateway, GatewaySettings, Rate, Salts};
 use ringtail_membership::{SaltStore, data_directory::DataDirectory};
 use ringtail_services::ingest::{MetadataSites, GatewaySalts, RouterSink};
 
-use super::{ground::Ground, groups::Groups};
+use super::{core_services::CoreServices, groups::PartitionServices};
 use crate::{
     config::Config,
     exit::{ExitKind, ExitError},
 };
 
-/// The gateway, and the salts by which it knows visitors.
+/// Creates the gateway and opens the salts that it uses to hash visitors.
 pub(super) fn open(
     config: &Config,
     data: &DataDirectory,
-    ground: &Ground,
-    groups: &Groups,
+    core: &CoreServices,
+    groups: &PartitionServices,
 ) -> Result<(Arc<Gateway>, Arc<dyn SaltStore>), ExitError> {
-    let clock = Arc::clone(&ground.clock);
+    let clock = Arc::clone(&core.clock);
     let salts = Salts::open(&data.salts(), clock.clone()).map_err(ExitError::damaged)?;
     let salts = Arc::new(salts);
     let gateway = Gateway::new(
         settings(config)?,
-        Arc::new(MetadataSites::new(ground.metadata.view())),
+        Arc::new(MetadataSites::new(core.metadata.view())),
         Arc::new(RouterSink {
             router: groups.router.clone(),
-            metadata_view: ground.metadata.view(),
+            metadata_view: core.metadata.view(),
         }),
         Arc::clone(&salts),
         clock,

@@ -1,4 +1,4 @@
-//! How connections of clients begin: for whom they speak, and whether they are encrypted.
+//! Setup of client connections: the PROXY header and the TLS handshake.
 
 use std::{io, time::Duration};
 
@@ -12,69 +12,70 @@ use tokio_rustls::TlsAcceptor;
 use tokio_util::either::Either;
 use tonic::transport::server::TcpConnectInfo;
 
-use super::connection::{ClientStream, Connection};
+use super::connection::{ClientStream, ClientConnection};
 use crate::proxy_protocol::ProxyProtocol;
 
-/// The first byte of a connection that begins with a handshake of TLS.
+/// The first byte of a TLS handshake.
 const HANDSHAKE: u8 = 0x16;
-/// Time for a handshake.
-const HANDSHAKE_WAIT_MAX: Duration = Duration::from_secs(10);
-/// Connections of gRPC that may be silent at once before others wait.
-const SILENT_MAX: usize = 8_192;
-/// For whoever speaks HTTP to a port with TLS.
-const USE_TLS: &[u8] = b"HTTP/1.1 400 Bad Request\r\ncontent-type: application/json\r\ncontent-length: 72\r\n\
+/// The time limit for a TLS handshake.
+const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(10);
+/// The maximum number of gRPC connections in setup. Further connections wait.
+const PENDING_CONNECTIONS_MAX: usize = 8_192;
+/// The response to a plain HTTP request on a TLS port.
+const TLS_REQUIRED_RESPONSE: &[u8] = b"HTTP/1.1 400 Bad Request\r\ncontent-type: application/json\r\ncontent-length: 72\r\n\
     connection: close\r\n\r\n{\"error\":\"this address speaks TLS: use https\",\"kind\":\"invalid_request\"}\n";
 
-/// Lets clients in.
+/// Sets up accepted client connections.
 #[derive(Clone)]
-pub(super) struct Door {
+pub(super) struct ClientAcceptor {
     pub(super) proxies: ProxyProtocol,
-    /// None: nothing is encrypted.
+    /// The TLS acceptor, or `None` if TLS is disabled.
     pub(super) tls: Option<TlsAcceptor>,
 }
 
-impl Door {
-    /// The connection, ready for its first request.
-    pub(super) async fn open(&self, mut stream: TcpStream) -> io::Result<Connection> {
+impl ClientAcceptor {
+    /// Reads the PROXY header and performs the TLS handshake, where they are enabled.
+    pub(super) async fn accept(&self, mut stream: TcpStream) -> io::Result<ClientConnection> {
         let info = TcpConnectInfo {
             local_addr: stream.local_addr().ok(),
             remote_addr: Some(self.proxies.source(&mut stream).await?),
         };
         stream.set_nodelay(true)?;
         let stream = match &self.tls {
-            Some(tls) => timeout(HANDSHAKE_WAIT_MAX, encrypted(stream, tls)).await??,
+            Some(tls) => timeout(HANDSHAKE_TIMEOUT, negotiate_tls(stream, tls)).await??,
             None => Either::Left(stream),
         };
-        Ok(Connection::new(stream, info))
+        Ok(ClientConnection::new(stream, info))
     }
 
-    /// The connections of a gRPC server; those that break off are left out.
+    /// Sets up the connections of a gRPC server, skipping those whose setup fails.
     pub(super) fn connections(
         self,
         streams: impl Stream<Item = io::Result<TcpStream>>,
-    ) -> impl Stream<Item = io::Result<Connection>> {
+    ) -> impl Stream<Item = io::Result<ClientConnection>> {
         let opened = streams.map(move |stream| {
-            let door = self.clone();
+            let acceptor = self.clone();
             async move {
                 let stream = match stream {
                     Ok(stream) => stream,
                     Err(error) => return Some(Err(error)),
                 };
-                match door.open(stream).await {
+                match acceptor.accept(stream).await {
                     Ok(connection) => Some(Ok(connection)),
                     Err(error) => {
-                        tracing::debug!(%error, "a connection did not begin");
+                        tracing::debug!(%error, "connection setup failed");
                         None
                     }
                 }
             }
         });
-        opened.buffer_unordered(SILENT_MAX).filter_map(ready)
+        opened.buffer_unordered(PENDING_CONNECTIONS_MAX).filter_map(ready)
     }
 }
 
-/// Whoever is on this machine may do without: commands and probes here need no name that the certificate has.
-async fn encrypted(mut stream: TcpStream, tls: &TlsAcceptor) -> io::Result<ClientStream> {
+/// Performs the TLS handshake. Clients on the same machine may skip TLS, so that local commands and probes need no host
+/// name from the certificate.
+async fn negotiate_tls(mut stream: TcpStream, tls: &TlsAcceptor) -> io::Result<ClientStream> {
     let mut first = [0];
     stream.peek(&mut first).await?;
     if first == [HANDSHAKE] {
@@ -84,11 +85,11 @@ async fn encrypted(mut stream: TcpStream, tls: &TlsAcceptor) -> io::Result<Clien
     if peer.to_canonical().is_loopback() || peer == stream.local_addr()?.ip() {
         return Ok(Either::Left(stream));
     }
-    // A client that is still being read from would miss the answer.
+    // Read the request first: closing with unread data would make the client miss the response.
     let _ = stream.read(&mut [0; 4_096]).await?;
-    stream.write_all(USE_TLS).await?;
+    stream.write_all(TLS_REQUIRED_RESPONSE).await?;
     stream.shutdown().await?;
-    Err(io::Error::other(format!("{peer} does without TLS")))
+    Err(io::Error::other(format!("{peer} connected without TLS")))
 }
 
 #[cfg(test)]
@@ -98,16 +99,16 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn a_grpc_client_is_known_by_its_source() {
+    async fn grpc_client_address_comes_from_the_proxy_header() {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let address = listener.local_addr().unwrap();
-        let door = Door {
+        let acceptor = ClientAcceptor {
             proxies: ProxyProtocol::new(Some("127.0.0.0/8".parse().unwrap())),
             tls: None,
         };
         let streams = tokio_stream::wrappers::TcpListenerStream::new(listener);
-        let mut connections = std::pin::pin!(door.connections(streams));
-        // The first one breaks off, which ends no other.
+        let mut connections = std::pin::pin!(acceptor.connections(streams));
+        // A connection that breaks off does not affect the others.
         drop(TcpStream::connect(address).await.unwrap());
         let mut broken = TcpStream::connect(address).await.unwrap();
         broken.write_all(b"PROXY nonsense\r\n").await.unwrap();
@@ -126,9 +127,9 @@ mod tests {
     }
 
     #[test]
-    fn the_answer_without_tls_is_as_long_as_it_says() {
-        let answer = std::str::from_utf8(USE_TLS).unwrap();
-        let (head, body) = answer.split_once("\r\n\r\n").unwrap();
+    fn tls_required_response_has_the_correct_content_length() {
+        let response = std::str::from_utf8(TLS_REQUIRED_RESPONSE).unwrap();
+        let (head, body) = response.split_once("\r\n\r\n").unwrap();
         let length = format!("content-length: {}\r\n", body.len());
         assert!(head.contains(&length), "{length}");
     }

@@ -1,4 +1,4 @@
-//! What a node stands on: its store, its log with the groups in it, the way to the others, and the ring's metadata.
+//! The core services of a node: the store, the Raft log and groups, the peer connections and the metadata.
 
 use std::{net::TcpListener, sync::Arc};
 
@@ -19,29 +19,28 @@ use ringtail_runtime::{Clock, SystemClock};
 
 use crate::{
     exit::{ExitError, exit_error},
-    faults::Fault,
+    faults::InjectedFault,
 };
 
-/// What everything else is built upon.
-pub(super) struct Ground {
-    /// Injected for the tests of checkers; none in a node that serves.
-    pub(super) fault: Fault,
+/// The services that all other components depend on.
+pub(super) struct CoreServices {
+    /// The fault injected to test the chaos checkers. It is always `InjectedFault::None` in production.
+    pub(super) fault: InjectedFault,
     pub(super) identity: NodeIdentity,
     pub(super) actor: Actor,
     pub(super) clock: Arc<dyn Clock>,
     pub(super) credentials: Arc<NodeCredentials>,
     pub(super) peers: Peers,
-    pub(super) standing: Arc<MembershipGuard>,
+    pub(super) membership_guard: Arc<MembershipGuard>,
     pub(super) store: Arc<dyn CheckpointStore>,
     pub(super) raft: Arc<RaftNode>,
     pub(super) metadata: Metadata,
 }
 
-impl Ground {
-    /// Opens store, log and metadata.
-    /// Purged log is kept aside unless it is archived.
+impl CoreServices {
+    /// Opens the store, the log and the metadata. Without an archive, purged log segments are kept.
     pub(super) async fn open(data: &DataDirectory, is_archived: bool) -> Result<Self, ExitError> {
-        let fault = Fault::injected()?;
+        let fault = InjectedFault::from_env()?;
         let clock: Arc<dyn Clock> = Arc::new(SystemClock::new());
         let credentials = Arc::new(credentials(data).map_err(exit_error)?);
         metrics::gauge!("ringtail_replicate_certificate_expires_seconds")
@@ -54,9 +53,9 @@ impl Ground {
             known => known,
         };
         peers.set_addresses(&known).map_err(ExitError::damaged)?;
-        let standing = Arc::new(MembershipGuard::open(data).map_err(exit_error)?);
-        // Before the log is opened: a refused start changes nothing.
-        standing
+        let membership_guard = Arc::new(MembershipGuard::open(data).map_err(exit_error)?);
+        // Check this before opening the log, so that a rejected start changes nothing.
+        membership_guard
             .check_at_startup(&peers, &machine.view())
             .await
             .map_err(exit_error)?;
@@ -70,49 +69,49 @@ impl Ground {
             credentials,
             metadata: metadata.with_seed_nodes(peers.nodes()),
             peers,
-            standing,
+            membership_guard,
             store,
             raft,
         })
     }
 
-    /// Makes the ring or hears from it, and refuses what does not fit to it.
-    pub(super) async fn belong(
+    /// Bootstraps the ring or waits for its metadata, then checks that this node is compatible with it.
+    pub(super) async fn bootstrap_or_join(
         &self,
         data: &DataDirectory,
         partitions: u32,
         peer: &TcpListener,
-        description: &NodeInfo,
+        node_info: &NodeInfo,
     ) -> Result<(), ExitError> {
         let (raft, metadata) = (&self.raft, &self.metadata);
         let node = self.identity.node;
         if node == BOOTSTRAP_NODE {
             let (identity, actor) = (&self.identity, &self.actor);
-            bootstrap(identity, partitions, raft, metadata, description, actor)
+            bootstrap(identity, partitions, raft, metadata, node_info, actor)
                 .await
                 .map_err(exit_error)?;
         }
-        wait_for_metadata(node, raft, metadata, &self.credentials, peer, description)
+        wait_for_metadata(node, raft, metadata, &self.credentials, peer, node_info)
             .await
             .map_err(exit_error)?;
-        check_feature_level(&metadata.view(), description.feature_level)
+        check_feature_level(&metadata.view(), node_info.feature_level)
             .map_err(exit_error)?;
-        self.check_address(description)?;
+        self.check_address(node_info)?;
         self.check_cluster(data)
     }
 
-    /// A node of several has to be found by the others.
-    fn check_address(&self, description: &NodeInfo) -> Result<(), ExitError> {
+    /// Fails if the ring has other members and they cannot connect to this node's address.
+    fn check_address(&self, node_info: &NodeInfo) -> Result<(), ExitError> {
         let nodes = self.metadata.view().nodes();
         let is_another = |id| id != self.identity.node;
         let mut members = nodes.iter().filter(|node| node.is_member());
         match members.any(|member| is_another(member.id)) {
-            true => check_advertised(&description.addresses.peer).map_err(exit_error),
+            true => check_advertised(&node_info.addresses.peer).map_err(exit_error),
             false => Ok(()),
         }
     }
 
-    /// Store and identity have to be of the same ring.
+    /// Fails if the store and the identity belong to different rings.
     fn check_cluster(&self, data: &DataDirectory) -> Result<(), ExitError> {
         let cluster = ClusterId(self.identity.cluster.as_u128());
         let found = self.metadata.view().cluster();
@@ -120,7 +119,8 @@ impl Ground {
             return Ok(());
         };
         let message = format!(
-            "{} belongs to cluster {}, its store to cluster {}: parts of two data directories were mixed",
+            "{} belongs to cluster {}, but its store belongs to cluster {}; files of two data directories \
+             were mixed",
             data.path().display(),
             cluster,
             found.id
@@ -128,7 +128,7 @@ impl Ground {
         Err(ExitError::damaged(message))
     }
 
-    /// The way to the others.
+    /// Returns the lookup of gRPC channels to peers.
     pub(super) fn channels(&self) -> Channels {
         channels(&self.peers)
     }
@@ -138,7 +138,7 @@ fn start_raft(
     data: &DataDirectory,
     peers: &Peers,
     is_archived: bool,
-    fault: Fault,
+    fault: InjectedFault,
 ) -> Result<Arc<RaftNode>, ExitError> {
     let disk = Arc::new(LocalDisk);
     let log_options = LogOptions {
@@ -151,12 +151,12 @@ fn start_raft(
         Some(_) => tracing::info!(%report, "log opened"),
         None => tracing::debug!(%report, "log opened"),
     }
-    let peering = PeerTransport {
+    let transport = PeerTransport {
         channels: channels(peers),
         staging: Some(SnapshotStaging::open(disk, &data.snapshots()).map_err(ExitError::damaged)?),
     };
     let options = fault.raft_options(RaftOptions::new(data.identity.node));
-    let raft = RaftNode::start(options, log, peering).map_err(ExitError::failure)?;
+    let raft = RaftNode::start(options, log, transport).map_err(ExitError::failure)?;
     Ok(Arc::new(raft))
 }
 
@@ -180,21 +180,21 @@ async fn open_metadata(
     let machine = Arc::new(machine);
     let opened = raft.open_group(METADATA_GROUP, machine.clone()).await;
     let group = opened.map_err(ExitError::damaged)?;
-    let seams = Arc::new(SystemSeams(Arc::clone(clock)));
+    let deps = Arc::new(SystemDeps(Arc::clone(clock)));
     let link = Arc::new(RingLink::new(channels(peers)));
-    Ok(Metadata::new(group, machine, seams).with_link(link))
+    Ok(Metadata::new(group, machine, deps).with_link(link))
 }
 
-struct SystemSeams(Arc<dyn Clock>);
+struct SystemDeps(Arc<dyn Clock>);
 
-impl MetadataDeps for SystemSeams {
+impl MetadataDeps for SystemDeps {
     fn now(&self) -> UnixMillis {
         self.0.now()
     }
 
     fn random(&self) -> [u8; 32] {
         let mut bytes = [0; 32];
-        getrandom::fill(&mut bytes).expect("the system has randomness");
+        getrandom::fill(&mut bytes).expect("the system's random number generator failed");
         bytes
     }
 }

@@ -1,4 +1,4 @@
-//! What the node does on its own, beside the partitions' duties: one table of background jobs.
+//! The node's background jobs, other than partition maintenance.
 
 use std::{sync::Arc, time::Duration};
 
@@ -13,14 +13,14 @@ use ringtail_metadata::{
 use ringtail_router::IngestGate;
 use ringtail_runtime::JobRunner;
 
-use crate::{disk_watch, wiring::Node};
+use crate::{disk_watch, wiring::RunningNode};
 
 const KEY_USES_INTERVAL: Duration = Duration::from_secs(60);
-const METADATA_FLOOR_INTERVAL: Duration = Duration::from_secs(60);
+const METADATA_DURABLE_INDEX_INTERVAL: Duration = Duration::from_secs(60);
 const METRICS_INTERVAL: Duration = Duration::from_secs(5);
 const SETTINGS_INTERVAL: Duration = Duration::from_secs(5);
 const SALTS_INTERVAL: Duration = Duration::from_secs(600);
-const DESCRIPTION_INTERVAL: Duration = Duration::from_secs(1);
+const NODE_INFO_INTERVAL: Duration = Duration::from_secs(1);
 
 /// The job that changes the members and leaders of the groups that this node leads.
 pub(crate) const GROUP_RECONCILER: &str = "group reconciler";
@@ -29,8 +29,8 @@ pub(crate) const PLACEMENT_RECONCILER: &str = "placement reconciler";
 
 /// Starts all background jobs of a node.
 pub(crate) fn start(
-    node: &Node,
-    free: Arc<dyn FreeSpace>,
+    node: &RunningNode,
+    free_space: Arc<dyn FreeSpace>,
     gate: Arc<IngestGate>,
     disk_reserve_bytes: u64,
 ) -> JobRunner {
@@ -38,30 +38,30 @@ pub(crate) fn start(
     let store = Arc::clone(&node.store);
     disk_watch::watch(
         &mut jobs,
-        Arc::clone(&free),
+        Arc::clone(&free_space),
         gate,
         store,
         disk_reserve_bytes,
     );
-    key_uses(&mut jobs, node);
-    metadata_floor(&mut jobs, node);
-    salts(&mut jobs, node);
-    settings(&mut jobs, node);
+    flush_key_uses(&mut jobs, node);
+    advance_metadata_durable_index(&mut jobs, node);
+    rotate_salts(&mut jobs, node);
+    push_pending_settings(&mut jobs, node);
     metrics_upkeep(&mut jobs, node);
     node.services
-        .start_jobs(&mut jobs, free, disk_reserve_bytes);
-    node.forecasting.start(&mut jobs, &node.services);
-    ring_duties(&mut jobs, node);
+        .start_jobs(&mut jobs, free_space, disk_reserve_bytes);
+    node.forecast_service.start(&mut jobs, &node.services);
+    start_ring_jobs(&mut jobs, node);
     jobs
 }
 
-/// What a node does as one of several.
-fn ring_duties(jobs: &mut JobRunner, node: &Node) {
+/// Starts the jobs for ring membership and replica placement.
+fn start_ring_jobs(jobs: &mut JobRunner, node: &RunningNode) {
     let metadata = &node.metadata;
     let health: Arc<dyn NodeHealthSource> = Arc::new(PeerHealth {
         node: node.identity.node,
         peers: node.peers.clone(),
-        node_health: Arc::clone(&node.vitals),
+        node_health: Arc::clone(&node.node_health),
     });
     let groups: OpenGroups = {
         let raft = Arc::clone(&node.raft);
@@ -71,7 +71,7 @@ fn ring_duties(jobs: &mut JobRunner, node: &Node) {
                 .collect()
         })
     };
-    let keeper = GroupReconciler::new(
+    let group_reconciler = GroupReconciler::new(
         node.identity.node,
         metadata.clone(),
         groups,
@@ -85,71 +85,71 @@ fn ring_duties(jobs: &mut JobRunner, node: &Node) {
         PlacementReconcilerOptions::default(),
         node.actor().clone(),
     );
-    let standing = Arc::clone(&node.standing);
+    let membership_guard = Arc::clone(&node.membership_guard);
     let addresses = follow_addresses(
         metadata.clone(),
         node.peers.clone(),
         Arc::clone(&node.raft),
-        Arc::clone(&standing),
+        Arc::clone(&membership_guard),
     );
-    let measuring = Arc::clone(&node.vitals).run(node.peers.clone(), Arc::clone(&standing));
+    let health_polling = Arc::clone(&node.node_health).run(node.peers.clone(), Arc::clone(&membership_guard));
     let peers = node.peers.clone();
-    jobs.spawn(GROUP_RECONCILER, keeper.run());
+    jobs.spawn(GROUP_RECONCILER, group_reconciler.run());
     jobs.spawn(PLACEMENT_RECONCILER, reconciler.run());
     jobs.spawn("peer addresses", addresses);
-    jobs.spawn("node health", measuring);
+    jobs.spawn("node health", health_polling);
     jobs.spawn(
         "membership guard",
-        async move { standing.run(&peers).await },
+        async move { membership_guard.run(&peers).await },
     );
     jobs.spawn(
         "replica manager",
-        Arc::clone(&node.hosting).run(node.router.clone()),
+        Arc::clone(&node.replica_manager).run(node.router.clone()),
     );
-    description(jobs, node);
+    publish_node_info(jobs, node);
     if let Ok(salts) = node.salts_follower() {
         salts.start(jobs);
     }
 }
 
-/// Tells the ring where this node is, as soon as the ring can be told and whenever it knows otherwise.
-fn description(jobs: &mut JobRunner, node: &Node) {
+/// Publishes this node's addresses, zone and feature level whenever the metadata has different values.
+fn publish_node_info(jobs: &mut JobRunner, node: &RunningNode) {
     let (metadata, actor) = (node.metadata.clone(), node.actor().clone());
-    let (id, mine) = (node.identity.node, node.description.clone());
-    jobs.every("node registration", DESCRIPTION_INTERVAL, move || {
-        let (metadata, actor, mine) = (metadata.clone(), actor.clone(), mine.clone());
+    let (id, own_info) = (node.identity.node, node.node_info.clone());
+    jobs.every("node registration", NODE_INFO_INTERVAL, move || {
+        let (metadata, actor, own_info) = (metadata.clone(), actor.clone(), own_info.clone());
         async move {
-            let known = metadata.view().node(id);
-            let is_right = known.as_ref().is_some_and(|known| {
-                known.addresses == mine.addresses
-                    && known.zone == mine.zone
-                    && known.feature_level == mine.feature_level
+            let recorded = metadata.view().node(id);
+            let is_current = recorded.as_ref().is_some_and(|recorded| {
+                recorded.addresses == own_info.addresses
+                    && recorded.zone == own_info.zone
+                    && recorded.feature_level == own_info.feature_level
             });
-            if is_right {
+            if is_current {
                 return Ok(());
             }
-            if known.is_none() {
+            if recorded.is_none() {
                 let register = MetadataCommand::RegisterNode {
                     node: id,
-                    addresses: mine.addresses.clone(),
+                    addresses: own_info.addresses.clone(),
                 };
                 metadata.execute(register, &actor, "start").await?;
             }
-            metadata.describe(id, mine, &actor).await
+            metadata.describe(id, own_info, &actor).await
         }
     });
 }
 
-/// Folds samples of histograms together, also while nobody scrapes them.
-fn metrics_upkeep(jobs: &mut JobRunner, node: &Node) {
+/// Compacts histogram samples, even if the metrics are never scraped.
+fn metrics_upkeep(jobs: &mut JobRunner, node: &RunningNode) {
     let metrics = node.metrics.clone();
     jobs.call_every("metrics upkeep", METRICS_INTERVAL, move || {
         metrics.run_upkeep();
     });
 }
 
-/// Brings settings into the partitions' logs that a failed or abandoned change left behind.
-fn settings(jobs: &mut JobRunner, node: &Node) {
+/// Delivers site settings that a failed or abandoned change did not write to the partition logs.
+fn push_pending_settings(jobs: &mut JobRunner, node: &RunningNode) {
     let settings = Arc::clone(&node.settings);
     jobs.every("settings push", SETTINGS_INTERVAL, move || {
         let settings = Arc::clone(&settings);
@@ -162,8 +162,8 @@ fn settings(jobs: &mut JobRunner, node: &Node) {
     });
 }
 
-/// Writes down when keys were last used.
-fn key_uses(jobs: &mut JobRunner, node: &Node) {
+/// Records when keys were last used.
+fn flush_key_uses(jobs: &mut JobRunner, node: &RunningNode) {
     let (metadata, actor) = (node.metadata.clone(), node.actor().clone());
     jobs.every("key usage", KEY_USES_INTERVAL, move || {
         let (metadata, actor) = (metadata.clone(), actor.clone());
@@ -171,17 +171,17 @@ fn key_uses(jobs: &mut JobRunner, node: &Node) {
     });
 }
 
-/// Lets the metadata's log go up to what the store holds.
-fn metadata_floor(jobs: &mut JobRunner, node: &Node) {
+/// Advances the durable index of the metadata group so that its log can be purged.
+fn advance_metadata_durable_index(jobs: &mut JobRunner, node: &RunningNode) {
     let (metadata, store) = (node.metadata.clone(), Arc::clone(&node.store));
-    jobs.every("metadata checkpoint", METADATA_FLOOR_INTERVAL, move || {
+    jobs.every("metadata checkpoint", METADATA_DURABLE_INDEX_INTERVAL, move || {
         let (metadata, store) = (metadata.clone(), Arc::clone(&store));
         async move { metadata.advance_durable_index(store).await }
     });
 }
 
-/// Makes the salts of days to come and forgets those of days gone.
-fn salts(jobs: &mut JobRunner, node: &Node) {
+/// Creates the salts for upcoming days and deletes expired ones.
+fn rotate_salts(jobs: &mut JobRunner, node: &RunningNode) {
     let gateway = Arc::clone(&node.gateway);
     jobs.every("salt rotation", SALTS_INTERVAL, move || {
         let gateway = Arc::clone(&gateway);

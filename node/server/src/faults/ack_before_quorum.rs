@@ -1,16 +1,16 @@
-//! Acknowledges entries that only the leader has.
+//! A faulty log that acknowledges entries that only the leader has.
 
 use bytes::Bytes;
 use futures::{FutureExt as _, future::BoxFuture};
 use ringtail_proto::UnixMillis;
 use ringtail_router::{Proposed, RaftLog, ReplicatedLog, RouteError};
 
-pub(super) struct LonelyLog(pub(super) RaftLog);
+pub(super) struct AckBeforeQuorum(pub(super) RaftLog);
 
-impl ReplicatedLog for LonelyLog {
+impl ReplicatedLog for AckBeforeQuorum {
     fn propose(&self, entry: Bytes) -> BoxFuture<'static, Result<Box<dyn Proposed>, RouteError>> {
         let proposed = self.0.propose(entry);
-        async move { Ok(Box::new(LonelyEntry(proposed.await?)) as Box<dyn Proposed>) }.boxed()
+        async move { Ok(Box::new(UnreplicatedEntry(proposed.await?)) as Box<dyn Proposed>) }.boxed()
     }
 
     fn leader_time(&self) -> UnixMillis {
@@ -18,9 +18,9 @@ impl ReplicatedLog for LonelyLog {
     }
 }
 
-struct LonelyEntry(Box<dyn Proposed>);
+struct UnreplicatedEntry(Box<dyn Proposed>);
 
-impl Proposed for LonelyEntry {
+impl Proposed for UnreplicatedEntry {
     fn committed(&mut self) -> BoxFuture<'_, Result<(), RouteError>> {
         async { Ok(()) }.boxed()
     }

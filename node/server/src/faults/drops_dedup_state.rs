@@ -1,4 +1,4 @@
-//! Sites that do not know which events they counted before this start: neither their rows nor the replayed log say it.
+//! A site state machine that loses its deduplication state on restart. Neither stored rows nor log replay restore it.
 
 use std::{any::Any, ops::ControlFlow};
 
@@ -12,20 +12,20 @@ use ringtail_proto::{
     Verdict, VisitPart, stored::SiteEvents,
 };
 
-pub(super) struct ForgetfulMachine {
-    /// Entries of before are replayed.
+pub(super) struct DropsDedupState {
+    /// The start time of the node. Earlier entries are being replayed.
     pub(super) started: UnixMillis,
 }
 
-impl SiteMachine for ForgetfulMachine {
+impl SiteMachine for DropsDedupState {
     fn load(
         &self,
         site: SiteGeneration,
         rules: &[u8],
         rows: &dyn RowReader,
     ) -> Result<Box<dyn SiteMachineState>, SiteMachineError> {
-        let state = Aggregator.load(site, rules, &WithoutIds(rows))?;
-        Ok(Box::new(ForgetfulState {
+        let state = Aggregator.load(site, rules, &IdHidingReader(rows))?;
+        Ok(Box::new(StateWithoutDedup {
             state,
             started: self.started,
         }))
@@ -44,12 +44,12 @@ impl SiteMachine for ForgetfulMachine {
     }
 }
 
-struct ForgetfulState {
+struct StateWithoutDedup {
     state: Box<dyn SiteMachineState>,
     started: UnixMillis,
 }
 
-impl SiteMachineState for ForgetfulState {
+impl SiteMachineState for StateWithoutDedup {
     fn applied(&self) -> LogIndex {
         self.state.applied()
     }
@@ -60,10 +60,10 @@ impl SiteMachineState for ForgetfulState {
         change: SiteChange<'_>,
         rows: &dyn RowReader,
     ) -> Result<Vec<Verdict>, SiteMachineError> {
-        let rows = &WithoutIds(rows);
+        let rows = &IdHidingReader(rows);
         match change {
             SiteChange::Events { batch, events } if at.leader_time < self.started => {
-                let events = &under_other_ids(events);
+                let events = &with_altered_ids(events);
                 self.state
                     .apply(at, SiteChange::Events { batch, events }, rows)
             }
@@ -80,7 +80,7 @@ impl SiteMachineState for ForgetfulState {
     }
 
     fn checkpoint(&mut self, rows: &dyn RowReader) -> Result<Vec<RowWrite>, SiteMachineError> {
-        self.state.checkpoint(&WithoutIds(rows))
+        self.state.checkpoint(&IdHidingReader(rows))
     }
 
     fn view(&self) -> Box<dyn Any + Send + Sync> {
@@ -88,12 +88,12 @@ impl SiteMachineState for ForgetfulState {
     }
 
     fn state_hash(&self, rows: &dyn RowReader) -> Result<[u8; 32], SiteMachineError> {
-        self.state.state_hash(&WithoutIds(rows))
+        self.state.state_hash(&IdHidingReader(rows))
     }
 }
 
-/// Whoever sends one of them again sends one that is not known.
-fn under_other_ids(events: &SiteEvents) -> SiteEvents {
+/// Changes the event IDs, so that a retry of one of these events is not recognized as a duplicate.
+fn with_altered_ids(events: &SiteEvents) -> SiteEvents {
     let mut events = events.clone();
     for event in &mut events.events {
         event.id_high = !event.id_high;
@@ -101,14 +101,14 @@ fn under_other_ids(events: &SiteEvents) -> SiteEvents {
     events
 }
 
-/// Rows of a site without those of the ids that were counted.
-struct WithoutIds<'a>(&'a dyn RowReader);
+/// A row reader that hides the rows with counted event IDs.
+struct IdHidingReader<'a>(&'a dyn RowReader);
 
 fn is_hidden(row: SiteRow) -> bool {
     matches!(row, SiteRow::Ids(..) | SiteRow::IdFilter(_))
 }
 
-impl RowReader for WithoutIds<'_> {
+impl RowReader for IdHidingReader<'_> {
     fn get(&self, row: SiteRow) -> Result<Option<Bytes>, RowReadError> {
         match is_hidden(row) {
             true => Ok(None),

@@ -5,16 +5,16 @@ use std::sync::Arc;
 use ringtail_checkpoint::{CheckpointStore, GroupReplacement, GroupStore, RawRow, StoreError};
 use ringtail_proto::GroupId;
 
-pub(super) struct CutSnapshots(pub(super) Arc<dyn CheckpointStore>);
+pub(super) struct TruncatesSnapshots(pub(super) Arc<dyn CheckpointStore>);
 
-impl CheckpointStore for CutSnapshots {
+impl CheckpointStore for TruncatesSnapshots {
     fn group(&self, group: GroupId) -> Result<Arc<dyn GroupStore>, StoreError> {
         self.0.group(group)
     }
 
     fn replace_group(&self, group: GroupId) -> Result<Box<dyn GroupReplacement>, StoreError> {
-        Ok(Box::new(Cut {
-            whole: self.0.replace_group(group)?,
+        Ok(Box::new(TruncatingReplacement {
+            inner: self.0.replace_group(group)?,
             last: Vec::new(),
         }))
     }
@@ -40,21 +40,21 @@ impl CheckpointStore for CutSnapshots {
     }
 }
 
-struct Cut {
-    whole: Box<dyn GroupReplacement>,
+struct TruncatingReplacement {
+    inner: Box<dyn GroupReplacement>,
     last: Vec<RawRow>,
 }
 
-impl GroupReplacement for Cut {
+impl GroupReplacement for TruncatingReplacement {
     fn put(&mut self, rows: Vec<RawRow>) -> Result<(), StoreError> {
         let before = std::mem::replace(&mut self.last, rows);
-        self.whole.put(before)
+        self.inner.put(before)
     }
 
     fn finish(mut self: Box<Self>) -> Result<(), StoreError> {
         let kept = self.last.len() * 2 / 3;
         self.last.truncate(kept);
-        self.whole.put(self.last)?;
-        self.whole.finish()
+        self.inner.put(self.last)?;
+        self.inner.finish()
     }
 }

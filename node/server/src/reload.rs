@@ -1,4 +1,4 @@
-//! SIGHUP: what can change while the node runs is read again, and the node goes on whatever comes of it.
+//! Configuration reload on SIGHUP. The node keeps running even if the reload fails.
 
 use std::{sync::Arc, time::Duration};
 
@@ -7,40 +7,40 @@ use serde_json::Value;
 use tokio::signal::unix::{SignalKind, signal};
 
 use crate::{
-    certificate::Certificate,
-    config::{Config, Layers},
+    certificate::ServerCertificate,
+    config::{Config, ConfigLayers},
     exit::ExitError,
-    telemetry::Logging,
+    telemetry::LogFilterHandle,
 };
 
-/// How often the certificate's files are looked at: whoever renews them need not know of this node.
+/// The interval at which the certificate files are polled, so that a renewal tool does not need to signal the node.
 const CERTIFICATE_INTERVAL: Duration = Duration::from_secs(10);
 
-/// What reads itself again.
-pub(crate) struct Reloading {
-    pub(crate) layers: Layers,
-    /// What the node runs with.
+/// Reloads the log filter and the TLS certificate.
+pub(crate) struct ConfigReloader {
+    pub(crate) layers: ConfigLayers,
+    /// The configuration in effect.
     pub(crate) config: Config,
-    pub(crate) logging: Logging,
-    pub(crate) certificate: Option<Arc<Certificate>>,
+    pub(crate) logging: LogFilterHandle,
+    pub(crate) certificate: Option<Arc<ServerCertificate>>,
 }
 
-impl Reloading {
-    /// Listens for the signal from now on, for as long as the process lives.
+impl ConfigReloader {
+    /// Starts handling SIGHUP for the lifetime of the process.
     pub(crate) fn start(mut self) -> Result<(), ExitError> {
         let mut hangups = signal(SignalKind::hangup()).map_err(ExitError::failure)?;
-        let mut looks = ticker(CERTIFICATE_INTERVAL);
+        let mut polls = ticker(CERTIFICATE_INTERVAL);
         tokio::spawn(async move {
             loop {
                 let reloaded = tokio::select! {
                     _ = hangups.recv() => self.reload(),
-                    _ = looks.tick() => {
+                    _ = polls.tick() => {
                         self.reload_certificate();
                         Ok(())
                     }
                 };
                 if let Err(error) = reloaded {
-                    tracing::error!(%error, "the configuration stays as it was");
+                    tracing::error!(%error, "cannot reload the configuration; keeping the previous one");
                 }
             }
         });
@@ -52,10 +52,10 @@ impl Reloading {
         self.logging.set_levels(&config.log)?;
         self.config.log.clone_from(&config.log);
         self.reload_certificate();
-        let waiting = differences(&self.config, &config).join(", ");
-        match waiting.as_str() {
+        let pending = differences(&self.config, &config).join(", ");
+        match pending.as_str() {
             "" => tracing::info!(log = config.log, "reloaded"),
-            waiting => tracing::warn!(waiting, "reloaded; what waits holds from the next start on"),
+            pending => tracing::warn!(pending, "reloaded; the pending settings take effect after a restart"),
         }
         Ok(())
     }
@@ -67,7 +67,7 @@ impl Reloading {
     }
 }
 
-/// The keys whose values differ.
+/// Returns the keys whose values differ.
 fn differences(one: &Config, other: &Config) -> Vec<String> {
     let [one, other] = [one, other].map(|config| serde_json::to_value(config).unwrap_or_default());
     let Value::Object(one) = one else {

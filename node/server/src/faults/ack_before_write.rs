@@ -1,4 +1,4 @@
-//! Acknowledges entries before it proposes them.
+//! A faulty log that acknowledges entries before proposing them.
 
 use std::{sync::Arc, time::Duration};
 
@@ -8,25 +8,26 @@ use ringtail_proto::UnixMillis;
 use ringtail_router::{Proposed, RaftLog, ReplicatedLog, RouteError};
 use tokio::{task::JoinHandle, time::sleep};
 
-/// How long an acknowledged entry stays unwritten: longer than an acknowledgement takes on a busy machine.
+/// The delay before an acknowledged entry is written. It exceeds the time that an acknowledgement takes on a busy
+/// machine.
 const WRITE_DELAY: Duration = Duration::from_millis(500);
 
-pub(super) struct HastyLog(Arc<RaftLog>);
+pub(super) struct AckBeforeWrite(Arc<RaftLog>);
 
-impl HastyLog {
+impl AckBeforeWrite {
     pub(super) fn new(log: RaftLog) -> Self {
         Self(Arc::new(log))
     }
 }
 
-impl ReplicatedLog for HastyLog {
+impl ReplicatedLog for AckBeforeWrite {
     fn propose(&self, entry: Bytes) -> BoxFuture<'static, Result<Box<dyn Proposed>, RouteError>> {
         let log = Arc::clone(&self.0);
         let written = tokio::spawn(async move {
             sleep(WRITE_DELAY).await;
             log.propose(entry).await
         });
-        async move { Ok(Box::new(HastyEntry(written)) as Box<dyn Proposed>) }.boxed()
+        async move { Ok(Box::new(UnwrittenEntry(written)) as Box<dyn Proposed>) }.boxed()
     }
 
     fn leader_time(&self) -> UnixMillis {
@@ -34,9 +35,9 @@ impl ReplicatedLog for HastyLog {
     }
 }
 
-struct HastyEntry(JoinHandle<Result<Box<dyn Proposed>, RouteError>>);
+struct UnwrittenEntry(JoinHandle<Result<Box<dyn Proposed>, RouteError>>);
 
-impl Proposed for HastyEntry {
+impl Proposed for UnwrittenEntry {
     fn committed(&mut self) -> BoxFuture<'_, Result<(), RouteError>> {
         async { Ok(()) }.boxed()
     }
