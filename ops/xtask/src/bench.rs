@@ -1,4 +1,4 @@
-//! `cargo xtask bench`: builds with optimisation, then lets `ringtail-bench` measure.
+//! `cargo xtask bench`: makes a release build and runs `ringtail-bench`.
 
 use crate::{
     prerequisites,
@@ -6,7 +6,7 @@ use crate::{
     workspace::Workspace,
 };
 
-/// Measures the named figures, or all.
+/// Runs the named benchmarks, or all of them if none is named.
 pub(crate) fn bench(workspace: &Workspace, figures: &[String]) -> anyhow::Result<()> {
     let is_nats = figures.iter().any(|figure| figure.starts_with("nats"));
     let nats = is_nats.then(|| prerequisites::nats_server(&workspace.tools()));

@@ -1,4 +1,4 @@
-//! Builds the web files, and the binary that embeds them.
+//! Builds the web files and the binary that embeds them.
 
 use std::{
     fs,
@@ -19,44 +19,44 @@ pub(crate) fn web_files(workspace: &Workspace) -> anyhow::Result<()> {
     prerequisites::for_web_files()?;
     for front_end in FRONT_ENDS {
         let folder = workspace.root.join(front_end);
-        npm_packages(&folder)?;
+        install_npm_packages(&folder)?;
         run(&mut command(&folder, "npm", &["run", "build"]))?;
     }
     Ok(())
 }
 
-/// Installs a front end's npm packages where the lock file asks for others than are there.
-pub(crate) fn npm_packages(folder: &Path) -> anyhow::Result<()> {
+/// Installs a front end's npm packages unless they are up to date with the lock file.
+pub(crate) fn install_npm_packages(folder: &Path) -> anyhow::Result<()> {
     if is_installed(folder) {
         return Ok(());
     }
     run(&mut command(folder, "npm", &["ci"]))
 }
 
-/// Builds the web files anew and compares: the ones that are kept must be what anyone gets from their sources.
-pub(crate) fn front_ends(workspace: &Workspace) -> anyhow::Result<()> {
+/// Rebuilds the web files and checks that the committed ones match their sources.
+pub(crate) fn check_front_ends(workspace: &Workspace) -> anyhow::Result<()> {
     let hashes = || -> anyhow::Result<Vec<String>> {
         let lists = FRONT_ENDS.map(|front_end| workspace.root.join(front_end).join(HASHES));
         let read = |list: &PathBuf| fs::read_to_string(list).context(list.display().to_string());
         lists.iter().map(read).collect()
     };
-    let kept = hashes()?;
+    let committed = hashes()?;
     web_files(workspace)?;
-    if hashes()? != kept {
-        bail!("the web files were not what their sources give; they are now, look at `git diff`");
+    if hashes()? != committed {
+        bail!("the web files did not match their sources and have been rebuilt; review `git diff`");
     }
     Ok(())
 }
 
-/// npm notes what it installed; a lock file changed since then asks for a new installation.
+/// Returns true if npm's record of the installation is at least as new as the lock file.
 fn is_installed(folder: &Path) -> bool {
-    let changed = |path: &Path| fs::metadata(path).and_then(|metadata| metadata.modified());
-    let installed = changed(&folder.join("node_modules/.package-lock.json"));
-    let asked = changed(&folder.join("package-lock.json"));
-    matches!((installed, asked), (Ok(installed), Ok(asked)) if installed >= asked)
+    let modified = |path: &Path| fs::metadata(path).and_then(|metadata| metadata.modified());
+    let installed = modified(&folder.join("node_modules/.package-lock.json"));
+    let lock_file = modified(&folder.join("package-lock.json"));
+    matches!((installed, lock_file), (Ok(installed), Ok(lock_file)) if installed >= lock_file)
 }
 
-/// Builds the binary and says where it is.
+/// Builds the binary and returns its path.
 pub(crate) fn binary(workspace: &Workspace, is_release: bool) -> anyhow::Result<PathBuf> {
     let (flags, folder): (&[&str], _) = match is_release {
         true => (&["--release"], "release"),
@@ -66,10 +66,10 @@ pub(crate) fn binary(workspace: &Workspace, is_release: bool) -> anyhow::Result<
     Ok(workspace.binary(folder))
 }
 
-/// The same without what a first look does not need: it is there sooner.
+/// Builds the binary without optional features, which is faster.
 pub(crate) fn small_binary(workspace: &Workspace) -> anyhow::Result<PathBuf> {
     let mut build = build_command(workspace);
-    // What would speed up a second build only takes time.
+    // Incremental compilation would only slow down this one-off build.
     build.env("CARGO_INCREMENTAL", "0");
     run(build.arg("--no-default-features"))?;
     Ok(workspace.binary("debug"))

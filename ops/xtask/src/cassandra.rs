@@ -10,7 +10,7 @@ use crate::{
     workspace::Workspace,
 };
 
-/// Builds the program that starts it, then is that program: the tests start Cassandra in the same way.
+/// Builds the launcher and replaces this process with it. The tests start Cassandra with the same launcher.
 pub(crate) fn cassandra(
     workspace: &Workspace,
     nodes: usize,
@@ -27,6 +27,6 @@ pub(crate) fn cassandra(
         arguments.extend(["--dir".into(), std::path::absolute(folder)?.into()]);
     }
     let mut server = command(&workspace.root, program, &[]);
-    // In our place, so that ctrl-C and others' wishes reach it.
+    // Use `exec` so that ctrl-C and other signals reach the launcher.
     Err(server.args(arguments).exec()).context("cannot start local-cassandra")
 }

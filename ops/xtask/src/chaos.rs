@@ -1,4 +1,4 @@
-//! `cargo xtask chaos`: the long form of the chaos tests.
+//! `cargo xtask chaos`: the long-running chaos tests.
 
 use std::ffi::OsString;
 
@@ -8,11 +8,11 @@ use crate::{
     workspace::Workspace,
 };
 
-/// Builds with optimisation, then loads and breaks the nodes. The options are the driver's own, handed on as they are: a
-/// command that it prints for a replay works here without a second list of them.
+/// Makes a release build and runs the chaos driver. Options are passed through unchanged, so the replay commands that
+/// the driver prints also work here.
 pub(crate) fn chaos(workspace: &Workspace, options: &[OsString]) -> anyhow::Result<()> {
     prerequisites::for_chaos();
-    // One command, so that both share the features of their dependencies and nothing is compiled twice.
+    // Build both in one command, so that they share dependency features and nothing is compiled twice.
     run(&mut cargo(
         &workspace.root,
         &[

@@ -1,7 +1,7 @@
-//! No process outlives the step or the test that started it.
+//! Ensures that no process outlives the step or test that started it.
 //!
-//! The operating system hands us the orphans of our children, so a server that a failed test forgot is found, named
-//! and ended here, by its id.
+//! This process adopts the orphans of its children, so a server that a failed test left running is found, reported and
+//! killed by its id.
 
 use std::fs;
 
@@ -11,68 +11,69 @@ use rustix::process::{
     waitpgid, waitpid,
 };
 
-/// From now on, orphans of our children become our children.
+/// Makes this process the parent of all future orphans of its children.
 pub(crate) fn adopt_orphans() -> anyhow::Result<()> {
     set_child_subreaper(Some(getpid())).context("cannot adopt orphaned processes")
 }
 
-/// Ends what is left of the last step; an error that names it when there was anything.
-pub(crate) fn none_left_behind() -> anyhow::Result<()> {
-    let mut left = Vec::new();
+/// Kills the processes that the last step left running. Fails with their names if there were any.
+pub(crate) fn check_no_leftovers() -> anyhow::Result<()> {
+    let mut leftovers = Vec::new();
     for (pid, name) in children()? {
-        // An orphan that has ended by itself only waits to be collected.
-        if !has_ended(pid) {
-            left.push(format!("{name} ({})", pid.as_raw_nonzero()));
-            end(pid)?;
+        // An orphan that has already exited only needs to be reaped.
+        if !has_exited(pid) {
+            leftovers.push(format!("{name} ({})", pid.as_raw_nonzero()));
+            kill_and_reap(pid)?;
         }
     }
-    if !left.is_empty() {
-        bail!("left processes behind, ended now: {}", left.join(", "));
+    if !leftovers.is_empty() {
+        bail!("killed processes that were left running: {}", leftovers.join(", "));
     }
     Ok(())
 }
 
-/// Ends what is left of a process group whose first process has ended; names what still ran.
+/// Kills the rest of a process group whose leader has exited, and returns the names of the processes that were still
+/// running.
 ///
-/// Orphans must have been adopted: each process that ends hands us its children, so that all of the group are collected.
-pub(crate) fn end_group(group: Pid) -> anyhow::Result<Vec<String>> {
+/// Orphans must have been adopted, so that the children of each killed process can be reaped too.
+pub(crate) fn kill_group(group: Pid) -> anyhow::Result<Vec<String>> {
     let members = processes()?;
     let running = members.iter().filter(|process| {
         process.group == group.as_raw_nonzero().get() && !matches!(process.state, 'Z' | 'X')
     });
-    let left: Vec<String> = running
+    let leftovers: Vec<String> = running
         .map(|process| format!("{} ({})", process.name, process.id))
         .collect();
-    if !left.is_empty() {
-        // It may have ended by itself since we looked.
+    if !leftovers.is_empty() {
+        // The group may have exited in the meantime.
         let _ = kill_process_group(group, Signal::KILL);
     }
     while let Ok(Some(_)) = waitpgid(group, WaitOptions::empty()) {}
-    Ok(left)
+    Ok(leftovers)
 }
 
-fn has_ended(pid: Pid) -> bool {
+fn has_exited(pid: Pid) -> bool {
     !matches!(waitpid(Some(pid), WaitOptions::NOHANG), Ok(None))
 }
 
-fn end(pid: Pid) -> anyhow::Result<()> {
-    kill_process(pid, Signal::KILL).context("cannot end a process that a step left behind")?;
-    waitpid(Some(pid), WaitOptions::empty()).context("cannot collect an ended process")?;
+fn kill_and_reap(pid: Pid) -> anyhow::Result<()> {
+    kill_process(pid, Signal::KILL).context("cannot kill a process that a step left running")?;
+    waitpid(Some(pid), WaitOptions::empty()).context("cannot reap a killed process")?;
     Ok(())
 }
 
-/// Our direct children: process id and name.
+/// Returns the id and name of each direct child.
 fn children() -> anyhow::Result<Vec<(Pid, String)>> {
-    let own = getpid().as_raw_nonzero().get();
+    let own_pid = getpid().as_raw_nonzero().get();
     let ours = processes()?
         .into_iter()
-        .filter(|process| process.parent == own);
+        .filter(|process| process.parent == own_pid);
     Ok(ours
         .filter_map(|process| Some((Pid::from_raw(process.id)?, process.name)))
         .collect())
 }
 
-/// What the system tells of a process.
+/// A process as described by `/proc/PID/stat`.
 #[derive(Debug, PartialEq, Eq)]
 struct Process {
     id: i32,
@@ -82,19 +83,19 @@ struct Process {
     group: i32,
 }
 
-/// Every process that we may see.
+/// Returns all visible processes.
 fn processes() -> anyhow::Result<Vec<Process>> {
     let mut found = Vec::new();
     for entry in fs::read_dir("/proc").context("/proc")? {
-        // A process may end while we look, and not every entry is one.
+        // A process may exit during the listing, and not every entry is a process.
         let stat = fs::read_to_string(entry?.path().join("stat")).unwrap_or_default();
-        found.extend(process(&stat));
+        found.extend(parse_stat(&stat));
     }
     Ok(found)
 }
 
-/// `PID (NAME) STATE PARENT GROUP …`, where the name may hold blanks and brackets.
-fn process(stat: &str) -> Option<Process> {
+/// Parses `PID (NAME) STATE PARENT GROUP …`. The name may contain spaces and parentheses.
+fn parse_stat(stat: &str) -> Option<Process> {
     let (head, tail) = stat.rsplit_once(')')?;
     let (id, name) = head.split_once(" (")?;
     let mut tail = tail.split_whitespace();
@@ -112,15 +113,15 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_name_with_blanks_and_brackets_is_read() {
-        let expect = Process {
+    fn name_with_spaces_and_parentheses_is_parsed() {
+        let expected = Process {
             id: 17,
             name: "a (b) c".to_owned(),
             state: 'S',
             parent: 42,
             group: 16,
         };
-        assert_eq!(process("17 (a (b) c) S 42 16 17 0 -1"), Some(expect));
-        assert_eq!(process("nonsense"), None);
+        assert_eq!(parse_stat("17 (a (b) c) S 42 16 17 0 -1"), Some(expected));
+        assert_eq!(parse_stat("nonsense"), None);
     }
 }

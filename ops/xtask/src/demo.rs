@@ -1,4 +1,4 @@
-//! `cargo xtask demo`: a node with the numbers of a real web server's access log.
+//! `cargo xtask demo`: runs a node with data from a real web server's access log.
 
 mod figures;
 
@@ -13,31 +13,31 @@ use serde_json::Value;
 
 use crate::{
     build,
-    interrupts::{Interrupts, unless_asked},
-    node::{Addresses, LOOK, Node},
+    interrupts::{Interrupts, ignore_interrupt},
+    node::{Addresses, POLL_INTERVAL, Node},
     run::{command, read},
     workspace::Workspace,
 };
 
-/// The site whose log it is: so its own pages are no referrers.
+/// The site that the log is from. Using its real domain keeps its own pages from counting as referrers.
 const SITE: &str = "semicomplete.com";
 const LOG_LEVEL: &str = "RINGTAIL_LOG";
 const LOG: &str = "ops/sample/access.log.gz";
-/// The days that the log covers, both included.
+/// The first and last day of the log.
 const DAYS: [&str; 2] = ["2015-05-17", "2015-05-20"];
 
-/// Builds, serves, imports; serves on until ctrl-C unless `once`.
+/// Builds the binary, starts a node and imports the log. Then serves until ctrl-C, unless `once` is set.
 pub(crate) fn demo(workspace: &Workspace, data_dir: &Path, once: bool) -> anyhow::Result<()> {
     eprintln!(
-        "[1/4] Building the node. The first build takes some minutes; cargo tells how far it is."
+        "[1/4] Building the node. The first build takes a few minutes; cargo shows the progress."
     );
     let binary = build::small_binary(workspace)?;
-    // From here on ctrl-C is a message, not an end: the node gets time to drain.
+    // From here on ctrl-C is caught, so that the node can drain.
     let interrupts = Interrupts::listen()?;
-    eprintln!("[2/4] Starting it; its data is in {}/", data_dir.display());
+    eprintln!("[2/4] Starting the node with its data in {}/", data_dir.display());
     let mut start = command(&workspace.root, &binary, &[]);
     if std::env::var_os(LOG_LEVEL).is_none() {
-        // What a node tells of its inner life would hide the numbers.
+        // The node's informational logs would bury the results.
         start.env(LOG_LEVEL, "warn");
     }
     let mut node = Node::spawn(&mut start, data_dir, &addresses(), &[])?;
@@ -47,7 +47,7 @@ pub(crate) fn demo(workspace: &Workspace, data_dir: &Path, once: bool) -> anyhow
         data_dir,
     };
     let outcome = node
-        .until_ready(&interrupts)
+        .wait_until_ready(&interrupts)
         .and_then(|()| demo.show())
         .and_then(|()| {
             if once {
@@ -56,21 +56,21 @@ pub(crate) fn demo(workspace: &Workspace, data_dir: &Path, once: bool) -> anyhow
                 serve(&mut node, &interrupts)
             }
         });
-    // One that has ended has said so already.
+    // If the node has exited, that has already been reported.
     let stopped = if node.check_alive().is_ok() {
         node.stop()
     } else {
         Ok(())
     };
-    unless_asked(outcome).and(stopped)
+    ignore_interrupt(outcome).and(stopped)
 }
 
-/// The addresses of `ringtail serve`, or any free port where somebody else has one of them.
+/// Returns the default addresses of `ringtail serve`, with a free port in place of any that is in use.
 fn addresses() -> Addresses {
     let free = |address: &str| match TcpListener::bind(address) {
         Ok(_) => address.to_owned(),
         Err(_) => {
-            eprintln!("      {address} is taken, so the node gets another port");
+            eprintln!("      {address} is in use, so the node will use another port");
             "127.0.0.1:0".to_owned()
         }
     };
@@ -82,9 +82,9 @@ fn addresses() -> Addresses {
 }
 
 fn serve(node: &mut Node, interrupts: &Interrupts) -> anyhow::Result<()> {
-    println!("ctrl-C ends the node; its data stays.");
+    println!("Press ctrl-C to stop the node. Its data is kept.");
     loop {
-        interrupts.pause(LOOK)?;
+        interrupts.pause(POLL_INTERVAL)?;
         node.check_alive()?;
     }
 }
@@ -98,44 +98,43 @@ struct Demo<'a> {
 impl Demo<'_> {
     fn show(&self) -> anyhow::Result<()> {
         eprintln!("[3/4] Importing {LOG}: four days of {SITE}");
-        if !figures::mentions(&self.ask(&["site", "list"])?, SITE) {
-            self.ask(&["site", "add", SITE, "--timezone", "UTC"])?;
+        if !figures::mentions(&self.run_cli(&["site", "list"])?, SITE) {
+            self.run_cli(&["site", "add", SITE, "--timezone", "UTC"])?;
         }
-        let counted = self.ask(&["import", "access-log", "--site", SITE, LOG])?;
-        eprintln!("      {}", figures::imported(&counted));
-        eprintln!("[4/4] Asking for the numbers, as the dashboard does");
+        let counts = self.run_cli(&["import", "access-log", "--site", SITE, LOG])?;
+        eprintln!("      {}", figures::import_summary(&counts));
+        eprintln!("[4/4] Querying the results, as the dashboard does");
         let query = serde_json::json!({
             "site_id": SITE,
             "date_range": DAYS,
             "metrics": ["visitors", "visits", "pageviews", "bounce_rate", "visit_duration"],
         });
-        let answer = self.ask(&["query", "--body", &query.to_string()])?;
+        let response = self.run_cli(&["query", "--body", &query.to_string()])?;
         println!("\n{SITE}, {} to {}\n", DAYS[0], DAYS[1]);
-        print!("{}", figures::report(&answer)?);
-        let link = self.ask(&["dashboard", "--site", SITE])?;
+        print!("{}", figures::report(&response)?);
+        let link = self.run_cli(&["dashboard", "--site", SITE])?;
         let url = link.get("url").and_then(Value::as_str);
         let binary = self.binary.strip_prefix(&self.workspace.root);
         let binary = binary.unwrap_or(self.binary);
-        // On the days of the log: they are long ago.
+        // Open the dashboard on the days of the log, which are far in the past.
         let days = format!("?from={}&to={}#", DAYS[0], DAYS[1]);
         println!(
-            "\nThe dashboard, signed in; this link works once, within five minutes:\n\n  {}\n\n\
-             `{} dashboard` prints another one.",
-            url.context("a link without an address")?
+            "\nThis link signs you in to the dashboard. It works once, within five minutes:\n\n  {}\n\nRun `{} dashboard` to get a new link.",
+            url.context("the dashboard link has no URL")?
                 .replacen('#', &days, 1),
             binary.display()
         );
         Ok(())
     }
 
-    /// The answer of a command of the binary, as JSON. Its progress moves on stderr.
-    fn ask(&self, arguments: &[&str]) -> anyhow::Result<Value> {
+    /// Runs a command of the binary and returns its JSON output. Progress goes to stderr.
+    fn run_cli(&self, arguments: &[&str]) -> anyhow::Result<Value> {
         let mut client: Command = command(&self.workspace.root, self.binary, arguments);
         client
             .arg("--json")
             .arg("--data-dir")
             .arg(std::path::absolute(self.data_dir)?);
-        let answer = read(client.stderr(Stdio::inherit()))?;
-        serde_json::from_str(&answer).with_context(|| format!("{answer:?} is not JSON"))
+        let response = read(client.stderr(Stdio::inherit()))?;
+        serde_json::from_str(&response).with_context(|| format!("{response:?} is not JSON"))
     }
 }

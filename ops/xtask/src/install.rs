@@ -1,5 +1,5 @@
-//! `cargo install` gives the whole product: what a stranger gets from the repository's address alone does the main job
-//! anywhere, with its dashboard and its tracker.
+//! Checks that `cargo install` from the repository URL yields a complete product that counts events anywhere and serves
+//! its dashboard and tracker.
 
 use std::{fs, path::Path};
 
@@ -10,7 +10,7 @@ use crate::{
     http,
     interrupts::Interrupts,
     node::{Addresses, Node},
-    package::emptied,
+    package::recreate_dir,
     run::{cargo, command, read, run},
     workspace::Workspace,
 };
@@ -19,30 +19,30 @@ const SITE: &str = "installed.example";
 const BROWSER: &str =
     "User-Agent: Mozilla/5.0 (X11; Linux x86_64; rv:140.0) Gecko/20100101 Firefox/140.0";
 
-/// Installs what is committed into an empty folder, and uses it there.
-pub(crate) fn installed(workspace: &Workspace) -> anyhow::Result<()> {
+/// Installs the committed sources into an empty directory and tests the result there.
+pub(crate) fn check_installation(workspace: &Workspace) -> anyhow::Result<()> {
     let folder = workspace.target.join("installed");
-    emptied(&folder)?;
+    recreate_dir(&folder)?;
     let repository = format!("file://{}", workspace.root.display());
     // Dependencies are built once for all runs.
-    let built = workspace.target.join("installation");
-    forget_our_crates(&built)?;
+    let build_dir = workspace.target.join("installation");
+    invalidate_own_crates(&build_dir)?;
     run(cargo(
         &folder,
         &["install", "--locked", "--debug", "--no-track", "--git"],
     )
-    // Without SQL, which has no files of its own: its engine would be compiled once more, for a quarter of the gate.
+    // Leave out SQL. It embeds no files, and compiling its engine again would take a quarter of the gate's time.
     .args([&repository, "ringtail", "--no-default-features"])
     .args(["--features", "mirror,forecast", "--root"])
     .arg(&folder)
-    .env("CARGO_TARGET_DIR", &built))?;
+    .env("CARGO_TARGET_DIR", &build_dir))?;
     check_binary(&folder)
 }
 
-/// Copies the development binary into an empty folder and uses it there. This is the smoke test of [`installed`].
+/// Copies the development binary into an empty folder and uses it there. This is the smoke test of [`check_installation`].
 pub(crate) fn copied(workspace: &Workspace) -> anyhow::Result<()> {
     let folder = workspace.target.join("copied");
-    emptied(&folder)?;
+    recreate_dir(&folder)?;
     fs::create_dir(folder.join("bin"))?;
     fs::copy(workspace.binary("debug"), folder.join("bin/ringtail"))?;
     check_binary(&folder)?;
@@ -53,18 +53,19 @@ fn check_binary(folder: &Path) -> anyhow::Result<()> {
     let binary = folder.join("bin/ringtail");
     let mut start = command(folder, &binary, &[]);
     let mut node = Node::spawn(&mut start, &folder.join("data"), &Addresses::any(), &[])?;
-    let used = node
-        .until_ready(&Interrupts::listen()?)
-        .and_then(|()| does_its_job(&binary, folder, &node.addresses()?.http));
-    used.and(node.stop())
+    let outcome = node
+        .wait_until_ready(&Interrupts::listen()?)
+        .and_then(|()| smoke_test(&binary, folder, &node.addresses()?.http));
+    outcome.and(node.stop())
 }
 
-/// Cargo takes what it once built of a git address for up to date, whatever has been committed since.
-fn forget_our_crates(built: &Path) -> anyhow::Result<()> {
-    let Ok(known) = fs::read_dir(built.join("debug/.fingerprint")) else {
+/// Removes the fingerprints of Ringtail's crates, because cargo considers a build from a git URL up to date even after
+/// new commits.
+fn invalidate_own_crates(build_dir: &Path) -> anyhow::Result<()> {
+    let Ok(fingerprints) = fs::read_dir(build_dir.join("debug/.fingerprint")) else {
         return Ok(());
     };
-    for entry in known {
+    for entry in fingerprints {
         let entry = entry?;
         if entry.file_name().to_string_lossy().starts_with("ringtail") {
             fs::remove_dir_all(entry.path()).with_context(|| entry.path().display().to_string())?;
@@ -73,14 +74,14 @@ fn forget_our_crates(built: &Path) -> anyhow::Result<()> {
     Ok(())
 }
 
-fn does_its_job(binary: &Path, folder: &Path, address: &str) -> anyhow::Result<()> {
-    let ask = |arguments: &[&str]| {
+fn smoke_test(binary: &Path, folder: &Path, address: &str) -> anyhow::Result<()> {
+    let run_cli = |arguments: &[&str]| {
         let mut client = command(folder, binary, arguments);
         read(client.args(["--json", "--data-dir", "data"]))
     };
-    ask(&["site", "add", SITE])?;
+    run_cli(&["site", "add", SITE])?;
     let beacon = json!({"domain": SITE, "name": "pageview", "url": format!("https://{SITE}/")});
-    http::ask(address, "POST /api/event", &[BROWSER], &beacon.to_string())?;
+    http::send(address, "POST /api/event", &[BROWSER], &beacon.to_string())?;
     let query = [
         "query",
         "--site",
@@ -90,25 +91,25 @@ fn does_its_job(binary: &Path, folder: &Path, address: &str) -> anyhow::Result<(
         "--metrics",
         "visitors,pageviews",
     ];
-    let report: Value = serde_json::from_str(&ask(&query)?)?;
+    let report: Value = serde_json::from_str(&run_cli(&query)?)?;
     let counted = report.pointer("/results/0/metrics");
     ensure!(
         counted == Some(&json!([1, 1])),
-        "one page view is not counted: {report}"
+        "the page view was not counted: {report}"
     );
 
-    let page = http::ask(address, &format!("GET /{SITE}"), &[], "")?;
-    let named = page.split('"').find(|part| part.ends_with(".js"));
-    let script = named.context("the dashboard's page names no script")?;
-    let app = http::ask(address, &format!("GET {script}"), &[], "")?;
+    let page = http::send(address, &format!("GET /{SITE}"), &[], "")?;
+    let script_path = page.split('"').find(|part| part.ends_with(".js"));
+    let script = script_path.context("the dashboard page refers to no script")?;
+    let app = http::send(address, &format!("GET {script}"), &[], "")?;
     ensure!(
         app.contains("/api/v2/query"),
-        "the dashboard's script asks for no numbers"
+        "the dashboard script does not call the query API"
     );
-    let tracker = http::ask(address, "GET /js/ringtail.js", &[], "")?;
+    let tracker = http::send(address, "GET /js/ringtail.js", &[], "")?;
     ensure!(
         tracker.contains("/api/event"),
-        "the tracker sends no beacons"
+        "the tracker does not call the event API"
     );
     Ok(())
 }

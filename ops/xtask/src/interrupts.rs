@@ -1,4 +1,4 @@
-//! Ctrl-C and SIGTERM as messages instead of an end: the nodes that we started get time to drain.
+//! Catches ctrl-C and SIGTERM, so that child nodes have time to drain.
 
 use std::{
     fmt,
@@ -14,30 +14,30 @@ use signal_hook::{
     low_level::emulate_default_handler,
 };
 
-/// From its making on, the wishes that this process may end.
+/// Receives the termination signals that arrive after its creation.
 pub(crate) struct Interrupts(Receiver<i32>);
 
-/// Somebody wants this process to end.
+/// The error returned when a termination signal arrives.
 #[derive(Debug)]
-pub(crate) struct Asked;
+pub(crate) struct Interrupted;
 
-impl fmt::Display for Asked {
+impl fmt::Display for Interrupted {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        formatter.write_str("asked to stop")
+        formatter.write_str("interrupted")
     }
 }
 
-impl std::error::Error for Asked {}
+impl std::error::Error for Interrupted {}
 
 impl Interrupts {
-    /// Begins to listen.
+    /// Starts catching the signals.
     pub(crate) fn listen() -> anyhow::Result<Self> {
         let mut signals = Signals::new([SIGINT, SIGTERM]).context("cannot listen for ctrl-C")?;
         let (sender, receiver) = channel();
         thread::spawn(move || {
             for signal in signals.forever() {
                 if sender.send(signal).is_err() {
-                    // Nobody listens any more: then it is an end again.
+                    // The receiver is gone, so restore the default behavior and terminate.
                     let _ = emulate_default_handler(signal);
                 }
             }
@@ -45,19 +45,19 @@ impl Interrupts {
         Ok(Self(receiver))
     }
 
-    /// Waits so long, or until somebody wants us to end: then that is the error.
-    pub(crate) fn pause(&self, duration: Duration) -> Result<(), Asked> {
+    /// Sleeps for `duration`. Fails early if a termination signal arrives.
+    pub(crate) fn pause(&self, duration: Duration) -> Result<(), Interrupted> {
         match self.0.recv_timeout(duration) {
             Err(RecvTimeoutError::Timeout) => Ok(()),
-            Ok(_) | Err(RecvTimeoutError::Disconnected) => Err(Asked),
+            Ok(_) | Err(RecvTimeoutError::Disconnected) => Err(Interrupted),
         }
     }
 }
 
-/// To be asked to end is no failure.
-pub(crate) fn unless_asked(outcome: anyhow::Result<()>) -> anyhow::Result<()> {
+/// Treats an interrupt as success.
+pub(crate) fn ignore_interrupt(outcome: anyhow::Result<()>) -> anyhow::Result<()> {
     match outcome {
-        Err(error) if error.is::<Asked>() => Ok(()),
+        Err(error) if error.is::<Interrupted>() => Ok(()),
         outcome => outcome,
     }
 }

@@ -1,11 +1,12 @@
-//! `cargo xtask`: the commands that the house is run with. `verify` only reads; `fix` may write; `test` is the gate.
+//! `cargo xtask`: the project's development commands. `verify` only reads, `fix` may write, and `test` is the gate.
 //!
-//! It deliberately knows nothing of the product's crates: it starts `cargo`, `npm` and the built binary like a person would.
+//! It deliberately does not depend on the product's crates. It runs `cargo`, `npm` and the built binary as a developer
+//! would.
 
 #![allow(
     clippy::print_stdout,
     clippy::print_stderr,
-    reason = "a command line tool speaks to its terminal"
+    reason = "a command-line tool prints to the terminal"
 )]
 
 mod bench;
@@ -34,84 +35,86 @@ use clap::Parser;
 
 use workspace::Workspace;
 
-/// The commands of the house.
+/// Development commands for Ringtail.
 #[derive(Parser)]
 #[command(bin_name = "cargo xtask")]
 enum Command {
-    /// Read-only gate: format, lints, dependency direction, documentation, lock files, layout, links.
+    /// Checks formatting, lints, dependency direction, documentation, lock files, layout and links without changing
+    /// files.
     Verify,
-    /// Formats and applies the fixes that the compiler is sure of.
+    /// Formats the code and applies the compiler's automatic fixes.
     Fix,
     /// Runs the tests, after installing or naming missing tools. Only `--full` runs every test.
     Test(test::Selection),
     /// Builds the binary.
     Build {
-        /// With optimisation.
+        /// Builds with optimizations.
         #[arg(long)]
         release: bool,
-        /// Only the web files, which the binary embeds and which are kept with their sources; needs Node.
+        /// Builds only the web files, which are committed and embedded in the binary. Requires Node.
         #[arg(long, conflicts_with = "release")]
         web: bool,
     },
-    /// Builds a Debian package of the binary and its service, and prints its path.
+    /// Builds a Debian package with the binary and its service, and prints its path.
     Package {
-        /// Tries the package, and the nodes of the containers, with the binary that `cargo xtask build` made.
+        /// Tests the package and the container setup with the binary from `cargo xtask build`.
         #[arg(long)]
         check: bool,
     },
-    /// Starts a node, imports the sample access log, serves until ctrl-C.
+    /// Starts a node, imports the sample access log and serves until ctrl-C.
     Demo {
         /// Stops after the import.
         #[arg(long)]
         once: bool,
-        /// Where the node keeps its data.
+        /// The node's data directory.
         #[arg(long, default_value = "ringtail-data")]
         data_dir: PathBuf,
     },
-    /// Renews the lists of browsers, robots, sources, spammers and countries from their packages; needs a network.
+    /// Updates the lists of browsers, robots, sources, spammers and countries from their packages. Requires network
+    /// access.
     Lists,
-    /// Starts a ring of nodes on loopback, or the same ring again from its data; serves until ctrl-C.
+    /// Starts a ring of nodes on loopback, or restarts it from its data, and serves until ctrl-C.
     Cluster {
-        /// How many nodes.
+        /// The number of nodes.
         #[arg(long, default_value_t = 3)]
         nodes: usize,
-        /// Where the nodes keep their data, a folder for each.
+        /// The directory that contains one data directory per node.
         #[arg(long, default_value = "ringtail-cluster")]
         data_dir: PathBuf,
-        /// Stops when the ring is settled.
+        /// Stops once the ring has converged.
         #[arg(long)]
         once: bool,
     },
-    /// Starts a real Apache Cassandra on loopback, prints its addresses; serves until ctrl-C.
+    /// Starts Apache Cassandra on loopback, prints its addresses and serves until ctrl-C.
     Cassandra {
-        /// How many nodes: 1 or 3.
+        /// The number of nodes: 1 or 3.
         #[arg(long, default_value_t = 1)]
         nodes: usize,
-        /// Where the nodes keep their data; removed at the end when not given.
+        /// The data directory. By default a temporary directory is used and removed on exit.
         #[arg(long)]
         dir: Option<PathBuf>,
     },
-    /// Measures the figures of speed and prints them as one JSON document.
+    /// Runs the benchmarks and prints the results as one JSON document.
     Bench {
-        /// Names of the figures; without any, all that take no more than a few minutes.
+        /// The benchmarks to run. By default, all that take at most a few minutes.
         figures: Vec<String>,
     },
     /// Tests HAProxy, Keepalived, Prometheus rules and the dashboard with Debian's programs and a ring of real nodes.
     Ops {
-        /// Plants faults in their configuration instead; each must be found.
+        /// Injects faults into their configuration and checks that each is detected.
         #[arg(long)]
         planted: bool,
     },
-    /// Tests the recipes by which DuckDB, ClickHouse, Spark and Trino read the archive; installs these.
+    /// Installs DuckDB, ClickHouse, Spark and Trino, and tests their recipes for reading the archive.
     Engines {
-        /// Plants faults in the recipes instead; each must be found.
+        /// Injects faults into the recipes and checks that each is detected.
         #[arg(long)]
         planted: bool,
     },
-    /// Runs the workload against a ring of real nodes under faults, or a single node that is killed again and again.
+    /// Runs the workload against a ring of real nodes under faults, or against a single node that is killed repeatedly.
     #[command(disable_help_flag = true)]
     Chaos {
-        /// What is run and for how long; `--help` shows it, after a build.
+        /// Options for the chaos driver, such as the scenario and duration. `--help` lists them after a build.
         #[arg(trailing_var_arg = true, allow_hyphen_values = true)]
         options: Vec<OsString>,
     },
@@ -145,7 +148,7 @@ fn run(command: Command) -> anyhow::Result<()> {
             Ok(())
         }
         Command::Demo { once, data_dir } => demo::demo(&workspace, &data_dir, once),
-        Command::Lists => lists::renew(&workspace),
+        Command::Lists => lists::update(&workspace),
         Command::Ops { planted } => test::slow_checks(&workspace, test::Suite::Ops, planted),
         Command::Engines { planted } => {
             test::slow_checks(&workspace, test::Suite::Engines, planted)

@@ -16,13 +16,13 @@ use serde_json::Value;
 
 use crate::interrupts::Interrupts;
 
-/// Ends its child when it starts: then not even our own violent end leaves a node behind.
+/// Sets a parent-death signal on the node, so that it stops even if this process is killed.
 const SETPRIV: &str = "/usr/bin/setpriv";
 
-/// Between two looks at something that is waited for.
-pub(crate) const LOOK: Duration = Duration::from_millis(250);
+/// The interval for polling while waiting.
+pub(crate) const POLL_INTERVAL: Duration = Duration::from_millis(250);
 
-/// Where a node answers.
+/// The addresses that a node listens on.
 #[derive(Clone, Debug)]
 pub(crate) struct Addresses {
     pub(crate) http: String,
@@ -31,7 +31,7 @@ pub(crate) struct Addresses {
 }
 
 impl Addresses {
-    /// Any free port for each.
+    /// Returns addresses that select any free port.
     pub(crate) fn any() -> Self {
         let any = || "127.0.0.1:0".to_owned();
         Self {
@@ -41,14 +41,14 @@ impl Addresses {
         }
     }
 
-    /// Where the node with this data directory answered last.
-    pub(crate) fn of(data: &Path) -> anyhow::Result<Self> {
+    /// Returns the addresses that the node with this data directory last used.
+    pub(crate) fn load(data: &Path) -> anyhow::Result<Self> {
         let file = data.join("addresses.json");
         let text = fs::read_to_string(&file).with_context(|| file.display().to_string())?;
-        Self::read(&text).with_context(|| file.display().to_string())
+        Self::parse(&text).with_context(|| file.display().to_string())
     }
 
-    fn read(text: &str) -> anyhow::Result<Self> {
+    fn parse(text: &str) -> anyhow::Result<Self> {
         let document: Value = serde_json::from_str(text)?;
         let address = |name: &str| {
             let address = document.get(name).and_then(Value::as_str);
@@ -64,7 +64,7 @@ impl Addresses {
     }
 }
 
-/// A child; killed when it is dropped without a stop.
+/// A node process. It is killed if it is dropped without being stopped.
 pub(crate) struct Node {
     child: Child,
     data: PathBuf,
@@ -73,12 +73,12 @@ pub(crate) struct Node {
 }
 
 impl Node {
-    /// Starts the process; it answers after [`Self::until_ready`].
+    /// Starts the process. It serves requests once [`Self::wait_until_ready`] returns.
     pub(crate) fn spawn(
         binary: &mut Command,
         data: &Path,
         addresses: &Addresses,
-        more: &[String],
+        extra_arguments: &[String],
     ) -> anyhow::Result<Self> {
         let Addresses { http, grpc, peer } = addresses;
         let mut command = if Path::new(SETPRIV).exists() {
@@ -102,10 +102,10 @@ impl Node {
             .args(["--postgres", "127.0.0.1:0"])
             .arg("--data-dir")
             .arg(&data)
-            .args(more)
+            .args(extra_arguments)
             .stdin(Stdio::null())
             .stdout(Stdio::piped())
-            // A group of its own: the terminal's ctrl-C is for us, who stop the nodes in order.
+            // Use a separate process group, so that ctrl-C reaches only this process, which stops the nodes in order.
             .process_group(0)
             .spawn()
             .context("cannot start a node")?;
@@ -118,58 +118,58 @@ impl Node {
         })
     }
 
-    /// Waits for the line of readiness.
-    pub(crate) fn until_ready(&mut self, interrupts: &Interrupts) -> anyhow::Result<()> {
-        let stdout = self.stdout.take().context("a node gets ready once")?;
-        // The pipe stays open in here until the line is there; afterwards the node writes nothing more to it.
+    /// Waits until the node prints its readiness line.
+    pub(crate) fn wait_until_ready(&mut self, interrupts: &Interrupts) -> anyhow::Result<()> {
+        let stdout = self.stdout.take().context("the node's readiness line was already read")?;
+        // The thread keeps the pipe open until the line arrives. The node writes nothing to it afterwards.
         let reader = thread::spawn(move || {
             let mut line = String::new();
             BufReader::new(stdout).read_line(&mut line).map(|_| line)
         });
         while !reader.is_finished() {
-            interrupts.pause(LOOK)?;
+            interrupts.pause(POLL_INTERVAL)?;
         }
-        let line = reader.join().ok().context("the reader has ended")??;
+        let line = reader.join().ok().context("the thread that reads the node's output panicked")??;
         if line.is_empty() {
-            // It has said why on stderr.
-            bail!("the node ended before it was ready: {}", self.child.wait()?);
+            // The node has printed the reason to stderr.
+            bail!("the node exited before it was ready: {}", self.child.wait()?);
         }
-        self.addresses = Some(Addresses::read(&line)?);
+        self.addresses = Some(Addresses::parse(&line)?);
         Ok(())
     }
 
-    /// Where its data is.
+    /// Returns the data directory.
     pub(crate) fn data(&self) -> &Path {
         &self.data
     }
 
-    /// The file with the admin token; the first node of a ring has one.
+    /// Returns the path of the admin token file, which the first node of a ring has.
     pub(crate) fn token_file(&self) -> PathBuf {
         self.data.join("admin.token")
     }
 
-    /// Where it answers.
+    /// Returns the addresses that the node listens on.
     pub(crate) fn addresses(&self) -> anyhow::Result<&Addresses> {
         self.addresses.as_ref().context("the node is not ready")
     }
 
-    /// An error when it has ended.
+    /// Fails if the node has exited.
     pub(crate) fn check_alive(&mut self) -> anyhow::Result<()> {
         if let Some(status) = self.child.try_wait()? {
-            bail!("{} ended by itself: {status}", self.data.display());
+            bail!("{} exited unexpectedly: {status}", self.data.display());
         }
         Ok(())
     }
 
-    /// Asks the node to drain and waits for it.
+    /// Signals the node to drain and waits for it to exit.
     pub(crate) fn stop(mut self) -> anyhow::Result<()> {
         if self.child.try_wait()?.is_none() {
             let pid = i32::try_from(self.child.id()).ok().and_then(Pid::from_raw);
-            kill_process(pid.context("a child has an id")?, Signal::TERM)?;
+            kill_process(pid.context("the node has an invalid process id")?, Signal::TERM)?;
         }
         let status = self.child.wait()?;
         if !status.success() {
-            bail!("it ended with {status}");
+            bail!("the node ended with {status}");
         }
         Ok(())
     }
@@ -177,7 +177,7 @@ impl Node {
 
 impl Drop for Node {
     fn drop(&mut self) {
-        // Does nothing after a stop; an error means that it has ended.
+        // This does nothing after `stop`. An error means that the process has already exited.
         let _ = self.child.kill();
         let _ = self.child.wait();
     }
@@ -188,13 +188,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_line_of_readiness_names_three_addresses() {
+    fn readiness_line_has_three_addresses() {
         let line = r#"{"http":"127.0.0.1:1","grpc":"127.0.0.1:2","peer":"127.0.0.1:3","pid":4}"#;
-        let read = Addresses::read(line).expect("three addresses");
+        let read = Addresses::parse(line).expect("three addresses");
         assert_eq!(
             [&*read.http, &*read.grpc, &*read.peer],
             ["127.0.0.1:1", "127.0.0.1:2", "127.0.0.1:3"]
         );
-        assert!(Addresses::read(r#"{"http":"127.0.0.1:1"}"#).is_err());
+        assert!(Addresses::parse(r#"{"http":"127.0.0.1:1"}"#).is_err());
     }
 }

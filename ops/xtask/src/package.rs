@@ -1,4 +1,4 @@
-//! `cargo xtask package`: the binary with its service as a Debian package.
+//! `cargo xtask package`: builds a Debian package with the binary and its service.
 
 mod check;
 
@@ -19,7 +19,7 @@ use crate::{
 
 pub(crate) use check::{check, check_chart, check_containers, check_installation, check_service};
 
-/// Files of the package beside the binary: where they come from, where they go, their mode.
+/// The source, destination and mode of each packaged file other than the binary.
 const FILES: [(&str, &str, u32); 5] = [
     ("ops/deploy/debian/postinst", "DEBIAN/postinst", 0o755),
     ("ops/deploy/debian/prerm", "DEBIAN/prerm", 0o755),
@@ -38,7 +38,7 @@ const FILES: [(&str, &str, u32); 5] = [
 const BINARY: &str = "usr/bin/ringtail";
 const UNIT: &str = "usr/lib/systemd/system/ringtail.service";
 
-/// Builds the binary for distribution and the package of it; says where that is.
+/// Builds the distribution binary and its package, and returns the package's path.
 pub(crate) fn package(workspace: &Workspace) -> anyhow::Result<PathBuf> {
     prerequisites::for_packages()?;
     run(&mut cargo(
@@ -63,35 +63,25 @@ fn build(
     compression: &str,
 ) -> anyhow::Result<PathBuf> {
     let tree = folder.join("tree");
-    emptied(&tree)?;
+    recreate_dir(&tree)?;
     for (from, to, mode) in FILES {
-        lay(&workspace.root.join(from), &tree.join(to), mode)?;
+        install_file(&workspace.root.join(from), &tree.join(to), mode)?;
     }
-    lay(binary, &tree.join(BINARY), 0o755)?;
+    install_file(binary, &tree.join(BINARY), 0o755)?;
     let unit = fs::read_to_string(workspace.root.join("ops/deploy/systemd/ringtail.service"))?;
-    // A package has no place in /usr/local.
+    // Packages must not install into /usr/local.
     let packaged = unit.replace("/usr/local/bin/", "/usr/bin/");
     write(&tree.join(UNIT), &packaged)?;
-    // What an operator wrote into it survives an upgrade.
+    // Mark the configuration as a conffile, so that the operator's changes survive upgrades.
     write(&tree.join("DEBIAN/conffiles"), "/etc/ringtail.toml\n")?;
 
-    // All members have one version.
+    // All workspace members have the same version.
     let version = env!("CARGO_PKG_VERSION");
     let architecture = read(Command::new("dpkg").arg("--print-architecture"))?;
     let architecture = architecture.trim();
     let libraries = libraries(folder, &tree.join(BINARY))?;
     let control = format!(
-        "Package: ringtail\n\
-         Version: {version}\n\
-         Architecture: {architecture}\n\
-         Maintainer: The developers of Ringtail\n\
-         Section: web\n\
-         Priority: optional\n\
-         Depends: {libraries}, passwd\n\
-         Recommends: ca-certificates\n\
-         Description: web and product analytics in one binary\n \
-         Nodes take beacons of web sites, count them as they come, and answer\n \
-         reports. Several of them form a ring that survives the loss of one.\n"
+        "Package: ringtail\nVersion: {version}\nArchitecture: {architecture}\nMaintainer: The developers of Ringtail\nSection: web\nPriority: optional\nDepends: {libraries}, passwd\nRecommends: ca-certificates\nDescription: web and product analytics in one binary\n Nodes collect events from web sites, count them in real time and serve\n reports. Several nodes form a ring that survives the loss of one.\n"
     );
     write(&tree.join("DEBIAN/control"), &control)?;
     let package = folder.join(format!("ringtail_{version}_{architecture}.deb"));
@@ -103,33 +93,34 @@ fn build(
     Ok(package)
 }
 
-/// The packages with the system's libraries that the binary needs, each from the version on that has all its symbols.
+/// Returns the packages of the shared libraries that the binary needs, each with the minimum version that has all
+/// required symbols.
 fn libraries(folder: &Path, binary: &Path) -> anyhow::Result<String> {
-    // The tool wants to be called in the sources of a Debian package.
+    // `dpkg-shlibdeps` must run in the source tree of a Debian package.
     write(
         &folder.join("debian/control"),
         "Source: ringtail\n\nPackage: ringtail\nArchitecture: any\n",
     )?;
     let found = read(command(folder, "dpkg-shlibdeps", &["-O"]).arg(binary))?;
     let found = found.trim().strip_prefix("shlibs:Depends=");
-    Ok(found.context("dpkg-shlibdeps names no library")?.to_owned())
+    Ok(found.context("dpkg-shlibdeps reported no libraries")?.to_owned())
 }
 
 /// Creates an empty folder, replacing an existing one.
-pub(crate) fn emptied(folder: &Path) -> anyhow::Result<()> {
+pub(crate) fn recreate_dir(folder: &Path) -> anyhow::Result<()> {
     if folder.exists() {
         fs::remove_dir_all(folder).with_context(|| folder.display().to_string())?;
     }
     fs::create_dir_all(folder).with_context(|| folder.display().to_string())
 }
 
-fn lay(from: &Path, to: &Path, mode: u32) -> anyhow::Result<()> {
-    fs::create_dir_all(to.parent().context("a file is in a folder")?)?;
+fn install_file(from: &Path, to: &Path, mode: u32) -> anyhow::Result<()> {
+    fs::create_dir_all(to.parent().context("the file has no parent directory")?)?;
     fs::copy(from, to).with_context(|| from.display().to_string())?;
     Ok(fs::set_permissions(to, fs::Permissions::from_mode(mode))?)
 }
 
 fn write(file: &Path, content: &str) -> anyhow::Result<()> {
-    fs::create_dir_all(file.parent().context("a file is in a folder")?)?;
+    fs::create_dir_all(file.parent().context("the file has no parent directory")?)?;
     fs::write(file, content).with_context(|| file.display().to_string())
 }

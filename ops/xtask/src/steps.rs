@@ -1,4 +1,4 @@
-//! A list of named steps with their durations: all are run, then one table tells.
+//! Runs a list of named steps and then prints a table of their outcomes and durations.
 
 use std::{
     fmt,
@@ -21,59 +21,59 @@ impl fmt::Display for Skipped {
 
 impl std::error::Error for Skipped {}
 
-/// The steps done so far.
+/// The steps that have run so far.
 pub(crate) struct Steps {
     title: &'static str,
-    /// What has to hold after each step.
+    /// A check that runs after each step.
     check: fn() -> anyhow::Result<()>,
     done: Vec<Step>,
 }
 
 struct Step {
     name: String,
-    took: Duration,
+    duration: Duration,
     outcome: Outcome,
 }
 
 enum Outcome {
-    Well,
+    Passed,
     Failed(String),
-    /// This machine lacks something; the run is no failure.
+    /// The step cannot run on this machine, which does not fail the run.
     Skipped(String),
 }
 
 impl Steps {
-    /// No step yet.
+    /// Creates an empty list.
     pub(crate) fn new(title: &'static str) -> Self {
         Self {
             title,
-            check: children::none_left_behind,
+            check: children::check_no_leftovers,
             done: Vec::new(),
         }
     }
 
-    /// Runs one step; a failure is noted, and the next step runs all the same. True when it went well.
+    /// Runs a step and returns true if it succeeded. A failure is recorded and does not stop later steps.
     pub(crate) fn run(&mut self, name: &str, step: impl FnOnce() -> anyhow::Result<()>) -> bool {
         eprintln!("\n=== {}: {name}", self.title);
         let started = Instant::now();
         let result = step().and_then(|()| (self.check)());
         let is_success = result.is_ok();
         let outcome = match result {
-            Ok(()) => Outcome::Well,
+            Ok(()) => Outcome::Passed,
             Err(error) if error.is::<Skipped>() => Outcome::Skipped(error.to_string()),
             Err(error) => {
                 eprintln!("FAILED {name}: {error:#}");
                 Outcome::Failed(format!("{error:#}"))
             }
         };
-        self.note(name, started.elapsed(), outcome);
+        self.record(name, started.elapsed(), outcome);
         is_success
     }
 
-    /// Notes a step that cannot run because an earlier one failed.
-    pub(crate) fn blocked(&mut self, name: &str, because: &str) {
-        let outcome = Outcome::Failed(format!("not run: {because}"));
-        self.note(name, Duration::ZERO, outcome);
+    /// Records a step as failed because an earlier step that it depends on failed.
+    pub(crate) fn blocked(&mut self, name: &str, reason: &str) {
+        let outcome = Outcome::Failed(format!("not run: {reason}"));
+        self.record(name, Duration::ZERO, outcome);
     }
 
     /// Returns the number of skipped steps.
@@ -82,15 +82,15 @@ impl Steps {
         self.done.iter().filter(is_skipped).count()
     }
 
-    fn note(&mut self, name: &str, took: Duration, outcome: Outcome) {
+    fn record(&mut self, name: &str, duration: Duration, outcome: Outcome) {
         self.done.push(Step {
             name: name.to_owned(),
-            took,
+            duration,
             outcome,
         });
     }
 
-    /// Prints the table; an error when any step failed.
+    /// Prints the table. Fails if any step failed.
     pub(crate) fn finish(self) -> anyhow::Result<()> {
         println!("\n{self}");
         let failed = self
@@ -114,18 +114,18 @@ impl fmt::Display for Steps {
             .max()
             .unwrap_or(0);
         for step in &self.done {
-            let (word, reason) = match &step.outcome {
-                Outcome::Well => ("ok", None),
+            let (status, reason) = match &step.outcome {
+                Outcome::Passed => ("ok", None),
                 Outcome::Failed(reason) => ("FAILED", Some(reason)),
                 Outcome::Skipped(reason) => ("SKIPPED", Some(reason)),
             };
-            let seconds = step.took.as_secs_f64();
-            writeln!(formatter, "{:width$}  {word:7} {seconds:8.1} s", step.name)?;
+            let seconds = step.duration.as_secs_f64();
+            writeln!(formatter, "{:width$}  {status:7} {seconds:8.1} s", step.name)?;
             if let Some(reason) = reason {
                 writeln!(formatter, "{:width$}  {reason}", "")?;
             }
         }
-        let total: Duration = self.done.iter().map(|step| step.took).sum();
+        let total: Duration = self.done.iter().map(|step| step.duration).sum();
         write!(
             formatter,
             "{:width$}          {:8.1} s",
@@ -141,7 +141,7 @@ mod tests {
 
     #[test]
     fn one_failed_step_fails_the_run_and_later_steps_still_run() {
-        // The processes of this one are those of other tests.
+        // Disable the leftover check, because this process's children belong to other tests.
         let mut steps = Steps {
             check: || Ok(()),
             ..Steps::new("test")

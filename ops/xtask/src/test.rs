@@ -22,17 +22,17 @@ use crate::{
 };
 use case::Case;
 use checks::{AFTER_BUILD, BEFORE_BUILD, Check, Tier};
-use pool::{Ended, Pool};
+use pool::{CaseResult, Pool};
 use programs::Program;
 use selection::Candidate;
 pub(crate) use selection::{Selection, Suite};
 use summary::Summary;
 use times::Times;
 
-/// Most tests wait most of the time: for elections, timers and disks.
+/// Tests spend most of their time waiting for elections, timers and disks.
 const TESTS_PER_CORE: usize = 2;
-/// Several times what the slowest takes on two cores.
-const LASTING_MAX: Duration = Duration::from_secs(40 * 60);
+/// Several times the duration of the slowest test on two cores.
+const TEST_TIMEOUT: Duration = Duration::from_secs(40 * 60);
 
 /// Runs the selected tests. A failure does not stop the run, so that one run reports all failures.
 pub(crate) fn test(workspace: &Workspace, selection: &Selection) -> anyhow::Result<()> {
@@ -55,7 +55,7 @@ pub(crate) fn test(workspace: &Workspace, selection: &Selection) -> anyhow::Resu
         summary.left_out = left_out.collect();
         steps.run("tests", || {
             summary.ended = run_all(workspace, cases)?;
-            all_went_well(&summary.ended)
+            check_all_passed(&summary.ended)
         });
         run_checks(workspace, AFTER_BUILD, selection, &mut steps);
         println!("\n{}\n{summary}", Times(&summary.ended));
@@ -143,13 +143,13 @@ fn plan(
         };
         if selection.selects(&candidate) {
             if suite == Suite::Browser {
-                build::npm_packages(&workspace.root.join(&case.package))?;
+                build::install_npm_packages(&workspace.root.join(&case.package))?;
             }
             cases.push(case);
         }
         candidates.push(candidate);
     }
-    // What lasts longest begins first: servers that tests share, then real nodes.
+    // Start the slowest first: tests that share a server, then tests with real nodes.
     let mut programs: Vec<&Program> = programs.iter().collect();
     programs.sort_by_key(|program| std::cmp::Reverse(program.settings.suite));
     for program in programs {
@@ -162,23 +162,23 @@ fn plan(
     Ok((candidates, cases))
 }
 
-/// Runs the cases until all have ended or somebody wants an end.
-fn run_all(workspace: &Workspace, mut cases: Vec<Case>) -> anyhow::Result<Vec<Ended>> {
-    let noted = workspace.target.join("test-times.json");
-    times::slowest_first(&mut cases, &noted);
+/// Runs the cases until all have finished or an interrupt arrives.
+fn run_all(workspace: &Workspace, mut cases: Vec<Case>) -> anyhow::Result<Vec<CaseResult>> {
+    let times_file = workspace.target.join("test-times.json");
+    times::slowest_first(&mut cases, &times_file);
     let pool = Pool {
-        places: TESTS_PER_CORE * thread::available_parallelism()?.get(),
-        lasting_max: LASTING_MAX,
+        concurrency: TESTS_PER_CORE * thread::available_parallelism()?.get(),
+        timeout: TEST_TIMEOUT,
         folder: workspace.target.join("test-output"),
     };
-    // The tests are process groups of their own, so ctrl-C reaches us alone.
-    let ended = pool.run(cases, &Interrupts::listen()?)?;
-    times::note(&ended, &noted)?;
-    Ok(ended)
+    // Each test has its own process group, so ctrl-C only reaches this process.
+    let results = pool.run(cases, &Interrupts::listen()?)?;
+    times::record(&results, &times_file)?;
+    Ok(results)
 }
 
-fn all_went_well(ended: &[Ended]) -> anyhow::Result<()> {
-    let failed: Vec<String> = ended
+fn check_all_passed(results: &[CaseResult]) -> anyhow::Result<()> {
+    let failed: Vec<String> = results
         .iter()
         .filter(|case| case.failure.is_some())
         .map(|case| format!("{} {}", case.package, case.name))
@@ -187,13 +187,13 @@ fn all_went_well(ended: &[Ended]) -> anyhow::Result<()> {
         failed.is_empty(),
         "{} of {} tests failed:\n{}",
         failed.len(),
-        ended.len(),
+        results.len(),
         failed.join("\n")
     );
     Ok(())
 }
 
-/// The dashboard in a real browser before a real node.
+/// Returns the case that tests the dashboard in a real browser against a real node.
 fn browser_tests(workspace: &Workspace) -> Case {
     let folder = "node/dashboard";
     let mut npm = command(
@@ -207,6 +207,6 @@ fn browser_tests(workspace: &Workspace) -> Case {
         name: "browser tests".to_owned(),
         is_alone: false,
         command: npm,
-        again: "cargo xtask test --only browser".to_owned(),
+        rerun_command: "cargo xtask test --only browser".to_owned(),
     }
 }

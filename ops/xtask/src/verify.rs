@@ -1,4 +1,4 @@
-//! `cargo xtask verify`: what can be said about the sources without running them. It writes nothing but build results.
+//! `cargo xtask verify`: static checks of the sources. It writes nothing except build output.
 
 mod dependencies;
 mod generated;
@@ -21,7 +21,7 @@ use crate::{
     workspace::Workspace,
 };
 
-/// All checks; goes on after a failure, so that one run tells all.
+/// Runs all checks. Continues after failures, so that one run reports all of them.
 pub(crate) fn verify(workspace: &Workspace) -> anyhow::Result<()> {
     let root = &workspace.root;
     let files = tracked::files(root)?;
@@ -29,25 +29,25 @@ pub(crate) fn verify(workspace: &Workspace) -> anyhow::Result<()> {
     steps.run("format", || {
         run(&mut cargo(root, &["fmt", "--all", "--check"]))
     });
-    steps.run("layout", || none(layout::violations(&files)));
+    steps.run("layout", || ensure_none(layout::violations(&files)));
     steps.run("dependency direction", || {
-        none(dependencies::violations(&dependencies::packages(
+        ensure_none(dependencies::violations(&dependencies::packages(
             workspace,
         )?))
     });
     steps.run("lock files", || {
-        none(tracked::lock_file_violations(root, &files)?)
+        ensure_none(tracked::lock_file_violations(root, &files)?)
     });
     steps.run("machine names", || {
-        none(tracked::machine_names(root, &files)?)
+        ensure_none(tracked::machine_names(root, &files)?)
     });
-    steps.run("web files", || none(web_files::violations(root)?));
-    steps.run("links", || none(links::broken(root, &files)?));
+    steps.run("web files", || ensure_none(web_files::violations(root)?));
+    steps.run("links", || ensure_none(links::broken(root, &files)?));
     steps.run("vocabulary", || {
-        none(vocabulary::violations(&tracked::sources(root, &files)?))
+        ensure_none(vocabulary::violations(&tracked::sources(root, &files)?))
     });
     steps.run("public type names", || {
-        none(public_types::duplicates(&tracked::sources(root, &files)?))
+        ensure_none(public_types::duplicates(&tracked::sources(root, &files)?))
     });
     steps.run("length of the manual", || {
         manual::check_length(&tracked::sources(root, &files)?)
@@ -56,16 +56,16 @@ pub(crate) fn verify(workspace: &Workspace) -> anyhow::Result<()> {
     steps.run("shell lints", || lints::shell(root, &files));
     steps.run("python lints", || lints::python(workspace, &files));
     steps.run("chart", || {
-        let helm = prerequisites::helm_if_there(&workspace.tools());
+        let helm = prerequisites::find_helm(&workspace.tools());
         let helm = helm.ok_or(Skipped("helm is missing; `cargo xtask ops` builds it"))?;
         package::check_chart(workspace, &helm, false)
     });
-    let clippy = |of: &[&str]| {
+    let clippy = |arguments: &[&str]| {
         let mut clippy = cargo(root, &["clippy", "--quiet"]);
-        run(clippy.args(of).args(["--", "--deny", "warnings"]))
+        run(clippy.args(arguments).args(["--", "--deny", "warnings"]))
     };
     steps.run("lints", || clippy(&["--workspace", "--all-targets"]));
-    steps.run("lints of the demo's node", || {
+    steps.run("lints without default features", || {
         clippy(&["--package", "ringtail", "--no-default-features"])
     });
     steps.run("documentation", || {
@@ -76,7 +76,7 @@ pub(crate) fn verify(workspace: &Workspace) -> anyhow::Result<()> {
     steps.finish()
 }
 
-/// What may be repaired by machine.
+/// Applies all automatic fixes.
 pub(crate) fn fix(workspace: &Workspace) -> anyhow::Result<()> {
     let root = &workspace.root;
     run(&mut cargo(
@@ -94,7 +94,7 @@ pub(crate) fn fix(workspace: &Workspace) -> anyhow::Result<()> {
     lints::web(workspace, true)
 }
 
-fn none(violations: Vec<String>) -> anyhow::Result<()> {
+fn ensure_none(violations: Vec<String>) -> anyhow::Result<()> {
     if violations.is_empty() {
         return Ok(());
     }

@@ -1,4 +1,4 @@
-//! Where things are.
+//! The paths and metadata of the workspace.
 
 use std::path::{Path, PathBuf};
 
@@ -7,38 +7,38 @@ use serde_json::Value;
 
 use crate::run::{cargo, read};
 
-/// The repository and its build folder.
+/// The repository and its build directory.
 pub(crate) struct Workspace {
-    /// Folder of the virtual manifest.
+    /// The directory of the virtual manifest.
     pub(crate) root: PathBuf,
-    /// Where cargo builds; follows `CARGO_TARGET_DIR`.
+    /// Cargo's target directory. It follows `CARGO_TARGET_DIR`.
     pub(crate) target: PathBuf,
-    /// What `cargo metadata` says about the members and their direct dependencies.
+    /// The output of `cargo metadata` for the members and their direct dependencies.
     pub(crate) metadata: Value,
 }
 
-/// The two folders with web files.
+/// The two directories with web files.
 pub(crate) const FRONT_ENDS: [&str; 2] = ["node/tracker", "node/dashboard"];
 
-/// In each of them: SHA-256 of the web files' sources and of what was built of them, as `sha256sum` writes it.
+/// The file in each front end with the SHA-256 hashes of its sources and outputs, in `sha256sum` format.
 pub(crate) const HASHES: &str = "dist.sha256";
 
-/// The text of a field of what cargo says.
+/// Returns a string field of cargo's JSON output.
 pub(crate) fn text<'a>(document: &'a Value, field: &str) -> anyhow::Result<&'a str> {
     let text = document.get(field).and_then(Value::as_str);
-    text.with_context(|| format!("cargo tells no {field}"))
+    text.with_context(|| format!("cargo's output has no {field}"))
 }
 
-/// The folder of a member.
+/// Returns the directory of a workspace member.
 pub(crate) fn folder_of(package: &Value) -> anyhow::Result<&Path> {
     let manifest = Path::new(text(package, "manifest_path")?);
-    manifest.parent().context("a manifest is in a folder")
+    manifest.parent().context("the manifest has no parent directory")
 }
 
 impl Workspace {
-    /// Asks cargo; works from any folder of the repository.
+    /// Locates the workspace with `cargo metadata`. Works from any directory in the repository.
     pub(crate) fn find() -> anyhow::Result<Self> {
-        // As cargo says now, not as it said when this was compiled: two checkouts may share a folder of builds.
+        // Prefer the run-time value to the compile-time one, because two checkouts may share a target directory.
         let crate_dir = std::env::var_os("CARGO_MANIFEST_DIR");
         let crate_dir = crate_dir.unwrap_or_else(|| env!("CARGO_MANIFEST_DIR").into());
         let metadata = ["metadata", "--no-deps", "--format-version", "1"];
@@ -57,7 +57,7 @@ impl Workspace {
         })
     }
 
-    /// The members, as `cargo metadata` describes them.
+    /// Returns the members as `cargo metadata` describes them.
     pub(crate) fn packages(&self) -> anyhow::Result<&[Value]> {
         let packages = self.metadata.get("packages").and_then(Value::as_array);
         packages
@@ -65,12 +65,12 @@ impl Workspace {
             .context("cargo metadata has no packages")
     }
 
-    /// Where programs are that only our commands use.
+    /// Returns the directory for tools that only xtask commands use.
     pub(crate) fn tools(&self) -> PathBuf {
         self.target.join("tools")
     }
 
-    /// The binary of this profile, built or not.
+    /// Returns the path of the binary for a profile, whether or not it has been built.
     pub(crate) fn binary(&self, profile: &str) -> PathBuf {
         self.target.join(profile).join("ringtail")
     }

@@ -1,29 +1,30 @@
-//! `GET /api/v1/ring`, and what it tells.
+//! Requests and interprets `GET /api/v1/ring`.
 
 use serde_json::Value;
 
 use crate::http;
 
-/// The ring as a node knows it.
+/// Returns a node's view of the ring.
 pub(super) fn ring(address: &str, token: &str) -> anyhow::Result<Value> {
-    let key = format!("Authorization: Bearer {token}");
-    let answer = http::ask(address, "GET /api/v1/ring", &[&key], "")?;
-    Ok(serde_json::from_str(&answer)?)
+    let authorization = format!("Authorization: Bearer {token}");
+    let response = http::send(address, "GET /api/v1/ring", &[&authorization], "")?;
+    Ok(serde_json::from_str(&response)?)
 }
 
 /// The first node's id.
-const FOUNDER: u64 = 1;
+const BOOTSTRAP_NODE: u64 = 1;
 
-/// Every group has so many voters and, as far as the first node can know, a leader, and nothing is on its way.
-pub(super) fn is_settled(ring: &Value, members: usize, voters: usize) -> bool {
+/// Returns true if no move is pending and every group has `voters` voters and, as far as the first node can tell, a
+/// leader.
+pub(super) fn is_converged(ring: &Value, members: usize, voters: usize) -> bool {
     let list = |name: &str| ring.get(name).and_then(Value::as_array);
     let (Some(nodes), Some(groups)) = (list("nodes"), list("groups")) else {
         return false;
     };
     let count = |group: &Value| group.get("voters").and_then(Value::as_array).map(Vec::len);
-    let is_elsewhere = |group: &Value| {
+    let is_remote = |group: &Value| {
         let hosts = group.get("hosts").and_then(Value::as_array);
-        hosts.is_some_and(|hosts| !hosts.contains(&Value::from(FOUNDER)))
+        hosts.is_some_and(|hosts| !hosts.contains(&Value::from(BOOTSTRAP_NODE)))
     };
     let is_done = ring.pointer("/plan/done") == Some(&Value::Bool(true));
     is_done
@@ -32,7 +33,7 @@ pub(super) fn is_settled(ring: &Value, members: usize, voters: usize) -> bool {
         && groups.iter().all(|group| {
             count(group) == Some(voters)
                 && group.get("settled") == Some(&Value::Bool(true))
-                && (is_elsewhere(group) || group.get("leader").is_some_and(Value::is_number))
+                && (is_remote(group) || group.get("leader").is_some_and(Value::is_number))
         })
 }
 
@@ -43,7 +44,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_ring_is_settled_when_every_group_has_its_voters_and_a_leader() {
+    fn ring_has_converged_when_every_group_has_its_voters_and_a_leader() {
         let ring = |voters: &[u64], leader: Option<u64>, done: bool| {
             json!({
                 "nodes": [{"id": 1}, {"id": 2}, {"id": 3}],
@@ -51,14 +52,14 @@ mod tests {
                 "plan": {"done": done},
             })
         };
-        assert!(is_settled(&ring(&[1, 2, 3], Some(1), true), 3, 3));
-        assert!(!is_settled(&ring(&[1], Some(1), true), 3, 3));
-        assert!(!is_settled(&ring(&[1, 2, 3], None, true), 3, 3));
-        assert!(!is_settled(&ring(&[1, 2, 3], Some(1), false), 3, 3));
-        assert!(!is_settled(&ring(&[1, 2, 3], Some(1), true), 4, 3));
-        assert!(!is_settled(&json!({}), 1, 1));
-        let mut elsewhere = ring(&[2, 3, 4], None, true);
-        elsewhere["groups"][0]["hosts"] = json!([2, 3, 4]);
-        assert!(is_settled(&elsewhere, 3, 3));
+        assert!(is_converged(&ring(&[1, 2, 3], Some(1), true), 3, 3));
+        assert!(!is_converged(&ring(&[1], Some(1), true), 3, 3));
+        assert!(!is_converged(&ring(&[1, 2, 3], None, true), 3, 3));
+        assert!(!is_converged(&ring(&[1, 2, 3], Some(1), false), 3, 3));
+        assert!(!is_converged(&ring(&[1, 2, 3], Some(1), true), 4, 3));
+        assert!(!is_converged(&json!({}), 1, 1));
+        let mut remote = ring(&[2, 3, 4], None, true);
+        remote["groups"][0]["hosts"] = json!([2, 3, 4]);
+        assert!(is_converged(&remote, 3, 3));
     }
 }

@@ -1,11 +1,11 @@
-//! The node's JSON in words for people.
+//! Formats the node's JSON output for people.
 
 use std::fmt::Write as _;
 
 use anyhow::bail;
 use serde_json::Value;
 
-/// True when a domain stands anywhere in a document.
+/// Returns true if the domain occurs anywhere in a document.
 pub(super) fn mentions(document: &Value, domain: &str) -> bool {
     match document {
         Value::Array(items) => items.iter().any(|item| mentions(item, domain)),
@@ -17,32 +17,32 @@ pub(super) fn mentions(document: &Value, domain: &str) -> bool {
     }
 }
 
-/// What an import did with its lines.
-pub(super) fn imported(counts: &Value) -> String {
+/// Summarizes how an import handled its lines.
+pub(super) fn import_summary(counts: &Value) -> String {
     let count = |name: &str| counts.get(name).and_then(Value::as_u64).unwrap_or(0);
-    let mut text = format!("{} lines", grouped(count("lines")));
-    for (name, words) in [("accepted", "counted"), ("duplicates", "known already")] {
+    let mut text = format!("{} lines", with_separators(count("lines")));
+    for (name, label) in [("accepted", "counted"), ("duplicates", "duplicates")] {
         if count(name) > 0 {
-            text += &format!(", {} {words}", grouped(count(name)));
+            text += &format!(", {} {label}", with_separators(count(name)));
         }
     }
     let dropped = counts.get("dropped").and_then(Value::as_object);
     for (reason, count) in dropped.into_iter().flatten() {
         let count = count.as_u64().unwrap_or(0);
         text += &format!(
-            ", {} left out ({})",
-            grouped(count),
+            ", {} dropped ({})",
+            with_separators(count),
             reason.replace('_', " ")
         );
     }
     text
 }
 
-/// One line for each metric of a report's only row.
-pub(super) fn report(answer: &Value) -> anyhow::Result<String> {
-    let list = |pointer: &str| answer.pointer(pointer).and_then(Value::as_array);
+/// Formats the only row of a report with one line per metric.
+pub(super) fn report(response: &Value) -> anyhow::Result<String> {
+    let list = |pointer: &str| response.pointer(pointer).and_then(Value::as_array);
     let (Some(names), Some(values)) = (list("/query/metrics"), list("/results/0/metrics")) else {
-        bail!("the report has no numbers: {answer}");
+        bail!("the report has no numbers: {response}");
     };
     let mut text = String::new();
     for (name, value) in names.iter().zip(values) {
@@ -61,16 +61,16 @@ fn figure(name: &str, value: &Value) -> String {
     match (name, value.as_f64()) {
         ("bounce_rate", Some(percent)) => format!("{percent} %"),
         ("visit_duration", Some(seconds)) => format!("{seconds} s"),
-        _ => value.as_u64().map_or_else(|| value.to_string(), grouped),
+        _ => value.as_u64().map_or_else(|| value.to_string(), with_separators),
     }
 }
 
-/// With a comma between thousands.
-fn grouped(number: u64) -> String {
+/// Formats a number with thousands separators.
+fn with_separators(number: u64) -> String {
     let digits = number.to_string();
     let mut text = String::new();
-    for (at, digit) in digits.chars().enumerate() {
-        if at > 0 && (digits.len() - at).is_multiple_of(3) {
+    for (index, digit) in digits.chars().enumerate() {
+        if index > 0 && (digits.len() - index).is_multiple_of(3) {
             text.push(',');
         }
         text.push(digit);
@@ -85,34 +85,34 @@ mod tests {
     use super::*;
 
     #[test]
-    fn thousands_are_told_apart() {
-        for (number, expect) in [
+    fn thousands_are_separated() {
+        for (number, expected) in [
             (0, "0"),
             (999, "999"),
             (1_000, "1,000"),
             (1_234_567, "1,234,567"),
         ] {
-            assert_eq!(grouped(number), expect);
+            assert_eq!(with_separators(number), expected);
         }
     }
 
     #[test]
-    fn an_import_tells_of_every_line() {
+    fn import_summary_accounts_for_every_line() {
         let counts =
             json!({"lines": 1200, "accepted": 1000, "duplicates": 0, "dropped": {"bot": 200}});
         assert_eq!(
-            imported(&counts),
-            "1,200 lines, 1,000 counted, 200 left out (bot)"
+            import_summary(&counts),
+            "1,200 lines, 1,000 counted, 200 dropped (bot)"
         );
     }
 
     #[test]
     fn a_report_has_a_line_for_each_metric() {
-        let answer = json!({
+        let response = json!({
             "query": {"metrics": ["visitors", "bounce_rate"]},
             "results": [{"metrics": [1234, 56.5]}],
         });
-        let text = report(&answer).expect("numbers");
+        let text = report(&response).expect("numbers");
         let lines: Vec<Vec<&str>> = text
             .lines()
             .map(|line| line.split_whitespace().collect())

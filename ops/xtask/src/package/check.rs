@@ -1,4 +1,4 @@
-//! Looks at the three ways to install: package, containers, chart. No container engine is needed.
+//! Checks the three installation methods: the package, the containers and the chart. No container engine is needed.
 
 use std::{
     ffi::OsStr,
@@ -9,7 +9,7 @@ use std::{
 
 use anyhow::ensure;
 
-use super::{build, emptied};
+use super::{build, recreate_dir};
 use crate::{
     prerequisites::{self, KUBERNETES_SCHEMAS},
     run::{command, run},
@@ -38,8 +38,8 @@ pub(crate) fn check_service(workspace: &Workspace) -> anyhow::Result<()> {
     prerequisites::for_service_check()?;
     let package = development_package(workspace)?;
     let root = package.with_file_name("root");
-    emptied(&root)?;
-    // The service names units of the system.
+    recreate_dir(&root)?;
+    // The service refers to system units.
     fs::create_dir_all(root.join("usr/lib/systemd"))?;
     run(Command::new("cp")
         .args(["--recursive", "/usr/lib/systemd/system"])
@@ -48,18 +48,18 @@ pub(crate) fn check_service(workspace: &Workspace) -> anyhow::Result<()> {
         .arg("--extract")
         .arg(&package)
         .arg(&root))?;
-    // It reloads the node by this program.
+    // The service uses this program to reload the node.
     fs::create_dir_all(root.join("bin"))?;
     fs::copy("/bin/kill", root.join("bin/kill"))?;
     let verified = Command::new("systemd-analyze")
         .args(["verify", "ringtail.service", "--root"])
         .arg(&root)
         .output()?;
-    // Its exit code says nothing about unknown settings.
-    let complaints = String::from_utf8_lossy(&verified.stderr);
+    // Unknown settings are reported on stderr but do not affect the exit code.
+    let warnings = String::from_utf8_lossy(&verified.stderr);
     ensure!(
-        verified.status.success() && complaints.is_empty(),
-        "ringtail.service: {complaints}"
+        verified.status.success() && warnings.is_empty(),
+        "ringtail.service: {warnings}"
     );
     Ok(())
 }
@@ -81,14 +81,14 @@ pub(crate) fn check_containers(workspace: &Workspace) -> anyhow::Result<()> {
     )
 }
 
-/// Renders the chart and looks at the result; with planted faults, each of which must be found, when asked for.
+/// Renders the chart and checks the result. With `inject_faults`, injects faults that the check must detect.
 pub(crate) fn check_chart(
     workspace: &Workspace,
     helm: &Path,
-    is_planted: bool,
+    inject_faults: bool,
 ) -> anyhow::Result<()> {
-    let planted = is_planted.then_some(OsStr::new("--planted"));
-    let arguments = std::iter::once(helm.as_os_str()).chain(planted);
+    let fault_flag = inject_faults.then_some(OsStr::new("--planted"));
+    let arguments = std::iter::once(helm.as_os_str()).chain(fault_flag);
     python(workspace, "ops/deploy/helm/check", arguments)
 }
 

@@ -1,24 +1,24 @@
-//! What the runner runs: one test of a program, or a command that is a test as a whole.
+//! Test cases: a single test of a test program, or a command that counts as one test.
 
 use std::process::Command;
 
 use super::{programs::Program, selection::Selection};
 
-/// One process that ends well or not.
+/// A process whose exit status is the test result.
 pub(super) struct Case {
-    /// The crate, or the folder of what is no crate.
+    /// The crate name, or the directory if the test is not part of a crate.
     pub(super) package: String,
     pub(super) name: String,
-    /// Nothing runs beside it.
+    /// True if no other case may run at the same time.
     pub(super) is_alone: bool,
     pub(super) command: Command,
-    /// Runs it once more by hand.
-    pub(super) again: String,
+    /// The command line for rerunning the case manually.
+    pub(super) rerun_command: String,
 }
 
-/// Every test of a program as a process of its own, or all in one where they share a server.
+/// Returns one case per test of a program, or a single case if its tests share a server.
 pub(super) fn cases(program: &Program, selection: &Selection) -> Vec<Case> {
-    let case = |name: &str, arguments: &[&str], again: String| {
+    let case = |name: &str, arguments: &[&str], rerun_command: String| {
         let mut command = Command::new(&program.path);
         command
             .args(["--exact", "--include-ignored", "--nocapture"])
@@ -30,7 +30,7 @@ pub(super) fn cases(program: &Program, selection: &Selection) -> Vec<Case> {
             name: name.to_owned(),
             is_alone: program.settings.is_alone,
             command,
-            again,
+            rerun_command,
         }
     };
     let (selected, others): (Vec<_>, Vec<_>) = program

@@ -57,7 +57,7 @@ const fn check(suite: Suite, tier: Tier, name: &'static str, run: CheckFn) -> Ch
 /// The checks that run before the build, because the binary embeds the web files.
 #[rustfmt::skip]
 pub(super) const BEFORE_BUILD: &[Check] = &[
-    check(Suite::Web, Tier::Smoke, "built files", build::front_ends),
+    check(Suite::Web, Tier::Smoke, "built files", build::check_front_ends),
     check(Suite::Web, Tier::Smoke, "tracker", |workspace| npm_test(workspace, "node/tracker")),
     check(Suite::Web, Tier::Smoke, "dashboard", |workspace| npm_test(workspace, "node/dashboard")),
 ];
@@ -71,7 +71,7 @@ pub(super) const AFTER_BUILD: &[Check] = {
         check(Package, Slow, "installation with dpkg", package::check_installation),
         check(Package, Slow, "containers", package::check_containers),
         check(Install, Smoke, "copied binary", install::copied),
-        check(Install, Slow, "cargo install", install::installed),
+        check(Install, Slow, "cargo install", install::check_installation),
         check(Ops, Smoke, "metric names", metric_names),
         check(Ops, Slow, "haproxy", |workspace| haproxy(workspace, &[])),
         check(Ops, Slow, "keepalived", |workspace| keepalived(workspace, &[])),
@@ -93,7 +93,7 @@ const PROMETHEUS_CHECK: &str = "ops/monitoring/prometheus/check";
 
 fn npm_test(workspace: &Workspace, front_end: &str) -> anyhow::Result<()> {
     let folder = workspace.root.join(front_end);
-    build::npm_packages(&folder)?;
+    build::install_npm_packages(&folder)?;
     run(&mut command(&folder, "npm", &["run", "test"]))
 }
 

@@ -1,4 +1,4 @@
-//! Runs cases side by side, each as a process group of its own, and says how each ended.
+//! Runs cases in parallel, each in its own process group, and reports their results.
 
 use std::{
     collections::BTreeMap,
@@ -18,42 +18,42 @@ use rustix::process::{Pid, Signal, kill_process_group};
 use super::case::Case;
 use crate::{children, interrupts::Interrupts};
 
-/// How often is looked for stuck cases and for somebody who wants an end.
-const LOOK: Duration = Duration::from_secs(1);
-/// Between two lines that tell what runs.
-const NEWS: Duration = Duration::from_secs(30);
+/// How often to check for stuck cases and interrupts.
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
+/// The interval between progress lines.
+const PROGRESS_INTERVAL: Duration = Duration::from_secs(30);
 /// The text that `ringtail_testkit::skip` prints before the reason.
 const SKIP_MARKER: &str = "TEST SKIPPED: ";
 
-/// How cases are run.
+/// The settings for running cases.
 pub(super) struct Pool {
-    /// How many at once.
-    pub(super) places: usize,
-    /// After this a case is stuck.
-    pub(super) lasting_max: Duration,
-    /// Where what they write is kept until they have ended.
+    /// The number of cases that run at the same time.
+    pub(super) concurrency: usize,
+    /// A case that runs longer than this is considered stuck.
+    pub(super) timeout: Duration,
+    /// The directory for the output of running cases.
     pub(super) folder: PathBuf,
 }
 
-/// A case that has ended.
-pub(super) struct Ended {
+/// The result of a finished case.
+pub(super) struct CaseResult {
     pub(super) package: String,
     pub(super) name: String,
-    pub(super) took: Duration,
-    /// Why it failed.
+    pub(super) duration: Duration,
+    /// The reason for the failure, or `None` if the case passed.
     pub(super) failure: Option<String>,
     /// The reason that the test gave for not running on this machine.
     pub(super) skip_reason: Option<String>,
 }
 
-/// A case whose process runs.
-struct Running {
+/// A case whose process is running.
+struct RunningCase {
     package: String,
     name: String,
-    /// Runs it once more by hand.
-    again: String,
-    /// What it writes.
-    said: PathBuf,
+    /// The command line for rerunning the case manually.
+    rerun_command: String,
+    /// The file that receives the case's output.
+    output_path: PathBuf,
     group: Pid,
     started: Instant,
     is_stuck: bool,
@@ -62,156 +62,156 @@ struct Running {
 type Exit = (usize, io::Result<ExitStatus>);
 
 impl Pool {
-    /// Runs all; those that must be alone come last, one by one. Prints what failed as soon as it has.
+    /// Runs all cases. Those that must run alone come last, one at a time. Failures are printed immediately.
     pub(super) fn run(
         &self,
         cases: Vec<Case>,
         interrupts: &Interrupts,
-    ) -> anyhow::Result<Vec<Ended>> {
+    ) -> anyhow::Result<Vec<CaseResult>> {
         fs::create_dir_all(&self.folder).with_context(|| self.folder.display().to_string())?;
         let (alone, together): (Vec<Case>, Vec<Case>) =
             cases.into_iter().partition(|case| case.is_alone);
-        let mut ended = self.run_at_once(self.places, together, interrupts)?;
-        ended.extend(self.run_at_once(1, alone, interrupts)?);
-        Ok(ended)
+        let mut results = self.run_concurrently(self.concurrency, together, interrupts)?;
+        results.extend(self.run_concurrently(1, alone, interrupts)?);
+        Ok(results)
     }
 
-    fn run_at_once(
+    fn run_concurrently(
         &self,
-        places: usize,
+        concurrency: usize,
         cases: Vec<Case>,
         interrupts: &Interrupts,
-    ) -> anyhow::Result<Vec<Ended>> {
+    ) -> anyhow::Result<Vec<CaseResult>> {
         let count = cases.len();
         let mut waiting = cases.into_iter().enumerate();
-        let mut running: BTreeMap<usize, Running> = BTreeMap::new();
-        let mut ended = Vec::new();
-        let mut told = Instant::now();
+        let mut running: BTreeMap<usize, RunningCase> = BTreeMap::new();
+        let mut results = Vec::new();
+        let mut last_progress = Instant::now();
         let (sender, exits) = channel();
         loop {
-            while running.len() < places
+            while running.len() < concurrency
                 && let Some((number, case)) = waiting.next()
             {
                 running.insert(number, self.start(number, case, &sender)?);
             }
             if running.is_empty() {
-                return Ok(ended);
+                return Ok(results);
             }
-            match exits.recv_timeout(LOOK) {
+            match exits.recv_timeout(POLL_INTERVAL) {
                 Ok((number, status)) => {
-                    let case = running.remove(&number).context("it was started")?;
-                    ended.push(self.end(case, status?)?);
+                    let case = running.remove(&number).context("the finished case is not in the list of running cases")?;
+                    results.push(self.finish(case, status?)?);
                 }
                 Err(RecvTimeoutError::Timeout | RecvTimeoutError::Disconnected) => {}
             }
-            if let Err(asked) = interrupts.pause(Duration::ZERO) {
+            if let Err(interrupted) = interrupts.pause(Duration::ZERO) {
                 for case in running.values() {
                     kill_process_group(case.group, Signal::KILL)?;
                 }
-                return Err(asked.into());
+                return Err(interrupted.into());
             }
             for case in running.values_mut() {
-                if !case.is_stuck && case.started.elapsed() > self.lasting_max {
+                if !case.is_stuck && case.started.elapsed() > self.timeout {
                     case.is_stuck = true;
                     kill_process_group(case.group, Signal::KILL)?;
                 }
             }
-            if told.elapsed() > NEWS {
-                told = Instant::now();
+            if last_progress.elapsed() > PROGRESS_INTERVAL {
+                last_progress = Instant::now();
                 let names: Vec<&str> = running.values().map(|case| case.name.as_str()).collect();
                 eprintln!(
                     "{} of {count} tests done, running: {}",
-                    ended.len(),
+                    results.len(),
                     names.join(", ")
                 );
             }
         }
     }
 
-    fn start(&self, number: usize, case: Case, exits: &Sender<Exit>) -> anyhow::Result<Running> {
+    fn start(&self, number: usize, case: Case, exits: &Sender<Exit>) -> anyhow::Result<RunningCase> {
         let Case {
             package,
             name,
             mut command,
-            again,
+            rerun_command,
             ..
         } = case;
-        let said = output_of(&self.folder, &package, &name);
-        let output = File::create(&said).with_context(|| said.display().to_string())?;
+        let output_path = output_file(&self.folder, &package, &name);
+        let output = File::create(&output_path).with_context(|| output_path.display().to_string())?;
         command
             .stdin(Stdio::null())
             .stdout(output.try_clone()?)
             .stderr(output)
             .process_group(0);
         let started = Instant::now();
-        let mut child = command.spawn().with_context(|| again.clone())?;
+        let mut child = command.spawn().with_context(|| rerun_command.clone())?;
         let group = i32::try_from(child.id()).ok().and_then(Pid::from_raw);
         let exits = exits.clone();
         thread::spawn(move || {
-            // Nobody listens after an interrupt.
+            // The receiver is gone after an interrupt.
             let _ = exits.send((number, child.wait()));
         });
-        Ok(Running {
+        Ok(RunningCase {
             package,
             name,
-            again,
-            said,
-            group: group.context("a process that runs has an id")?,
+            rerun_command,
+            output_path,
+            group: group.context("the test has an invalid process id")?,
             started,
             is_stuck: false,
         })
     }
 
-    fn end(&self, case: Running, status: ExitStatus) -> anyhow::Result<Ended> {
-        let took = case.started.elapsed();
-        let left = children::end_group(case.group)?;
+    fn finish(&self, case: RunningCase, status: ExitStatus) -> anyhow::Result<CaseResult> {
+        let duration = case.started.elapsed();
+        let left = children::kill_group(case.group)?;
         let status = (!case.is_stuck).then_some(status);
-        let failure = failure(status, self.lasting_max, &left);
-        let Running {
+        let failure = failure(status, self.timeout, &left);
+        let RunningCase {
             package,
             name,
-            again,
-            said,
+            rerun_command,
+            output_path,
             ..
         } = case;
-        let output = String::from_utf8_lossy(&fs::read(&said)?).into_owned();
+        let output = String::from_utf8_lossy(&fs::read(&output_path)?).into_owned();
         let skip_reason = output
             .lines()
             .find_map(|line| Some(line.split_once(SKIP_MARKER)?.1.to_owned()));
         if let Some(failure) = &failure {
             eprintln!(
-                "\n--- FAILED {package} {name}: {failure}\n{}\n--- again: {again}\n",
+                "\n--- FAILED {package} {name}: {failure}\n{}\n--- rerun with: {rerun_command}\n",
                 output.trim_end()
             );
         }
-        fs::remove_file(&said)?;
-        Ok(Ended {
+        fs::remove_file(&output_path)?;
+        Ok(CaseResult {
             package,
             name,
-            took,
+            duration,
             failure,
             skip_reason,
         })
     }
 }
 
-/// Tests are named by modules, and what is no crate by its folder: neither is the name of a file.
-fn output_of(folder: &Path, package: &str, name: &str) -> PathBuf {
+/// Returns the output file of a case. Separators in module paths and directories are replaced to get a valid file name.
+fn output_file(folder: &Path, package: &str, name: &str) -> PathBuf {
     let name = format!("{package}-{name}").replace(|letter: char| !letter.is_alphanumeric(), "_");
     folder.join(format!("{name}.txt"))
 }
 
-fn failure(status: Option<ExitStatus>, lasting_max: Duration, left: &[String]) -> Option<String> {
-    let ending = match status {
-        None => Some(format!("stuck for {} s, ended now", lasting_max.as_secs())),
+fn failure(status: Option<ExitStatus>, timeout: Duration, left: &[String]) -> Option<String> {
+    let exit_failure = match status {
+        None => Some(format!("killed after running for {} s", timeout.as_secs())),
         Some(status) if !status.success() => Some(format!("ended with {status}")),
         Some(_) => None,
     };
-    // What a test that failed has started is not its fault.
-    if ending.is_some() || left.is_empty() {
-        return ending;
+    // Do not also report the leftover processes of a test that has already failed.
+    if exit_failure.is_some() || left.is_empty() {
+        return exit_failure;
     }
-    Some(format!("left processes behind: {}", left.join(", ")))
+    Some(format!("left processes running: {}", left.join(", ")))
 }
 
 #[cfg(test)]
@@ -228,27 +228,27 @@ mod tests {
             name: name.to_owned(),
             is_alone: false,
             command,
-            again: script.to_owned(),
+            rerun_command: script.to_owned(),
         }
     }
 
-    /// Name and failure of each case, in the order in which they ended.
-    fn run(places: usize, cases: Vec<Case>) -> Vec<(String, Option<String>)> {
-        let ended = run_pool(places, cases).into_iter();
-        ended.map(|case| (case.name, case.failure)).collect()
+    /// Returns the name and failure of each case, in order of completion.
+    fn run(concurrency: usize, cases: Vec<Case>) -> Vec<(String, Option<String>)> {
+        let results = run_pool(concurrency, cases).into_iter();
+        results.map(|case| (case.name, case.failure)).collect()
     }
 
-    fn run_pool(places: usize, cases: Vec<Case>) -> Vec<Ended> {
+    fn run_pool(concurrency: usize, cases: Vec<Case>) -> Vec<CaseResult> {
         children::adopt_orphans().unwrap();
         let folder = tempfile::tempdir().unwrap();
         let pool = Pool {
-            places,
-            lasting_max: Duration::from_secs(20),
+            concurrency,
+            timeout: Duration::from_secs(20),
             folder: folder.path().to_owned(),
         };
-        let ended = pool.run(cases, &Interrupts::listen().unwrap()).unwrap();
+        let results = pool.run(cases, &Interrupts::listen().unwrap()).unwrap();
         assert_eq!(fs::read_dir(folder.path()).unwrap().count(), 0);
-        ended
+        results
     }
 
     fn is_running(id: &str) -> bool {
@@ -256,7 +256,7 @@ mod tests {
     }
 
     #[test]
-    fn cases_run_beside_each_other_and_the_lone_one_after_them() {
+    fn cases_run_in_parallel_and_exclusive_ones_run_last() {
         let folder = tempfile::tempdir().unwrap();
         let (left, right) = (folder.path().join("left"), folder.path().join("right"));
         let meet = |own: &Path, other: &Path| {
@@ -270,12 +270,12 @@ mod tests {
             case("right", &meet(&right, &left)),
         ];
         cases[0].is_alone = true;
-        let ended = run(2, cases);
+        let results = run(2, cases);
         assert!(
-            ended.iter().all(|(_, failure)| failure.is_none()),
-            "{ended:?}"
+            results.iter().all(|(_, failure)| failure.is_none()),
+            "{results:?}"
         );
-        assert_eq!(ended[2].0, "lone");
+        assert_eq!(results[2].0, "lone");
     }
 
     #[test]
@@ -284,9 +284,9 @@ mod tests {
             "skips",
             "echo 'test full_disk ... TEST SKIPPED: needs root' >&2",
         );
-        let ended = run_pool(1, vec![skips, case("passes", "echo ok")]);
-        assert_eq!(ended[0].skip_reason.as_deref(), Some("needs root"));
-        assert_eq!(ended[1].skip_reason, None);
+        let results = run_pool(1, vec![skips, case("passes", "echo ok")]);
+        assert_eq!(results[0].skip_reason.as_deref(), Some("needs root"));
+        assert_eq!(results[1].skip_reason, None);
     }
 
     #[test]
@@ -296,17 +296,17 @@ mod tests {
     }
 
     #[test]
-    fn a_failure_tells_its_status_and_a_process_left_behind_is_one() {
+    fn exit_status_and_leftover_processes_are_failures() {
         let folder = tempfile::tempdir().unwrap();
         let id = folder.path().join("id");
-        let forgets = format!("sleep 600 & echo $! > {}", id.display());
-        let ended = run(1, vec![case("fails", "exit 3"), case("forgets", &forgets)]);
-        let failure = |number: usize| ended[number].1.clone().unwrap();
+        let leaks = format!("sleep 600 & echo $! > {}", id.display());
+        let results = run(1, vec![case("fails", "exit 3"), case("forgets", &leaks)]);
+        let failure = |number: usize| results[number].1.clone().unwrap();
         assert_eq!(failure(0), "ended with exit status: 3");
         let id = fs::read_to_string(id).unwrap();
         assert_eq!(
             failure(1),
-            format!("left processes behind: sleep ({})", id.trim())
+            format!("left processes running: sleep ({})", id.trim())
         );
         assert!(!is_running(&id));
     }

@@ -25,12 +25,12 @@ use crate::{
 
 const SETTINGS: &str = "/metadata/test-programs";
 
-/// One test program and what is in it.
+/// A test program and its tests.
 pub(super) struct Program {
     /// The package's name.
     pub(super) package: String,
     pub(super) path: PathBuf,
-    /// The package's folder, where its tests run.
+    /// The package's directory, in which its tests run.
     pub(super) folder: PathBuf,
     /// The name of each test, and whether the test is slow.
     pub(super) tests: Vec<(String, bool)>,
@@ -41,7 +41,7 @@ pub(super) struct Program {
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct ProgramSettings {
     pub(super) suite: Suite,
-    /// Its tests share a server, so that it runs as one.
+    /// True if its tests share a server and must run in one process.
     pub(super) is_shared: bool,
     /// No other test runs at the same time as one of this program's tests.
     pub(super) is_alone: bool,
@@ -86,7 +86,7 @@ pub(super) fn build(workspace: &Workspace) -> anyhow::Result<Vec<Program>> {
             .packages()?
             .iter()
             .find(|package| package.get("id") == id)
-            .with_context(|| format!("{path} belongs to no member"))?;
+            .with_context(|| format!("{path} belongs to no workspace member"))?;
         programs.push(program(package, &message, path)?);
     }
     Ok(programs)
@@ -94,7 +94,7 @@ pub(super) fn build(workspace: &Workspace) -> anyhow::Result<Vec<Program>> {
 
 fn program(package: &Value, message: &Value, path: &str) -> anyhow::Result<Program> {
     let (package_name, folder) = (text(package, "name")?, folder_of(package)?);
-    let target = message.get("target").context("a program has a target")?;
+    let target = message.get("target").context("cargo reported no target for the program")?;
     let name = text(target, "name")?;
     let context = || format!("test program {name} of {package_name}");
     let tests = list(folder, Path::new(path)).with_context(context)?;
@@ -166,7 +166,7 @@ fn list(folder: &Path, program: &Path) -> anyhow::Result<Vec<(String, bool)>> {
         command
             .current_dir(folder)
             .args(["--list", "--format=terse"]);
-        names(&read(command.args(options))?)
+        parse_listing(&read(command.args(options))?)
     };
     let ignored = names_with(&["--ignored"])?;
     let tests = names_with(&[])?.into_iter().map(|name| {
@@ -177,10 +177,10 @@ fn list(folder: &Path, program: &Path) -> anyhow::Result<Vec<(String, bool)>> {
 }
 
 /// Parses lines of the form `NAME: test`.
-fn names(listing: &str) -> anyhow::Result<Vec<String>> {
+fn parse_listing(listing: &str) -> anyhow::Result<Vec<String>> {
     let name = |line: &str| {
         let name = line.strip_suffix(": test").map(str::to_owned);
-        name.with_context(|| format!("a line that names no test: {line}"))
+        name.with_context(|| format!("unexpected line in the test listing: {line}"))
     };
     listing.lines().map(name).collect()
 }
@@ -194,11 +194,11 @@ mod tests {
     #[test]
     fn a_listing_holds_only_test_names() {
         assert_eq!(
-            names("module::claim: test\nother: test\n").unwrap(),
+            parse_listing("module::claim: test\nother: test\n").unwrap(),
             ["module::claim", "other"]
         );
-        assert!(names("").unwrap().is_empty());
-        names("thread 'main' panicked").unwrap_err();
+        assert!(parse_listing("").unwrap().is_empty());
+        parse_listing("thread 'main' panicked").unwrap_err();
     }
 
     #[test]

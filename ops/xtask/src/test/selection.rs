@@ -16,7 +16,7 @@ pub(crate) enum Suite {
     Web,
     /// The dashboard and the tracker in Chromium.
     Browser,
-    /// Real nodes, alone and in rings.
+    /// Integration tests with real nodes, alone and in rings.
     E2e,
     /// Real nodes under load and faults.
     Chaos,

@@ -3,7 +3,7 @@
 use std::{collections::BTreeMap, fmt};
 
 use super::{
-    pool::Ended,
+    pool::CaseResult,
     selection::{Candidate, Suite},
 };
 
@@ -11,7 +11,7 @@ use super::{
 #[derive(Default)]
 pub(super) struct Summary {
     /// The test processes. Checks have their own table.
-    pub(super) ended: Vec<Ended>,
+    pub(super) ended: Vec<CaseResult>,
     /// The slow tests that the run did not include.
     pub(super) left_out: Vec<Candidate>,
 }
@@ -75,10 +75,10 @@ mod tests {
 
     #[test]
     fn a_skipped_test_is_listed_with_its_reason_and_does_not_count_as_passed() {
-        let ended = |name: &str, failure: Option<&str>, skip_reason: Option<&str>| Ended {
+        let ended = |name: &str, failure: Option<&str>, skip_reason: Option<&str>| CaseResult {
             package: "log".to_owned(),
             name: name.to_owned(),
-            took: Duration::ZERO,
+            duration: Duration::ZERO,
             failure: failure.map(str::to_owned),
             skip_reason: skip_reason.map(str::to_owned),
         };

@@ -1,68 +1,68 @@
-//! Where the time of the tests went, and what that means for the next run.
+//! Reports test durations and uses them to order the next run.
 
 use std::{collections::BTreeMap, fmt, fs, path::Path, time::Duration};
 
 use anyhow::Context;
 
-use super::{case::Case, pool::Ended};
+use super::{case::Case, pool::CaseResult};
 
-/// So many of the slowest are named.
+/// The number of slowest tests to list.
 const SLOWEST: usize = 20;
 
-/// The slowest tests, and the sum for each crate.
-pub(super) struct Times<'a>(pub(super) &'a [Ended]);
+/// Displays the slowest tests and the total time per crate.
+pub(super) struct Times<'a>(pub(super) &'a [CaseResult]);
 
 impl fmt::Display for Times<'_> {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let mut slowest: Vec<&Ended> = self.0.iter().collect();
-        slowest.sort_by_key(|case| std::cmp::Reverse(case.took));
+        let mut slowest: Vec<&CaseResult> = self.0.iter().collect();
+        slowest.sort_by_key(|case| std::cmp::Reverse(case.duration));
         writeln!(formatter, "slowest tests")?;
         for case in slowest.into_iter().take(SLOWEST) {
-            let seconds = case.took.as_secs_f64();
+            let seconds = case.duration.as_secs_f64();
             writeln!(formatter, "{seconds:8.1} s  {} {}", case.package, case.name)?;
         }
         let mut packages: BTreeMap<&str, (usize, Duration)> = BTreeMap::new();
         for case in self.0 {
-            let (count, took) = packages.entry(&case.package).or_default();
+            let (count, duration) = packages.entry(&case.package).or_default();
             *count += 1;
-            *took += case.took;
+            *duration += case.duration;
         }
         let mut packages: Vec<_> = packages.into_iter().collect();
-        packages.sort_by_key(|(_, (_, took))| std::cmp::Reverse(*took));
+        packages.sort_by_key(|(_, (_, duration))| std::cmp::Reverse(*duration));
         writeln!(formatter, "\nby crate, as if one after the other")?;
-        for (package, (count, took)) in packages {
-            let seconds = took.as_secs_f64();
+        for (package, (count, duration)) in packages {
+            let seconds = duration.as_secs_f64();
             writeln!(formatter, "{seconds:8.1} s  {package}, {count} tests")?;
         }
         Ok(())
     }
 }
 
-/// Milliseconds that each test took when it last ended well.
-type Noted = BTreeMap<String, u64>;
+/// The duration of each test's last successful run, in milliseconds.
+type RecordedTimes = BTreeMap<String, u64>;
 
-/// Puts those first that took longest the last time, so that none of them is left alone at the end; before them those that
-/// were never timed.
-pub(super) fn slowest_first(cases: &mut [Case], noted: &Path) {
-    let noted = read(noted);
+/// Sorts the cases by their last duration, slowest first, so that no slow test runs alone at the end. Cases without a
+/// recorded time come first.
+pub(super) fn slowest_first(cases: &mut [Case], recorded: &Path) {
+    let recorded = read(recorded);
     cases.sort_by_key(|case| {
-        let took = noted.get(&format!("{} {}", case.package, case.name));
-        std::cmp::Reverse(took.copied().unwrap_or(u64::MAX))
+        let duration = recorded.get(&format!("{} {}", case.package, case.name));
+        std::cmp::Reverse(duration.copied().unwrap_or(u64::MAX))
     });
 }
 
-/// Notes how long these took.
-pub(super) fn note(ended: &[Ended], file: &Path) -> anyhow::Result<()> {
-    let mut noted = read(file);
+/// Records the durations of the cases that passed.
+pub(super) fn record(ended: &[CaseResult], file: &Path) -> anyhow::Result<()> {
+    let mut recorded = read(file);
     for case in ended.iter().filter(|case| case.failure.is_none()) {
-        let took = u64::try_from(case.took.as_millis())?;
-        noted.insert(format!("{} {}", case.package, case.name), took);
+        let duration = u64::try_from(case.duration.as_millis())?;
+        recorded.insert(format!("{} {}", case.package, case.name), duration);
     }
-    fs::write(file, serde_json::to_vec(&noted)?).with_context(|| file.display().to_string())
+    fs::write(file, serde_json::to_vec(&recorded)?).with_context(|| file.display().to_string())
 }
 
-/// Without a file, or with one that is no such list, nothing is known.
-fn read(file: &Path) -> Noted {
+/// Reads the recorded durations. A missing or invalid file counts as empty.
+fn read(file: &Path) -> RecordedTimes {
     let text = fs::read(file).unwrap_or_default();
     serde_json::from_slice(&text).unwrap_or_default()
 }
@@ -74,24 +74,24 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_slowest_of_the_last_run_begin_first_and_new_ones_before_them() {
+    fn new_tests_start_first_and_then_the_slowest() {
         let folder = tempfile::tempdir().expect("a folder");
         let file = folder.path().join("times");
-        let ended = |name: &str, seconds, failure: Option<&str>| Ended {
+        let ended = |name: &str, seconds, failure: Option<&str>| CaseResult {
             package: "log".to_owned(),
             name: name.to_owned(),
-            took: Duration::from_secs(seconds),
+            duration: Duration::from_secs(seconds),
             failure: failure.map(str::to_owned),
             skip_reason: None,
         };
-        note(&[ended("quick", 1, None), ended("slow", 5, None)], &file).expect("it is written");
-        note(&[ended("quick", 9, Some("stuck"))], &file).expect("it is written");
+        record(&[ended("quick", 1, None), ended("slow", 5, None)], &file).expect("the times are written");
+        record(&[ended("quick", 9, Some("stuck"))], &file).expect("the times are written");
         let mut cases = ["quick", "new", "slow"].map(|name| Case {
             package: "log".to_owned(),
             name: name.to_owned(),
             is_alone: false,
             command: Command::new("true"),
-            again: String::new(),
+            rerun_command: String::new(),
         });
         slowest_first(&mut cases, &file);
         assert_eq!(cases.map(|case| case.name), ["new", "slow", "quick"]);
@@ -99,10 +99,10 @@ mod tests {
 
     #[test]
     fn the_slowest_come_first_and_crates_are_summed() {
-        let ended = |package: &str, name: &str, seconds| Ended {
+        let ended = |package: &str, name: &str, seconds| CaseResult {
             package: package.to_owned(),
             name: name.to_owned(),
-            took: Duration::from_secs(seconds),
+            duration: Duration::from_secs(seconds),
             failure: None,
             skip_reason: None,
         };
@@ -111,7 +111,7 @@ mod tests {
             ended("raft", "slow", 5),
             ended("log", "slower", 7),
         ];
-        let expect = "slowest tests
+        let expected = "slowest tests
      7.0 s  log slower
      5.0 s  raft slow
      1.0 s  log quick
@@ -120,6 +120,6 @@ by crate, as if one after the other
      8.0 s  log, 2 tests
      5.0 s  raft, 1 tests
 ";
-        assert_eq!(Times(&cases).to_string(), expect);
+        assert_eq!(Times(&cases).to_string(), expected);
     }
 }

@@ -1,7 +1,8 @@
-//! Dependencies point one way: proto ← storage ← cluster ← node. `chaos-tests` may import all, `ops` only proto.
+//! Checks that dependencies point one way: proto ← storage ← cluster ← node. `chaos-tests` may import everything, and
+//! `ops` only proto.
 //!
-//! The direction keeps the pure core testable without a runtime and lets a storage engineer read storage alone. One
-//! owner per heavy dependency keeps its upgrade, and its compile time, in one place.
+//! This keeps the pure core testable without a runtime and lets a storage engineer read the storage crates on their
+//! own. Each heavy dependency has one owner, which confines its upgrades and compile time.
 
 use std::path::Path;
 
@@ -10,12 +11,12 @@ use serde_json::Value;
 
 use crate::workspace::{Workspace, folder_of, text};
 
-/// A member of the workspace and what its manifest asks for.
+/// A workspace member and its declared dependencies.
 #[derive(Clone, Debug)]
 pub(crate) struct Package {
-    /// Name of the crate.
+    /// The name of the crate.
     pub(crate) name: String,
-    /// Its folder, relative to the root: `cluster/raft`.
+    /// The crate's directory relative to the root, such as `cluster/raft`.
     pub(crate) folder: String,
     /// Names of its dependencies of every kind, normal, development, build.
     pub(crate) dependencies: Vec<String>,
@@ -23,10 +24,10 @@ pub(crate) struct Package {
     pub(crate) dev_dependencies: Vec<String>,
 }
 
-/// Layers from the ground up; a crate may use its own layer and those before it.
+/// The layers, lowest first. A crate may use its own layer and lower ones.
 const LAYERS: [&str; 4] = ["proto", "storage", "cluster", "node"];
 
-/// Heavy dependencies and the folders that may name them.
+/// The heavy dependencies and the directories that may use them.
 const OWNERS: [(&str, &[&str]); 15] = [
     ("openraft", &["cluster/raft"]),
     ("openraft-rt-tokio", &["cluster/raft"]),
@@ -48,7 +49,7 @@ const OWNERS: [(&str, &[&str]); 15] = [
 /// The name of the folders whose crates only tests may import.
 const TESTKIT: &str = "/testkit";
 
-/// What the pure product core must never reach, beside every crate of ours but proto.
+/// Crates that the pure core must not use, in addition to all workspace crates other than proto.
 const NOT_IN_THE_PURE_CORE: [&str; 6] =
     ["tokio", "actix", "actix-rt", "futures", "reqwest", "tonic"];
 
@@ -63,12 +64,12 @@ pub(crate) fn packages(workspace: &Workspace) -> anyhow::Result<Vec<Package>> {
 fn package(root: &Path, member: &Value) -> anyhow::Result<Package> {
     let folder = folder_of(member)?.strip_prefix(root)?;
     let folder = folder.to_string_lossy().into_owned();
-    let asked = member.get("dependencies").and_then(Value::as_array);
+    let declared = member.get("dependencies").and_then(Value::as_array);
     let (mut dependencies, mut dev_dependencies) = (Vec::new(), Vec::new());
-    for asked in asked.context("cargo tells no dependencies")? {
-        let name = text(asked, "name")?;
+    for declared in declared.context("cargo metadata has no dependencies")? {
+        let name = text(declared, "name")?;
         dependencies.push(name.to_owned());
-        if asked.get("kind").is_some_and(|kind| kind == "dev") {
+        if declared.get("kind").is_some_and(|kind| kind == "dev") {
             dev_dependencies.push(name.to_owned());
         }
     }
@@ -80,7 +81,7 @@ fn package(root: &Path, member: &Value) -> anyhow::Result<Package> {
     })
 }
 
-/// One sentence for each dependency that points the wrong way.
+/// Returns a message for each dependency that breaks a rule.
 pub(crate) fn violations(packages: &[Package]) -> Vec<String> {
     let mut found = Vec::new();
     for package in packages {
@@ -89,17 +90,17 @@ pub(crate) fn violations(packages: &[Package]) -> Vec<String> {
         }
         for dependency in &package.dependencies {
             let target = packages.iter().find(|other| other.name == *dependency);
-            let complaint = match target {
-                Some(target) => ours(package, target),
-                None => foreign(package, dependency),
+            let violation = match target {
+                Some(target) => check_internal(package, target),
+                None => check_external(package, dependency),
             };
-            found.extend(complaint);
+            found.extend(violation);
         }
     }
     found
 }
 
-fn ours(package: &Package, target: &Package) -> Option<String> {
+fn check_internal(package: &Package, target: &Package) -> Option<String> {
     let (from, to) = (&package.folder, &target.folder);
     let is_for_tests = from.ends_with(TESTKIT) || package.dev_dependencies.contains(&target.name);
     if to.ends_with(TESTKIT) && !is_for_tests {
@@ -107,13 +108,13 @@ fn ours(package: &Package, target: &Package) -> Option<String> {
     }
     let only_proto = from.starts_with("ops/") || from == "node/analytics";
     if only_proto && to != "proto" {
-        return Some(format!("{from} may import only proto, it asks for {to}"));
+        return Some(format!("{from} may import only proto, but depends on {to}"));
     }
     if from.starts_with("ops/") {
         return None;
     }
     if from == "node/cli" && layer(to) == layer("cluster") {
-        return Some(format!("{from} asks running nodes and may not import {to}"));
+        return Some(format!("{from} is a client of running nodes and may not import {to}"));
     }
     match (layer(from), layer(to)) {
         (Some(own), Some(other)) if other <= own => None,
@@ -123,7 +124,7 @@ fn ours(package: &Package, target: &Package) -> Option<String> {
     }
 }
 
-fn foreign(package: &Package, dependency: &str) -> Option<String> {
+fn check_external(package: &Package, dependency: &str) -> Option<String> {
     let from = package.folder.as_str();
     if from == "node/analytics" && NOT_IN_THE_PURE_CORE.contains(&dependency) {
         return Some(format!("{from} is pure and may not import {dependency}"));
@@ -133,7 +134,7 @@ fn foreign(package: &Package, dependency: &str) -> Option<String> {
         return None;
     }
     Some(format!(
-        "{from} imports {dependency}, which only {} may",
+        "{from} imports {dependency}, which is reserved for {}",
         owners.join(" and ")
     ))
 }
@@ -156,8 +157,8 @@ mod tests {
         }
     }
 
-    /// A small house in order, and one more crate with one planted dependency.
-    fn check(folder: &str, dependency: &str, expect: &[&str]) {
+    /// Checks a small valid workspace plus one crate with the given dependency.
+    fn check(folder: &str, dependency: &str, expected: &[&str]) {
         let packages = [
             package("proto", &[]),
             package("storage/log", &["proto"]),
@@ -166,7 +167,7 @@ mod tests {
             package("chaos-tests/e2e", &["node-server", "actix-web"]),
             package(folder, &[dependency]),
         ];
-        assert_eq!(violations(&packages), expect, "{folder} → {dependency}");
+        assert_eq!(violations(&packages), expected, "{folder} → {dependency}");
     }
 
     #[test]
@@ -179,7 +180,7 @@ mod tests {
     }
 
     #[test]
-    fn a_planted_dependency_upwards_is_found() {
+    fn upward_dependency_is_found() {
         check(
             "storage/checkpoint",
             "cluster-raft",
@@ -207,12 +208,12 @@ mod tests {
         check(
             "ops/xtask",
             "storage-log",
-            &["ops/xtask may import only proto, it asks for storage/log"],
+            &["ops/xtask may import only proto, but depends on storage/log"],
         );
         check(
             "node/analytics",
             "storage-log",
-            &["node/analytics may import only proto, it asks for storage/log"],
+            &["node/analytics may import only proto, but depends on storage/log"],
         );
         check(
             "node/analytics",
@@ -222,12 +223,12 @@ mod tests {
     }
 
     #[test]
-    fn the_command_line_knows_no_cluster_code() {
+    fn cli_may_not_import_cluster_code() {
         check("node/cli", "storage-log", &[]);
         check(
             "node/cli",
             "cluster-raft",
-            &["node/cli asks running nodes and may not import cluster/raft"],
+            &["node/cli is a client of running nodes and may not import cluster/raft"],
         );
     }
 
@@ -236,12 +237,12 @@ mod tests {
         check(
             "node/query",
             "openraft",
-            &["node/query imports openraft, which only cluster/raft may"],
+            &["node/query imports openraft, which is reserved for cluster/raft"],
         );
         check(
             "node/query",
             "actix-web",
-            &["node/query imports actix-web, which only node/gateway and node/server may"],
+            &["node/query imports actix-web, which is reserved for node/gateway and node/server"],
         );
     }
 

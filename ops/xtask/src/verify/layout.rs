@@ -1,8 +1,9 @@
-//! The top level has exactly the rooms that the code map names: a newcomer finds everything from one page.
+//! Checks that the top level has exactly the entries in the code map, so that a newcomer can find everything from one
+//! page.
 
 use std::collections::BTreeSet;
 
-/// Everything that may lie at the top, and must.
+/// The required top-level entries. No others are allowed.
 const TOP_LEVEL: [&str; 16] = [
     ".cargo",
     ".ci",
@@ -22,7 +23,7 @@ const TOP_LEVEL: [&str; 16] = [
     "storage",
 ];
 
-/// One sentence for each name too many or too few.
+/// Returns a message for each unexpected or missing entry.
 pub(crate) fn violations(files: &[String]) -> Vec<String> {
     let known: BTreeSet<&str> = TOP_LEVEL.into_iter().collect();
     let found: BTreeSet<&str> = files
@@ -31,7 +32,7 @@ pub(crate) fn violations(files: &[String]) -> Vec<String> {
         .collect();
     let extra = found
         .difference(&known)
-        .map(|name| format!("{name} has no place at the top level"));
+        .map(|name| format!("{name} is not allowed at the top level"));
     let missing = known
         .difference(&found)
         .map(|name| format!("{name} is missing at the top level"));
@@ -44,13 +45,13 @@ mod tests {
 
     #[test]
     fn a_stray_and_a_missing_name_are_found() {
-        let rooms = TOP_LEVEL.iter().filter(|name| **name != "storage");
-        let mut files: Vec<String> = rooms.map(|name| format!("{name}/file")).collect();
+        let entries = TOP_LEVEL.iter().filter(|name| **name != "storage");
+        let mut files: Vec<String> = entries.map(|name| format!("{name}/file")).collect();
         files.push("notes.txt".to_owned());
         assert_eq!(
             violations(&files),
             [
-                "notes.txt has no place at the top level",
+                "notes.txt is not allowed at the top level",
                 "storage is missing at the top level"
             ]
         );

@@ -1,10 +1,10 @@
-//! Links between our own pages lead somewhere.
+//! Checks the relative links in Markdown files.
 
 use std::path::Path;
 
 use super::tracked::text;
 
-/// One sentence for each relative link without a target.
+/// Returns a message for each relative link whose target does not exist.
 pub(crate) fn broken(root: &Path, files: &[String]) -> anyhow::Result<Vec<String>> {
     let mut found = Vec::new();
     for file in files.iter().filter(|file| file.ends_with(".md")) {
@@ -12,14 +12,14 @@ pub(crate) fn broken(root: &Path, files: &[String]) -> anyhow::Result<Vec<String
         let folder = folder.parent().unwrap_or(root);
         for target in targets(&text(root, file)?.unwrap_or_default()) {
             if !folder.join(&target).exists() {
-                found.push(format!("{file}: link to {target} leads nowhere"));
+                found.push(format!("{file}: broken link to {target}"));
             }
         }
     }
     Ok(found)
 }
 
-/// Relative targets of `[text](target)`, without the heading they point at.
+/// Returns the relative targets of `[text](target)` links, without their fragments.
 fn targets(page: &str) -> Vec<String> {
     let mut found = Vec::new();
     for part in page.split("](").skip(1) {

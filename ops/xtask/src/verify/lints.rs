@@ -1,4 +1,4 @@
-//! Lints of what is not Rust: web files, shell scripts, Python. Each linter is brought by [`crate::prerequisites`].
+//! Lints for web files, shell scripts and Python. [`crate::prerequisites`] provides the linters.
 
 use std::{io::Read, path::Path, process::Command};
 
@@ -8,11 +8,12 @@ use crate::{
     workspace::Workspace,
 };
 
-/// Format and lints of the web files, as `node/biome.jsonc` asks for them; repairs what it can when told to.
-pub(crate) fn web(workspace: &Workspace, is_repairing: bool) -> anyhow::Result<()> {
+/// Checks the format and lints of the web files as configured in `node/biome.jsonc`. With `is_fixing`, applies the
+/// automatic fixes.
+pub(crate) fn web(workspace: &Workspace, is_fixing: bool) -> anyhow::Result<()> {
     let biome = prerequisites::biome(workspace)?;
     let mut check = command(&workspace.root.join("node"), biome, &["check"]);
-    check.arg(if is_repairing {
+    check.arg(if is_fixing {
         "--write"
     } else {
         "--error-on-warnings"
@@ -20,13 +21,13 @@ pub(crate) fn web(workspace: &Workspace, is_repairing: bool) -> anyhow::Result<(
     run(&mut check)
 }
 
-/// `shellcheck` over every shell script.
+/// Runs `shellcheck` on every shell script.
 pub(crate) fn shell(root: &Path, files: &[String]) -> anyhow::Result<()> {
     let shellcheck = prerequisites::shellcheck()?;
     run(command(root, shellcheck, &[]).args(scripts(root, files, &["sh", "bash"], ".sh")?))
 }
 
-/// `ruff` over every Python file.
+/// Runs `ruff` on every Python file.
 pub(crate) fn python(workspace: &Workspace, files: &[String]) -> anyhow::Result<()> {
     let ruff = prerequisites::ruff(&workspace.tools())?;
     let mut check: Command = command(
@@ -34,32 +35,33 @@ pub(crate) fn python(workspace: &Workspace, files: &[String]) -> anyhow::Result<
         ruff,
         &["check", "--isolated", "--no-cache"],
     );
-    // Tests start some of the files with the interpreter of their own choice, so these are not executable.
+    // Some files are not executable because tests run them with a specific interpreter.
     check.args(["--quiet", "--ignore", "EXE001"]);
     run(check.args(scripts(&workspace.root, files, &["python3"], ".py")?))
 }
 
-/// Files with this ending, and those whose first line names one of these interpreters.
+/// Returns the files with this extension or with a shebang for one of these interpreters.
 fn scripts<'a>(
     root: &Path,
     files: &'a [String],
     interpreters: &[&str],
-    ending: &str,
+    extension: &str,
 ) -> anyhow::Result<Vec<&'a String>> {
     let mut found = Vec::new();
     for file in files {
-        if file.ends_with(ending) || interpreters.contains(&&*interpreter(&root.join(file))?) {
+        if file.ends_with(extension) || interpreters.contains(&&*interpreter(&root.join(file))?) {
             found.push(file);
         }
     }
     anyhow::ensure!(
         !found.is_empty(),
-        "no file ends with {ending}: this check sees nothing"
+        "no {extension} files found, so this check would have no effect"
     );
     Ok(found)
 }
 
-/// `sh` of `#!/bin/sh`, `python3` of `#!/usr/bin/env python3`; nothing where there is no such line.
+/// Returns the interpreter of a shebang, such as `sh` for `#!/bin/sh` or `python3` for `#!/usr/bin/env python3`.
+/// Returns an empty string if there is none.
 fn interpreter(file: &Path) -> std::io::Result<String> {
     let mut head = Vec::new();
     std::fs::File::open(file)?.take(64).read_to_end(&mut head)?;
@@ -74,7 +76,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn scripts_are_known_by_their_name_or_their_first_line() {
+    fn scripts_are_found_by_extension_or_shebang() {
         let folder = tempfile::tempdir().expect("a folder");
         for (name, text) in [
             ("a.sh", ""),
@@ -87,7 +89,7 @@ mod tests {
         }
         let files = ["a.sh", "b", "c", "d.rs", "e"].map(str::to_owned);
         let found =
-            |interpreters: &[&str], ending| scripts(folder.path(), &files, interpreters, ending);
+            |interpreters: &[&str], extension| scripts(folder.path(), &files, interpreters, extension);
         assert_eq!(found(&["sh"], ".sh").expect("two"), ["a.sh", "b"]);
         assert_eq!(found(&["python3"], ".py").expect("one"), ["c"]);
         assert!(found(&["perl"], ".pl").is_err());

@@ -1,4 +1,4 @@
-//! Rules over the files that git tracks: a clone must not carry the names of the machine that made it.
+//! Checks that tracked files contain no names specific to the machine that they were written on.
 
 use std::{fs, path::Path};
 
@@ -6,10 +6,10 @@ use anyhow::Context;
 
 use crate::run::{command, read};
 
-/// The one source that every cargo lock file names, whichever mirror served the build.
+/// The only source allowed in a cargo lock file, regardless of the mirror that was used.
 const CARGO_SOURCE: &str = "source = \"registry+https://github.com/rust-lang/crates.io-index\"";
 
-/// Paths of all tracked files, and of new ones that nothing ignores, relative to the root.
+/// Returns the paths of all tracked files and of untracked files that are not ignored, relative to the root.
 pub(crate) fn files(root: &Path) -> anyhow::Result<Vec<String>> {
     let arguments = [
         "ls-files",
@@ -23,7 +23,7 @@ pub(crate) fn files(root: &Path) -> anyhow::Result<Vec<String>> {
     Ok(names.map(str::to_owned).collect())
 }
 
-/// The file's text; none when it is binary.
+/// Returns the file's text, or `None` if it is binary.
 pub(crate) fn text(root: &Path, file: &str) -> anyhow::Result<Option<String>> {
     let bytes = fs::read(root.join(file)).with_context(|| file.to_owned())?;
     Ok(String::from_utf8(bytes).ok())
@@ -64,7 +64,7 @@ fn is_generated(path: &str) -> bool {
         || path.starts_with("ops/docs/reference/")
 }
 
-/// Lock files hold names and hashes, no address of whichever registry answered.
+/// Returns a message for each registry URL in a lock file. Lock files should only contain names and hashes.
 pub(crate) fn lock_file_violations(root: &Path, files: &[String]) -> anyhow::Result<Vec<String>> {
     let mut found = Vec::new();
     for file in files {
@@ -73,9 +73,9 @@ pub(crate) fn lock_file_violations(root: &Path, files: &[String]) -> anyhow::Res
             continue;
         }
         for (number, line) in text(root, file)?.unwrap_or_default().lines().enumerate() {
-            if names_a_registry(line.trim(), is_npm) {
+            if has_registry_url(line.trim(), is_npm) {
                 found.push(format!(
-                    "{file}:{}: names a registry: {}",
+                    "{file}:{}: contains a registry URL: {}",
                     number + 1,
                     line.trim()
                 ));
@@ -85,16 +85,16 @@ pub(crate) fn lock_file_violations(root: &Path, files: &[String]) -> anyhow::Res
     Ok(found)
 }
 
-fn names_a_registry(line: &str, is_npm: bool) -> bool {
+fn has_registry_url(line: &str, is_npm: bool) -> bool {
     if is_npm {
         return line.starts_with("\"resolved\"");
     }
     line.starts_with("source = ") && line != CARGO_SOURCE
 }
 
-/// No absolute path of a person's machine and no host name of this one.
+/// Returns a message for each absolute path that is specific to a developer's machine.
 pub(crate) fn machine_names(root: &Path, files: &[String]) -> anyhow::Result<Vec<String>> {
-    // Put together here, so that this file does not complain about itself.
+    // Built at run time, so that this file passes its own check.
     let mut names: Vec<String> = ["work", "root", "Users", "home"]
         .iter()
         .map(|folder| format!("/{folder}/"))
@@ -103,7 +103,7 @@ pub(crate) fn machine_names(root: &Path, files: &[String]) -> anyhow::Result<Vec
     let mut found = Vec::new();
     for file in files {
         for (number, line) in text(root, file)?.unwrap_or_default().lines().enumerate() {
-            if let Some(name) = names.iter().find(|name| names_path(line, name)) {
+            if let Some(name) = names.iter().find(|name| has_absolute_path(line, name)) {
                 found.push(format!("{file}:{}: absolute path {name}", number + 1));
             }
         }
@@ -111,10 +111,10 @@ pub(crate) fn machine_names(root: &Path, files: &[String]) -> anyhow::Result<Vec
     Ok(found)
 }
 
-/// True when the path begins here, rather than in the middle of a URL or of a relative path.
-fn names_path(line: &str, name: &str) -> bool {
-    line.match_indices(name).any(|(at, _)| {
-        let before = line.get(..at).and_then(|head| head.chars().next_back());
+/// Returns true if `name` starts a path in the line, rather than being part of a URL or a relative path.
+fn has_absolute_path(line: &str, name: &str) -> bool {
+    line.match_indices(name).any(|(index, _)| {
+        let before = line.get(..index).and_then(|head| head.chars().next_back());
         !before.is_some_and(|before| before.is_alphanumeric() || "./-_~*})]$".contains(before))
     })
 }
@@ -124,27 +124,27 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_absolute_path_is_told_from_a_url() {
+    fn absolute_path_is_distinguished_from_a_url() {
         let root = format!("/{}/", "root");
-        assert!(names_path(&format!("see {root}notes"), &root));
-        assert!(!names_path(
+        assert!(has_absolute_path(&format!("see {root}notes"), &root));
+        assert!(!has_absolute_path(
             &format!("https://example.org{root}notes"),
             &root
         ));
-        assert!(!names_path("see rooted/notes", &root));
+        assert!(!has_absolute_path("see rooted/notes", &root));
     }
 
     #[test]
     fn a_mirror_in_a_lock_file_is_found() {
-        assert!(names_a_registry(
+        assert!(has_registry_url(
             "\"resolved\": \"https://mirror.example/a.tgz\",",
             true
         ));
-        assert!(!names_a_registry("\"integrity\": \"sha512-x\",", true));
-        assert!(names_a_registry(
+        assert!(!has_registry_url("\"integrity\": \"sha512-x\",", true));
+        assert!(has_registry_url(
             "source = \"registry+https://mirror.example\"",
             false
         ));
-        assert!(!names_a_registry(CARGO_SOURCE, false));
+        assert!(!has_registry_url(CARGO_SOURCE, false));
     }
 }

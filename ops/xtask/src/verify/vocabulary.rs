@@ -79,11 +79,11 @@ fn check_rust(source: &str) -> Vec<(usize, String)> {
 fn check_prose(text: &str, first_line: usize) -> Vec<(usize, String)> {
     let mut found = Vec::new();
     for (line, number) in text.lines().zip(first_line..) {
-        for piece in line
+        for word_with_punctuation in line
             .split_whitespace()
-            .filter(|piece| piece.matches('"').count() < 2)
+            .filter(|word_with_punctuation| word_with_punctuation.matches('"').count() < 2)
         {
-            let word = piece.trim_matches(|letter| "\"'`*().,:;!?".contains(letter));
+            let word = word_with_punctuation.trim_matches(|letter| "\"'`*().,:;!?".contains(letter));
             let word = word.trim_end_matches("'s").to_lowercase();
             if VAGUE_WORDS.contains(&word.as_str()) {
                 found.push((

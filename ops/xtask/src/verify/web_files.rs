@@ -1,5 +1,5 @@
-//! The built web files are kept with their sources, so that a build of the node needs no Node. `dist.sha256` of a front
-//! end, in the format of `sha256sum`, says what they were made of and what came out; here is seen whether that holds.
+//! Checks that the committed web files match their sources. They are committed so that building the node does not
+//! require Node. Each front end's `dist.sha256` lists the hashes of the sources and outputs in `sha256sum` format.
 
 use std::{collections::BTreeSet, fs, path::Path};
 
@@ -10,23 +10,23 @@ use crate::{
     workspace::{FRONT_ENDS, HASHES},
 };
 
-/// What belongs to no front end unless it is in the list of hashes.
+/// The directories in which every file must be in the list of hashes.
 const FOLDERS: [&str; 2] = ["web", "dist"];
 
-/// One sentence for each file that does not fit its front end's list.
+/// Returns a message for each file that does not match its front end's list.
 pub(crate) fn violations(root: &Path) -> anyhow::Result<Vec<String>> {
     let mut found = Vec::new();
     for front_end in FRONT_ENDS {
-        let complaints = complaints(&root.join(front_end)).context(front_end)?;
-        found.extend(complaints.iter().map(|each| format!("{front_end}/{each}")));
+        let messages = front_end_violations(&root.join(front_end)).context(front_end)?;
+        found.extend(messages.iter().map(|each| format!("{front_end}/{each}")));
     }
     if !found.is_empty() {
-        found.push("`cargo xtask build --web` builds the web files anew; it needs Node".to_owned());
+        found.push("run `cargo xtask build --web` to rebuild the web files; it requires Node".to_owned());
     }
     Ok(found)
 }
 
-fn complaints(folder: &Path) -> anyhow::Result<Vec<String>> {
+fn front_end_violations(folder: &Path) -> anyhow::Result<Vec<String>> {
     let list = folder.join(HASHES);
     let list = fs::read_to_string(&list).with_context(|| list.display().to_string())?;
     let paths = list.lines().filter_map(|line| line.split_once("  "));
@@ -35,7 +35,7 @@ fn complaints(folder: &Path) -> anyhow::Result<Vec<String>> {
         let needed = format!("{needed}/");
         known.iter().any(|path| path.starts_with(&needed))
     }) {
-        bail!("{HASHES} names no sources or no results");
+        bail!("{HASHES} lists no sources or no outputs");
     }
     let mut found = changed(folder)?;
     for part in FOLDERS {
@@ -48,14 +48,14 @@ fn complaints(folder: &Path) -> anyhow::Result<Vec<String>> {
     Ok(found)
 }
 
-/// Files of the list that are gone or have another hash.
+/// Returns a message for each listed file that is missing or has a different hash.
 fn changed(folder: &Path) -> anyhow::Result<Vec<String>> {
     let check = ["--check", "--strict", "--quiet", HASHES];
     let mut check = command(folder, "sha256sum", &check);
     let output = check.env("LC_ALL", "C").output().context("sha256sum")?;
-    let told = String::from_utf8_lossy(&output.stdout);
+    let output_text = String::from_utf8_lossy(&output.stdout);
     let mut found = Vec::new();
-    for line in told.lines() {
+    for line in output_text.lines() {
         let (path, outcome) = line.split_once(": ").unwrap_or((line, ""));
         found.push(match outcome {
             "FAILED open or read" => format!("{path} is missing"),
@@ -63,19 +63,19 @@ fn changed(folder: &Path) -> anyhow::Result<Vec<String>> {
         });
     }
     if found.is_empty() && !output.status.success() {
-        let told = String::from_utf8_lossy(&output.stderr);
-        bail!("{HASHES} cannot be checked: {}", told.trim());
+        let output_text = String::from_utf8_lossy(&output.stderr);
+        bail!("cannot check {HASHES}: {}", output_text.trim());
     }
     Ok(found)
 }
 
-/// Every file below a folder, relative to the front end's.
-fn files(folder: &Path, below: &str) -> anyhow::Result<Vec<String>> {
+/// Returns all files in a subdirectory, relative to the front end's directory.
+fn files(folder: &Path, subdirectory: &str) -> anyhow::Result<Vec<String>> {
     let mut found = Vec::new();
-    let read = folder.join(below);
+    let read = folder.join(subdirectory);
     for entry in fs::read_dir(&read).with_context(|| read.display().to_string())? {
         let entry = entry?;
-        let path = format!("{below}/{}", entry.file_name().to_string_lossy());
+        let path = format!("{subdirectory}/{}", entry.file_name().to_string_lossy());
         if entry.file_type()?.is_dir() {
             found.extend(files(folder, &path)?);
         } else {
@@ -91,24 +91,24 @@ mod tests {
     use super::*;
     use crate::run::read;
 
-    /// A front end of two files that fit; then one thing happens to it.
-    fn check(happens: impl FnOnce(&Path), expect: &[&str]) {
+    /// Creates a front end with two matching files, applies `change` and checks the violations.
+    fn check(change: impl FnOnce(&Path), expected: &[&str]) {
         let folder = tempfile::tempdir().expect("a folder");
         let folder = folder.path();
         for (file, text) in [("web/main.ts", "source"), ("dist/main.js", "result")] {
             let path = folder.join(file);
-            fs::create_dir(path.parent().expect("it has one")).expect("a folder");
+            fs::create_dir(path.parent().expect("the path has a parent")).expect("a folder");
             fs::write(path, text).expect("a file");
         }
         let files = ["dist/main.js", "web/main.ts"];
         let hashes = read(&mut command(folder, "sha256sum", &files)).expect("hashes");
         fs::write(folder.join(HASHES), hashes).expect("a file");
-        happens(folder);
-        assert_eq!(complaints(folder).expect("a list of hashes"), expect);
+        change(folder);
+        assert_eq!(front_end_violations(folder).expect("a list of hashes"), expected);
     }
 
     #[test]
-    fn files_that_fit_are_fine() {
+    fn matching_files_pass() {
         check(|_| {}, &[]);
     }
 
@@ -129,7 +129,7 @@ mod tests {
     #[test]
     fn missing_and_new_files_are_found() {
         check(
-            |folder| fs::remove_file(folder.join("dist/main.js")).expect("it was there"),
+            |folder| fs::remove_file(folder.join("dist/main.js")).expect("the file exists"),
             &["dist/main.js is missing"],
         );
         check(
@@ -139,9 +139,9 @@ mod tests {
     }
 
     #[test]
-    fn a_list_that_names_nothing_is_no_proof() {
+    fn empty_hash_list_is_an_error() {
         let folder = tempfile::tempdir().expect("a folder");
         fs::write(folder.path().join(HASHES), "").expect("a file");
-        assert!(complaints(folder.path()).is_err());
+        assert!(front_end_violations(folder.path()).is_err());
     }
 }
